@@ -106,7 +106,8 @@ const HwField hw_group_fields[] = {
     .json_name = "reportsWaiting" },
   { "reports-dropped", HW_FIELD_UINT64, AT (HwGroupInfo, n_dropped_reports),
     .json_name = "reportsDropped" },
-  { "shared-queues", HW_FIELD_UINT32, AT (HwGroupInfo, n_shared_queues), .json_name = "sharedQueues" },
+  { "shared-queues", HW_FIELD_UINT32, AT (HwGroupInfo, n_shared_queues),
+    .json_name = "sharedQueues" },
   { NULL },
 };
 

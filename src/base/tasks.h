@@ -19,7 +19,7 @@ typedef struct
   void (*changed) (gpointer data); /* the next deadline may be earlier than before */
   gpointer data;                   /* borrowed */
   gboolean is_running;
-  gint64 stalled_us; /* monotonic: when the process last went on after standing still; or 0 */
+  gint64 stall_us; /* a task that runs this late shows that the process stood still; 0: none does */
 } HwTasks;
 
 /* Embedded in its owner, who cancels it before freeing it. All zeros is not scheduled. */

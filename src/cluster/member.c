@@ -139,7 +139,7 @@ hw_member_take_leader (HwMember *self, const PGresult *result)
   self->has_had_leader |= has_leader;
   clear_row (&self->row);
   g_free (log->leader);
-  log->leader = has_leader ? g_strdup (words[2]) : NULL;
+  log->leader = g_strdup (has_leader ? words[2] : self->has_had_leader ? "" : NULL);
   self->row = has_leader ? (HwLeaderRow){ g_strdup (words[0]), g_strdup (words[1]),
                                           g_strdup (backlogs), at.id }
                          : (HwLeaderRow){ 0 };

@@ -370,7 +370,6 @@ on_tick (gpointer user_data)
         check_left (self, now);
       return G_SOURCE_CONTINUE;
     }
-  hw_loop_note_tick (self->engine_loop, now);
   hw_journal_tick (self->journal, now);
   hw_tokens_tick (self->tokens);
   apply_descriptor_limit (self);
@@ -698,7 +697,6 @@ hw_daemon_run (HwDaemon *self)
   if (self->holder != NULL)
     flags |= G_BUS_NAME_OWNER_FLAGS_REPLACE;
   self->idle_since_us = g_get_monotonic_time ();
-  hw_loop_note_tick (self->engine_loop, hw_clock_now ());
   self->tick_id = g_timeout_add_seconds (1, on_tick, self);
   if (self->connection != NULL)
     self->owner_id = g_bus_own_name_on_connection (self->connection, HW_DBUS_NAME, flags,

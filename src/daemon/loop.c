@@ -7,15 +7,13 @@
 #include "base/poller.h"
 #include "engine/handlers/dispatcher.h"
 
-/* Ticks come every second. A longer gap means that headwayd was stopped or starved. */
-#define STALL_US (2500 * G_TIME_SPAN_MILLISECOND)
+#define STALL_US (25 * G_TIME_SPAN_MILLISECOND)
 
 struct _HwLoop
 {
   HwEngine *engine;         /* owned */
   HwDispatcher *dispatcher; /* owned */
   HwPolled polled;
-  gint64 tick_us;    /* of the last tick; 0: there has been none */
   gboolean has_work; /* hw_engine_run() wants to be called */
 };
 
@@ -37,27 +35,12 @@ on_work_pending (HwLoop *self)
 }
 
 static void
-note_stall (HwLoop *self, HwInstant now)
-{
-  if (self->tick_us > 0 && now.monotonic_us - self->tick_us > STALL_US)
-    self->tick_us = self->engine->tasks.stalled_us = now.monotonic_us;
-}
-
-void
-hw_loop_note_tick (HwLoop *self, HwInstant now)
-{
-  note_stall (self, now);
-  self->tick_us = now.monotonic_us;
-}
-
-static void
 take_turn (gpointer user_data)
 {
   HwLoop *self = user_data;
   HwInstant now = hw_clock_now ();
   gint64 deadline_us;
 
-  note_stall (self, now);
   self->has_work = hw_engine_run (self->engine, now);
   deadline_us = hw_dispatcher_get_next_deadline_us (self->dispatcher);
   if (deadline_us >= 0 && deadline_us <= now.monotonic_us)
@@ -72,6 +55,7 @@ hw_loop_new (HwEngine *engine)
 
   self->engine = g_object_ref (engine);
   self->dispatcher = g_object_ref (engine->dispatcher);
+  engine->tasks.stall_us = STALL_US;
   hw_polled_init (&self->polled, take_turn, self);
   g_signal_connect_swapped (engine, "work-pending", G_CALLBACK (on_work_pending), self);
   g_signal_connect_swapped (self->dispatcher, "deadline-changed", G_CALLBACK (wind), self);

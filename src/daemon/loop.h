@@ -17,8 +17,6 @@ typedef struct _HwLoop HwLoop;
 
 HwLoop *hw_loop_new (HwEngine *engine);
 void hw_loop_free (HwLoop *self);
-/* Call this once a second, so that the engine learns when the process has stood still. */
-void hw_loop_note_tick (HwLoop *self, HwInstant now);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLoop, hw_loop_free)
 

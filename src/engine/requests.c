@@ -264,7 +264,6 @@ has_waiting_reports (const HwGroup *group, const HwBus *bus, HwInstant now)
 static gboolean
 await_reports (Call *self, HwReplyFunc done, gpointer user_data, GError **error)
 {
-  const HwRequest request = { .operation = HW_OPERATION_SEND_REPORTS };
   g_auto (HwSelection) selection = { g_ptr_array_new (), .tracked = g_ptr_array_new () };
   guint n;
   HwGroup *const *groups = hw_bus_get_groups (self->bus, &n);
@@ -272,7 +271,7 @@ await_reports (Call *self, HwReplyFunc done, gpointer user_data, GError **error)
   while (n-- > 0)
     if (self->group == NULL || self->group == groups[n])
       g_ptr_array_add (selection.groups, groups[n]);
-  return hw_groups_query (hw_bus_ensure_groups (self->bus), self->caller, &request, &selection,
+  return hw_groups_query (hw_bus_ensure_groups (self->bus), self->caller, self->request, &selection,
                           self->now, done, user_data, error) != NULL;
 }
 
@@ -289,7 +288,7 @@ delete_now (Call *self, GError **error)
          hw_group_delete (self->group, self->reply_to->func, self->reply_to->user_data, error);
 }
 
-/* The query has ended with an error if the group or its bus is gone. */
+/* The query has ended with an error if the group or its bus is gone, or if it took too long. */
 static void
 on_deletable (const HwReply *result, const GError *failure, gpointer user_data)
 {
@@ -477,10 +476,10 @@ select_unclaimed (Call *self, HwSelection *selection, gboolean changes, GError *
 {
   if (changes)
     {
-      g_set_error (
-        error, HW_ERROR, HW_ERROR_NO_SUCH_GROUP,
-        "bus \"%s\" has no group, so its events are not jobs yet; create the group first",
-        self->bus->log->name);
+      g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_GROUP,
+                   "bus \"%s\" has no group yet, and only a group can cancel or retry its waiting "
+                   "jobs; create the group first",
+                   self->bus->log->name);
       return FALSE;
     }
   selection->is_unclaimed = TRUE;
@@ -738,15 +737,23 @@ typedef struct
   gpointer user_data; /* borrowed */
 } Closing;
 
-/* Reports that could not be sent do not keep the bus open. They are counted as dropped. */
+/* A leader that does not know the request, or a schema without groups, is no reason to stay open.
+ */
 static void
 on_closable (const HwReply *result, const GError *failure, gpointer user_data)
 {
   g_autofree Closing *self = user_data;
   g_autoptr (HwBus) bus = self->bus;
-  g_autoptr (GError) error = bus->is_closing ? hw_bus_new_closed_error (bus, " is closed") : NULL;
+  g_autoptr (GError) error = NULL;
 
-  if (error == NULL)
+  if (bus->is_closing && !bus->is_stopping)
+    error = hw_bus_new_closed_error (bus, " is closed");
+  else if (failure != NULL && !g_error_matches (failure, HW_ERROR, HW_ERROR_NOT_SUPPORTED))
+    error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                         "bus \"%s\" stays open, because its groups may have reports to send; try "
+                         "again, or clear their option report-to to discard those",
+                         bus->log->name);
+  else
     hw_engine_close (self->engine, &self->caller, bus, self->engine->tasks.now, &error);
   self->done (error, self->user_data);
 }
@@ -761,8 +768,8 @@ hw_engine_request_close (HwEngine *self,
 {
   const HwRequest request = { .operation = HW_OPERATION_SEND_REPORTS };
   const HwLog *log = bus->log;
-  gboolean may_have_reports = log->leader != NULL && *log->leader != '\0' &&
-                              !hw_log_is_led_here (log) && log->store_state == HW_STORE_OK;
+  gboolean may_have_reports =
+    log->leader != NULL && !hw_log_is_led_here (log) && log->store_state == HW_STORE_OK;
   g_autoptr (GError) error = NULL;
   Closing *closing;
   guint n;

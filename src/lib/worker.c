@@ -77,7 +77,7 @@ G_DEFINE_FINAL_TYPE (HeadwayWorker, headway_worker, G_TYPE_OBJECT)
 /* --- Properties ------------------------------------------------------------------------------- */
 
 static void
-install_properties (GObjectClass *object_class)
+install_option_properties (GObjectClass *object_class)
 {
   const HwProperty properties[] = {
     /**
@@ -145,6 +145,15 @@ install_properties (GObjectClass *object_class)
      * Since: 0.2
      */
     { "lease-ms", G_TYPE_UINT, offsetof (HeadwayWorker, options.lease_ms), HW_CONSTRUCT, 60000 },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+static void
+install_status_properties (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
     /**
      * HeadwayWorker:state:
      *
@@ -893,7 +902,8 @@ headway_worker_class_init (HeadwayWorkerClass *klass)
 
   object_class->constructed = headway_worker_constructed;
   object_class->finalize = headway_worker_finalize;
-  install_properties (object_class);
+  install_option_properties (object_class);
+  install_status_properties (object_class);
   install_group_options (object_class);
 
   /**

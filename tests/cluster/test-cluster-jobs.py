@@ -96,6 +96,25 @@ class LeaderTest(JobsCase):
         b.call("DELETE", "", None, 204)
         wait_until(lambda: a.shell("headway log reports --type=job_cancelled | wc -l").strip() == "4000", "the reports")
 
+    def test_a_close_does_not_end_the_reports_of_a_leader_that_stops(self):
+        a, b = self.queue()
+        a.shell("headway create reports --storage=cluster --when-full=refuse --keep-bytes=1M")
+        a.shell("headway group set jobs g --report-to=reports")
+        b.shell("headway create reports --storage=cluster")
+        while a.request("POST", "/bus/reports/events", [{"topic": "fill", "data": "x" * 4000}] * 5)[0] < 300:
+            pass
+        a.post(*[{}] * 500)
+        while jobs := take(a, 100):
+            settle(a, "ack", jobs, results={job["receipt"]: "x" * 4000 for job in jobs})
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(b.ask, "DELETE")
+            time.sleep(0.5)
+            a.stop()
+            self.assertIn("stays open", str(answer.result()))
+        b.shell("headway set reports --keep-bytes=16M")
+        b.call("DELETE", "", None, 204)
+        wait_until(lambda: b.shell("headway log reports --type=job_done | wc -l").strip() == "500", "the reports")
+
     def test_a_close_that_is_refused_does_not_deny_an_acknowledgement(self):
         a, b = self.queue()
         a.post({})

@@ -772,6 +772,7 @@ on_taken (const HwReply *taken, const GError *error, gpointer user_data)
 
   g_assert_false (result->is_answered);
   result->is_answered = TRUE;
+  result->answered_ms = result->clock->monotonic_us / 1000;
   result->error = error != NULL ? error->code : -1;
   if (taken == NULL)
     return;
@@ -791,7 +792,7 @@ on_taken (const HwReply *taken, const GError *error, gpointer user_data)
 static void
 begin_take (TestMachine *self, const char *group, GVariant *options, TestTake *result)
 {
-  *result = (TestTake){ 0 };
+  *result = (TestTake){ .clock = &self->now };
   test_group (self, group, NULL);
   test_request (self, HW_OPERATION_TAKE, group, options, &result->call, on_taken, result);
   g_assert_false (result->is_answered);

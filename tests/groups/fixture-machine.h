@@ -51,6 +51,8 @@ typedef struct
   HwReply taken; /* without its jobs */
   int error;     /* a HwError, or -1 */
   TestCall call;
+  const HwInstant *clock; /* borrowed */
+  gint64 answered_ms;     /* monotonic */
 } TestTake;
 
 /* A page of dead letters, with the members of the last one. */

@@ -216,8 +216,9 @@ get_age_of_start_ms (const Model *self, guint n)
 
 /* @is_fresh: the answer has not waited, so it shows the state as it is now. */
 static void
-check_delivery (Model *self, const TestJob *job, gboolean is_fresh)
+check_delivery (Model *self, const TestTake *taken, gboolean is_fresh)
 {
+  const TestJob *job = taken->jobs;
   Item *item = item_at (self, job->id);
   gint64 now_ms = get_now_ms (self);
 
@@ -234,7 +235,7 @@ check_delivery (Model *self, const TestJob *job, gboolean is_fresh)
       }
   set_status (self, item, HW_STATUS_RUNNING);
   item->job = *job;
-  item->started_ms = item->renewed_ms = now_ms;
+  item->started_ms = item->renewed_ms = taken->answered_ms;
   item->is_unconfirmed = FALSE;
   g_array_append_val (self->starts, now_ms);
 }
@@ -317,14 +318,21 @@ static Item *
 take (Model *self)
 {
   TestTake result;
+  guint n_paced = 0;
 
   begin_take (self, 0, &result);
   while (!result.is_answered && (test_read (&self->m) || test_commit (&self->m)))
     test_run (&self->m);
-  g_assert_true (result.is_answered);
+  for (; !result.is_answered; n_paced++)
+    {
+      g_assert_true (self->limits.per_second > 0 && n_paced < 1000);
+      test_pass (&self->m, 1);
+      if (!result.is_answered)
+        expire (self);
+    }
   g_assert_cmpint (result.error, ==, -1);
   if (result.n > 0)
-    check_delivery (self, result.jobs, TRUE);
+    check_delivery (self, &result, n_paced == 0);
   for (guint i = 0; i < self->live->len && result.n == 0; i++)
     g_assert_true (!may_start (self, live_at (self, i)) || self->limits.per_second > 0);
   return result.n > 0 ? item_at (self, result.jobs[0].id) : NULL;
@@ -348,7 +356,7 @@ take_from_slow_disk (Model *self)
           {
             g_assert_cmpint (results[i].error, ==, -1);
             if (results[i].n > 0)
-              check_delivery (self, results[i].jobs, FALSE);
+              check_delivery (self, &results[i], FALSE);
             is_seen[i] = TRUE;
             n_seen++;
           }
@@ -458,19 +466,24 @@ change_job (Model *self, HwOperationId operation, const Item *item)
 }
 
 static void
-cancel (Model *self)
+discard (Model *self, Item *item)
 {
-  Item *item = choose (self, (HwJobStatus[]){ HW_STATUS_WAITING, HW_STATUS_RUNNING,
-                                              HW_STATUS_FAILED }[roll (self, 3)]);
-
-  if (item == NULL)
-    return;
   self->n_discarded += item->status == HW_STATUS_FAILED;
   if (item->status == HW_STATUS_RUNNING)
     item->is_cancelling = TRUE;
   else
     set_status (self, item, HW_STATUS_CANCELLED);
   g_assert_cmpuint (change_job (self, HW_OPERATION_CANCEL_JOBS, item), ==, 1);
+}
+
+static void
+cancel (Model *self)
+{
+  Item *item = choose (self, (HwJobStatus[]){ HW_STATUS_WAITING, HW_STATUS_RUNNING,
+                                              HW_STATUS_FAILED }[roll (self, 3)]);
+
+  if (item != NULL)
+    discard (self, item);
 }
 
 static void
@@ -626,10 +639,12 @@ pass_many_customers (Model *self)
   publish (self, 0, 1);
   drain (self, 1, FALSE);
   publish (self, 0, 1);
-  for (guint i = 0; i < 4000; i++)
+  for (guint i = 0; i < 8000; i++)
     {
       publish (self, self->queues->len + N_CUSTOMERS, 1);
-      drain (self, 1, FALSE);
+      drain (self, 1, i % 2 == 1);
+      if (i % 2 == 1)
+        discard (self, item_at (self, self->items->len - 1));
       if (i % 100 == 0)
         pass (self, 25);
     }

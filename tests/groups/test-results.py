@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Results, progress and reports in a real headwayd."""
+import contextlib
+
 from jobs_case import G, JobsCase
 from limits_case import DAY_MS, DURABLE, MIB, QUEUE, event
 from daemon_harness import main, wait_until
@@ -32,7 +34,8 @@ class ResultTest(JobsCase):
         plain, other = self.take(G, 2, waitMs=5000)
         self.call("POST", f"{G}/ack", {"receipts": [plain["receipt"]], "results": {other["receipt"]: None}})
         for _ in "before", "after the restart":
-            self.assertEqual([(job.get("attempts"), job.get("reason"), "finishedAt" in job, "result" in job) for job in self.jobs("state=done")],
+            done = self.jobs("state=done")
+            self.assertEqual([(job.get("attempts"), job.get("reason"), "finishedAt" in job, "result" in job) for job in done],
                              [(2, "no\nanswer ü", True, False), (2, "no\nanswer ü", True, True), (None, None, False, False)])
             self.restart()
 
@@ -198,6 +201,36 @@ class ReportTest(JobsCase):
         jobs = []
         wait_until(lambda: self.work_off("r/groups/next") >= 0 and (jobs.extend(self.take(G)) or jobs), "the newest job")
         self.assertEqual(([job["event"]["id"] for job in jobs], self.call("GET", G)["reportsDropped"]), ([15_000], 0))
+
+    def test_the_replaced_jobs_of_one_topic_do_not_hold_up_another(self):
+        self.begin_reports([], {**QUEUE, "keepBytes": MIB})
+        self.call("DELETE", G)
+        self.call("PUT", G, {"reportTo": "r", "newestOnly": True})
+        self.publish("a" * 40_000 + "bb")
+        self.assertEqual(self.take(G), [])
+        self.call("PATCH", "r", {"storage": "durable", "whenFull": "drop"})
+        self.assertEqual([job["event"]["id"] for job in self.take(G, waitMs=20_000)], [40_002])
+        self.assertGreater(self.call("GET", G)["waiting"], 10_000)
+        self.call("PUT", G, {"reportTo": ""})
+        self.assertEqual([job["event"]["id"] for job in self.take(G)], [40_000])
+
+    def test_a_close_goes_on_waiting_when_another_group_is_deleted(self):
+        self.begin_jobs([], settings={"principal_events_per_second": 1000})
+        self.call("PUT", "r", DURABLE)
+        self.call("PUT", G, {"reportTo": "r"})
+        for principal in "abc":
+            self.call("POST", "b/events", [event(1, principal=principal)] * 1000)
+        self.cancel(all=True)
+        self.call("PUT", "b/groups/other")
+        waiter = self.start_waiting("group=other")
+        connection = self.enterContext(contextlib.closing(self.daemon.http()))
+        connection.request("DELETE", "/bus/b")
+        self.assertGreater(self.call("GET", G)["reportsWaiting"], 1000)
+        self.call("DELETE", "b/groups/other")
+        self.assertNotIn("jobs", waiter())
+        self.assertEqual(connection.getresponse().status, 204)
+        self.restart(is_crash=True)
+        self.assertEqual(len(self.log("r")), 3000)
 
     def test_a_deleted_group_sends_its_last_reports(self):
         self.begin_reports("a" * 500)

@@ -302,7 +302,7 @@ class ClockTest(JobsCase):
         self.begin_jobs("a", timeoutMs=1000, attempts=1)
         jobs = self.take(G)
         os.kill(self.daemon.pid, signal.SIGSTOP)
-        time.sleep(3)
+        time.sleep(1.3)
         os.kill(self.daemon.pid, signal.SIGCONT)
         self.settle(G, "ack", jobs)
         self.assertEqual((self.counts(G), self.metric("headway_jobs_failed_total")), ({"done": 1}, 0))
@@ -317,6 +317,16 @@ class SharingTest(JobsCase):
         wait_until(lambda: self.call("GET", G)["sharedQueues"] == 0, "queues of their own")
         self.assertEqual(self.call("POST", "b/jobs/retry", {"all": True})["count"], 20_000)
         self.assertEqual(self.work_off(G), 20_000)
+
+    def test_a_dead_letter_that_has_outlived_its_queue_runs_only_once_more(self):
+        self.begin_jobs("aab", by="topic", ordered=True)
+        _, failing = self.take(G, 2)
+        self.settle(G, "nack", [failing], retry=False)
+        self.restart()
+        self.assertEqual(self.call("POST", "b/jobs/retry", {"all": True})["count"], 1)
+        self.settle(G, "ack", self.take(G))
+        self.restart()
+        self.assertEqual(self.states(1, 2, 3), ["running", "waiting", "done"])
 
 
 if __name__ == "__main__":

@@ -88,6 +88,56 @@ test_rate_is_even_and_fair (void)
     }
 }
 
+/* The first answer waits for the disk, so the second one would follow it too closely. */
+static void
+test_rate_keeps_a_started_job (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  TestTake takes[2];
+
+  test_machine_init (&m, durable);
+  test_group (&m, G, "{'rate': <'10/s'>, 'ordered': <true>}");
+  test_publish (&m, "first", "a", 1);
+  test_publish (&m, "second", "a", 1);
+  for (guint i = 0; i < G_N_ELEMENTS (takes); i++)
+    {
+      test_begin_take (&m, G, "{'wait-ms': <@u 0>}", &takes[i]);
+      test_run (&m);
+      test_pass (&m, 30 * (1 - i));
+      test_settle (&m);
+      test_pass (&m, 80);
+    }
+  g_assert_cmpuint (takes[0].n + takes[1].n, ==, 2);
+  g_assert_cmpint (takes[1].answered_ms - takes[0].answered_ms, >=, 100);
+}
+
+static void
+on_close_refused (const GError *error, gpointer is_answered)
+{
+  g_assert_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE);
+  *(gboolean *) is_answered = TRUE;
+}
+
+/* The other bus accepts a report every second, so the reports are never stuck. */
+static void
+test_close_gives_up_on_slow_reports (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  gboolean is_answered = FALSE;
+  guint seconds = 0;
+
+  test_machine_init (&m, durable);
+  test_add_bus (&m, "other");
+  test_group (&m, G, "{'report-to': <'other'>, 'newest-only': <true>}");
+  test_publish (&m, "p", "a", 1000);
+  m.engine->limits.uid_events_per_second = 1;
+  hw_engine_request_close (m.engine, &m.caller, m.bus, m.now, on_close_refused, &is_answered);
+  for (; !is_answered && seconds < 60; seconds++, test_settle (&m))
+    test_pass (&m, 1000);
+  g_assert_cmpuint (seconds, ==, 20);
+  g_assert_false (m.bus->is_closing);
+}
+
 static void
 test_rate_survives_a_restart (void)
 {
@@ -222,6 +272,8 @@ main (int argc, char **argv)
   g_test_add_func ("/groups/throttle/max-running", test_max_running);
   g_test_add_func ("/groups/throttle/rate-is-even-and-fair", test_rate_is_even_and_fair);
   g_test_add_func ("/groups/throttle/rate-survives-a-restart", test_rate_survives_a_restart);
+  g_test_add_func ("/groups/throttle/rate-keeps-a-started-job", test_rate_keeps_a_started_job);
+  g_test_add_func ("/groups/reports/close-gives-up", test_close_gives_up_on_slow_reports);
   g_test_add_func ("/groups/throttle/rates-are-checked", test_rates_are_checked);
   g_test_add_func ("/groups/lease/timeout", test_timeout);
   g_test_add_func ("/groups/lease/extending-writes-nothing", test_extending_writes_nothing);

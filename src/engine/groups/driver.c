@@ -64,7 +64,7 @@ on_work (gpointer owner, HwInstant now)
     hw_groups_expire_results (self);
   has_more |= hw_groups_run_queries (self) | self->result_pool->is_expiring;
   for (guint i = 0; i < self->list->len; i++)
-    hw_group_dispatch (group_at (self, i));
+    has_more |= hw_group_dispatch (group_at (self, i));
   for (guint i = 0; i < self->list->len && may_upgrade; i++)
     may_upgrade = !hw_group_upgrade (group_at (self, i));
   if (may_slice)

@@ -84,15 +84,15 @@ add (HwGroup *group, guint64 id, HwJobEnd end)
   return &chunk->record;
 }
 
-/* Only a cancellation must be remembered. Without budget, other outcomes become unknown. */
+/* Without budget, an outcome that is not required becomes unknown. */
 gboolean
-hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, gboolean is_wanted)
+hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, HwNeed need)
 {
   gboolean is_implied = end == (id > self->finished->unknown_id ? HW_END_DONE : HW_END_LOST);
 
-  if (self->is_deleted || (is_implied && !is_wanted))
+  if (self->is_deleted || (is_implied && need == HW_NEED_NONE))
     return FALSE;
-  if (end != HW_END_CANCELLED && find (self->finished, id) == NULL &&
+  if (need != HW_NEED_REQUIRED && find (self->finished, id) == NULL &&
       !hw_group_afford (self, HW_COST_CHUNKS, 1, 1, HW_PRIORITY_OPTIONAL, NULL))
     {
       hw_finished_doubt (self->finished, is_implied ? 0 : id);

@@ -14,6 +14,14 @@ typedef enum
   HW_END_LOST,
 } HwJobEnd;
 
+/* Whether an end is to be recorded although it goes without saying. */
+typedef enum
+{
+  HW_NEED_NONE,
+  HW_NEED_WANTED,
+  HW_NEED_REQUIRED, /* whatever the budget says, or a scan would take the event for a job */
+} HwNeed;
+
 #define HW_FINISHED_CHUNK_IDS 256
 
 typedef struct _HwFinished
@@ -25,9 +33,8 @@ typedef struct _HwFinished
 } HwFinished;
 
 HwJobEnd hw_finished_get (HwFinished *self, guint64 id);
-/* Remembers how a job has ended, unless that goes without saying and is not @is_wanted. Returns:
- * whether it has. */
-gboolean hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, gboolean is_wanted);
+/* Remembers how a job has ended, if necessary. Returns: whether it has. */
+gboolean hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, HwNeed need);
 /* A backlog has begun (1) or ceased (-1) to have an entry for the recorded @id. */
 void hw_finished_pin (HwFinished *self, guint64 id, int sign);
 /* Raises `unknown_id`. */

@@ -25,7 +25,7 @@
 #define REF_STRING_OVERHEAD 32
 
 /* After a start, the worker of a job has this long to say that it ended in time. If it extends the
- * lease instead, or if headwayd has only stalled, the acknowledgment may still be on its way. */
+ * lease instead, or if headwayd has stalled, the acknowledgment may still be on its way. */
 #define RETURN_US (30 * G_TIME_SPAN_SECOND)
 #define SETTLE_US (2 * G_TIME_SPAN_SECOND)
 
@@ -136,11 +136,18 @@ static gboolean
 postpone (HwJob *self, guint32 min_ms, HwInstant now)
 {
   HwGroups *groups = self->queue->group->groups;
+  gint64 late_us = now.monotonic_us - self->task.timer.at_us;
 
-  if (groups->is_paused ||
-      (groups->tasks->stalled_us > 0 && now.monotonic_us < groups->tasks->stalled_us + SETTLE_US) ||
-      (hw_log_is_led_here (groups->log) &&
-       now.monotonic_us - groups->log->contact->last_us >= HW_CONTACT_GAP_US))
+  /* Only once, or no attempt would end in a headwayd that is always late. */
+  if (groups->tasks->stall_us > 0 && late_us >= groups->tasks->stall_us && !self->has_grace)
+    {
+      self->has_grace = TRUE;
+      hw_tasks_add (groups->tasks, &self->task, now.monotonic_us + MIN (4 * late_us, SETTLE_US),
+                    self->task.run, self);
+    }
+  else if (groups->is_paused ||
+           (hw_log_is_led_here (groups->log) &&
+            now.monotonic_us - groups->log->contact->last_us >= HW_CONTACT_GAP_US))
     hw_tasks_add (groups->tasks, &self->task, now.monotonic_us + HW_CONTACT_GAP_US / 4,
                   self->task.run, self);
   else if (get_outage_ms (groups) - self->outage_ms > min_ms)
@@ -192,7 +199,7 @@ arm_timer (HwJob *self)
                        self->is_unconfirmed ? self->renewed_us + MIN (lease_us, RETURN_US) : 0);
 
   if (hw_job_has_lease (self) && timeout_us > 0 && end_us <= self->renewed_us + lease_us)
-    hw_tasks_add (tasks, &self->task, end_us, on_timeout, self);
+    hw_tasks_add (tasks, &self->task, MAX (end_us, tasks->now.monotonic_us), on_timeout, self);
   else if (hw_job_has_lease (self))
     hw_tasks_add (tasks, &self->task, self->renewed_us + lease_us, on_lease_expired, self);
   else if (self->state == HW_JOB_RETRYING)
@@ -210,6 +217,7 @@ renew (HwJob *self)
   self->started_us += (gint64) (guint32) (get_outage_ms (groups) - self->outage_ms) * 1000;
   self->outage_ms = get_outage_ms (groups);
   self->renewed_us = groups->tasks->now.monotonic_us;
+  self->has_grace = FALSE;
   arm_timer (self);
 }
 
@@ -484,7 +492,6 @@ unassign_dead_letter (HwJob *self)
   if (self->state != HW_JOB_FAILED || (hw_job_queue_is_own (self->queue) &&
                                        (group->options.is_newest_only || !group->groups->refuses)))
     return;
-  hw_job_queue_note_end (self->queue, self->facts.id, HW_END_NONE);
   move (self, &group->queues->unassigned);
 }
 

@@ -28,6 +28,7 @@ typedef struct
   guint is_cancelled : 1;    /* it only has to wait for the end of its lease */
   guint has_old_receipt : 1; /* version 0.2 has started it */
   guint is_unconfirmed : 1;  /* its worker has not been heard of since the job was loaded */
+  guint has_grace : 1;       /* its timer has fired late, and was set again */
   guint is_saved : 1;        /* the store has a record */
   guint is_dirty : 1;
   HwTask task;         /* ends its lease or pause */

@@ -18,8 +18,8 @@
 #define PLACES_MAX    4096
 #define IDS_PER_PLACE 64
 
-/* How long a request waits for the scan of the log. */
-#define SCAN_WAIT_US ((gint64) 20 * G_USEC_PER_SEC)
+/* How long a request waits for the scan of the log, or for reports to leave. */
+#define WAIT_US ((gint64) 20 * G_USEC_PER_SEC)
 
 static void
 move_to (HwJobQuery *self, GQueue *list)
@@ -190,18 +190,31 @@ end_watching (HwJobQuery *self)
     await_commit (self);
 }
 
+static gboolean
+awaits_reports (HwOperationId operation)
+{
+  return operation == HW_OPERATION_SEND_REPORTS || operation == HW_OPERATION_DELETE_GROUP;
+}
+
 /* Waits until the reports that the groups had at its arrival have left, or are stuck. */
 static HwWalkStatus
-await_reports (const HwJobQuery *self)
+await_reports (const HwJobQuery *self, GError **error)
 {
   for (guint i = 0; i < self->selection.groups->len; i++)
     {
       const HwGroup *group = self->selection.groups->pdata[i];
       const HwReport *first = hw_tree_peek (group->reports->waiting);
 
-      if (first != NULL && first->record.number <= self->last_id &&
-          !hw_group_has_stuck_reports (group))
+      if (first == NULL || first->record.number > self->last_id ||
+          hw_group_has_stuck_reports (group))
+        continue;
+      if (self->groups->tasks->now.monotonic_us - self->start_us < WAIT_US)
         return HW_WALK_PAUSED;
+      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                   "group \"%s\" stays, because it has %u reports to send; try again, or clear its "
+                   "option report-to to discard those",
+                   group->name, hw_group_count_reports (group));
+      break;
     }
   return HW_WALK_END;
 }
@@ -222,8 +235,8 @@ run (HwJobQuery *self, int *work)
   if (!hw_query_is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
     error =
       hw_error_new_unstored (state, count > 0 ? "no further job is changed" : "no job is changed");
-  else if (self->operation == HW_OPERATION_SEND_REPORTS)
-    step = await_reports (self);
+  else if (awaits_reports (self->operation))
+    step = await_reports (self, &error);
   else if (self->phase == HW_QUERY_WALKING || self->selection.ids != NULL || watches_in_turn (self))
     step = hw_query_walk (self, work, &error);
   self->page_work -=
@@ -356,7 +369,10 @@ hw_groups_end_queries (HwGroups *self, const HwGroup *group, const GError *error
     {
       HwJobQuery *query = all->pdata[i];
 
-      if (group == NULL || g_ptr_array_find (query->selection.groups, group, NULL))
+      /* A close still has to wait for the other groups. */
+      if (group != NULL && query->operation == HW_OPERATION_SEND_REPORTS)
+        g_ptr_array_remove (query->selection.groups, (gpointer) group);
+      else if (group == NULL || g_ptr_array_find (query->selection.groups, group, NULL))
         end (query, error);
     }
 }
@@ -422,7 +438,7 @@ hw_groups_tick_queries (HwGroups *self, HwInstant now)
                        "the jobs of bus \"%s\" are still being read from the disk; try again",
                        self->log->name);
   while (self->scan->is_running && (query = g_queue_peek_head (&self->queries->walking)) != NULL &&
-         now.monotonic_us - query->start_us > SCAN_WAIT_US)
+         now.monotonic_us - query->start_us > WAIT_US)
     end (query, error);
 }
 
@@ -491,8 +507,7 @@ hw_groups_query (HwGroups *self,
     .charged = cost,
     .start_us = now.monotonic_us,
     .end_us = selection->wait_us > 0 ? now.monotonic_us + selection->wait_us : 0,
-    .last_id =
-      request->operation == HW_OPERATION_SEND_REPORTS ? self->last_report : self->log->last_id,
+    .last_id = awaits_reports (request->operation) ? self->last_report : self->log->last_id,
     .watches = g_ptr_array_new_with_free_func (g_free),
     .limit = request->limit,
     .page_work = PAGE_WORK,

@@ -210,7 +210,7 @@ hw_group_compact (HwGroup *self, guint64 next_id)
       queue = g_queue_peek_head (queues->idle.length > 0 ? &queues->idle : &queues->pinned);
       if (queue != NULL && queue->unrecorded_id <= queues->ack_floor)
         remove_queue (queue);
-      else if (queues->idle.length > 0)
+      else if (queue != NULL && queue->list == &queues->idle)
         move_to (queue, &queues->pinned);
       else
         return FALSE;
@@ -311,6 +311,16 @@ hw_job_queue_schedule (HwJobQueue *self)
 }
 
 void
+hw_job_queue_yield (HwJobQueue *self)
+{
+  if (self->list == &self->group->queues->parked)
+    return;
+  unschedule (self);
+  self->turn = ++self->group->queues->last_turn;
+  hw_job_queue_schedule (self);
+}
+
+void
 hw_job_queue_park (HwJobQueue *self)
 {
   move_to (self, &self->group->queues->parked);
@@ -318,14 +328,19 @@ hw_job_queue_park (HwJobQueue *self)
 
 /* --- The backlog ------------------------------------------------------------------------------ */
 
+/* A dead letter may have outlived the queue whose dispatched id had covered it. */
 void
 hw_job_queue_note_end (HwJobQueue *self, guint64 id, HwJobEnd end)
 {
   const HwQueues *queues = self->group->queues;
-  gboolean frees_queue = queues->pinned.length >= PINNED_MAX && id > queues->ack_floor &&
-                         self->unrecorded_id <= queues->ack_floor;
+  HwNeed need = HW_NEED_NONE;
 
-  if (end == HW_END_NONE || !hw_group_record_end (self->group, id, end, frees_queue))
+  if (end == HW_END_CANCELLED || id > MAX (self->dispatched_id, queues->ack_floor))
+    need = HW_NEED_REQUIRED;
+  else if (queues->pinned.length >= PINNED_MAX && id > queues->ack_floor &&
+           self->unrecorded_id <= queues->ack_floor)
+    need = HW_NEED_WANTED;
+  if (!hw_group_record_end (self->group, id, end, need))
     self->unrecorded_id = MAX (self->unrecorded_id, id);
 }
 

@@ -70,10 +70,12 @@ void hw_job_queue_schedule (HwJobQueue *self);
 /* Likewise. The queue starts a job of @event, and goes to the end of the line. */
 void hw_job_queue_end_turn (HwJobQueue *self, const HwEvent *event);
 
+/* Sends it to the end of the line without a start, unless it is parked. */
+void hw_job_queue_yield (HwJobQueue *self);
 /* Takes it out of line, until it is scheduled again. */
 void hw_job_queue_park (HwJobQueue *self);
 
-/* The job @id has left the queue. @end: HW_END_NONE for a dead letter. */
+/* The job @id has left the queue. */
 void hw_job_queue_note_end (HwJobQueue *self, guint64 id, HwJobEnd end);
 void hw_job_queue_push (HwJobQueue *self, const HwEvent *event);
 /* The caller takes over the reference to the event. */

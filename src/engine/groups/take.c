@@ -53,6 +53,7 @@ struct _HwJobTake
 typedef enum
 {
   FILL_MORE,    /* another job may follow */
+  FILL_SKIPPED, /* likewise, and a job was cancelled or lost instead of started */
   FILL_DONE,    /* no job is ready that this take can have */
   FILL_READING, /* the next job has to come from the disk */
 } Fill;
@@ -141,7 +142,7 @@ on_answer (gpointer owner, HwInstant now)
   gint64 wait_us = group != NULL ? hw_group_pace_answer (group, self->jobs->len) : 0;
   HwReply taken = { .items = self->jobs };
 
-  if (wait_us > 0 && now.monotonic_us + wait_us < self->end_us)
+  if (wait_us > 0 && now.monotonic_us + wait_us < self->end_us + DISK_WAIT_US)
     {
       hold_back (self);
       hw_tasks_add (self->tasks, &self->task, now.monotonic_us + wait_us, on_answer, self);
@@ -334,7 +335,10 @@ add_job (HwJobTake *self)
   if (queue == NULL || !hw_group_may_start (group, queue))
     return FILL_DONE;
   if (hw_job_queue_supersede (queue, job))
-    return FILL_MORE;
+    {
+      hw_job_queue_yield (queue);
+      return FILL_SKIPPED;
+    }
   size = job != NULL ? job->size : queue->backlog.first.size;
   if (self->jobs->len > 0 ? self->bytes + size > (gsize) HW_REPLY_BYTES
                           : !hw_group_afford_start (group, HW_COST_LEASES, leased_bytes > 0, size))
@@ -350,7 +354,7 @@ add_job (HwJobTake *self)
     hw_job_lose (job);
   else
     hw_job_queue_drop (queue, TRUE);
-  return FILL_MORE;
+  return event != NULL ? FILL_MORE : FILL_SKIPPED;
 }
 
 static gboolean
@@ -362,12 +366,13 @@ has_news (const HwJobTake *self)
          group->counters->has_unreported_loss || (self->until_empty && hw_group_is_empty (group));
 }
 
-void
+gboolean
 hw_group_dispatch (HwGroup *self)
 {
   GQueue *parked = &self->queues->parked;
   /* Until the scan has ended, a queue may be unknown that has the right to go first. */
   Fill fill = self->position->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
+  guint n_skipped = 0;
 
   /* Each has a job to cancel, so as many return as there is room for reports. */
   for (guint n = self->reports->n_cancelled; n <= HW_CANCEL_REPORTS_MAX && parked->length > 0; n++)
@@ -378,8 +383,11 @@ hw_group_dispatch (HwGroup *self)
 
       next = at->next;
       take->may_add_jobs = FALSE;
-      while ((fill = add_job (take)) == FILL_MORE)
+      while ((fill = add_job (take)) == FILL_MORE ||
+             (fill == FILL_SKIPPED && ++n_skipped < HW_SLICE_JOBS))
         continue;
+      if (fill == FILL_SKIPPED && take->jobs->len == 0)
+        break;
       if (fill == FILL_READING)
         hold_back (take);
       else if (take->is_due || has_news (take))
@@ -389,6 +397,7 @@ hw_group_dispatch (HwGroup *self)
     if (((HwJobTake *) at->data)->flush > 0 &&
         hw_groups_has_committed (self->groups, ((HwJobTake *) at->data)->flush))
       answer (at->data);
+  return n_skipped >= HW_SLICE_JOBS;
 }
 
 /* Nothing tells a group that the budget has space again, or that a wait is over. */

@@ -230,6 +230,7 @@ cancel (HwGroup *group, guint64 id, const HwEvent *event)
   HwJobQueue *queue = g_tree_lookup (group->queues->backlogs, &id);
   const char *topic = event != NULL ? hw_event_get_topic (event) : NULL;
 
+  g_assert (job != NULL || queue != NULL || event != NULL);
   if (job != NULL)
     hw_job_cancel (job, topic);
   else
@@ -276,6 +277,7 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
     return HW_WALK_ON;
   if (self->phase == HW_QUERY_WATCHING)
     return add_watch (self, group, error) ? HW_WALK_ON : HW_WALK_END;
+  g_assert (group != NULL || self->operation == HW_OPERATION_LIST_JOBS);
   /* A dead letter of this older list always has its event. */
   if (self->operation == HW_OPERATION_LIST_FAILED && event == NULL)
     hw_job_lose (hw_job_find (group, self->id));

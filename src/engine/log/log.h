@@ -115,7 +115,7 @@ struct _HwLog
 
   /* Of a cluster bus. */
   const HwContact *contact; /* borrowed; NULL unless this machine is the leader */
-  char *leader;             /* owned, nullable: the name of its machine */
+  char *leader;             /* owned, nullable: the name of its machine; "" between leaders */
   GVariant *backlogs;       /* owned, nullable: from hw_groups_share_backlogs() on that machine */
   HwBacklogs unshared;      /* the later events, up to `unshared_id` */
   guint64 unshared_id;      /* 0 once `backlogs` has changed */
