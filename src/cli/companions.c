@@ -11,6 +11,7 @@
 #include <glib-unix.h>
 #include <glib/gi18n.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -34,6 +35,9 @@
 
 #define RELAY_FD      3
 #define CONNECTION_FD 3
+#define ALIVE_FD      4
+/* A filter that a job has started may need this long for the last lines of that job. */
+#define LINGER_US (250 * G_TIME_SPAN_MILLISECOND)
 /* A watchdog that dies at once must not keep a processor busy. */
 #define RESTART_MS 100
 
@@ -41,6 +45,9 @@ static GSubprocessLauncher *watchdog_launcher; /* owned */
 static GSubprocess *watchdog;                  /* owned, nullable */
 static int watchdog_fd = -1;                   /* its standard input */
 static GHashTable *sessions;                   /* owned: the set of their ids */
+static int alive[2] = { -1,
+                        -1 }; /* a pipe whose writers are the relays that die with this process */
+static gint64 last_relay_us;
 
 /* @user_data: the id of this process if the companion is to die with it, or 0. */
 static void
@@ -176,6 +183,8 @@ start_reader (const char *script, const char *name, gboolean outlives, int from,
   if (to >= 0)
     g_subprocess_launcher_take_stdout_fd (launcher, duplicate (to));
   g_subprocess_launcher_take_fd (launcher, link, RELAY_FD);
+  if (!outlives && alive[1] >= 0)
+    g_subprocess_launcher_take_fd (launcher, duplicate (alive[1]), ALIVE_FD);
   reader = spawn (launcher, script, name, outlives);
 }
 
@@ -186,6 +195,15 @@ is_awaited (int fd)
   struct stat status;
 
   return fstat (fd, &status) == 0 && (S_ISFIFO (status.st_mode) || S_ISSOCK (status.st_mode));
+}
+
+static void
+await_relays (void)
+{
+  gint64 left_us = last_relay_us + LINGER_US - g_get_monotonic_time ();
+
+  close (alive[1]);
+  g_poll (&(GPollFD){ alive[0], G_IO_IN }, 1, (int) (MAX (left_us, 0) / 1000));
 }
 
 void
@@ -199,6 +217,9 @@ hw_cli_relay_start (int from, int to)
       hw_cli_say (_ ("cannot start %s: %s"), "headway-relay", error->message);
       return;
     }
+  if (alive[0] < 0 && is_awaited (to) && g_unix_open_pipe (alive, FD_CLOEXEC, NULL))
+    (void) atexit (await_relays);
+  last_relay_us = g_get_monotonic_time ();
   start_reader (SINK, "headway-relay", TRUE, from, -1, link[0]);
   start_reader (RELAY, "headway-relay", !is_awaited (to), from, to, link[1]);
 }

@@ -18,7 +18,8 @@ void hw_cli_watchdog_set (GPid session, gboolean is_watched);
 void hw_cli_watchdog_join (void);
 
 /* Copies the pipe @from to the descriptor @to for as long as it has a writer. @to: -1 discards. If
- * @to is a pipe or a socket, what is written after the end of this process is discarded too. */
+ * @to is a pipe or a socket, what is written after the end of this process is discarded too.
+ * An exit waits a moment for a relay that has only just started. */
 void hw_cli_relay_start (int from, int to);
 
 G_END_DECLS

@@ -9,6 +9,7 @@
 #include "cli/dbus.h"
 #include "cli/group-options.h"
 #include "cli/input.h"
+#include "cli/stop-signals.h"
 #include "cli/wait.h"
 
 #include <errno.h>
@@ -383,9 +384,14 @@ typedef struct
 static void
 on_signal (int number)
 {
+  if (hw_cli_signal_is_repeat (number))
+    return;
+  if (is_interrupted)
+    {
+      signal (number, SIG_DFL);
+      raise (number);
+    }
   is_interrupted = TRUE;
-  signal (SIGINT, SIG_DFL);
-  signal (SIGTERM, SIG_DFL);
   g_main_context_wakeup (NULL);
 }
 

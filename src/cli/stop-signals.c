@@ -10,26 +10,27 @@
 
 static int n_received; /* atomic, as is the next */
 static int is_watched;
-static gint64 first_us; /* valid once `n_received` is not 0 */
 static int n_reported;
 
 /* A closed terminal sends SIGHUP twice, and systemd may send it together with SIGTERM. */
-static gboolean
-is_repeat (int number)
+gboolean
+hw_cli_signal_is_repeat (int number)
 {
-  static int has_begun;
+  static int has_begun, is_timed;
+  static gint64 first_us;
 
   if (!g_atomic_int_compare_and_exchange (&has_begun, FALSE, TRUE))
-    return number == SIGHUP || g_atomic_int_get (&n_received) == 0 ||
+    return number == SIGHUP || !g_atomic_int_get (&is_timed) ||
            g_get_monotonic_time () - first_us < REPEAT_US;
   first_us = g_get_monotonic_time ();
+  g_atomic_int_set (&is_timed, TRUE);
   return FALSE;
 }
 
 static void
 on_signal (int number)
 {
-  if (is_repeat (number))
+  if (hw_cli_signal_is_repeat (number))
     return;
   if (g_atomic_int_add (&n_received, 1) > 0 && !g_atomic_int_get (&is_watched))
     {

@@ -12,4 +12,7 @@ G_BEGIN_DECLS
  * exit, and only a second signal kills it. Returns: the id of the source. */
 guint hw_cli_watch_stop_signals (GSourceFunc func, gpointer user_data);
 
+/* For a signal handler: whether this signal only repeats the first one. Async-signal-safe. */
+gboolean hw_cli_signal_is_repeat (int number);
+
 G_END_DECLS

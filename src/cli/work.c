@@ -38,6 +38,7 @@
 
 /* Together they leave room for the exit status in a reason of 4096 bytes. */
 #define REASON_ERRORS_MAX 2048
+#define SHORT_LINE_MAX    128
 #define REASON_OUTPUT_MAX 1900
 
 /* At a logout, systemd kills the user's service manager with all its units after 120 s. */
@@ -119,8 +120,8 @@ on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
                 inquiry->work->options->words[0], id);
 }
 
-/* Appends the last lines of @stream (nullable) that fit into @max_bytes, or else the end of its
- * last line. */
+/* Appends the last lines of @stream (nullable) that fit into @max_bytes. A long line keeps its end.
+ */
 static void
 append_last_lines (GString *text, const GString *stream, gsize max_bytes)
 {
@@ -135,7 +136,8 @@ append_last_lines (GString *text, const GString *stream, gsize max_bytes)
       const char *cut = valid + strlen (valid) - max_bytes - 1;
       const char *newline = strchr (cut, '\n');
 
-      start = newline != NULL ? newline + 1 : g_utf8_find_next_char (cut, NULL);
+      start = newline != NULL && newline - cut < SHORT_LINE_MAX ? newline + 1
+                                                                : g_utf8_find_next_char (cut, NULL);
     }
   g_string_append (text, text->len > 0 ? "\n" : "");
   g_string_append (text, start);

@@ -84,7 +84,9 @@ class Lines:
             writer.process.stdin.write(f"line {number}\n")
             writer.process.stdin.flush()
             self.assertEqual(json.loads(reader.wait_lines(number + 1)[number])["data"], f"line {number}")
-        writer.process.send_signal(signal.SIGINT)
+        # A launcher may repeat the signal.
+        for number in signal.SIGSTOP, signal.SIGINT, signal.SIGTERM, signal.SIGCONT:
+            writer.process.send_signal(number)
         self.assertEqual(writer.wait_exit(), 0)
         self.assertEqual(writer.wait_lines(1), ["1-3 3"])
 

@@ -162,6 +162,10 @@ class Session(ProcessCase):
             self.let_go()
             self.wait_for(lambda: not os.path.exists(f"{self.folder}/go"))
 
+    def test_captured_output_has_the_last_lines_of_a_filter(self):
+        worker = self.work("(sleep 0.03; echo last line >&2) &", "--until-empty")
+        worker.wait_error("last line")
+
     def test_failed_jobs_leave_no_descriptor_and_no_process(self):
         def resources():
             pid = worker.process.pid

@@ -82,6 +82,7 @@ class Work(Case):
         both = "seq 100000 109999; seq 200000 209999 >&2"
         self.assertEqual(reason(both), numbers(210000 - 2049 // 7, 209999))
         self.assertEqual(reason(both, "--keep-output"), numbers(110000 - 1901 // 7, 109999) + "\n" + numbers(210000 - 2049 // 7, 209999))
+        self.assertEqual(reason("printf '%03000d\\nDone.' 7 >&2"), "7\nDone.".zfill(2048))
         self.assertEqual(reason("echo only output", "--keep-output"), "only output")
         self.assertEqual(reason("printf '€%.0s' $(seq 5000) >&2"), "€" * (2048 // 3))
         self.assertEqual(reason("head -c 3000 /dev/zero >&2"), "\ufffd" * (2048 // 3))

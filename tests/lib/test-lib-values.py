@@ -30,6 +30,12 @@ class Python(Case):
             '{"v":["2030-01-02","2030-01-02T00:00:00","00000000-0000-0000-0000-000000000001","0.10","/a"]}',
             "Object of type set is not JSON serializable"])
 
+    def test_keys_that_become_the_same_are_refused(self):
+        kept, refused = self.evaluate("Headway.Event(topic='t', data={1: 'a', '2': 'b'}).data",
+                                      "Headway.Event(topic='t', data=[{1: 'a', '1': 'b'}]).data")
+        self.assertEqual(kept, '{"1":"a","2":"b"}')
+        self.assertIn("one of their values would be lost", refused)
+
     def test_a_plausible_wrong_type_is_understood_or_refused(self):
         cases = {
             "Headway.Subscription.new(client, 'b', 'a.*').patterns": "['a.*']",

@@ -14,6 +14,7 @@ import functools
 import itertools
 import json
 import os
+import re
 import signal
 import sys
 import threading
@@ -34,6 +35,7 @@ _GRACE_MS = 20
 _PROMPT_MS = 5
 _REPEAT_SECONDS = 0.5  # in which a further stop signal is the same request
 _CAUSES_MAX = 16
+_CONVERTED_KEY = re.compile(r'[{,]"(-?[0-9][0-9.e+-]*|true|false|null)":')
 
 _Function = Callable[..., Any]
 
@@ -283,9 +285,17 @@ def _to_plain(value: Any) -> Any:
     raise TypeError(f'Object of type {type(value).__name__} is not JSON serializable')
 
 
-def _to_json(data: Any) -> str:
+def _check_keys(pairs: list[tuple[str, Any]]) -> None:
+    if len(dict(pairs)) < len(pairs):
+        raise ValueError("two keys of a dictionary, such as 1 and '1', become the same in JSON, so one of their values would be lost")
+
+
+def _to_json(data: Any, is_published: bool = True) -> str:
     if not isinstance(data, str):
-        return json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_plain)
+        text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_plain)
+        if is_published and _CONVERTED_KEY.search(text):
+            json.loads(text, object_pairs_hook=_check_keys, parse_int=str)
+        return text
     if '\0' in data:
         raise ValueError('JSON text cannot contain a NUL character; write it as \\u0000 inside a string')
     return data
@@ -511,7 +521,7 @@ def _taking_options(method: _Function) -> _Function:
 
 
 def _taking_json(method: _Function) -> _Function:
-    return _raising(lambda self, value: method(self, _to_json(value)))
+    return _raising(lambda self, value: method(self, _to_json(value, is_published=False)))
 
 
 # --- Loops ----------------------------------------------------------------------------------------------------------
