@@ -46,6 +46,9 @@ npm_cases = [
   'Cases.test_largeIntegersKeepTheirDigitsOrWarn',
   'Cases.test_dataThatWouldLoseItsContentIsRefused',
   'Cases.test_guessesNameTheRightWay',
+  'Cases.test_theOptionSignalExcusesOnlyAFailureThatAStopCanCause',
+  'Cases.test_callsWorkWithMockTimers',
+  'Cases.test_aMethodCanBeTheCallbackOfMap',
   'Cases.test_aSharedSignalGivesNoWarning',
   'Cases.test_aClosedConnectionIsNotUsedAfterABlockedEventLoop',
 ]

@@ -104,6 +104,37 @@ export async function stoppingLeavesNoJobLeased(bus) {
   assert.deepEqual(warnings, []);
 }
 
+export async function theOptionSignalExcusesOnlyAFailureThatAStopCanCause(bus) {
+  await fill(bus, [], { attempts: 1 });
+  for (const [state, fail] of [
+    ['failed', thrower(new Error('bad input'))],
+    ['failed', () => sleep(1e6, 0, { signal: AbortSignal.abort() })],
+    ['waiting', (signal) => sleep(1e6, 0, { signal })],
+    ['waiting', (signal) => signal.throwIfAborted()],
+    ['waiting', () => execFileSync('sh', ['-c', 'kill $$'])],
+  ]) {
+    const stop = new AbortController();
+    const ids = [await client.publish(bus, 't', 1)];
+    await client.work(bus, 'g', () => stop.abort() ?? fail(stop.signal), { signal: stop.signal });
+    assert.equal((await client.listJobs(bus, { ids }))[0].state, state, String(fail));
+    await client.cancelJobs(bus, { ids });
+  }
+}
+
+export async function callsWorkWithMockTimers(bus) {
+  const { mock } = await import('node:test');
+  await fill(bus, [1]);
+  // Node.js 18 has them only in its last versions.
+  mock.timers?.enable();
+  assert.equal(await client.cancelJobs(bus, { all: true }), 1);
+  mock.timers?.reset();
+}
+
+export async function aMethodCanBeTheCallbackOfMap(bus) {
+  await Promise.all([bus].map(client.createBus.bind(client)));
+  assert.deepEqual((await Promise.all(['a', 'b'].map(client.publish.bind(client, bus, 't')))).sort(), [1, 2]);
+}
+
 export async function aSignalAbortsCallsAndEndsSubscriptions(bus) {
   const [id] = await fill(bus, [1, 2]);
   const stop = new AbortController();
@@ -275,8 +306,8 @@ export async function anotherServerIsNotTakenForHeadwayd(bus) {
 export async function largeIntegersKeepTheirDigitsOrWarn(bus) {
   const exact = new Client({ bigInt: true, onWarning });
   const texts = { text: ':9007199254740993, "9007199254740993" \\', '9007199254740993': 'key' };
-  const data = { ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n], small: [2 ** 53, 2 ** 60, 0.12345678901234568, 1e300], ...texts };
-  await fill(bus, [texts]);
+  const data = { ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n, 1152921504606847000n], small: [2 ** 53, 1e18, 0.12345678901234568, 1e300], ...texts };
+  await fill(bus, [{ ...texts, number: 2 ** 60 }]);
   await client.history(bus);
   assert.deepEqual(warnings, []);
   await assert.rejects(client.publish(bus, 't', data), /the option bigInt/);

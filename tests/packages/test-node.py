@@ -178,7 +178,9 @@ class Installed(rig.Case):
             import { Client } from 'headway-client';
             const server = createServer().listen(0, '127.0.0.1');
             if (process.env.HAS_LISTENER)
-              process.once('SIGTERM', () => server.close());
+              process.once('SIGTERM', function onSignal() {
+                setTimeout(() => server.close(), 6500);  // longer than a program without a listener gets
+              });
             void new Client().work('q', 'g', () => {});
             console.log('started');""")
         heard, unheard = programs = self.node('host', HAS_LISTENER='1'), self.node('host')

@@ -12,6 +12,7 @@ import logging
 import os
 import pathlib
 import pickle
+import select
 import signal
 import socket
 import ssl
@@ -170,6 +171,8 @@ class Calls(Case):
         self.assertEqual((group['retryMs'], group['timeoutMs']), (3600000, 7200000))
         self.assertEqual(self.client.create_bus('b', storage='durable', keep_seconds=HOUR)['keepSeconds'], 3600)
         self.assertEqual([job['id'] for job in self.client.list_jobs('q', '12')], [12])
+        self.assertEqual([job['id'] for job in self.client.list_jobs('q', [decimal.Decimal(12)])], [12])
+        self.assertEqual(self.refusal(headway.Client(f'http+unix:{self.folder}/none', retry_for=False).values, 'b').code, 'unavailable')
         self.assertEqual((self.client.cancel_jobs('q', '12'), self.job(1)['state'], self.job(12)['state']), (1, 'waiting', 'cancelled'))
         tomorrow = datetime.date.today() + 48 * HOUR
         moments = time.time() - 60, time.time() + 60, tomorrow
@@ -195,6 +198,15 @@ class Calls(Case):
 
         self.queue(1, 2)
         self.assertEqual((asyncio.run(main()), self.client.cancel_jobs('q', 2)), (1, 1))
+
+    def test_connections_are_checked_without_poll(self):
+        self.queue(1, 2)
+        client = self.enterContext(headway.Client(retry_for=0))
+        with unittest.mock.patch.dict(vars(select)):
+            del select.poll  # as eventlet does
+            self.assertEqual((len(client.list_jobs('q')), client.cancel_jobs('q', 1)), (2, 1))
+            self.daemon.restart()
+            self.assertEqual(client.cancel_jobs('q', 2), 1)
 
     def test_a_handler_can_be_tested_with_a_job(self):
         job = headway.Job(data={'at': datetime.date(2026, 1, 2)}, topic='a.b', attempt=2)
@@ -365,6 +377,50 @@ asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")]
         program.process.terminate()
         self.assertEqual((program.wait_exit(), self.job(1)['state']), (7, 'done'))
 
+    def test_it_also_lets_the_jobs_of_all_workers_of_a_loop_finish(self):
+        self.queue(1)
+        program = self.start("""
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))
+async def handle(job):
+    print('started')
+    await asyncio.sleep(1)
+async def main():
+    await asyncio.gather(headway.AsyncClient().work('q', 'g', handle), headway.AsyncClient().work('idle', 'g', handle))
+asyncio.run(main())""")
+        program.wait_lines(1)
+        program.process.terminate()
+        self.assertEqual((program.wait_exit(), self.job(1)['state']), (7, 'done'))
+
+    def test_a_repeat_that_waits_for_the_interpreter_lock_is_the_same_request(self):
+        self.queue(1, 2)
+        for number, call in enumerate(["headway.Client().work('q', 'g', handle)",
+                                       "asyncio.run(headway.AsyncClient().work('q', 'g', handle_async))"], 1):
+            # The functions of a PyDLL keep the lock.
+            program = self.start(f"""
+import ctypes, os
+def handle(job):
+    os.kill(os.getpid(), signal.SIGTERM)
+    time.sleep(0.1)
+    ctypes.PyDLL(None).system(b'kill %d; sleep 0.7' % os.getpid())
+async def handle_async(job):
+    handle(job)
+{call}""")
+            self.assertEqual((program.wait_exit(), self.job(number)['state']), (0, 'done'))
+
+    def test_a_second_signal_ends_a_blocked_event_loop(self):
+        self.queue(1)
+        program = self.start("""
+async def handle(job):
+    print('started')
+    time.sleep(1000)
+asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")
+        program.wait_lines(1)
+        program.process.terminate()
+        program.wait_error('waiting for 1 running job')
+        time.sleep(1)
+        program.process.terminate()
+        self.assertEqual(program.wait_exit(), -signal.SIGTERM)
+
     def test_a_signal_handler_that_is_installed_meanwhile_stays(self):
         self.queue(1)
         program = self.start("""
@@ -444,6 +500,26 @@ class Workers(Case):
         self.assertRaisesRegex(TypeError, 'AsyncClient', self.client.work, 'q', 'g', lambda job: asyncio.sleep(0))
         self.assertRaisesRegex(TypeError, 'use Client', asyncio.run, headway.AsyncClient().work('q', 'g', lambda job: 1))
         self.assertEqual([job['state'] for job in self.client.list_jobs('q')], ['retrying', 'retrying', 'waiting'])
+
+    def test_stop_excuses_only_a_failure_that_a_stop_can_cause(self):
+        def handle(job):
+            stop.set()
+            raise error
+
+        async def handle_async(job):
+            handle(job)
+
+        timeout = TimeoutError()
+        timeout.__cause__ = asyncio.CancelledError()  # as from asyncio.timeout()
+        self.queue(attempts=1)
+        for error, state in [(ValueError(), 'failed'), (timeout, 'failed'), (concurrent.futures.CancelledError(), 'waiting'),
+                             (subprocess.CalledProcessError(-signal.SIGINT, 'sleep'), 'waiting')]:
+            for work in (lambda: self.client.work('q', 'g', handle, stop=stop),
+                         lambda: asyncio.run(headway.AsyncClient().work('q', 'g', handle_async, stop=stop))):
+                stop, number = threading.Event(), self.client.publish('q', 't')
+                work()
+                self.assertEqual(self.job(number)['state'], state, repr(error))
+                self.client.cancel_jobs('q', number)
 
     def test_cancelling_a_worker_releases_its_jobs(self):
         async def main():

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The public interface. Each method builds a request and says whether it may be repeated. Options that
 // headwayd knows are passed on unchanged, so that it is the one place where they are checked.
+/* eslint-disable prefer-rest-params -- Rest parameters would become part of the declarations of the methods. */
 import { randomUUID } from 'node:crypto';
 
 import { busPath, checkList, completeEvent, formatTime, groupPath, joinList, toEpochMs, withQuery } from './encoding.js';
@@ -88,7 +89,7 @@ export class Client {
 
   /** Publishes an event once, even if the request has to be repeated, and returns its id. */
   async publish<T = unknown>(bus: string, topic: string, data: T, publishOptions: PublishOptions = {}): Promise<number> {
-    const { key, signal, ...options } = checkOptions(publishOptions);
+    const { key, signal, ...options } = checkOptions(publishOptions, arguments);
     if (['delayMs', 'at', 'everyMs'].some((name) => name in options))
       throw new HeadwayError('invalid_option', 'a scheduled event has no id yet; use schedule() instead of publish()');
     return (await this.#publish(bus, checkData({ ...options, topic, data }), key, signal)).id;
@@ -98,7 +99,7 @@ export class Client {
   publishMany<T = unknown>(bus: string, events: Iterable<NewEvent<T>>, options?: KeyOptions): Promise<number[]>;
   publishMany(bus: string, events: Iterable<NewEvent>, options?: KeyOptions): Promise<number[]>;
   async publishMany(bus: string, events: Iterable<NewEvent>, options: KeyOptions = {}): Promise<number[]> {
-    const { key, signal, ...rest } = checkOptions(options);
+    const { key, signal, ...rest } = checkOptions(options, arguments);
     refuseUnknown(rest);
     if (typeof events !== 'object' || events === null || !(Symbol.iterator in events))
       throw new HeadwayError('invalid_option', 'the events must be an array of objects with a topic and data');
@@ -124,7 +125,7 @@ export class Client {
 
   /** Lists the scheduled events, soonest first, or those that were refused when they were due. */
   async listScheduled<T = Data>(bus: string, options: Limit & Abortable & { state?: 'refused' } = {}): Promise<ScheduledEvent<T>[]> {
-    const { limit, signal, ...query } = checkOptions(options);
+    const { limit, signal, ...query } = checkOptions(options, arguments);
     const events: ScheduledEvent<T>[] = await this.#list(`${busPath(bus)}/scheduled`, 'events', query, { limit, signal });
     events.forEach(({ event }) => completeEvent(event));
     return events;
@@ -132,7 +133,7 @@ export class Client {
 
   /** Returns whether an event with this key was waiting. */
   async cancelScheduled(bus: string, key: string, options: Abortable & { state?: 'refused' } = {}): Promise<boolean> {
-    const { signal, ...query } = checkOptions(options);
+    const { signal, ...query } = checkOptions(options, arguments);
     return (await this.#json('DELETE', `${busPath(bus)}/scheduled`, { query: { ...query, key }, signal })).count > 0;
   }
 
@@ -147,7 +148,7 @@ export class Client {
 
   /** The stored events of a bus, oldest first. */
   async history<T = Data>(bus: string, options: HistoryOptions = {}): Promise<ReceivedEvent<T>[]> {
-    const { limit = Infinity, ...selection } = checkOptions(options);
+    const { limit = Infinity, ...selection } = checkOptions(options, arguments);
     const stream = this.#stream<T>(bus, selection, { follows: false, tracksValues: false });
     checkRange('limit', limit, 1);
     // A stream would take a missing bus for an empty one.
@@ -162,7 +163,7 @@ export class Client {
 
   /** The retained value of each topic. */
   async values<T = Data>(bus: string, options: Filter = {}): Promise<Record<string, T>> {
-    const { topics, types, signal, ...rest } = checkOptions(options);
+    const { topics, types, signal, ...rest } = checkOptions(options, arguments);
     refuseUnknown(rest);
     const query = { topic: checkList('topics', topics), types: joinList('types', types) };
     const events = await this.#json<Event<T>[]>('GET', `${busPath(bus)}/values`, { query, signal });
@@ -171,20 +172,20 @@ export class Client {
 
   /** Returns a ticket with which the web pages of `origin` can read the bus. */
   async createTicket(bus: string, origin: string, ticketOptions: TicketOptions = {}): Promise<string> {
-    const { signal, ...options } = checkOptions(ticketOptions);
+    const { signal, ...options } = checkOptions(ticketOptions, arguments);
     const body = this.#transport.codec.encode('the options', { ...options, bus, origin });
     return (await this.#call({ method: 'POST', path: '/tickets', body, signal }, 'read')).ticket;
   }
 
   /** Creates a bus, unless it exists with these options. A `queue` is durable, and never drops a job. */
   async createBus(bus: string, busOptions: BusOptions & Abortable & { queue?: boolean } = {}): Promise<BusInfo> {
-    const { queue, signal, ...options } = checkOptions(busOptions);
+    const { queue, signal, ...options } = checkOptions(busOptions, arguments);
     return this.#json('PUT', busPath(bus), { body: { ...queue && QUEUE, ...options }, signal });
   }
 
   /** Creates a consumer group, or changes the options of an existing one. */
   async createGroup(bus: string, group: string, options: GroupOptions & Abortable = {}): Promise<GroupInfo> {
-    const { signal, ...body } = checkOptions(options);
+    const { signal, ...body } = checkOptions(options, arguments);
     return this.#json('PUT', groupPath(bus, group), { body, signal });
   }
 

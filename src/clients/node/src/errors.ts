@@ -102,7 +102,10 @@ export function checkRange(name: string, value: number, least: number, most = In
 }
 
 /** @internal Destructuring would accept a number or a string, and find no option in it. */
-export function checkOptions<O>(options: O): O {
+export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
+  // As the callback of map() or forEach(), a method gets an index and the array as the last of all its arguments.
+  if (typeof options === 'number' && Array.isArray(all[all.length - 1]))
+    return {} as O;
   const refuse = (message: string) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
     throw refuse(`expected an object with options, not ${options === null ? null : typeof options}`);

@@ -54,6 +54,16 @@ export function describe(thrown: unknown): string {
   return text.replace(/[\0\p{Surrogate}]/gu, '\ufffd');
 }
 
+/** Whether `signal` has aborted an operation of the handler. Another AbortError may come from a timeout. */
+export function tellsOfAbort(thrown: unknown, signal: AbortSignal): boolean {
+  try {
+    const causes = withCauses(thrown);
+    return causes.includes(signal.reason) && causes.filter(isError).some(({ name }) => name === 'AbortError');
+  } catch {
+    return false;
+  }
+}
+
 /** Whether a program that the handler has started was ended by a signal that may be on its way to the worker too. */
 export function tellsOfStopSignal(thrown: unknown): boolean {
   try {

@@ -2,7 +2,7 @@
 // Runs a handler, and turns whatever it returns or throws into an outcome that headwayd accepts.
 import { completeEvent } from './encoding.js';
 import { type HeadwayError, PermanentFailure, Retry } from './errors.js';
-import { describe, isDeliberate, tellsOfStopSignal } from './failures.js';
+import { describe, isDeliberate, tellsOfAbort, tellsOfStopSignal } from './failures.js';
 import type { Codec } from './json.js';
 import type { Outcome } from './outbox.js';
 import { pollEvents, sleep } from './retry.js';
@@ -26,6 +26,8 @@ export interface Workplace {
   warn: Warn;
   /** Aborted when the worker is asked to stop. */
   stopRequest: AbortSignal;
+  /** The option of work(). */
+  signal?: AbortSignal;
 }
 
 /** One attempt at a job, from its take to its outcome. */
@@ -85,7 +87,7 @@ export class Attempt {
 
   async #judge(error: unknown, hasReturned: boolean): Promise<Outcome['nack']> {
     const { id, attempt } = this.#job;
-    const { warn, stopRequest } = this.#workplace;
+    const { warn, stopRequest, signal } = this.#workplace;
     const reason = describe(error);
     // The work is done, and another attempt would repeat it only to get the same result.
     if (hasReturned || error instanceof PermanentFailure) {
@@ -99,7 +101,8 @@ export class Attempt {
     // The signal that stops the worker may have ended a program of the handler too.
     if (!isDeliberate(error)) {
       await (tellsOfStopSignal(error) ? sleep(SIGNAL_GRACE_MS, stopRequest) : pollEvents());
-      if (stopRequest.aborted) {
+      // A handler can abort the option itself, and a job whose every failure was then excused would never leave the queue.
+      if (stopRequest.aborted && (!signal || tellsOfAbort(error, signal) || tellsOfStopSignal(error))) {
         warn(`job ${id} is returned without losing an attempt, because it failed during a stop: ${reason}`);
         return { release: true };
       }

@@ -120,7 +120,10 @@ export class Codec {
       return value;
     let rounded: string | undefined;
     const marked = text.replace(STRING_OR_NUMBER, (token) => {
-      if (!/^-?\d{16,}$/.test(token) || String(Number(token)) === token)
+      if (!/^-?\d{16,}$/.test(token))
+        return token;
+      // A number can be printed with the same digits and still have another value.
+      if (String(Number(token)) === token && (!this.#hasBigInt || BigInt(Number(token)) === BigInt(token)))
         return token;
       rounded ??= token;
       return `"${MARK}${token}"`;

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Decides which failures are worth another attempt and when, so that calls, subscriptions and workers
 // treat a struggling server alike.
+import timers from 'node:timers';
+
 import { onAbort } from './abort.js';
 import { hasCode, HeadwayError } from './errors.js';
 
+/** The fake timers of a test replace it, both in the module and as a global, and calls must not wait for them. */
+const { setImmediate } = timers;
 const BACKOFF_MIN_MS = 100;
 const BACKOFF_MAX_MS = 3000;
 /** A longer timer would fire at once. */

@@ -6,6 +6,8 @@ import { pollEvents, sleep } from './retry.js';
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 /** A further signal within this time is the same request. Launchers pass on a signal that the process has also got directly. */
 const REPEAT_WINDOW_MS = 500;
+/** Marks the listener of each copy of this package, such as the imported and the required one. */
+const OWN = Symbol.for('headway.stopListener');
 
 /** The workers of the process share one listener, so that each of them sees the same first signal. */
 const watchers = new Set<() => void>();
@@ -16,7 +18,7 @@ let isHostListening = false;
 
 function onSignal(name: NodeJS.Signals): void {
   if (repeatWindow === undefined) {
-    isHostListening = process.listeners(name).some((listener) => listener.name !== onSignal.name);
+    isHostListening = process.listeners(name).some((listener) => !(OWN in listener));
     // If the event loop is blocked, the repeat waits behind the timer.
     repeatWindow = sleep(REPEAT_WINDOW_MS).then(pollEvents).then(() => {
       isForceable = true;
@@ -29,6 +31,7 @@ function onSignal(name: NodeJS.Signals): void {
     process.exit(128 + constants.signals[name]);
   }
 }
+Object.assign(onSignal, { [OWN]: true });
 
 /**
  * Calls `stop` at the first SIGTERM or SIGINT, and ends the process at the second. Returns a function that undoes this,

@@ -99,7 +99,7 @@ export class Worker {
     onAbort(this.#end.signal, () => this.#fast.close());
     this.#setup = { ...setup, options };
     this.#path = groupPath(setup.bus, setup.group);
-    this.#workplace = { handler, codec: transport.codec, warn: setup.warn, stopRequest: this.#stopRequest.signal };
+    this.#workplace = { handler, codec: transport.codec, warn: setup.warn, stopRequest: this.#stopRequest.signal, signal };
     this.#canHangUp = 'socketPath' in transport.address.target;
     this.#concurrency = Math.floor(checkRange('concurrency', concurrency, 1, 65_536));
     this.#leaseMs = Math.ceil(checkRange('leaseMs', leaseMs, 1, 86_400_000));

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import decimal
 import math
 import operator
 import re
@@ -53,13 +54,13 @@ def to_list(names: Names) -> list[str] | None:
 
 
 def to_ids(ids: Ids) -> list[int] | None:
-    """Digits in a string, as from a URL or a command line, are one id."""
+    """Digits in a string, as from a URL or a command line, are one id. So is a Decimal, as from a database."""
     if ids is None:
         return None
     numbers = []
     given: Any = ids
     for item in given if isinstance(given, Iterable) and not isinstance(given, (str, bytes, bytearray)) else [given]:
-        if isinstance(item, str) and re.fullmatch(r'[0-9]{1,20}', item):
+        if isinstance(item, (str, decimal.Decimal)) and re.fullmatch(r'[0-9]{1,20}', str(item)):
             numbers.append(int(item))
         elif isinstance(item, bool) or not hasattr(item, '__index__'):
             raise TypeError(f'an id is {item!r:.80}; expected the number that publish() has returned')

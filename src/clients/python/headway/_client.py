@@ -33,7 +33,7 @@ class _Settings:
     def __init__(self, address: str | None, token: str | None, ca_file: str | os.PathLike[str] | None, retry_for: Duration,
                  timeout: Duration | None) -> None:
         self.endpoint = Endpoint(address, token, ca_file)
-        self.retry_for = to_ms('retry_for', retry_for) / 1000
+        self.retry_for = to_ms('retry_for', int(retry_for) if isinstance(retry_for, bool) else retry_for) / 1000
         self.timeout = math.inf if timeout is None or timeout == math.inf else to_ms('timeout', timeout) / 1000
         if self.timeout == 0:
             raise ValueError('timeout is 0; expected more than 0 seconds, or None for no limit')

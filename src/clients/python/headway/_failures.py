@@ -2,6 +2,8 @@
 """What the exception of a handler means for its job."""
 from __future__ import annotations
 
+import asyncio
+import concurrent.futures
 import signal
 import subprocess
 import traceback
@@ -36,6 +38,11 @@ def _with_causes(error: BaseException) -> list[BaseException]:
 def tells_of_stop_signal(error: BaseException) -> bool:
     """Whether a program that the handler has started was ended by a signal that may be on its way to the worker too."""
     return any(isinstance(cause, subprocess.CalledProcessError) and cause.returncode in _STOP_STATUSES for cause in _with_causes(error))
+
+
+def is_interruption(error: BaseException) -> bool:
+    """A cancellation among the causes does not count, because the timeouts of asyncio have one."""
+    return isinstance(error, (asyncio.CancelledError, concurrent.futures.CancelledError)) or tells_of_stop_signal(error)
 
 
 def _describe(error: BaseException) -> str:

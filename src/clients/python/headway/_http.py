@@ -99,6 +99,15 @@ class _Exchange:
         """The connection owns the socket."""
 
 
+def _is_readable(opened: socket.socket) -> bool:
+    """select() cannot take a descriptor above 1023, but eventlet removes poll()."""
+    if not hasattr(select, 'poll'):
+        return bool(select.select([opened], [], [], 0)[0])
+    poller = select.poll()
+    poller.register(opened, select.POLLIN)
+    return bool(poller.poll(0))
+
+
 class DirectConnection(Connection):
     def __init__(self, endpoint: Endpoint) -> None:
         super().__init__(endpoint)
@@ -130,9 +139,7 @@ class DirectConnection(Connection):
     def _find_socket(self, request: Request) -> socket.socket:
         if self.socket is not None:
             # An idle connection becomes readable only when the other side closes it.
-            poller = select.poll()
-            poller.register(self.socket, select.POLLIN)
-            if time.monotonic() - self.used_at < IDLE_MAX and not poller.poll(0):
+            if time.monotonic() - self.used_at < IDLE_MAX and not _is_readable(self.socket):
                 return self.socket
             self.close()
         try:

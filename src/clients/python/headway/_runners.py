@@ -115,7 +115,7 @@ class Threads:
         try:
             for _ in range(self.worker.concurrency):
                 self._add_thread()
-            with signals.stopping(self.worker, is_blocking=True):
+            with signals.stopping(self.worker):
                 try:
                     self.worker.run()
                 finally:

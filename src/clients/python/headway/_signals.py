@@ -2,6 +2,7 @@
 """SIGTERM and SIGINT, which exist once per process, however many workers share its event loop."""
 from __future__ import annotations
 
+import _thread
 import contextlib
 import os
 import signal
@@ -15,6 +16,8 @@ from ._worker import Worker
 STOP_SIGNALS: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
 # Seconds in which a further signal is the same request. Launchers pass on a signal that the process has also got directly.
 REPEAT_WINDOW = 0.5
+# So many times, at the end of that window, the main thread is offered the interpreter lock for so many seconds.
+TURNS, TURN = 5, 0.02
 
 
 def _is_own_handler_of_host(handler: Any) -> bool:
@@ -26,10 +29,11 @@ def _is_own_handler_of_host(handler: Any) -> bool:
 class _Signals:
     def __init__(self) -> None:
         self.workers: list[Worker] = []
-        self.blocking: Worker | None = None  # the one that runs in the main thread
+        self.raised: BaseException | None = None  # by the handler of the host, such as SystemExit
         self.previous: dict[int, Any] = {}
         self.pid = 0
         self.came_at: float | None = None
+        self.closed: float | None = None  # equals `came_at` when no repeat can be pending any more
 
     def _handle(self, number: int, frame: FrameType | None) -> None:
         previous = self.previous[number]
@@ -41,38 +45,53 @@ class _Signals:
             elif _is_own_handler_of_host(previous):
                 previous(number, frame)
         # A process that a handler has forked inherits this function, and must still be able to be terminated.
-        elif self.pid != os.getpid() or (self.came_at is not None and not self.window_left()):
+        elif self.pid != os.getpid() or (self.came_at is not None and self.closed == self.came_at and not self.window_left()):
             signal.signal(number, signal.SIG_DFL)
             signal.raise_signal(number)
             os._exit(128 + number)  # the first process of a container is immune to the default action
         elif self.came_at is None:
-            self.came_at = time.monotonic()
+            self._open_window()
             for worker in self.workers:
                 worker.request_stop(by_signal=True)
             if _is_own_handler_of_host(previous):
                 try:
                     previous(number, frame)
                 except BaseException as error:
-                    if self.blocking is None:
-                        raise
-                    self.blocking.fail(error)  # such as SystemExit, which work() raises when the jobs have finished
-                finally:
-                    self.came_at = time.monotonic()
+                    self.raised = error
+                self._open_window()
+        elif not self.window_left():
+            self.closed = self.came_at
+
+    def _open_window(self) -> None:
+        self.came_at = time.monotonic()
+        # threading.Thread would take locks, which a signal handler must not.
+        with contextlib.suppress(RuntimeError):  # without a thread, the next signal closes the window
+            _thread.start_new_thread(self._close_window, (self.came_at,))
+
+    def _close_window(self, came_at: float) -> None:
+        """A repeat waits while a job holds the interpreter lock, so the time at which it is handled says too little.
+
+        The main thread cannot be asked to close the window, because a job may block its event loop for good.
+        """
+        time.sleep(REPEAT_WINDOW - TURNS * TURN)
+        for _ in range(TURNS):
+            time.sleep(TURN)
+        if self.came_at == came_at:
+            self.closed = came_at
 
     def window_left(self) -> float:
         """A worker stays for this long. Otherwise the repeat of its signal would kill the program while that cleans up."""
         return 0 if self.came_at is None else max(self.came_at + REPEAT_WINDOW - time.monotonic(), 0)
 
     @contextlib.contextmanager
-    def stopping(self, worker: Worker, is_blocking: bool = False) -> Iterator[None]:
+    def stopping(self, worker: Worker) -> Iterator[None]:
         if worker.flag is not None or threading.current_thread() is not threading.main_thread():
             yield
             return
         is_first = not self.workers or self.pid != os.getpid()
         if is_first:
-            self.workers, self.pid, self.came_at = [], os.getpid(), None
+            self.workers, self.pid, self.came_at, self.raised = [], os.getpid(), None, None
         self.workers.append(worker)
-        self.blocking = worker if is_blocking else None
         try:
             for number in STOP_SIGNALS if is_first else ():
                 if (previous := signal.getsignal(number)) != self._handle:
@@ -82,11 +101,13 @@ class _Signals:
                 worker.request_stop()
             yield
         finally:
-            self.blocking = None
             self.workers.remove(worker)
             for number, previous in () if self.workers else self.previous.items():
                 if signal.getsignal(number) == self._handle:
                     signal.signal(number, previous)
+            # Any earlier, it would end the event loop under the jobs of another worker.
+            if not self.workers and self.raised is not None:
+                raise self.raised
 
 
 signals = _Signals()

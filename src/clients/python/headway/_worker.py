@@ -30,7 +30,7 @@ from typing import Any, Callable, Protocol
 from . import _calls
 from ._arguments import check_flag, to_options
 from ._endpoint import Endpoint
-from ._failures import is_deliberate, to_nack
+from ._failures import is_deliberate, is_interruption, to_nack
 from ._http import Connection, connect
 from ._protocol import Backoff, Request, bus_path, carry_out, fetch, is_temporary, with_retries
 from ._types import Duration, Error, Job, Json, PermanentFailure, Retry, decode, encode, find_loss, log, to_event, to_ms
@@ -193,8 +193,9 @@ class Worker:
     def _judge(self, job: Job, error: BaseException) -> Json:
         """Returns the members of a nack."""
         members = to_nack(error)
-        # The signal that stops the worker may have ended a program of the handler too.
-        if self.is_stop_requested() and not is_deliberate(error):
+        # The signal that stops the worker may have ended a program of the handler too. A handler can set the flag
+        # itself, and a job whose every failure was then excused would never leave the queue.
+        if not is_deliberate(error) and (self.has_request or (self.is_stop_requested() and is_interruption(error))):
             if not job.cancelled.is_set():
                 log.warning('job %d is returned without losing an attempt, because it failed during a stop: %s', job.id, members['reason'])
             return {'release': True}
