@@ -306,7 +306,8 @@ export async function anotherServerIsNotTakenForHeadwayd(bus) {
 export async function largeIntegersKeepTheirDigitsOrWarn(bus) {
   const exact = new Client({ bigInt: true, onWarning });
   const texts = { text: ':9007199254740993, "9007199254740993" \\', '9007199254740993': 'key' };
-  const data = { ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n, 1152921504606847000n], small: [2 ** 53, 1e18, 0.12345678901234568, 1e300], ...texts };
+  const data = { ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n, 1152921504606847000n, 2n ** 53n, 10n ** 18n],
+    small: [2 ** 53 - 1, 0.12345678901234568, 1e300], ...texts };
   await fill(bus, [{ ...texts, number: 2 ** 60 }]);
   await client.history(bus);
   assert.deepEqual(warnings, []);
@@ -342,6 +343,7 @@ export async function dataThatWouldLoseItsContentIsRefused(bus) {
 }
 
 export async function guessesNameTheRightWay(bus) {
+  await assert.rejects(client.publish(bus, { a: 1 }), /topic comes before the data/);
   await fill(bus, [1]);
   for (const [message, call] of [
     [/use timeoutMs/, () => client.work(bus, 'g', () => {}, { timeout: 30 })],
@@ -379,9 +381,12 @@ export async function aReasonHasEachCauseOnce(bus) {
   const circle = new Error('circle');
   circle.cause = new Error('back', { cause: circle });
   const quoted = new Error('cannot load: no file', { cause: new Error('no file') });
-  const jobs = await outcomesOf(bus, [circle, quoted, new PermanentFailure('no', { cause: { status: 404 } })].map(thrower));
+  const members = Array.from({ length: 20 }, (_, index) => new Error(`host ${20 - index}`));
+  const jobs = await outcomesOf(bus,
+    [circle, quoted, new PermanentFailure('no', { cause: { status: 404 } }), new AggregateError(members, 'all')].map(thrower));
   assert.deepEqual(jobs.map((job) => job.reason),
-    ['Error: circle; caused by Error: back', 'Error: cannot load: no file', 'no; caused by { status: 404 }']);
+    ['Error: circle; caused by Error: back', 'Error: cannot load: no file', 'no; caused by { status: 404 }',
+      ['AggregateError: all', ...members].join('; caused by ')]);
 }
 
 export async function aSharedSignalGivesNoWarning(bus) {

@@ -224,6 +224,8 @@ class Calls(Case):
             (headway.Error, 'bus name', lambda: client.publish('..', 't')),
             (headway.Error, 'group name', lambda: client.work('b', 'g/take', print)),
             (headway.Error, 'attemps', lambda: client.work('b', 'g', print, attemps=3)),
+            (headway.Error, 'use attempts', lambda: client.work('b', 'g', print, max_attempts=5)),
+            (headway.Error, 'topic comes before the data', lambda: client.publish('b', {'a': 1})),
             (TypeError, 'topic, data', lambda: client.publish_many('b', ['ab'])),
             (TypeError, 'need a key', lambda: client.schedule('b', 't', every=5)),
             (ValueError, 'negative', lambda: client.schedule('b', 't', delay=-1)),
@@ -369,6 +371,61 @@ asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")]
             self.assertEqual(program.wait_exit(), 0, program.err)
             self.assertRegex('\n'.join(program.err), r'(?s)is abandoned.*in (<lambda>|handle\n.*in sleep)[^\n]*(\n    .*)?$')
 
+    def test_a_hung_thread_of_a_handler_is_abandoned(self):
+        self.queue(0, 1, attempts=1, timeout_ms=500)
+        program = self.start("""
+import concurrent.futures, os
+def hang():
+    time.sleep(1000)
+async def handle(job):
+    call = asyncio.to_thread(hang)
+    await (asyncio.gather(call) if job.data else call)
+async def main():
+    asyncio.get_running_loop().set_default_executor(concurrent.futures.ThreadPoolExecutor(2))
+    try:
+        await headway.AsyncClient().work('q', 'g', handle, concurrency=2)
+    except headway.Error as error:
+        print(error.code)
+        os._exit(1)
+asyncio.run(main())""")
+        program.wait_error('job 1 has timed out or lost its lease')
+        self.assertEqual((program.wait_exit(), program.out), (1, ['handlers_stuck']))
+        self.assertRegex('\n'.join(program.err), r'(?s)(is abandoned.*in hang.*){2}cannot exit')
+
+    def test_closing_the_client_waits_for_a_worker_that_is_stopping(self):
+        self.queue(1)
+        program = self.start("""
+import os
+async def handle(job):
+    os.kill(os.getpid(), signal.SIGTERM)
+    await asyncio.sleep(0.3)
+    await asyncio.create_task(client.close())
+async def main():
+    stop = asyncio.Event()
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
+    async with client:
+        task = asyncio.create_task(client.work('q', 'g', handle))
+        await stop.wait()
+    os._exit(0 if task.done() else 1)
+client = headway.AsyncClient()
+asyncio.run(main())""")
+        self.assertEqual((program.wait_exit(), self.job(1)['state']), (0, 'done'))
+
+    def test_a_program_that_runs_on_after_a_signal_is_told(self):
+        self.queue(1, 2)
+        text = """
+import os
+async def handle(job):
+    os.kill(os.getpid(), signal.SIGTERM)
+    await asyncio.sleep(0.1)
+async def main():
+    await headway.AsyncClient().work('q', 'g', handle)
+    await asyncio.sleep(6)
+asyncio.run(main())"""
+        programs = [self.start(text), self.start(f'signal.signal(signal.SIGTERM, lambda *_: None){text}')]
+        self.assertEqual([(program.wait_exit(), 'the program runs on' in ''.join(program.err)) for program in programs],
+                         [(0, True), (0, False)])
+
     def test_a_host_that_exits_in_its_handler_lets_the_job_finish(self):
         self.queue(1)
         program = self.start("signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n"
@@ -460,6 +517,20 @@ class Workers(Case):
         self.assertEqual([self.job(number)['reason'] for number in range(1, 5)],
                          ['no' + causes, 'ValueError: no' + causes, 'ValueError: no', 'no'])
 
+    def test_a_final_failure_is_logged_with_the_errors_of_its_program(self):
+        def handle(job):
+            try:
+                subprocess.run('seq 10000 >&2; exit 3', shell=True, check=True, capture_output=True, text=job.data)
+            except subprocess.CalledProcessError as error:
+                raise headway.PermanentFailure('no') from error
+
+        self.queue(True, False)
+        with self.assertLogs('headway') as logs:
+            self.client.work('q', 'g', handle, until_empty=True)
+        self.assertIn('job 1 failed and will not be retried: no', logs.output[0])
+        for number in 1, 2:
+            self.assertRegex(self.job(number)['reason'], r'(?s)exit status 3.{1000,2100}9999\s10000$')
+
     def test_a_refused_result_fails_only_its_own_job(self):
         deep = []
         for _ in range(600):
@@ -496,10 +567,11 @@ class Workers(Case):
         self.assertEqual(signal.getsignal(signal.SIGTERM), before)
 
     def test_the_wrong_kind_of_handler_ends_the_worker(self):
-        self.queue(1, 2, 3, retry_ms=60000)
+        calls = []
+        self.queue(1, 2, 3, attempts=1)
         self.assertRaisesRegex(TypeError, 'AsyncClient', self.client.work, 'q', 'g', lambda job: asyncio.sleep(0))
-        self.assertRaisesRegex(TypeError, 'use Client', asyncio.run, headway.AsyncClient().work('q', 'g', lambda job: 1))
-        self.assertEqual([job['state'] for job in self.client.list_jobs('q')], ['retrying', 'retrying', 'waiting'])
+        self.assertRaisesRegex(TypeError, 'use Client', asyncio.run, headway.AsyncClient().work('q', 'g', calls.append, concurrency=3))
+        self.assertEqual(([job['state'] for job in self.client.list_jobs('q')], len(calls)), (['waiting'] * 3, 1))
 
     def test_stop_excuses_only_a_failure_that_a_stop_can_cause(self):
         def handle(job):
@@ -538,6 +610,24 @@ class Workers(Case):
         self.queue(1, attempts=1)
         self.assertTrue(asyncio.run(main()))
         self.assertEqual(self.job(1)['state'], 'waiting')
+
+    def test_a_worker_outlives_its_client_and_the_end_of_the_loop_releases_its_jobs(self):
+        async def main():
+            started = asyncio.Semaphore(0)
+
+            async def handle(job):
+                started.release()
+                await asyncio.Event().wait()
+
+            async with headway.AsyncClient() as client:
+                task = asyncio.create_task(client.work('q', 'g', handle, concurrency=50))
+                for _ in range(50):
+                    await started.acquire()
+            return task.done()
+
+        self.queue(*range(50), attempts=1)
+        self.assertFalse(asyncio.run(main()))
+        self.assertEqual([job['state'] for job in self.client.list_jobs('q')], ['waiting'] * 50)
 
     def test_one_signal_stops_all_workers_of_a_loop(self):
         async def handle(job):

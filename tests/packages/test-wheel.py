@@ -65,6 +65,12 @@ class Wheel(Installed):
         self.run_examples()
         self.run_examples('https')
         self.execute(self.python, '-m', 'unittest', 'test_handler.py', 'test_queue.py')
+        self.execute(self.python, '-c', '''import asyncio, headway, lifespan
+async def main():
+    async with lifespan.lifespan(None), headway.AsyncClient() as client:
+        await client.create_bus('mail', queue=True)
+        assert await client.wait('mail', await client.publish('mail', 't'), timeout=30) == 'sent'
+asyncio.run(main())''')
 
 
 class Elsewhere(Installed):

@@ -29,7 +29,9 @@ const PAGE_MAX = 1000;
 const IDS_MAX = 300;
 const LONG_POLL = /^\/presences\/|\/take(\?|$)|[?&]wait=/;
 
-function checkData<E extends { data: unknown }>(event: E): E {
+function checkData<E extends { topic: unknown, data: unknown }>(event: E): E {
+  if (typeof event?.topic === 'object' && event.data === undefined)
+    throw new HeadwayError('invalid_json', 'the topic or the data is missing; the topic comes before the data, as in publish(bus, topic, data)');
   if (['undefined', 'function', 'symbol'].includes(typeof event?.data))
     throw new HeadwayError('invalid_json', `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`);
   return event;

@@ -7,7 +7,8 @@ import { PermanentFailure, Retry } from './errors.js';
 
 /** headwayd keeps 4096 bytes. */
 const REASON_CHARACTERS_MAX = 4096;
-const CAUSES_MAX = 16;
+/** More would not fit into a reason. */
+const CAUSES_MAX = 256;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 export function isDeliberate(thrown: unknown): thrown is Error {
@@ -18,12 +19,15 @@ function isError(value: unknown): value is Error & Record<string, unknown> {
   return value instanceof Error || types.isNativeError(value);
 }
 
+function membersOf(value: unknown): unknown[] {
+  return value instanceof AggregateError && Array.isArray(value.errors) ? value.errors : [];
+}
+
 /** `thrown`, its chain of causes, and the members of any AggregateError among them. */
 function withCauses(thrown: unknown): unknown[] {
   const found = new Set([thrown]);
   for (const value of found) {
-    const members = value instanceof AggregateError && Array.isArray(value.errors) ? value.errors : [];
-    for (const cause of isError(value) ? [...members, value.cause] : []) {
+    for (const cause of isError(value) ? [...membersOf(value), value.cause] : []) {
       if (cause !== undefined && found.size < CAUSES_MAX)
         found.add(cause);
     }
@@ -41,9 +45,12 @@ function describeOne(value: unknown): string {
 export function describe(thrown: unknown): string {
   let text = '';
   try {
-    for (const part of withCauses(thrown).map(describeOne)) {
+    const causes = withCauses(thrown);
+    const members = new Set(causes.flatMap(membersOf));
+    for (const cause of causes) {
+      const part = describeOne(cause);
       // Many errors quote the message of their cause.
-      if (!text.includes(part.replace(/^\w*Error: /, '')) || text === '')
+      if (members.has(cause) || !text.includes(part.replace(/^\w*Error: /, '')) || text === '')
         text += text === '' ? part : `; caused by ${part}`;
     }
   } catch {

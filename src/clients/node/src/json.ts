@@ -122,8 +122,7 @@ export class Codec {
     const marked = text.replace(STRING_OR_NUMBER, (token) => {
       if (!/^-?\d{16,}$/.test(token))
         return token;
-      // A number can be printed with the same digits and still have another value.
-      if (String(Number(token)) === token && (!this.#hasBigInt || BigInt(Number(token)) === BigInt(token)))
+      if (this.#hasBigInt ? Number.isSafeInteger(Number(token)) : String(Number(token)) === token)
         return token;
       rounded ??= token;
       return `"${MARK}${token}"`;

@@ -20,7 +20,7 @@ export interface ClientOptions {
   retryMs?: number;
   /** Receives what no call can throw, such as failed attempts and lost connections. Default: standard error. */
   onWarning?: Warn;
-  /** An integer whose digits a number would change arrives as a `BigInt`, and a `BigInt` can be sent. Default: false. */
+  /** An integer beyond `Number.MAX_SAFE_INTEGER` arrives as a `BigInt`, and a `BigInt` can be sent. Default: false. */
   bigInt?: boolean;
 }
 

@@ -18,8 +18,8 @@ Ids = Union[int, Iterable[int], None]
 # Keywords that people try, with what they need instead.
 _GUESSES = {
     'timeout': 'timeout_ms, which limits each attempt of the group and also takes a timedelta',
-    'retry': 'attempts or retry_ms', 'retries': 'attempts', 'max_retries': 'attempts', 'retry_delay': 'retry_ms',
-    'lease_ms': 'lease of work(), in seconds', 'keep': 'keep_seconds or keep_bytes',
+    'retry': 'attempts or retry_ms', 'retries': 'attempts', 'max_retries': 'attempts', 'max_attempts': 'attempts',
+    'retry_delay': 'retry_ms', 'lease_ms': 'lease of work(), in seconds', 'keep': 'keep_seconds or keep_bytes',
 }
 _TIMING = {'delay': 'delay', 'delay_ms': 'delay', 'countdown': 'delay', 'at': 'at', 'eta': 'at', 'every': 'every', 'every_ms': 'every'}
 

@@ -24,6 +24,8 @@ _LONG_POLL = re.compile(r'^/presences/|/take(\?|$)|[?&]wait=')
 
 def _envelope(topic: str, data: Any, *, type: str | None = None, retain: bool = False, ttl: Duration | None = None,
               meta: Json | None = None, principal: str | None = None) -> Json:
+    if isinstance(topic, (dict, list)):
+        raise Error(f'the topic is {topic!r:.80}; the topic comes before the data, as in publish(bus, topic, data)', 'invalid_topic')
     event = {'topic': topic, 'data': data}
     for name, value in ('type', type), ('retain', retain or None), ('principal', principal), ('ttlMs', _ms('ttl', ttl)), ('_meta', meta):
         if value is not None:

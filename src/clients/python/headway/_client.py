@@ -145,6 +145,7 @@ class AsyncClient:
                  retry_for: Duration = 30, timeout: Duration | None = None) -> None:
         self._settings = _Settings(address, token, ca_file, retry_for, timeout)
         self._pool = AsyncPool(self._settings.endpoint)
+        self._runners: set[Tasks] = set()
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -153,7 +154,9 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
-        """Closes the idle connections. Subscriptions and workers have their own."""
+        """Waits for the workers that are stopping, and closes the idle connections. Subscriptions and other workers have their own."""
+        for runner in list(self._runners):
+            await runner.await_stop()
         await self._pool.close()
 
     publish = _awaitable(_calls.publish)
@@ -199,6 +202,11 @@ class AsyncClient:
 
         `stop` is an asyncio.Event. Cancelling this call cancels the running handlers and returns their jobs to the group.
         """
-        await Tasks(handler, functools.partial(Worker, self._settings.endpoint, self._settings.retry_for, bus, group,
-                                               concurrency=concurrency, lease=lease, until_empty=until_empty, stop=stop,
-                                               options=options)).run()
+        runner = Tasks(handler, functools.partial(Worker, self._settings.endpoint, self._settings.retry_for, bus, group,
+                                                  concurrency=concurrency, lease=lease, until_empty=until_empty, stop=stop,
+                                                  options=options))
+        self._runners.add(runner)
+        try:
+            await runner.run()
+        finally:
+            self._runners.remove(runner)

@@ -12,6 +12,7 @@ from ._types import Json, PermanentFailure, Retry
 
 REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longer reason too
 CAUSES_MAX = 16
+STDERR_MAX = 2048  # characters
 
 # As subprocess and as a shell report them.
 _STOP_STATUSES = {status for number in (signal.SIGINT, signal.SIGTERM) for status in (-number, 128 + number)}
@@ -47,6 +48,9 @@ def is_interruption(error: BaseException) -> bool:
 
 def _describe(error: BaseException) -> str:
     text = ''.join(traceback.format_exception_only(type(error), error)).strip()
+    if isinstance(error, subprocess.CalledProcessError) and isinstance(error.stderr, (str, bytes)):
+        end = error.stderr[-STDERR_MAX:]
+        text = f'{text}\n{end if isinstance(end, str) else end.decode(errors="replace")}'.rstrip()
     return text.partition(': ')[2] or text if is_deliberate(error) else text
 
 

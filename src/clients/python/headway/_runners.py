@@ -21,16 +21,20 @@ import traceback
 import types
 from typing import Any, Awaitable, Callable, Generator
 
+from ._executor import count_threads, find_calls
 from ._failures import is_deliberate, tells_of_stop_signal
 from ._signals import signals
 from ._types import Job, log
-from ._worker import ABANDON_AFTER, Runner, Worker
+from ._worker import ABANDON_AFTER, TICK, Runner, Worker
 
 # Seconds for which a failure waits for the stop signal that has ended a program of the handler.
 SIGNAL_GRACE = 0.25
 
 _NOT_BLOCKING = 'the handler must be an ordinary function; for an async one, use AsyncClient'
 _NOT_ASYNC = 'the handler must be an async function; for an ordinary one, use Client'
+
+# Identifies an attempt in the tasks and threads that its async handler starts. These may live long, so it is not the Job.
+_attempt_token: contextvars.ContextVar[object] = contextvars.ContextVar('headway_attempt')
 
 
 def _check_handler(handler: object, message: str) -> None:
@@ -98,8 +102,7 @@ class Threads:
             result = self.context.copy().run(self.handler, job)
             if inspect.iscoroutine(result):
                 result.close()
-                self.worker.fail(mistake := TypeError(_NOT_BLOCKING))
-                raise mistake
+                raise self.worker.refuse_handler(_NOT_BLOCKING)
         except BaseException as error:
             if not isinstance(error, Exception):
                 self.worker.fail(error)
@@ -137,6 +140,8 @@ class Tasks:
         self.context = contextvars.copy_context()
         self.tasks: dict[Job, asyncio.Task[None]] = {}
         self.awaited: dict[Job, Awaitable[object] | None] = {}  # of the tasks that have started
+        self.threads: dict[Job, list[int]] = {}  # of asyncio.to_thread(), which have outlived a cancelled handler
+        self.has_returned = asyncio.Event()
         self.is_aborted = False
         self.is_over = False
         self.worker = make_worker(self)
@@ -162,8 +167,30 @@ class Tasks:
             self.loop.call_soon_threadsafe(self._abandon, job)
 
     def _abandon(self, job: Job) -> None:
+        stack = ''.join(map(_format_thread, self.threads.get(job, ()))) or _format_coroutine(self.awaited.get(job))
         if self.worker.abandon(job):
-            _log_abandonment(job, _format_coroutine(self.awaited.get(job)))
+            _log_abandonment(job, stack)
+            n_hung = sum(len(idents) for other, idents in self.threads.items() if other in self.worker.abandoned)
+            if n_hung == count_threads(self.loop):
+                self.worker.fail_as_stuck()
+
+    async def _await_threads(self, job: Job) -> None:
+        """A cancellation does not end a call of asyncio.to_thread(), which therefore counts as a part of its handler."""
+        calls = find_calls(_attempt_token)
+        self.threads[job] = list(calls)
+        try:
+            with contextlib.suppress(asyncio.CancelledError):
+                while not self.is_aborted and not all(call.done() for call in calls.values()):
+                    await asyncio.sleep(TICK)
+        finally:
+            del self.threads[job]
+
+    async def await_stop(self) -> None:
+        """Waits for the end of run() if the worker is stopping, unless a handler calls this and would wait for itself."""
+        if self.loop is asyncio.get_running_loop() and _attempt_token.get(None) is None:
+            await asyncio.sleep(0)  # for a cancellation of run() to arrive
+            if self.worker.is_stopping or self.worker.is_stop_requested():
+                await self.has_returned.wait()
 
     @types.coroutine
     def _await(self, job: Job, awaited: Awaitable[object]) -> Generator[Any, Any, object]:
@@ -187,11 +214,11 @@ class Tasks:
 
     async def _attempt(self, job: Job) -> None:
         self.awaited[job] = None
+        _attempt_token.set(object())
         try:
-            awaited = self.handler(job)
+            awaited = None if self.worker.refusal else self.handler(job)
             if not inspect.isawaitable(awaited):
-                self.worker.fail(mistake := TypeError(_NOT_ASYNC))
-                raise mistake
+                raise self.worker.refuse_handler(_NOT_ASYNC)
             self.awaited[job] = awaited
             result = await self._await(job, awaited)
         except GeneratorExit:
@@ -199,6 +226,12 @@ class Tasks:
         except BaseException as error:
             if not isinstance(error, (Exception, asyncio.CancelledError)):
                 self.worker.fail(error)
+            elif job._is_interrupted:
+                await self._await_threads(job)
+            elif isinstance(error, asyncio.CancelledError):
+                # asyncio.run() cancels the remaining tasks in any order, and only that of run() makes this a stop.
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.sleep(0)
             elif not is_deliberate(error) and tells_of_stop_signal(error) and not self.worker.is_stop_requested():
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.sleep(SIGNAL_GRACE)
@@ -242,5 +275,10 @@ class Tasks:
                 raise
             finally:
                 self.is_over = ended.done()
+                self.has_returned.set()
+                if any(self.threads.values()):
+                    cause = f' ({self.worker.error})' if self.worker.error else ''
+                    log.error('the worker has ended%s, but the process cannot exit while its calls of asyncio.to_thread() hang; '
+                              'give them a timeout, or call os._exit() after work()', cause)
         if error is not None:
             raise error

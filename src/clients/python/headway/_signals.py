@@ -11,6 +11,7 @@ import time
 from types import FrameType
 from typing import Any, Iterator
 
+from ._types import log
 from ._worker import Worker
 
 STOP_SIGNALS: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
@@ -18,6 +19,8 @@ STOP_SIGNALS: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
 REPEAT_WINDOW = 0.5
 # So many times, at the end of that window, the main thread is offered the interpreter lock for so many seconds.
 TURNS, TURN = 5, 0.02
+# Seconds that a program gets for its own cleanup after a signal that only its workers have heard.
+EXIT_GRACE = 5
 
 
 def _is_own_handler_of_host(handler: Any) -> bool:
@@ -32,6 +35,7 @@ class _Signals:
         self.raised: BaseException | None = None  # by the handler of the host, such as SystemExit
         self.previous: dict[int, Any] = {}
         self.pid = 0
+        self.is_unheard = False  # the host has no handler for the signal that came
         self.came_at: float | None = None
         self.closed: float | None = None  # equals `came_at` when no repeat can be pending any more
 
@@ -51,6 +55,7 @@ class _Signals:
             os._exit(128 + number)  # the first process of a container is immune to the default action
         elif self.came_at is None:
             self._open_window()
+            self.is_unheard = not _is_own_handler_of_host(previous) and signal.getsignal(number) == self._handle
             for worker in self.workers:
                 worker.request_stop(by_signal=True)
             if _is_own_handler_of_host(previous):
@@ -79,6 +84,10 @@ class _Signals:
         if self.came_at == came_at:
             self.closed = came_at
 
+    def _check_exit(self, came_at: float) -> None:
+        if self.came_at == came_at:  # otherwise the program has started another worker
+            log.warning('the worker has stopped after a signal, but the program runs on; close its servers when work() returns')
+
     def window_left(self) -> float:
         """A worker stays for this long. Otherwise the repeat of its signal would kill the program while that cleans up."""
         return 0 if self.came_at is None else max(self.came_at + REPEAT_WINDOW - time.monotonic(), 0)
@@ -105,6 +114,10 @@ class _Signals:
             for number, previous in () if self.workers else self.previous.items():
                 if signal.getsignal(number) == self._handle:
                     signal.signal(number, previous)
+            if not self.workers and self.came_at is not None and self.is_unheard:
+                timer = threading.Timer(EXIT_GRACE, self._check_exit, [self.came_at])
+                timer.name, timer.daemon = 'headway-worker', True
+                timer.start()
             # Any earlier, it would end the event loop under the jobs of another worker.
             if not self.workers and self.raised is not None:
                 raise self.raised

@@ -129,6 +129,7 @@ class Worker:
         self.is_bus_closed = False
         self.n_dropped = 0
         self.error: BaseException | None = None
+        self.refusal: TypeError | None = None  # of a handler of the wrong kind
 
     def stop(self) -> None:
         self.is_stopping = True
@@ -155,6 +156,17 @@ class Worker:
         with self.lock:
             self.error = self.error or error
         self.stop()
+
+    def refuse_handler(self, message: str) -> TypeError:
+        """Ends the worker. A job that fails with the returned error is not at fault, and loses no attempt."""
+        with self.lock:
+            self.refusal = self.refusal or TypeError(message)
+            self.fail(self.refusal)
+            return self.refusal
+
+    def fail_as_stuck(self) -> None:
+        self.fail(Error(f'{len(self.abandoned)} abandoned handlers of group "{self.group}" are still running; '
+                        'only a restart of the process ends them', 'handlers_stuck'))
 
     def run(self) -> None:
         """Returns when the worker has stopped and the outcomes of all its jobs are delivered."""
@@ -192,6 +204,8 @@ class Worker:
 
     def _judge(self, job: Job, error: BaseException) -> Json:
         """Returns the members of a nack."""
+        if error is self.refusal:
+            return {'release': True}
         members = to_nack(error)
         # The signal that stops the worker may have ended a program of the handler too. A handler can set the flag
         # itself, and a job whose every failure was then excused would never leave the queue.
@@ -199,7 +213,9 @@ class Worker:
             if not job.cancelled.is_set():
                 log.warning('job %d is returned without losing an attempt, because it failed during a stop: %s', job.id, members['reason'])
             return {'release': True}
-        if not isinstance(error, Retry) and not job.cancelled.is_set():
+        if isinstance(error, PermanentFailure) and not job.cancelled.is_set():
+            log.error('job %d failed and will not be retried: %s', job.id, members['reason'])
+        elif not isinstance(error, Retry) and not job.cancelled.is_set():
             log.error('attempt %d of job %d failed: %s', job.attempt, job.id, members['reason'],
                       exc_info=None if is_deliberate(error) else error)
         return members
@@ -236,8 +252,7 @@ class Worker:
             self.abandoned.add(job)
             self._add_outcome(job._receipt, {'release': True})  # a cancelled job has its lease until then
             if len(self.abandoned) >= max(self.concurrency, ABANDONED_MIN):
-                self.fail(Error(f'{len(self.abandoned)} abandoned handlers of group "{self.group}" are still running; '
-                                'only a restart of the process ends them', 'handlers_stuck'))
+                self.fail_as_stuck()
         return True
 
     def _add_outcome(self, receipt: str, nack: Json | None, result: bytes = b'') -> None:
@@ -527,5 +542,5 @@ class Worker:
                 with self.lock:
                     for job in filter(None, map(jobs.get, answer['expired'])):
                         if job._receipt in self.running and not job._is_interrupted:
-                            log.warning('job %d has lost its lease, so another worker may run it', job.id)
+                            log.warning('job %d has timed out or lost its lease', job.id)
                 self._cancel([receipt for receipt in answer['expired'] + answer['cancelled'] if receipt in jobs])
