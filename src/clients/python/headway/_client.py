@@ -14,8 +14,7 @@ from typing import Any, AsyncGenerator, Awaitable, Callable, Concatenate, Corout
 from . import _calls
 from ._arguments import Moment, Names, refuse_timing, selection
 from ._endpoint import Endpoint
-from ._http import connect
-from ._pool import AsyncPool, Pool
+from ._pool import AsyncPool, Pool, connect
 from ._protocol import Call, carry_out, carry_out_async, with_retries
 from ._runners import Tasks, Threads
 from ._stream import Subscription

@@ -192,11 +192,3 @@ class DirectConnection(Connection):
             raise self.endpoint.explain(cause, was_sent=True) from cause
         finally:
             self.close()
-
-
-def connect(endpoint: Endpoint) -> Connection:
-    if endpoint.proxy is None:
-        return DirectConnection(endpoint)
-    # Importing httpx takes longer than all the rest of a short program.
-    from ._httpx import ProxiedConnection
-    return ProxiedConnection(endpoint)

@@ -17,7 +17,7 @@ import time
 from typing import TYPE_CHECKING, Callable, Generic, TypeVar
 
 from ._endpoint import Endpoint
-from ._http import Connection, connect
+from ._http import Connection, DirectConnection
 from ._protocol import Answer, Request
 from ._types import Error
 
@@ -29,6 +29,14 @@ S = TypeVar('S')
 
 POOL_MAX = 64
 _EXHAUSTED = f'timed out while {POOL_MAX} other calls were waiting for it'
+
+
+def connect(endpoint: Endpoint) -> Connection:
+    if endpoint.proxy is None:
+        return DirectConnection(endpoint)
+    # Importing httpx takes longer than all the rest of a short program.
+    from ._httpx import ProxiedConnection
+    return ProxiedConnection(endpoint)
 
 
 def _pop(items: list[C]) -> C | None:

@@ -31,7 +31,8 @@ from . import _calls
 from ._arguments import check_flag, to_options
 from ._endpoint import Endpoint
 from ._failures import is_deliberate, is_interruption, to_nack
-from ._http import Connection, connect
+from ._http import Connection
+from ._pool import connect
 from ._protocol import Backoff, Request, bus_path, carry_out, fetch, is_temporary, with_retries
 from ._types import Duration, Error, Job, Json, PermanentFailure, Retry, decode, encode, find_loss, log, to_event, to_ms
 
