@@ -768,8 +768,11 @@ hw_engine_request_close (HwEngine *self,
 {
   const HwRequest request = { .operation = HW_OPERATION_SEND_REPORTS };
   const HwLog *log = bus->log;
-  gboolean may_have_reports =
-    log->leader != NULL && !hw_log_is_led_here (log) && log->store_state == HW_STORE_OK;
+  /* The groups of a new leader are paused until it has loaded them. */
+  gboolean knows_reports =
+    log->leader == NULL ||
+    (hw_log_is_led_here (log) && bus->groups != NULL && !hw_groups_is_paused (bus->groups));
+  gboolean may_have_reports = !knows_reports && log->store_state == HW_STORE_OK;
   g_autoptr (GError) error = NULL;
   Closing *closing;
   guint n;

@@ -104,7 +104,7 @@ class LeaderTest(JobsCase):
         while a.request("POST", "/bus/reports/events", [{"topic": "fill", "data": "x" * 4000}] * 5)[0] < 300:
             pass
         a.post(*[{}] * 500)
-        while jobs := take(a, 100):
+        for jobs in [take(a, 100) for _ in range(5)]:
             settle(a, "ack", jobs, results={job["receipt"]: "x" * 4000 for job in jobs})
         with ThreadPoolExecutor() as pool:
             answer = pool.submit(b.ask, "DELETE")
@@ -112,7 +112,7 @@ class LeaderTest(JobsCase):
             a.stop()
             self.assertIn("stays open", str(answer.result()))
         b.shell("headway set reports --keep-bytes=16M")
-        b.call("DELETE", "", None, 204)
+        wait_until(lambda: b.ask("DELETE")[0] == 204, "the close")
         wait_until(lambda: b.shell("headway log reports --type=job_done | wc -l").strip() == "500", "the reports")
 
     def test_a_close_that_is_refused_does_not_deny_an_acknowledgement(self):

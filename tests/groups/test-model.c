@@ -510,7 +510,8 @@ is_unfinished (Model *self, guint index, guint64 id)
 
   return hw_job_find (group, id) != NULL ||
          (item->is_job[index] && !item->was_cancelled[index] && id > group->queues->ack_floor &&
-          queue != NULL && id > queue->dispatched_id);
+          queue != NULL && id > queue->dispatched_id &&
+          hw_finished_get (group->finished, id) == HW_END_NONE);
 }
 
 /* The running sum of the backlogs is what a count from scratch gives. */
