@@ -171,7 +171,7 @@ class Session(ProcessCase):
             pid = worker.process.pid
             return len(os.listdir(f"/proc/{pid}/fd")), pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text()
 
-        worker = self.work("seq 9999; seq 9999 >&2; sleep 0.01 & exit 65", "--keep-output")
+        worker = self.work("seq -s, 9999; seq -s, 9999 >&2; sleep 0.01 & exit 65", "--keep-output")
         worker.wait_error("job 1 is now a dead letter")
         self.wait_for(lambda: len(resources()[1].split()) == 1)
         before = resources()
