@@ -10,7 +10,7 @@ import type { Data } from './types.js';
 
 /** The main module of undici would replace the dispatcher of the program's own `fetch()`. */
 const MODULE = 'undici/lib/dispatcher/client.js';
-/** So many takes in quick succession make it worth loading. */
+/** The number of consecutive quick takes after which undici is loaded. */
 const STREAK_MIN = 200;
 
 /** The part of undici's `Client` that is used. */

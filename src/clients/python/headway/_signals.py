@@ -17,7 +17,7 @@ from ._worker import Worker
 STOP_SIGNALS: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
 # Seconds in which a further signal is the same request. Launchers pass on a signal that the process has also got directly.
 REPEAT_WINDOW = 0.5
-# So many times, at the end of that window, the main thread is offered the interpreter lock for so many seconds.
+# The number and length in seconds of the pauses at the end of that window, in which the main thread can get the interpreter lock.
 TURNS, TURN = 5, 0.02
 # Seconds that a program gets for its own cleanup after a signal that only its workers have heard.
 EXIT_GRACE = 5
