@@ -138,3 +138,21 @@ hw_set_error_with_limit (GError **error, HwError code, gint64 limit, const char 
   va_end (args);
   hw_error_get_private (*error)->limit = limit;
 }
+
+gboolean
+hw_refuse_for_now (
+  GError **error, HwError code, gint64 limit, gint64 retry_ms, const char *format, ...)
+{
+  g_autofree char *cause = NULL;
+  va_list args;
+
+  if (error == NULL)
+    return FALSE;
+  va_start (args, format);
+  cause = g_strdup_vprintf (format, args);
+  va_end (args);
+  hw_set_error_with_limit (error, code, limit, "%s, retry-after-ms=%" G_GINT64_FORMAT, cause,
+                           retry_ms);
+  hw_error_get_details (*error)->retry_after_ms = retry_ms;
+  return FALSE;
+}

@@ -98,4 +98,12 @@ gboolean hw_error_is_temporary (const GError *error);
 void hw_set_error_with_limit (GError **error, HwError code, gint64 limit, const char *format, ...)
   G_GNUC_PRINTF (4, 5);
 
+/* Like that, for a call that is worth another attempt after @retry_ms. Returns: FALSE. */
+gboolean hw_refuse_for_now (
+  GError **error, HwError code, gint64 limit, gint64 retry_ms, const char *format, ...)
+  G_GNUC_PRINTF (5, 6);
+
+/* Sets @error to @code and a formatted message, and is FALSE. */
+#define HW_REFUSE(error, code, ...) (g_set_error (error, HW_ERROR, code, __VA_ARGS__), FALSE)
+
 G_END_DECLS

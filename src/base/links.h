@@ -49,4 +49,14 @@ hw_queue_unlink (GQueue *queue, GList *link)
   queue->length--;
 }
 
+/* Moves @link from the list @from, (inout) (nullable), to the end of @to, (nullable). */
+static inline void
+hw_link_move (GList *link, GQueue **from, GQueue *to)
+{
+  if (*from != NULL)
+    hw_queue_unlink (*from, link);
+  if ((*from = to) != NULL)
+    hw_queue_push (to, link);
+}
+
 G_END_DECLS

@@ -59,4 +59,11 @@ hw_task_is_due_by (const HwTask *task, gint64 at_us)
   return hw_timer_is_set (&task->timer) && task->timer.at_us <= at_us;
 }
 
+/* Whether @task, which is scheduled or running, is late by `stall_us`. */
+static inline gboolean
+hw_task_has_stalled (const HwTasks *tasks, const HwTask *task)
+{
+  return tasks->stall_us > 0 && tasks->now.monotonic_us - task->timer.at_us >= tasks->stall_us;
+}
+
 G_END_DECLS

@@ -315,12 +315,10 @@ find_refusal (HwMember *self, const PGresult *result, const HwBatch *batch)
     }
   if (!hw_answer_has (result, "full"))
     return NULL;
-  hw_set_error_with_limit (
-    &error, HW_ERROR_BUS_FULL, (gint64) self->log->options.keep_bytes,
-    "bus \"%s\" is full: it has twice its keep-bytes of events that its leader "
-    "has not examined, retry-after-ms=%d",
-    self->log->name, FULL_RETRY_MS);
-  hw_error_get_details (error)->retry_after_ms = FULL_RETRY_MS;
+  hw_refuse_for_now (
+    &error, HW_ERROR_BUS_FULL, (gint64) self->log->options.keep_bytes, FULL_RETRY_MS,
+    "bus \"%s\" is full: it has twice its keep-bytes of events that its leader has not examined",
+    self->log->name);
   return error;
 }
 

@@ -445,15 +445,11 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
       (self->change->held_weight >= HELD_MAX ||
        !hw_usage_check (&self->log->usage, batch->account, hw_measure_waiting (batch->weight),
                         HW_PRIORITY_LEASE, NULL)))
-    {
-      g_set_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED,
-                   "the storage of the bus is being changed and too many bytes are already "
-                   "waiting (at most %d, within the caller's part of memory-max-bytes), "
-                   "retry-after-ms=%d",
-                   HELD_MAX, HELD_RETRY_MS);
-      hw_error_get_details (*error)->retry_after_ms = HELD_RETRY_MS;
-      return FALSE;
-    }
+    return hw_refuse_for_now (
+      error, HW_ERROR_RATE_LIMITED, -1, HELD_RETRY_MS,
+      "the storage of the bus is being changed and too many bytes are already "
+      "waiting (at most %d, within the caller's part of memory-max-bytes)",
+      HELD_MAX);
   if (G_UNLIKELY (self->groups != NULL) && !hw_groups_check_room (self->groups, batch, error))
     return FALSE;
   if (G_UNLIKELY (self->log->is_shared) && self->groups == NULL &&

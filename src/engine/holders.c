@@ -34,14 +34,12 @@ void
 hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller)
 {
   HwHolder *holder = g_new0 (HwHolder, 1);
-  HwStanding *standing = caller->standing;
 
   holder->link.data = holder;
   holder->holders = g_rc_box_acquire (self);
   holder->object = object;
   holder->account = hw_caller_get_account (caller);
-  if (standing != NULL && (!caller->may_all || standing->proof != HW_PROOF_PROCESS))
-    holder->standing = hw_standing_ref (standing);
+  holder->standing = hw_caller_ref_revocable (caller);
   g_queue_push_tail_link (&self->all, &holder->link);
   g_object_set_data_full (object, HOLDER_KEY, holder, holder_free);
 }
@@ -82,13 +80,8 @@ may (const HwRights *rights,
      const HwLog *log,
      const char *const *patterns)
 {
-  const HwCaller caller = { .standing = holder->standing };
-  const HwReach *reach = hw_rights_ask (rights, &caller, verb, log->name, log->creator);
-
-  for (guint i = 0; patterns[i] != NULL; i++)
-    if (!hw_reach_covers (reach, patterns[i]))
-      return FALSE;
-  return reach->is_all || patterns[0] != NULL;
+  return hw_rights_check_topics (rights, &(HwCaller){ .standing = holder->standing }, verb,
+                                 log->name, log->creator, patterns, NULL);
 }
 
 static gboolean

@@ -35,8 +35,15 @@ reply (Call *self, const HwReply *result)
 static gboolean
 refuse (const char *message, GError **error)
 {
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, message);
-  return FALSE;
+  return HW_REFUSE (error, HW_ERROR_INVALID_OPTION, "%s", message);
+}
+
+/* The call for a group that replies by itself. */
+static HwGroupCall
+forward (const Call *self)
+{
+  return (HwGroupCall){ self->caller, self->request, self->reply_to->func,
+                        self->reply_to->user_data };
 }
 
 /* --- Permissions ----------------------------------------------------------------------------- */
@@ -65,14 +72,23 @@ check_right (Call *self, HwRight right, GError **error)
                                 error);
 }
 
+/* @topics: (nullable). Unlike check_topics(), this reports no refusal. */
+static gboolean
+may_work_on (Call *self, const char *const *topics, GError **error)
+{
+  const HwLog *log = self->bus->log;
+
+  return hw_rights_check_topics (&self->engine->rights, self->caller, HW_VERB_WORK, log->name,
+                                 log->creator, topics, error);
+}
+
 static gboolean
 check_topics (Call *self, const HwGroupOptions *options, GError **error)
 {
   const HwLog *log = self->bus->log;
   GError *refusal = NULL;
 
-  return hw_group_check_topics (&self->engine->rights, self->caller, log, options->topics,
-                                &refusal) ||
+  return may_work_on (self, options->topics, &refusal) ||
          hw_admission_record (self->engine, self->caller, log->name, HW_VERB_WORK, refusal,
                               self->now, error);
 }
@@ -166,16 +182,13 @@ check_not_moving (Call *self, GError **error)
   return FALSE;
 }
 
-/* @reply_to: (nullable). */
 static gboolean
-create_group (Call *self, const HwGroupOptions *options, const HwReplyTo *reply_to, GError **error)
+create_group (Call *self, const HwGroupOptions *options, HwGroupCall call, GError **error)
 {
   if (!check_topics (self, options, error) || !check_manager (self, error) ||
       !check_not_moving (self, error))
     return FALSE;
-  self->group = hw_groups_add (hw_bus_ensure_groups (self->bus), self->caller, self->request->group,
-                               options, reply_to != NULL ? reply_to->func : NULL,
-                               reply_to != NULL ? reply_to->user_data : NULL, error);
+  self->group = hw_groups_add (hw_bus_ensure_groups (self->bus), call, options, error);
   return self->group != NULL;
 }
 
@@ -225,11 +238,10 @@ put_group (Call *self, GError **error)
       !check_report_target (self, options->report_to, error))
     return FALSE;
   if (self->group == NULL)
-    return create_group (self, options, self->reply_to, error);
+    return create_group (self, options, forward (self), error);
   return hw_group_compare (self->group, options, self->request->given, &changed, error) &&
          (changed == 0 || check_manager (self, error)) &&
-         hw_group_change (self->group, self->caller, options, changed, self->reply_to->func,
-                          self->reply_to->user_data, error);
+         hw_group_change (self->group, forward (self), options, changed, error);
 }
 
 static gboolean
@@ -247,8 +259,7 @@ list_groups (Call *self, GError **error)
   HwGroup *const *groups = hw_bus_get_groups (self->bus, &n);
 
   for (guint i = 0; i < n; i++)
-    if (hw_group_check_topics (&self->engine->rights, self->caller, self->bus->log,
-                               hw_group_get_options (groups[i])->topics, NULL))
+    if (may_work_on (self, hw_group_get_options (groups[i])->topics, NULL))
       g_array_append_vals (items, (HwGroupInfo[]){ hw_group_describe (groups[i], self->now) }, 1);
   return reply (self, &(HwReply){ .items = items });
 }
@@ -271,8 +282,9 @@ await_reports (Call *self, HwReplyFunc done, gpointer user_data, GError **error)
   while (n-- > 0)
     if (self->group == NULL || self->group == groups[n])
       g_ptr_array_add (selection.groups, groups[n]);
-  return hw_groups_query (hw_bus_ensure_groups (self->bus), self->caller, self->request, &selection,
-                          self->now, done, user_data, error) != NULL;
+  return hw_groups_query (hw_bus_ensure_groups (self->bus),
+                          (HwGroupCall){ self->caller, self->request, done, user_data }, &selection,
+                          error) != NULL;
 }
 
 static gboolean
@@ -284,8 +296,7 @@ send_reports (Call *self, GError **error)
 static gboolean
 delete_now (Call *self, GError **error)
 {
-  return check_not_moving (self, error) &&
-         hw_group_delete (self->group, self->reply_to->func, self->reply_to->user_data, error);
+  return check_not_moving (self, error) && hw_group_delete (self->group, forward (self), error);
 }
 
 /* The query has ended with an error if the group or its bus is gone, or if it took too long. */
@@ -342,7 +353,7 @@ ensure_group (Call *self, GError **error)
   if (self->group != NULL || self->request->worker != NULL)
     return require_group (self, error);
   hw_fields_init (hw_group_option_fields, &defaults);
-  return create_group (self, &defaults, NULL, error);
+  return create_group (self, &defaults, (HwGroupCall){ self->caller, self->request }, error);
 }
 
 static void
@@ -362,10 +373,11 @@ take (Call *self, GError **error)
   const HwRequest *request = self->request;
   g_autofree char *worker = name_worker (self);
 
-  if (!ensure_group (self, error) || !hw_group_ack (self->group, request, self->now, error))
+  if (!ensure_group (self, error) || !hw_group_ack (self->group, request, error))
     return FALSE;
-  self->reply_to->take = hw_group_take (self->group, self->caller, request, worker, self->now,
-                                        on_answered, self->reply_to, error);
+  self->reply_to->take =
+    hw_group_take (self->group, (HwGroupCall){ self->caller, request, on_answered, self->reply_to },
+                   worker, error);
   return self->reply_to->take != NULL;
 }
 
@@ -393,19 +405,14 @@ ack (Call *self, GError **error)
   if (request->result != NULL &&
       (request->receipts == NULL || g_strv_length ((char **) request->receipts) != 1))
     return refuse ("\"result\" needs exactly one receipt; use \"results\" for several", error);
-  return require_group (self, error) && hw_group_ack (self->group, request, self->now, error) &&
+  return require_group (self, error) && hw_group_ack (self->group, request, error) &&
          reply (self, &(HwReply){ 0 });
 }
 
 static gboolean
 nack (Call *self, GError **error)
 {
-  const HwRequest *request = self->request;
-  const HwNackOptions options = { request->reason, request->delay_ms, !request->may_retry,
-                                  request->is_release };
-
-  return require_group (self, error) &&
-         hw_group_nack (self->group, request->receipts, &options, self->now, error) &&
+  return require_group (self, error) && hw_group_nack (self->group, self->request, error) &&
          reply (self, &(HwReply){ 0 });
 }
 
@@ -413,15 +420,9 @@ static gboolean
 extend (Call *self, GError **error)
 {
   g_autofree char *worker = name_worker (self);
-  HwReply result = { 0 };
 
-  if (!require_group (self, error) ||
-      !hw_group_extend (self->group, self->request, worker, self->now, &result, error))
-    return FALSE;
-  reply (self, &result);
-  g_free ((gpointer) result.expired);
-  g_free ((gpointer) result.cancelled);
-  return TRUE;
+  return require_group (self, error) &&
+         hw_group_extend (self->group, forward (self), worker, error);
 }
 
 static guint
@@ -467,8 +468,7 @@ hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
 static gboolean
 may_work (Call *self, const HwGroup *group)
 {
-  return hw_group_check_topics (&self->engine->rights, self->caller, self->bus->log,
-                                group != NULL ? hw_group_get_options (group)->topics : NULL, NULL);
+  return may_work_on (self, group != NULL ? hw_group_get_options (group)->topics : NULL, NULL);
 }
 
 static gboolean
@@ -549,8 +549,9 @@ query (Call *self, GError **error)
       (operation == HW_OPERATION_LIST_JOBS && !check_ids (self, &selection, error)))
     return FALSE;
   self->reply_to->query =
-    hw_groups_query (hw_bus_ensure_groups (self->bus), self->caller, self->request, &selection,
-                     self->now, on_answered, self->reply_to, error);
+    hw_groups_query (hw_bus_ensure_groups (self->bus),
+                     (HwGroupCall){ self->caller, self->request, on_answered, self->reply_to },
+                     &selection, error);
   return self->reply_to->query != NULL;
 }
 
@@ -730,8 +731,8 @@ hw_engine_request (HwEngine *self,
 typedef struct
 {
   HwEngine *engine; /* borrowed */
-  HwCaller caller;
-  HwBus *bus; /* owned */
+  HwCaller caller;  /* its permission is checked again after the wait */
+  HwBus *bus;       /* owned */
   HwReplyTo reply_to;
   HwStoreDone done;
   gpointer user_data; /* borrowed */
@@ -748,6 +749,9 @@ on_closable (const HwReply *result, const GError *failure, gpointer user_data)
 
   if (bus->is_closing && !bus->is_stopping)
     error = hw_bus_new_closed_error (bus, " is closed");
+  else if (g_error_matches (failure, HW_ERROR, HW_ERROR_BUSY) ||
+           g_error_matches (failure, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
+    error = g_error_copy (failure);
   else if (failure != NULL && !g_error_matches (failure, HW_ERROR, HW_ERROR_NOT_SUPPORTED))
     error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
                          "bus \"%s\" stays open, because its groups may have reports to send; try "
@@ -755,6 +759,8 @@ on_closable (const HwReply *result, const GError *failure, gpointer user_data)
                          bus->log->name);
   else
     hw_engine_close (self->engine, &self->caller, bus, self->engine->tasks.now, &error);
+  g_clear_pointer (&self->caller.principal, hw_principal_unref);
+  g_clear_pointer (&self->caller.standing, hw_standing_unref);
   self->done (error, self->user_data);
 }
 
@@ -788,9 +794,11 @@ hw_engine_request_close (HwEngine *self,
       return;
     }
   closing = g_new (Closing, 1);
-  *closing = (Closing){
-    self,     { caller->uid, .may_all = TRUE }, g_object_ref (bus), { on_closable, closing }, done,
-    user_data
-  };
-  hw_engine_request (self, &closing->caller, bus, &request, now, &closing->reply_to);
+  *closing =
+    (Closing){ self, *caller, g_object_ref (bus), { on_closable, closing }, done, user_data };
+  closing->caller.principal =
+    caller->principal != NULL ? hw_principal_ref (caller->principal) : NULL;
+  closing->caller.standing = hw_caller_ref_revocable (caller);
+  closing->caller.may_all &= closing->caller.standing == NULL;
+  hw_engine_request (self, caller, bus, &request, now, &closing->reply_to);
 }

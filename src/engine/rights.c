@@ -99,6 +99,14 @@ hw_caller_is_sandboxed (const HwCaller *self)
   return self->standing != NULL && g_str_has_prefix (self->standing->names[0], "app:");
 }
 
+HwStanding *
+hw_caller_ref_revocable (const HwCaller *self)
+{
+  return self->standing != NULL && (!self->may_all || self->standing->proof != HW_PROOF_PROCESS)
+           ? hw_standing_ref (self->standing)
+           : NULL;
+}
+
 guint32
 hw_caller_get_account (const HwCaller *self)
 {
@@ -415,4 +423,21 @@ hw_rights_check_topic (const HwRights *self,
     "%s does not have the \"%s\" permission for %s on bus \"%s\"; allowed topics: %.512s",
     get_name (caller), hw_verb_names[verb], wanted, bus, allowed);
   return FALSE;
+}
+
+gboolean
+hw_rights_check_topics (const HwRights *self,
+                        const HwCaller *caller,
+                        HwVerb verb,
+                        const char *bus,
+                        guint32 maker,
+                        const char *const *topics,
+                        GError **error)
+{
+  if (topics == NULL || topics[0] == NULL)
+    return hw_rights_check_topic (self, caller, verb, bus, maker, NULL, error);
+  for (guint i = 0; topics[i] != NULL; i++)
+    if (!hw_rights_check_topic (self, caller, verb, bus, maker, topics[i], error))
+      return FALSE;
+  return TRUE;
 }

@@ -62,6 +62,8 @@ const char *hw_standing_get_name (const HwStanding *self);
 guint32 hw_account_of_name (const char *name);
 gboolean hw_caller_is_sandboxed (const HwCaller *self);
 guint32 hw_caller_get_account (const HwCaller *self);
+/* Returns: (transfer full) (nullable): its standing; NULL for a caller that never loses a right. */
+HwStanding *hw_caller_ref_revocable (const HwCaller *self);
 
 /* Ends the identity of a declared token, which is the same for all its secrets and machines. */
 #define HW_DECLARED_SUFFIX "/declared"
@@ -133,6 +135,14 @@ gboolean hw_rights_check_topic (const HwRights *self,
                                 guint32 maker,
                                 const char *topic,
                                 GError **error);
+/* The same for all of @topics, (nullable), of which none stands for every topic. */
+gboolean hw_rights_check_topics (const HwRights *self,
+                                 const HwCaller *caller,
+                                 HwVerb verb,
+                                 const char *bus,
+                                 guint32 maker,
+                                 const char *const *topics,
+                                 GError **error);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwOwner, hw_owner_clear)
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwGrant, hw_grant_clear)

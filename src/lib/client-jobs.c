@@ -2,6 +2,7 @@
 /* The methods of HeadwayClient that list, await, cancel and retry jobs. */
 #include "config.h"
 
+#include "base/trees.h"
 #include "lib/client.h"
 #include "lib/operations.h"
 
@@ -35,13 +36,6 @@ create_call (HwOperationId operation, const char *bus, GVariant *request)
 
 /* --- Lists ----------------------------------------------------------------------------------- */
 
-static int
-compare_ids (gconstpointer a, gconstpointer b)
-{
-  return (*(const guint64 *) a > *(const guint64 *) b) -
-         (*(const guint64 *) a < *(const guint64 *) b);
-}
-
 /* Puts the lowest of @ids into @request. Returns: (transfer full) (nullable): the others. */
 static GVariant *
 select_first_ids (GVariantDict *request, GVariant *ids)
@@ -52,7 +46,7 @@ select_first_ids (GVariantDict *request, GVariant *ids)
   gsize n_first = MIN (n, IDS_PER_REQUEST);
 
   if (n > 1)
-    qsort (sorted, n, sizeof *sorted, compare_ids);
+    qsort (sorted, n, sizeof *sorted, hw_id_compare);
   g_variant_dict_insert_value (request, "ids",
                                g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, sorted, n_first,
                                                           sizeof *sorted));

@@ -130,15 +130,12 @@ add_share (HwTurns *self, HwPrincipal *principal)
 static gboolean
 check_room (gsize waiting, const HwBatch *batch, gsize max, const char *whose, GError **error)
 {
-  if (waiting == 0 || waiting + batch->weight <= max)
-    return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED,
-               "%" G_GSIZE_FORMAT
-               " bytes from %s are already waiting to be stored; the limit is %" G_GSIZE_FORMAT
-               ", retry-after-ms=%d",
-               waiting, whose, max, CROWDED_RETRY_MS);
-  hw_error_get_details (*error)->retry_after_ms = CROWDED_RETRY_MS;
-  return FALSE;
+  return waiting == 0 || waiting + batch->weight <= max ||
+         hw_refuse_for_now (
+           error, HW_ERROR_RATE_LIMITED, -1, CROWDED_RETRY_MS,
+           "%" G_GSIZE_FORMAT
+           " bytes from %s are already waiting to be stored; the limit is %" G_GSIZE_FORMAT,
+           waiting, whose, max);
 }
 
 gboolean

@@ -334,9 +334,10 @@ class Commands(JobCase):
         self.run_headway("create", "photos", "--queue")
         for command, is_kept in ("true", False), ("false", True):
             originals.mkdir()
-            self.run_headway("pub", "photos", "t", "1")
-            self.run_headway("work", "photos", "g", "--until-empty", "--attempts=1", "--", command)
-            subprocess.run(["sh", "-c", script], env=self.env, cwd=self.folder, capture_output=True, timeout=PATIENCE, check=False)
+            with subprocess.Popen(["sh", "-c", script], env=self.env, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as shell:
+                self.wait(lambda: self.run_headway("jobs", "photos", "--state=waiting", "--json")[0])
+                self.run_headway("work", "photos", "g", "--until-empty", "--attempts=1", "--", command)
+                shell.communicate(timeout=PATIENCE)
             self.assertEqual(originals.exists(), is_kept)
 
     def test_failed_attempts_are_mentioned(self):

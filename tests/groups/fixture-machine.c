@@ -831,7 +831,7 @@ test_ack (TestMachine *self, const char *group, const TestJob *job)
 }
 
 void
-test_nack (TestMachine *self, const char *group, const TestJob *job, HwNackOptions options)
+test_nack (TestMachine *self, const char *group, const TestJob *job, TestNack options)
 {
   GVariant *fields = g_variant_new_parsed ("{'receipts': <[%s]>, 'retry': <%b>, 'release': <%b>}",
                                            job->receipt, !options.is_final, options.is_release);

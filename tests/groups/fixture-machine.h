@@ -67,6 +67,14 @@ typedef struct
   char reason[HW_REASON_MAX + 1];
 } TestLetters;
 
+typedef struct
+{
+  const char *reason; /* nullable */
+  guint delay_ms;     /* HW_UNSET: the group's growing pause */
+  gboolean is_final;
+  gboolean is_release;
+} TestNack;
+
 typedef enum
 {
   TEST_STOP,
@@ -143,4 +151,4 @@ void test_begin_take (TestMachine *self, const char *group, const char *options,
 /* Takes without waiting for new jobs. @worker: (nullable). */
 TestTake test_take (TestMachine *self, const char *group, const char *worker, guint max);
 void test_ack (TestMachine *self, const char *group, const TestJob *job);
-void test_nack (TestMachine *self, const char *group, const TestJob *job, HwNackOptions options);
+void test_nack (TestMachine *self, const char *group, const TestJob *job, TestNack options);

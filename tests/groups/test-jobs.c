@@ -11,7 +11,7 @@
 #define G "g"
 
 static const HwBusOptions durable = { .ring_size = 16, .storage = HW_STORAGE_DURABLE };
-static const HwNackOptions failure = { "broken", HW_UNSET };
+static const TestNack failure = { "broken", HW_UNSET };
 
 static TestJob
 take_one (TestMachine *m, const char *worker)
@@ -43,7 +43,7 @@ test_new_principal_passes_backlog (void)
       g_assert_cmpuint (result.jobs[0].id, ==, 1);
       g_assert_cmpuint (result.jobs[1].id, ==, 4001);
       for (guint i = 0; i < 2; i++)
-        test_nack (&m, G, &result.jobs[i], (HwNackOptions){ NULL, HW_UNSET, .is_release = TRUE });
+        test_nack (&m, G, &result.jobs[i], (TestNack){ NULL, HW_UNSET, .is_release = TRUE });
       test_restart (&m, TEST_STOP, 0);
     }
 }
@@ -120,7 +120,7 @@ test_pauses_grow_until_dead_letter (void)
       test_pass (&m, 1);
     }
   job = take_one (&m, NULL);
-  test_nack (&m, G, &job, (HwNackOptions){ "line\nbreak \"ü\"", HW_UNSET });
+  test_nack (&m, G, &job, (TestNack){ "line\nbreak \"ü\"", HW_UNSET });
   test_restart (&m, TEST_STOP, 0);
   letters = test_list_failed (&m, G, 0, 10);
   g_assert_cmpuint (letters.n, ==, 1);
@@ -143,7 +143,7 @@ test_dead_letters_by_page_and_id (void)
   test_publish (&m, "p", "a", 4);
   result = test_take (&m, G, NULL, 4);
   for (guint i = 0; i < 4; i++)
-    test_nack (&m, G, &result.jobs[i], (HwNackOptions){ NULL, HW_UNSET, .is_final = TRUE });
+    test_nack (&m, G, &result.jobs[i], (TestNack){ NULL, HW_UNSET, .is_final = TRUE });
   letters = test_list_failed (&m, G, 1, 2);
   g_assert_cmpuint (letters.n, ==, 2);
   g_assert_cmpuint (letters.last_id, ==, 3);
@@ -156,25 +156,31 @@ test_dead_letters_by_page_and_id (void)
   g_assert_cmpuint (test_count (&m, G).done, ==, 2);
 }
 
-/* Returns: (transfer container): the receipts that have expired. */
-static const char **
+static void
+on_extended (const HwReply *reply, const GError *error, gpointer expired)
+{
+  *(char ***) expired = g_strdupv ((char **) reply->expired);
+}
+
+/* Returns: (transfer full): the receipts that have expired. */
+static char **
 extend (TestMachine *m, const char **receipts)
 {
-  HwReply reply = { 0 };
+  const HwRequest request = { .receipts = receipts, .lease_ms = HW_UNSET };
+  char **expired = NULL;
 
   g_assert_true (hw_group_extend (test_group (m, G, NULL),
-                                  &(HwRequest){ .receipts = receipts, .lease_ms = HW_UNSET }, NULL,
-                                  m->now, &reply, NULL));
-  g_free ((gpointer) reply.cancelled);
-  return (const char **) reply.expired;
+                                  (HwGroupCall){ &m->caller, &request, on_extended, &expired },
+                                  NULL, NULL));
+  return expired;
 }
 
 static void
 test_lease_runs_out (void)
 {
   g_auto (TestMachine) m = { 0 };
-  g_autofree const char **kept = NULL;
-  g_autofree const char **expired = NULL;
+  g_auto (GStrv) kept = NULL;
+  g_auto (GStrv) expired = NULL;
   TestJob first, second;
   const char *receipts[] = { first.receipt, NULL };
 
@@ -383,7 +389,7 @@ test_many_jobs_take_several_turns (void)
     test_publish (&m, "p", "a", 1000);
   while ((result = test_take (&m, G, NULL, 64)).n > 0)
     for (guint i = 0; i < result.n; i++)
-      test_nack (&m, G, &result.jobs[i], (HwNackOptions){ NULL, HW_UNSET, .is_final = TRUE });
+      test_nack (&m, G, &result.jobs[i], (TestNack){ NULL, HW_UNSET, .is_final = TRUE });
   test_request (&m, HW_OPERATION_RETRY_FAILED, G, g_variant_new_parsed ("{'all': <true>}"), &call,
                 note_code, &code);
   test_run (&m);
@@ -562,8 +568,7 @@ test_options (void)
   assert_put_fails (&m, "h", "{'attempts': <@u 1001>}", HW_ERROR_INVALID_OPTION);
   assert_put_fails (&m, "h", "{'by': <'x'>}", HW_ERROR_INVALID_OPTION);
   assert_put_fails (&m, long_name, "@a{sv} {}", HW_ERROR_INVALID_NAME);
-  g_assert_false (
-    hw_group_ack (test_group (&m, G, NULL), &(HwRequest){ .receipts = bad }, m.now, NULL));
+  g_assert_false (hw_group_ack (test_group (&m, G, NULL), &(HwRequest){ .receipts = bad }, NULL));
   for (guint i = 1; i < HW_GROUPS_MAX; i++)
     {
       g_autofree char *name = g_strdup_printf ("g%u", i);

@@ -391,7 +391,7 @@ ack (Model *self, Item *item)
 static void
 nack (Model *self, Item *item, gboolean is_final)
 {
-  test_nack (&self->m, "g", &item->job, (HwNackOptions){ "two\nlines", HW_UNSET, is_final });
+  test_nack (&self->m, "g", &item->job, (TestNack){ "two\nlines", HW_UNSET, is_final });
   fail_attempt (self, item, is_final);
 }
 
@@ -427,7 +427,7 @@ settle (Model *self)
     extend (self, item);
   else
     {
-      test_nack (&self->m, "g", &item->job, (HwNackOptions){ NULL, HW_UNSET, FALSE, TRUE });
+      test_nack (&self->m, "g", &item->job, (TestNack){ NULL, HW_UNSET, FALSE, TRUE });
       item->job.attempt--;
       end_attempt (self, item, FALSE);
     }

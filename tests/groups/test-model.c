@@ -253,7 +253,7 @@ settle_one (Model *self)
     ack (self, lease);
   else
     test_nack (&self->m, group_names[lease->group], &lease->job,
-               (HwNackOptions){ "no", HW_UNSET, choice == 7, choice == 8 });
+               (TestNack){ "no", HW_UNSET, choice == 7, choice == 8 });
   lease->until_us = 0;
   /* Some receipts stay, to be used again when they no longer apply. */
   if (roll (self, 8) > 0)

@@ -162,8 +162,8 @@ test_stuck_jobs_do_not_hold_the_log (void)
   test_group (&m, G, "{'topics': <['job']>}");
   test_publish (&m, "quiet", "job", 4);
   stuck = test_take (&m, G, NULL, 3);
-  test_nack (&m, G, &stuck.jobs[0], (HwNackOptions){ NULL, HW_UNSET, .is_final = TRUE });
-  test_nack (&m, G, &stuck.jobs[1], (HwNackOptions){ NULL, 50000 });
+  test_nack (&m, G, &stuck.jobs[0], (TestNack){ NULL, HW_UNSET, .is_final = TRUE });
+  test_nack (&m, G, &stuck.jobs[1], (TestNack){ NULL, 50000 });
   /* Events that match no group are no backlog. */
   flood (&m, "flood", "other", 5000);
   g_assert_cmpuint (test_count_rows (&m), <, 1500);

@@ -112,30 +112,118 @@ test_rate_keeps_a_started_job (void)
 }
 
 static void
-on_close_refused (const GError *error, gpointer is_answered)
+on_closed (const GError *error, gpointer code)
 {
-  g_assert_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE);
-  *(gboolean *) is_answered = TRUE;
+  *(int *) code = error != NULL ? error->code : -1;
 }
 
-/* The other bus accepts a report every second, so the reports are never stuck. */
+/* Cancels all but one of @n jobs. The other bus then accepts a report every second, so the reports
+ * are never stuck. */
+static void
+init_with_slow_reports (TestMachine *m, guint n)
+{
+  test_machine_init (m, durable);
+  test_add_bus (m, "other");
+  test_group (m, G, "{'report-to': <'other'>, 'newest-only': <true>}");
+  test_publish (m, "p", "a", n);
+  m->engine->limits.uid_events_per_second = 1;
+}
+
 static void
 test_close_gives_up_on_slow_reports (void)
 {
   g_auto (TestMachine) m = { 0 };
-  gboolean is_answered = FALSE;
+  int code = HW_N_ERRORS;
   guint seconds = 0;
 
-  test_machine_init (&m, durable);
-  test_add_bus (&m, "other");
-  test_group (&m, G, "{'report-to': <'other'>, 'newest-only': <true>}");
-  test_publish (&m, "p", "a", 1000);
-  m.engine->limits.uid_events_per_second = 1;
-  hw_engine_request_close (m.engine, &m.caller, m.bus, m.now, on_close_refused, &is_answered);
-  for (; !is_answered && seconds < 60; seconds++, test_settle (&m))
+  init_with_slow_reports (&m, 1000);
+  hw_engine_request_close (m.engine, &m.caller, m.bus, m.now, on_closed, &code);
+  for (; code == HW_N_ERRORS && seconds < 60; seconds++, test_settle (&m))
     test_pass (&m, 1000);
+  g_assert_cmpint (code, ==, HW_ERROR_UNAVAILABLE);
   g_assert_cmpuint (seconds, ==, 20);
   g_assert_false (m.bus->is_closing);
+}
+
+static void
+allow_all (gconstpointer rules,
+           const char *const *names,
+           HwVerb verb,
+           const char *bus,
+           guint32 maker,
+           HwReach *reach)
+{
+  reach->is_all = TRUE;
+}
+
+static void
+test_waiting_closes_are_limited (void)
+{
+  g_autoptr (HwStanding) standing = hw_standing_new (g_strsplit ("token:t", " ", 1));
+  const HwCaller user = { 1000, .standing = standing };
+  int code = HW_N_ERRORS;
+  g_auto (TestMachine) m = { 0 };
+
+  init_with_slow_reports (&m, 1000);
+  m.engine->rights.decide = allow_all;
+  for (guint i = 0; i < 2; i++)
+    {
+      guint n = 0;
+
+      for (code = HW_N_ERRORS; code == HW_N_ERRORS && n < 5000; n++)
+        hw_engine_request_close (m.engine, i == 0 ? &user : &m.caller, m.bus, m.now, on_closed,
+                                 &code);
+      g_assert_cmpuint (n, ==, 4096 / 2 + 1);
+      g_assert_cmpint (code, ==, HW_ERROR_BUSY);
+    }
+  g_assert_cmpint (test_delete (&m, G), ==, HW_ERROR_BUSY);
+}
+
+static void
+test_close_checks_permission_after_wait (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  g_autoptr (HwStanding) standing = hw_standing_new (g_strsplit ("token:t", " ", 1));
+  int code = HW_N_ERRORS;
+
+  init_with_slow_reports (&m, 1000);
+  m.engine->rights.decide = allow_all;
+  standing->proof = HW_PROOF_TOKEN;
+  hw_engine_request_close (m.engine, &(HwCaller){ 1000, NULL, standing, TRUE }, m.bus, m.now,
+                           on_closed, &code);
+  g_assert_cmpint (code, ==, HW_N_ERRORS);
+  standing->validity = HW_REVOKED;
+  test_group (&m, G, "{'report-to': <''>}");
+  test_pass (&m, 1000);
+  test_settle (&m);
+  g_assert_cmpint (code, ==, HW_ERROR_NOT_AUTHORIZED);
+  g_assert_false (m.bus->is_closing);
+}
+
+/* The jobs that found no room for their reports are cancelled when a take reaches them. */
+static void
+test_replaced_jobs_go_in_slices (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  TestTake take = { 0 };
+  guint64 most = 0;
+
+  init_with_slow_reports (&m, 10000);
+  test_group (&m, G, "{'report-to': <''>}");
+  test_pass (&m, 1000);
+  test_settle (&m);
+  test_begin_take (&m, G, "@a{sv} {}", &take);
+  for (guint i = 0; i < 10; i++)
+    {
+      guint64 before = test_count (&m, G).cancelled;
+
+      m.now.monotonic_us++;
+      hw_engine_run (m.engine, m.now);
+      most = MAX (most, test_count (&m, G).cancelled - before);
+    }
+  test_settle (&m);
+  g_assert_cmpuint (most, ==, 2048);
+  g_assert_cmpuint (take.jobs[0].id, ==, 10000);
 }
 
 static void
@@ -203,6 +291,34 @@ test_timeout (void)
   g_assert_cmpuint (test_count (&m, G).done, ==, 1);
 }
 
+/* The heartbeat is read before or after the timer that was due meanwhile. */
+static void
+test_heartbeat_after_a_stall (gconstpointer is_timer_first)
+{
+  g_auto (TestMachine) m = { 0 };
+  TestTake taken;
+
+  test_machine_init (&m, durable);
+  m.engine->tasks.stall_us = 25000;
+  test_group (&m, G, "{'timeout-ms': <@u 1000>, 'attempts': <@u 1>}");
+  test_publish (&m, "p", "a", 2);
+  taken = test_take (&m, G, NULL, 2);
+  m.now.monotonic_us += 5 * G_TIME_SPAN_SECOND;
+  if (is_timer_first != NULL)
+    test_run (&m);
+  extend (&m, &taken.jobs[0]);
+  extend (&m, &taken.jobs[1]);
+  test_pass (&m, 10);
+  g_assert_cmpuint (test_count (&m, G).in_flight, ==, 2);
+  test_ack (&m, G, &taken.jobs[0]);
+
+  /* A further stall gives the other job no more time. */
+  m.now.monotonic_us += 5 * G_TIME_SPAN_SECOND;
+  extend (&m, &taken.jobs[1]);
+  test_pass (&m, 10);
+  g_assert_cmpuint (test_count (&m, G).failed, ==, 1);
+}
+
 static void
 test_extending_writes_nothing (void)
 {
@@ -233,7 +349,7 @@ test_long_reason_keeps_both_ends (void)
   test_machine_init (&m, durable);
   test_publish (&m, "p", "a", 1);
   job = test_take (&m, G, NULL, 1).jobs[0];
-  test_nack (&m, G, &job, (HwNackOptions){ reason->str, HW_UNSET, .is_final = TRUE });
+  test_nack (&m, G, &job, (TestNack){ reason->str, HW_UNSET, .is_final = TRUE });
   letters = test_list_failed (&m, G, 0, 1);
   g_assert_cmpuint (strlen (letters.reason), >, HW_REASON_MAX - 8);
   g_assert_true (g_regex_match_simple ("^Traceback€+ \\[…\\] €+KeyError$", letters.reason, 0, 0));
@@ -274,8 +390,13 @@ main (int argc, char **argv)
   g_test_add_func ("/groups/throttle/rate-survives-a-restart", test_rate_survives_a_restart);
   g_test_add_func ("/groups/throttle/rate-keeps-a-started-job", test_rate_keeps_a_started_job);
   g_test_add_func ("/groups/reports/close-gives-up", test_close_gives_up_on_slow_reports);
+  g_test_add_func ("/groups/reports/closes-are-limited", test_waiting_closes_are_limited);
+  g_test_add_func ("/groups/reports/close-checks-again", test_close_checks_permission_after_wait);
+  g_test_add_func ("/groups/reports/replaced-jobs-go-in-slices", test_replaced_jobs_go_in_slices);
   g_test_add_func ("/groups/throttle/rates-are-checked", test_rates_are_checked);
   g_test_add_func ("/groups/lease/timeout", test_timeout);
+  g_test_add_data_func ("/groups/lease/stall-then-heartbeat", NULL, test_heartbeat_after_a_stall);
+  g_test_add_data_func ("/groups/lease/stall-then-timer", "", test_heartbeat_after_a_stall);
   g_test_add_func ("/groups/lease/extending-writes-nothing", test_extending_writes_nothing);
   g_test_add_func ("/groups/retry/long-reason-keeps-both-ends", test_long_reason_keeps_both_ends);
   g_test_add_data_func ("/groups/capacity/flood-by-topic", "topic", test_flood_of_one_topic);

@@ -891,6 +891,33 @@ test_shortage_delays_a_recurrence (void)
 }
 
 static void
+test_recurrence_does_not_overtake_after_a_shortage (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwBatch *large;
+
+  test_machine_init (&m, (HwBusOptions){ .storage = HW_STORAGE_DURABLE,
+                                         .when_full = HW_WHEN_FULL_REFUSE,
+                                         .keep_bytes = 1 << 20 });
+  m.engine->limits.values_max = 2;
+  schedule_value (&m, 1, 1, NULL, 0);
+  schedule_value (&m, 2, 1, "k", 5000);
+  assert_after (&m, 1000, 1);
+  m.engine->limits.values_max = 4;
+  assert_after (&m, 1000, 2);
+
+  /* The queue has no room for this event, which holds back the later ones of its principal. */
+  large = test_batch (&m, "p", "a", 1, 120000);
+  large->at_ms = m.now.real_us / 1000 + 500;
+  publish (&m, large);
+  schedule_on (&m, "t2", "2", TRUE);
+  publish (&m, test_batch (&m, "p", "a", 4, 120000));
+  g_assert_no_error (m.refusal);
+  for (guint i = 0; i < 10; i++)
+    assert_after (&m, 1000, 6);
+}
+
+static void
 test_value_that_can_never_fit_is_set_aside (void)
 {
   g_auto (TestMachine) m = { 0 };
@@ -1027,6 +1054,8 @@ main (int argc, char **argv)
   g_test_add_data_func ("/timed/shortage/many-topics-on-disk", &durable,
                         test_shortage_of_many_topics);
   g_test_add_func ("/timed/shortage/delays-a-recurrence", test_shortage_delays_a_recurrence);
+  g_test_add_func ("/timed/shortage/recurrence-does-not-overtake",
+                   test_recurrence_does_not_overtake_after_a_shortage);
   g_test_add_func ("/timed/shortage/value-that-can-never-fit-is-set-aside",
                    test_value_that_can_never_fit_is_set_aside);
   g_test_add_func ("/timed/schedule/time-in-seconds-is-refused", test_time_in_seconds_is_refused);

@@ -92,3 +92,10 @@ hw_principal_table_intern (HwPrincipalTable *self, const char *name, GError **er
   g_hash_table_insert (self->principals, principal->name, principal);
   return principal;
 }
+
+HwPrincipal *
+hw_principal_table_restore (HwPrincipalTable *self, const char *name)
+{
+  return *name != '\0' ? hw_principal_table_intern (self, name, NULL)
+                       : hw_principal_ref (self->system);
+}

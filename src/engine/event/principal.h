@@ -57,6 +57,8 @@ void hw_principal_table_unref (HwPrincipalTable *self);
 /* Returns: (transfer full) (nullable): NULL with INVALID_PRINCIPAL. The empty name is invalid here;
  * adapters turn it into the system principal. */
 HwPrincipal *hw_principal_table_intern (HwPrincipalTable *self, const char *name, GError **error);
+/* The same for a stored @name, which is empty for the system principal. */
+HwPrincipal *hw_principal_table_restore (HwPrincipalTable *self, const char *name);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwPrincipal, hw_principal_unref)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwPrincipalTable, hw_principal_table_unref)

@@ -20,8 +20,6 @@
 #define SHARING_DIVISOR 4
 #define STEP_DIVISOR    32
 
-/* --- Backlogs --------------------------------------------------------------------------------- */
-
 static gsize
 get_bytes (const HwBacklogs *self, const HwPrincipal *principal)
 {
@@ -65,13 +63,9 @@ explain (const HwGroups *groups)
 {
   const HwGroup *slowest = NULL;
 
-  for (guint i = 0; i < groups->list->len; i++)
-    {
-      const HwGroup *group = g_ptr_array_index (groups->list, i);
-
-      if (slowest == NULL || count_unfinished (group) > count_unfinished (slowest))
-        slowest = group;
-    }
+  HW_FOR_EACH_GROUP (group, groups)
+    if (slowest == NULL || count_unfinished (group) > count_unfinished (slowest))
+      slowest = group;
   if (slowest == NULL)
     return g_strdup ("no group works on its events yet");
   return g_strdup_printf ("group \"%s\" has %" G_GUINT64_FORMAT " unfinished jobs, "
@@ -83,20 +77,10 @@ explain (const HwGroups *groups)
 static gboolean
 has_group_by_topic (const HwGroups *groups)
 {
-  for (guint i = 0; i < groups->list->len; i++)
-    if (((HwGroup *) groups->list->pdata[i])->options.by == HW_BY_TOPIC)
+  HW_FOR_EACH_GROUP (group, groups)
+    if (group->options.by == HW_BY_TOPIC)
       return TRUE;
   return FALSE;
-}
-
-static guint64
-look_up_principal (GVariant *backlogs, const HwPrincipal *principal)
-{
-  g_autoptr (GVariant) principals = g_variant_get_child_value (backlogs, 1);
-  guint64 bytes = 0;
-
-  g_variant_lookup (principals, principal->name, "t", &bytes);
-  return bytes;
 }
 
 /* Returns: the backlog of the topic of @event; G_MAXINT64 unless there is a group by topic. */
@@ -124,7 +108,7 @@ check_event (
 {
   const HwPrincipal *principal = event->principal;
   guint64 keep_bytes = log->options.keep_bytes;
-  guint64 backlog, all, room;
+  guint64 backlog = 0, all, room;
   g_autofree char *cause = NULL;
 
   if (groups != NULL)
@@ -134,11 +118,12 @@ check_event (
     }
   else
     {
-      /* So many bytes may stay unshared for good, although their jobs are done. */
+      /* This many bytes may stay unshared for good, although their jobs are done. */
       guint64 slack = keep_bytes / STEP_DIVISOR;
+      g_autoptr (GVariant) principals = g_variant_get_child_value (log->backlogs, 1);
 
-      backlog = look_up_principal (log->backlogs, principal) +
-                MAX (get_bytes (&log->unshared, principal), slack) - slack;
+      g_variant_lookup (principals, principal->name, "t", &backlog);
+      backlog += MAX (get_bytes (&log->unshared, principal), slack) - slack;
       g_variant_get_child (log->backlogs, 0, "t", &all);
       all += MAX (log->unshared.total, slack) - slack;
     }
@@ -148,20 +133,15 @@ check_event (
       get_topic_backlog (groups, log->backlogs, event) + total + keep_bytes / PRINCIPALS_DIVISOR <=
         room)
     return TRUE;
-  if (error == NULL)
-    return FALSE;
   if (groups != NULL)
     cause = explain (groups);
   else
     g_variant_get_child (log->backlogs, 3, "s", &cause);
-  hw_set_error_with_limit (error, HW_ERROR_BUS_FULL, (gint64) keep_bytes,
-                           "bus \"%s\" is full for this publisher: %s; its backlog of "
-                           "%" G_GUINT64_FORMAT " bytes plus the publish must fit into the "
-                           "%" G_GUINT64_FORMAT " bytes that are free of keep-bytes, "
-                           "retry-after-ms=%d",
-                           log->name, cause, backlog, room, RETRY_MS);
-  hw_error_get_details (*error)->retry_after_ms = RETRY_MS;
-  return FALSE;
+  return hw_refuse_for_now (error, HW_ERROR_BUS_FULL, (gint64) keep_bytes, RETRY_MS,
+                            "bus \"%s\" is full for this publisher: %s; its backlog of "
+                            "%" G_GUINT64_FORMAT " bytes plus the publish must fit into the "
+                            "%" G_GUINT64_FORMAT " bytes that are free of keep-bytes",
+                            log->name, cause, backlog, room);
 }
 
 /* The jobs take more than their envelopes, which the budget has to allow as well. */
@@ -169,31 +149,20 @@ static gboolean
 check_budget (HwGroups *self, guint n, guint64 total, HwPriority priority, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
-  gboolean fits =
-    hw_groups_afford (self, hw_measure_unfinished (n, total + self->log->reserved.total), priority,
-                      &refusal);
 
-  if (!fits)
+  if (!hw_groups_afford (self, hw_measure_unfinished (n, total + self->log->reserved.total),
+                         priority, &refusal))
     g_prefix_error (&refusal, "its creator pays for its events: ");
-  for (guint i = 0; i < self->list->len && fits; i++)
-    {
-      HwGroup *group = self->list->pdata[i];
-
-      fits = !group->throttle->is_over_budget ||
-             hw_group_afford (group, HW_COST_BACKLOG, n, 0, priority, &refusal);
-      if (!fits)
-        g_prefix_error (&refusal,
-                        "finish the jobs of group \"%s\" or discard its dead letters, which count "
-                        "for its creator: ",
-                        group->name);
-    }
-  if (fits || error == NULL)
-    return fits;
-  hw_set_error_with_limit (error, HW_ERROR_BUS_FULL, hw_error_get_details (refusal)->limit,
-                           "bus \"%s\" is full: %s, retry-after-ms=%d", self->log->name,
-                           refusal->message, RETRY_MS);
-  hw_error_get_details (*error)->retry_after_ms = RETRY_MS;
-  return FALSE;
+  HW_FOR_EACH_GROUP (group, self)
+    if (refusal == NULL && group->throttle->is_over_budget &&
+        !hw_group_afford (group, HW_COST_BACKLOG, n, 0, priority, &refusal))
+      g_prefix_error (&refusal,
+                      "finish the jobs of group \"%s\" or discard its dead letters, which count "
+                      "for its creator: ",
+                      group->name);
+  return refusal == NULL ||
+         hw_refuse_for_now (error, HW_ERROR_BUS_FULL, hw_error_get_details (refusal)->limit,
+                            RETRY_MS, "bus \"%s\" is full: %s", self->log->name, refusal->message);
 }
 
 /* @self: (nullable). */
@@ -205,12 +174,9 @@ check_room (HwGroups *self, const HwLog *log, const HwBatch *batch, GError **err
   guint64 total = 0;
 
   if (batch->is_seed)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "seed events would delete unfinished jobs, so they are not allowed "
-                           "with when-full \"refuse\"");
-      return FALSE;
-    }
+    return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                      "seed events would delete unfinished jobs, so they are not allowed "
+                      "with when-full \"refuse\"");
   for (guint i = 0; i < batch->events->len; i++)
     total += measure_new (g_ptr_array_index (batch->events, i));
   if (total > keep_bytes)
@@ -370,11 +336,9 @@ hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
       g_queue_push_tail (&capacity->deferred, batch);
       return TRUE;
     }
-  error = g_error_new (HW_ERROR, HW_ERROR_RATE_LIMITED,
-                       "too many publishes are waiting while the backlog of bus \"%s\" is "
-                       "counted, retry-after-ms=%d",
-                       self->log->name, RETRY_MS);
-  hw_error_get_details (error)->retry_after_ms = RETRY_MS;
+  hw_refuse_for_now (&error, HW_ERROR_RATE_LIMITED, -1, RETRY_MS,
+                     "too many publishes are waiting while the backlog of bus \"%s\" is counted",
+                     self->log->name);
   hw_batch_finish (batch, error);
   return TRUE;
 }

@@ -49,8 +49,6 @@ hw_groups_end_slice (HwGroups *self)
   hw_groups_schedule_flush (self, 1);
 }
 
-/* --- Noting changes -------------------------------------------------------------------------- */
-
 void
 hw_group_touch (HwGroup *self)
 {
@@ -143,8 +141,6 @@ hw_groups_release_range (HwGroups *self, HwIdRange range)
     g_array_append_val (released, range);
   hw_groups_schedule_flush (self, HW_FLUSH_US);
 }
-
-/* --- Flushing -------------------------------------------------------------------------------- */
 
 void
 hw_groups_set_saving (HwGroups *self, gboolean is_saving)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Pending writes. Every change to a group is noted here, and a flush passes all that is noted on a
- * bus to one transaction. What the store has is therefore always a state that the groups were in.
- */
+ * bus to one transaction. So the store always has a state that the groups were in. */
 #pragma once
 
 #include "engine/groups/private.h"

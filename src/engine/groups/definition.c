@@ -3,8 +3,6 @@
 
 #include "engine/groups/definition.h"
 
-#include "base/error.h"
-#include "base/names.h"
 #include "engine/groups/finished.h"
 #include "engine/groups/job.h"
 #include "engine/groups/records.h"
@@ -19,27 +17,6 @@
 
 /* A monotonic time before all others, to which any period can be added. */
 #define LONG_AGO_US (G_MININT64 / 2)
-
-typedef struct
-{
-  HwGroup group;
-  HwCosts costs;
-  HwChanges changes;
-  HwCounters counters;
-  HwResults results;
-  HwFinished finished;
-  HwWatches watches;
-  HwReports reports;
-  HwWorkers workers;
-  HwQueues queues;
-  HwJobs jobs;
-  HwThrottle throttle;
-  HwScanPosition position;
-  HwTakes takes;
-  HwStored stored;
-} Allocation;
-
-/* --- Options --------------------------------------------------------------------------------- */
 
 gboolean
 hw_group_options_check (const HwGroupOptions *options, GError **error)
@@ -74,30 +51,16 @@ is_subset (GVariant *some, GVariant *all)
 
 /* Returns: (transfer full): @value for a message. */
 static char *
-print_option (const HwField *field, GVariant *value)
+print_option (GVariant *value)
 {
   g_autofree const char **list = NULL;
 
   if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
     return g_variant_dup_string (value, NULL);
-  if (field->type != HW_FIELD_STRV)
+  if (!g_variant_is_container (value))
     return g_variant_print (value, FALSE);
   list = g_variant_get_strv (value, NULL);
   return list[0] != NULL ? g_strjoinv (" ", (char **) list) : g_strdup ("(all)");
-}
-
-static gboolean
-refuse_change (
-  const HwGroup *self, const HwField *field, GVariant *stored, GVariant *given, GError **error)
-{
-  g_autofree char *old = print_option (field, stored);
-  g_autofree char *new = print_option (field, given);
-
-  g_set_error (error, HW_ERROR, HW_ERROR_GROUP_EXISTS,
-               "group \"%s\" already exists with %s \"%s\", not \"%s\"; use another name, or "
-               "delete the group first",
-               self->name, field->key, old, new);
-  return FALSE;
 }
 
 gboolean
@@ -113,6 +76,8 @@ hw_group_compare (const HwGroup *self,
       guint64 bit = hw_field_get_bit (field, hw_group_option_fields);
       g_autoptr (GVariant) old = NULL;
       g_autoptr (GVariant) new = NULL;
+      g_autofree char *old_text = NULL;
+      g_autofree char *new_text = NULL;
 
       if ((given & bit) == 0 || (field->flags & HW_FIELD_CREATE_ONLY) != 0)
         continue;
@@ -125,7 +90,11 @@ hw_group_compare (const HwGroup *self,
                 !(hw_group_reports (self) && g_str_equal (field->key, "report-to")))
         continue;
       if ((field->flags & HW_FIELD_IMMUTABLE) != 0)
-        return refuse_change (self, field, old, new, error);
+        return HW_REFUSE (
+          error, HW_ERROR_GROUP_EXISTS,
+          "group \"%s\" already exists with %s \"%s\", not \"%s\"; use another name, or "
+          "delete the group first",
+          self->name, field->key, old_text = print_option (old), new_text = print_option (new));
       *changed |= bit;
     }
   return TRUE;
@@ -160,81 +129,37 @@ hw_group_set_options (HwGroup *self,
     hw_group_apply_timeout (self);
 }
 
-gboolean
-hw_group_check_topics (const HwRights *rights,
-                       const HwCaller *caller,
-                       const HwLog *log,
-                       const char *const *topics,
-                       GError **error)
-{
-  if (caller->may_all)
-    return TRUE;
-  if (topics == NULL || topics[0] == NULL)
-    return hw_rights_check_topic (rights, caller, HW_VERB_WORK, log->name, log->creator, NULL,
-                                  error);
-  for (guint i = 0; topics[i] != NULL; i++)
-    if (!hw_rights_check_topic (rights, caller, HW_VERB_WORK, log->name, log->creator, topics[i],
-                                error))
-      return FALSE;
-  return TRUE;
-}
-
-/* --- Construction ---------------------------------------------------------------------------- */
-
 HwGroup *
-hw_group_new (HwGroups *groups,
-              const char *name,
-              const HwGroupOptions *options,
-              const HwGroup *identity)
+hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
 {
-  Allocation *all = g_new (Allocation, 1);
-  HwGroup *self = &all->group;
+  HwGroup *self = g_memdup2 (identity, sizeof *identity);
 
-  *all = (Allocation){
-    .group = { groups,
-               g_strdup (name),
-               identity->owner,
-               { identity->key[0], identity->key[1] },
-               identity->nonce,
-               identity->start_id,
-               .filter = hw_filter_new (options->topics, options->types, NULL),
-               .costs = &all->costs,
-               &all->changes,
-
-               &all->counters,
-               &all->results,
-               &all->finished,
-               &all->watches,
-               &all->reports,
-               &all->workers,
-               &all->queues,
-               &all->jobs,
-               &all->throttle,
-               &all->position,
-               &all->takes,
-
-               &all->stored },
-    .changes.job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)),
-    .results.by_id = hw_id_tree_new (NULL),
-    .finished.chunks = hw_id_tree_new (g_free),
-    .watches.by_id = g_hash_table_new (g_int64_hash, g_int64_equal),
-    .reports = { hw_id_tree_new (NULL), .batch_max = 1 },
-    .workers = { g_hash_table_new (g_str_hash, g_str_equal), .last_seen_us = LONG_AGO_US },
-    .queues = { g_hash_table_new (g_str_hash, g_str_equal),
-                { g_tree_new (hw_job_queue_compare), g_tree_new (hw_job_queue_compare) },
-                hw_id_tree_new (NULL),
-                .unassigned.group = self,
-                .ack_floor = identity->start_id },
-    /* A crash forgets the latest tokens, so a count from zero would repeat them. */
-    .jobs = { hw_id_tree_new (NULL), hw_id_tree_new (NULL), hw_id_tree_new (NULL),
-              .last_token = g_random_int () },
-    .throttle = { LONG_AGO_US, LONG_AGO_US },
-    .position.is_scanning = TRUE,
-  };
-  hw_group_set_options (self, options, HW_FIELDS_ALL, identity->reporter);
-  hw_log_cache_init (&all->takes.cache, groups->log, hw_groups_wake, groups);
-  all->takes.cache.reader.reads_held = TRUE;
-  all->takes.cache.is_by_topic = options->by == HW_BY_TOPIC;
+  self->name = g_strdup (identity->name);
+  self->filter = hw_filter_new (options->topics, options->types, NULL);
+  self->costs = g_new0 (HwCosts, 1);
+  self->changes = HW_PART (HwChanges, .job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)));
+  self->counters = g_new0 (HwCounters, 1);
+  self->results = HW_PART (HwResults, hw_id_tree_new (NULL));
+  self->finished = HW_PART (HwFinished, hw_id_tree_new (g_free));
+  self->watches = HW_PART (HwWatches, g_hash_table_new (g_int64_hash, g_int64_equal));
+  self->reports = HW_PART (HwReports, hw_id_tree_new (NULL), .batch_max = 1);
+  self->workers =
+    HW_PART (HwWorkers, g_hash_table_new (g_str_hash, g_str_equal), .last_seen_us = LONG_AGO_US);
+  self->queues =
+    HW_PART (HwQueues, g_hash_table_new (g_str_hash, g_str_equal),
+             { g_tree_new (hw_job_queue_compare), g_tree_new (hw_job_queue_compare) },
+             hw_id_tree_new (NULL), .unassigned.group = self, .ack_floor = self->start_id);
+  /* A crash forgets the latest tokens, so a count from zero would repeat them. */
+  self->jobs = HW_PART (HwJobs, hw_id_tree_new (NULL), hw_id_tree_new (NULL), hw_id_tree_new (NULL),
+                        .last_token = g_random_int ());
+  self->throttle = HW_PART (HwThrottle, LONG_AGO_US, LONG_AGO_US);
+  self->position = HW_PART (HwScanPosition, .is_scanning = TRUE);
+  self->takes = g_new0 (HwTakes, 1);
+  self->stored = g_new0 (HwStored, 1);
+  hw_group_set_options (self, options, HW_FIELDS_ALL, g_steal_pointer (&self->reporter));
+  hw_log_cache_init (&self->takes->cache, self->groups->log, hw_groups_wake, self->groups);
+  self->takes->cache.reader.reads_held = TRUE;
+  self->takes->cache.is_by_topic = options->by == HW_BY_TOPIC;
   return self;
 }
 
@@ -252,9 +177,9 @@ hw_group_insert (HwGroup *self)
 HwGroup *
 hw_groups_find (const HwGroups *self, const char *name)
 {
-  for (guint i = 0; i < self->list->len; i++)
-    if (strcmp (((HwGroup *) self->list->pdata[i])->name, name) == 0)
-      return self->list->pdata[i];
+  HW_FOR_EACH_GROUP (group, self)
+    if (strcmp (group->name, name) == 0)
+      return group;
   return NULL;
 }
 
@@ -292,7 +217,12 @@ hw_group_free (HwGroup *self)
                            self->queues->ready[TRUE], self->queues->backlogs,
                            self->jobs->all,           self->jobs->waiting,
                            self->jobs->failed };
+  const gpointer parts[] = { self->costs,    self->changes, self->counters, self->results,
+                             self->finished, self->watches, self->reports,  self->workers,
+                             self->queues,   self->jobs,    self->throttle, self->position,
+                             self->takes,    self->stored,  self->name,     self };
 
+  hw_group_empty (self, G_MAXUINT);
   hw_usage_refund (&self->groups->log->usage, self->owner.account, self->costs->charged);
   for (gsize i = 0; i < G_N_ELEMENTS (trees); i++)
     g_tree_unref (trees[i]);
@@ -309,8 +239,8 @@ hw_group_free (HwGroup *self)
   g_variant_unref (self->definition);
   g_clear_pointer (&self->reporter, g_variant_unref);
   hw_owner_clear (&self->owner);
-  g_free (self->name);
-  g_free (self);
+  for (gsize i = 0; i < G_N_ELEMENTS (parts); i++)
+    g_free (parts[i]);
 }
 
 const HwOwner *
@@ -324,8 +254,6 @@ hw_group_get_reporter (const HwGroup *self)
 {
   return self->reporter;
 }
-
-/* --- Counters --------------------------------------------------------------------------------- */
 
 HwGroupCounts
 hw_group_get_counts (const HwGroup *self, HwInstant now)

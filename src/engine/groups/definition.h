@@ -4,12 +4,9 @@
 
 #include "engine/groups/private.h"
 
-/* @identity: has the members from `owner` to `reporter`, (transfer full). The group is not in the
- * list yet. */
-HwGroup *hw_group_new (HwGroups *groups,
-                       const char *name,
-                       const HwGroupOptions *options,
-                       const HwGroup *identity);
+/* @identity: has only the members from `groups` to `reporter`, whose owner and reporter it takes
+ * over. The group is not in the list yet. */
+HwGroup *hw_group_new (const HwGroup *identity, const HwGroupOptions *options);
 void hw_group_insert (HwGroup *self);
 /* Takes over the set @changed of @options. @reporter: (transfer full) (nullable). */
 void hw_group_set_options (HwGroup *self,
@@ -18,5 +15,5 @@ void hw_group_set_options (HwGroup *self,
                            GVariant *reporter);
 /* Frees about @n jobs, without counting them. Returns: TRUE if none is left. */
 gboolean hw_group_empty (HwGroup *self, guint n);
-/* Precondition: it is empty and in no list, and has no takes or requests. */
+/* Precondition: it has no takes or requests. */
 void hw_group_free (HwGroup *self);

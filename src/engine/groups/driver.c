@@ -2,7 +2,6 @@
 /* Runs the parts of all groups of a bus: their turn, their tick, and their pause and end. */
 #include "config.h"
 
-#include "base/error.h"
 #include "engine/groups/capacity.h"
 #include "engine/groups/costs.h"
 #include "engine/groups/definition.h"
@@ -20,23 +19,6 @@
 
 /* Publishes wait this long for the backlogs to be counted. */
 #define DEFER_US ((gint64) 20 * G_USEC_PER_SEC)
-
-typedef struct
-{
-  HwGroups groups;
-  HwFlushes flushes;
-  HwResultPool result_pool;
-  HwHeld held;
-  HwScan scan;
-  HwQueries queries;
-  HwCapacity capacity;
-} Allocation;
-
-static HwGroup *
-group_at (const HwGroups *self, guint index)
-{
-  return g_ptr_array_index (self->list, index);
-}
 
 const GPtrArray *
 hw_groups_list (const HwGroups *self)
@@ -58,15 +40,15 @@ on_work (gpointer owner, HwInstant now)
 
   if (!self->is_closed)
     has_more |= hw_groups_examine (self, hw_groups_get_first_kept (self));
-  for (guint i = 0; i < self->list->len; i++)
-    hw_group_send_reports (group_at (self, i));
+  HW_FOR_EACH_GROUP (group, self)
+    hw_group_send_reports (group);
   if (self->result_pool->is_expiring)
     hw_groups_expire_results (self);
   has_more |= hw_groups_run_queries (self) | self->result_pool->is_expiring;
-  for (guint i = 0; i < self->list->len; i++)
-    has_more |= hw_group_dispatch (group_at (self, i));
-  for (guint i = 0; i < self->list->len && may_upgrade; i++)
-    may_upgrade = !hw_group_upgrade (group_at (self, i));
+  HW_FOR_EACH_GROUP (group, self)
+    has_more |= hw_group_dispatch (group);
+  HW_FOR_EACH_GROUP (group, self)
+    may_upgrade = may_upgrade && !hw_group_upgrade (group);
   if (may_slice)
     hw_groups_collect (self);
   has_more |= hw_capacity_resume (self, now);
@@ -114,10 +96,10 @@ void
 hw_groups_tick (HwGroups *self, HwInstant now)
 {
   self->tasks->now = now;
-  for (guint i = 0; i < self->list->len && !self->is_paused; i++)
+  HW_FOR_EACH_GROUP (group, self)
     {
-      HwGroup *group = group_at (self, i);
-
+      if (self->is_paused)
+        continue;
       hw_group_tick_takes (group);
       if (!group->position->is_scanning)
         hw_group_sweep_finished (group, group->queues->ack_floor);
@@ -159,10 +141,10 @@ hw_groups_pause (HwGroups *self, const GError *error)
     self->scan->is_running || self->deleted->len > 0 || self->log->commits.length > 0;
 
   hw_groups_end_queries (self, NULL, error);
-  for (guint i = 0; i < self->list->len; i++)
+  HW_FOR_EACH_GROUP (group, self)
     {
-      hw_group_end_takes (group_at (self, i), error);
-      is_busy |= group_at (self, i)->reports->n_publishing > 0;
+      hw_group_end_takes (group, error);
+      is_busy |= group->reports->n_publishing > 0;
     }
   if (is_busy && self->list->len + self->deleted->len + (guint) self->scan->counts_unclaimed > 0)
     return FALSE;
@@ -200,12 +182,11 @@ hw_groups_check_move_into_memory (HwGroups *self, GError **error)
 {
   guint64 bytes = 0;
 
-  for (guint i = 0; i < self->list->len; i++)
-    bytes += group_at (self, i)->costs->bytes[HW_COST_LEASES];
-  for (guint i = 0; i < self->list->len; i++)
-    if (group_at (self, i)->costs->bytes[HW_COST_LEASES] > 0 &&
-        !hw_group_afford (self->list->pdata[i], HW_COST_UNSTORED, 0, bytes, HW_PRIORITY_NORMAL,
-                          error))
+  HW_FOR_EACH_GROUP (group, self)
+    bytes += group->costs->bytes[HW_COST_LEASES];
+  HW_FOR_EACH_GROUP (group, self)
+    if (group->costs->bytes[HW_COST_LEASES] > 0 &&
+        !hw_group_afford (group, HW_COST_UNSTORED, 0, bytes, HW_PRIORITY_NORMAL, error))
       {
         g_prefix_error (error, "the jobs in flight do not fit into memory: ");
         return FALSE;
@@ -217,8 +198,8 @@ void
 hw_groups_expect (HwGroups *self, const HwBusOptions *options)
 {
   self->is_leaving_disk = self->is_durable && options->storage == HW_STORAGE_MEMORY;
-  for (guint i = 0; i < self->list->len; i++)
-    hw_group_charge (self->list->pdata[i]);
+  HW_FOR_EACH_GROUP (group, self)
+    hw_group_charge (group);
 }
 
 void
@@ -237,8 +218,9 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
   if (has_moved || was_queue != self->refuses)
     hw_groups_reexamine (self);
   /* Jobs may have changed since the last hw_groups_save(). */
-  for (guint i = 0; i < self->list->len && self->flushes->is_saving; i++)
-    hw_group_touch (group_at (self, i));
+  if (self->flushes->is_saving)
+    HW_FOR_EACH_GROUP (group, self)
+      hw_group_touch (group);
   hw_groups_set_saving (self, FALSE);
   /* The store applies a new retention before the change has ended. */
   if (options->when_full == HW_WHEN_FULL_REFUSE && !self->refuses && self->list->len == 0)
@@ -254,13 +236,13 @@ hw_groups_resume (HwGroups *self, HwInstant now)
   self->is_paused = FALSE;
   hw_scan_set_unclaimed (self->scan,
                          CLAMP (self->stored_floor, 1, hw_groups_get_first_kept (self)));
-  for (guint i = 0; i < self->list->len; i++)
+  HW_FOR_EACH_GROUP (group, self)
     {
-      hw_group_begin_scan (group_at (self, i), TRUE);
-      if (group_at (self, i)->stored->has_progress)
+      hw_group_begin_scan (group, TRUE);
+      if (group->stored->has_progress && !group->stored->is_damaged)
         continue;
-      hw_group_add_trouble (group_at (self, i), HW_TROUBLE_UNKNOWN_LOSS, 1, NULL);
-      hw_finished_doubt (group_at (self, i)->finished, self->log->last_id);
+      hw_group_add_trouble (group, HW_TROUBLE_UNKNOWN_LOSS, 1, NULL);
+      hw_finished_doubt (group->finished, self->log->last_id);
     }
   hw_groups_configure (self, &self->log->options);
 }
@@ -268,23 +250,18 @@ hw_groups_resume (HwGroups *self, HwInstant now)
 /* --- Construction ----------------------------------------------------------------------------- */
 
 static void
-free_group (gpointer group, gpointer unused)
-{
-  hw_group_empty (group, G_MAXUINT);
-  hw_group_free (group);
-}
-
-static void
 clear (gpointer data)
 {
   HwGroups *self = data;
+  const gpointer parts[] = { self->flushes, self->result_pool, self->held,
+                             self->scan,    self->queries,     self->capacity };
 
   self->is_closed = TRUE;
-  g_ptr_array_foreach (self->list, free_group, NULL);
-  g_ptr_array_foreach (self->deleted, free_group, NULL);
+  g_ptr_array_extend_and_steal (self->list, g_steal_pointer (&self->deleted));
+  HW_FOR_EACH_GROUP (group, self)
+    hw_group_free (group);
   hw_usage_refund (&self->log->usage, self->log->usage.creator, self->held->charged);
   g_ptr_array_unref (self->list);
-  g_ptr_array_unref (self->deleted);
   hw_log_cache_clear (&self->queries->cache);
   g_array_unref (self->flushes->released);
   g_ptr_array_unref (self->flushes->obsolete);
@@ -293,6 +270,8 @@ clear (gpointer data)
   g_tree_unref (self->result_pool->by_time);
   hw_unfinished_clear (&self->unfinished);
   hw_log_unref (self->log);
+  for (gsize i = 0; i < G_N_ELEMENTS (parts); i++)
+    g_free (parts[i]);
 }
 
 void
@@ -304,26 +283,26 @@ hw_groups_unref (HwGroups *self)
 HwGroups *
 hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHost *host)
 {
-  Allocation *all = g_rc_box_new (Allocation);
-  HwGroups *self = &all->groups;
+  HwGroups *self = g_rc_box_new (HwGroups);
 
-  *all = (Allocation){
-    .groups = { hw_log_ref (log), tasks, metrics, host, clear, hw_log_is_durable (log),
-                .refuses = log->options.when_full == HW_WHEN_FULL_REFUSE, .work.run = on_work,
-                .alarm.run = on_work, .flush.run = on_flush, .list = g_ptr_array_new (),
-                .deleted = g_ptr_array_new (), .flushes = &all->flushes, &all->result_pool,
-                &all->held, &all->scan, &all->queries, &all->capacity },
-    .flushes = { g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
-                 g_ptr_array_new_with_free_func (g_free) },
-    .result_pool.by_time = hw_id_tree_new (NULL),
-    .held.examined_id = 1,
-    .scan = { .reader.log = log, .id = G_MAXUINT64, .unclaimed_id = G_MAXUINT64 },
-  };
+  *self = (HwGroups){ hw_log_ref (log), tasks, metrics, host, clear, hw_log_is_durable (log) };
+  self->refuses = log->options.when_full == HW_WHEN_FULL_REFUSE;
+  self->work.run = self->alarm.run = on_work;
+  self->flush.run = on_flush;
+  self->list = g_ptr_array_new ();
+  self->deleted = g_ptr_array_new ();
+  self->flushes = HW_PART (HwFlushes, g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
+                           g_ptr_array_new_with_free_func (g_free));
+  self->result_pool = HW_PART (HwResultPool, hw_id_tree_new (NULL));
+  self->held = HW_PART (HwHeld, .examined_id = 1);
+  self->scan = HW_PART (HwScan, .reader.log = log, .id = G_MAXUINT64, .unclaimed_id = G_MAXUINT64);
+  self->queries = g_new0 (HwQueries, 1);
+  self->capacity = g_new0 (HwCapacity, 1);
   hw_unfinished_init (&self->unfinished);
   hw_ranking_init (&self->ranking);
-  hw_ranking_init (&all->result_pool.ranking);
-  hw_log_cache_init (&all->queries.cache, log, hw_groups_wake, self);
-  all->queries.cache.reader.reads_held = TRUE;
+  hw_ranking_init (&self->result_pool->ranking);
+  hw_log_cache_init (&self->queries->cache, log, hw_groups_wake, self);
+  self->queries->cache.reader.reads_held = TRUE;
   return self;
 }
 
@@ -334,8 +313,8 @@ hw_groups_close (HwGroups *self, const GError *error)
   hw_groups_end_queries (self, NULL, error);
   while (self->list->len > 0)
     {
-      hw_group_log_trouble (group_at (self, 0), TRUE);
-      hw_group_retire (group_at (self, 0), error);
+      hw_group_log_trouble (self->list->pdata[0], TRUE);
+      hw_group_retire (self->list->pdata[0], error);
     }
   hw_groups_review_unclaimed (self);
   hw_capacity_refuse (self, G_MAXINT64, error);
@@ -366,14 +345,16 @@ stop_group (gpointer data, gpointer error)
 static void
 stop (HwGroups *self, const GError *error)
 {
+  if (self->is_stopped)
+    return;
   hw_groups_end_queries (self, NULL, error);
   hw_log_cache_clear (&self->queries->cache);
   g_ptr_array_foreach (self->list, stop_group, (gpointer) error);
   g_ptr_array_foreach (self->deleted, stop_group, (gpointer) error);
   hw_groups_flush_now (self);
-  for (guint i = 0; i < self->list->len && !self->is_durable && !self->scan->is_running; i++)
-    if (!hw_log_is_in_cluster (self->log))
-      hw_group_put_stop (group_at (self, i));
+  if (!self->is_durable && !self->scan->is_running && !hw_log_is_in_cluster (self->log))
+    HW_FOR_EACH_GROUP (group, self)
+      hw_group_put_stop (group);
   self->is_stopped = TRUE;
   self->stop_time = self->tasks->now;
   cancel_tasks (self);
@@ -384,22 +365,18 @@ stop (HwGroups *self, const GError *error)
 void
 hw_groups_stop (HwGroups *self)
 {
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GError) unpublished = NULL;
+  g_autoptr (GError) error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+  g_autoptr (GError) unpublished = hw_error_new_stopping ();
 
-  if (self->is_stopped)
-    return;
-  error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
-  unpublished = hw_error_new_stopping ();
-  hw_capacity_refuse (self, G_MAXINT64, unpublished);
+  if (!self->is_stopped)
+    hw_capacity_refuse (self, G_MAXINT64, unpublished);
   stop (self, error);
 }
 
 void
 hw_groups_discard (HwGroups *self, const GError *error)
 {
-  if (!self->is_stopped)
-    stop (self, error);
+  stop (self, error);
   while (self->capacity->deferred.length > 0)
     self->host->publish (self->log->bus, hw_capacity_pop (self), self->stop_time);
   hw_groups_unref (self);

@@ -14,6 +14,13 @@ typedef enum
   HW_END_LOST,
 } HwJobEnd;
 
+static inline HwJobStatus
+hw_job_end_get_status (HwJobEnd end)
+{
+  return (HwJobStatus[]){ HW_STATUS_OPEN, HW_STATUS_DONE, HW_STATUS_CANCELLED,
+                          HW_STATUS_UNKNOWN }[end];
+}
+
 /* Whether an end is to be recorded although it goes without saying. */
 typedef enum
 {

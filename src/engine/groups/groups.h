@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/event/batch.h"
-#include "engine/groups/group.h"
-#include "engine/groups/selection.h"
 #include "base/tasks.h"
+#include "engine/event/batch.h"
+#include "engine/groups/selection.h"
 #include "engine/log/log.h"
 #include "engine/rights.h"
 #include "engine/watch/metrics.h"
@@ -19,6 +18,34 @@ G_BEGIN_DECLS
  * HwGroups, so its publishers pay nothing for them.
  */
 typedef struct _HwGroups HwGroups;
+
+/**
+ * HwGroup:
+ *
+ * A consumer group hands each matching event of a bus to one worker as a job, and remembers which
+ * jobs are done (docs/groups.md). The bus owns it. Adapters reach it through engine/requests.h, and
+ * the options here have passed the checks of their table in base/operations.c.
+ */
+typedef struct _HwGroup HwGroup;
+
+/* A request for jobs, and one about selected jobs, that have not been answered yet. */
+typedef struct _HwJobTake HwJobTake;
+typedef struct _HwJobQuery HwJobQuery;
+
+/* A request whose answer may come later. It is served at the time of the HwTasks. */
+typedef struct
+{
+  const HwCaller *caller;
+  const HwRequest *request;
+  HwReplyFunc done;
+  gpointer user_data;
+} HwGroupCall;
+
+#define HW_GROUP_NAME_MAX 64
+#define HW_GROUPS_MAX     256
+
+/* Longer reasons of a nack are shortened to this many bytes. */
+#define HW_REASON_MAX 4096
 
 /* The bytes of all unfinished events, the large backlogs of principals and, with a group by topic,
  * of buckets, the cause, why the budget refuses all publishes, and the last event that is included.
@@ -57,27 +84,23 @@ const GPtrArray *hw_groups_list (const HwGroups *self);
 /* Returns: (transfer none) (nullable). */
 HwGroup *hw_groups_find (const HwGroups *self, const char *name);
 
-/* The next three either fail at once, or call @done when the change is as durable as the bus, maybe
- * before they return. After an error, nothing has changed. */
+/* Its strings live as long as @self has these options. */
+HwGroupInfo hw_group_describe (const HwGroup *self, HwInstant now);
+const HwGroupOptions *hw_group_get_options (const HwGroup *self);
 
-/* Precondition: @options have passed hw_group_options_check(), and the name is free. @done:
- * (nullable). Returns: (transfer none) (nullable). */
+/* The next three either fail at once, or call `done` when the change is as durable as the bus,
+ * maybe before they return. After an error, nothing has changed. */
+
+/* Precondition: @options have passed hw_group_options_check(), and the name is free. `done` may be
+ * NULL. Returns: (transfer none) (nullable). */
 HwGroup *hw_groups_add (HwGroups *self,
-                        const HwCaller *caller,
-                        const char *name,
+                        HwGroupCall call,
                         const HwGroupOptions *options,
-                        HwReplyFunc done,
-                        gpointer user_data,
                         GError **error);
 /* Takes over the set @changed of @options. */
-gboolean hw_group_change (HwGroup *self,
-                          const HwCaller *caller,
-                          const HwGroupOptions *options,
-                          guint64 changed,
-                          HwReplyFunc done,
-                          gpointer user_data,
-                          GError **error);
-gboolean hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **error);
+gboolean hw_group_change (
+  HwGroup *self, HwGroupCall call, const HwGroupOptions *options, guint64 changed, GError **error);
+gboolean hw_group_delete (HwGroup *self, HwGroupCall call, GError **error);
 
 static inline guint64
 hw_group_option_get_bit (const char *key)
@@ -94,32 +117,43 @@ gboolean hw_group_compare (const HwGroup *self,
                            guint64 given,
                            guint64 *changed,
                            GError **error);
+HwGroupCounts hw_group_get_counts (const HwGroup *self, HwInstant now);
 const HwOwner *hw_group_get_owner (const HwGroup *self);
 /* Returns: (transfer none) (nullable): the caller who has set `report_to`, see hw_caller_save(). */
 GVariant *hw_group_get_reporter (const HwGroup *self);
-/* FALSE with NOT_AUTHORIZED unless @caller may work on all of @topics, (nullable), in @log. */
-gboolean hw_group_check_topics (const HwRights *rights,
-                                const HwCaller *caller,
-                                const HwLog *log,
-                                const char *const *topics,
-                                GError **error);
 /* These end the takes and the queries whose permission has ended. */
 void hw_group_review (HwGroup *self, const HwRights *rights);
 void hw_groups_review_queries (HwGroups *self, const HwRights *rights);
 
-/* --- Selected jobs --------------------------------------------------------------------------- */
+/* --- Jobs ------------------------------------------------------------------------------------ */
 
-/* Lists, cancels or retries jobs, or waits for reports, as @request says, and takes over the
- * members of @selection. A page has at most 1 MiB, or a single job. @done: called exactly once,
- * from hw_engine_run(), unless the query is cancelled. Returns: (transfer none) (nullable): valid
- * until then. */
+/* @worker: (nullable): names the process that holds the jobs, across its requests. Without a name,
+ * each request counts as a worker of its own. `done` is called exactly once, from hw_engine_run(),
+ * unless the take is cancelled. Its errors are CLOSED, NO_SUCH_GROUP, NOT_AUTHORIZED and
+ * UNAVAILABLE. Returns: (nullable) (transfer none): valid until then; NULL with BUSY. */
+HwJobTake *hw_group_take (HwGroup *self, HwGroupCall call, const char *worker, GError **error);
+/* The client has gone. Jobs that were collected for it are released. */
+void hw_take_cancel (HwJobTake *self, HwInstant now);
+/* Releases the jobs of the take with that `delivery`, whose reply has not arrived. It may have been
+ * served before a restart. */
+void hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now);
+
+/* The next three change nothing and fail with INVALID_OPTION if a receipt is malformed, or with
+ * INVALID_DATA for text that is not JSON. A receipt that no longer applies is ignored. */
+gboolean hw_group_ack (HwGroup *self, const HwRequest *request, GError **error);
+gboolean hw_group_nack (HwGroup *self, const HwRequest *request, GError **error);
+/* @worker: (nullable): becomes the holder, which restores that link after a restart. */
+gboolean hw_group_extend (HwGroup *self, HwGroupCall call, const char *worker, GError **error);
+
+guint hw_group_count_leases (const HwGroup *self, const char *worker);
+/* The worker of that name has died. Cancel its takes first. @held_several: in all its groups. */
+void hw_group_abandon (HwGroup *self, const char *worker, gboolean held_several, HwInstant now);
+
+/* Lists, cancels or retries jobs, or waits for reports, and takes over the members of @selection. A
+ * page has at most 1 MiB, or a single job. `done` and the result are as for a take. */
 HwJobQuery *hw_groups_query (HwGroups *self,
-                             const HwCaller *caller,
-                             const HwRequest *request,
+                             HwGroupCall call,
                              HwSelection *selection,
-                             HwInstant now,
-                             HwReplyFunc done,
-                             gpointer user_data,
                              GError **error);
 void hw_job_query_cancel (HwJobQuery *self);
 

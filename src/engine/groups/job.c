@@ -15,8 +15,8 @@
 
 #define RETRY_FACTOR 4
 
-/* The reasons of a bus share this fraction of its byte limit. Beyond it, a reason keeps only so
- * many bytes. */
+/* The reasons of a bus share this fraction of its byte limit. Beyond it, a reason keeps only
+ * SHORT_REASON_MAX bytes. */
 #define REASONS_DIVISOR  4
 #define SHORT_REASON_MAX 48
 
@@ -109,12 +109,6 @@ count (HwJob *self, int sign)
 }
 
 static void
-leave (HwJob *self)
-{
-  count (self, -1);
-}
-
-static void
 enter (HwJob *self)
 {
   count (self, 1);
@@ -122,7 +116,7 @@ enter (HwJob *self)
 }
 
 static void renew (HwJob *self);
-static void fail (HwJob *self, const HwNackOptions *options);
+static void fail (HwJob *self, const char *cause, const HwRequest *nack);
 
 static guint32
 get_outage_ms (const HwGroups *groups)
@@ -139,7 +133,7 @@ postpone (HwJob *self, guint32 min_ms, HwInstant now)
   gint64 late_us = now.monotonic_us - self->task.timer.at_us;
 
   /* Only once, or no attempt would end in a headwayd that is always late. */
-  if (groups->tasks->stall_us > 0 && late_us >= groups->tasks->stall_us && !self->has_grace)
+  if (hw_task_has_stalled (groups->tasks, &self->task) && !self->has_grace && !self->is_settling)
     {
       self->has_grace = TRUE;
       hw_tasks_add (groups->tasks, &self->task, now.monotonic_us + MIN (4 * late_us, SETTLE_US),
@@ -166,14 +160,14 @@ on_lease_expired (gpointer owner, HwInstant now)
     return;
   /* Any of the jobs that the worker held may have stopped it. */
   self->is_suspect |= self->worker != NULL && self->worker->has_held_several;
-  fail (self, &(HwNackOptions){ .reason = "lease_expired", .delay_ms = HW_UNSET });
+  fail (self, "lease_expired", NULL);
 }
 
 static void
 on_timeout (gpointer owner, HwInstant now)
 {
   if (!postpone (owner, 0, now))
-    fail (owner, &(HwNackOptions){ .reason = "timeout", .delay_ms = HW_UNSET });
+    fail (owner, "timeout", NULL);
 }
 
 /* The record stays as it is, because a start finds that the pause is over. */
@@ -182,7 +176,7 @@ on_retry_due (gpointer owner, HwInstant now)
 {
   HwJob *self = owner;
 
-  leave (self);
+  count (self, -1);
   self->state = HW_JOB_WAITING;
   enter (self);
 }
@@ -237,7 +231,7 @@ start_clocks (HwJob *self)
   self->time_ms = groups->tasks->now.real_us / 1000;
   self->started_us = groups->tasks->now.monotonic_us;
   self->outage_ms = get_outage_ms (groups);
-  self->is_unconfirmed = FALSE;
+  self->is_unconfirmed = self->is_settling = FALSE;
 }
 
 void
@@ -307,7 +301,7 @@ hw_job_set_progress (HwJob *self, const char *text)
 static void
 set_state (HwJob *self, HwJobState state)
 {
-  leave (self);
+  count (self, -1);
   self->state = state;
   enter (self);
   hw_job_touch (self);
@@ -346,12 +340,16 @@ hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, gui
 void
 hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms)
 {
-  const HwGroup *group = self->queue->group;
-  gint64 timely_us =
-    group->groups->tasks->now.monotonic_us - (gint64) group->options.timeout_ms * 1000;
+  const HwTasks *tasks = self->queue->group->groups->tasks;
+  gint64 timeout_us = (gint64) self->queue->group->options.timeout_ms * 1000;
+  gint64 timely_us = tasks->now.monotonic_us - timeout_us;
 
-  if (self->is_unconfirmed && group->options.timeout_ms > 0 && self->started_us <= timely_us)
-    self->started_us = timely_us + SETTLE_US;
+  if ((self->is_unconfirmed || self->has_grace || hw_task_has_stalled (tasks, &self->task)) &&
+      !self->is_settling && timeout_us > 0 && self->started_us <= timely_us)
+    {
+      self->started_us = timely_us + SETTLE_US;
+      self->is_settling = TRUE;
+    }
   self->is_unconfirmed = FALSE;
   if (worker != NULL)
     set_worker (self, worker);
@@ -366,7 +364,7 @@ hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms)
 void
 hw_job_hold (HwJob *self)
 {
-  leave (self);
+  count (self, -1);
   self->is_held = TRUE;
   enter (self);
   hw_job_touch (self);
@@ -391,8 +389,9 @@ is_genuine (const HwReceipt *self, const HwJob *job)
                            : hw_receipt_sign (group->key, job->facts.id, self->token));
 }
 
-HwJob *
-hw_job_find_by_receipt (const HwGroup *group, const char *receipt, gboolean *holds_lease)
+/* @holds_lease: (out): @receipt is that of the attempt in flight. Returns: (nullable). */
+static HwJob *
+find_by_receipt (const HwGroup *group, const char *receipt, gboolean *holds_lease)
 {
   HwReceipt parsed = { 0 };
   HwJob *job = hw_receipt_parse (&parsed, receipt) ? hw_job_find (group, parsed.id) : NULL;
@@ -407,7 +406,7 @@ HwJob *
 hw_job_find_lease (const HwGroup *group, const char *receipt)
 {
   gboolean holds_lease;
-  HwJob *job = hw_job_find_by_receipt (group, receipt, &holds_lease);
+  HwJob *job = find_by_receipt (group, receipt, &holds_lease);
 
   return holds_lease ? job : NULL;
 }
@@ -476,7 +475,7 @@ hw_job_load (HwGroup *group, const HwJob *stored)
 static void
 move (HwJob *self, HwJobQueue *queue)
 {
-  leave (self);
+  count (self, -1);
   hw_job_queue_schedule (self->queue);
   self->queue = queue;
   enter (self);
@@ -488,11 +487,10 @@ static void
 unassign_dead_letter (HwJob *self)
 {
   HwGroup *group = self->queue->group;
+  gboolean needs_queue = group->options.is_newest_only || !group->groups->refuses;
 
-  if (self->state != HW_JOB_FAILED || (hw_job_queue_is_own (self->queue) &&
-                                       (group->options.is_newest_only || !group->groups->refuses)))
-    return;
-  move (self, &group->queues->unassigned);
+  if (self->state == HW_JOB_FAILED && !(needs_queue && hw_job_queue_is_own (self->queue)))
+    move (self, &group->queues->unassigned);
 }
 
 void
@@ -504,7 +502,7 @@ hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
     queue =
       (self->state == HW_JOB_FAILED ? hw_job_queue_find
                                     : hw_job_queue_choose) (group, hw_origin_of_event (event));
-  leave (self);
+  count (self, -1);
   self->queue = queue != NULL ? queue : self->queue;
   self->size = (guint32) hw_event_get_size (event);
   self->facts.origin.published_ms = hw_event_get_timestamp (event) / 1000;
@@ -523,7 +521,7 @@ hw_job_remove (HwJob *self)
     hw_group_delete_named (group, g_strdup_printf ("job %" G_GUINT64_FORMAT, self->facts.id));
   hw_group_touch (group);
   hw_costs_add (group->costs, HW_COST_JOBS, -1, 0);
-  leave (self);
+  count (self, -1);
   hw_job_queue_schedule (self->queue);
   g_tree_remove (group->jobs->all, &self->facts.id);
   set_worker (self, NULL);
@@ -543,28 +541,24 @@ hw_job_remove (HwJob *self)
 }
 
 static void
-end (HwJob *self, HwJobEnd how, HwJobStatus status)
+end (HwJob *self, HwJobEnd how)
 {
-  HwGroup *group = self->queue->group;
   HwJobQueue *queue = self->queue;
   guint64 id = self->facts.id;
 
   hw_job_remove (self);
   hw_job_queue_note_end (queue, id, how);
-  hw_group_notify (group, id, status);
-}
-
-static void
-finish (HwJob *self)
-{
-  end (self, HW_END_DONE, HW_STATUS_DONE);
+  hw_group_notify (queue->group, id, hw_job_end_get_status (how));
 }
 
 void
-hw_job_ack (HwJob *self, gboolean holds_lease, const char *result)
+hw_job_ack (HwGroup *group, const char *receipt, const char *result)
 {
-  HwGroup *group = self->queue->group;
+  gboolean holds_lease;
+  HwJob *self = find_by_receipt (group, receipt, &holds_lease);
 
+  if (self == NULL)
+    return;
   if (self->state != HW_JOB_ACKED_LATE)
     {
       hw_group_add_count (group, HW_JOB_DONE, 1);
@@ -573,7 +567,7 @@ hw_job_ack (HwJob *self, gboolean holds_lease, const char *result)
       report (self, HW_REPORT_DONE, result);
     }
   if (holds_lease || !group->options.is_ordered || !hw_job_has_lease (self))
-    finish (self);
+    end (self, HW_END_DONE);
   else if (self->state == HW_JOB_IN_FLIGHT)
     {
       set_state (self, HW_JOB_ACKED_LATE);
@@ -584,15 +578,10 @@ hw_job_ack (HwJob *self, gboolean holds_lease, const char *result)
 void
 hw_job_lose (HwJob *self)
 {
-  HwGroup *group = self->queue->group;
+  gboolean is_done = self->state == HW_JOB_ACKED_LATE;
 
-  if (self->state == HW_JOB_ACKED_LATE)
-    {
-      finish (self);
-      return;
-    }
-  hw_group_add_count (group, HW_JOB_LOST, group->is_deleted ? 0 : 1);
-  end (self, HW_END_LOST, HW_STATUS_UNKNOWN);
+  hw_group_add_count (self->queue->group, HW_JOB_LOST, !is_done && !self->queue->group->is_deleted);
+  end (self, is_done ? HW_END_DONE : HW_END_LOST);
 }
 
 /* A discarded dead letter counts as done. */
@@ -602,7 +591,7 @@ end_cancelled (HwJob *self)
   hw_group_add_count (self->queue->group,
                       self->state == HW_JOB_FAILED ? HW_JOB_DONE : HW_JOB_CANCELLED, 1);
   report (self, HW_REPORT_CANCELLED, self->reason);
-  end (self, HW_END_CANCELLED, HW_STATUS_CANCELLED);
+  end (self, HW_END_CANCELLED);
 }
 
 void
@@ -612,13 +601,11 @@ hw_job_cancel (HwJob *self, const char *topic)
               hw_unfinished_next (&self->queue->group->groups->unfinished, self->facts.id)
                 .principal,
               topic);
-  if (!hw_job_has_lease (self))
-    {
-      end_cancelled (self);
-      return;
-    }
   self->is_cancelled = TRUE;
-  hw_job_touch (self);
+  if (hw_job_has_lease (self))
+    hw_job_touch (self);
+  else
+    end_cancelled (self);
 }
 
 /* A shared queue has other topics too, so it cannot tell. @job: (nullable): NULL for the first of
@@ -661,13 +648,11 @@ requeue (HwJob *self, HwJobState state)
 void
 hw_job_release (HwJob *self)
 {
-  if (self->state == HW_JOB_ACKED_LATE)
-    {
-      finish (self);
-      return;
-    }
   self->facts.attempts -= self->is_cancelled ? 0 : 1;
-  requeue (self, HW_JOB_WAITING);
+  if (self->state == HW_JOB_ACKED_LATE)
+    end (self, HW_END_DONE);
+  else
+    requeue (self, HW_JOB_WAITING);
 }
 
 static gint64
@@ -702,22 +687,24 @@ shorten (HwGroup *group, const char *reason)
   return g_strdup_printf ("%.*s" CUT_MARK "%s", (int) (end - reason), reason, tail);
 }
 
+/* @cause, @nack: (nullable). */
 static void
-fail (HwJob *self, const HwNackOptions *options)
+fail (HwJob *self, const char *cause, const HwRequest *nack)
 {
   HwGroup *group = self->queue->group;
   g_autofree char *reason = NULL;
 
   if (self->state == HW_JOB_ACKED_LATE)
     {
-      finish (self);
+      end (self, HW_END_DONE);
       return;
     }
   set_reason (self, NULL, 0);
-  reason = shorten (group, options->reason != NULL ? options->reason : "");
+  reason = shorten (group, cause != NULL ? cause : "");
   set_reason (self, reason, strlen (reason));
   self->time_ms = group->groups->tasks->now.real_us / 1000;
-  if (!self->is_cancelled && (options->is_final || self->facts.attempts >= group->options.attempts))
+  if (!self->is_cancelled &&
+      ((nack != NULL && !nack->may_retry) || self->facts.attempts >= group->options.attempts))
     {
       set_state (self, HW_JOB_FAILED);
       unassign_dead_letter (self);
@@ -726,16 +713,17 @@ fail (HwJob *self, const HwNackOptions *options)
       report (self, HW_REPORT_FAILED, self->reason);
       return;
     }
-  self->time_ms += options->delay_ms != HW_UNSET ? options->delay_ms : get_pause_ms (self);
+  self->time_ms +=
+    nack != NULL && nack->delay_ms != HW_UNSET ? nack->delay_ms : get_pause_ms (self);
   requeue (self, HW_JOB_RETRYING);
 }
 
 void
-hw_job_nack (HwJob *self, const HwNackOptions *options)
+hw_job_nack (HwJob *self, const HwRequest *request)
 {
   /* The worker has survived this job. */
   self->is_suspect = FALSE;
-  fail (self, options);
+  fail (self, request->reason, request);
 }
 
 /* Nobody knows which of several jobs is to blame, unless one was there the last time too. */
@@ -746,7 +734,7 @@ hw_job_abandon (HwJob *self, gboolean held_several)
 
   self->is_suspect |= held_several;
   if (is_to_blame)
-    fail (self, &(HwNackOptions){ .reason = "worker_died", .delay_ms = HW_UNSET });
+    fail (self, "worker_died", NULL);
   else
     hw_job_release (self);
 }

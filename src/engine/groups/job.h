@@ -29,6 +29,7 @@ typedef struct
   guint has_old_receipt : 1; /* version 0.2 has started it */
   guint is_unconfirmed : 1;  /* its worker has not been heard of since the job was loaded */
   guint has_grace : 1;       /* its timer has fired late, and was set again */
+  guint is_settling : 1;     /* its timeout has been moved, to let an acknowledgment arrive */
   guint is_saved : 1;        /* the store has a record */
   guint is_dirty : 1;
   HwTask task;         /* ends its lease or pause */
@@ -64,8 +65,6 @@ hw_job_find (const HwGroup *group, guint64 id)
   return g_tree_lookup (group->jobs->all, &id);
 }
 
-/* @holds_lease: (out): @receipt is that of the attempt in flight. Returns: (nullable). */
-HwJob *hw_job_find_by_receipt (const HwGroup *group, const char *receipt, gboolean *holds_lease);
 /* Returns: (nullable): the job whose lease @receipt holds. */
 HwJob *hw_job_find_lease (const HwGroup *group, const char *receipt);
 
@@ -73,8 +72,7 @@ HwJob *hw_job_find_lease (const HwGroup *group, const char *receipt);
 HwJob *hw_job_new (HwJobQueue *queue);
 /* Adds a stored job. @stored: has what its record has, with borrowed pointers. */
 HwJob *hw_job_load (HwGroup *group, const HwJob *stored);
-/* The event of a loaded job has been found. @queue: (nullable): NULL for the one that it has now.
- */
+/* The event of a loaded job has been found. @queue: (nullable): NULL to look it up. */
 void hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event);
 void hw_job_touch (HwJob *self);
 /* The store has got its record. */
@@ -98,9 +96,9 @@ void hw_job_set_progress (HwJob *self, const char *text);
 
 /* All of the following may free the job. */
 
-/* @result: (nullable): JSON. */
-void hw_job_ack (HwJob *self, gboolean holds_lease, const char *result);
-void hw_job_nack (HwJob *self, const HwNackOptions *options);
+/* The receipt of an earlier attempt counts too. @result: (nullable): JSON. */
+void hw_job_ack (HwGroup *group, const char *receipt, const char *result);
+void hw_job_nack (HwJob *self, const HwRequest *request);
 void hw_job_release (HwJob *self);
 /* Its worker has died. */
 void hw_job_abandon (HwJob *self, gboolean held_several);

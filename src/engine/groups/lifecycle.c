@@ -3,7 +3,6 @@
 
 #include "engine/groups/lifecycle.h"
 
-#include "base/error.h"
 #include "base/random.h"
 #include "engine/groups/changes.h"
 #include "engine/groups/costs.h"
@@ -33,11 +32,8 @@ typedef struct
   Kind kind;
   GVariant *former;          /* owned: its definition before */
   GVariant *former_reporter; /* owned, nullable */
-  HwReplyFunc done;          /* nullable */
-  gpointer user_data;
+  HwGroupCall call;          /* only for `done`, (nullable) */
 } Change;
-
-/* --- Deleted groups -------------------------------------------------------------------------- */
 
 void
 hw_group_retire (HwGroup *self, const GError *error)
@@ -56,10 +52,10 @@ hw_group_retire (HwGroup *self, const GError *error)
 void
 hw_group_confirm_deletion (HwGroup *self)
 {
-  HwReplyFunc done = g_steal_pointer (&self->deleted);
+  HwReplyFunc done = g_steal_pointer (&self->deletion.done);
 
   if (done != NULL)
-    done (&(HwReply){ 0 }, NULL, self->deleted_data);
+    done (&(HwReply){ 0 }, NULL, self->deletion.user_data);
 }
 
 void
@@ -83,8 +79,6 @@ hw_groups_collect (HwGroups *self)
   hw_group_confirm_deletion (group);
   hw_group_free (group);
 }
-
-/* --- Commits --------------------------------------------------------------------------------- */
 
 static void
 undo (Change *self, const GError *error)
@@ -113,11 +107,8 @@ complete_deletion (Change *self)
                                           self->groups->log->name);
 
   if (!self->groups->is_stopped)
-    {
-      group->deleted = self->done;
-      group->deleted_data = self->user_data;
-      self->done = NULL;
-    }
+    group->deletion =
+      (HwGroupCall){ .done = g_steal_pointer (&self->call.done), self->call.user_data };
   hw_group_retire (group, error);
 }
 
@@ -139,8 +130,8 @@ on_committed (const GError *error, gpointer user_data)
   hw_groups_review_unclaimed (groups);
   hw_groups_wake (groups);
   reply.group = hw_group_describe (group, hw_groups_get_time (groups));
-  if (self->done != NULL)
-    self->done (error == NULL ? &reply : NULL, error, self->user_data);
+  if (self->call.done != NULL)
+    self->call.done (error == NULL ? &reply : NULL, error, self->call.user_data);
   g_variant_unref (self->former);
   g_clear_pointer (&self->former_reporter, g_variant_unref);
   hw_groups_release (groups);
@@ -148,19 +139,16 @@ on_committed (const GError *error, gpointer user_data)
 
 /* Returns: (transfer full): remembers @group as it is now. */
 static Change *
-begin_change (HwGroup *group, Kind kind, HwReplyFunc done, gpointer user_data)
+begin_change (HwGroup *group, Kind kind, HwGroupCall call)
 {
-  Change *self = g_new (Change, 1);
-  GVariant *reporter = group->reporter;
+  const Change change = { g_rc_box_acquire (group->groups),
+                          group,
+                          kind,
+                          g_variant_ref (group->definition),
+                          group->reporter != NULL ? g_variant_ref (group->reporter) : NULL,
+                          call };
 
-  *self = (Change){ g_rc_box_acquire (group->groups),
-                    group,
-                    kind,
-                    g_variant_ref (group->definition),
-                    reporter != NULL ? g_variant_ref (reporter) : NULL,
-                    done,
-                    user_data };
-  return self;
+  return g_memdup2 (&change, sizeof change);
 }
 
 /* @self: (transfer full). A bus in memory works on while the disk fails, so it does not wait. */
@@ -184,8 +172,6 @@ save_reporter (const HwGroupOptions *options, const HwCaller *caller)
            : NULL;
 }
 
-/* --- Changes --------------------------------------------------------------------------------- */
-
 /* @what: the outcome of a refusal. */
 static gboolean
 check_changeable (const HwGroups *self, const char *name, const char *what, GError **error)
@@ -195,18 +181,14 @@ check_changeable (const HwGroups *self, const char *name, const char *what, GErr
 
   for (guint i = 0; i < self->deleted->len; i++)
     is_deleting |= g_str_equal (((HwGroup *) self->deleted->pdata[i])->name, name);
-  if (self->log->store_state != HW_STORE_OK)
-    g_propagate_error (error, hw_error_new_unstored (self->log->store_state, what));
-  else if (is_deleting)
-    g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "group \"%s\" is being deleted; try again",
-                 name);
-  else
-    return TRUE;
+  if (self->log->store_state == HW_STORE_OK)
+    return !is_deleting || HW_REFUSE (error, HW_ERROR_UNAVAILABLE,
+                                      "group \"%s\" is being deleted; try again", name);
+  g_propagate_error (error, hw_error_new_unstored (self->log->store_state, what));
   return FALSE;
 }
 
-/* The backlogs of a new group come with its scan, so those of other new groups are not charged yet.
- */
+/* The backlogs of a new group come with its scan, so those of other new ones are not paid yet. */
 static gboolean
 check_quota (HwGroup *self, gboolean may_all, GError **error)
 {
@@ -218,13 +200,10 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
   HwCost cost = hw_group_measure_definition (self);
   guint n_scans = 1;
 
-  for (guint i = 0; i < groups->list->len; i++)
+  HW_FOR_EACH_GROUP (other, groups)
     {
-      const HwGroup *other = groups->list->pdata[i];
-
-      share.own += other->owner.account == self->owner.account ? 1 : 0;
-      n_scans +=
-        other->position->is_scanning && other->owner.account == self->owner.account ? 1 : 0;
+      share.own += other->owner.account == self->owner.account;
+      n_scans += other->owner.account == self->owner.account && other->position->is_scanning;
     }
   cost.memory += hw_group_measure (self, HW_COST_BACKLOG,
                                    MIN (n_events, log->last_id - self->start_id) * n_scans, 0)
@@ -238,30 +217,24 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
 }
 
 HwGroup *
-hw_groups_add (HwGroups *self,
-               const HwCaller *caller,
-               const char *name,
-               const HwGroupOptions *options,
-               HwReplyFunc done,
-               gpointer user_data,
-               GError **error)
+hw_groups_add (HwGroups *self, HwGroupCall call, const HwGroupOptions *options, GError **error)
 {
   guint64 first_id = hw_groups_get_first_kept (self);
-  HwGroup identity = { 0 };
+  HwGroup identity = { self, (char *) call.request->group };
   HwGroup *group;
 
-  if (!check_changeable (self, name, "the group is not created", error))
+  if (!check_changeable (self, identity.name, "the group is not created", error))
     return NULL;
   if (self->scan->counts_unclaimed)
     first_id = MIN (first_id, hw_unfinished_next (&self->unfinished, 1).id);
   if (self->list->len == 0)
     first_id = MIN (first_id, self->scan->unclaimed_id);
-  identity.owner = hw_owner_of_caller (caller);
+  identity.owner = hw_owner_of_caller (call.caller);
   identity.start_id = options->from == HW_FROM_NOW ? self->log->last_id : first_id - 1;
-  identity.reporter = save_reporter (options, caller);
+  identity.reporter = save_reporter (options, call.caller);
   hw_random_fill (identity.key, sizeof identity.key);
-  group = hw_group_new (self, name, options, &identity);
-  if (!check_quota (group, caller->may_all, error))
+  group = hw_group_new (&identity, options);
+  if (!check_quota (group, call.caller->may_all, error))
     {
       hw_group_free (group);
       return NULL;
@@ -277,33 +250,29 @@ hw_groups_add (HwGroups *self,
   hw_group_put_definition (group);
   hw_group_touch (group);
   hw_groups_put_changes (self);
-  commit (begin_change (group, CREATE, done, user_data));
+  commit (begin_change (group, CREATE, call));
   return group;
 }
 
 gboolean
-hw_group_change (HwGroup *self,
-                 const HwCaller *caller,
-                 const HwGroupOptions *options,
-                 guint64 changed,
-                 HwReplyFunc done,
-                 gpointer user_data,
-                 GError **error)
+hw_group_change (
+  HwGroup *self, HwGroupCall call, const HwGroupOptions *options, guint64 changed, GError **error)
 {
   Change *change;
 
   /* Even without a change, the answer must not show one that may yet be undone. */
   if (changed == 0 && self->n_commits == 0)
     {
-      done (&(HwReply){ hw_group_describe (self, self->groups->tasks->now) }, NULL, user_data);
+      call.done (&(HwReply){ hw_group_describe (self, self->groups->tasks->now) }, NULL,
+                 call.user_data);
       return TRUE;
     }
   if (!check_changeable (self->groups, self->name, "the group is not changed", error))
     return FALSE;
-  change = begin_change (self, CHANGE, done, user_data);
+  change = begin_change (self, CHANGE, call);
   hw_group_set_options (self, options, changed,
                         (changed & hw_group_option_get_bit ("report-to")) != 0
-                          ? save_reporter (options, caller)
+                          ? save_reporter (options, call.caller)
                         : self->reporter != NULL ? g_variant_ref (self->reporter)
                                                  : NULL);
   hw_group_put_definition (self);
@@ -312,7 +281,7 @@ hw_group_change (HwGroup *self,
 }
 
 gboolean
-hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **error)
+hw_group_delete (HwGroup *self, HwGroupCall call, GError **error)
 {
   if (!check_changeable (self->groups, self->name, "the group is not deleted", error))
     return FALSE;
@@ -320,6 +289,6 @@ hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **e
   hw_group_delete_definition (self);
   if (self->groups->refuses)
     hw_groups_put_floor (self->groups);
-  commit (begin_change (self, DELETE, done, user_data));
+  commit (begin_change (self, DELETE, call));
   return TRUE;
 }

@@ -14,6 +14,8 @@
  */
 #pragma once
 
+#include "base/error.h"
+#include "base/links.h"
 #include "base/units.h"
 #include "engine/groups/groups.h"
 #include "engine/groups/ranking.h"
@@ -84,12 +86,11 @@ struct _HwGroup
   gboolean is_creating; /* until that commit */
   gboolean is_deleting; /* likewise */
   gboolean is_deleted;  /* its jobs are being freed */
-  HwReplyFunc deleted;  /* nullable: is called after that */
-  gpointer deleted_data;
+  HwGroupCall deletion; /* its `done` is called after that, unless it is NULL */
 
   guint n_takes; /* of take.c: those that wait for a job */
 
-  /* The parts, which are in the same allocation. */
+  /* The parts, all owned. */
   struct _HwCosts *costs;
   struct _HwChanges *changes;
   struct _HwCounters *counters;
@@ -126,12 +127,13 @@ struct _HwGroups
   HwTask alarm;
   HwTask flush;
 
-  GPtrArray *list;           /* owned: HwGroup (owned), sorted by name */
-  GPtrArray *deleted;        /* owned: HwGroup (owned); see lifecycle.h */
-  guint n_waiters;           /* of queries.c: those that wait for jobs to finish */
-  guint64 stored_floor;      /* of records.c: for `unclaimed_id` at a start */
-  guint64 last_report;       /* of reports.c: the highest number */
-  guint64 reason_bytes;      /* of job.c, as is the next */
+  GPtrArray *list;      /* owned: HwGroup (owned), sorted by name */
+  GPtrArray *deleted;   /* owned: HwGroup (owned); see lifecycle.h */
+  guint n_waiters;      /* of queries.c: those that wait for jobs to finish */
+  guint n_news;         /* of watches.c: grows when one of those may have got what it waits for */
+  guint64 stored_floor; /* of records.c: for `unclaimed_id` at a start */
+  guint64 last_report;  /* of reports.c: the highest number */
+  guint64 reason_bytes; /* of job.c, as is the next */
   guint64 leased_held_bytes; /* of the jobs in flight that are held */
 
   /* The parts, as above. */
@@ -144,6 +146,15 @@ struct _HwGroups
   struct _HwQueries *queries;
   struct _HwCapacity *capacity;
 };
+
+/* Runs the next statement for each @group in the list, which it may change. `break` acts like
+ * `continue`. */
+#define HW_FOR_EACH_GROUP(group, groups)                                                           \
+  for (guint group##_index = 0; group##_index < (groups)->list->len; group##_index++)              \
+    for (HwGroup *group = (groups)->list->pdata[group##_index]; group != NULL; group = NULL)
+
+/* Allocates a part with that initializer. */
+#define HW_PART(type, ...) g_memdup2 (&(type){ __VA_ARGS__ }, sizeof (type))
 
 static inline void
 hw_groups_release (HwGroups *self)
@@ -175,34 +186,6 @@ hw_groups_wake (gpointer groups)
     hw_groups_schedule (self, &self->work, 0);
 }
 
-/* Returns: (nullable): the value of the first node of @tree, (nullable). */
-static inline gpointer
-hw_tree_peek (GTree *tree)
-{
-  GTreeNode *node = tree != NULL ? g_tree_node_first (tree) : NULL;
-
-  return node != NULL ? g_tree_node_value (node) : NULL;
-}
-
-static inline void
-hw_tree_set (GTree *tree, gpointer key, gpointer value, gboolean is_member)
-{
-  if (is_member)
-    g_tree_insert (tree, key, value);
-  else
-    g_tree_remove (tree, key);
-}
-
-/* Moves @link from the list @from, (inout) (nullable), to the end of @to, (nullable). */
-static inline void
-hw_link_move (GList *link, GQueue **from, GQueue *to)
-{
-  if (*from != NULL)
-    g_queue_unlink (*from, link);
-  if ((*from = to) != NULL)
-    g_queue_push_tail_link (to, link);
-}
-
 /* The limit that held jobs and reasons each get a quarter of. */
 static inline guint64
 hw_groups_get_byte_limit (const HwGroups *self)
@@ -217,14 +200,4 @@ hw_groups_get_first_kept (const HwGroups *self)
   guint64 first_id = hw_log_get_first_id (self->log);
 
   return first_id > 0 ? first_id : self->log->last_id + 1;
-}
-
-/* Returns: (transfer full) (nullable): NULL if @name is invalid. */
-static inline HwPrincipal *
-hw_groups_intern_principal (const HwGroups *self, const char *name)
-{
-  HwPrincipal *system = self->log->system;
-
-  return *name != '\0' ? hw_principal_table_intern (system->table, name, NULL)
-                       : hw_principal_ref (system);
 }

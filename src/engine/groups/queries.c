@@ -3,7 +3,6 @@
 
 #include "engine/groups/queries.h"
 
-#include "base/error.h"
 #include "engine/groups/changes.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
@@ -14,7 +13,7 @@
 
 #define PAGE_WORK (4 * HW_TURN_WORK)
 
-/* A waiting request takes one place, and a further one for so many ids. */
+/* A waiting request takes one place, and a further one for each IDS_PER_PLACE ids. */
 #define PLACES_MAX    4096
 #define IDS_PER_PLACE 64
 
@@ -99,7 +98,7 @@ begin_walk (HwJobQuery *self)
 
   self->phase = HW_QUERY_WALKING;
   self->id = selection->after_id + (selection->after_group == NULL ? 1 : 0);
-  self->index = 0;
+  self->index = self->next_listed = 0;
   while (
     selection->after_group != NULL && self->index < selection->groups->len &&
     strcmp (((HwGroup *) selection->groups->pdata[self->index])->name, selection->after_group) <= 0)
@@ -145,15 +144,10 @@ await_commit (HwJobQuery *self)
 }
 
 static void
-end_wait (HwJobQuery *self)
+watch_next (HwJobQuery *self)
 {
   const HwCost cost = { .memory = (gint64) self->watches->len * HW_WATCH_MEMORY };
 
-  if (!watches_in_turn (self))
-    {
-      await_commit (self);
-      return;
-    }
   hw_usage_refund (&self->groups->log->usage, self->account, cost);
   self->charged.memory -= cost.memory;
   g_ptr_array_set_size (self->watches, 0);
@@ -266,17 +260,15 @@ static void
 end_commit (HwJobQuery *self)
 {
   HwGroups *groups = self->groups;
-  gboolean is_committed = groups->flushes->n_committed >= self->flush;
-  g_autoptr (GError) error = is_committed
-                               ? NULL
-                               : hw_error_new_unstored (groups->log->store_state != HW_STORE_OK
-                                                          ? groups->log->store_state
-                                                          : HW_STORE_IO_ERROR,
-                                                        "the outcome is unknown");
+  HwStoreState state = groups->log->store_state;
+  g_autoptr (GError) error = NULL;
 
+  if (groups->flushes->n_committed < self->flush)
+    error = hw_error_new_unstored (state != HW_STORE_OK ? state : HW_STORE_IO_ERROR,
+                                   "the outcome is unknown");
   if (!hw_query_is_list (self))
     end (self, error);
-  else if (!is_committed)
+  else if (error != NULL)
     await_commit (self);
   else
     {
@@ -307,16 +299,15 @@ gboolean
 hw_groups_run_queries (HwGroups *self)
 {
   int work = HW_TURN_WORK;
-  gboolean has_news = FALSE;
+  gboolean has_news = self->n_news != self->queries->seen_news;
   HwJobQuery *query;
 
-  for (guint i = 0; i < self->list->len; i++)
-    has_news |= hw_watches_pop_news (((HwGroup *) self->list->pdata[i])->watches);
+  self->queries->seen_news = self->n_news;
   for (GList *at = has_news ? self->queries->waiting.head : NULL, *next; at != NULL; at = next)
     {
       next = at->next;
       if (is_finished (at->data))
-        end_wait (at->data);
+        (watches_in_turn (at->data) ? watch_next : await_commit) (at->data);
     }
   while ((query = g_queue_peek_head (&self->queries->committing)) != NULL &&
          query->flush <= self->flushes->n_answered)
@@ -400,8 +391,8 @@ check_permission (const HwJobQuery *self,
 
   return hw_query_is_tracked (self, group)
            ? hw_rights_check (rights, &caller, HW_RIGHT_TRACK, log->name, log->creator, error)
-           : hw_group_check_topics (rights, &caller, log,
-                                    group != NULL ? group->options.topics : NULL, error);
+           : hw_rights_check_topics (rights, &caller, HW_VERB_WORK, log->name, log->creator,
+                                     group != NULL ? group->options.topics : NULL, error);
 }
 
 void
@@ -444,50 +435,38 @@ hw_groups_tick_queries (HwGroups *self, HwInstant now)
 
 /* --- A new query ----------------------------------------------------------------------------- */
 
-static guint
-count_places (const HwSelection *selection)
-{
-  return selection->wait_us == 0
-           ? 0
-           : 1 + (selection->ids != NULL ? selection->ids->len / IDS_PER_PLACE : 0);
-}
-
 static gboolean
-check_places (const HwGroups *self, const HwCaller *caller, guint n, GError **error)
+check_places (HwGroups *self, const HwCaller *caller, guint n, GError **error)
 {
-  const GQueue *lists[] = { &self->queries->walking, &self->queries->waiting,
-                            &self->queries->committing };
+  g_autoptr (GPtrArray) all = list_queries (self);
   HwShare share = { "places for requests that wait for jobs", "the limit per bus", PLACES_MAX, n,
                     n };
-  guint32 account = hw_caller_get_account (caller);
 
-  for (gsize i = 0; i < G_N_ELEMENTS (lists) && n > 0; i++)
-    for (GList *at = lists[i]->head; at != NULL; at = at->next)
-      {
-        const HwJobQuery *query = at->data;
+  for (guint i = 0; i < all->len; i++)
+    {
+      const HwJobQuery *query = all->pdata[i];
 
-        share.all += count_places (&query->selection);
-        share.own += query->account == account ? count_places (&query->selection) : 0;
-      }
+      share.all += query->n_places;
+      share.own += query->account == hw_caller_get_account (caller) ? query->n_places : 0;
+    }
   return hw_share_check (&share, caller->may_all, HW_ERROR_BUSY, error);
 }
 
 HwJobQuery *
-hw_groups_query (HwGroups *self,
-                 const HwCaller *caller,
-                 const HwRequest *request,
-                 HwSelection *selection,
-                 HwInstant now,
-                 HwReplyFunc done,
-                 gpointer user_data,
-                 GError **error)
+hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GError **error)
 {
+  const HwRequest *request = call.request;
+  const HwCaller *caller = call.caller;
+  gint64 now_us = self->tasks->now.monotonic_us;
+  guint n_places = selection->wait_us == 0
+                     ? (guint) awaits_reports (request->operation)
+                     : 1 + (selection->ids != NULL ? selection->ids->len / IDS_PER_PLACE : 0);
   const HwCost cost = { .memory =
                           (gint64) (sizeof (HwJobQuery) + hw_selection_measure (selection)) };
   guint32 account = hw_caller_get_account (caller);
   HwJobQuery *query;
 
-  if (!check_places (self, caller, count_places (selection), error))
+  if (n_places > 0 && !check_places (self, caller, n_places, error))
     return NULL;
   /* A request without ids must be able to empty a budget that is spent. */
   if (selection->ids != NULL &&
@@ -502,23 +481,23 @@ hw_groups_query (HwGroups *self,
     .selection = *selection,
     .operation = request->operation,
     .account = account,
+    .n_places = n_places,
+    .standing = hw_caller_ref_revocable (caller),
     .principal =
       hw_principal_ref (caller->principal != NULL ? caller->principal : self->log->system),
     .charged = cost,
-    .start_us = now.monotonic_us,
-    .end_us = selection->wait_us > 0 ? now.monotonic_us + selection->wait_us : 0,
+    .start_us = now_us,
+    .end_us = selection->wait_us > 0 ? now_us + selection->wait_us : 0,
     .last_id = awaits_reports (request->operation) ? self->last_report : self->log->last_id,
     .watches = g_ptr_array_new_with_free_func (g_free),
     .limit = request->limit,
     .page_work = PAGE_WORK,
     .reply = { .items = g_array_new (FALSE, FALSE, sizeof (HwJobInfo)),
                .next_id = selection->after_id },
-    .done = done,
-    .user_data = user_data,
+    .done = call.done,
+    .user_data = call.user_data,
   };
   *selection = (HwSelection){ 0 };
-  if (caller->standing != NULL && (!caller->may_all || caller->standing->proof != HW_PROOF_PROCESS))
-    query->standing = hw_standing_ref (caller->standing);
   g_array_set_clear_func (query->reply.items, info_clear);
   move_to (query, &self->queries->walking);
   if (request->operation != HW_OPERATION_LIST_JOBS)

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Listing, awaiting, cancelling and retrying jobs. Each is a walk over the selected ids and groups,
  * which may have to read events and takes several turns of the main loop. A query is in exactly one
- * of the lists until its answer, which shows only what is as durable as the bus if it has waited.
- */
+ * of the lists until its answer, which shows only what is durable if it has waited. */
 #pragma once
 
 #include "engine/groups/private.h"
@@ -14,6 +13,7 @@ typedef struct _HwQueries
   GQueue waiting;
   GQueue committing;
   HwLogCache cache;
+  guint seen_news; /* `n_news` of the groups, when `waiting` was last examined */
 } HwQueries;
 
 /* Returns: TRUE if they need another turn. */

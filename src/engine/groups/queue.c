@@ -157,12 +157,10 @@ hw_job_queue_ensure (HwGroup *group, const char *key)
 }
 
 void
-hw_job_queue_load (HwGroup *group, const char *key, guint64 dispatched_id)
+hw_job_queue_load (HwJobQueue *self, guint64 dispatched_id)
 {
-  HwJobQueue *self = hw_job_queue_ensure (group, key);
-
   self->dispatched_id = self->unrecorded_id = dispatched_id;
-  hw_group_load_record (group, &self->record);
+  hw_group_load_record (self->group, &self->record);
 }
 
 void
@@ -390,11 +388,9 @@ hw_job_queue_pop (HwJobQueue *self)
   hw_costs_add (self->group->costs, HW_COST_BACKLOG, -1, 0);
   hw_group_touch_record (self->group, &self->record);
   if (self->backlog.length > 0)
-    {
-      g_tree_insert (self->group->queues->backlogs, &self->backlog.first.id, self);
-      return;
-    }
-  hw_job_queue_schedule (self);
+    g_tree_insert (self->group->queues->backlogs, &self->backlog.first.id, self);
+  else
+    hw_job_queue_schedule (self);
 }
 
 void

@@ -54,7 +54,7 @@ HwJobQueue *hw_job_queue_find (HwGroup *group, HwOrigin origin);
 HwJobQueue *hw_job_queue_choose (HwGroup *group, HwOrigin origin);
 /* @key: that of its record. */
 HwJobQueue *hw_job_queue_ensure (HwGroup *group, const char *key);
-void hw_job_queue_load (HwGroup *group, const char *key, guint64 dispatched_id);
+void hw_job_queue_load (HwJobQueue *self, guint64 dispatched_id);
 void hw_queues_load (HwQueues *self, guint64 ack_floor);
 /* Raises the ack floor toward @next_id, and frees some idle queues. TRUE: more are left. */
 gboolean hw_group_compact (HwGroup *self, guint64 next_id);

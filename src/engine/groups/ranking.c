@@ -67,15 +67,6 @@ find_child (HwRanking *self, HwRankingNode *parent, gconstpointer key)
   return g_hash_table_lookup (self->nodes, &(HwRankingNode){ 0, parent, key });
 }
 
-/* Returns: (nullable). */
-static gpointer
-get_first (const HwRankingNode *self)
-{
-  GTreeNode *first = g_tree_node_first (self->members);
-
-  return first != NULL ? g_tree_node_value (first) : NULL;
-}
-
 /* Frees the nodes that become empty. */
 static void
 grow (HwRanking *self, HwRankingNode *node, gint64 change)
@@ -129,7 +120,7 @@ hw_ranking_has_larger (HwRanking *self, HwRankingPath path, gsize size, guint fi
 
   for (guint level = 0; level < HW_RANKING_LEVELS && node != NULL; level++)
     {
-      const HwRankingNode *largest = get_first (node);
+      const HwRankingNode *largest = hw_tree_peek (node->members);
 
       node = find_child (self, node, path.keys[level]);
       if (level >= first_level && largest != NULL &&
@@ -145,6 +136,7 @@ hw_ranking_choose (HwRanking *self, HwRankingPath path, guint n_keys)
   HwRankingNode *node = &self->root;
 
   for (guint level = 0; level < HW_RANKING_LEVELS && node != NULL; level++)
-    node = level < n_keys ? find_child (self, node, path.keys[level]) : get_first (node);
-  return node != NULL ? get_first (node) : NULL;
+    node =
+      level < n_keys ? find_child (self, node, path.keys[level]) : hw_tree_peek (node->members);
+  return node != NULL ? hw_tree_peek (node->members) : NULL;
 }

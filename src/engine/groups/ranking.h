@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/log/log.h"
-
-G_BEGIN_DECLS
+#include "base/trees.h"
 
 /* The account that has created the group, the principal of the job, and its queue. */
 #define HW_RANKING_LEVELS 3
@@ -51,5 +49,3 @@ gboolean hw_ranking_has_larger (HwRanking *self, HwRankingPath path, gsize size,
 /* Returns: (nullable): the job to lose among those whose path begins with the first @n_keys of
  * @path. */
 gpointer hw_ranking_choose (HwRanking *self, HwRankingPath path, guint n_keys);
-
-G_END_DECLS

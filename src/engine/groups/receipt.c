@@ -17,8 +17,7 @@ hw_receipt_sign (const guint64 key[2], guint64 id, guint64 token)
   guint64 digest[4];
 
   /* GChecksum cannot fail, but lacks the instructions for SHA and would take a quarter of the time
-   * of a job.
-   */
+   * of a job. */
   if (gnutls_hash_fast (GNUTLS_DIG_SHA256, message, sizeof message, digest) < 0)
     {
       g_autoptr (GChecksum) checksum = g_checksum_new (G_CHECKSUM_SHA256);
@@ -83,11 +82,8 @@ hw_receipts_check (const char *const *receipts, GError **error)
 
   for (guint i = 0; receipts[i] != NULL; i++)
     if (!hw_receipt_parse (&receipt, receipts[i]))
-      {
-        g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                     "receipt number %u is not valid; pass the \"receipt\" of a job unchanged",
-                     i + 1);
-        return FALSE;
-      }
+      return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                        "receipt number %u is not valid; pass the \"receipt\" of a job unchanged",
+                        i + 1);
   return TRUE;
 }

@@ -29,8 +29,7 @@
  *   NAME report N    see reports.c
  *   NAME result TIME see results.c
  *
- * In format 3, a job has one more number, then its queue, its escaped reason and often its event.
- */
+ * In format 3, a job has one more number, its queue, its escaped reason and often its event. */
 
 /* The options, the account, the nonce, the first ack floor, the owner, the key and the reporter.
  * Format 3 has the values of its seven options in place of the dictionary, and lacks the last
@@ -204,14 +203,12 @@ hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
   guint budget = 4 * HW_SLICE_JOBS;
   gboolean has_more = FALSE;
 
-  for (guint i = 0; i < self->list->len && !self->flushes->is_saving; i++)
-    ((HwGroup *) self->list->pdata[i])->stored->rewrite_id = 1;
+  HW_FOR_EACH_GROUP (group, self)
+    group->stored->rewrite_id = self->flushes->is_saving ? group->stored->rewrite_id : 1;
   hw_groups_set_saving (self, TRUE);
   hw_groups_save_deletions (self, put, user_data);
-  for (guint i = 0; i < self->list->len; i++)
+  HW_FOR_EACH_GROUP (group, self)
     {
-      HwGroup *group = self->list->pdata[i];
-
       if (budget > 0)
         touch_slice (group);
       save_changes (group, &budget, put, user_data);
@@ -241,9 +238,8 @@ hw_groups_put_changes (HwGroups *self)
   guint budget = G_MAXUINT;
 
   log->hold_id = MIN (self->scan->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
-  for (guint i = 0; i < self->list->len; i++)
+  HW_FOR_EACH_GROUP (group, self)
     {
-      HwGroup *group = self->list->pdata[i];
       const HwScanPosition *at = group->position;
 
       /* After a crash, a hole beyond the stored `seen_id` would count as a loss. */
@@ -313,9 +309,8 @@ hw_group_put_definition (HwGroup *self)
 void
 hw_groups_save_definitions (HwGroups *self, HwRecordFunc put, gpointer user_data)
 {
-  for (guint i = 0; i < self->list->len; i++)
-    put (((HwGroup *) self->list->pdata[i])->name, print_definition (self->list->pdata[i]),
-         user_data);
+  HW_FOR_EACH_GROUP (group, self)
+    put (group->name, print_definition (group), user_data);
 }
 
 void
@@ -360,30 +355,24 @@ parse_definition (const char *text, gboolean *is_old)
                                       "ordered", "attempts", "retry-ms" };
   g_autoptr (GVariant) old =
                g_variant_parse (G_VARIANT_TYPE (DEFINITION_TYPE_3), text, NULL, NULL, NULL);
-  GVariantBuilder converted;
-  guint64 key[2];
+  GVariantBuilder dict = G_VARIANT_BUILDER_INIT ((const GVariantType *) "a{sv}");
+  guint32 account, nonce;
+  guint64 start_id, key[2];
 
   *is_old = old != NULL;
   if (old == NULL)
     return g_variant_parse (G_VARIANT_TYPE (DEFINITION_TYPE), text, NULL, NULL, NULL);
-  g_variant_builder_init (&converted, G_VARIANT_TYPE (DEFINITION_TYPE));
-  g_variant_builder_open (&converted, G_VARIANT_TYPE_VARDICT);
-  for (gsize i = 0; i < g_variant_n_children (old); i++)
+  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
     {
       g_autoptr (GVariant) value = g_variant_get_child_value (old, i);
 
-      if (i == G_N_ELEMENTS (keys))
-        g_variant_builder_close (&converted);
-      if (i < G_N_ELEMENTS (keys))
-        g_variant_builder_add (&converted, "{sv}", keys[i], value);
-      else
-        g_variant_builder_add_value (&converted, value);
+      g_variant_builder_add (&dict, "{sv}", keys[i], value);
     }
+  g_variant_get (old, DEFINITION_TYPE_3, NULL, NULL, NULL, NULL, NULL, NULL, NULL, &account, &nonce,
+                 &start_id);
   hw_random_fill (key, sizeof key);
-  g_variant_builder_add (&converted, "ms", NULL);
-  g_variant_builder_add (&converted, "(tt)", key[0], key[1]);
-  g_variant_builder_add (&converted, "m@" HW_SAVED_CALLER_TYPE, NULL);
-  return g_variant_ref_sink (g_variant_builder_end (&converted));
+  return g_variant_ref_sink (g_variant_new ("(a{sv}uutms(tt)m@" HW_SAVED_CALLER_TYPE ")", &dict,
+                                            account, nonce, start_id, NULL, key[0], key[1], NULL));
 }
 
 static gboolean
@@ -394,7 +383,7 @@ load_definition (HwGroups *groups, const char *name, const char *text)
   g_autoptr (GVariant) value = parse_definition (text, &is_old);
   g_autoptr (GVariant) dict = value != NULL ? g_variant_get_child_value (value, 0) : NULL;
   HwGroupOptions options = { 0 };
-  HwGroup identity = { 0 };
+  HwGroup identity = { groups, (char *) name };
   HwGroup *group = NULL;
 
   hw_fields_init (hw_group_option_fields, &options);
@@ -406,7 +395,7 @@ load_definition (HwGroups *groups, const char *name, const char *text)
                      &identity.key[0], &identity.key[1], &identity.reporter);
       identity.owner.name = owner != NULL ? g_ref_string_new_intern (owner) : NULL;
       identity.start_id = MIN (identity.start_id, groups->log->last_id);
-      group = hw_group_new (groups, name, &options, &identity);
+      group = hw_group_new (&identity, &options);
     }
   hw_fields_clear (hw_group_option_fields, &options);
   if (group == NULL)
@@ -451,7 +440,8 @@ add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *
 {
   guint n_words = words != NULL ? g_strv_length (words) : 0;
   g_autoptr (HwPrincipal) principal =
-               n_words > 2 ? hw_groups_intern_principal (self->groups, words[1]) : NULL;
+               n_words > 2 ? hw_principal_table_restore (self->groups->log->system->table, words[1])
+                           : NULL;
   const HwJob stored = {
     .facts = { id, { principal, n_words > 2 ? words[2] : NULL }, (guint16) numbers[JOB_ATTEMPTS] },
     .reason = reason,
@@ -503,14 +493,13 @@ load_old_job (HwGroup *self, guint64 id, const char *text)
 }
 
 static gboolean
-load_job (HwGroup *self, const char *name, const char *text)
+load_job (HwGroup *self, guint64 id, const char *text)
 {
   g_auto (GStrv) lines = g_strsplit (text, "\n", 2);
   g_auto (GStrv) words = NULL;
   guint64 numbers[N_JOB_NUMBERS];
-  guint64 id;
 
-  if (g_strv_length (lines) != 2 || *lines[0] == '\0' || !parse_numbers (name, &id, 1) || id == 0)
+  if (g_strv_length (lines) != 2 || *lines[0] == '\0' || id == 0)
     return FALSE;
   words = g_strsplit (lines[0], "\t", 4);
   if (!parse_numbers (words[0], numbers, N_JOB_NUMBERS))
@@ -527,17 +516,18 @@ load_progress (HwGroup *self, char **words, const char *text)
     return g_str_equal (words[1], "head") && load_head (self, text, FALSE);
   if (g_str_equal (words[1], "queue") && parse_numbers (text, &id, 1))
     {
-      hw_job_queue_load (self, words[2], id);
+      hw_job_queue_load (hw_job_queue_ensure (self, words[2]), id);
       return TRUE;
     }
+  if (!parse_numbers (words[2], &id, 1))
+    return FALSE;
   if (g_str_equal (words[1], "result"))
-    return parse_numbers (words[2], &id, 1) && hw_group_load_result (self, id, text);
+    return hw_group_load_result (self, id, text);
   if (g_str_equal (words[1], "report"))
-    return parse_numbers (words[2], &id, 1) && hw_group_load_report (self, id, text);
+    return hw_group_load_report (self, id, text);
   if (g_str_equal (words[1], "marks"))
-    return parse_numbers (words[2], &id, 1) && id % HW_FINISHED_CHUNK_IDS == 0 &&
-           hw_group_load_finished (self, id, text);
-  return g_str_equal (words[1], "job") && load_job (self, words[2], text);
+    return id % HW_FINISHED_CHUNK_IDS == 0 && hw_group_load_finished (self, id, text);
+  return g_str_equal (words[1], "job") && load_job (self, id, text);
 }
 
 void
@@ -567,10 +557,7 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
   else if (group == NULL || !load_progress (group, words, text))
     {
       if (group != NULL)
-        {
-          hw_group_add_trouble (group, HW_TROUBLE_UNKNOWN_LOSS, 1, NULL);
-          hw_finished_doubt (group->finished, self->log->last_id);
-        }
+        group->stored->is_damaged = TRUE;
       put_progress (name, NULL, self);
     }
 }

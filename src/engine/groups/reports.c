@@ -3,7 +3,6 @@
 
 #include "engine/groups/reports.h"
 
-#include "base/error.h"
 #include "base/names.h"
 #include "engine/groups/costs.h"
 #include "engine/groups/counters.h"
@@ -94,8 +93,6 @@ hw_group_load_report (HwGroup *self, guint64 number, const char *text)
   return TRUE;
 }
 
-/* --- New reports ----------------------------------------------------------------------------- */
-
 /* Returns: (transfer full): the data up to its closing brace. */
 static GString *
 begin_data (const HwGroup *group, const HwJobFacts *job)
@@ -165,8 +162,6 @@ hw_group_report (HwGroup *self, const HwJobFacts *job, HwReportType type, const 
   hw_group_touch_record (self, &report->record);
   hw_groups_wake (self->groups);
 }
-
-/* --- Publishing ------------------------------------------------------------------------------ */
 
 static void
 put_deletion (const char *name, char *text, gpointer log)

@@ -214,9 +214,9 @@ hw_groups_expire_results (HwGroups *self)
     hw_result_remove (oldest);
   for (; n > 0 && pool->bytes > get_capacity (self); n--)
     shrink (self, pool->bytes - 1, (HwRankingPath){ 0 }, 0);
-  for (guint i = 0; i < self->list->len; i++)
-    for (; n > 0 && is_in_the_way (self->list->pdata[i]); n--)
-      shrink (self, pool->bytes - 1, get_path (self->list->pdata[i], NULL), 1);
+  HW_FOR_EACH_GROUP (group, self)
+    for (; n > 0 && is_in_the_way (group); n--)
+      shrink (self, pool->bytes - 1, get_path (group, NULL), 1);
   pool->is_expiring = n == 0;
 }
 
@@ -238,7 +238,7 @@ hw_group_load_result (HwGroup *self, guint64 time_us, const char *text)
       g_tree_lookup (self->results->by_id, &id) != NULL ||
       g_tree_lookup (self->groups->result_pool->by_time, &time_us) != NULL)
     return FALSE;
-  principal = hw_groups_intern_principal (self->groups, words[3]);
+  principal = hw_principal_table_restore (self->groups->log->system->table, words[3]);
   job = (HwJobFacts){ id, { principal, words[4], g_ascii_strtoll (words[2], &end, 10) }, attempts };
   reason = g_strdelimit (g_strdup (*end != '\0' ? end + 1 : ""), "\f", '\n');
   hw_group_load_record (self, add (self, time_us, &job, *end == '-' ? "" : json + 1, reason));

@@ -8,8 +8,6 @@
 #include "engine/groups/job.h"
 #include "engine/groups/throttle.h"
 
-/* --- One group ------------------------------------------------------------------------------- */
-
 /* Up to the ack floor, only the events of stored jobs matter. */
 static void
 seek (HwGroup *self, guint64 id)
@@ -110,15 +108,13 @@ hw_group_set_seen (HwGroup *self, guint64 id)
   self->position->seen_id = MAX (self->position->seen_id, id);
 }
 
-/* --- All groups of a bus --------------------------------------------------------------------- */
-
 static guint64
 get_next_id (const HwGroups *self)
 {
   guint64 id = self->scan->counts_unclaimed ? self->scan->unclaimed_id : G_MAXUINT64;
 
-  for (guint i = 0; i < self->list->len; i++)
-    id = MIN (id, ((const HwGroup *) self->list->pdata[i])->position->next_id);
+  HW_FOR_EACH_GROUP (group, self)
+    id = MIN (id, group->position->next_id);
   return id;
 }
 
@@ -146,13 +142,9 @@ hw_groups_next_held (const HwGroups *self, guint64 id, guint64 *end_id)
 static void
 feed_all (HwGroups *self, HwEvent *event, guint64 from_id)
 {
-  for (guint i = 0; i < self->list->len; i++)
-    {
-      HwGroup *group = self->list->pdata[i];
-
-      if (group->position->next_id >= from_id && group->position->next_id <= event->id)
-        feed (group, event);
-    }
+  HW_FOR_EACH_GROUP (group, self)
+    if (group->position->next_id >= from_id && group->position->next_id <= event->id)
+      feed (group, event);
   if (self->scan->counts_unclaimed && self->scan->unclaimed_id >= from_id &&
       self->scan->unclaimed_id <= event->id)
     {
@@ -166,21 +158,17 @@ hw_groups_feed (HwGroups *self, HwEvent *event, gboolean is_seed)
 {
   if (!is_seed)
     feed_all (self, event, event->id);
-  for (guint i = 0; is_seed && i < self->list->len; i++)
-    if (((HwGroup *) self->list->pdata[i])->position->next_id == event->id)
-      ((HwGroup *) self->list->pdata[i])->position->next_id++;
+  else
+    HW_FOR_EACH_GROUP (group, self)
+      group->position->next_id += group->position->next_id == event->id;
 }
 
 static void
 end_scan (HwGroups *self)
 {
-  for (guint i = 0; i < self->list->len; i++)
-    {
-      HwGroup *group = self->list->pdata[i];
-
-      if (group->position->is_scanning || group->position->next_id <= self->log->last_id)
-        end_group_scan (group);
-    }
+  HW_FOR_EACH_GROUP (group, self)
+    if (group->position->is_scanning || group->position->next_id <= self->log->last_id)
+      end_group_scan (group);
   if (self->scan->counts_unclaimed)
     self->scan->unclaimed_id = self->log->last_id + 1;
   self->scan->is_running = FALSE;
@@ -223,21 +211,15 @@ hw_groups_scan (HwGroups *self)
   return FALSE;
 }
 
-static gboolean
-has_committed_group (const HwGroups *self)
-{
-  for (guint i = 0; i < self->list->len; i++)
-    if (!((HwGroup *) self->list->pdata[i])->is_creating)
-      return TRUE;
-  return FALSE;
-}
-
 void
 hw_groups_review_unclaimed (HwGroups *self)
 {
   gboolean is_queue = self->refuses && !self->is_closed;
   gboolean counts = is_queue && self->list->len + self->deleted->len == 0;
+  gboolean has_committed_group = FALSE;
 
+  HW_FOR_EACH_GROUP (group, self)
+    has_committed_group |= !group->is_creating;
   if (self->scan->counts_unclaimed && !counts)
     {
       /* The events stay until the first group has been committed. */
@@ -247,7 +229,7 @@ hw_groups_review_unclaimed (HwGroups *self)
       hw_unfinished_init (&self->unfinished);
       hw_groups_reexamine (self);
     }
-  if (!is_queue || has_committed_group (self))
+  if (!is_queue || has_committed_group)
     self->scan->unclaimed_id = G_MAXUINT64;
   else if (!self->scan->counts_unclaimed)
     self->scan->unclaimed_id = MIN (self->scan->unclaimed_id, hw_groups_get_first_kept (self));

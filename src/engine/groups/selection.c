@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/names.h"
+#include "base/trees.h"
 #include "base/units.h"
 
 #include <string.h>
@@ -13,31 +14,6 @@
 
 #define UNFINISHED (1u << HW_STATUS_WAITING | 1u << HW_STATUS_RUNNING | 1u << HW_STATUS_RETRYING)
 #define FAILED     (1u << HW_STATUS_FAILED)
-
-static gboolean
-refuse (const char *message, GError **error)
-{
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, message);
-  return FALSE;
-}
-
-static int
-compare_ids (gconstpointer a, gconstpointer b)
-{
-  return (*(const guint64 *) a > *(const guint64 *) b) -
-         (*(const guint64 *) a < *(const guint64 *) b);
-}
-
-static GArray *
-sort_ids (GVariant *list)
-{
-  gsize n;
-  const guint64 *given = g_variant_get_fixed_array (list, &n, sizeof *given);
-  GArray *ids = g_array_append_vals (g_array_new (FALSE, FALSE, sizeof *given), given, (guint) n);
-
-  g_array_sort (ids, compare_ids);
-  return ids;
-}
 
 /* @lists: each may have commas. */
 static gboolean
@@ -52,10 +28,10 @@ parse_states (const char *const *lists, guint *states, GError **error)
       guint status = hw_name_find (hw_job_status_names, g_strstrip (*name));
 
       if (hw_job_status_names[status] == NULL)
-        return refuse (
+        return HW_REFUSE (
+          error, HW_ERROR_INVALID_OPTION,
           "invalid state; expected waiting, running, retrying, done, failed, cancelled "
-          "or unknown",
-          error);
+          "or unknown");
       *states |= 1u << status;
     }
   return TRUE;
@@ -68,7 +44,8 @@ parse_after (HwSelection *self, const char *text, GError **error)
 
   if (parts[0] == NULL ||
       !g_ascii_string_to_unsigned (parts[0], 10, 0, HW_ID_MAX, &self->after_id, NULL))
-    return refuse ("invalid value for \"after\"; expected an id, or the \"next\" of a page", error);
+    return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                      "invalid value for \"after\"; expected an id, or the \"next\" of a page");
   self->after_group = g_strdup (parts[1]);
   return TRUE;
 }
@@ -78,12 +55,14 @@ parse_wait (HwSelection *self, const char *text, GError **error)
 {
   if (!hw_duration_parse (text, G_TIME_SPAN_SECOND, &self->wait_us) ||
       self->wait_us > WAIT_SECONDS_MAX * G_TIME_SPAN_SECOND)
-    return refuse ("invalid value for \"wait\"; expected a duration of at most " G_STRINGIFY (
-                     WAIT_SECONDS_MAX) " seconds, such as 30 or 500ms",
-                   error);
+    return HW_REFUSE (
+      error, HW_ERROR_INVALID_OPTION,
+      "invalid value for \"wait\"; expected a duration of at most %d seconds, such as 30 or 500ms",
+      WAIT_SECONDS_MAX);
   return self->wait_us == 0 || self->ids != NULL ||
          (self->topics == NULL && self->principal == NULL) ||
-         refuse ("\"wait\" applies to ids or to whole groups, not to a topic or principal", error);
+         HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                    "\"wait\" applies to ids or to whole groups, not to a topic or principal");
 }
 
 /* Returns: the states that the operation applies to. @default_states: (out): those of them that it
@@ -114,15 +93,21 @@ hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error)
 
   self->groups = g_ptr_array_new ();
   self->tracked = g_ptr_array_new ();
-  self->ids = request->ids != NULL ? sort_ids (request->ids) : NULL;
+  if (request->ids != NULL)
+    {
+      self->ids = g_array_append_vals (g_array_new (FALSE, FALSE, sizeof (guint64)),
+                                       g_variant_get_data (request->ids),
+                                       (guint) g_variant_n_children (request->ids));
+      g_array_sort (self->ids, hw_id_compare);
+    }
   self->principal = g_strdup (request->principal);
   self->after_id = MIN (request->after_id, HW_ID_MAX);
   if ((request->operation == HW_OPERATION_CANCEL_JOBS ||
        request->operation == HW_OPERATION_RETRY_JOBS) &&
       request->is_all == is_narrowed)
-    return refuse (
-      "expected either \"all\" or some of \"ids\", \"states\", \"topics\" and \"principal\"",
-      error);
+    return HW_REFUSE (
+      error, HW_ERROR_INVALID_OPTION,
+      "expected either \"all\" or some of \"ids\", \"states\", \"topics\" and \"principal\"");
   if ((request->states != NULL && !parse_states (request->states, &self->states, error)) ||
       (request->topics != NULL &&
        (self->topics = hw_filter_new (request->topics, NULL, error)) == NULL))

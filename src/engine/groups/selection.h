@@ -5,8 +5,6 @@
 #include "engine/match/filter.h"
 #include "engine/rights.h"
 
-G_BEGIN_DECLS
-
 /* The states that a group knows only from the log and its marks. */
 #define HW_STATUSES_WITHOUT_JOB                                                                    \
   (1u << HW_STATUS_DONE | 1u << HW_STATUS_CANCELLED | 1u << HW_STATUS_UNKNOWN)
@@ -43,5 +41,3 @@ hw_selection_is_narrowed (const HwSelection *self)
 gsize hw_selection_measure (const HwSelection *self);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwSelection, hw_selection_clear)
-
-G_END_DECLS

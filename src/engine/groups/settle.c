@@ -2,7 +2,6 @@
 /* What workers do with jobs that have been handed out. */
 #include "config.h"
 
-#include "base/error.h"
 #include "engine/groups/job.h"
 #include "engine/groups/receipt.h"
 
@@ -30,105 +29,64 @@ check_receipts (const char *const *receipts, GVariant *map, GError **error)
       g_variant_get_child (map, i, "{&s&s}", key, &text);
       if (!check_json (text, error))
         return FALSE;
-      if (hw_receipts_check (key, NULL))
-        continue;
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "name number %" G_GSIZE_FORMAT
-                   " of the results or the progress is not a receipt",
-                   i + 1);
-      return FALSE;
+      if (!hw_receipts_check (key, NULL))
+        return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                          "name number %" G_GSIZE_FORMAT
+                          " of the results or the progress is not a receipt",
+                          i + 1);
     }
   return receipts == NULL || hw_receipts_check (receipts, error);
 }
 
-/* @result: (nullable). */
-static void
-ack (HwGroup *self, const char *receipt, const char *result)
-{
-  gboolean holds_lease;
-  HwJob *job = hw_job_find_by_receipt (self, receipt, &holds_lease);
-
-  if (job != NULL)
-    hw_job_ack (job, holds_lease, result);
-}
-
 gboolean
-hw_group_ack (HwGroup *self, const HwRequest *request, HwInstant now, GError **error)
+hw_group_ack (HwGroup *self, const HwRequest *request, GError **error)
 {
   if (!check_receipts (request->receipts, request->results, error) ||
       !check_json (request->result, error))
     return FALSE;
-  self->groups->tasks->now = now;
   for (gsize i = 0; request->results != NULL && i < g_variant_n_children (request->results); i++)
     {
       const char *receipt, *result;
 
       g_variant_get_child (request->results, i, "{&s&s}", &receipt, &result);
-      ack (self, receipt, result);
+      hw_job_ack (self, receipt, result);
     }
   for (guint i = 0; request->receipts != NULL && request->receipts[i] != NULL; i++)
-    ack (self, request->receipts[i], request->result);
-  return TRUE;
-}
-
-static gboolean
-check_nack (const HwNackOptions *options, GError **error)
-{
-  if (options->is_release && (options->is_final || options->delay_ms != HW_UNSET))
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "\"release\" returns a job at once, so it cannot be combined with a "
-                           "delay or with \"retry\" set to false");
-      return FALSE;
-    }
+    hw_job_ack (self, request->receipts[i], request->result);
   return TRUE;
 }
 
 gboolean
-hw_group_nack (HwGroup *self,
-               const char *const *receipts,
-               const HwNackOptions *options,
-               HwInstant now,
-               GError **error)
+hw_group_nack (HwGroup *self, const HwRequest *request, GError **error)
 {
-  if (!hw_receipts_check (receipts, error) || !check_nack (options, error))
+  if (!hw_receipts_check (request->receipts, error))
     return FALSE;
-  self->groups->tasks->now = now;
-  for (guint i = 0; receipts[i] != NULL; i++)
+  if (request->is_release && (!request->may_retry || request->delay_ms != HW_UNSET))
+    return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                      "\"release\" returns a job at once, so it cannot be combined with a "
+                      "delay or with \"retry\" set to false");
+  for (guint i = 0; request->receipts[i] != NULL; i++)
     {
-      HwJob *job = hw_job_find_lease (self, receipts[i]);
+      HwJob *job = hw_job_find_lease (self, request->receipts[i]);
 
-      if (job != NULL && options->is_release)
+      if (job != NULL && request->is_release)
         hw_job_release (job);
       else if (job != NULL)
-        hw_job_nack (job, options);
+        hw_job_nack (job, request);
     }
   return TRUE;
 }
 
-static const char **
-end_list (GPtrArray *list)
-{
-  g_ptr_array_add (list, NULL);
-  return (const char **) g_ptr_array_free (list, FALSE);
-}
-
 gboolean
-hw_group_extend (HwGroup *self,
-                 const HwRequest *request,
-                 const char *worker,
-                 HwInstant now,
-                 HwReply *reply,
-                 GError **error)
+hw_group_extend (HwGroup *self, HwGroupCall call, const char *worker, GError **error)
 {
-  GPtrArray *expired, *cancelled;
+  const HwRequest *request = call.request;
+  g_autoptr (GPtrArray) expired = g_ptr_array_new_null_terminated (1, NULL, TRUE);
+  g_autoptr (GPtrArray) cancelled = g_ptr_array_new_null_terminated (1, NULL, TRUE);
   HwWorker *holder;
 
   if (!check_receipts (request->receipts, request->progress, error))
     return FALSE;
-  self->groups->tasks->now = now;
-  expired = g_ptr_array_new ();
-  cancelled = g_ptr_array_new ();
   holder = hw_worker_get (self, worker);
   for (const char *const *receipt = request->receipts; *receipt != NULL; receipt++)
     {
@@ -150,8 +108,9 @@ hw_group_extend (HwGroup *self,
       if (job != NULL && job->state == HW_JOB_IN_FLIGHT)
         hw_job_set_progress (job, text);
     }
-  reply->expired = end_list (expired);
-  reply->cancelled = end_list (cancelled);
+  call.done (&(HwReply){ .expired = (const char **) expired->pdata,
+                         .cancelled = (const char **) cancelled->pdata },
+             NULL, call.user_data);
   return TRUE;
 }
 

@@ -13,21 +13,11 @@ static const HwJobStatus of_states[] = {
   [HW_JOB_ACKED_LATE] = HW_STATUS_DONE,
 };
 
-static const HwJobStatus of_ends[] = {
-  [HW_END_NONE] = HW_STATUS_OPEN,
-  [HW_END_DONE] = HW_STATUS_DONE,
-  [HW_END_CANCELLED] = HW_STATUS_CANCELLED,
-  [HW_END_LOST] = HW_STATUS_UNKNOWN,
-};
-
 HwOrigin
-hw_group_find_origin (HwGroup *self, guint64 id, const HwEvent *event)
+hw_group_find_origin (HwGroup *self, guint64 id)
 {
-  const HwResult *result =
-    event == NULL && self != NULL ? g_tree_lookup (self->results->by_id, &id) : NULL;
+  const HwResult *result = self != NULL ? g_tree_lookup (self->results->by_id, &id) : NULL;
 
-  if (event != NULL)
-    return hw_origin_of_event (event);
   return result != NULL ? result->job.origin : (HwOrigin){ 0 };
 }
 
@@ -44,7 +34,7 @@ hw_group_guess_status (HwGroup *self, guint64 id)
     return HW_STATUS_NONE;
   if (g_tree_lookup (self->queues->backlogs, &id) != NULL)
     return HW_STATUS_WAITING;
-  return of_ends[hw_finished_get (self->finished, id)];
+  return hw_job_end_get_status (hw_finished_get (self->finished, id));
 }
 
 HwJobStatus

@@ -5,8 +5,8 @@
 
 #include "engine/groups/private.h"
 
-/* Returns: borrowed members. @self, @event: (nullable). */
-HwOrigin hw_group_find_origin (HwGroup *self, guint64 id, const HwEvent *event);
+/* Of a job whose event is gone. @self: (nullable). Returns: borrowed members. */
+HwOrigin hw_group_find_origin (HwGroup *self, guint64 id);
 /* Returns: the state as far as it is known without the event. */
 HwJobStatus hw_group_guess_status (HwGroup *self, guint64 id);
 /* @event: (nullable): NULL if the bus no longer has it. */

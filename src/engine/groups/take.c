@@ -3,7 +3,6 @@
 
 #include "engine/groups/take.h"
 
-#include "base/error.h"
 #include "engine/groups/job.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
@@ -11,8 +10,7 @@
 
 #define TAKES_MAX 4096
 
-/* The event of a job in flight is held whatever retention does, so a group stops handing out here.
- */
+/* The event of a job in flight is held whatever retention does, so this bounds their bytes. */
 #define LEASED_BYTES_MAX ((guint64) 64 * 1024 * 1024)
 
 /* A group may have this many HwJob whatever the budget says, so that it can always go on. */
@@ -69,28 +67,11 @@ move_to (HwJobTake *self, GQueue *list)
     self->group->n_takes = self->group->takes->waiting.length;
 }
 
-static void
-leave_group (HwJobTake *self)
-{
-  move_to (self, NULL);
-  g_clear_pointer (&self->worker, hw_worker_unref);
-  self->group = NULL;
-}
-
 /* Returns: (nullable): NULL if that attempt has ended. */
 static HwJob *
 find_job (const HwJobTake *self, guint index)
 {
   return hw_job_find_lease (self->group, g_array_index (self->jobs, HwLeasedJob, index).receipt);
-}
-
-static void
-release_jobs (HwJobTake *self)
-{
-  for (guint i = 0; self->group != NULL && i < self->jobs->len; i++)
-    if (find_job (self, i) != NULL)
-      hw_job_release (find_job (self, i));
-  leave_group (self);
 }
 
 /* The answer has to wait, and that time is not the worker's. */
@@ -120,6 +101,16 @@ deliver (HwJobTake *self, gboolean may_start)
       hw_event_unref (g_array_index (self->jobs, HwLeasedJob, i).event);
       g_array_remove_index (self->jobs, i);
     }
+}
+
+static void
+leave_group (HwJobTake *self, gboolean releases_jobs)
+{
+  if (releases_jobs && self->group != NULL)
+    deliver (self, FALSE);
+  move_to (self, NULL);
+  g_clear_pointer (&self->worker, hw_worker_unref);
+  self->group = NULL;
 }
 
 static void
@@ -154,7 +145,7 @@ on_answer (gpointer owner, HwInstant now)
     {
       hw_group_report_losses (group, &taken);
       taken.is_empty = hw_group_is_empty (group);
-      leave_group (self);
+      leave_group (self, FALSE);
     }
   self->done (self->error == NULL ? &taken : NULL, self->error, self->user_data);
   take_free (self);
@@ -170,7 +161,7 @@ answer (HwJobTake *self)
 static void
 fail (HwJobTake *self, const GError *error)
 {
-  release_jobs (self);
+  leave_group (self, TRUE);
   self->error = g_error_copy (error);
   answer (self);
 }
@@ -179,7 +170,7 @@ void
 hw_take_cancel (HwJobTake *self, HwInstant now)
 {
   self->tasks->now = now;
-  release_jobs (self);
+  leave_group (self, TRUE);
   take_free (self);
 }
 
@@ -207,6 +198,7 @@ hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now)
 void
 hw_group_review (HwGroup *self, const HwRights *rights)
 {
+  const HwLog *log = self->groups->log;
   GList *lists[] = { self->takes->waiting.head, self->takes->filled.head };
 
   for (guint i = 0; i < G_N_ELEMENTS (lists); i++)
@@ -217,8 +209,9 @@ hw_group_review (HwGroup *self, const HwRights *rights)
 
         next = at->next;
         if (take->standing != NULL &&
-            !hw_group_check_topics (rights, &(HwCaller){ .standing = take->standing },
-                                    self->groups->log, self->filter->patterns, &error))
+            !hw_rights_check_topics (rights, &(HwCaller){ .standing = take->standing },
+                                     HW_VERB_WORK, log->name, log->creator, self->filter->patterns,
+                                     &error))
           fail (take, error);
       }
 }
@@ -422,16 +415,9 @@ on_due (gpointer owner, HwInstant now)
 }
 
 HwJobTake *
-hw_group_take (HwGroup *self,
-               const HwCaller *caller,
-               const HwRequest *request,
-               const char *worker,
-               HwInstant now,
-               HwReplyFunc done,
-               gpointer user_data,
-               GError **error)
+hw_group_take (HwGroup *self, HwGroupCall call, const char *worker, GError **error)
 {
-  HwStanding *standing = caller->standing;
+  const HwRequest *request = call.request;
   HwJobTake *take;
 
   if (self->takes->waiting.length >= TAKES_MAX)
@@ -448,18 +434,16 @@ hw_group_take (HwGroup *self,
     .link.data = take,
     .max = request->max,
     .lease_ms = request->lease_ms,
-    .end_us = now.monotonic_us + request->wait_ms * G_TIME_SPAN_MILLISECOND,
+    .end_us = self->groups->tasks->now.monotonic_us + request->wait_ms * G_TIME_SPAN_MILLISECOND,
     .delivery = request->delivery,
     .until_empty = request->until_empty,
     .worker = hw_worker_get (self, worker),
     .jobs = g_array_new (FALSE, FALSE, sizeof (HwLeasedJob)),
-    .done = done,
-    .user_data = user_data,
+    .standing = hw_caller_ref_revocable (call.caller),
+    .done = call.done,
+    .user_data = call.user_data,
   };
-  if (standing != NULL && (!caller->may_all || standing->proof != HW_PROOF_PROCESS))
-    take->standing = hw_standing_ref (standing);
-  hw_worker_set_label (take->worker, caller, request);
-  take->tasks->now = now;
+  hw_worker_set_label (take->worker, call.caller, request);
   move_to (take, &self->takes->waiting);
   hw_tasks_add (take->tasks, &take->task, take->end_us, on_due, take);
   hw_groups_wake (self->groups);

@@ -13,8 +13,7 @@ typedef struct _HwTakes
   HwLogCache cache;
 } HwTakes;
 
-/* Gives jobs to the takes that wait, and answers those that are complete. TRUE: it has more to do.
- */
+/* Gives jobs to the takes that wait, and answers those that are complete. TRUE: call again. */
 gboolean hw_group_dispatch (HwGroup *self);
 void hw_group_tick_takes (HwGroup *self);
 void hw_group_end_takes (HwGroup *self, const GError *error);

@@ -7,8 +7,7 @@
 #include "engine/groups/workers.h"
 
 /* Starts are spaced this fraction wider than the rate requires, so that jitter on the way to the
- * workers does not exceed it. Up to CATCH_UP_US of that margin make up for timers that fire late.
- */
+ * workers does not exceed it. Up to CATCH_UP_US of that margin make up for late timers. */
 #define MARGIN_DIVISOR 50
 #define CATCH_UP_US    2000
 

@@ -3,8 +3,6 @@
 
 #include "engine/log/log.h"
 
-G_BEGIN_DECLS
-
 /**
  * HwUnfinished:
  *
@@ -50,5 +48,3 @@ guint16 hw_unfinished_get_bucket (const HwEvent *event);
 const guint64 *hw_unfinished_get_buckets (HwUnfinished *self);
 /* Bytes of memory. */
 guint64 hw_unfinished_measure (const HwUnfinished *self);
-
-G_END_DECLS

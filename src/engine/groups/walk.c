@@ -3,13 +3,12 @@
 
 #include "engine/groups/walk.h"
 
-#include "base/error.h"
+#include "engine/groups/costs.h"
 #include "engine/groups/job.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/status.h"
 #include "engine/groups/watches.h"
-#include "engine/groups/costs.h"
 
 #include <string.h>
 
@@ -19,28 +18,18 @@
 /* The answer takes this many bytes for a unit of work. */
 #define BYTES_PER_WORK 256
 
-static guint64
-find_listed_id (const GArray *ids, guint64 id)
-{
-  guint low = 0, high = ids->len;
-
-  while (low < high)
-    if (g_array_index (ids, guint64, (low + high) / 2) < id)
-      low = (low + high) / 2 + 1;
-    else
-      high = (low + high) / 2;
-  return low < ids->len ? g_array_index (ids, guint64, low) : G_MAXUINT64;
-}
-
 /* Returns: the first id from the current one on that can be a selected job. */
 static guint64
-find_id (const HwJobQuery *self)
+find_id (HwJobQuery *self)
 {
   const HwSelection *selection = &self->selection;
   guint64 id = hw_unfinished_next (&self->groups->unfinished, self->id).id;
 
+  for (; selection->ids != NULL && self->next_listed < selection->ids->len; self->next_listed++)
+    if (g_array_index (selection->ids, guint64, self->next_listed) >= self->id)
+      return g_array_index (selection->ids, guint64, self->next_listed);
   if (selection->ids != NULL)
-    return find_listed_id (selection->ids, self->id);
+    return G_MAXUINT64;
   if (selection->is_unclaimed &&
       (self->phase == HW_QUERY_WATCHING || (selection->states & 1u << HW_STATUS_WAITING) != 0))
     return MIN (id, MAX (self->id, hw_groups_get_first_kept (self->groups)));
@@ -273,7 +262,9 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
   if (status == HW_STATUS_UNKNOWN && watch != NULL && watch->status >= HW_STATUS_DONE)
     status = watch->status;
   if (!is_selected (self, status) ||
-      (watch == NULL && !matches (self, group, hw_group_find_origin (group, self->id, event))))
+      (watch == NULL && !matches (self, group,
+                                  event != NULL ? hw_origin_of_event (event)
+                                                : hw_group_find_origin (group, self->id))))
     return HW_WALK_ON;
   if (self->phase == HW_QUERY_WATCHING)
     return add_watch (self, group, error) ? HW_WALK_ON : HW_WALK_END;

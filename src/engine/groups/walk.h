@@ -38,6 +38,7 @@ struct _HwJobQuery
   HwSelection selection; /* owns its members */
   HwOperationId operation;
   guint32 account;
+  guint n_places;         /* among the requests that wait */
   HwStanding *standing;   /* owned; NULL for a caller that never loses a permission */
   HwPrincipal *principal; /* owned: of the caller */
   HwCost charged;
@@ -46,9 +47,10 @@ struct _HwJobQuery
   HwTask timeout;
 
   HwQueryPhase phase;
-  guint64 last_id; /* of the log, or the number of the last report, at its arrival */
-  guint64 id;      /* the walk goes on with this one, or a later one */
-  guint index;     /* of the next group for that id */
+  guint64 last_id;   /* of the log, or the number of the last report, at its arrival */
+  guint64 id;        /* the walk goes on with this one, or a later one */
+  guint index;       /* of the next group for that id */
+  guint next_listed; /* in the `ids` of the selection */
   guint64 flush;
   GPtrArray *watches; /* owned: HwJobWatch (owned), in the order of the walk */
   guint next_watch;
@@ -75,6 +77,5 @@ hw_query_is_tracked (const HwJobQuery *self, const HwGroup *group)
   return g_ptr_array_find (self->selection.tracked, group, NULL);
 }
 
-/* Acts on the selected jobs from the current one on. @work: (inout): it stops when that is spent.
- */
+/* Acts on the selected jobs from the current one on. @work: (inout): limits how far it goes. */
 HwWalkStatus hw_query_walk (HwJobQuery *self, int *work, GError **error);

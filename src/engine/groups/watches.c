@@ -11,6 +11,7 @@ hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status)
   GList *watches = g_hash_table_size (self->watches->by_id) > 0
                      ? g_hash_table_lookup (self->watches->by_id, &id)
                      : NULL;
+  gboolean has_news = self->groups->n_waiters > 0 && hw_group_count_unfinished (self) == 0;
 
   if (watches != NULL)
     g_hash_table_remove (self->watches->by_id, &id);
@@ -19,11 +20,10 @@ hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status)
       HwJobWatch *watch = at->data;
 
       watch->status = status;
-      if (--*watch->n_unfinished == 0)
-        self->watches->has_news = TRUE;
+      has_news |= --*watch->n_unfinished == 0;
     }
-  self->watches->has_news |= self->groups->n_waiters > 0 && hw_group_count_unfinished (self) == 0;
-  if (self->watches->has_news)
+  self->groups->n_news += has_news;
+  if (has_news)
     hw_groups_wake (self->groups);
 }
 
@@ -56,13 +56,4 @@ hw_job_watch_stop (HwJobWatch *self)
   self->link.next = g_list_remove_link (NULL, &self->link);
   self->status = HW_STATUS_UNKNOWN;
   (*self->n_unfinished)--;
-}
-
-gboolean
-hw_watches_pop_news (HwWatches *self)
-{
-  gboolean had_news = self->has_news;
-
-  self->has_news = FALSE;
-  return had_news;
 }

@@ -17,12 +17,9 @@ typedef struct
 typedef struct _HwWatches
 {
   GHashTable *by_id; /* owned: id → `link` of its first HwJobWatch (borrowed) */
-  gboolean has_news; /* a caller may have got what it waits for */
 } HwWatches;
 
 void hw_job_watch_start (HwJobWatch *self);
 void hw_job_watch_stop (HwJobWatch *self);
 /* The job @id has finished. */
 void hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status);
-/* Clears `has_news`, and returns what it was. */
-gboolean hw_watches_pop_news (HwWatches *self);

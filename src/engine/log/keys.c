@@ -519,8 +519,7 @@ load_line (HwKeys *self, const char *line, HwPrincipalTable *principals)
       !g_ascii_string_to_unsigned (words[2], 10, 0, G_MAXINT64, &real_us, NULL) ||
       !g_ascii_string_to_unsigned (words[3], 16, 0, G_MAXUINT64, &contents, NULL))
     return;
-  principal = *words[4] != '\0' ? hw_principal_table_intern (principals, words[4], NULL)
-                                : hw_principal_ref (principals->system);
+  principal = hw_principal_table_restore (principals, words[4]);
   if (principal == NULL)
     return;
   /* A key that was forgotten may have been used again. */

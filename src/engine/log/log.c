@@ -290,29 +290,6 @@ ring_clear (HwRing *self)
 
 /* --- Held events ---------------------------------------------------------------------------- */
 
-static int
-compare_ids (gconstpointer a, gconstpointer b, gpointer user_data)
-{
-  guint64 first = *(const guint64 *) a;
-  guint64 second = *(const guint64 *) b;
-
-  return (first > second) - (first < second);
-}
-
-GTree *
-hw_id_tree_new (GDestroyNotify destroy)
-{
-  return g_tree_new_full (compare_ids, NULL, NULL, destroy);
-}
-
-gpointer
-hw_id_tree_next (GTree *tree, guint64 id)
-{
-  GTreeNode *node = g_tree_lower_bound (tree, &id);
-
-  return node != NULL ? g_tree_node_value (node) : NULL;
-}
-
 void
 hw_log_hold (HwLog *self, HwEvent *event)
 {

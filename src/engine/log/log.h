@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/position.h"
+#include "base/trees.h"
 #include "engine/event/event.h"
 #include "engine/log/keys.h"
 #include "engine/log/values.h"
@@ -144,11 +145,6 @@ struct _HwLog
    * from the ring of a memory bus. */
   void (*dropping) (HwBus *bus, HwEvent *event);
 };
-
-/* A tree whose keys point to ids. @destroy: (nullable): frees a value. */
-GTree *hw_id_tree_new (GDestroyNotify destroy);
-/* Returns: (nullable): the value with the lowest id from @id on. */
-gpointer hw_id_tree_next (GTree *tree, guint64 id);
 
 /* The first event gets @last_id + 1. */
 HwLog *hw_log_new (const char *name,

@@ -4,6 +4,7 @@
 #include "engine/log/values.h"
 
 #include "base/error.h"
+#include "base/trees.h"
 
 #include <string.h>
 
@@ -84,15 +85,6 @@ topic_free (gpointer data)
   g_free (self);
 }
 
-static int
-compare_ids (gconstpointer a, gconstpointer b)
-{
-  guint64 first = *(const guint64 *) a;
-  guint64 second = *(const guint64 *) b;
-
-  return (first > second) - (first < second);
-}
-
 HwValues *
 hw_values_new (HwUsage *usage)
 {
@@ -100,7 +92,7 @@ hw_values_new (HwUsage *usage)
 
   self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, topic_free);
   self->budget = usage;
-  self->by_id = g_tree_new (compare_ids);
+  self->by_id = g_tree_new (hw_id_compare);
   self->usages = g_hash_table_new_full (NULL, NULL, NULL, g_free);
   return self;
 }

@@ -67,7 +67,7 @@ hw_schedule_unref (HwSchedule *self)
 void
 hw_schedule_wake (HwSchedule *self)
 {
-  const HwScheduleItem *first = hw_timetable_peek (self->timetable.heads);
+  const HwScheduleItem *first = hw_tree_peek (self->timetable.heads);
 
   if (self->bus == NULL || first == NULL)
     return;
@@ -369,7 +369,7 @@ on_due (gpointer owner, HwInstant now)
   HwSchedule *self = owner;
   HwScheduleItem *item;
 
-  for (guint i = 0; (item = hw_timetable_peek (self->timetable.heads)) != NULL; i++)
+  for (guint i = 0; (item = hw_tree_peek (self->timetable.heads)) != NULL; i++)
     {
       if (self->bus->is_closing || must_wait (self, item))
         return;
@@ -407,7 +407,7 @@ hw_schedule_tick (HwSchedule *self, HwInstant now)
 
   for (guint i = 0; i < EXPIRED_PER_TICK; i++)
     {
-      HwScheduleItem *item = hw_timetable_peek (timetable->items[TRUE]);
+      HwScheduleItem *item = hw_tree_peek (timetable->items[TRUE]);
 
       if (item == NULL || item->flags != 0 ||
           now.real_us / 1000 - item->entry.refused_ms < REFUSED_KEEP_MS)

@@ -55,14 +55,6 @@ compare_topics (gconstpointer a, gconstpointer b)
   return order != 0 ? order : strcmp (first->topic, second->topic);
 }
 
-HwScheduleItem *
-hw_timetable_peek (GTree *tree)
-{
-  GTreeNode *node = g_tree_node_first (tree);
-
-  return node != NULL ? g_tree_node_value (node) : NULL;
-}
-
 GTreeNode *
 hw_timetable_seek (HwTimetable *self, gboolean is_refused, HwSchedulePosition position)
 {
@@ -105,7 +97,7 @@ set_member (GTree *tree, HwScheduleItem *item, gboolean is_member)
 static void
 set_head (HwTimetable *self, HwTimetableQueue *queue, gboolean is_member)
 {
-  HwScheduleItem *head = hw_timetable_peek (queue->waiting);
+  HwScheduleItem *head = hw_tree_peek (queue->waiting);
 
   if (head != NULL && !queue->is_blocked)
     set_member (self->heads, head, is_member);
@@ -293,6 +285,9 @@ hw_timetable_set_time (HwTimetable *self, HwScheduleItem *item, gint64 at_ms)
 {
   count_entry (self, item, -1);
   item->entry.at_ms = at_ms;
+  /* From the queue of its topic, it could overtake an event that has yet to get there. */
+  leave_queue (self, item->queue);
+  item->queue = &item->lane->shared;
   count_entry (self, item, 1);
 }
 
@@ -354,7 +349,7 @@ hw_timetable_clear (HwTimetable *self)
   for (guint i = 0; i < G_N_ELEMENTS (self->items); i++)
     {
       while (g_tree_nnodes (self->items[i]) > 0)
-        hw_timetable_remove (self, hw_timetable_peek (self->items[i]));
+        hw_timetable_remove (self, hw_tree_peek (self->items[i]));
       g_tree_unref (self->items[i]);
     }
   g_tree_unref (self->keyed);

@@ -93,8 +93,6 @@ guint hw_timetable_unblock_topics (HwTimetable *self, HwTimetableLane *lane, gui
  */
 guint hw_timetable_unblock (HwTimetable *self, guint n_topics);
 
-/* Returns: (transfer none) (nullable): the first item of @tree. */
-HwScheduleItem *hw_timetable_peek (GTree *tree);
 /* Returns: (nullable): the first node after @position in one of the two trees of items. */
 GTreeNode *hw_timetable_seek (HwTimetable *self, gboolean is_refused, HwSchedulePosition position);
 HwSchedulePosition hw_timetable_get_position (const HwScheduleItem *item);
