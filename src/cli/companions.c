@@ -6,6 +6,7 @@
 
 #include "cli/cli.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <gio/gunixoutputstream.h>
 #include <glib-unix.h>
@@ -200,10 +201,13 @@ is_awaited (int fd)
 static void
 await_relays (void)
 {
-  gint64 left_us = last_relay_us + LINGER_US - g_get_monotonic_time ();
+  gint64 left_us;
 
   close (alive[1]);
-  g_poll (&(GPollFD){ alive[0], G_IO_IN }, 1, (int) (MAX (left_us, 0) / 1000));
+  do
+    left_us = last_relay_us + LINGER_US - g_get_monotonic_time ();
+  while (g_poll (&(GPollFD){ alive[0], G_IO_IN }, 1, (int) (MAX (left_us, 0) / 1000)) < 0 &&
+         errno == EINTR);
 }
 
 void

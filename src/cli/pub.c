@@ -691,8 +691,12 @@ publish_lines (HwCli *cli, const PubOptions *options)
     return read_lines (options, publisher);
   g_signal_connect (publisher, "published", G_CALLBACK (on_published), ids);
   status = read_lines (options, publisher);
-  signal (SIGINT, SIG_DFL);
-  signal (SIGTERM, SIG_DFL);
+  /* The repeat of a signal must not end the command. */
+  if (!is_interrupted)
+    {
+      signal (SIGINT, SIG_DFL);
+      signal (SIGTERM, SIG_DFL);
+    }
   return await_jobs (cli, options, (guint64 *) (gpointer) ids->data, ids->len, status);
 }
 

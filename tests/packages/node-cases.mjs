@@ -119,6 +119,13 @@ export async function theOptionSignalExcusesOnlyAFailureThatAStopCanCause(bus) {
     assert.equal((await client.listJobs(bus, { ids }))[0].state, state, String(fail));
     await client.cancelJobs(bus, { ids });
   }
+  for (const [state, reason] of [['waiting', 'SIGTERM'], ['waiting', new DOMException('late', 'TimeoutError')], ['failed', new Error('bug')]]) {
+    const stop = new AbortController();
+    const ids = [await client.publish(bus, 't', 1)];
+    await client.work(bus, 'g', () => stop.abort(reason) ?? stop.signal.throwIfAborted(), { signal: stop.signal });
+    assert.equal((await client.listJobs(bus, { ids }))[0].state, state, String(reason));
+    await client.cancelJobs(bus, { ids });
+  }
 }
 
 export async function callsWorkWithMockTimers(bus) {

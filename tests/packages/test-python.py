@@ -411,6 +411,49 @@ client = headway.AsyncClient()
 asyncio.run(main())""")
         self.assertEqual((program.wait_exit(), self.job(1)['state']), (0, 'done'))
 
+    def test_a_program_with_stop_decides_how_long_it_waits(self):
+        async def handle(job):
+            stop.set()
+            await asyncio.sleep(1000)
+
+        async def main():
+            async with headway.AsyncClient() as client:
+                task = asyncio.create_task(client.work('q', 'g', handle, stop=stop))
+                await stop.wait()
+            return task.done()
+
+        self.queue(1)
+        stop = asyncio.Event()
+        self.assertEqual((asyncio.run(main()), self.job(1)['state']), (False, 'waiting'))
+
+    def test_an_exception_of_a_signal_handler_reaches_the_host_of_a_task(self):
+        self.queue(1)
+        program = self.start("""
+signal.signal(signal.SIGTERM, lambda *_: 1 / 0)
+async def handle(job):
+    print('started')
+    await asyncio.sleep(1000)
+async def main():
+    task = asyncio.create_task(headway.AsyncClient().work('q', 'g', handle))
+    await asyncio.sleep(1000)
+asyncio.run(main())""")
+        program.wait_lines(1)
+        time.sleep(0.1)
+        program.process.terminate()
+        self.assertEqual((program.wait_exit(), self.job(1)['state']), (1, 'waiting'))
+
+    def test_an_exit_of_a_signal_handler_does_not_hide_lost_outcomes(self):
+        self.queue(1)
+        program = self.start("""
+import threading
+ended = threading.Event()
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(ended.set()))
+headway.Client(retry_for=0.2).work('q', 'g', lambda job: print('started') or ended.wait())""")
+        program.wait_lines(1)
+        self.daemon.stop()
+        program.process.terminate()
+        self.assertEqual(program.wait_exit(), 1)
+
     def test_a_program_that_runs_on_after_a_signal_is_told(self):
         self.queue(1, 2)
         text = """
@@ -571,7 +614,7 @@ class Workers(Case):
         self.queue(1, 2, 3, attempts=1)
         self.assertRaisesRegex(TypeError, 'AsyncClient', self.client.work, 'q', 'g', lambda job: asyncio.sleep(0))
         self.assertRaisesRegex(TypeError, 'use Client', asyncio.run, headway.AsyncClient().work('q', 'g', calls.append, concurrency=3))
-        self.assertEqual(([job['state'] for job in self.client.list_jobs('q')], len(calls)), (['waiting'] * 3, 1))
+        self.assertEqual(([job['state'] for job in self.client.list_jobs('q')], len(calls)), (['failed', 'failed', 'waiting'], 1))
 
     def test_stop_excuses_only_a_failure_that_a_stop_can_cause(self):
         def handle(job):
@@ -585,7 +628,8 @@ class Workers(Case):
         timeout.__cause__ = asyncio.CancelledError()  # as from asyncio.timeout()
         self.queue(attempts=1)
         for error, state in [(ValueError(), 'failed'), (timeout, 'failed'), (concurrent.futures.CancelledError(), 'waiting'),
-                             (subprocess.CalledProcessError(-signal.SIGINT, 'sleep'), 'waiting')]:
+                             (subprocess.CalledProcessError(-signal.SIGINT, 'sleep'), 'waiting'),
+                             (subprocess.CalledProcessError(255, 'ffmpeg'), 'waiting'), (concurrent.futures.BrokenExecutor(), 'waiting')]:
             for work in (lambda: self.client.work('q', 'g', handle, stop=stop),
                          lambda: asyncio.run(headway.AsyncClient().work('q', 'g', handle_async, stop=stop))):
                 stop, number = threading.Event(), self.client.publish('q', 't')

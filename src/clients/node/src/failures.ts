@@ -9,6 +9,8 @@ import { PermanentFailure, Retry } from './errors.js';
 const REASON_CHARACTERS_MAX = 4096;
 /** More would not fit into a reason. */
 const CAUSES_MAX = 256;
+/** Of one AggregateError, so that there is room for their causes. */
+const MEMBERS_MAX = 64;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 export function isDeliberate(thrown: unknown): thrown is Error {
@@ -27,7 +29,7 @@ function membersOf(value: unknown): unknown[] {
 function withCauses(thrown: unknown): unknown[] {
   const found = new Set([thrown]);
   for (const value of found) {
-    for (const cause of isError(value) ? [...membersOf(value), value.cause] : []) {
+    for (const cause of isError(value) ? [...membersOf(value).slice(0, MEMBERS_MAX), value.cause] : []) {
       if (cause !== undefined && found.size < CAUSES_MAX)
         found.add(cause);
     }
@@ -61,11 +63,16 @@ export function describe(thrown: unknown): string {
   return text.replace(/[\0\p{Surrogate}]/gu, '\ufffd');
 }
 
-/** Whether `signal` has aborted an operation of the handler. Another AbortError may come from a timeout. */
+/**
+ * Whether `signal` has aborted an operation of the handler. fetch() throws the reason itself, but so does a handler that passes
+ * its own error to abort(). Another AbortError may come from a timeout.
+ */
 export function tellsOfAbort(thrown: unknown, signal: AbortSignal): boolean {
   try {
     const causes = withCauses(thrown);
-    return causes.includes(signal.reason) && causes.filter(isError).some(({ name }) => name === 'AbortError');
+    const reason: unknown = signal.reason;
+    return causes.includes(reason) &&
+      (!isError(reason) || reason instanceof DOMException || causes.filter(isError).some(({ name }) => name === 'AbortError'));
   } catch {
     return false;
   }
@@ -75,7 +82,7 @@ export function tellsOfAbort(thrown: unknown, signal: AbortSignal): boolean {
 export function tellsOfStopSignal(thrown: unknown): boolean {
   try {
     return withCauses(thrown).filter(isError).some(({ signal, code, status }) =>
-      STOP_SIGNALS.some((name) => signal === name || [code, status].includes(128 + constants.signals[name])));
+      STOP_SIGNALS.some((name) => signal === name || [128 + constants.signals[name], 255].some((number) => [code, status].includes(number))));
   } catch {
     return false;
   }

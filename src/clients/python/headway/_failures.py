@@ -14,8 +14,8 @@ REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longe
 CAUSES_MAX = 16
 STDERR_MAX = 2048  # characters
 
-# As subprocess and as a shell report them.
-_STOP_STATUSES = {status for number in (signal.SIGINT, signal.SIGTERM) for status in (-number, 128 + number)}
+# As subprocess and as a shell report them, and the status of ffmpeg and ssh, which catch them.
+_STOP_STATUSES = {255, *(status for number in (signal.SIGINT, signal.SIGTERM) for status in (-number, 128 + number))}
 
 
 def is_deliberate(error: BaseException) -> bool:
@@ -38,7 +38,8 @@ def _with_causes(error: BaseException) -> list[BaseException]:
 
 def tells_of_stop_signal(error: BaseException) -> bool:
     """Whether a program that the handler has started was ended by a signal that may be on its way to the worker too."""
-    return any(isinstance(cause, subprocess.CalledProcessError) and cause.returncode in _STOP_STATUSES for cause in _with_causes(error))
+    return any(cause.returncode in _STOP_STATUSES if isinstance(cause, subprocess.CalledProcessError)
+               else isinstance(cause, concurrent.futures.BrokenExecutor) for cause in _with_causes(error))
 
 
 def is_interruption(error: BaseException) -> bool:

@@ -186,10 +186,10 @@ class Tasks:
             del self.threads[job]
 
     async def await_stop(self) -> None:
-        """Waits for the end of run() if the worker is stopping, unless a handler calls this and would wait for itself."""
+        """Waits for the end of run() after a signal or a cancellation, unless a handler calls this and would wait for itself."""
         if self.loop is asyncio.get_running_loop() and _attempt_token.get(None) is None:
             await asyncio.sleep(0)  # for a cancellation of run() to arrive
-            if self.worker.is_stopping or self.worker.is_stop_requested():
+            if self.worker.has_signal or self.is_aborted:
                 await self.has_returned.wait()
 
     @types.coroutine
@@ -216,7 +216,9 @@ class Tasks:
         self.awaited[job] = None
         _attempt_token.set(object())
         try:
-            awaited = None if self.worker.refusal else self.handler(job)
+            if self.worker.refusal:
+                raise self.worker.refusal
+            awaited = self.handler(job)
             if not inspect.isawaitable(awaited):
                 raise self.worker.refuse_handler(_NOT_ASYNC)
             self.awaited[job] = awaited
@@ -279,6 +281,6 @@ class Tasks:
                 if any(self.threads.values()):
                     cause = f' ({self.worker.error})' if self.worker.error else ''
                     log.error('the worker has ended%s, but the process cannot exit while its calls of asyncio.to_thread() hang; '
-                              'give them a timeout, or call os._exit() after work()', cause)
+                              'give the blocking calls a timeout, or call os._exit() after work()', cause)
         if error is not None:
             raise error

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _thread
+import asyncio
 import contextlib
 import os
 import signal
@@ -62,8 +63,12 @@ class _Signals:
                 try:
                     previous(number, frame)
                 except BaseException as error:
+                    # Out of a task, only these two would reach the host.
+                    if asyncio._get_running_loop() is not None and not isinstance(error, (SystemExit, KeyboardInterrupt)):
+                        raise
                     self.raised = error
-                self._open_window()
+                finally:
+                    self._open_window()
         elif not self.window_left():
             self.closed = self.came_at
 
@@ -118,6 +123,8 @@ class _Signals:
                 timer = threading.Timer(EXIT_GRACE, self._check_exit, [self.came_at])
                 timer.name, timer.daemon = 'headway-worker', True
                 timer.start()
+            if worker.error is not None:  # the host must not exit with 0
+                self.raised = None
             # Any earlier, it would end the event loop under the jobs of another worker.
             if not self.workers and self.raised is not None:
                 raise self.raised

@@ -130,7 +130,7 @@ class Worker:
         self.is_bus_closed = False
         self.n_dropped = 0
         self.error: BaseException | None = None
-        self.refusal: TypeError | None = None  # of a handler of the wrong kind
+        self.refusal: TypeError | None = None  # of a handler of the wrong kind; a job that fails with it has not run
 
     def stop(self) -> None:
         self.is_stopping = True
@@ -159,11 +159,11 @@ class Worker:
         self.stop()
 
     def refuse_handler(self, message: str) -> TypeError:
-        """Ends the worker. A job that fails with the returned error is not at fault, and loses no attempt."""
+        """Ends the worker. Returns the error of the job, which pays an attempt because the handler may work for other jobs."""
         with self.lock:
             self.refusal = self.refusal or TypeError(message)
             self.fail(self.refusal)
-            return self.refusal
+        return TypeError(message)
 
     def fail_as_stuck(self) -> None:
         self.fail(Error(f'{len(self.abandoned)} abandoned handlers of group "{self.group}" are still running; '

@@ -293,8 +293,13 @@ def _check_keys(pairs: list[tuple[str, Any]]) -> None:
 def _to_json(data: Any, is_published: bool = True) -> str:
     if not isinstance(data, str):
         text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_plain)
-        if is_published and _CONVERTED_KEY.search(text):
-            json.loads(text, object_pairs_hook=_check_keys, parse_int=str)
+        try:
+            if _CONVERTED_KEY.search(text):
+                json.loads(text, object_pairs_hook=_check_keys, parse_int=str)
+        except ValueError as loss:
+            if is_published:
+                raise
+            warnings.warn(str(loss), RuntimeWarning, stacklevel=2)
         return text
     if '\0' in data:
         raise ValueError('JSON text cannot contain a NUL character; write it as \\u0000 inside a string')
