@@ -151,6 +151,7 @@ static const HwField take_request[] = {
   { "until-empty", HW_FIELD_BOOLEAN, IN (until_empty), .json_name = "untilEmpty" },
   WORKER,
   RESULTS,
+  { "isolated", HW_FIELD_BOOLEAN, IN (is_isolated) },
   { NULL },
 };
 

@@ -161,6 +161,7 @@ typedef struct
   guint wait_ms;
   guint lease_ms;
   gboolean until_empty;
+  gboolean is_isolated;
 
   const char *reason;
   guint delay_ms;

@@ -210,6 +210,38 @@ test_lease_runs_out (void)
   g_assert_cmpuint (test_count (&m, G).done, ==, 1);
 }
 
+/* The worker dies once with a notice and once in silence, after a restart. */
+static void
+test_isolated_jobs_do_not_become_suspect (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  test_group (&m, G, "{'retry-ms': <@u 0>}");
+  test_publish (&m, "p", "a", 3);
+  for (guint attempt = 1; attempt <= 3; attempt++)
+    {
+      TestTake take = { 0 };
+      const char *receipts[] = { take.jobs[0].receipt, take.jobs[1].receipt, take.jobs[2].receipt,
+                                 NULL };
+
+      test_pass (&m, 1);
+      test_begin_take (&m, G, "{'max': <@u 3>, 'worker': <'w'>, 'isolated': <true>}", &take);
+      test_settle (&m);
+      g_assert_cmpuint (take.n, ==, 3);
+      g_assert_cmpuint (take.jobs[2].attempt, ==, attempt);
+      if (attempt == 1)
+        {
+          hw_group_abandon (test_group (&m, G, NULL), "w", TRUE, m.now);
+          continue;
+        }
+      test_restart (&m, TEST_STOP, 0);
+      test_try (&m, HW_OPERATION_HEARTBEAT, G,
+                g_variant_new_parsed ("{'receipts': <%^as>, 'worker': <'w'>}", receipts));
+      test_pass (&m, 60000);
+    }
+}
+
 static void
 test_killer_takes_no_other_job_with_it (void)
 {
@@ -627,6 +659,7 @@ main (int argc, char **argv)
                    test_pauses_grow_until_dead_letter);
   g_test_add_func ("/groups/retry/dead-letters-by-page-and-id", test_dead_letters_by_page_and_id);
   g_test_add_func ("/groups/lease/runs-out", test_lease_runs_out);
+  g_test_add_func ("/groups/suspect/isolated-jobs", test_isolated_jobs_do_not_become_suspect);
   g_test_add_func ("/groups/lease/killer-takes-no-other-job-with-it",
                    test_killer_takes_no_other_job_with_it);
   g_test_add_func ("/groups/suspect/holds-back-few-workers", test_suspects_hold_back_few_workers);

@@ -159,7 +159,7 @@ on_lease_expired (gpointer owner, HwInstant now)
   if (postpone (self, self->lease_ms / 4, now))
     return;
   /* Any of the jobs that the worker held may have stopped it. */
-  self->is_suspect |= self->worker != NULL && self->worker->has_held_several;
+  self->is_suspect |= !self->is_isolated && self->worker != NULL && self->worker->has_held_several;
   fail (self, "lease_expired", NULL);
 }
 
@@ -317,7 +317,7 @@ set_state (HwJob *self, HwJobState state)
 }
 
 HwLeasedJob
-hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, guint64 delivery)
+hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, HwLeaseTerms terms)
 {
   HwGroup *group = self->queue->group;
   HwLeasedJob leased = { .attempt = ++self->facts.attempts, .event = hw_event_ref (event) };
@@ -325,8 +325,9 @@ hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, gui
   hw_job_queue_end_turn (self->queue, event);
   self->token = ++group->jobs->last_token;
   self->signature = hw_receipt_sign (group->key, self->facts.id, self->token);
-  self->lease_ms = lease_ms;
-  self->delivery = delivery;
+  self->lease_ms = terms.lease_ms;
+  self->is_isolated = terms.is_isolated;
+  self->delivery = terms.delivery;
   start_clocks (self);
   set_origin (self, event->principal, hw_event_get_topic (event));
   set_state (self, HW_JOB_IN_FLIGHT);
@@ -730,9 +731,9 @@ hw_job_nack (HwJob *self, const HwRequest *request)
 void
 hw_job_abandon (HwJob *self, gboolean held_several)
 {
-  gboolean is_to_blame = !held_several || self->is_suspect;
+  gboolean is_to_blame = !held_several || self->is_suspect || self->is_isolated;
 
-  self->is_suspect |= held_several;
+  self->is_suspect |= held_several && !self->is_isolated;
   if (is_to_blame)
     fail (self, "worker_died", NULL);
   else

@@ -21,11 +21,12 @@ typedef struct
   guint64 signature; /* of the receipt with that token; 0 after a start */
   guint64 delivery;  /* of the take that has started it */
   guint lease_ms;
-  guint32 outage_ms;         /* of the `contact` of the log, when the lease last began */
-  guint state : 3;           /* HwJobState */
-  guint is_held : 1;         /* it has been given space for its event after retention */
-  guint is_suspect : 1;      /* it may have killed a worker, so it is handed out alone */
-  guint is_cancelled : 1;    /* it only has to wait for the end of its lease */
+  guint32 outage_ms;      /* of the `contact` of the log, when the lease last began */
+  guint state : 3;        /* HwJobState */
+  guint is_held : 1;      /* it has been given space for its event after retention */
+  guint is_suspect : 1;   /* it may have killed a worker, so it is handed out alone */
+  guint is_isolated : 1;  /* this attempt cannot kill its worker, so it does not become suspect */
+  guint is_cancelled : 1; /* it only has to wait for the end of its lease */
   guint has_old_receipt : 1; /* version 0.2 has started it */
   guint is_unconfirmed : 1;  /* its worker has not been heard of since the job was loaded */
   guint has_grace : 1;       /* its timer has fired late, and was set again */
@@ -38,6 +39,14 @@ typedef struct
   GList worker_link;
   GList lease_link;
 } HwJob;
+
+/* What a take says about its attempts. */
+typedef struct
+{
+  guint lease_ms;
+  gboolean is_isolated;
+  guint64 delivery;
+} HwLeaseTerms;
 
 typedef struct _HwJobs
 {
@@ -81,9 +90,7 @@ void hw_job_hold (HwJob *self);
 /* Cancels the timers of all jobs. */
 void hw_group_stop_jobs (HwGroup *self);
 
-/* Begins an attempt for the take @delivery. */
-HwLeasedJob hw_job_start (
-  HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, guint64 delivery);
+HwLeasedJob hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, HwLeaseTerms terms);
 /* The clocks of the attempt stand still while its reply waits, and start when that leaves. */
 void hw_job_set_delivered (HwJob *self, gboolean is_delivered);
 /* The option has changed. */

@@ -59,6 +59,7 @@ enum
   FLAG_SUSPECT = 1 << 1,
   FLAG_OLD_RECEIPT = 1 << 2,
   FLAG_CANCELLED = 1 << 3,
+  FLAG_ISOLATED = 1 << 4,
 };
 
 /* --- Saving ---------------------------------------------------------------------------------- */
@@ -119,7 +120,7 @@ print_job (const HwJob *job)
     [JOB_STATE] = job->state,
     [JOB_FLAGS] = (job->is_held ? FLAG_HELD : 0) | (job->is_suspect ? FLAG_SUSPECT : 0) |
                   (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0) |
-                  (job->is_cancelled ? FLAG_CANCELLED : 0),
+                  (job->is_cancelled ? FLAG_CANCELLED : 0) | (job->is_isolated ? FLAG_ISOLATED : 0),
     [JOB_ATTEMPTS] = job->facts.attempts,
     [JOB_TOKEN] = hw_job_has_lease (job) ? job->token : 0,
     [JOB_LEASE_MS] = hw_job_has_lease (job) ? job->lease_ms : 0,
@@ -450,6 +451,7 @@ add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *
     .is_suspect = (numbers[JOB_FLAGS] & FLAG_SUSPECT) != 0,
     .has_old_receipt = (numbers[JOB_FLAGS] & FLAG_OLD_RECEIPT) != 0,
     .is_cancelled = (numbers[JOB_FLAGS] & FLAG_CANCELLED) != 0,
+    .is_isolated = (numbers[JOB_FLAGS] & FLAG_ISOLATED) != 0,
     .token = (guint32) numbers[JOB_TOKEN],
     .lease_ms = (guint) numbers[JOB_LEASE_MS],
     .delivery = n_words > 3 ? g_ascii_strtoull (words[3], NULL, 10) : 0,

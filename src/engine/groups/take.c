@@ -31,9 +31,8 @@ struct _HwJobTake
   GList link;
   HwTask task;
   guint max;
-  guint lease_ms;
-  gint64 end_us; /* of its time to wait for a job */
-  guint64 delivery;
+  HwLeaseTerms terms;
+  gint64 end_us;        /* of its time to wait for a job */
   gboolean until_empty; /* it is answered as soon as the group is empty */
   HwWorker *worker;     /* owned, as long as `group` is set */
   HwStanding *standing; /* owned; NULL for a caller that never loses a permission */
@@ -254,7 +253,7 @@ complete (HwJobTake *self)
 static void
 start (HwJobTake *self, HwJob *job, HwEvent *event)
 {
-  HwLeasedJob leased = hw_job_start (job, event, self->worker, self->lease_ms, self->delivery);
+  HwLeasedJob leased = hw_job_start (job, event, self->worker, self->terms);
 
   hw_group_count_start (self->group);
   g_array_append_val (self->jobs, leased);
@@ -433,9 +432,8 @@ hw_group_take (HwGroup *self, HwGroupCall call, const char *worker, GError **err
     .group = self,
     .link.data = take,
     .max = request->max,
-    .lease_ms = request->lease_ms,
+    .terms = { request->lease_ms, request->is_isolated, request->delivery },
     .end_us = self->groups->tasks->now.monotonic_us + request->wait_ms * G_TIME_SPAN_MILLISECOND,
-    .delivery = request->delivery,
     .until_empty = request->until_empty,
     .worker = hw_worker_get (self, worker),
     .jobs = g_array_new (FALSE, FALSE, sizeof (HwLeasedJob)),
