@@ -24,6 +24,7 @@ OTHER_AREAS = {
     'src/engine/timed/': 'timed',
     'src/cli/bridge/': 'dbus',
     'src/clients/': 'packages',
+    'src/clients/python/': 'celery',
     'data/org.headway.Headway1.': 'dbus',
     'data/openapi.json': 'clients',
     'data/page/': 'clients',

@@ -80,6 +80,12 @@ SUMMARY = [
     *(Figure(f'From publish to handler in {language}, median; only Headway waits for the disk', f'{row}-jobs-delay', 'p50_us', 'µs',
              'headway', [peers])
       for language, row, peers in PACKAGES),
+    Figure('Celery on Headway, tasks through a prefork worker', 'celery-tasks', *JOBS, 'headway', ['celery']),
+    Figure('The same with `task_acks_late`', 'celery-tasks-late', *JOBS, 'headway', ['celery']),
+    Figure('Celery on Headway, `delay()` waiting for each sync', 'celery-delay', *EVENTS, 'headway', ['celery']),
+    Figure('The same, median time of `delay().get()`', 'celery-get', 'p50_us', 'µs', 'headway', ['celery']),
+    Figure('Celery on Headway, the wait of a quiet tenant behind 10 000 tasks', 'celery-quiet', 'wait_s', 's', 'headway', ['celery'],
+           rounds=1),
     *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', [f'pgbench-{n}'])
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
     Figure('Cluster jobs, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', ['pg-boss', 'graphile-worker']),

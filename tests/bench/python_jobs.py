@@ -30,10 +30,10 @@ PR_SET_CHILD_SUBREAPER = 36
 
 
 class Run:
-    def __init__(self, system, server):
+    def __init__(self, system, server, script='python-load.py'):
         self.server = server
         self.times = server.write('times', '')
-        self.command = pinned(Queue.cores, sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'python-load.py'),
+        self.command = pinned(Queue.cores, sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), script),
                               system, str(server.port))
         self.environment = dict(os.environ, BENCH_TIMES=self.times, HEADWAY_TOKEN=getattr(server, 'token', ''), C_FORCE_ROOT='1',
                                 PYTHONDONTWRITEBYTECODE='1')

@@ -10,6 +10,7 @@ import re
 import subprocess
 from collections.abc import Callable
 
+import celery_jobs
 import cluster
 import cluster_jobs
 import durable
@@ -68,7 +69,8 @@ def dbus(server, target, *arguments):
     """A run of dbus-load; @target: headway or bare."""
     def run(scale):
         with server() as contender:
-            return generate('dbus-load', f'--address={contender.address}', f'--target={target}', '--pids=' + ','.join(map(str, contender.pids)),
+            return generate('dbus-load', f'--address={contender.address}', f'--target={target}',
+                            '--pids=' + ','.join(map(str, contender.pids)),
                             f'--seconds={scale.seconds}', f'--warm={scale.warm}', *arguments)
     return run
 
@@ -140,8 +142,10 @@ def publish_rows():
                **{kind: fan(lambda kind=kind: Redis(kind), *load) for kind in REDIS_KINDS}, 'nats': fan(Nats, *load),
                'raw-batch': fan(lambda: RawSse('batch'), *load), 'nchan': fan(Nchan, *load)},
               ('events_per_s', *RATE),
-              [Goal('SSE, 100 subscribers, W=256, NDJSON, vs. Redis or Valkey', ratio('deliveries_per_s', 'headway-lines', REDIS_KINDS), '>= 0.7'),
-               Goal('Publisher socket to 100 `OpenStream` subscribers vs. Redis or Valkey', ratio('deliveries_per_s', 'publisher', REDIS_KINDS), '> 1'),
+              [Goal('SSE, 100 subscribers, W=256, NDJSON, vs. Redis or Valkey', ratio('deliveries_per_s', 'headway-lines', REDIS_KINDS),
+                    '>= 0.7'),
+               Goal('Publisher socket to 100 `OpenStream` subscribers vs. Redis or Valkey',
+                    ratio('deliveries_per_s', 'publisher', REDIS_KINDS), '> 1'),
                Goal('SSE, 100 subscribers, W=256, NDJSON, vs. NATS', ratio('deliveries_per_s', 'headway-lines', 'nats'), '> 1')])
     load = ('--readers=0', '--window=16')
     yield Row('publish-http', 'publish by HTTP to nobody, 100 B',
@@ -164,7 +168,8 @@ def dbus_rows():
     for readers in (1, 10, 100):
         load = (f'--readers={readers}',)
         goals = [Goal('`OpenStream`, 100 subscribers, vs. plain signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 10'),
-                 Goal('`OpenStream`, 100 subscribers, CPU time vs. plain signals', ratio('total_cpu_per_million_s', 'stream', 'signals'), '<= 0.125')]
+                 Goal('`OpenStream`, 100 subscribers, CPU time vs. plain signals', ratio('total_cpu_per_million_s', 'stream', 'signals'),
+                      '<= 0.125')]
         yield Row(f'dbus-stream-{readers}', f'one Publish call per event (or lines), {readers} readers on the message bus',
                   {'stream': dbus(Headway, 'headway', *load),
                    'stream-lines': dbus(Headway, 'headway', '--publish=publisher', '--window=256', *load),
@@ -196,11 +201,13 @@ def durable_rows():
         runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n),
                  **{f'{kind}-{n}': lambda scale, n=n, kind=kind: durable.waiting_for_redis(scale, n, kind) for kind in REDIS_KINDS},
                  f'sqlite-{n}': lambda scale, n=n: durable.waiting_for_sqlite(scale, n)}
-    yield Row('durable-waiting', 'publishers that each wait for the disk, 200 B; Redis streams; bare SQLite; a loop that writes and syncs', runs, (rate,),
+    yield Row('durable-waiting', 'publishers that each wait for the disk, 200 B; Redis streams; bare SQLite; a loop that writes and syncs',
+              runs, (rate,),
               [Goal(f'Durable, {publishers(n)}, vs. Redis or Valkey', ratio(rate, f'waiting-{n}', redis_names(n)), f'>= {least}')
                for n, least in ((1, 0.65), (16, 1.4), (256, 1.5))])
     yield Row('durable-streamed', 'streamed events, 200 B, on a durable bus and in memory',
-              {storage: dbus(lambda storage=storage: durable.Durable(storage), 'headway', '--publish=publisher', '--window=16384', '--bytes=200')
+              {storage: dbus(lambda storage=storage: durable.Durable(storage), 'headway', '--publish=publisher', '--window=16384',
+                             '--bytes=200')
                for storage in ('durable', 'memory')}, (rate, 'server_cpu_per_million_s'))
     yield Row('durable-buses', '64 publishers that wait, on one durable bus and on 64',
               {f'buses-{n}': lambda scale, n=n: durable.waiting(scale, 64, n) for n in (1, 64)}, (rate, 'p99_us', 'slowest_us'),
@@ -256,9 +263,11 @@ def history_rows():
                Goal('Full `log --json`, time for 1 000 000 events vs. 100 000', ratio('all_ms', '1000000', '100000'), '<= 12'),
                Goal('Full `log --json`, extra memory of the command for ten times the events', grown('command_bytes'), '<= 2', 'MiB'),
                Goal('Full `log --json`, extra memory of headwayd for ten times the events', grown('daemon_bytes'), '<= 2', 'MiB')])
-    yield Row('history-replay', 'a million events to one SSE reader; a publisher that waits for the disk, beside 64 such readers and a search',
+    yield Row('history-replay',
+              'a million events to one SSE reader; a publisher that waits for the disk, beside 64 such readers and a search',
               {'headway': history.replays}, ('events_per_s', 'alone_p99_us', 'replays_p99_us', 'search_p99_us', 'grown_bytes'),
-              [*(Goal(f'Publisher p99 during {what} vs. none', lambda of, key=key: of('headway', key) / of('headway', 'alone_p99_us'), '<= 3')
+              [*(Goal(f'Publisher p99 during {what} vs. none', lambda of, key=key: of('headway', key) / of('headway', 'alone_p99_us'),
+                      '<= 3')
                  for key, what in (('replays_p99_us', '64 replays from disk'), ('search_p99_us', 'a search for a rare topic'))),
                Goal('Memory growth during 64 replays from disk', lambda of: of('headway', 'grown_bytes') / MIB, '<= 40', 'MiB')])
     yield Row('history-topic', 'replaying the 30 events of one topic of a durable bus, by the number of topics',
@@ -304,10 +313,12 @@ def job_rows():
               {f'{n}-mb': lambda scale, n=n: {**UNTIMED, **jobs.retrying(scale, n)} for n in (20, 200)}, ('grown_bytes',),
               [Goal('Memory growth for 200 MB of retrying jobs', lambda of: of('200-mb', 'grown_bytes') / MIB, '<= 64', 'MiB')])
     yield Row('jobs-topics', 'draining the jobs of 600 principals, with one topic and with a topic for each job',
-              {f'{name}-{n}': lambda scale, n=n, name=name: jobs.topics(scale, n, name != 'one', 'topic' if name == 'by-topic' else 'principal')
+              {f'{name}-{n}': lambda scale, n=n,
+               name=name: jobs.topics(scale, n, name != 'one', 'topic' if name == 'by-topic' else 'principal')
                for n in (120_000, 360_000) for name in ('one', 'each', 'by-topic')}, ('us_per_job',),
               [Goal('Time per job, of 120 000 with a topic each vs. one topic', ratio('us_per_job', 'each-120000', 'one-120000'), '<= 2'),
-               Goal('Time per job, of 120 000 with a topic each in a group with by=topic, vs. one topic', ratio('us_per_job', 'by-topic-120000', 'one-120000'), '<= 2')])
+               Goal('Time per job, of 120 000 with a topic each in a group with by=topic, vs. one topic',
+                    ratio('us_per_job', 'by-topic-120000', 'one-120000'), '<= 2')])
 
 
 def python_rows():
@@ -324,12 +335,28 @@ def python_rows():
               {name: lambda scale, name=name: python_jobs.delay(scale, name) for name in python_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 
 
+def celery_rows():
+    def runs(function, *arguments):
+        return {name: lambda scale, name=name: function(scale, name, *arguments) for name in celery_jobs.SYSTEMS}
+
+    for name, acks_late, how in ('celery-tasks', False, ''), ('celery-tasks-late', True, ' with `task_acks_late`'):
+        yield Row(name, f'a prefork worker of Celery{how}, tasks that do nothing', runs(celery_jobs.rate, acks_late), ('jobs_per_s',),
+                  [Goal(f'Celery tasks{how} on Headway vs. on Redis', ratio('jobs_per_s', 'headway', 'celery'), '>= 1.5')])
+    yield Row('celery-delay', 'delay() of Celery from one thread, synced to disk', runs(celery_jobs.delay_rate), ('events_per_s',),
+              [Goal('`delay()` of Celery on Headway vs. on Redis', ratio('events_per_s', 'headway', 'celery'), '>= 1')])
+    yield Row('celery-get', 'delay().get() of Celery with an idle worker, synced to disk', runs(celery_jobs.round_trip), ('p50_us',),
+              [Goal('Time of `delay().get()` on Headway vs. on Redis', ratio('p50_us', 'headway', 'celery'), '<= 1')])
+    yield Row('celery-quiet', 'the wait of one Celery task behind 10 000 of another tenant', runs(celery_jobs.quiet_wait), ('wait_s',),
+              repetitions=1)
+
+
 def library_rows():
     for transport, name in library_jobs.TRANSPORTS.items():
         yield Row(f'library-jobs-{transport}', f'a Python worker on libheadway that does nothing, over {name}; a plain loop in Python',
                   {way: lambda scale, way=way, transport=transport: library_jobs.rate(scale, way, transport) for way in library_jobs.WAYS},
                   ('jobs_per_s', 'cpu_us_per_job', 'switches_per_job'),
-                  [Goal(f'Jobs of a Python worker on libheadway over {name} vs. a plain loop', ratio('jobs_per_s', 'library', 'plain'), '>= 0.7')])
+                  [Goal(f'Jobs of a Python worker on libheadway over {name} vs. a plain loop', ratio('jobs_per_s', 'library', 'plain'),
+                        '>= 0.7')])
 
 
 def server_rows():
@@ -365,7 +392,8 @@ def stalled_rows():
     yield Row('stalled', '100 readers, W=16, without and with one more that never reads',
               {'without': fan(LINES, *load), 'with': fan(LINES, '--stalled=1', *load)}, ('deliveries_per_s', 'p99_us', 'grown_bytes'),
               [Goal('Other subscribers with one stalled vs. none', ratio('deliveries_per_s', 'with', 'without'), '>= 0.95'),
-               Goal('Memory growth from a stalled subscriber', lambda of: (of('with', 'grown_bytes') - of('without', 'grown_bytes')) / MIB, '<= 1', 'MiB')])
+               Goal('Memory growth from a stalled subscriber', lambda of: (of('with', 'grown_bytes') - of('without', 'grown_bytes')) / MIB,
+                    '<= 1', 'MiB')])
 
 
 def memory_rows():
@@ -391,23 +419,28 @@ def engine_rows():
     yield Row('engine-ring', 'a publish, by events in the ring', {'headway': engine('bench-ring', rings, '5')}, tuple(rings))
     routed = {f'principals_{n}_ns': rf'push \+ pop, {n} principals, backlog 0, ns{number}' for n in (1, 100, 10000)}
     routed |= {f'match_one_of_{n}_ns': rf'matches one of {text} subscriptions, ns{number}' for n, text in ((10, '10'), (10000, '10 000'))}
-    yield Row('engine-routed', 'routed push and pop, by principals; a publish that one of many matches', {'headway': engine('bench-routed', routed)},
+    yield Row('engine-routed', 'routed push and pop, by principals; a publish that one of many matches',
+              {'headway': engine('bench-routed', routed)},
               tuple(routed), repetitions=1)
     matches = {f'subscriptions_{n}_ns': rf'\s{n} subscriptions: index{number} ns' for n in (10, 1000, 10000)}
     yield Row('engine-topics', 'a topic match, by subscriptions',
               {'headway': lambda scale: engine('bench-topic-index', matches, str(scale.seconds))(scale)}, tuple(matches),
               [Goal('Topic match among 10 000 subscriptions', lambda of: of('headway', 'subscriptions_10000_ns'), '<= 250', 'ns')])
-    json_text = {'headway_gb_per_s': r'prose\s+1024 bytes:\s+([\d.]+) GB/s', 'json_glib_gb_per_s': r'prose\s+1024 bytes:.*json-glib\s+([\d.]+) GB/s'}
+    json_text = {'headway_gb_per_s': r'prose\s+1024 bytes:\s+([\d.]+) GB/s',
+                 'json_glib_gb_per_s': r'prose\s+1024 bytes:.*json-glib\s+([\d.]+) GB/s'}
     yield Row('engine-json', 'JSON validation of 1 KiB', {'headway': engine('bench-json', json_text)}, tuple(json_text), repetitions=1)
     rates = {f'keys_{n}_ns': rf'\s{n} keys, now\s+\d+: in turn{number} ns' for n in (1, 1000)}
-    yield Row('engine-rates', 'a charge of the rate limiter, by keys', {'headway': engine('bench-rate-limiter', rates)}, tuple(rates), repetitions=1)
+    yield Row('engine-rates', 'a charge of the rate limiter, by keys', {'headway': engine('bench-rate-limiter', rates)}, tuple(rates),
+              repetitions=1)
 
 
 def node_rows():
     for concurrency in (1, 32):
         yield Row(f'node-jobs-{concurrency}', f'a Node.js worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
-                  {name: lambda scale, name=name, n=concurrency: node_jobs.rate(scale, name, n) for name in node_jobs.SYSTEMS}, ('jobs_per_s',),
-                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ', ratio('jobs_per_s', 'headway', node_jobs.PEERS),
+                  {name: lambda scale, name=name, n=concurrency: node_jobs.rate(scale, name, n)
+                   for name in node_jobs.SYSTEMS}, ('jobs_per_s',),
+                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ',
+                        ratio('jobs_per_s', 'headway', node_jobs.PEERS),
                         '>= 1.3' if concurrency == 1 else '>= 1')])
     yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler',
               {name: lambda scale, name=name: node_jobs.delay(scale, name) for name in node_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
@@ -418,12 +451,13 @@ GROWTH_READERS = (10, 100, 1000, 5000)
 
 def growth_rows():
     runs = {f'{readers}': fan(LINES, f'--readers={readers}', '--window=16') for readers in GROWTH_READERS}
-    yield Row('growth-readers', 'server time of a million deliveries, by readers, W=16', runs, ('server_cpu_per_million_s', 'deliveries_per_s'))
+    yield Row('growth-readers', 'server time of a million deliveries, by readers, W=16', runs,
+              ('server_cpu_per_million_s', 'deliveries_per_s'))
 
 
 def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
-            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *node_rows(), *python_rows(),
+            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *node_rows(), *python_rows(), *celery_rows(),
             *library_rows(), *cluster_job_rows(), *growth_rows()]
 
 
@@ -431,6 +465,7 @@ def all_rows():
 GROWTH = {
     'ring': ('events in the ring', [(n, 'engine-ring', 'headway', f'ring_{n}_ns') for n in (1000, 10000, 100000, 1000000)]),
     'principals': ('principals of a routed subscription', [(n, 'engine-routed', 'headway', f'principals_{n}_ns') for n in (1, 100, 10000)]),
-    'subscriptions': ('subscriptions a topic is matched with', [(n, 'engine-topics', 'headway', f'subscriptions_{n}_ns') for n in (10, 1000, 10000)]),
+    'subscriptions': ('subscriptions a topic is matched with',
+                      [(n, 'engine-topics', 'headway', f'subscriptions_{n}_ns') for n in (10, 1000, 10000)]),
     'readers': ('readers, for each delivery', [(n, 'growth-readers', str(n), 'server_cpu_per_million_s') for n in GROWTH_READERS]),
 }

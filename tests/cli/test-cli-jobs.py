@@ -334,7 +334,8 @@ class Commands(JobCase):
         self.run_headway("create", "photos", "--queue")
         for command, is_kept in ("true", False), ("false", True):
             originals.mkdir()
-            with subprocess.Popen(["sh", "-c", script], env=self.env, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as shell:
+            with subprocess.Popen(["sh", "-c", script], env=self.env, cwd=self.folder, stdout=subprocess.PIPE,
+                                  stderr=subprocess.STDOUT) as shell:
                 self.wait(lambda: self.run_headway("jobs", "photos", "--state=waiting", "--json")[0])
                 self.run_headway("work", "photos", "g", "--until-empty", "--attempts=1", "--", command)
                 shell.communicate(timeout=PATIENCE)

@@ -7,6 +7,7 @@ With HEADWAY_LONG in the environment, the tests have their full size.
 import contextlib
 import json
 import os
+import pathlib
 import random
 import re
 import signal
@@ -19,6 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, ClusterCase, Machine, diagnose, main, read_text, wait_until  # noqa: E402
+from program import Program  # noqa: E402
 from servers import PROGRAMS  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -503,16 +505,13 @@ class BoundsTest(JobsCase):
 
 
 class LoadBalancerTest(ClusterCase):
-    def test_clients_carry_on_when_a_machine_is_killed(self):
-        sys.path.insert(1, str(HERE / "../../src/clients/python"))
-        import headway
-
+    def start_machines(self, rights):
+        """Returns them, the port of nginx and a token."""
         secret, *lines = subprocess.check_output([os.environ["HEADWAY"], "token", "generate", "web"], text=True).splitlines()
         digest = next(line for line in lines if "sha256:" in line)
         settings = (f"cluster='{self.servers.address()}'\nhttp-host-names=['localhost']\n"
-                    f"[tokens]\n{digest}\n[access]\nweb = token:web publish,work jobs\n")
-        machines = [Machine(self, name, settings, flags=["--http-address=127.0.0.1:0"]).join(whenFull="refuse") for name in "ab"]
-        machines[0].call("PUT", "/groups/g", {}, 201)
+                    f"[tokens]\n{digest}\n[access]\nweb = token:web {rights}\n")
+        machines = [Machine(self, name, settings, flags=["--http-address=127.0.0.1:0"]) for name in "ab"]
         upstream = re.search(r"```nginx\n(.*?)```", read_text(HERE / "../../docs/cluster.md"), re.DOTALL)[1]
         for machine in machines:
             upstream = re.sub(r"192\.0\.2\.\d+:8080", "%s:%d" % machine.daemon.tcp_address(), upstream, count=1)
@@ -523,7 +522,49 @@ class LoadBalancerTest(ClusterCase):
             file.write(f"daemon off; master_process off; pid pid; error_log log; events {{}} http {{ access_log off; {folders}"
                        f"{upstream.replace('listen 8000', f'listen 127.0.0.1:{port}')} }}")
         self.addCleanup(self.enterContext(subprocess.Popen(["/usr/sbin/nginx", "-p", self.folder, "-c", "nginx.conf", "-e", "log"])).kill)
+        return machines, port, secret
 
+    def test_celery_carries_on_when_the_leader_is_killed(self):
+        machines, port, secret = self.start_machines("manage,publish,subscribe celery*")
+        for machine in machines:
+            machine.shell("headway create celery --queue --storage=cluster && headway create celery.control --storage=cluster")
+        environment = {**os.environ, "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python", "PYTHONDONTWRITEBYTECODE": "1",
+                       "HEADWAY_TOKEN": secret, "SETTINGS": repr({"broker_url": f"headway+http://localhost:{port}",
+                                                                  "result_backend": None})}
+
+        def start(*words):
+            program = Program([sys.executable, *words], environment, cwd=self.folder)
+            self.addCleanup(program.stop)
+            return program
+
+        worker = start("-m", "celery", "-A", "shop", "worker", "--pool=threads", "-linfo")
+        worker.wait_error(r"ready\.$")
+        client = start("-uc", """
+import os, shop
+for number in range(10 ** 6):
+    shop.note.delay(number)
+    print(number)
+    if os.path.exists('go'):
+        break
+assert shop.app.control.ping(limit=1, timeout=20)""")
+        client.patience = 60
+        client.wait_lines(100)
+        leader = machines[0].request("GET", "/bus/celery")[1]["leader"]
+        machines["ab".index(leader)].daemon.stop(signal.SIGKILL)
+        client.wait_lines(len(client.out) + 100)
+        pathlib.Path(self.folder, "go").touch()
+        self.assertEqual(client.wait_exit(), 0, client.err)
+        wait_until(lambda: set(read_text(f"{self.folder}/runs").split()) == set(client.out), "all tasks")
+        self.assertNotIn("Connection to broker lost", "\n".join(worker.err))
+
+    def test_clients_carry_on_when_a_machine_is_killed(self):
+        sys.path.insert(1, str(HERE / "../../src/clients/python"))
+        import headway
+
+        machines, port, secret = self.start_machines("publish,work jobs")
+        for machine in machines:
+            machine.join(whenFull="refuse")
+        machines[0].call("PUT", "/groups/g", {}, 201)
         client, seen = self.enterContext(headway.Client(f"http://localhost:{port}", token=secret)), set()
         stop = threading.Event()
         worker = self.enterContext(ThreadPoolExecutor()).submit(client.work, "jobs", "g", lambda job: seen.add(job.data), concurrency=4,

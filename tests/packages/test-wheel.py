@@ -36,7 +36,7 @@ class Installed(rig.Case):
 
     def install_wheel(self):
         self.execute(f'{ROOT}/scripts/packages.sh', 'packages', 'python')
-        self.install(*glob.glob(f'{self.folder}/packages/*.whl'))
+        self.install(glob.glob(f'{self.folder}/packages/*.whl')[0] + '[celery]')
 
     def run_examples(self, scheme=None):
         variables = {} if scheme is None else {'HEADWAY_ADDRESS': self.daemon.addresses[scheme], 'SSL_CERT_FILE': f'{self.folder}/cert.pem',
@@ -55,6 +55,15 @@ class Installed(rig.Case):
         self.assertEqual((reader.wait_exit(), reader.err), (0, []))
         wait_for(lambda: self.daemon.ask('GET', '/bus/photos')[0] == 404, 'the end of the bus')
 
+    def run_celery(self):
+        example = re.search(r'<!-- tasks.py -->\n```python\n(.*?)```', pathlib.Path(ROOT, 'docs/celery.md').read_text(), re.DOTALL)[1]
+        pathlib.Path(self.folder, 'tasks.py').write_text(example)
+        worker = self.launch([self.python, '-m', 'celery', '-A', 'tasks', 'worker'])
+        self.assertEqual(self.execute(self.python, '-c', 'from tasks import add; print(add.delay(1, 2).get(30))'), '3\n')
+        worker.process.terminate()
+        self.assertEqual(worker.wait_exit(), 0)
+        self.execute(self.python, '-c', 'import sys, headway; assert "celery" not in sys.modules')
+
 
 class Wheel(Installed):
     def test_the_examples_run_over_the_socket_and_https(self):
@@ -64,6 +73,7 @@ class Wheel(Installed):
         self.assertTrue((info.parent / 'headway/py.typed').exists() and list(info.rglob('COPYING')))
         self.run_examples()
         self.run_examples('https')
+        self.run_celery()
         self.execute(self.python, '-m', 'unittest', 'test_handler.py', 'test_queue.py')
         self.execute(self.python, '-c', '''import asyncio, headway, lifespan
 async def main():
@@ -79,8 +89,9 @@ class Elsewhere(Installed):
         shutil.copytree(PYTHON_PACKAGE, f'{self.folder}/repository/src/clients/python')
         for words in 'init', 'add .', '-c user.name=Test -c user.email=test@example.org commit --message=Test':
             self.execute('git', '-C', 'repository', *words.split())
-        self.install(f'git+file://{self.folder}/repository#subdirectory=src/clients/python')
+        self.install(f'headway-client[celery] @ git+file://{self.folder}/repository#subdirectory=src/clients/python')
         self.run_examples('http')
+        self.run_celery()
 
     def test_it_loads_beside_the_bindings_of_libheadway(self):
         self.install_wheel()

@@ -153,7 +153,7 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
-        """Waits for the workers that a signal is stopping, and closes the idle connections. Subscriptions and other workers have their own."""
+        """Waits for the workers that a signal is stopping, and closes the idle connections. Subscriptions and workers have their own."""
         for runner in list(self._runners):
             await runner.await_stop()
         await self._pool.close()

@@ -43,7 +43,7 @@ def _find_proxy(scheme: str, host: str, authority: str) -> str | None:
     return proxy if '://' in proxy else f'http://{proxy}'
 
 
-def _parse_token(token: str | bytes | None) -> str:
+def parse_token(token: str | bytes | None) -> str:
     """A token that was read from a file may have a byte order mark and a newline. No error shows the token."""
     if token is None:
         token = os.environ.get('HEADWAY_TOKEN', '')
@@ -93,7 +93,7 @@ class Endpoint:
         self.proxy = _find_proxy(url.scheme, self.host, authority)
         self.trust = _load_trust(ca_file) if url.scheme == 'https' else None
         self.headers = {'Host': authority, 'Content-Type': 'application/json'}
-        if token := _parse_token(token):
+        if token := parse_token(token):
             self.headers['Authorization'] = f'Bearer {token}'
 
     def check(self, answer: Answer) -> Answer:

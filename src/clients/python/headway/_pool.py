@@ -14,6 +14,7 @@ import math
 import os
 import queue
 import time
+import weakref
 from typing import TYPE_CHECKING, Callable, Generic, TypeVar
 
 from ._endpoint import Endpoint
@@ -63,10 +64,21 @@ class _State(Generic[C, S]):
         return has_room
 
 
+def _forget_connections() -> None:
+    """A forked daemon closes all descriptors. A socket that was freed after that would close an unrelated file with its number."""
+    for pool in _pools:
+        pool.states = {}
+
+
+_pools: weakref.WeakSet[Pool] = weakref.WeakSet()
+os.register_at_fork(after_in_child=_forget_connections)
+
+
 class Pool:
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
         self.states: dict[int, _State[Connection, queue.SimpleQueue[None]]] = {}
+        _pools.add(self)
 
     def _state(self) -> _State[Connection, queue.SimpleQueue[None]]:
         if (state := self.states.get(pid := os.getpid())) is None:

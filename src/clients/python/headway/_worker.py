@@ -39,7 +39,7 @@ from ._types import Duration, Error, Job, Json, PermanentFailure, Retry, decode,
 RESULT_MAX_BYTES = 64 << 10
 BODY_MAX_BYTES = 400 << 10  # headwayd accepts 512 KiB
 TAKE_MAX = 1024
-EXTEND_MAX = 256  # so many jobs fit into a request with their progress
+EXTEND_MAX = 256  # jobs that fit into a request with their progress
 UNIX_POLL_MS = 20000
 TCP_POLL_MS = 2000
 HANG_UP_WAIT = 2  # seconds for the answer to a poll that is over
@@ -92,7 +92,8 @@ class Worker:
     """`run()` hands jobs to `runner` and keeps their leases until their outcomes are delivered."""
 
     def __init__(self, endpoint: Endpoint, retry_for: float, bus: str, group: str, runner: Runner, *,
-                 concurrency: int, lease: Duration, until_empty: bool, stop: Flag | None, options: Json) -> None:
+                 concurrency: int, lease: Duration, until_empty: bool, stop: Flag | None, options: Json,
+                 lock: threading.RLock | None = None) -> None:
         if not isinstance(concurrency, int) or isinstance(concurrency, bool) or concurrency < 1:
             raise ValueError(f'concurrency is {concurrency!r}; expected a whole number of at least 1')
         if stop is not None and not hasattr(stop, 'is_set'):
@@ -100,7 +101,9 @@ class Worker:
         self.bus, self.group, self.path, self.options = bus, group, bus_path(bus, group), to_options(options)
         self.endpoint, self.runner, self.concurrency, self.flag, self.retry_for = endpoint, runner, concurrency, stop, retry_for
         self.until_empty = check_flag('until_empty', until_empty)
-        self.poll_ms = UNIX_POLL_MS if endpoint.socket_path else TCP_POLL_MS
+        self.can_hang_up = endpoint.socket_path is not None
+        self.poll_ms = UNIX_POLL_MS if self.can_hang_up else TCP_POLL_MS
+        self.take_options: Json = {'untilEmpty': self.until_empty}
         name = f'{socket.gethostname().encode("ascii", "replace").decode()[:64]}:{os.getpid()}:{uuid.uuid4().hex[:6]}'
         self.identity: Json = {'worker': name, 'leaseMs': to_ms('lease', lease)}
         self.period = min(1, to_ms('lease', lease) / 4000) or 1
@@ -114,7 +117,7 @@ class Worker:
         self.has_request = False  # for a stop, as opposed to an error or an empty group
         self.has_signal = False
 
-        self.lock = threading.RLock()  # for the members below
+        self.lock = lock or threading.RLock()  # for the members below
         self.can_take, self.can_settle = threading.Condition(self.lock), threading.Condition(self.lock)
         self.running: dict[str, Job] = {}
         self.abandoned: set[Job] = set()  # whose handlers still run
@@ -244,6 +247,12 @@ class Worker:
             self._add_outcome(job._receipt, nack, text)
         return has_slot
 
+    def settle(self, job: Job, nack: Json | None) -> None:
+        """Like finish(), for a runner that judges the outcome itself. Only the first outcome of a job counts."""
+        with self.lock:
+            if self.running.pop(job._receipt, None) is not None:
+                self._add_outcome(job._receipt, nack)
+
     def abandon(self, job: Job) -> bool:
         """Frees the slot of a job whose handler goes on. Returns False if it has finished meanwhile."""
         with self.lock:
@@ -260,7 +269,7 @@ class Worker:
         self.unconfirmed.add(receipt)
         if nack is None:
             self.acks.append((receipt, result))
-            self.can_take.notify()
+            self._offer_slot()
         else:
             self.singles.append((receipt, nack, b''))
         if nack is not None or self._is_settler_to_ack():
@@ -279,8 +288,20 @@ class Worker:
     def _should_stop(self) -> bool:
         return self.is_stopping or (self.flag is not None and self.flag.is_set())
 
+    # These four are called with the lock. The workers of a Celery channel override them, because they share their slots.
+
     def _count_free_slots(self) -> int:
         return self.concurrency - len(self.running) - len(self.singles)
+
+    def _offer_slot(self) -> None:
+        self.can_take.notify()
+
+    def _reserve_slots(self) -> int:
+        """Returns how many jobs the next take asks for."""
+        return min(self._count_free_slots(), TAKE_MAX)
+
+    def _end_take(self) -> None:
+        """The reserved slots are in use, or free again."""
 
     def _is_settler_to_ack(self) -> bool:
         return self.is_taker_away or self.has_taker_ended or self._count_free_slots() <= 0
@@ -354,12 +375,11 @@ class Worker:
         self.is_stopping = True
         with self.lock:
             self.can_take.notify()
-        can_hang_up = self.endpoint.socket_path is not None
-        deadline = time.monotonic() + HANG_UP_WAIT + (0 if can_hang_up else self.poll_ms / 1000)
+        deadline = time.monotonic() + HANG_UP_WAIT + (0 if self.can_hang_up else self.poll_ms / 1000)
         while thread.is_alive():
             if not self.has_joined or (self.is_polling and time.monotonic() >= deadline):
                 self.taker.shut_down(socket.SHUT_RDWR)
-            elif self.is_polling and can_hang_up:
+            elif self.is_polling and self.can_hang_up:
                 self.taker.shut_down(socket.SHUT_WR)
             thread.join(TICK)
         with self.lock:
@@ -396,16 +416,19 @@ class Worker:
                 self.can_take.wait_for(lambda: self._count_free_slots() > 0 or self._should_stop())
                 if self._should_stop():
                     return
-                wanted, acks = min(self._count_free_slots(), TAKE_MAX), self._pop_acks()
+                acks = self._pop_acks()
                 self.is_polling = self.is_taker_away = is_drained and not acks
+                wanted = self._reserve_slots()
             wait_ms = self.poll_ms if self.is_polling else 0
-            members: Json = {**self.identity, 'max': wanted, 'waitMs': wait_ms, 'untilEmpty': self.until_empty}
+            members: Json = {**self.identity, **self.take_options, 'max': wanted, 'waitMs': wait_ms}
             if plain := [receipt for receipt, result in acks if not result]:
                 members['ack'] = plain
             try:
                 answer = self._post(self.taker, 'take', _with_values(members, 'results', acks), wait_ms / 1000)
             except Error as error:
                 self.is_polling = is_drained = False
+                with self.lock:
+                    self._end_take()
                 if self._restore_acks(acks, error):
                     continue
                 if not is_temporary(error):
@@ -423,6 +446,7 @@ class Worker:
         jobs = [Job(to_event(job['event']), job['attempt'], job['receipt']) for job in answer['jobs']]
         with self.lock:
             self.is_taker_away = False
+            self._end_take()
             if self._should_stop():
                 self.singles.extend((job._receipt, {'release': True}, b'') for job in jobs)
                 self.unconfirmed.update(job._receipt for job in jobs)
@@ -508,7 +532,7 @@ class Worker:
         with self.lock:
             self.singles.popleft()
             self.unconfirmed.discard(receipt)
-            self.can_take.notify()
+            self._offer_slot()
 
     # The extender
 

@@ -336,7 +336,8 @@ def _convert(name: str, value: Any) -> Any:
 
 _CLASSES = (_module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler, _module.Job, _module.Event,
             _module.Request, _module.Topic, _module.TopicList)
-_FLAGS = {'all', *(spec.name.replace('-', '_') for cls in _CLASSES for spec in cls.list_properties() if spec.value_type == GObject.TYPE_BOOLEAN)}
+_FLAGS = {'all',
+          *(spec.name.replace('-', '_') for cls in _CLASSES for spec in cls.list_properties() if spec.value_type == GObject.TYPE_BOOLEAN)}
 
 
 # --- Methods --------------------------------------------------------------------------------------------------------

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""A message of kombu as the data of an event.
+
+The name of the task and its arguments come first, because lists of jobs show the beginning of the data:
+
+    {"task": NAME, "args": […], "kwargs": {…}, "embed": {…}, "contentType": …, "contentEncoding": …, "headers": {…}, "properties": {…}}
+
+Any other JSON is in "body" instead, and any other format in "base64".
+"""
+# mypy: disable-error-code="import", allow-subclassing-any
+from __future__ import annotations
+
+import base64
+import datetime
+import json
+from typing import Any
+
+import kombu.message
+import kombu.utils.json
+
+from .._types import Json
+
+DEPTH_MAX = 32  # of JSON that is published as such, well within the limit of headwayd
+_TASK_BODY = 'args', 'kwargs', 'embed'
+
+
+def _refuse_constant(name: str) -> None:
+    raise ValueError(f'{name} is not JSON')
+
+
+_decoder = json.JSONDecoder(parse_constant=_refuse_constant)
+
+
+def parse(payload: str | bytes, content_type: str | None) -> Any:
+    """Returns None unless `payload` is JSON that headwayd accepts."""
+    if content_type != 'application/json' or not isinstance(payload, str):
+        return None
+    try:
+        value = _decoder.decode(payload)
+        return None if payload.count('[') + payload.count('{') > DEPTH_MAX and _is_deeper(value, DEPTH_MAX) else value
+    except (ValueError, RecursionError):
+        return None
+
+
+def _is_deeper(value: Any, depth: int) -> bool:
+    members = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return depth < 0 or any(_is_deeper(member, depth - 1) for member in members if isinstance(member, (dict, list)))
+
+
+def to_base64(payload: str | bytes) -> str:
+    return base64.b64encode(payload.encode() if isinstance(payload, str) else payload).decode()
+
+
+def to_data(body: str | bytes, content_type: str | None, content_encoding: str | None, headers: Json, properties: Json) -> Json:
+    value = parse(body, content_type)
+    task = headers.get('task')
+    if task is not None and isinstance(value, list) and len(value) == len(_TASK_BODY):
+        content = dict(zip(_TASK_BODY, value))
+    else:
+        content = {'base64': to_base64(body)} if value is None else {'body': value}
+    return {**({} if task is None else {'task': task}), **content, 'contentType': content_type, 'contentEncoding': content_encoding,
+            'headers': headers, 'properties': properties}
+
+
+def encode(envelope: Json) -> bytes:
+    """Headers can have the types that kombu adds to JSON, such as datetime."""
+    text: str = kombu.utils.json.dumps(envelope, ensure_ascii=False, separators=(',', ':'))
+    return text.encode(errors='backslashreplace')
+
+
+def find_due_ms(data: Json) -> int | None:
+    """Returns the `eta` of a task. Only the worker knows the time zone of one that has none."""
+    try:
+        eta = datetime.datetime.fromisoformat(data['headers']['eta'])
+        return None if eta.tzinfo is None else int(eta.timestamp() * 1000) + 1
+    except (KeyError, TypeError, ValueError, OverflowError):
+        return None
+
+
+class Message(kombu.message.Message):
+    """`failure` says why it could not be decoded. Celery acknowledges such a message, which must not count as done."""
+
+    failure: Exception | None = None
+
+    def __init__(self, data: Any, channel: object, tag: object, is_redelivered: bool) -> None:
+        """Raises ValueError if `data` is not a message."""
+        try:
+            if 'base64' in data:
+                body = base64.b64decode(data['base64'], validate=True)
+            else:
+                body = json.dumps(data['body'] if 'body' in data else [data[name] for name in _TASK_BODY]).encode()
+            headers, properties = kombu.utils.json.loads(json.dumps([{**data['headers']}, {**data['properties']}]))
+            super().__init__(body, tag, data['contentType'], data['contentEncoding'],
+                             {**properties['delivery_info'], 'redelivered': is_redelivered}, properties, headers, channel=channel)
+        except (LookupError, TypeError, ValueError) as error:
+            cause = f'it has no member {error}' if isinstance(error, KeyError) else error if isinstance(data, dict) else 'it is no object'
+            raise ValueError(f'the event is not a Celery message: {cause}') from None
+        if self.errors:
+            self.failure = self.errors[0][1]
+
+    def _decode(self) -> Any:
+        try:
+            return super()._decode()
+        except Exception as error:
+            self.failure = error
+            raise

@@ -1,0 +1,305 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The transport of kombu. A lasting queue is a group of the task bus, and a transient one a subscription to the control bus."""
+# mypy: disable-error-code="import", allow-subclassing-any
+from __future__ import annotations
+
+import contextlib
+import functools
+import math
+import os
+import socket
+import sys
+import time
+import uuid
+from typing import Any, Callable, Iterator
+
+from amqp.protocol import queue_declare_ok_t
+from kombu.exceptions import ChannelError, OperationalError
+from kombu.transport import base
+
+from .. import _calls
+from .._failures import to_nack
+from .._protocol import is_temporary
+from .._types import Error, Json, PermanentFailure, log
+from ._buses import find_buses
+from ._messages import Message, to_data
+from ._names import to_group, to_task_pattern
+from ._publisher import Publication
+from ._routing import Filter, Routes
+from ._sources import Broadcasts, Delivery, Inbox, Jobs, Source, Window
+
+REFUSAL_PAUSE = 0.2  # seconds; kombu pauses between attempts only if it cannot connect
+ACK_WAIT_MIN, ACK_WAIT_MAX = 0.001, 0.1  # seconds, see Transport.drain_events()
+
+
+class Unavailable(OperationalError):
+    """kombu tries again after this error, and Celery's worker connects again. Any other is final."""
+
+
+@contextlib.contextmanager
+def _retryable() -> Iterator[None]:
+    try:
+        yield
+    except Error as error:
+        if not is_temporary(error) and error.status != 429 and error.code not in ('closed', 'session_not_found', 'no_such_group'):
+            raise
+        time.sleep(REFUSAL_PAUSE if error.status else 0)
+        raise Unavailable(str(error)) from error
+
+
+@functools.cache
+def _warn_of_priority() -> None:
+    log.warning('Headway ignores the priority of a task; use a queue of its own for urgent tasks')
+
+
+def _to_dead_letter(delivery: Delivery, reason: object) -> Json:
+    log.error('%s is rejected: %s', 'a broadcast' if delivery.job is None else f'job {delivery.job.id}', reason)
+    return to_nack(PermanentFailure(reason))
+
+
+class Channel(base.StdChannel):
+    def __init__(self, transport: Transport) -> None:
+        self.connection: Transport | None = transport
+        self.transport = transport
+        self.window = Window()
+        self.consumers: dict[str, tuple[str, Source]] = {}  # the queue and the source of each tag
+        self.unacknowledged: dict[str, tuple[Delivery, Message]] = {}
+
+    # Declarations
+
+    def exchange_declare(self, exchange: str, type: str = 'direct', **_: Any) -> None:
+        self.transport.routes.kinds.setdefault(exchange, type)
+
+    def queue_declare(self, queue: str | None = None, passive: bool = False, exclusive: bool = False, auto_delete: bool = False,
+                      **_: Any) -> Any:
+        queue, transport = queue or f'amq.gen-{uuid.uuid4()}', self.transport
+        with _retryable():
+            if exclusive or auto_delete:
+                # Celery declares its reply queue, sends a command, and declares the queue again before it reads the replies.
+                if queue not in transport.positions:
+                    transport.positions[queue] = transport.buses.find_control_position()
+                group: Json | None = {'waiting': 0, 'workers': 0}
+            else:
+                group = transport.buses.find_group(queue) if passive else transport.buses.ensure_group(queue)
+        if group is None:
+            raise ChannelError(f'NOT_FOUND - no queue {queue!r}', (50, 10), 'Channel.queue_declare', '404')
+        transport.routes.is_transient[queue] = exclusive or auto_delete
+        return queue_declare_ok_t(queue, group['waiting'], group['workers'])
+
+    def queue_bind(self, queue: str, exchange: str, routing_key: str = '', **_: Any) -> None:
+        self.transport.routes.bindings[exchange].add((routing_key or '', queue))
+
+    def queue_unbind(self, queue: str, exchange: str, routing_key: str = '', **_: Any) -> None:
+        self.transport.routes.bindings[exchange].discard((routing_key or '', queue))
+
+    def queue_purge(self, queue: str, **_: Any) -> int:
+        """Cancels the waiting and the scheduled tasks."""
+        buses, prefix = self.transport.buses, to_task_pattern(queue)[:-1]
+        with _retryable():
+            if self.transport.routes.is_transient.get(queue) or buses.find_group(queue) is None:
+                return 0
+            count = buses.call(_calls.cancel_jobs(buses.tasks, group=to_group(queue), states=['waiting', 'retrying']))
+            return count + sum(buses.call(_calls.cancel_scheduled(buses.tasks, item['key']))
+                               for item in buses.call(_calls.list_scheduled(buses.tasks))
+                               if item.get('key') and item['event'].get('topic', '').startswith(prefix))
+
+    def queue_delete(self, queue: str, **_: Any) -> None:
+        """The group of a lasting queue stays, because other publishers may have seen it."""
+        if self.transport.positions.pop(queue, None) is None:
+            self.queue_purge(queue)
+        self.transport.routes.remove(queue)
+
+    def after_reply_message_received(self, queue: str) -> None:
+        if queue in self.transport.positions:
+            self.queue_delete(queue)
+
+    # Publishing
+
+    def prepare_message(self, body: str | bytes, priority: int | None = None, content_type: str | None = None,
+                        content_encoding: str | None = None, headers: Json | None = None,
+                        properties: Json | None = None) -> tuple[Publication, Json]:
+        """kombu calls this for each attempt, with the same `properties`."""
+        properties = {} if properties is None else properties
+        if priority:
+            _warn_of_priority()
+        publication = properties.get('_publication') or properties.setdefault('_publication', Publication())
+        sent = {'priority': priority or 0, **{name: getattr(value, 'name', value) if name == 'reply_to' else value
+                                              for name, value in properties.items() if name != '_publication'}}
+        return publication, to_data(body, content_type, content_encoding, headers or {}, sent)
+
+    def basic_publish(self, message: tuple[Publication, Json], exchange: str = '', routing_key: str = '', **_: Any) -> None:
+        (publication, data), transport = message, self.transport
+        exchange, routing_key = exchange or '', routing_key or ''
+        data['properties']['delivery_info'] = {'exchange': exchange, 'routing_key': routing_key}
+        queues, is_broadcast = transport.routes.find(exchange, routing_key, 'task' in data)
+        with _retryable():
+            if queues:
+                publication.enqueue(transport.buses, queues, transport.fair_by, data)
+            if is_broadcast:
+                publication.broadcast(transport.buses, exchange, routing_key, data)
+
+    # Consuming
+
+    def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
+        self.window.size = prefetch_count or math.inf
+        self.window.announce()
+
+    def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Message], object], consumer_tag: str, **_: Any) -> str:
+        transport, buses = self.transport, self.transport.buses
+        source: Source
+        if queue in transport.positions:
+            selected = Filter(transport.routes, queue)
+            source = Broadcasts(buses.endpoint, buses.control, {'topic': selected.patterns, 'after': transport.positions[queue]}, selected,
+                                self.window, transport.inbox)
+        else:
+            with _retryable():
+                buses.verify_group(queue)
+            source = Jobs(buses.endpoint, buses.tasks, to_group(queue), self.window, transport.inbox)
+        self.consumers[consumer_tag] = queue, source
+        transport.receivers[source] = functools.partial(self._receive, callback, no_ack)
+        with self.window.lock:
+            self.window.sources.append(source)
+        source.thread.start()
+        return consumer_tag
+
+    def basic_cancel(self, consumer_tag: str, **_: Any) -> None:
+        """The messages that Celery has keep their leases."""
+        if consumer_tag in self.consumers and self.transport.pid == os.getpid():
+            queue, source = self.consumers.pop(consumer_tag)
+            del self.transport.receivers[source]
+            source.request_stop()
+            self.after_reply_message_received(queue)
+
+    def _receive(self, callback: Callable[[Message], object], no_ack: bool, delivery: Delivery) -> None:
+        job = delivery.job
+        tag = str(id(delivery))
+        try:
+            message = Message(delivery.data, self, tag, job is not None and job.attempt > 1)
+        except ValueError as error:
+            return delivery.source.settle_delivery(delivery, _to_dead_letter(delivery, error))
+        if no_ack:
+            delivery.source.settle_delivery(delivery, None)
+            callback(message)
+            return
+        self.unacknowledged[tag] = delivery, message
+        try:
+            callback(message)
+        except Exception as error:
+            # Celery expects the headers and the body of a task to be complete, and would end.
+            if message.acknowledged or isinstance(error, (OSError, MemoryError, OperationalError, Error)):
+                raise
+            message.reject()
+
+    def _settle(self, tag: str, requeue: bool = False, reason: object = None) -> None:
+        if (found := self.unacknowledged.pop(tag, None)) is not None:
+            delivery, message = found
+            reason = reason if message.failure is None else f'the message cannot be decoded: {message.failure}'
+            delivery.source.settle_delivery(delivery, {'release': True} if requeue else _to_dead_letter(delivery, reason)
+                                            if reason else None)
+
+    def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
+        self._settle(delivery_tag)
+
+    def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
+        """Celery gives no reason, but is handling the exception if there is one."""
+        error, found = sys.exc_info()[1], self.unacknowledged.get(delivery_tag)
+        if found and isinstance(error, KeyError) and error.args == (task := found[1].headers.get('task'),):
+            self._settle(delivery_tag, requeue, f'the worker has no task "{task}"')
+        else:
+            self._settle(delivery_tag, requeue, 'the worker has rejected the message' + ('' if error is None else f': {error!r}'))
+
+    def close(self) -> None:
+        """In a forked process, the messages are those of the parent."""
+        if self.connection is not None and self.transport.pid == os.getpid():
+            for tag in list(self.consumers):
+                self.basic_cancel(tag)
+            self.unacknowledged.clear()
+            workers = [source for source in list(self.window.sources) if isinstance(source, Jobs)]
+            for worker in workers:
+                worker.close()
+            for worker in workers:
+                worker.thread.join()
+        self.connection = None
+        self.transport.channels.discard(self)
+
+
+class Transport(base.Transport):
+    driver_type = driver_name = 'headway'
+    can_parse_url = True
+    connection_errors = recoverable_connection_errors = (Unavailable,)
+    recoverable_channel_errors = ()
+    implements = base.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(['direct', 'topic', 'fanout']))
+
+    def __init__(self, client: Any, **_: Any) -> None:
+        super().__init__(client)
+        # Otherwise kombu 5.2 would connect for ever, whatever the retry policy of the task says.
+        client.transport_options.setdefault('max_retries', 0)
+        self.fair_by: str | None = client.transport_options.get('fair_by', 'tenant')
+        if self.fair_by is not None and not isinstance(self.fair_by, str):
+            raise ValueError(f'fair_by is {self.fair_by!r}; expected the name of a header, or None')
+        self.pid = os.getpid()
+        self.inbox = Inbox()
+        self.channels: set[Channel] = set()
+        self.receivers: dict[Source, Callable[[Delivery], None]] = {}
+        self.positions: dict[str, str] = {}  # where each transient queue begins
+        self.delivered_at = 0.0
+        self.leave_loop: Callable[[], None] | None = None
+
+    def establish_connection(self) -> Transport:
+        self.pid = os.getpid()
+        self.buses = find_buses(self.client.hostname, self.client.transport_options)
+        self.routes = Routes(self.buses.tasks)
+        with _retryable():
+            self.buses.fetch('GET', '/capabilities')
+        return self
+
+    def create_channel(self, connection: Transport) -> Channel:
+        self.channels.add(channel := Channel(self))
+        return channel
+
+    def close_connection(self, connection: Transport) -> None:
+        for channel in list(self.channels):
+            channel.close()
+        if self.leave_loop is not None and self.pid == os.getpid():
+            self.leave_loop()
+
+    def _deliver(self, timeout: float | None) -> bool:
+        """Returns False if no message has come."""
+        deadline = None if timeout is None else time.monotonic() + timeout
+        while (item := self.inbox.get(deadline and max(deadline - time.monotonic(), 0))) is not None:
+            if isinstance(item, Error):
+                with _retryable():
+                    raise item
+            if item.source in self.receivers and not (item.job and item.job.cancelled.is_set()):
+                self.delivered_at = time.monotonic()
+                self.receivers[item.source](item)
+                return True
+            item.source.settle_delivery(item, {'release': True})
+        return False
+
+    def drain_events(self, connection: Transport, timeout: float | None = None) -> None:
+        """Celery's blocking loop acknowledges only between two calls, so this returns early while it has messages."""
+        pause = min(max((time.monotonic() - self.delivered_at) / 4, ACK_WAIT_MIN), ACK_WAIT_MAX)
+        if timeout is not None and pause < timeout and any(channel.unacknowledged for channel in self.channels):
+            self._deliver(pause)
+        elif not self._deliver(timeout):
+            raise socket.timeout()
+
+    def register_with_event_loop(self, connection: Transport, loop: Any) -> None:
+        bell = self.inbox.open_bell()
+
+        def call_soon(*arguments: Any) -> Any:
+            """Celery acknowledges in this way. From a thread or a timer, the loop would notice that only after seconds."""
+            result = type(loop).call_soon(loop, *arguments)
+            self.inbox.put([])
+            return result
+
+        def leave_loop() -> None:
+            self.leave_loop = None
+            if loop.call_soon is call_soon:
+                del loop.call_soon
+            loop.remove(bell)
+            self.inbox.close_bell()
+
+        loop.add_reader(bell, self._deliver, 0)
+        loop.call_soon, self.leave_loop = call_soon, leave_loop
