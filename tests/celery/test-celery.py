@@ -11,6 +11,7 @@ import subprocess
 import time
 import urllib.request
 
+import celery
 from celery_case import Case, resident_kib, rig, wait_for
 
 
@@ -117,6 +118,69 @@ class Publishing(Case):
             self.assertRegex(error, r"'OperationalError'.*cannot connect to headwayd at")
             self.assertLess(seconds, 15)
 
+    def test_an_error_says_what_may_have_been_published(self):
+        self.daemon.call('PUT', '/bus/celery', {**rig.QUEUE, 'keepBytes': 1 << 20})
+        self.configure("{'task_queues': [Queue('celery'), Queue('a', Exchange('o', 'topic'), 'x.#'), "
+                       "Queue('b', Exchange('o', 'topic'), '#.y')]}")
+        proxy = self.start_proxy()
+        proxy.spoil(r'"args":\["now"', 'answer', 1)
+        client = self.start_client("""
+            note.delay(0)
+            refusal(lambda: [note.apply_async(['x' * 20000], queue='b', retry=False) for _ in range(100)])
+            show(refusal(lambda: note.apply_async(['x' * 20000], exchange='o', routing_key='x.y')))
+            while not os.path.exists('go'):
+                time.sleep(0.01)
+            for text in 'now', 'later':
+                show(refusal(lambda: note.delay(text)))""", HEADWAY_ADDRESS=proxy.address)
+        self.assertIn("has been published to the queues ['a']", client.wait_lines(1)[0])
+        rig.shut_down([proxy.listener])
+        proxy.listener.close()
+        self.touch('go')
+        self.assertEqual(['may have been published' in line for line in client.wait_lines(3)[1:]], [True, False])
+
+    def test_a_producer_that_is_kept_recovers_from_an_outage(self):
+        """As that of Beat is."""
+        client = self.start_client("""
+            producer = app.amqp.Producer(app.connection_for_write().ensure_connection())
+            for step in 'abc':
+                while not os.path.exists(step):
+                    time.sleep(0.01)
+                show(refusal(lambda: note.apply_async([step], producer=producer)) is None)""")
+        for number, (step, then) in enumerate(zip('abc', [self.daemon.stop, self.daemon.start, list]), 1):
+            self.touch(step)
+            client.wait_lines(number)
+            then()
+        self.assertEqual((client.out, self.group()['waiting']), (['true', 'false', 'true'], 2))
+
+    def test_a_bus_that_can_drop_tasks_is_not_used_in_silence(self):
+        self.client("""
+            import headway
+            note.delay(0)
+            headway.Client().request('DELETE', '/bus/celery')
+            headway.Client().publish('celery', 'celery.shop.note', 1)
+            time.sleep(0.5)
+            note.delay(1)""")
+        self.assertEqual((self.daemon.call('GET', '/bus/celery')['whenFull'], self.errors), ('refuse', ''))
+        self.daemon.call('PATCH', '/bus/celery', {'whenFull': 'drop'})
+        self.client("note.delay(1); time.sleep(0.1); note.delay(2)")
+        self.assertEqual(self.errors.count('can drop tasks'), 1)
+
+    def test_odd_uses_lose_no_task(self):
+        self.configure("{'task_protocol': 1, 'task_queues': [Queue('celery'), Queue('eu', Exchange('orders', 'topic'), 'eu.#')]}")
+        self.assertIn('no queue is bound', self.client("show(refusal(lambda: note.apply_async([1], exchange='orders', routing_key='us')))"))
+        self.configure({})
+        failover = self.client("""
+            import datetime
+            note.apply_async([1], eta=datetime.datetime(1, 1, 20, tzinfo=datetime.timezone.utc))
+            time.sleep(0.1)
+            kombu.Queue('celery')(app.connection().default_channel).delete(if_empty=True)
+            show(refusal(lambda: kombu.Connection('headway://;headway://').connect()))""")
+        self.assertIn('takes one URL', failover)
+        self.await_group(waiting=1)
+        self.worker('-Psolo')
+        self.assertEqual(self.client("show(refusal(lambda: celery.chord(add.s(n, 0) for n in range(3))(total.s()).get(20)) is None)"),
+                         celery.VERSION >= (5, 3))
+
     def test_a_deleted_group_is_created_again_without_its_old_tasks(self):
         worker = self.worker('-Psolo')
         self.client("""
@@ -160,6 +224,7 @@ class Publishing(Case):
         self.daemon.restart()
         self.client("note.delay(1)")
         self.assertLess(self.daemon.call('GET', '/bus/celery')['keepBytes'], 512 << 20)
+        self.assertIn('headway set celery --keep-bytes=512M', self.errors)
 
     def test_the_worker_holds_what_the_schedule_refuses(self):
         self.daemon.call('PUT', '/bus/celery', {**rig.QUEUE, 'keepBytes': 1 << 20})
@@ -171,6 +236,8 @@ class Publishing(Case):
             note.apply_async(['x' * 50000], countdown=0.3)""")
         self.await_runs(1)
         self.await_group(inFlight=2, done=1)
+        self.assertEqual({job['event']['topic'] for job in self.jobs('running')}, {'celery.shop.note.%held'})
+        self.assertEqual(self.errors.count('workers hold such tasks'), 1)
         self.assertEqual(len(self.daemon.call('GET', '/bus/celery/scheduled')['events']), 2)
 
     def test_routing_by_the_queues_of_the_publisher(self):
@@ -218,6 +285,16 @@ class Access(Case):
         self.assertIn('token_file', texts[0])
         self.assertNotIn(token, '\n'.join([*texts, *worker.out, *worker.err]))
 
+    def test_a_token_that_is_not_enough_is_pointed_out_and_ends_no_worker(self):
+        self.client("app.send_task('missing')")
+        self.use(self.daemon.call('POST', '/tokens', {'name': 'shop', 'rights': 'publish,work celery\npublish,subscribe celery.*',
+                                                      'expires': '1h'})['token'])
+        worker = self.worker('-Psolo')
+        worker.wait_error('cannot be stored')
+        self.client("note.apply_async([1], countdown=7200); note.delay(2)")
+        self.assertIn('the token expires before', self.errors)
+        self.assertEqual(self.await_runs(1), ['2'])
+
     def test_a_wrong_address_or_token_is_named(self):
         self.use('hw_wrong', 'http')
         self.assertRegex(self.client("show(refusal(lambda: note.delay(1)))"), r'(?i)token')
@@ -263,6 +340,7 @@ class Workers(Case):
             add.delay(0, 0).get()
             child = os.fork()
             values = [add.delay(n, child > 0).get() for n in range(30)]
+            values += [0 for _ in range(3) if not app.control.ping(limit=1, timeout=20)]
             if child == 0:
                 os._exit(values != list(range(30)))
             show(values == list(range(1, 31)), os.waitpid(child, 0)[1])"""), [True, 0])
@@ -290,9 +368,20 @@ class Workers(Case):
         self.assertEqual(sorted(runs), ['a False'] * 20 + ['b False'] * 20)
         self.assertEqual({run[0] for run in runs[10:14]}, {'a', 'b'})
 
+    def test_a_deleted_group_does_not_disturb_the_other_queues(self):
+        worker = self.worker('-Qcelery,old')
+        self.client("hold.delay('long')")
+        self.await_runs(1)
+        self.daemon.call('DELETE', '/bus/celery/groups/old')
+        worker.wait_error('has been created again')
+        self.touch('go')
+        self.await_group(done=1)
+        self.client("note.apply_async(['old'], queue='old')")
+        self.assertEqual(self.await_runs(2), ['long', 'old'])
+
     def test_rejection(self):
         self.worker()
-        self.assertEqual(self.client("show(reject.delay(True).get()); os.remove('rejected'); reject.delay(False)"), False)
+        self.assertEqual(self.client("show(reject.delay(True).get()); os.remove('rejected'); reject.delay(False)"), True)
         self.await_group(done=1, failed=1)
         self.assertEqual(self.jobs('failed')[0]['reason'], 'the worker has rejected the message')
 
@@ -302,18 +391,25 @@ class Workers(Case):
         good = self.daemon.call('GET', '/bus/celery/log?last=1')['events'][0]['data']
         bad = ['text', {}, {**good, 'headers': {'task': 'shop.note'}}, {**good, 'headers': {}}, {**good, 'body': 5},
                {**good, 'base64': base64.b64encode(b'{').decode()}, {**good, 'headers': {**good['headers'], 'compression': 'gzip'}},
-               {**good, 'headers': {**good['headers'], 'eta': 'soon'}}]
+               {**good, 'headers': {**good['headers'], 'eta': 'soon'}},
+               {**good, 'headers': {**good['headers'], 'price': {'__type__': 'decimal', '__value__': 'abc'}, 'eta': 'never'}}]
         self.daemon.call('POST', '/bus/celery/events', [{'topic': 'celery.x', 'data': data} for data in (*bad, good)])
         self.daemon.call('POST', '/bus/celery.control/events', {'topic': 'celery%2Epidbox.%', 'data': 'text'})
         self.await_group(failed=2 + len(bad), done=2)
         causes = ['application/x-python-serialize', 'no task "missing"', 'not a Celery message', 'no member', "KeyError('id')", 'rejected',
-                  'TypeError', 'cannot be decoded', 'cannot be decoded', 'soon']
+                  'TypeError', 'cannot be decoded', 'cannot be decoded', 'soon', 'Error' if celery.VERSION < (5, 3) else 'InvalidOperation']
         for job, cause in zip(self.jobs('failed'), causes, strict=True):
             self.assertIn(cause, job['reason'])
         self.assertEqual((worker.process.poll(), self.await_runs(2)), (None, ['first'] * 2))
 
 
 class Control(Case):
+    def test_a_broadcast_that_is_larger_than_an_event(self):
+        self.worker('-Psolo')
+        self.assertEqual(self.client("""
+            app.control.revoke([f'{n:0100}' for n in range(12000)], reply=True, limit=1, timeout=20)
+            show(len(app.control.inspect(['w1@test'], 20).revoked()['w1@test']))"""), 12000)
+
     def test_inspect_revoke_events_and_purge(self):
         first = self.worker('-E', quick=False)
         monitor = self.spawn('-m', 'celery', '-A', 'shop', 'events', '--dump')

@@ -7,12 +7,14 @@ Its data is Celery's own object if that is JSON, a base64 string for any other f
 from __future__ import annotations
 
 import base64
+import contextlib
 import functools
 import json
 import math
 import time
 from typing import Any, Callable, Iterator
 
+import celery
 from celery import exceptions, states
 from celery.backends.base import KeyValueStoreBackend
 from kombu.exceptions import EncodeError
@@ -38,6 +40,15 @@ def _to_payload(data: Any) -> str | bytes | None:
 def _has_work(callback: Any) -> bool:
     """AsyncResult.get() passes an empty promise if it has nothing to do between two looks."""
     return callback is not None and (getattr(callback, 'fun', callback) is not None or any(callback.listeners))
+
+
+@contextlib.contextmanager
+def _logging_errors(task_id: str) -> Iterator[None]:
+    """The main process of a worker stores some states, and any exception would end it."""
+    try:
+        yield
+    except Error as error:
+        log.error('the state of task %s cannot be stored: %s', task_id, error)
 
 
 class Backend(KeyValueStoreBackend):
@@ -77,7 +88,8 @@ class Backend(KeyValueStoreBackend):
 
     def _publish(self, key: str, data: Any) -> None:
         """A publish would create the bus in memory."""
-        if not self.has_bus and self.buses.find(bus_path(self.buses.results), RETRY_FOR) is None:
+        has_bus, self.has_bus = self.has_bus, False
+        if not has_bus and self.buses.find(bus_path(self.buses.results), RETRY_FOR) is None:
             self._create_bus()
         try:
             self.buses.call(_calls.publish(self.buses.results, key, data), RETRY_FOR)
@@ -101,6 +113,21 @@ class Backend(KeyValueStoreBackend):
             if state not in states.EXCEPTION_STATES:
                 raise
             return super()._store_result(task_id, self.prepare_exception(error), state)
+
+    def mark_as_failure(self, task_id: str, *arguments: Any, **options: Any) -> None:
+        with _logging_errors(task_id):
+            super().mark_as_failure(task_id, *arguments, **options)
+
+    def mark_as_revoked(self, task_id: str, *arguments: Any, **options: Any) -> None:
+        with _logging_errors(task_id):
+            super().mark_as_revoked(task_id, *arguments, **options)
+
+    def apply_chord(self, header_result_args: Any, body: Any, **options: Any) -> None:
+        """Celery 5.2 would skip tasks of a generator once chord_unlock has been given their ids."""
+        results = header_result_args[1]
+        if celery.VERSION[:2] == (5, 2) and type(results) is not list and len(results) > 2:
+            raise TypeError('with Celery 5.2 and this backend, the header of a chord must be a list, not a generator')
+        super().apply_chord(header_result_args, body, **options)
 
     def _follow(self, task_id: str, deadline: float, period: float) -> Iterator[Json | None]:
         """Yields the current state and each further one, and None after `period` seconds without one."""

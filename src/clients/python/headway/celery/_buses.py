@@ -12,7 +12,7 @@ from typing import Any, Mapping, TypeVar
 from .._endpoint import Endpoint, default_address, parse_token
 from .._pool import Pool
 from .._protocol import Call, bus_path, carry_out, check_name, fetch, is_temporary, with_retries
-from .._types import Error, Json
+from .._types import Error, Json, log
 from ._names import to_group, to_task_pattern
 
 T = TypeVar('T')
@@ -34,6 +34,7 @@ class Buses:
         self.tasks, self.control, self.results = (check_name('bus', f'{name}{suffix}') for suffix in ('', '.control', '.results'))
         self.trusted_until: dict[str, float] = {}  # by queue, in monotonic time
         self.has_control = False
+        self.is_queue: bool | None = None  # the task bus at the last look
 
     def call(self, call: Call[T], retry_for: float = 0) -> T:
         return carry_out(with_retries(call, retry_for), self.pool.send)
@@ -51,11 +52,14 @@ class Buses:
             return None
         return found
 
-    def _create(self, bus: str, options: Json, mebibytes: int, flags: str, retry_for: float = 0) -> None:
+    def _create(self, bus: str, options: Json, mebibytes: int, flags: str, retry_for: float = 0, method: str = 'PUT') -> None:
         """Falls back to the default size. A bus that somebody else has just created is good too."""
         for size in {'keepBytes': mebibytes << 20}, dict[str, int]():
             try:
-                self.fetch('PUT', bus_path(bus), {'storage': 'durable', **options, **size}, retry_for)
+                self.fetch(method, bus_path(bus), {'storage': 'durable', **options, **size}, retry_for)
+                if not size:
+                    log.warning('bus "%s" has only the default size, because %d MiB could not be reserved; an administrator can run: '
+                                'headway set %s --keep-bytes=%dM', bus, mebibytes, bus, mebibytes)
                 return
             except Error as error:
                 if error.code == 'bus_exists':
@@ -83,12 +87,26 @@ class Buses:
     def find_group(self, queue: str) -> Json | None:
         return self.find(bus_path(self.tasks, to_group(queue)))
 
+    def _check_tasks(self, bus: Json | None) -> None:
+        is_queue = bus is None or bus.get('whenFull') == 'refuse'
+        if not is_queue and self.is_queue is not False:
+            log.warning('bus "%s" can drop tasks; to keep them all, run: headway set %s --storage=durable --when-full=refuse',
+                        self.tasks, self.tasks)
+        self.is_queue = is_queue
+
+    def _ensure_tasks(self) -> None:
+        """A publish just after the bus was deleted creates it again, in memory."""
+        bus = self.find(bus_path(self.tasks))
+        if bus is None or (self.is_queue and bus['storage'] == 'memory'):
+            self._create(self.tasks, {'whenFull': 'refuse'}, QUEUE_MIB, '--queue', method='PUT' if bus is None else 'PATCH')
+            bus = None
+        self._check_tasks(bus)
+
     def _create_group(self, queue: str) -> Json:
         """It starts now, or a group that was deleted would repeat all tasks that the bus still has."""
         group, pattern = to_group(queue), to_task_pattern(queue)
         try:
-            if self.find(bus_path(self.tasks)) is None:
-                self._create(self.tasks, {'whenFull': 'refuse'}, QUEUE_MIB, '--queue')
+            self._ensure_tasks()
             options = {'topics': [pattern], 'by': 'topic', 'from': 'now', 'attempts': ATTEMPTS, 'retryMs': 1}
             created: Json = self.fetch('PUT', bus_path(self.tasks, group), options)
         except Error as error:
@@ -108,6 +126,8 @@ class Buses:
             raise Error(f'group "{group["name"]}" of bus "{self.tasks}" would not get the tasks of queue "{queue}", which have the '
                         f'topics {pattern}; delete the group, or choose another bus in broker_transport_options', 'group_exists')
         self.trusted_until[queue] = began + min(max(TRUST_FACTOR * (time.monotonic() - began), TRUST_MIN), TRUST_MAX)
+        if self.is_queue is None:
+            self._check_tasks(self.find(bus_path(self.tasks)))
         return group
 
     def verify_group(self, queue: str) -> None:

@@ -6,6 +6,10 @@ The name of the task and its arguments come first, because lists of jobs show th
     {"task": NAME, "args": […], "kwargs": {…}, "embed": {…}, "contentType": …, "contentEncoding": …, "headers": {…}, "properties": {…}}
 
 Any other JSON is in "body" instead, and any other format in "base64".
+
+Workers send each other all revoked ids, which need not fit into an event. Such a broadcast is sent in parts:
+
+    {"part": [KEY, NUMBER, COUNT], "base64": …}
 """
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
@@ -21,6 +25,8 @@ import kombu.utils.json
 from .._types import Json
 
 DEPTH_MAX = 32  # of JSON that is published as such, well within the limit of headwayd
+PART_BYTES, PARTS_MAX = 512 << 10, 32
+ASSEMBLIES_MAX = 16  # messages of which a consumer has only some parts
 _TASK_BODY = 'args', 'kwargs', 'embed'
 
 
@@ -68,11 +74,45 @@ def encode(envelope: Json) -> bytes:
     return text.encode(errors='backslashreplace')
 
 
+def is_task(data: Json) -> bool:
+    """With task_protocol=1, the name of the task is only in the body."""
+    return 'task' in data or {'correlation_id', 'reply_to'} <= data['properties'].keys()
+
+
+def split(data: Json, key: str) -> list[Json]:
+    whole = encode(data)
+    starts = range(0, len(whole), PART_BYTES)
+    if is_task(data) or not 1 < len(starts) <= PARTS_MAX:
+        return [data]
+    return [{'part': [key, number, len(starts)], 'base64': to_base64(whole[start:start + PART_BYTES])}
+            for number, start in enumerate(starts)]
+
+
+class Assembler:
+    def __init__(self) -> None:
+        self.parts: dict[str, list[bytes]] = {}
+
+    def add(self, data: Any) -> Any:
+        """Returns the data of a whole message, or None."""
+        if not isinstance(data, dict) or 'part' not in data:
+            return data
+        try:
+            key, number, count = data['part']
+            parts = [*self.parts.pop(key, ()), base64.b64decode(data['base64'])]
+            if len(parts) == count:
+                return json.loads(b''.join(parts))
+        except (LookupError, TypeError, ValueError, RecursionError):
+            return None
+        if number == len(parts) - 1 and len(parts) < PARTS_MAX:
+            self.parts = dict([*self.parts.items(), (key, parts)][-ASSEMBLIES_MAX:])
+        return None
+
+
 def find_due_ms(data: Json) -> int | None:
     """Returns the `eta` of a task. Only the worker knows the time zone of one that has none."""
     try:
         eta = datetime.datetime.fromisoformat(data['headers']['eta'])
-        return None if eta.tzinfo is None else int(eta.timestamp() * 1000) + 1
+        return None if eta.tzinfo is None else max(int(eta.timestamp() * 1000) + 1, 1)
     except (KeyError, TypeError, ValueError, OverflowError):
         return None
 
@@ -92,8 +132,9 @@ class Message(kombu.message.Message):
             headers, properties = kombu.utils.json.loads(json.dumps([{**data['headers']}, {**data['properties']}]))
             super().__init__(body, tag, data['contentType'], data['contentEncoding'],
                              {**properties['delivery_info'], 'redelivered': is_redelivered}, properties, headers, channel=channel)
-        except (LookupError, TypeError, ValueError) as error:
-            cause = f'it has no member {error}' if isinstance(error, KeyError) else error if isinstance(data, dict) else 'it is no object'
+        except Exception as error:  # the hooks of kombu for its types can raise anything
+            cause = f'it has no member {error}' if isinstance(error, KeyError) else repr(error)
+            cause = cause if isinstance(data, dict) else 'it is no object'
             raise ValueError(f'the event is not a Celery message: {cause}') from None
         if self.errors:
             self.failure = self.errors[0][1]

@@ -45,6 +45,11 @@ def to_task_topic(queue: str, key: str) -> str:
     return f'{to_segment(queue)}.{key if is_dotted else to_segment(key, 150)}'
 
 
+def to_held_topic(topic: str) -> str:
+    """The topic with the fewest tasks in flight goes first, so those that only wait in a worker must not count for their tenant."""
+    return f'{topic}.%held'
+
+
 def to_broadcast_topic(exchange: str, key: str) -> str:
     return '.'.join([to_segment(exchange, 64), *(to_segment(word, 44) for word in key.split('.')[:KEY_WORDS_MAX])])
 

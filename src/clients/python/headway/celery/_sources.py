@@ -16,10 +16,14 @@ import time
 from typing import Any, Callable, Union
 
 from .._endpoint import Endpoint
+from .._http import Connection
 from .._pool import connect
 from .._stream import Subscription
 from .._types import Error, Job, Json
 from .._worker import TAKE_MAX, Worker
+from ._buses import Buses
+from ._messages import Assembler
+from ._names import to_group
 
 LEASE = 20  # seconds
 POLL_MS = 20000
@@ -98,10 +102,10 @@ class Jobs(Worker):
     A poll asks for one job and reserves no slot, or an idle queue would keep the others from filling the window.
     """
 
-    def __init__(self, endpoint: Endpoint, bus: str, group: str, window: Window, inbox: Inbox) -> None:
-        super().__init__(endpoint, SETTLE_FOR, bus, group, _Runner(self, inbox), concurrency=1, lease=LEASE, until_empty=False, stop=None,
-                         options={}, lock=window.lock)
-        self.window, self.inbox = window, inbox
+    def __init__(self, buses: Buses, queue: str, window: Window, inbox: Inbox) -> None:
+        super().__init__(buses.endpoint, SETTLE_FOR, buses.tasks, to_group(queue), _Runner(self, inbox), concurrency=1, lease=LEASE,
+                         until_empty=False, stop=None, options={}, lock=window.lock)
+        self.buses, self.queue, self.window, self.inbox = buses, queue, window, inbox
         self.poll_ms, self.can_hang_up = POLL_MS, True
         self.take_options = {'isolated': True}
         self.n_asked = 0
@@ -130,6 +134,16 @@ class Jobs(Worker):
 
     def _join(self) -> None:
         """The channel has declared the queue."""
+
+    def _post(self, connection: Connection, action: str, body: bytes, wait: float = 0) -> Any:
+        """If Celery heard of a deleted group, it would connect again, and return the tasks of its other queues."""
+        try:
+            return super()._post(connection, action, body, wait)
+        except Error as error:
+            if error.code not in ('closed', 'session_not_found', 'no_such_group') or self.is_stopping:
+                raise
+            self.buses.ensure_group(self.queue)
+            raise Error(f'the group of queue "{self.queue}" was deleted, and has been created again', 'unavailable') from error
 
     def count_held(self) -> int:
         return len(self.running) + len(self.singles) + (0 if self.is_taker_away else self.n_asked)
@@ -194,6 +208,7 @@ class Broadcasts:
         self.subscription, self.connection = Subscription(bus, parameters), connect(endpoint)
         self.is_wanted, self.window, self.inbox = is_wanted, window, inbox
         self.changed = threading.Condition(window.lock)
+        self.assembler = Assembler()
         self.n_held = 0
         self.is_stopping = False
         self.thread = threading.Thread(target=self._serve, name='headway-celery', daemon=True)
@@ -217,8 +232,8 @@ class Broadcasts:
                 self.subscription.begin(headers)
                 while not self.is_stopping and (chunk := next(chunks, b'')):
                     for event in self.subscription.feed(chunk):
-                        if self.is_wanted(event.data):
-                            self._hand_over(event.data)
+                        if self.is_wanted(data := self.assembler.add(event.data)):
+                            self._hand_over(data)
         except Error as error:
             return error
         return None

@@ -3,6 +3,7 @@
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
 
+import collections
 import contextlib
 import functools
 import math
@@ -13,6 +14,7 @@ import time
 import uuid
 from typing import Any, Callable, Iterator
 
+from amqp.exceptions import RecoverableConnectionError
 from amqp.protocol import queue_declare_ok_t
 from kombu.exceptions import ChannelError, OperationalError
 from kombu.transport import base
@@ -22,34 +24,41 @@ from .._failures import to_nack
 from .._protocol import is_temporary
 from .._types import Error, Json, PermanentFailure, log
 from ._buses import find_buses
-from ._messages import Message, to_data
+from ._messages import Message, is_task, to_data
 from ._names import to_group, to_task_pattern
-from ._publisher import Publication
+from ._publisher import Publication, warn_once
 from ._routing import Filter, Routes
 from ._sources import Broadcasts, Delivery, Inbox, Jobs, Source, Window
 
 REFUSAL_PAUSE = 0.2  # seconds; kombu pauses between attempts only if it cannot connect
 ACK_WAIT_MIN, ACK_WAIT_MAX = 0.001, 0.1  # seconds, see Transport.drain_events()
+REQUEUED_MAX = 10000
+
+# The correlation ids of messages that this process has rejected with `requeue`. headwayd counts no attempt for that, but a task may
+# ask whether it is redelivered.
+_requeued: collections.OrderedDict[str, None] = collections.OrderedDict()
 
 
 class Unavailable(OperationalError):
     """kombu tries again after this error, and Celery's worker connects again. Any other is final."""
 
+    publication: Publication | None = None
+
 
 @contextlib.contextmanager
-def _retryable() -> Iterator[None]:
+def _retryable(publication: Publication | None = None) -> Iterator[None]:
+    """kombu reports only the last error of a publish. That may be the error of a new connection, made while it handles the first."""
+    publication = publication or getattr(sys.exc_info()[1], 'publication', None)
     try:
         yield
     except Error as error:
+        error.args = (f'{error}{publication.caveat if publication else ""}',)
         if not is_temporary(error) and error.status != 429 and error.code not in ('closed', 'session_not_found', 'no_such_group'):
             raise
         time.sleep(REFUSAL_PAUSE if error.status else 0)
-        raise Unavailable(str(error)) from error
-
-
-@functools.cache
-def _warn_of_priority() -> None:
-    log.warning('Headway ignores the priority of a task; use a queue of its own for urgent tasks')
+        failure = Unavailable(str(error))
+        failure.publication = publication
+        raise failure from error
 
 
 def _to_dead_letter(delivery: Delivery, reason: object) -> Json:
@@ -61,6 +70,9 @@ class Channel(base.StdChannel):
     def __init__(self, transport: Transport) -> None:
         self.connection: Transport | None = transport
         self.transport = transport
+        self.forget_consumers()
+
+    def forget_consumers(self) -> None:
         self.window = Window()
         self.consumers: dict[str, tuple[str, Source]] = {}  # the queue and the source of each tag
         self.unacknowledged: dict[str, tuple[Delivery, Message]] = {}
@@ -103,10 +115,15 @@ class Channel(base.StdChannel):
                                for item in buses.call(_calls.list_scheduled(buses.tasks))
                                if item.get('key') and item['event'].get('topic', '').startswith(prefix))
 
-    def queue_delete(self, queue: str, **_: Any) -> None:
+    def queue_delete(self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any) -> None:
         """The group of a lasting queue stays, because other publishers may have seen it."""
         if self.transport.positions.pop(queue, None) is None:
-            self.queue_purge(queue)
+            with _retryable():
+                group = self.transport.buses.find_group(queue)
+            if group and ((if_unused and group['workers']) or (if_empty and group['waiting'] + group['retrying'])):
+                return
+            if not if_empty:
+                self.queue_purge(queue)
         self.transport.routes.remove(queue)
 
     def after_reply_message_received(self, queue: str) -> None:
@@ -121,7 +138,7 @@ class Channel(base.StdChannel):
         """kombu calls this for each attempt, with the same `properties`."""
         properties = {} if properties is None else properties
         if priority:
-            _warn_of_priority()
+            warn_once('Headway ignores the priority of a task; use a queue of its own for urgent tasks')
         publication = properties.get('_publication') or properties.setdefault('_publication', Publication())
         sent = {'priority': priority or 0, **{name: getattr(value, 'name', value) if name == 'reply_to' else value
                                               for name, value in properties.items() if name != '_publication'}}
@@ -131,8 +148,8 @@ class Channel(base.StdChannel):
         (publication, data), transport = message, self.transport
         exchange, routing_key = exchange or '', routing_key or ''
         data['properties']['delivery_info'] = {'exchange': exchange, 'routing_key': routing_key}
-        queues, is_broadcast = transport.routes.find(exchange, routing_key, 'task' in data)
-        with _retryable():
+        queues, is_broadcast = transport.routes.find(exchange, routing_key, is_task(data))
+        with _retryable(publication):
             if queues:
                 publication.enqueue(transport.buses, queues, transport.fair_by, data)
             if is_broadcast:
@@ -141,11 +158,13 @@ class Channel(base.StdChannel):
     # Consuming
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
+        self.transport.claim()
         self.window.size = prefetch_count or math.inf
         self.window.announce()
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Message], object], consumer_tag: str, **_: Any) -> str:
         transport, buses = self.transport, self.transport.buses
+        transport.claim()
         source: Source
         if queue in transport.positions:
             selected = Filter(transport.routes, queue)
@@ -154,7 +173,7 @@ class Channel(base.StdChannel):
         else:
             with _retryable():
                 buses.verify_group(queue)
-            source = Jobs(buses.endpoint, buses.tasks, to_group(queue), self.window, transport.inbox)
+            source = Jobs(buses, queue, self.window, transport.inbox)
         self.consumers[consumer_tag] = queue, source
         transport.receivers[source] = functools.partial(self._receive, callback, no_ack)
         with self.window.lock:
@@ -177,6 +196,8 @@ class Channel(base.StdChannel):
             message = Message(delivery.data, self, tag, job is not None and job.attempt > 1)
         except ValueError as error:
             return delivery.source.settle_delivery(delivery, _to_dead_letter(delivery, error))
+        if str(message.properties.get('correlation_id')) in _requeued:
+            message.delivery_info['redelivered'] = True
         if no_ack:
             delivery.source.settle_delivery(delivery, None)
             callback(message)
@@ -184,15 +205,21 @@ class Channel(base.StdChannel):
         self.unacknowledged[tag] = delivery, message
         try:
             callback(message)
-        except Exception as error:
+        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError):
             # Celery expects the headers and the body of a task to be complete, and would end.
-            if message.acknowledged or isinstance(error, (OSError, MemoryError, OperationalError, Error)):
+            if message.acknowledged:
                 raise
             message.reject()
+        if message.headers.get('eta'):
+            self.transport.inbox.put([])  # Celery 5.2 starts a task that is due only in the turn after the next
 
     def _settle(self, tag: str, requeue: bool = False, reason: object = None) -> None:
         if (found := self.unacknowledged.pop(tag, None)) is not None:
             delivery, message = found
+            if requeue and 'correlation_id' in message.properties:
+                _requeued[str(message.properties['correlation_id'])] = None
+                if len(_requeued) > REQUEUED_MAX:
+                    _requeued.popitem(last=False)
             reason = reason if message.failure is None else f'the message cannot be decoded: {message.failure}'
             delivery.source.settle_delivery(delivery, {'release': True} if requeue else _to_dead_letter(delivery, reason)
                                             if reason else None)
@@ -226,7 +253,7 @@ class Channel(base.StdChannel):
 class Transport(base.Transport):
     driver_type = driver_name = 'headway'
     can_parse_url = True
-    connection_errors = recoverable_connection_errors = (Unavailable,)
+    connection_errors = recoverable_connection_errors = (Unavailable, RecoverableConnectionError)  # kombu raises that for a closed channel
     recoverable_channel_errors = ()
     implements = base.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(['direct', 'topic', 'fanout']))
 
@@ -237,6 +264,8 @@ class Transport(base.Transport):
         self.fair_by: str | None = client.transport_options.get('fair_by', 'tenant')
         if self.fair_by is not None and not isinstance(self.fair_by, str):
             raise ValueError(f'fair_by is {self.fair_by!r}; expected the name of a header, or None')
+        if len(client.alt) > 1:
+            raise ValueError('Headway takes one URL; put a load balancer before several machines')
         self.pid = os.getpid()
         self.inbox = Inbox()
         self.channels: set[Channel] = set()
@@ -245,8 +274,15 @@ class Transport(base.Transport):
         self.delivered_at = 0.0
         self.leave_loop: Callable[[], None] | None = None
 
+    def claim(self) -> None:
+        """A forked process may use an inherited connection, but has none of its threads."""
+        if self.pid != os.getpid():
+            self.pid, self.inbox, self.receivers, self.leave_loop = os.getpid(), Inbox(), {}, None
+            for channel in self.channels:
+                channel.forget_consumers()
+
     def establish_connection(self) -> Transport:
-        self.pid = os.getpid()
+        self.claim()
         self.buses = find_buses(self.client.hostname, self.client.transport_options)
         self.routes = Routes(self.buses.tasks)
         with _retryable():
