@@ -6,7 +6,7 @@ Runs headwayd and sends real events through it, with three publishers (headway p
 subscribers (headway sub, curl over SSE, gdbus call Fetch) at the same time. One subscriber is killed halfway and resumes.
 Every subscriber must get every event exactly once and in order. Finally headwayd itself is killed, and a durable bus
 must still have its event afterwards. Two workers then share a queue, one of them is killed in the middle of a job, and every
-job must be done. At the end, a job returns a result, and a running one is cancelled.
+job must be done. A job returns a result, and a running one is cancelled. At the end, `headway run` queues a command and a batch.
 """
 
 import json
@@ -382,6 +382,20 @@ class Demo:
         if result != "slept for 0.1 s":
             raise Failure(f"the job has the result {result!r}")
 
+    def show_run(self):
+        say("\nA queue of commands and a batch need no set-up:")
+        # A user manager would run the worker as a unit of the real session.
+        self.env.update(XDG_STATE_HOME=self.path("home"), XDG_RUNTIME_DIR=self.folder)
+        job = self.run([self.headway, "run", "--", "uname", "-sr"])
+        say("  " + job)
+        say("  " + self.run([self.headway, "output", "run", job, "--follow"]))
+        with open(self.path("files"), "w", encoding="utf-8") as file:
+            file.write("".join(self.path(name) + "\n" for name in ("log", "ndjson", "jobs")))
+        sums = self.run([self.headway, "run", "--each", "--", "cksum", "{}"], self.path("files"))
+        say(textwrap.indent(sums, "  "))
+        if len(sums.splitlines()) != 3:
+            raise Failure("the batch did not run each of its items")
+
     def stop(self):
         self.is_over = True
         for process in reversed(self.processes):
@@ -406,6 +420,7 @@ def main():
         demo.show_crash()
         demo.show_workers()
         demo.show_jobs()
+        demo.show_run()
     except Failure as failure:
         say(f"\nThe demo failed: {failure}")
         return 1

@@ -52,7 +52,7 @@ function __headway_complete
     while set -e words[1]; and set -q words[1]
         switch $words[1]
             case --
-                if contains -- "$arguments[1]" work handle
+                if contains -- "$arguments[1]" work handle run
                     set -e words[1]
                     complete -C (string join ' ' -- (string escape -- $words) "$current")
                     return
@@ -62,10 +62,14 @@ function __headway_complete
             case --bus-address --http --token-file --ca-file
                 set -a connection $words[1..2]
                 set -e words[1]
-            case -n
-                set -e words[1]
+            case -n -j --queue --parallel --attempts --again
+                test "$arguments[1]" = create; or set -e words[1]
             case '-*'
             case '*'
+                if test "$arguments[1]" = run
+                    complete -C (string join ' ' -- (string escape -- $words) "$current")
+                    return
+                end
                 set -a arguments $words[1]
         end
     end
@@ -83,9 +87,11 @@ function __headway_complete
                 string join \n create generate list renew revoke
             case '1 group'
                 string join \n list failed retry discard delete
+            case '1 run'
+                complete -C "$current"
             case '1 backup'
                 __fish_complete_path $current
-            case '1 '{pub,sub,log,get,work,jobs,wait,cancel,retry,handle,scheduled,bridge,set,info,close,ticket} '2 group *'
+            case '1 '{pub,sub,log,get,output,work,jobs,wait,cancel,retry,handle,scheduled,bridge,set,info,close,ticket} '2 group *'
                 __headway_names $program $connection buses
             case '2 work *' '3 group '{set,pause,resume,failed,retry,discard,delete}' *'
                 __headway_names $program $connection group list $arguments[-1]

@@ -10,10 +10,13 @@ const PAGE_JOBS = 50
 const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a response may be empty
 const TREND_ROUNDS = 120
 const CELL_CHARACTERS = 160
+const RUN_GROUP = 'headway-run' // of the queues of `headway run`
 
 Object.assign(GERMAN, {
   'No trouble': 'Keine Probleme',
   '% waiting with no worker': '% warten ohne Worker',
+  'Commands are waiting without a worker. To start them, run: headway run --resume':
+    'Befehle warten ohne Worker. Zum Starten: headway run --resume',
   'waiting': 'wartet',
   'running': 'läuft',
   'retrying': 'wiederholt',
@@ -160,6 +163,8 @@ function showGroups() {
     write(button, group.paused ? t('Resume group') : t('Pause group'))
     button.onclick = () => pauseGroup(report.bus, group.name, !group.paused)
   }
+  const needsResume = groups.some(group => group.name === RUN_GROUP && group.blocked === 'no-worker')
+  write($('jobs-advice'), needsResume ? t('Commands are waiting without a worker. To start them, run: headway run --resume') : '')
   const [choice, names] = [$('group'), ['', ...groups.map(group => group.name)]]
   choice.hidden = groups.length < 2
   if (choice.length > 0 && `${names}` === `${[...choice.options].map(option => option.value)}`) return

@@ -19,6 +19,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -42,8 +43,8 @@ struct _HwCliChild
   HwCliChildFunc func; /* NULL once it has run */
   gpointer user_data;  /* borrowed, outlives the callback */
   HwCliSession session;
-  GOutputStream *input_pipe; /* owned, as are the next three */
-  GCancellable *input_cancellable;
+  GOutputStream *input_pipe;       /* owned, nullable */
+  GCancellable *input_cancellable; /* owned, as are the next two */
   GString *input;
   GString *output;
   gsize output_max;
@@ -61,6 +62,7 @@ struct _HwCliChild
   GSource *progress_source;
   GSource *cancel_source;
   HwCliChildCheckFunc awaits_session; /* nullable */
+  HwCliChildOutputFunc on_output;     /* nullable */
   guint timeout_ms;
   guint timeout;
   guint poll;
@@ -76,7 +78,7 @@ unref (HwCliChild *self)
 {
   if (--self->ref_count > 0)
     return;
-  g_object_unref (self->input_pipe);
+  g_clear_object (&self->input_pipe);
   g_object_unref (self->input_cancellable);
   g_string_free (self->input, TRUE);
   g_string_free (self->output, TRUE);
@@ -108,11 +110,12 @@ take_output (HwCliChild *self, const char *bytes, gsize length)
 {
   gsize room = self->output_max + 1 - self->output->len;
 
-  if (self->output_max > 0)
-    {
-      g_string_append_len (self->output, bytes, (gssize) MIN (length, room));
-      return;
-    }
+  if (self->on_output != NULL)
+    self->on_output (STDOUT_FILENO, bytes, length, self->user_data);
+  else if (self->output_max > 0)
+    g_string_append_len (self->output, bytes, (gssize) MIN (length, room));
+  if (self->on_output != NULL || self->output_max > 0)
+    return;
   (void) fwrite (bytes, 1, length, stdout);
   (void) fflush (stdout);
   /* One character more than fits into a result, so that the caller notices a cut. */
@@ -139,7 +142,10 @@ take_errors (HwCliChild *self, const char *bytes, gsize length)
 {
   gsize room = FIRST_LINE_MAX - self->errors_start->len;
 
-  (void) fwrite (bytes, 1, length, stderr);
+  if (self->on_output != NULL)
+    self->on_output (STDERR_FILENO, bytes, length, self->user_data);
+  else
+    (void) fwrite (bytes, 1, length, stderr);
   g_string_append_len (self->errors_start, bytes, (gssize) MIN (length, room));
   keep_end (self->errors_end, bytes, length, ERRORS_END_MAX);
 }
@@ -270,8 +276,9 @@ finish (HwCliChild *self)
 {
   g_clear_handle_id (&self->timeout, g_source_remove);
   hw_cli_watchdog_set (self->session.id, FALSE);
-  finish_pipe (self, self->output_pipe, take_output, self->output_max > 0 ? -1 : STDOUT_FILENO);
-  finish_pipe (self, self->error_pipe, take_errors, STDERR_FILENO);
+  finish_pipe (self, self->output_pipe, take_output,
+               self->output_max > 0 || self->on_output != NULL ? -1 : STDOUT_FILENO);
+  finish_pipe (self, self->error_pipe, take_errors, self->on_output != NULL ? -1 : STDERR_FILENO);
   clear_source (&self->output_source);
   clear_source (&self->error_source);
   clear_source (&self->progress_source);
@@ -386,8 +393,9 @@ on_exited (GPid pid, int wait_status, gpointer user_data)
 typedef struct
 {
   pid_t parent;
+  const guint32 *umask;
   HwCliSession session;
-} Pids;
+} Shared;
 
 /* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
  * stopped for using it. The kernel kills the command if this process dies while it has no
@@ -395,13 +403,15 @@ typedef struct
 static void
 set_up_child (gpointer user_data)
 {
-  Pids *pids = user_data;
+  Shared *shared = user_data;
 
-  hw_cli_session_enter (&pids->session);
+  if (shared->umask != NULL)
+    umask (*shared->umask);
+  hw_cli_session_enter (&shared->session);
   hw_cli_watchdog_join ();
   prctl (PR_SET_PDEATHSIG, SIGKILL);
   /* The parent may have died before the line above. */
-  if (getppid () != pids->parent)
+  if (getppid () != shared->parent)
     _exit (1);
 }
 
@@ -441,7 +451,7 @@ open_terminal (int fds[2])
 static gboolean
 open_output (const HwCliChildOptions *options, int fds[2], GError **error)
 {
-  gboolean is_kept = options->output_max > 0 || options->keeps_ends;
+  gboolean is_kept = options->output_max > 0 || options->keeps_ends || options->on_output != NULL;
 
   /* EIO means a terminal that is closed already. */
   if (!is_kept && !isatty (STDOUT_FILENO) && errno != EIO)
@@ -482,28 +492,32 @@ spawn (HwCliChild *self,
        int progress_fd,
        GError **error)
 {
-  const GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES;
-  Pids *pids = mmap (NULL, sizeof *pids, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  const GSpawnFlags flags =
+    G_SPAWN_SEARCH_PATH_FROM_ENVP | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES;
+  Shared *shared =
+    mmap (NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   int input_fd, error_fd;
   gboolean has_started;
   GPid first;
 
-  if (pids == MAP_FAILED)
+  if (shared == MAP_FAILED)
     {
       g_set_error_literal (error, G_SPAWN_ERROR, G_SPAWN_ERROR_NOMEM, g_strerror (errno));
       return FALSE;
     }
-  pids->parent = getpid ();
+  shared->parent = getpid ();
+  shared->umask = options->umask;
   has_started =
-    g_spawn_async_with_pipes_and_fds (NULL, (const char *const *) options->command,
+    g_spawn_async_with_pipes_and_fds (options->folder, (const char *const *) options->command,
                                       (const char *const *) options->environment, flags,
-                                      set_up_child, pids, -1, output_fd, -1, &progress_fd,
+                                      set_up_child, shared, -1, output_fd, -1, &progress_fd,
                                       &(int){ PROGRESS_FD }, progress_fd >= 0 ? 1 : 0, &first,
-                                      &input_fd, NULL, &error_fd, error);
+                                      options->input != NULL ? &input_fd : NULL, NULL, &error_fd,
+                                      error);
   /* A signal may have ended the child before it got to set_up_child(). */
   self->session =
-    has_started && pids->session.command == 0 ? (HwCliSession){ first, first } : pids->session;
-  munmap (pids, sizeof *pids);
+    has_started && shared->session.command == 0 ? (HwCliSession){ first, first } : shared->session;
+  munmap (shared, sizeof *shared);
   /* After a failure, GLib has reaped the process that it knows of. */
   if (self->session.command != self->session.id)
     reap (has_started ? self->session.id : self->session.command);
@@ -514,7 +528,7 @@ spawn (HwCliChild *self,
       explain_missing (options->command[0], error);
       return FALSE;
     }
-  self->input_pipe = g_unix_output_stream_new (input_fd, TRUE);
+  self->input_pipe = options->input != NULL ? g_unix_output_stream_new (input_fd, TRUE) : NULL;
   self->error_pipe = g_unix_input_stream_new (error_fd, TRUE);
   return TRUE;
 }
@@ -540,9 +554,10 @@ hw_cli_child_start (const HwCliChildOptions *options,
   gboolean has_started;
 
   *self = (HwCliChild){
-    .ref_count = 3,
+    .ref_count = options->input != NULL ? 3 : 2,
     .func = func,
     .user_data = user_data,
+    .on_output = options->on_output,
     .on_progress = options->on_progress,
     .awaits_session = options->awaits_session,
     .keeps_ends = options->keeps_ends,
@@ -562,7 +577,9 @@ hw_cli_child_start (const HwCliChildOptions *options,
       return NULL;
     }
   self->input_cancellable = g_cancellable_new ();
-  self->input = g_string_new_len (options->input->str, (gssize) options->input->len);
+  self->input = options->input != NULL
+                  ? g_string_new_len (options->input->str, (gssize) options->input->len)
+                  : g_string_new (NULL);
   self->output = g_string_new (NULL);
   self->output_end = g_string_new (NULL);
   self->errors_start = g_string_new (NULL);
@@ -582,7 +599,8 @@ hw_cli_child_start (const HwCliChildOptions *options,
   if (self->timeout_ms > 0)
     self->timeout = g_timeout_add_once (self->timeout_ms, on_timeout, self);
   g_child_watch_add (self->session.command, on_exited, self);
-  write_input (self);
+  if (options->input != NULL)
+    write_input (self);
   return g_steal_pointer (&self);
 }
 

@@ -7,11 +7,14 @@
 
 G_BEGIN_DECLS
 
+/* Linux allows 32 pages for one argument, with its NUL. */
+#define HW_CLI_ARGUMENT_BYTES_MAX (128 * 1024 - 1)
+
 /**
  * HwCliChild:
  *
- * A command that `handle` or `work` runs for one event. Its standard error is passed through. It
- * frees itself after it has exited and its callback has returned.
+ * A command that `handle`, `work` or `run` starts for one event. It frees itself after it has
+ * exited and its callback has returned.
  */
 typedef struct _HwCliChild HwCliChild;
 
@@ -35,6 +38,11 @@ typedef void (*HwCliChildFunc) (HwCliChild *child,
                                 gpointer user_data);
 /* @line: not empty, without its LF or CR, and cut after HW_PROGRESS_BYTES_MAX + 1 bytes. */
 typedef void (*HwCliChildLineFunc) (HwCliChild *child, const GString *line, gpointer user_data);
+/* @stream: STDOUT_FILENO or STDERR_FILENO. */
+typedef void (*HwCliChildOutputFunc) (int stream,
+                                      const char *bytes,
+                                      gsize length,
+                                      gpointer user_data);
 /* @result: has only `status`, `signal` and `is_late`. */
 typedef gboolean (*HwCliChildCheckFunc) (const HwCliChildResult *result, gpointer user_data);
 
@@ -42,7 +50,7 @@ typedef struct
 {
   char **command;
   char **environment;
-  const GString *input;
+  const GString *input;           /* nullable */
   guint timeout_ms;               /* 0: no limit */
   gsize output_max;               /* 0: standard output goes to ours */
   gboolean keeps_ends;            /* standard output is read too, and passed through */
@@ -50,6 +58,9 @@ typedef struct
   GCancellable *cancellable;      /* nullable: the session gets SIGTERM, and later SIGKILL */
   /* nullable: whether the rest of the session must end too, now that the command has failed */
   HwCliChildCheckFunc awaits_session;
+  HwCliChildOutputFunc on_output; /* nullable: gets all output, which is then not passed through */
+  const char *folder;             /* nullable, as is the next */
+  const guint32 *umask;
 } HwCliChildOptions;
 
 /* Returns: (transfer none) (nullable): NULL if the command could not be started. */

@@ -37,6 +37,14 @@ hw_cli_refuse (GError **error, const char *format, ...)
   return FALSE;
 }
 
+gboolean
+hw_cli_is_unseen (const GError *error)
+{
+  return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED) ||
+         g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
+         g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP);
+}
+
 char *
 hw_cli_describe_error (const GError *error)
 {
@@ -262,6 +270,22 @@ prepare_arguments (const GOptionEntry *entries, char **argv)
         }
     }
   g_strv_builder_addv (builder, (const char **) argv);
+  return g_strv_builder_end (builder);
+}
+
+char **
+hw_cli_split_options (const GOptionEntry *entries, char **argv, char ***rest)
+{
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+
+  g_strv_builder_add (builder, *argv++);
+  for (; *argv != NULL && **argv == '-' && !g_str_equal (*argv, "--"); argv++)
+    {
+      g_strv_builder_add (builder, *argv);
+      if (argv[1] != NULL && takes_value (entries, *argv))
+        g_strv_builder_add (builder, *++argv);
+    }
+  *rest = argv + (g_strcmp0 (*argv, "--") == 0 ? 1 : 0);
   return g_strv_builder_end (builder);
 }
 

@@ -108,6 +108,10 @@ gboolean hw_cli_check_global_options (HwCli *cli, GError **error);
 gboolean hw_cli_parse (
   HwCli *cli, const HwCliSyntax *syntax, const GOptionEntry *entries, char **argv, char ***words);
 
+/* For a command whose options end at the first other word. Returns: (transfer full): @argv up to
+ * there. @rest: (out): what follows, in @argv, without a "--" before it. */
+char **hw_cli_split_options (const GOptionEntry *entries, char **argv, char ***rest);
+
 /* Gets the `options` of HwCliSyntax. Returns the exit status. */
 typedef int (*HwCliRunFunc) (HwCli *cli, gpointer options);
 
@@ -171,6 +175,8 @@ void hw_cli_say_awaited (const char *bus);
 void hw_cli_explain_patterns (char **patterns);
 /* The message of @error, behind its name if it has one. */
 char *hw_cli_describe_error (const GError *error);
+/* Whether @error only means that one bus of a list is gone, or not for this caller. */
+gboolean hw_cli_is_unseen (const GError *error);
 /* Prints the message of @error on standard error, and returns the exit status for it. */
 int hw_cli_fail (const GError *error);
 /* Prints a line on standard output. Returns the exit status; a reader that left is no failure. */
@@ -186,6 +192,8 @@ int hw_cli_pub (HwCli *cli, char **argv);
 int hw_cli_sub (HwCli *cli, char **argv);
 int hw_cli_log (HwCli *cli, char **argv);
 int hw_cli_get (HwCli *cli, char **argv);
+int hw_cli_queue_command (HwCli *cli, char **argv);
+int hw_cli_print_output (HwCli *cli, char **argv);
 int hw_cli_work (HwCli *cli, char **argv);
 int hw_cli_jobs (HwCli *cli, char **argv);
 int hw_cli_wait (HwCli *cli, char **argv);

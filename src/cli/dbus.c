@@ -50,3 +50,18 @@ hw_cli_dbus_dup_text (GVariant *dict, const char *key)
   g_variant_lookup (dict, key, "&s", &text);
   return g_strdup (text);
 }
+
+GVariant *
+hw_cli_dict_add_bus (GVariant *dict, const char *bus)
+{
+  g_auto (GVariantDict) copy = G_VARIANT_DICT_INIT (dict);
+
+  g_variant_dict_insert (&copy, "bus", "s", bus);
+  return g_variant_ref_sink (g_variant_dict_end (&copy));
+}
+
+GVariant *
+hw_cli_ids_to_variant (const guint64 *ids, gsize n_ids)
+{
+  return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids, n_ids, sizeof *ids);
+}

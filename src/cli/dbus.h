@@ -32,5 +32,9 @@ GVariant *hw_cli_dbus_call (HwCli *cli,
 char *hw_cli_dbus_dup_text (GVariant *dict, const char *key);
 /* Returns: the `u` or `t` of @key in the `a{sv}` @dict; 0 if there is none. */
 guint64 hw_cli_dbus_get_number (GVariant *dict, const char *key);
+/* Returns: (transfer full): the `a{sv}` @dict with the further key `bus`. */
+GVariant *hw_cli_dict_add_bus (GVariant *dict, const char *bus);
+/* Returns: (transfer floating): @ids as an `at`. */
+GVariant *hw_cli_ids_to_variant (const guint64 *ids, gsize n_ids);
 
 G_END_DECLS

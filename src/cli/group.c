@@ -11,6 +11,7 @@
 #include "cli/dbus.h"
 #include "cli/group-options.h"
 #include "cli/printer.h"
+#include "cli/run/resume.h"
 
 #include <glib/gi18n.h>
 
@@ -20,7 +21,8 @@
 
 typedef struct
 {
-  HeadwayClient *client; /* borrowed, outlives self, as do the others */
+  HwCli *cli; /* borrowed, outlives self, as do the others */
+  HeadwayClient *client;
   const char *bus;
   const char *group;
   GArray *ids; /* of guint64, each once; empty for all */
@@ -102,10 +104,13 @@ get_obstacle (GVariant *group)
     { "reports", N_ ("jobs are waiting until the bus of --report-to accepts more reports") },
   };
   g_autofree char *blocked = hw_cli_dbus_dup_text (group, "blocked");
+  g_autofree char *name = hw_cli_dbus_dup_text (group, "name");
   gboolean is_paused;
 
   if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
     return _ ("paused");
+  if (g_str_equal (blocked, "no-worker") && g_str_equal (name, HW_RUN_GROUP))
+    return _ ("commands are waiting without a worker; to start them, run: headway run --resume");
   for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
     if (g_str_equal (blocked, causes[i][0]))
       return _ (causes[i][1]);
@@ -275,6 +280,28 @@ hw_cli_groups_sum (GVariant *groups, const char *name, const char *key)
         sum += hw_cli_dbus_get_number (group, key);
     }
   return sum;
+}
+
+char **
+hw_cli_list_job_buses (HeadwayClient *client, GError **error)
+{
+  g_autoptr (GVariant) buses = headway_client_list_buses (client, NULL, error);
+  g_autoptr (GStrvBuilder) names = g_strv_builder_new ();
+
+  for (gsize i = 0; buses != NULL && i < g_variant_n_children (buses); i++)
+    {
+      g_autoptr (GVariant) bus = g_variant_get_child_value (buses, i);
+      g_autofree char *name = hw_cli_dbus_dup_text (bus, "name");
+      g_autofree char *when_full = hw_cli_dbus_dup_text (bus, "when-full");
+      g_autoptr (GVariant) groups = g_str_equal (when_full, "refuse")
+                                      ? NULL
+                                      : headway_client_list_groups (client, name, NULL, NULL);
+
+      if (g_str_equal (when_full, "refuse") ||
+          (groups != NULL && g_variant_n_children (groups) > 0))
+        g_strv_builder_add (names, name);
+    }
+  return buses != NULL ? g_strv_builder_end (names) : NULL;
 }
 
 void
@@ -507,14 +534,24 @@ static int
 settle_failed (const Request *request, gboolean is_retry)
 {
   g_autoptr (GError) error = NULL;
-  guint64 count =
-    (is_retry ? headway_client_retry_failed
-              : headway_client_discard_failed) (request->client, request->bus, request->group,
-                                                (const guint64 *) (gpointer) request->ids->data,
-                                                request->ids->len, request->ids->len == 0, NULL,
-                                                &error);
+  const guint64 *ids = (const guint64 *) (gpointer) request->ids->data;
+  guint64 count = 0;
   int status;
 
+  if (!is_retry ||
+      hw_run_prepare_retry (request->cli, request->bus,
+                            request->ids->len > 0
+                              ? g_variant_new_parsed ("{'ids': <%@at>}",
+                                                      hw_cli_ids_to_variant (ids,
+                                                                             request->ids->len))
+                              : g_variant_new ("a{sv}", NULL),
+                            &error))
+    count = (is_retry ? headway_client_retry_failed
+                      : headway_client_discard_failed) (request->client, request->bus,
+                                                        request->group, ids, request->ids->len,
+                                                        request->ids->len == 0, NULL, &error);
+  if (error == NULL && is_retry)
+    hw_run_resume (request->cli, request->bus, &error);
   if (error != NULL)
     return hw_cli_fail (error);
   if (hw_cli_print_count (count, request->json) != HW_CLI_EXIT_OK)
@@ -545,6 +582,7 @@ run (HwCli *cli, gpointer user_data)
 
   request->bus = words[1];
   request->group = words[2];
+  request->cli = cli;
   request->client = hw_cli_get_client (cli);
   if ((g_str_equal (action, "create") || g_str_equal (action, "set")) && n_words >= 3)
     return configure_group (request, g_str_equal (action, "create"));

@@ -10,7 +10,7 @@
 
 #include <glib/gi18n.h>
 
-#define N_COLUMNS 8
+#define N_COLUMNS 9
 /* Of the topic and the data, so that the last column stays in sight. */
 #define CELL_WIDTH_MAX 24
 #define INDENT         "\n           "
@@ -22,15 +22,11 @@ hw_cli_jobs_add (GPtrArray *jobs, GVariant *list)
     g_ptr_array_add (jobs, g_variant_get_child_value (list, i));
 }
 
-GVariant *
-hw_cli_ids_to_variant (const guint64 *ids, gsize n_ids)
-{
-  return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids, n_ids, sizeof *ids);
-}
-
 void
 hw_cli_job_append_json (GString *out, GVariant *job)
 {
+  const char *bus;
+
   for (const HwField *at = hw_job_fields; at->key != NULL; at++)
     {
       g_autoptr (GVariant) value = g_variant_lookup_value (job, at->key, NULL);
@@ -51,6 +47,8 @@ hw_cli_job_append_json (GString *out, GVariant *job)
       else
         g_variant_print_string (value, out, FALSE);
     }
+  if (g_variant_lookup (job, "bus", "&s", &bus))
+    hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), bus, strlen (bus));
   g_string_append (out, "}\n");
 }
 
@@ -236,6 +234,7 @@ add_row (GPtrArray *cells, GVariant *job)
 {
   guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
   char *row[N_COLUMNS] = {
+    hw_cli_dbus_dup_text (job, "bus"),
     g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"))),
     hw_cli_dbus_dup_text (job, "group"),
     dup_state (job),
@@ -251,10 +250,11 @@ add_row (GPtrArray *cells, GVariant *job)
 }
 
 void
-hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, guint width)
+hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, gboolean has_bus, guint width)
 {
-  const char *const headings[N_COLUMNS] = { _ ("ID"),  _ ("GROUP"), _ ("STATE"), _ ("TRIES"),
-                                            _ ("AGE"), _ ("TOPIC"), _ ("DATA"),  _ ("NOTE") };
+  const char *const headings[N_COLUMNS] = { _ ("BUS"),   _ ("ID"),    _ ("GROUP"),
+                                            _ ("STATE"), _ ("TRIES"), _ ("AGE"),
+                                            _ ("TOPIC"), _ ("DATA"),  _ ("NOTE") };
   g_autoptr (GPtrArray) cells = g_ptr_array_new_with_free_func (g_free);
   guint widths[N_COLUMNS] = { 0 };
 
@@ -269,7 +269,7 @@ hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, guint width)
       g_autoptr (GString) line = g_string_new (NULL);
       g_autofree char *shown = NULL;
 
-      for (guint i = 0; i < N_COLUMNS; i++)
+      for (guint i = has_bus ? 0 : 1; i < N_COLUMNS; i++)
         g_string_append_printf (line, "%s%*s", (char *) cells->pdata[first + i],
                                 (int) (widths[i] + 2 - measure_text (cells->pdata[first + i])), "");
       shown = fit (g_strdup (g_strchomp (line->str)), width);

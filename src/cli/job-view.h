@@ -11,11 +11,9 @@ void hw_cli_job_append_json (GString *out, GVariant *job);
 /* Appends a line for each fact. */
 void hw_cli_job_append_details (GString *out, GVariant *job);
 /* Appends a heading and a line for each of @jobs. @width: where to cut the lines. */
-void hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, guint width);
+void hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, gboolean has_bus, guint width);
 
 /* Appends the jobs of the `aa{sv}` @list to @jobs, which frees them. */
 void hw_cli_jobs_add (GPtrArray *jobs, GVariant *list);
-/* Returns: (transfer floating): @ids as an `at`. */
-GVariant *hw_cli_ids_to_variant (const guint64 *ids, gsize n_ids);
 
 G_END_DECLS

@@ -6,6 +6,7 @@
 #include "cli/dbus.h"
 #include "cli/group.h"
 #include "cli/job-view.h"
+#include "cli/run/resume.h"
 
 #include <glib/gi18n.h>
 #include <stdio.h>
@@ -22,7 +23,7 @@
 
 typedef struct
 {
-  char **words; /* owned: the bus, then ids */
+  char **words; /* owned: the bus, then ids; empty for all buses */
   char *group;  /* owned, nullable, as are the next three */
   char **states;
   char **topics;
@@ -40,11 +41,17 @@ typedef struct
 /* Adds the selected jobs to @jobs. @extra: (transfer floating): an `a{sv}` that takes precedence.
  */
 static gboolean
-fetch (HwCli *cli, const Options *options, GVariant *extra, GPtrArray *jobs, GError **error)
+fetch (HwCli *cli,
+       const Options *options,
+       const char *bus,
+       GVariant *extra,
+       GPtrArray *jobs,
+       GError **error)
 {
   g_autoptr (GVariant) held = g_variant_ref_sink (extra);
   g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (options->selector);
   g_autoptr (GVariant) list = NULL;
+  g_autoptr (GError) cause = NULL;
   GVariantIter iter;
   const char *key;
   GVariant *value;
@@ -52,11 +59,19 @@ fetch (HwCli *cli, const Options *options, GVariant *extra, GPtrArray *jobs, GEr
   g_variant_iter_init (&iter, held);
   while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
     g_variant_dict_insert_value (&selector, key, value);
-  list = headway_client_list_jobs (hw_cli_get_client (cli), options->words[0],
-                                   g_variant_dict_end (&selector), NULL, error);
-  if (list != NULL)
-    hw_cli_jobs_add (jobs, list);
-  return list != NULL;
+  list = headway_client_list_jobs (hw_cli_get_client (cli), bus, g_variant_dict_end (&selector),
+                                   NULL, &cause);
+  for (gsize i = 0; list != NULL && i < g_variant_n_children (list); i++)
+    {
+      g_autoptr (GVariant) job = g_variant_get_child_value (list, i);
+
+      g_ptr_array_add (jobs, options->words[0] != NULL ? g_variant_ref (job)
+                                                       : hw_cli_dict_add_bus (job, bus));
+    }
+  if (list != NULL || (options->words[0] == NULL && hw_cli_is_unseen (cause)))
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&cause));
+  return FALSE;
 }
 
 static guint64
@@ -67,7 +82,7 @@ get_id (GPtrArray *jobs, guint index)
 
 /* Prints in batches, so that a long queue needs little memory. */
 static int
-print_all (HwCli *cli, const Options *options)
+print_all (HwCli *cli, const Options *options, const char *bus)
 {
   guint64 after_id = 0;
   guint n_ids = 0;
@@ -79,7 +94,7 @@ print_all (HwCli *cli, const Options *options)
       g_autoptr (GString) text = g_string_new (NULL);
       g_autoptr (GError) error = NULL;
 
-      if (!fetch (cli, options,
+      if (!fetch (cli, options, bus,
                   g_variant_new_parsed ("{'after': <%s>, 'limit': <%u>}", HW_CLI_NUMBER (after_id),
                                         JSON_BATCH),
                   jobs, &error))
@@ -114,14 +129,82 @@ is_narrowed (const Options *options)
          options->principal != NULL;
 }
 
-static void
-append_rest (GVariant *groups, const Options *options, guint n_shown, GString *text)
+/* What the table shows of one bus. */
+typedef struct
 {
-  guint64 n_jobs = 0;
-  static const char *const keys[] = { "waiting", "in-flight", "retrying", "failed" };
+  GPtrArray *jobs;  /* owned: the running ones first */
+  GVariant *groups; /* owned, nullable */
+  guint n_shown;
+} Part;
 
-  for (gsize i = 0; groups != NULL && !is_narrowed (options) && i < G_N_ELEMENTS (keys); i++)
-    n_jobs += hw_cli_groups_sum (groups, options->group, keys[i]);
+static void
+clear_part (gpointer data)
+{
+  Part *part = data;
+
+  g_ptr_array_unref (part->jobs);
+  g_clear_pointer (&part->groups, g_variant_unref);
+}
+
+static gboolean
+fetch_part (
+  HwCli *cli, const Options *options, const char *bus, guint limit, Part *part, GError **error)
+{
+  g_auto (GStrv) states = options->states != NULL
+                            ? hw_cli_split_lists (options->states)
+                            : g_strsplit ("running,waiting,retrying,failed", ",", -1);
+  g_autoptr (GPtrArray) others = g_ptr_array_new ();
+
+  *part = (Part){ g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref),
+                  headway_client_list_groups (hw_cli_get_client (cli), bus, NULL, NULL) };
+  for (char **state = states; *state != NULL; state++)
+    if (!g_str_equal (g_strstrip (*state), "running"))
+      g_ptr_array_add (others, *state);
+  if (others->len < g_strv_length (states) &&
+      !fetch (cli, options, bus,
+              g_variant_new_parsed ("{'states': <['running']>, 'limit': <%u>}", limit), part->jobs,
+              error))
+    return FALSE;
+  return part->jobs->len >= limit || (others->len == 0 && *states != NULL) ||
+         fetch (cli, options, bus,
+                g_variant_new_parsed ("{'states': <%@as>, 'limit': <%u>}",
+                                      g_variant_new_strv ((const char *const *) others->pdata,
+                                                          others->len),
+                                      limit),
+                part->jobs, error);
+}
+
+/* Gives each bus an equal share of the rows. Returns: whether jobs are left out. */
+static gboolean
+share_rows (GArray *parts, guint n_rows)
+{
+  for (gboolean has_more = TRUE; has_more;)
+    {
+      has_more = FALSE;
+      for (guint i = 0; i < parts->len; i++)
+        {
+          Part *part = &g_array_index (parts, Part, i);
+
+          if (part->n_shown == part->jobs->len)
+            continue;
+          if (n_rows-- == 0)
+            return TRUE;
+          part->n_shown++;
+          has_more = TRUE;
+        }
+    }
+  return FALSE;
+}
+
+static void
+append_rest (GArray *parts, const Options *options, guint n_shown, GString *text)
+{
+  static const char *const keys[] = { "waiting", "in-flight", "retrying", "failed" };
+  guint64 n_jobs = 0;
+
+  for (guint k = 0; k < parts->len && !is_narrowed (options); k++)
+    for (gsize i = 0; g_array_index (parts, Part, k).groups != NULL && i < G_N_ELEMENTS (keys); i++)
+      n_jobs += hw_cli_groups_sum (g_array_index (parts, Part, k).groups, options->group, keys[i]);
   if (n_jobs > n_shown)
     g_string_append_printf (text, _ ("… and %s more; --json lists all"),
                             HW_CLI_NUMBER (n_jobs - n_shown));
@@ -130,19 +213,26 @@ append_rest (GVariant *groups, const Options *options, guint n_shown, GString *t
   g_string_append_c (text, '\n');
 }
 
-static int
-print_table (HwCli *cli, const Options *options)
+static void
+append_obstacles (const Part *part, const Options *options, const char *bus, GString *text)
 {
-  g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+  g_autofree char *obstacles = hw_cli_groups_dup_obstacles (part->groups, options->group);
+
+  if (obstacles != NULL && options->words[0] == NULL)
+    g_string_append_printf (text, _ ("bus \"%s\", "), bus);
+  if (obstacles == NULL && part->jobs->len > 0)
+    obstacles = hw_cli_groups_dup_missing (bus, part->jobs->pdata[0]);
+  if (obstacles != NULL)
+    g_string_append_printf (text, "%s\n", obstacles);
+}
+
+static int
+print_table (HwCli *cli, const Options *options, char **buses)
+{
+  g_autoptr (GArray) parts = g_array_new (FALSE, TRUE, sizeof (Part));
+  g_autoptr (GPtrArray) jobs = g_ptr_array_new ();
   g_autoptr (GString) text = g_string_new (NULL);
   g_autoptr (GError) error = NULL;
-  g_auto (GStrv) states = options->states != NULL
-                            ? hw_cli_split_lists (options->states)
-                            : g_strsplit ("running,waiting,retrying,failed", ",", -1);
-  g_autoptr (GPtrArray) others = g_ptr_array_new ();
-  g_autoptr (GVariant) groups =
-               headway_client_list_groups (hw_cli_get_client (cli), options->words[0], NULL, NULL);
-  g_autofree char *obstacles = hw_cli_groups_dup_obstacles (groups, options->group);
   struct winsize size = { 0 };
   gboolean has_more;
   guint n_rows;
@@ -151,31 +241,20 @@ print_table (HwCli *cli, const Options *options)
       size.ws_col == 0)
     size = (struct winsize){ DEFAULT_ROWS, DEFAULT_COLUMNS };
   n_rows = (guint) size.ws_row - OTHER_ROWS;
-  for (char **state = states; *state != NULL; state++)
-    if (!g_str_equal (g_strstrip (*state), "running"))
-      g_ptr_array_add (others, *state);
-  if (others->len < g_strv_length (states))
-    fetch (cli, options,
-           g_variant_new_parsed ("{'states': <['running']>, 'limit': <%u>}", n_rows + 1), jobs,
-           &error);
-  if (error == NULL && jobs->len <= n_rows && (others->len > 0 || *states == NULL))
-    fetch (cli, options,
-           g_variant_new_parsed ("{'states': <%@as>, 'limit': <%u>}",
-                                 g_variant_new_strv ((const char *const *) others->pdata,
-                                                     others->len),
-                                 n_rows + 1),
-           jobs, &error);
-  if (error != NULL)
-    return hw_cli_fail (error);
-  has_more = jobs->len > n_rows;
-  g_ptr_array_set_size (jobs, (int) MIN (jobs->len, n_rows));
-  hw_cli_jobs_append_table (text, jobs, size.ws_col);
+  g_array_set_clear_func (parts, clear_part);
+  for (guint i = 0; buses[i] != NULL; i++)
+    if (!fetch_part (cli, options, buses[i], n_rows + 1,
+                     &g_array_index (g_array_set_size (parts, i + 1), Part, i), &error))
+      return hw_cli_fail (error);
+  has_more = share_rows (parts, n_rows);
+  for (guint i = 0; i < parts->len; i++)
+    for (guint k = 0; k < g_array_index (parts, Part, i).n_shown; k++)
+      g_ptr_array_add (jobs, g_array_index (parts, Part, i).jobs->pdata[k]);
+  hw_cli_jobs_append_table (text, jobs, options->words[0] == NULL, size.ws_col);
   if (has_more)
-    append_rest (groups, options, n_rows, text);
-  if (obstacles == NULL && jobs->len > 0)
-    obstacles = hw_cli_groups_dup_missing (options->words[0], jobs->pdata[0]);
-  if (obstacles != NULL)
-    g_string_append_printf (text, "%s\n", obstacles);
+    append_rest (parts, options, n_rows, text);
+  for (guint i = 0; i < parts->len; i++)
+    append_obstacles (&g_array_index (parts, Part, i), options, buses[i], text);
   return hw_cli_print (text->str, text->len);
 }
 
@@ -183,9 +262,19 @@ static int
 list (HwCli *cli, gpointer user_data)
 {
   const Options *options = user_data;
+  g_autoptr (GError) error = NULL;
+  g_auto (GStrv) buses = options->words[0] != NULL
+                           ? g_strdupv ((char *[]){ options->words[0], NULL })
+                           : hw_cli_list_job_buses (hw_cli_get_client (cli), &error);
+  int status = HW_CLI_EXIT_OK;
 
-  return options->json || options->ids->len > 0 ? print_all (cli, options)
-                                                : print_table (cli, options);
+  if (buses == NULL)
+    return hw_cli_fail (error);
+  if (!options->json && options->ids->len == 0)
+    return print_table (cli, options, buses);
+  for (char **bus = buses; *bus != NULL && status == HW_CLI_EXIT_OK; bus++)
+    status = print_all (cli, options, *bus);
+  return status;
 }
 
 /* --- Changing -------------------------------------------------------------------------------- */
@@ -194,10 +283,15 @@ static int
 change (HwCli *cli, const Options *options, gboolean is_retry)
 {
   g_autoptr (GError) error = NULL;
-  guint64 count =
-    (is_retry ? headway_client_retry_jobs
-              : headway_client_cancel_jobs) (hw_cli_get_client (cli), options->words[0],
-                                             options->selector, NULL, &error);
+  const char *bus = options->words[0];
+  guint64 count = 0;
+
+  if (!is_retry || hw_run_prepare_retry (cli, bus, options->selector, &error))
+    count = (is_retry ? headway_client_retry_jobs
+                      : headway_client_cancel_jobs) (hw_cli_get_client (cli), bus,
+                                                     options->selector, NULL, &error);
+  if (error == NULL && is_retry)
+    hw_run_resume (cli, bus, &error);
 
   if (error != NULL)
     return hw_cli_fail (error);
@@ -235,7 +329,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (NULL);
   g_auto (GStrv) states = hw_cli_split_lists (options->states);
 
-  if (!hw_cli_parse_ids (options->words + 1, options->ids, error))
+  if (options->words[0] != NULL && !hw_cli_parse_ids (options->words + 1, options->ids, error))
     return FALSE;
   for (char **state = states; state != NULL && *state != NULL; state++)
     if (!g_strv_contains (hw_job_status_names, g_strstrip (*state)))
@@ -274,8 +368,14 @@ run (HwCli *cli,
 {
   g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
   Options options = { .ids = ids, .is_list = func == list };
-  const HwCliSyntax syntax = { name, "BUS [ID...]", summary,       description,
-                               1,    G_MAXUINT,     check_options, &options };
+  const HwCliSyntax syntax = { name,
+                               options.is_list ? "[BUS [ID...]]" : "BUS [ID...]",
+                               summary,
+                               description,
+                               options.is_list ? 0 : 1,
+                               G_MAXUINT,
+                               check_options,
+                               &options };
   const GOptionEntry entries[] = {
     { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),
       N_ ("GROUP") },
@@ -301,7 +401,8 @@ hw_cli_jobs (HwCli *cli, char **argv)
 {
   return run (
     cli, argv, "jobs",
-    _ ("List the unfinished and failed jobs of a bus, or show everything about some jobs."),
+    _ ("List the unfinished and failed jobs of one bus or of all, or show everything about some "
+       "jobs."),
     _ ("The table has the running jobs first and fits on the screen. --json prints all jobs, one "
        "per line."),
     list);

@@ -23,6 +23,8 @@ static const Command commands[] = {
   { "sub", N_ ("Print events as they are published"), hw_cli_sub },
   { "log", N_ ("Print stored events"), hw_cli_log },
   { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
+  { "run", N_ ("Queue a command, or run one for each line of input"), hw_cli_queue_command },
+  { "output", N_ ("Print the output of a queued command"), hw_cli_print_output },
   { "work", N_ ("Run a command for each job of a queue"), hw_cli_work },
   { "jobs", N_ ("List jobs, or show one in detail"), hw_cli_jobs },
   { "wait", N_ ("Wait until jobs are finished"), hw_cli_wait },
@@ -113,33 +115,49 @@ is_similar (const char *a, const char *b, guint n_edits)
                          (a[0] == b[1] && a[1] == b[0] && is_similar (a + 2, b + 2, n_edits - 1)));
 }
 
-/* Returns: (nullable). */
-static const char *
-suggest_command (const char *name)
+static void
+say_meant (const char *command)
 {
-  static const char *const synonyms[][2] = {
-    { "list", "buses" }, { "ls", "buses" },    { "status", "info" }, { "delete", "close" },
-    { "rm", "close" },   { "publish", "pub" }, { "send", "pub" },    { "subscribe", "sub" },
-  };
-
-  for (gsize i = 0; i < G_N_ELEMENTS (synonyms); i++)
-    if (g_str_equal (synonyms[i][0], name))
-      return synonyms[i][1];
-  for (guint n_edits = 0; n_edits <= MIN (strlen (name) / 3, 2); n_edits++)
-    for (gsize i = 0; i < G_N_ELEMENTS (commands); i++)
-      if (is_similar (name, commands[i].name, n_edits))
-        return commands[i].name;
-  return NULL;
+  hw_cli_say (_ ("did you mean \"headway %s\"?"), command);
 }
 
 static int
 refuse_command (const char *name)
 {
-  const char *suggestion = suggest_command (name);
+  static const char *const synonyms[][2] = {
+    { "add", "run" },
+    { "queue", "run" },
+    { "kill", "cancel" },
+    { "pause", "group pause" },
+    { "resume", "group resume" },
+    { "list", "jobs" },
+    { "list", "buses" },
+    { "ls", "jobs" },
+    { "ls", "buses" },
+    { "status", "jobs" },
+    { "status", "info" },
+    { "delete", "close" },
+    { "rm", "close" },
+    { "publish", "pub" },
+    { "send", "pub" },
+    { "subscribe", "sub" },
+  };
+  gboolean is_found = FALSE;
 
   hw_cli_say (_ ("unknown command \"%s\"; see \"headway --help\""), name);
-  if (suggestion != NULL)
-    hw_cli_say (_ ("did you mean \"headway %s\"?"), suggestion);
+  for (gsize i = 0; i < G_N_ELEMENTS (synonyms); i++)
+    if (g_str_equal (synonyms[i][0], name))
+      {
+        say_meant (synonyms[i][1]);
+        is_found = TRUE;
+      }
+  for (guint n_edits = 0; n_edits <= MIN (strlen (name) / 3, 2); n_edits++)
+    for (gsize i = 0; i < G_N_ELEMENTS (commands) && !is_found; i++)
+      {
+        is_found = is_similar (name, commands[i].name, n_edits);
+        if (is_found)
+          say_meant (commands[i].name);
+      }
   return HW_CLI_EXIT_USAGE;
 }
 

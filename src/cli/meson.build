@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # The command headway: one file a command. It talks to the daemon through libheadway.
 subdir('bridge')
-cli_lib = static_library('headway-cli', bridge_sources, files(
+subdir('run')
+cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'access.c',
     'backup.c',
     'buses.c',
@@ -25,6 +26,7 @@ cli_lib = static_library('headway-cli', bridge_sources, files(
     'open.c',
     'output.c',
     'printer.c',
+    'progress-bar.c',
     'pub.c',
     'reader.c',
     'scheduled.c',

@@ -9,6 +9,7 @@
 #include "cli/group.h"
 #include "cli/job-view.h"
 #include "cli/printer.h"
+#include "cli/progress-bar.h"
 
 #include <glib/gi18n.h>
 #include <unistd.h>
@@ -16,7 +17,6 @@
 /* Results are printed after each step, and only those of one step are in memory. */
 #define IDS_PER_STEP 256
 #define REDRAW_MS    500
-#define BAR_CELLS    20
 
 typedef struct
 {
@@ -30,7 +30,7 @@ typedef struct
   GVariant *groups; /* borrowed, nullable: their counters at the start of a wait without ids */
   gsize n_ids;
   gsize n_passed; /* ids of earlier steps */
-  gboolean has_bar;
+  HwCliBar bar;
   gboolean has_given_up;
   int status;
 } Wait;
@@ -79,15 +79,11 @@ has_state (GVariant *job, const char *state)
 static void
 draw_bar (Wait *self, guint64 n_finished, guint64 n_running, guint64 n_waiting)
 {
-  guint64 n_full = BAR_CELLS * n_finished / MAX (n_finished + n_running + n_waiting, 1);
   g_autofree char *counts =
     g_strdup_printf (_ ("%s finished, %s running, %s waiting"), HW_CLI_NUMBER (n_finished),
                      HW_CLI_NUMBER (n_running), HW_CLI_NUMBER (n_waiting));
-  char bar[BAR_CELLS + 1] = "";
 
-  memset (bar, '#', n_full);
-  g_printerr ("\r[%-*s] %s\033[K", BAR_CELLS, bar, counts);
-  self->has_bar = TRUE;
+  hw_cli_bar_draw (&self->bar, n_finished, n_finished + n_running + n_waiting, counts);
 }
 
 /* How much a counter has grown since the start. */
@@ -105,7 +101,7 @@ say_once (Wait *self, const char *text)
 {
   if (text == NULL || strstr (self->obstacles->str, text) != NULL)
     return;
-  g_printerr ("%s", self->has_bar ? "\r\033[K" : "");
+  hw_cli_bar_clear (&self->bar);
   hw_cli_say ("%s", text);
   g_string_append (self->obstacles, text);
 }
@@ -160,7 +156,7 @@ static GVariant *
 await (Wait *self, const guint64 *ids, gsize n_ids)
 {
   g_autoptr (GVariant) selector = create_selector (self, ids, n_ids, NULL);
-  gboolean shows_bar = isatty (STDERR_FILENO) && g_strcmp0 (g_getenv ("TERM"), "dumb") != 0;
+  gboolean shows_bar = hw_cli_bar_is_wanted ();
 
   for (;;)
     {
@@ -178,8 +174,7 @@ await (Wait *self, const guint64 *ids, gsize n_ids)
           show_progress (self, ids, n_ids);
           continue;
         }
-      if (self->has_bar)
-        g_printerr ("\r\033[K");
+      hw_cli_bar_clear (&self->bar);
       self->has_given_up = error != NULL;
       if (error != NULL)
         self->status = hw_cli_fail (error);

@@ -26,9 +26,6 @@
  * more. */
 #define ABANDONED_MIN 4
 
-/* Linux allows 32 pages for one argument, with its NUL. */
-#define ARGUMENT_BYTES_MAX (128 * 1024 - 1)
-
 /* How long the last results may wait for a headwayd that is away, normally and after the second
  * signal. headwayd delivers those jobs again. */
 #define FLUSH_MS        30000
@@ -283,10 +280,10 @@ pass_as_argument (Work *self, HeadwayJob *job, GString *input)
   g_autofree char *failure = NULL;
 
   g_string_truncate (input, input->len - 1);
-  if (input->len > ARGUMENT_BYTES_MAX || strlen (input->str) < input->len)
+  if (input->len > HW_CLI_ARGUMENT_BYTES_MAX || strlen (input->str) < input->len)
     {
       failure = g_strdup_printf (_ ("an argument can have at most %d bytes, and no NUL"),
-                                 ARGUMENT_BYTES_MAX);
+                                 HW_CLI_ARGUMENT_BYTES_MAX);
       report_failure (self, job, &(HwCliChildResult){ EX_DATAERR, .failure = failure });
       return NULL;
     }

@@ -86,6 +86,8 @@ SUMMARY = [
     Figure('The same, median time of `delay().get()`', 'celery-get', 'p50_us', 'µs', 'headway', ['celery']),
     Figure('Celery on Headway, the wait of a quiet tenant behind 10 000 tasks', 'celery-quiet', 'wait_s', 's', 'headway', ['celery'],
            rounds=1),
+    Figure('`headway run --each`, 2000 jobs of `true`, two at a time', 'run-batch', *JOBS, 'headway', ['parallel', 'xargs']),
+    Figure('Time until `headway run -- true` returns', 'run-one', 'queue_ms', 'ms', 'headway'),
     *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', [f'pgbench-{n}'])
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
     Figure('Cluster jobs, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', ['pg-boss', 'graphile-worker']),

@@ -11,6 +11,7 @@ import subprocess
 from collections.abc import Callable
 
 import celery_jobs
+import commands
 import cluster
 import cluster_jobs
 import durable
@@ -350,6 +351,15 @@ def celery_rows():
               repetitions=1)
 
 
+def command_rows():
+    yield Row('run-batch', '2000 jobs of `true`, two at a time',
+              {name: lambda scale, name=name: commands.batch(scale, name) for name in ('headway', *commands.PEERS)}, ('jobs_per_s',),
+              [Goal('`headway run --each` vs. GNU parallel', ratio('jobs_per_s', 'headway', 'parallel'), '>= 2'),
+               Goal('`headway run --each` vs. xargs', ratio('jobs_per_s', 'headway', 'xargs'), '>= 0.5')])
+    yield Row('run-one', '`headway run -- true` on an idle queue', {'headway': commands.single}, ('queue_ms',),
+              [Goal('Time until `headway run -- true` returns', lambda of: of('headway', 'queue_ms'), '<= 30', 'ms')])
+
+
 def library_rows():
     for transport, name in library_jobs.TRANSPORTS.items():
         yield Row(f'library-jobs-{transport}', f'a Python worker on libheadway that does nothing, over {name}; a plain loop in Python',
@@ -458,6 +468,7 @@ def growth_rows():
 def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
             *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *node_rows(), *python_rows(), *celery_rows(),
+            *command_rows(),
             *library_rows(), *cluster_job_rows(), *growth_rows()]
 
 

@@ -23,12 +23,13 @@ LABELS = {
     'pgbench': 'pgbench {PostgreSQL}', 'pg-boss': 'pg-boss {pg-boss}', 'graphile-worker': 'Graphile Worker {graphile-worker}',
     'bullmq-redis': 'BullMQ {bullmq} on Redis {redis}', 'bullmq-valkey': 'BullMQ {bullmq} on Valkey {valkey}',
     'celery': 'Celery {celery} on {broker}', 'celery-light': 'Celery {celery} on {broker}', 'plain': 'plain loop in Python {Python}',
+    'parallel': 'GNU parallel {parallel}', 'xargs': 'xargs {xargs}',
 }
 
 
 def ask(*command: str) -> str:
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20, check=False)
-    if not (found := re.search(r'\d+(\.\d+)+', done.stdout + done.stderr)):
+    if not (found := re.search(r'\d+(\.\d+)+|\b\d{8}\b', done.stdout + done.stderr)):
         raise Failed(f'{command[0]} does not print its version')
     return found[0]
 
@@ -63,6 +64,8 @@ def installed() -> dict[str, str]:
         'nchan': of_nchan,
         'PostgreSQL': lambda: ask(os.path.join(servers.PROGRAMS, 'postgres'), '--version'),
         'dbus-daemon': lambda: ask(program('dbus-daemon'), '--version'),
+        'parallel': lambda: ask(program('parallel'), '--version'),
+        'xargs': lambda: ask(program('xargs'), '--version'),
         'Node.js': lambda: ask(program('node'), '--version'),
         'Python': lambda: '.'.join(map(str, sys.version_info[:3])),
         'GLib': of_glib,

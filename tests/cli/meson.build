@@ -40,3 +40,18 @@ foreach script : ['fair', 'handle', 'sub']
     timeout: 300,
   )
 endforeach
+
+# name: its classes, suite
+foreach name, parts : {
+  'run': [['Command', 'CommandOverHttp', 'Files', 'Batch', 'Crashes'], 'integration'],
+  'run-long': [['Files', 'Crashes', 'Memory'], 'long'],
+}
+  test('cli-' + name, python,
+    args: [files('test-cli-run.py'), parts[0]],
+    env: parts[1] == 'long' ? long_cli_env : test_env,
+    depends: [headway_exe, headwayd_exe, http_module],
+    suite: parts[1],
+    protocol: 'tap',
+    timeout: parts[1] == 'long' ? 3600 : 300,
+  )
+endforeach

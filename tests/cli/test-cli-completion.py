@@ -29,6 +29,11 @@ CASES = [
     ("headway group list ne", "news"),
     ("headway work news th", "thumbnails"),
     ("headway group retry news th", "thumbnails"),
+    ("headway outp", "output"),
+    ("headway output ne", "news"),
+    ("headway run --eac", "--each"),
+    ("headway run -j 2 dbus-daem", "dbus-daemon"),
+    ("headway run --each -- dbus-daem", "dbus-daemon"),
     ("headway work news g -- dbus-daem", "dbus-daemon"),
 ]
 

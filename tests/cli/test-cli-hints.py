@@ -43,7 +43,8 @@ class Hints(Case):
 
     def test_commands(self):
         for typed, meant in (("wrok", "work"), ("schedule", "scheduled"), ("Pub", "pub"), ("groups", "group"), ("logs", "log"),
-                             ("list", "buses"), ("status", "info"), ("delete", "close")):
+                             ("list", "buses"), ("status", "info"), ("delete", "close"), ("add", "run"), ("queue", "run"),
+                             ("kill", "cancel"), ("pause", "group pause"), ("status", "jobs"), ("list", "jobs")):
             self.assertIn(f'did you mean "headway {meant}"?', self.run_headway(typed, status=2)[1])
         self.assertNotIn("did you mean", self.run_headway("frobnicate", status=2)[1])
 

@@ -126,6 +126,24 @@ class SessionTest(container.Case):
         self.wait_for("test -e /home/alice/found")
         self.user("headway work late g --uninstall")
 
+    def test_6_queued_commands_run_in_a_unit_until_the_logout(self):
+        self.user("""mkdir queue; cd queue
+            test "$(headway run --wait sh -c 'echo $0; cat /proc/self/cgroup' '$HOME' | grep -c 'HOME\\|/headway-run-run-.*service')" -ge 2
+            headway run -- sh -c 'echo first >> starts; sleep 600'; headway run -- sh -c 'echo second >> starts'""")
+        self.wait_for("test -s /home/alice/queue/starts")
+        self.assertEqual(self.user("systemctl --user show --value --property=OOMPolicy 'headway-run-*'"), "continue\n")
+        self.log_out()
+        self.wait_logged_out()
+        self.log_in()
+        self.assertRegex(self.user("headway jobs run"), r"(?s)failed.*interrupted by a logout.*headway run --resume")
+        self.assertEqual(self.user("headway run --resume; headway wait run 3; cat queue/starts"), "first\nsecond\n")
+        self.wait_for("test -z \"$(XDG_RUNTIME_DIR=/run/user/1000 systemctl --user list-units --all --quiet 'headway-run-*')\"", "alice")
+        self.user("headway run -- sh -c 'echo third >> queue/starts; sleep 600'; headway run -- sh -c 'echo fourth >> queue/starts'")
+        self.wait_for("grep third /home/alice/queue/starts")
+        self.user("systemctl --user kill --signal=KILL 'headway-run-*'")
+        self.wait_for("export XDG_RUNTIME_DIR=/run/user/1000; headway run --resume; grep fourth ~/queue/starts", "alice")
+        self.assertIn("interrupted", self.user("headway jobs run 4"))
+
     def test_7_a_reminder_survives_a_reboot(self):
         self.user("headway pub reminders tea 1 --in=1h --key=tea")
         self.machine.reboot()

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/run/expiry.h"
+
+#include "cli/dbus.h"
+#include "cli/run/queue.h"
+
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+#include <utime.h>
+
+#define KEEP_SECONDS  (7 * 24 * 3600)
+#define ROWS_PER_CALL 1024
+
+/* Whether @name in @folder, or else @folder itself, has not changed for @seconds. */
+static gboolean
+is_older (const char *folder, const char *name, gint64 seconds)
+{
+  g_autofree char *path = g_build_filename (folder, name, NULL);
+  GStatBuf status;
+
+  return (g_stat (path, &status) == 0 || g_stat (folder, &status) == 0) &&
+         g_get_real_time () / G_USEC_PER_SEC - status.st_mtime >= seconds;
+}
+
+/* Discards the dead letters of @record if @discards. Returns: whether all its jobs are finished. */
+static gboolean
+visit_jobs (HwRunQueue *queue, const char *record, gboolean discards)
+{
+  for (guint64 offset = 0;; offset += ROWS_PER_CALL * sizeof (HwRunRow))
+    {
+      HwRunRow rows[ROWS_PER_CALL];
+      guint64 ids[ROWS_PER_CALL];
+      g_autoptr (GError) error = NULL;
+      g_autoptr (GVariant) unfinished = NULL;
+      gssize n_bytes = hw_run_record_read (record, "jobs", offset, rows, sizeof rows, &error);
+      gsize n_ids = 0;
+
+      for (; (gssize) ((n_ids + 1) * sizeof *rows) <= n_bytes && rows[n_ids].id != 0; n_ids++)
+        ids[n_ids] = rows[n_ids].id;
+      if (n_ids == 0)
+        return error == NULL || error->code == G_FILE_ERROR_NOENT;
+      if (discards)
+        headway_client_discard_failed (queue->client, queue->name, HW_RUN_GROUP, ids, n_ids, FALSE,
+                                       NULL, &error);
+      if (error == NULL)
+        unfinished = headway_client_list_jobs (
+          queue->client, queue->name,
+          g_variant_new_parsed (
+            "{'ids': <%@at>, 'group': <%s>, 'states': <['waiting', 'running', 'retrying']>}",
+            hw_cli_ids_to_variant (ids, n_ids), HW_RUN_GROUP),
+          NULL, NULL);
+      if (unfinished == NULL || g_variant_n_children (unfinished) > 0)
+        return FALSE;
+    }
+}
+
+/* @queue: (nullable): NULL if the bus is closed. */
+static void
+expire_record (HwRunQueue *queue, const char *record)
+{
+  int lock = hw_run_record_open (record, "command", O_RDWR, NULL);
+
+  if ((lock < 0 || flock (lock, LOCK_EX | LOCK_NB) == 0) &&
+      (queue == NULL || (visit_jobs (queue, record, FALSE) && visit_jobs (queue, record, TRUE))))
+    hw_run_remove_folder (record);
+  if (lock >= 0)
+    close (lock);
+}
+
+static void
+expire_folder (HwCli *cli, const char *folder)
+{
+  g_autofree char *name = hw_run_dup_name_of_folder (folder);
+  HwRunQueue queue = { cli, hw_cli_get_client (cli), name, (char *) folder };
+  gboolean is_closed = hw_run_queue_is_closed (&queue);
+  gboolean is_obsolete = is_closed && is_older (folder, NULL, KEEP_SECONDS);
+  g_autoptr (GDir) records = g_dir_open (folder, 0, NULL);
+
+  for (const char *entry; records != NULL && (entry = g_dir_read_name (records)) != NULL;)
+    {
+      g_autofree char *record = g_build_filename (folder, entry, NULL);
+
+      if (strlen (entry) != HW_RUN_REFERENCE_LENGTH)
+        continue;
+      if (is_older (record, "jobs", KEEP_SECONDS))
+        expire_record (is_closed ? NULL : &queue, record);
+      is_obsolete = is_obsolete && !g_file_test (record, G_FILE_TEST_EXISTS);
+    }
+  if (is_obsolete)
+    hw_run_remove_folder (folder);
+}
+
+void
+hw_run_expire_records (HwCli *cli)
+{
+  g_autofree char *root = hw_run_dup_root (NULL);
+  g_autofree char *stamp = root != NULL ? g_build_filename (root, "version", NULL) : NULL;
+  g_autoptr (GPtrArray) folders = NULL;
+
+  if (root == NULL || !is_older (root, "version", HW_RUN_EXPIRY_PERIOD_SECONDS))
+    return;
+  (void) utime (stamp, NULL);
+  folders = hw_run_list_folders (NULL);
+  for (guint i = 0; folders != NULL && i < folders->len; i++)
+    expire_folder (cli, folders->pdata[i]);
+}

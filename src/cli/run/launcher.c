@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/run/launcher.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <gio/gunixfdlist.h>
+#include <glib/gi18n.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define RESTARTS_MAX 10
+
+/* @environment: (transfer full). Returns: (transfer full): with the variables that make the worker
+ * find the same headwayd and the same files. */
+static char **
+add_addresses (HwRunQueue *queue, char **environment)
+{
+  const char *address =
+    queue->cli->http_url != NULL ? queue->cli->http_url : queue->cli->bus_address;
+
+  environment =
+    g_environ_setenv (environment, "HEADWAY_ADDRESS", address != NULL ? address : "session", TRUE);
+  return g_environ_setenv (environment, "XDG_STATE_HOME", g_get_user_state_dir (), TRUE);
+}
+
+/* --- As a transient unit --------------------------------------------------------------------- */
+
+/* Unlike the session bus, this socket exists wherever there is a user manager. Returns: (transfer
+ * full) (nullable). */
+static GDBusConnection *
+connect_to_manager (void)
+{
+  const char *variable = g_getenv ("XDG_RUNTIME_DIR");
+  g_autofree char *path = variable != NULL && *variable != '\0'
+                            ? g_build_filename (variable, "systemd", "private", NULL)
+                            : g_strdup_printf ("/run/user/%u/systemd/private", (guint) geteuid ());
+  g_autofree char *escaped = g_dbus_address_escape_value (path);
+  g_autofree char *address = g_strconcat ("unix:path=", escaped, NULL);
+
+  return g_dbus_connection_new_for_address_sync (address,
+                                                 G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT,
+                                                 NULL, NULL, NULL);
+}
+
+static gboolean
+is_text (char **strings)
+{
+  g_autofree char *all = g_strjoinv (" ", strings);
+
+  return g_utf8_validate (all, -1, NULL);
+}
+
+/* Returns: (transfer floating) (nullable): the arguments of StartTransientUnit(), or NULL if D-Bus
+ * cannot carry them. The properties have the same reasons as in user-unit.c. */
+static GVariant *
+describe_unit (HwRunQueue *queue, char **command)
+{
+  /* Anything that can talk to the manager can read the environment of a unit. */
+  static const char *const names[] = {
+    "DBUS_SESSION_BUS_ADDRESS", "LANG", "LANGUAGE", "LC_ALL", "LC_MESSAGES", "LD_LIBRARY_PATH"
+  };
+  g_auto (GStrv) environment = add_addresses (queue, NULL);
+  g_autofree char *name =
+    g_strdup_printf ("headway-run-%s-%08x.service", queue->name, g_random_int ());
+  g_autofree char *description =
+    g_strdup_printf ("Headway worker for the commands of queue %s", queue->name);
+
+  for (gsize i = 0; i < G_N_ELEMENTS (names); i++)
+    if (g_getenv (names[i]) != NULL)
+      environment = g_environ_setenv (environment, names[i], g_getenv (names[i]), TRUE);
+  if (!is_text (environment) || !is_text (command))
+    return NULL;
+  return g_variant_new_parsed (
+    "(%s, 'fail', [('Description', <%s>), ('ExecStartEx', <[(%s, %^as, ['no-env-expand'])]>), "
+    "('Environment', <%^as>), ('StandardInputFileDescriptor', <@h 0>), "
+    "('After', <['dbus.socket', 'dbus.service', 'headwayd.service']>), "
+    "('SyslogIdentifier', <'headway'>), ('OOMPolicy', <'continue'>), ('KillMode', <'mixed'>), "
+    "('CollectMode', <'inactive-or-failed'>)], @a(sa(sv)) [])",
+    g_strdelimit (name, "~", '_'), description, command[0], command, environment);
+}
+
+/* Returns: FALSE without an error if it is certain that no unit was started. */
+static gboolean
+start_unit (HwRunQueue *queue, char **command, int lock, GError **error)
+{
+  g_autoptr (GDBusConnection) manager = connect_to_manager ();
+  g_autoptr (GUnixFDList) fds = g_unix_fd_list_new ();
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GVariant) reply = NULL;
+  GVariant *unit = manager != NULL && g_unix_fd_list_append (fds, lock, NULL) == 0
+                     ? describe_unit (queue, command)
+                     : NULL;
+
+  if (unit == NULL)
+    return FALSE;
+  reply = g_dbus_connection_call_with_unix_fd_list_sync (manager, NULL, "/org/freedesktop/systemd1",
+                                                         "org.freedesktop.systemd1.Manager",
+                                                         "StartTransientUnit", unit, NULL,
+                                                         G_DBUS_CALL_FLAGS_NONE, -1, fds, NULL,
+                                                         NULL, &cause);
+  g_dbus_connection_close_sync (manager, NULL, NULL);
+  if (reply == NULL && !g_dbus_error_is_remote_error (cause))
+    g_propagate_error (error, g_steal_pointer (&cause));
+  return reply != NULL;
+}
+
+/* --- As a detached process ------------------------------------------------------------------- */
+
+/* Commands would inherit the signals that nohup or a shell has set aside for the first caller. */
+static void
+detach (gpointer user_data)
+{
+  sigset_t none;
+
+  setsid ();
+  for (int number = 1; number < NSIG; number++)
+    (void) signal (number, SIG_DFL);
+  sigemptyset (&none);
+  sigprocmask (SIG_SETMASK, &none, NULL);
+}
+
+static gboolean
+start_process (HwRunQueue *queue, char **command, int lock, GError **error)
+{
+  g_auto (GStrv) environment = add_addresses (queue, g_get_environ ());
+  int log = hw_run_record_open (queue->folder, "worker.log",
+                                O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, error);
+  gboolean has_started =
+    log >= 0 && g_spawn_async_with_fds ("/", command, environment, G_SPAWN_STDOUT_TO_DEV_NULL,
+                                        detach, NULL, NULL, lock, -1, log, error);
+
+  if (log >= 0)
+    close (log);
+  return has_started;
+}
+
+/* --- Either ---------------------------------------------------------------------------------- */
+
+static gboolean
+start (HwRunQueue *queue, int lock, GError **error)
+{
+  g_autofree char *program = g_file_read_link ("/proc/self/exe", error);
+  g_autofree char *option = g_strconcat ("--queue=", queue->name, NULL);
+  char *command[] = { program, (char *) "run", (char *) "--worker", option, NULL };
+  g_autoptr (GError) cause = NULL;
+
+  if (program == NULL)
+    return FALSE;
+  /* An upgrade has replaced the program. */
+  if (g_str_has_suffix (program, " (deleted)"))
+    *strrchr (program, ' ') = '\0';
+  if (start_unit (queue, command, lock, &cause) ||
+      (cause == NULL && start_process (queue, command, lock, &cause)))
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&cause));
+  return FALSE;
+}
+
+/* Returns: 1 if it has started a worker, 0 if there was one, or -1. */
+static int
+launch (HwRunQueue *queue, GError **error)
+{
+  int lock = hw_run_record_open (queue->folder, "worker.lock", O_RDWR | O_CREAT, error);
+  int outcome = -1;
+
+  if (lock >= 0 && flock (lock, LOCK_EX | LOCK_NB) == 0)
+    outcome = start (queue, lock, error) ? 1 : -1;
+  else if (lock >= 0 && (errno == EWOULDBLOCK || hw_run_set_file_error (queue->folder, error)))
+    outcome = 0;
+  if (lock >= 0)
+    close (lock);
+  if (outcome < 0)
+    g_prefix_error (error, _ ("the jobs are queued, but no worker can be started for them: "));
+  return outcome;
+}
+
+gboolean
+hw_run_launch_worker (HwRunQueue *queue, GError **error)
+{
+  return launch (queue, error) >= 0;
+}
+
+gboolean
+hw_run_supervise_worker (HwRunQueue *queue, GError **error)
+{
+  g_autoptr (GVariant) group =
+               headway_client_describe_group (queue->client, queue->name, HW_RUN_GROUP, NULL, NULL);
+  gboolean was_paused = queue->is_paused;
+  /* A worker exits at once if headwayd is away. */
+  int outcome = group != NULL ? launch (queue, error) : 0;
+
+  if (group != NULL && g_variant_lookup (group, "paused", "b", &queue->is_paused) &&
+      queue->is_paused && !was_paused)
+    hw_cli_say (_ ("queue \"%s\" is paused; to go on, run: headway group resume %s"), queue->name,
+                queue->name);
+  queue->n_restarts = outcome > 0 ? queue->n_restarts + 1 : 0;
+  if (queue->n_restarts <= RESTARTS_MAX)
+    return outcome >= 0;
+  g_set_error (
+    error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+    _ ("the jobs are queued, but their worker keeps exiting; see the journal or %s/worker.log"),
+    queue->folder);
+  return FALSE;
+}

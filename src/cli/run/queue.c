@@ -1,0 +1,390 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/run/queue.h"
+
+#include "base/json-slice.h"
+#include "cli/dbus.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gi18n.h>
+#include <glib/gstdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define VERSION    "1\n"
+#define KEEP_BYTES ((guint64) 32 * 1024 * 1024)
+/* A file name has room for this and an epoch, and so has the name of a unit. */
+#define NAME_LENGTH_MAX 128
+/* After a restore, a bus has a new epoch, and ids that start at the time in microseconds. */
+#define RESTORED_ID_MIN G_GUINT64_CONSTANT (1000000000000000)
+
+/* --- The user's own headwayd ----------------------------------------------------------------- */
+
+static gboolean
+refuse_daemon (GError **error)
+{
+  return hw_cli_refuse (error, _ ("queues of commands work only with your own headwayd on this "
+                                  "machine, because commands and output are in your files"));
+}
+
+gboolean
+hw_run_check_address (const HwCli *cli, GError **error)
+{
+  const char *address = cli->http_url != NULL ? cli->http_url : cli->bus_address;
+
+  return (!cli->use_system && (address == NULL || g_str_has_prefix (address, "unix:") ||
+                               g_str_has_prefix (address, "http+unix:"))) ||
+         refuse_daemon (error);
+}
+
+static gboolean
+check_owner (HeadwayClient *client, GError **error)
+{
+  const char *uri = headway_client_get_uri (client);
+  g_autoptr (GDBusConnection) connection = NULL;
+  g_autoptr (GVariant) reply = NULL;
+  g_autofree char *path = NULL;
+  GStatBuf status;
+  guint32 uid;
+
+  if (uri != NULL && g_str_has_prefix (uri, "http+unix:"))
+    return g_uri_split (uri, G_URI_FLAGS_NONE, NULL, NULL, NULL, NULL, &path, NULL, NULL, error) &&
+           (g_stat (path, &status) == 0 || hw_run_set_file_error (path, error)) &&
+           (status.st_uid == geteuid () || refuse_daemon (error));
+  connection = headway_client_open_connection (client, NULL, error);
+  if (connection != NULL)
+    reply =
+      g_dbus_connection_call_sync (connection, "org.freedesktop.DBus", "/org/freedesktop/DBus",
+                                   "org.freedesktop.DBus", "GetConnectionUnixUser",
+                                   g_variant_new ("(s)", HW_DBUS_NAME), G_VARIANT_TYPE ("(u)"),
+                                   G_DBUS_CALL_FLAGS_NONE, -1, NULL, error);
+  if (reply == NULL)
+    return FALSE;
+  g_variant_get (reply, "(u)", &uid);
+  return uid == geteuid () || refuse_daemon (error);
+}
+
+/* --- Directories ----------------------------------------------------------------------------- */
+
+char *
+hw_run_dup_root (GError **error)
+{
+  g_autofree char *machine = NULL;
+  g_autofree char *root = NULL;
+  g_autoptr (GError) cause = NULL;
+  char version[16] = "";
+
+  /* A container may have no id. */
+  g_file_get_contents ("/etc/machine-id", &machine, NULL, NULL);
+  root =
+    g_build_filename (g_get_user_state_dir (), "headway", "run",
+                      machine != NULL && *g_strstrip (machine) != '\0' ? machine : "local", NULL);
+  if (hw_run_record_read (root, "version", 0, version, sizeof version - 1, &cause) < 0 &&
+      cause->code != G_FILE_ERROR_NOENT)
+    g_propagate_error (error, g_steal_pointer (&cause));
+  else if (*version != '\0' && !g_str_equal (version, VERSION))
+    g_set_error (error, G_FILE_ERROR, G_FILE_ERROR_INVAL,
+                 _ ("the files in %s are those of a newer version of Headway"), root);
+  else
+    return g_steal_pointer (&root);
+  return NULL;
+}
+
+GPtrArray *
+hw_run_list_folders (GError **error)
+{
+  g_autofree char *root = hw_run_dup_root (error);
+  g_autoptr (GPtrArray) folders = g_ptr_array_new_with_free_func (g_free);
+  g_autoptr (GDir) entries = NULL;
+
+  if (root == NULL ||
+      (g_file_test (root, G_FILE_TEST_EXISTS) && (entries = g_dir_open (root, 0, error)) == NULL))
+    return NULL;
+  for (const char *name; entries != NULL && (name = g_dir_read_name (entries)) != NULL;)
+    if (strchr (name, '@') != NULL)
+      g_ptr_array_add (folders, g_build_filename (root, name, NULL));
+  return g_steal_pointer (&folders);
+}
+
+char *
+hw_run_dup_name_of_folder (const char *folder)
+{
+  const char *name = strrchr (folder, '/') + 1;
+
+  return g_strndup (name, strcspn (name, "@"));
+}
+
+/* Returns: (transfer full) (nullable): the youngest directory of a queue with this @name. */
+static char *
+find_youngest (const char *name)
+{
+  g_autoptr (GPtrArray) folders = hw_run_list_folders (NULL);
+  const char *youngest = NULL;
+  time_t time = 0;
+
+  for (guint i = 0; folders != NULL && i < folders->len; i++)
+    {
+      g_autofree char *found = hw_run_dup_name_of_folder (folders->pdata[i]);
+      g_autofree char *lock = g_build_filename (folders->pdata[i], "worker.lock", NULL);
+      GStatBuf status;
+
+      if (g_str_equal (found, name) && g_stat (lock, &status) == 0 && status.st_mtime >= time)
+        {
+          youngest = folders->pdata[i];
+          time = status.st_mtime;
+        }
+    }
+  return g_strdup (youngest);
+}
+
+/* Returns: (transfer full). */
+static char *
+dup_folder (const char *root, GVariant *bus)
+{
+  g_autofree char *name = hw_cli_dbus_dup_text (bus, "name");
+  g_autofree char *epoch = hw_cli_dbus_dup_text (bus, "epoch");
+
+  return g_strdup_printf ("%s/%s@%s", root, name, g_strdelimit (epoch, "/", '_'));
+}
+
+/* --- Opening --------------------------------------------------------------------------------- */
+
+static gboolean
+check_name (const char *name, GError **error)
+{
+  gsize length = strlen (name);
+
+  return (length > 0 && length <= NAME_LENGTH_MAX &&
+          strspn (name, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS HW_NAME_MARKS) == length) ||
+         hw_cli_refuse (error,
+                        _ (
+                          "\"%s\" is not a valid name for a queue of commands; expected 1 to %d of "
+                          "the characters A-Z a-z 0-9 . _ ~ -"),
+                        name, NAME_LENGTH_MAX);
+}
+
+static GVariant *
+describe_group (HeadwayClient *client, const char *name, GError **error)
+{
+  return headway_client_describe_group (client, name, HW_RUN_GROUP, NULL, error);
+}
+
+HwRunQueue *
+hw_run_queue_open (HwCli *cli, const char *name, GError **error)
+{
+  HeadwayClient *client = hw_cli_get_client (cli);
+  g_autofree char *root = check_name (name, error) ? hw_run_dup_root (error) : NULL;
+  g_autoptr (GVariant) bus =
+               root != NULL ? headway_client_describe_bus (client, name, NULL, error) : NULL;
+  g_autofree char *folder = bus != NULL ? dup_folder (root, bus) : NULL;
+  g_autoptr (GVariant) group = NULL;
+  HwRunQueue *self;
+
+  if (bus == NULL)
+    return NULL;
+  if (!g_file_test (folder, G_FILE_TEST_IS_DIR))
+    {
+      if (hw_cli_dbus_get_number (bus, "last-event-id") >= RESTORED_ID_MIN)
+        group = describe_group (client, name, NULL);
+      g_free (folder);
+      folder = group != NULL ? find_youngest (name) : NULL;
+    }
+  if (folder == NULL)
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                   _ ("bus \"%s\" was not created by \"headway run\""), name);
+      return NULL;
+    }
+  self = g_new (HwRunQueue, 1);
+  *self = (HwRunQueue){ cli, client, g_strdup (name), g_steal_pointer (&folder) };
+  return self;
+}
+
+void
+hw_run_queue_free (HwRunQueue *self)
+{
+  g_free (self->name);
+  g_free (self->folder);
+  g_free (self);
+}
+
+/* --- Creating -------------------------------------------------------------------------------- */
+
+/* The directory is made first, and gets its name once the epoch is known. After a crash in between,
+ * it shows that the bus is ours. */
+static gboolean
+create_bus (HeadwayClient *client, const char *root, const char *name, GError **error)
+{
+  g_autofree char *draft = g_strdup_printf ("%s/%s.new", root, name);
+  g_autofree char *folder = NULL;
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GVariant) bus = headway_client_describe_bus (client, name, NULL, NULL);
+
+  if (bus == NULL)
+    {
+      if (!check_owner (client, error) ||
+          !hw_run_record_write (root, "version", O_CREAT | O_DSYNC, 0, VERSION, strlen (VERSION),
+                                error) ||
+          (g_mkdir_with_parents (draft, 0700) < 0 && !hw_run_set_file_error (draft, error)))
+        return FALSE;
+      if (!headway_client_create_bus (client, name,
+                                      g_variant_new_parsed ("{'storage': <'durable'>, 'when-full': "
+                                                            "<'refuse'>, 'keep-bytes': <%t>}",
+                                                            KEEP_BYTES),
+                                      NULL, &cause))
+        {
+          if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) &&
+              !g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT))
+            g_rmdir (draft);
+          g_propagate_error (error, g_steal_pointer (&cause));
+          return FALSE;
+        }
+      bus = headway_client_describe_bus (client, name, NULL, error);
+      if (bus == NULL)
+        return FALSE;
+    }
+  else if (hw_cli_dbus_get_number (bus, "first-event-id") > 0 ||
+           hw_cli_dbus_get_number (bus, "keep-bytes") != KEEP_BYTES)
+    return TRUE;
+  folder = dup_folder (root, bus);
+  return g_rename (draft, folder) == 0 ? hw_run_sync_folder (root, error)
+                                       : errno == ENOENT || hw_run_set_file_error (folder, error);
+}
+
+/* A group that is created again must not deliver the jobs of its predecessor. */
+static gboolean
+ensure_group (HwRunQueue *self, guint parallel, guint initial, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GVariant) old = describe_group (self->client, self->name, &cause);
+  g_autoptr (GVariant) group = NULL;
+
+  if (old == NULL && !g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP))
+    {
+      g_propagate_error (error, g_steal_pointer (&cause));
+      return FALSE;
+    }
+  if (old != NULL && (parallel == 0 || parallel == hw_cli_dbus_get_number (old, "max-running")))
+    return TRUE;
+  group = headway_client_create_group (
+    self->client, self->name, HW_RUN_GROUP,
+    g_variant_new_parsed ("{'by': <'topic'>, 'from': <'now'>, 'attempts': <%u>, "
+                          "'retry-ms': <@u 0>, 'max-running': <%u>}",
+                          HW_RUN_GROUP_ATTEMPTS, parallel > 0 ? parallel : initial),
+    NULL, error);
+  return group != NULL;
+}
+
+static HwRunQueue *
+ensure_bus (HwCli *cli, const char *root, const char *name, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  HwRunQueue *self = hw_run_queue_open (cli, name, &cause);
+
+  if (self != NULL)
+    return self;
+  if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) &&
+      !g_error_matches (cause, HW_CLI_ERROR, HW_CLI_ERROR_FAILED))
+    {
+      g_propagate_error (error, g_steal_pointer (&cause));
+      return NULL;
+    }
+  if (!create_bus (hw_cli_get_client (cli), root, name, error))
+    return NULL;
+  g_clear_error (&cause);
+  self = hw_run_queue_open (cli, name, &cause);
+  if (self == NULL && cause->domain == HW_CLI_ERROR)
+    g_set_error (error, cause->domain, cause->code, _ ("%s; choose another name with --queue"),
+                 cause->message);
+  else if (self == NULL)
+    g_propagate_error (error, g_steal_pointer (&cause));
+  return self;
+}
+
+HwRunQueue *
+hw_run_queue_ensure (HwCli *cli, const char *name, guint parallel, guint initial, GError **error)
+{
+  g_autofree char *root = hw_run_dup_root (error);
+  g_autoptr (HwRunQueue) self = NULL;
+  int lock;
+
+  if (root == NULL || ((g_mkdir_with_parents (root, 0700) < 0 || g_chmod (root, 0700) < 0) &&
+                       !hw_run_set_file_error (root, error)))
+    return NULL;
+  lock = hw_run_record_open (root, "queues.lock", O_RDWR | O_CREAT, error);
+  if (lock < 0)
+    return NULL;
+  if (flock (lock, LOCK_EX) == 0 || hw_run_set_file_error (root, error))
+    self = ensure_bus (cli, root, name, error);
+  if (self != NULL && !ensure_group (self, parallel, initial, error))
+    g_clear_pointer (&self, hw_run_queue_free);
+  close (lock);
+  return g_steal_pointer (&self);
+}
+
+/* --- Jobs ------------------------------------------------------------------------------------ */
+
+gboolean
+hw_run_queue_is_closed (HwRunQueue *self)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (HwRunQueue) current = hw_run_queue_open (self->cli, self->name, &error);
+
+  return current != NULL ? !g_str_equal (current->folder, self->folder)
+                         : g_error_matches (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED) ||
+                             g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS);
+}
+
+int
+hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error)
+{
+  g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (NULL);
+  g_autoptr (GVariant) jobs = NULL;
+
+  g_variant_dict_insert (&selector, "group", "s", HW_RUN_GROUP);
+  g_variant_dict_insert (&selector, "limit", "u", 1);
+  g_variant_dict_insert_value (&selector, "states",
+                               g_variant_new_parsed ("['waiting', 'running', 'retrying']"));
+  if (topic != NULL)
+    g_variant_dict_insert_value (&selector, "topics", g_variant_new_strv (&topic, 1));
+  jobs = headway_client_list_jobs (self->client, self->name, g_variant_dict_end (&selector), NULL,
+                                   error);
+  return jobs != NULL ? g_variant_n_children (jobs) > 0 : -1;
+}
+
+HwRunJob *
+hw_run_queue_load_listed (HwRunQueue *self, GVariant *listed)
+{
+  g_autofree char *json = hw_cli_dbus_dup_text (listed, "event");
+  HwJsonSlice meta;
+  g_autofree char *text = hw_json_slice_get_member (hw_json_slice_of (json), "_meta", &meta)
+                            ? g_strndup (meta.text, meta.length)
+                            : NULL;
+
+  return hw_run_job_load_event (self->folder, hw_cli_dbus_get_number (listed, "id"), text, NULL);
+}
+
+HwRunJob *
+hw_run_queue_find_job (HwRunQueue *self, guint64 id, GError **error)
+{
+  g_autoptr (GVariant) jobs =
+               headway_client_list_jobs (self->client, self->name,
+                                         g_variant_new_parsed ("{'ids': <[%t]>}", id), NULL, NULL);
+  g_autoptr (GVariant) listed = jobs != NULL && g_variant_n_children (jobs) > 0
+                                  ? g_variant_get_child_value (jobs, 0)
+                                  : NULL;
+  HwRunJob *job = listed != NULL ? hw_run_queue_load_listed (self, listed) : NULL;
+
+  /* The bus may have dropped the event of a finished job. */
+  if (job == NULL)
+    job = hw_run_job_search (self->folder, id);
+  if (job == NULL)
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                 _ (
+                   "queue \"%s\" has no command %s; commands are kept for seven days, and those of "
+                   "a batch that has succeeded only until it ends"),
+                 self->name, HW_CLI_NUMBER (id));
+  return job;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A queue of commands is a bus with one group, and the directory NAME@EPOCH with its records. That
+ * directory is also the proof that `headway run` has created the bus: whoever else creates one has
+ * every permission on it. */
+#pragma once
+
+#include "cli/cli.h"
+#include "cli/run/record.h"
+
+G_BEGIN_DECLS
+
+/* The live page knows this name too. */
+#define HW_RUN_GROUP        "headway-run"
+#define HW_RUN_PARALLEL_MAX 256
+/* The worker counts the attempts of each command. Those of the group only bound how often a job
+ * comes back after its worker or its lease was lost. */
+#define HW_RUN_GROUP_ATTEMPTS 1000
+
+typedef struct
+{
+  HwCli *cli; /* borrowed, outlives self, as does the next */
+  HeadwayClient *client;
+  char *name; /* owned, as is the next */
+  char *folder;
+  guint n_restarts;   /* of the worker, since one was last seen running */
+  gboolean is_paused; /* as far as the user has been told */
+} HwRunQueue;
+
+/* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */
+gboolean hw_run_check_address (const HwCli *cli, GError **error);
+/* Returns: (transfer full) (nullable): the directory of all queues, which need not exist. */
+char *hw_run_dup_root (GError **error);
+/* Returns: (transfer full) (nullable): the directories of all queues, also of closed ones. */
+GPtrArray *hw_run_list_folders (GError **error);
+/* Returns: (transfer full): the name of the queue of such a directory. */
+char *hw_run_dup_name_of_folder (const char *folder);
+
+/* Returns: (transfer full) (nullable). The error is HEADWAY_ERROR_NO_SUCH_BUS if there is no bus,
+ * and HW_CLI_ERROR_FAILED if it is not a queue of commands. */
+HwRunQueue *hw_run_queue_open (HwCli *cli, const char *name, GError **error);
+/* Creates what is missing. @parallel: 0 keeps the limit of the queue, or else sets @initial. */
+HwRunQueue *hw_run_queue_ensure (
+  HwCli *cli, const char *name, guint parallel, guint initial, GError **error);
+void hw_run_queue_free (HwRunQueue *self);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunQueue, hw_run_queue_free)
+
+/* Whether the bus is known to have been closed, even if there is a new one of its name. */
+gboolean hw_run_queue_is_closed (HwRunQueue *self);
+/* @topic: (nullable). Returns: 1 if it has an unfinished job, 0 if not, or -1. */
+int hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error);
+/* @listed: a job of headway_client_list_jobs(). Returns: (transfer full) (nullable). */
+HwRunJob *hw_run_queue_load_listed (HwRunQueue *self, GVariant *listed);
+/* Returns: (transfer full) (nullable). */
+HwRunJob *hw_run_queue_find_job (HwRunQueue *self, guint64 id, GError **error);
+
+G_END_DECLS

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/run/record.h"
+
+#include "base/json-slice.h"
+#include "base/random.h"
+#include "cli/cli.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gi18n.h>
+#include <glib/gstdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define COMMAND_TYPE   "(aayaayayuub)"
+#define COMMAND_FORMAT "(^aay^aay^ayuub)"
+
+G_STATIC_ASSERT (sizeof (HwRunRow) == 32);
+
+/* --- Files ----------------------------------------------------------------------------------- */
+
+gboolean
+hw_run_set_file_error (const char *path, GError **error)
+{
+  int code = errno;
+
+  g_set_error (error, G_FILE_ERROR, g_file_error_from_errno (code), "%s: %s", path,
+               g_strerror (code));
+  errno = code;
+  return FALSE;
+}
+
+gboolean
+hw_run_sync_folder (const char *path, GError **error)
+{
+  int fd = hw_run_record_open (path, "", O_RDONLY, error);
+  gboolean is_synced = fd >= 0 && (fsync (fd) == 0 || hw_run_set_file_error (path, error));
+
+  if (fd >= 0)
+    close (fd);
+  return is_synced;
+}
+
+void
+hw_run_remove_folder (const char *path)
+{
+  g_autoptr (GDir) files = g_dir_open (path, 0, NULL);
+
+  for (const char *name; files != NULL && (name = g_dir_read_name (files)) != NULL;)
+    {
+      g_autofree char *file = g_build_filename (path, name, NULL);
+
+      g_unlink (file);
+    }
+  g_rmdir (path);
+}
+
+int
+hw_run_record_open (const char *record, const char *name, int flags, GError **error)
+{
+  g_autofree char *path = g_build_filename (record, name, NULL);
+  int fd = open (path, flags | O_CLOEXEC, 0600);
+
+  if (fd < 0)
+    hw_run_set_file_error (path, error);
+  return fd;
+}
+
+gssize
+hw_run_record_read (
+  const char *record, const char *name, guint64 offset, gpointer bytes, gsize size, GError **error)
+{
+  int fd = hw_run_record_open (record, name, O_RDONLY, error);
+  gssize n = fd >= 0 ? pread (fd, bytes, size, (off_t) offset) : -1;
+
+  if (fd < 0)
+    return -1;
+  if (n < 0)
+    hw_run_set_file_error (record, error);
+  close (fd);
+  return n;
+}
+
+gboolean
+hw_run_record_write (const char *record,
+                     const char *name,
+                     int flags,
+                     guint64 offset,
+                     gconstpointer bytes,
+                     gsize size,
+                     GError **error)
+{
+  int fd = hw_run_record_open (record, name, O_WRONLY | flags, error);
+  gssize n = 0;
+
+  if (fd < 0)
+    return FALSE;
+  for (gsize done = 0; done < size && n >= 0; done += (gsize) n)
+    n = pwrite (fd, (const char *) bytes + done, size - done, (off_t) (offset + done));
+  if (n < 0)
+    hw_run_set_file_error (record, error);
+  close (fd);
+  return n >= 0;
+}
+
+char *
+hw_run_record_create (const char *parent, const HwRunCommand *command, GError **error)
+{
+  g_autoptr (GVariant) value = g_variant_ref_sink (
+    g_variant_new (COMMAND_FORMAT, command->arguments, command->environment, command->folder,
+                   command->umask, command->attempts, command->takes_item));
+  g_autofree char *record = NULL;
+  guint64 random[2];
+
+  hw_random_fill (random, sizeof random);
+  record = g_strdup_printf ("%s/%016" G_GINT64_MODIFIER "x%016" G_GINT64_MODIFIER "x", parent,
+                            random[0], random[1]);
+  if ((g_mkdir (record, 0700) == 0 || hw_run_set_file_error (record, error)) &&
+      hw_run_record_write (record, "jobs", O_CREAT, 0, "", 0, error) &&
+      (!command->takes_item ||
+       (hw_run_record_write (record, "items", O_CREAT, 0, "", 0, error) &&
+        hw_run_record_write (record, "finished", O_CREAT, 0, "", 0, error))) &&
+      hw_run_record_write (record, "command", O_CREAT | O_DSYNC, 0, g_variant_get_data (value),
+                           g_variant_get_size (value), error) &&
+      hw_run_sync_folder (record, error) && hw_run_sync_folder (parent, error))
+    return g_steal_pointer (&record);
+  hw_run_remove_folder (record);
+  return NULL;
+}
+
+/* --- Finding a job --------------------------------------------------------------------------- */
+
+static gboolean
+set_missing (const char *path, GError **error)
+{
+  errno = ENOENT;
+  return hw_run_set_file_error (path, error);
+}
+
+gboolean
+hw_run_job_reload (HwRunJob *self, GError **error)
+{
+  gssize n = hw_run_record_read (self->record, "jobs", self->index * sizeof self->row, &self->row,
+                                 sizeof self->row, error);
+
+  return n == sizeof self->row || (n >= 0 && set_missing (self->record, error));
+}
+
+HwRunJob *
+hw_run_job_load (const char *record, guint64 index, GError **error)
+{
+  g_autoptr (HwRunJob) self = g_new (HwRunJob, 1);
+
+  *self = (HwRunJob){ g_strdup (record), index };
+  return hw_run_job_reload (self, error) ? g_steal_pointer (&self) : NULL;
+}
+
+void
+hw_run_job_free (HwRunJob *self)
+{
+  g_free (self->record);
+  g_free (self);
+}
+
+char *
+hw_run_record_dup_meta (const char *record, guint64 index)
+{
+  return g_strdup_printf ("{\"record\":\"%s\",\"row\":%s}", strrchr (record, '/') + 1,
+                          HW_CLI_NUMBER (index));
+}
+
+static gboolean
+is_reference (const char *name)
+{
+  return name != NULL && strlen (name) == HW_RUN_REFERENCE_LENGTH &&
+         strspn (name, "0123456789abcdef") == HW_RUN_REFERENCE_LENGTH;
+}
+
+/* The publisher holds this lock from before it sends events until their rows have the ids. */
+static gboolean
+is_publishing (const char *record)
+{
+  int fd = hw_run_record_open (record, "jobs", O_RDONLY, NULL);
+  gboolean is_locked = fd >= 0 && flock (fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+
+  if (fd >= 0)
+    close (fd);
+  return is_locked;
+}
+
+HwRunJob *
+hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError **error)
+{
+  g_autofree char *reference = meta != NULL ? hw_json_text_dup_string (meta, "record") : NULL;
+  g_autofree char *record = g_build_filename (parent, reference, NULL);
+  guint64 index = meta != NULL ? hw_json_text_get_uint64 (meta, "row") : 0;
+  g_autoptr (HwRunJob) self = NULL;
+
+  if (!is_reference (reference) || index > G_MAXUINT32)
+    {
+      set_missing (parent, error);
+      return NULL;
+    }
+  self = hw_run_job_load (record, index, error);
+  if (self != NULL && self->row.id == 0 && is_publishing (record))
+    {
+      errno = EAGAIN;
+      hw_run_set_file_error (record, error);
+      return NULL;
+    }
+  if (self == NULL || (self->row.id == 0 && !hw_run_job_reload (self, error)))
+    return NULL;
+  return self->row.id == id || set_missing (record, error) ? g_steal_pointer (&self) : NULL;
+}
+
+/* Returns: (transfer full) (nullable). */
+static HwRunJob *
+search_record (const char *record, guint64 id)
+{
+  g_autoptr (HwRunJob) job = hw_run_job_load (record, 0, NULL);
+  guint64 low = 0, high;
+
+  if (job == NULL || job->row.id == 0 || job->row.id > id)
+    return NULL;
+  /* Ids grow by at least one from row to row, and rows without an id are last. */
+  for (high = MIN (id - job->row.id, G_MAXUINT32) + 1; low < high;)
+    {
+      job->index = low + (high - low) / 2;
+      if (!hw_run_job_reload (job, NULL) || job->row.id == 0 || job->row.id > id)
+        high = job->index;
+      else if (job->row.id < id)
+        low = job->index + 1;
+      else
+        return g_steal_pointer (&job);
+    }
+  return NULL;
+}
+
+HwRunJob *
+hw_run_job_search (const char *parent, guint64 id)
+{
+  g_autoptr (GDir) records = g_dir_open (parent, 0, NULL);
+  HwRunJob *job = NULL;
+  const char *name;
+
+  while (job == NULL && records != NULL && (name = g_dir_read_name (records)) != NULL)
+    {
+      g_autofree char *record = g_build_filename (parent, name, NULL);
+
+      job = is_reference (name) ? search_record (record, id) : NULL;
+    }
+  return job;
+}
+
+/* --- A job ----------------------------------------------------------------------------------- */
+
+gboolean
+hw_run_job_save_mark (const HwRunJob *self, GError **error)
+{
+  const HwRunMark *mark = &self->row.mark;
+
+  return hw_run_record_write (self->record, "jobs", mark->state == HW_RUN_STARTED ? O_DSYNC : 0,
+                              self->index * sizeof self->row + offsetof (HwRunRow, mark), mark,
+                              sizeof *mark, error);
+}
+
+gboolean
+hw_run_job_confirm (HwRunJob *self, GError **error)
+{
+  if (self->row.mark.state != HW_RUN_FAILED)
+    return TRUE;
+  self->row.mark.state = HW_RUN_DEAD_LETTER;
+  self->row.mark.n_failures = 0;
+  return hw_run_job_save_mark (self, error);
+}
+
+static gboolean
+set_damaged (const char *record, GError **error)
+{
+  errno = EBADMSG;
+  return hw_run_set_file_error (record, error);
+}
+
+char *
+hw_run_job_dup_item (const HwRunJob *self, GError **error)
+{
+  g_autofree char *item = g_malloc0 ((gsize) self->row.item_length + 1);
+
+  if (hw_run_record_read (self->record, "items", self->row.item_offset, item, self->row.item_length,
+                          error) < 0 ||
+      (strlen (item) < self->row.item_length && !set_damaged (self->record, error)))
+    return NULL;
+  return g_steal_pointer (&item);
+}
+
+gboolean
+hw_run_job_read_command (const HwRunJob *self, HwRunCommand *command, GError **error)
+{
+  g_autofree char *path = g_build_filename (self->record, "command", NULL);
+  g_autoptr (GVariant) value = NULL;
+  g_auto (GStrv) arguments = NULL;
+  g_autofree char *item = NULL;
+  char *bytes;
+  gsize size;
+
+  if (!g_file_get_contents (path, &bytes, &size, error))
+    return FALSE;
+  value = g_variant_ref_sink (
+    g_variant_new_from_data (G_VARIANT_TYPE (COMMAND_TYPE), bytes, size, FALSE, g_free, bytes));
+  g_variant_get (value, COMMAND_FORMAT, &command->arguments, &command->environment,
+                 &command->folder, &command->umask, &command->attempts, &command->takes_item);
+  if (!g_variant_is_normal_form (value) || command->arguments[0] == NULL)
+    return set_damaged (path, error);
+  if (!command->takes_item)
+    return TRUE;
+  item = hw_run_job_dup_item (self, error);
+  arguments = g_steal_pointer (&command->arguments);
+  command->arguments = item != NULL ? hw_run_command_expand (arguments, item) : NULL;
+  return item != NULL;
+}
+
+char *
+hw_run_job_dup_reason (const HwRunJob *self)
+{
+  int code = self->row.mark.code;
+
+  switch ((HwRunCause) self->row.mark.cause)
+    {
+    case HW_RUN_EXITED:
+      return g_strdup_printf (_ ("the command exited with status %d"), code);
+    case HW_RUN_KILLED:
+      return g_strdup_printf (_ ("the command was killed by signal %d"), code);
+    case HW_RUN_CANCELLED:
+      return g_strdup (_ ("the command was cancelled"));
+    case HW_RUN_INTERRUPTED:
+      return g_strdup (_ ("the command was interrupted by a logout, a reboot or the end of its "
+                          "worker, and may have done a part of its work"));
+    case HW_RUN_NO_FOLDER:
+      return g_strdup_printf (_ ("the command cannot start in its folder: %s"), g_strerror (code));
+    case HW_RUN_NO_PROGRAM:
+      return g_strdup_printf (_ ("the command cannot start: %s"), g_strerror (code));
+    case HW_RUN_NO_FILE:
+    default:
+      return g_strdup_printf (_ ("the files of the job cannot be written or read: %s"),
+                              g_strerror (code));
+    }
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A record is the directory in which one call of `headway run` keeps what its jobs run, and what
+ * has become of them. An event only refers to a row of a record, and counts only if that row has
+ * its id. So nothing that others can publish is ever executed.
+ *
+ *   command   an HwRunCommand, as a GVariant
+ *   jobs      an HwRunRow for each job, in the order of their ids
+ *   items     the items of a batch, one after the other
+ *   finished  for a batch, the index of each row that has got its outcome, as a guint64
+ *   N.M       the output of start M of row N; see output.h
+ *
+ * Numbers are in the byte order of the machine. Any change needs a new version in queue.c. No file
+ * stays open, because a worker may have hundreds of jobs. Errors are of G_FILE_ERROR. */
+#pragma once
+
+#include "cli/run/command.h"
+
+G_BEGIN_DECLS
+
+/* Hexadecimal digits in the name of a record. */
+#define HW_RUN_REFERENCE_LENGTH 32
+
+typedef enum
+{
+  HW_RUN_QUEUED,
+  HW_RUN_STARTED,
+  HW_RUN_SUCCEEDED,
+  HW_RUN_FAILED,
+  HW_RUN_DEAD_LETTER, /* headwayd has the failure, so only a retry delivers the job again */
+} HwRunState;
+
+typedef enum
+{
+  HW_RUN_EXITED, /* the code is the status */
+  HW_RUN_KILLED, /* the code is the signal */
+  HW_RUN_CANCELLED,
+  HW_RUN_INTERRUPTED,
+  HW_RUN_NO_FOLDER, /* here and below, the code is an errno */
+  HW_RUN_NO_PROGRAM,
+  HW_RUN_NO_FILE,
+} HwRunCause;
+
+/* The part of a row that the worker writes. */
+typedef struct
+{
+  guint16 n_starts;
+  guint16 n_failures; /* since the job was queued or retried */
+  guint16 code;
+  guint8 cause;
+  guint8 state;
+} HwRunMark;
+
+typedef struct
+{
+  guint64 id; /* 0 until headwayd has accepted the event */
+  guint64 item_offset;
+  guint32 item_length;
+  guint32 shown_start; /* the last start whose output the batch has printed, or 0 */
+  HwRunMark mark;
+} HwRunRow;
+
+typedef struct
+{
+  char *record; /* owned: the path */
+  guint64 index;
+  HwRunRow row;
+} HwRunJob;
+
+/* Sets @error from errno. Returns: FALSE. */
+gboolean hw_run_set_file_error (const char *path, GError **error);
+/* Makes the entries of the directory @path durable. */
+gboolean hw_run_sync_folder (const char *path, GError **error);
+/* Removes a directory that has only files. */
+void hw_run_remove_folder (const char *path);
+
+/* Returns: (transfer full) (nullable): the path of a new record in @parent. */
+char *hw_run_record_create (const char *parent, const HwRunCommand *command, GError **error);
+/* Returns: a descriptor of the file @name, or -1. */
+int hw_run_record_open (const char *record, const char *name, int flags, GError **error);
+/* Returns: the number of bytes, which is smaller than @size only at the end of the file, or -1. */
+gssize hw_run_record_read (
+  const char *record, const char *name, guint64 offset, gpointer bytes, gsize size, GError **error);
+/* @flags: further ones for open(), such as O_DSYNC. */
+gboolean hw_run_record_write (const char *record,
+                              const char *name,
+                              int flags,
+                              guint64 offset,
+                              gconstpointer bytes,
+                              gsize size,
+                              GError **error);
+
+/* Returns: (transfer full) (nullable): NULL with G_FILE_ERROR_NOENT if there is no such row. */
+HwRunJob *hw_run_job_load (const char *record, guint64 index, GError **error);
+/* Returns: (transfer full) (nullable): the job in the directory @parent that is bound to the
+ * event @id with this `_meta`, (nullable). The error is G_FILE_ERROR_NOENT if there is none, and
+ * G_FILE_ERROR_AGAIN if there is none yet. */
+HwRunJob *hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError **error);
+/* The same for a job of which only the id is known. This reads every record. */
+HwRunJob *hw_run_job_search (const char *parent, guint64 id);
+void hw_run_job_free (HwRunJob *self);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunJob, hw_run_job_free)
+
+/* Returns: (transfer full): the `_meta` of the event for a row. */
+char *hw_run_record_dup_meta (const char *record, guint64 index);
+
+gboolean hw_run_job_reload (HwRunJob *self, GError **error);
+/* Writes the mark. Only that of a start is synced. */
+gboolean hw_run_job_save_mark (const HwRunJob *self, GError **error);
+/* Records that headwayd has made a dead letter of the job, if that has failed. */
+gboolean hw_run_job_confirm (HwRunJob *self, GError **error);
+/* Returns: (transfer full) (nullable). */
+char *hw_run_job_dup_item (const HwRunJob *self, GError **error);
+/* @command: (out): with the item in its arguments. */
+gboolean hw_run_job_read_command (const HwRunJob *self, HwRunCommand *command, GError **error);
+/* Returns: (transfer full): why the job has failed. It has no output, path or variable, because
+ * others may read it. */
+char *hw_run_job_dup_reason (const HwRunJob *self);
+
+G_END_DECLS

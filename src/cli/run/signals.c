@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/run/signals.h"
+
+#include "cli/stop-signals.h"
+
+#include <signal.h>
+
+static int received; /* atomic, as is the next */
+static int is_suspension_due;
+
+static void
+on_signal (int number)
+{
+  if (number == SIGTSTP)
+    g_atomic_int_set (&is_suspension_due, TRUE);
+  else if (!hw_cli_signal_is_repeat (number) &&
+           !g_atomic_int_compare_and_exchange (&received, 0, number))
+    {
+      (void) signal (number, SIG_DFL);
+      (void) raise (number);
+    }
+}
+
+void
+hw_run_catch_signals (void)
+{
+  /* Without SA_RESTART, they also end a write to a reader that has stopped. */
+  const struct sigaction action = { .sa_handler = on_signal };
+  struct sigaction hangup;
+
+  sigaction (SIGINT, &action, NULL);
+  sigaction (SIGTERM, &action, NULL);
+  if (sigaction (SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+    sigaction (SIGHUP, &action, NULL);
+}
+
+int
+hw_run_get_signal (void)
+{
+  return g_atomic_int_get (&received);
+}
+
+void
+hw_run_defer_suspension (gboolean is_deferred)
+{
+  static struct sigaction usual;
+
+  if (is_deferred)
+    sigaction (SIGTSTP, &(struct sigaction){ .sa_handler = on_signal, .sa_flags = SA_RESTART },
+               &usual);
+  else
+    sigaction (SIGTSTP, &usual, NULL);
+  if (!is_deferred && g_atomic_int_compare_and_exchange (&is_suspension_due, TRUE, FALSE))
+    (void) raise (SIGTSTP);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* One start of a command, from the mark before it to the outcome after it. */
+#pragma once
+
+#include "cli/run/record.h"
+
+#include <headway.h>
+
+G_BEGIN_DECLS
+
+/* It frees itself after its callback. */
+typedef struct _HwRunTask HwRunTask;
+
+/* The outcome is in the mark of @job, (transfer full). @deliveries: each HeadwayJob that has
+ * brought this job, to be settled. */
+typedef void (*HwRunTaskFunc) (HwRunJob *job, GPtrArray *deliveries, gpointer user_data);
+
+/* @job: (transfer full). Returns: (transfer none) (nullable): NULL if the command could not start;
+ * @func has then been called. */
+HwRunTask *hw_run_task_start (HwRunJob *job,
+                              HeadwayJob *delivery,
+                              HwRunTaskFunc func,
+                              gpointer user_data);
+/* headwayd has delivered the job again. */
+void hw_run_task_add_delivery (HwRunTask *self, HeadwayJob *delivery);
+/* Sends SIGTERM, and SIGKILL later or on the second call. */
+void hw_run_task_interrupt (HwRunTask *self);
+
+/* Records the end of an attempt in the mark. The job is queued again if it has attempts left. */
+void hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code);
+
+G_END_DECLS

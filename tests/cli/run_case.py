@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the tests of `headway run` share. Their runtime directory has no service manager, so each worker is a detached process."""
+
+import contextlib
+import fcntl
+import json
+import os
+import pathlib
+import pty
+import select
+import signal
+import subprocess
+import termios
+import time
+
+from cli_case import HEADWAY, PATIENCE, Case
+
+# Records its argument, and runs until the file `go` exists.
+HOLD = "sh", "-c", 'echo "$1" >> starts; while [ ! -e go ]; do sleep 0.02; done', "sh"
+RECORD = "sh", "-c", 'echo "$1" >> starts', "sh"
+
+
+class Terminal:
+    """A command whose controlling terminal is a pseudoterminal."""
+
+    def __init__(self, command, env, cwd):
+        self.fd, theirs = pty.openpty()
+        self.screen = b""
+        self.process = subprocess.Popen(command, env={**env, "TERM": "xterm"}, cwd=cwd, stdin=theirs, stdout=theirs, stderr=theirs,
+                                        start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+        os.close(theirs)
+
+    def read_until(self, text):
+        deadline = time.monotonic() + PATIENCE
+        while text.encode() not in self.screen:
+            assert time.monotonic() < deadline and select.select([self.fd], [], [], PATIENCE)[0], self.screen
+            try:
+                self.screen += os.read(self.fd, 4096)
+            except OSError:
+                raise AssertionError(self.screen) from None
+
+    def press_ctrl_c(self):
+        os.write(self.fd, b"\3")
+
+    def close(self):
+        if self.fd is not None:
+            os.close(self.fd)
+        self.fd = None
+
+    def stop(self):
+        self.close()
+        self.process.kill()
+        self.process.wait()
+
+
+class RunCase(Case):
+    def setUp(self):
+        super().setUp()
+        self.home = pathlib.Path(self.folder, "home")
+        self.home.mkdir()
+        self.enterContext(contextlib.chdir(self.home))
+        self.env["PATH"] = os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]
+        self.addCleanup(self.kill_workers)
+
+    def headway(self, *arguments, status=0, stdin=b"", **options):
+        done = subprocess.run(self.command(*arguments), **{"env": self.env, **options}, input=stdin, capture_output=True,
+                              timeout=3 * PATIENCE, check=False)
+        self.assertEqual(done.returncode, status, done)
+        self.errors = done.stderr.decode(errors="replace")
+        return done.stdout
+
+    def queue(self, *arguments, **options):
+        """Returns the id as text."""
+        return str(int(self.headway("run", *arguments, **options)))
+
+    def terminal(self, script):
+        terminal = Terminal(["bash", "-c", script], self.env, self.home)
+        self.addCleanup(terminal.stop)
+        return terminal
+
+    def jobs(self, *arguments):
+        return [json.loads(line) for line in self.headway("jobs", "--json", *arguments).splitlines()]
+
+    def job(self, number, bus="run"):
+        return self.jobs(bus, number)[0]
+
+    def wait(self, condition):
+        deadline = time.monotonic() + PATIENCE
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.02)
+
+    def starts(self):
+        return (self.home / "starts").read_text().split() if (self.home / "starts").exists() else []
+
+    def await_starts(self, count):
+        self.wait(lambda: len(self.starts()) >= count)
+        return self.starts()
+
+    def let_go(self):
+        (self.home / "go").touch()
+
+    def files(self, pattern="*"):
+        return list(pathlib.Path(self.folder, "headway/run").rglob(pattern))
+
+    def workers(self):
+        found = []
+        for entry in pathlib.Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (b"\0run\0--worker\0" in (entry / "cmdline").read_bytes()
+                        and f"XDG_STATE_HOME={self.folder}".encode() in (entry / "environ").read_bytes()):
+                    found.append(int(entry.name))
+        return found
+
+    def signal_workers(self, number):
+        for pid in self.workers():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    def kill_workers(self):
+        self.wait(lambda: self.signal_workers(signal.SIGKILL) or not self.workers())
