@@ -7,26 +7,26 @@ import time
 
 from contenders import program
 from durable import Durable
+from history import command
 
 BATCH_JOBS = 2000
 SINGLE_RUNS = 100
 PEERS = {'parallel': ['-j2'], 'xargs': ['-P2', '-n1']}
 
 
-def run_timed(server, command, items=b''):
+def run_timed(server, words, items=b''):
     """Returns its seconds. The runtime directory has no service manager, so a worker is a detached process."""
-    environment = dict(os.environ, HEADWAY_ADDRESS=server.address, HOME=server.folder, XDG_STATE_HOME=server.folder,
-                       XDG_RUNTIME_DIR=server.folder)
+    environment = dict(os.environ, HOME=server.folder, XDG_STATE_HOME=server.folder, XDG_RUNTIME_DIR=server.folder)
     began = time.perf_counter()
-    subprocess.run(command, env=environment, input=items, stdout=subprocess.PIPE, check=True)
+    subprocess.run(words, env=environment, input=items, stdout=subprocess.PIPE, check=True)
     return time.perf_counter() - began
 
 
 def batch(scale, system):
     count = scale.count(BATCH_JOBS)
-    command = [program(system), *PEERS[system]] if system in PEERS else [os.environ['HEADWAY'], 'run', '--each', '-j2']
     with Durable() as server:
-        return {'jobs_per_s': count / run_timed(server, [*command, 'true'], b''.join(b'%d\n' % n for n in range(count)))}
+        words = [program(system), *PEERS[system]] if system in PEERS else command(server, 'run', '--each', '-j2')
+        return {'jobs_per_s': count / run_timed(server, [*words, 'true'], b''.join(b'%d\n' % n for n in range(count)))}
 
 
 def single(scale):
@@ -34,7 +34,7 @@ def single(scale):
     seconds = []
     with Durable() as server:
         for _ in range(scale.count(SINGLE_RUNS)):
-            seconds.append(run_timed(server, [os.environ['HEADWAY'], 'run', 'true']))
-            run_timed(server, [os.environ['HEADWAY'], 'wait', 'run'])
+            seconds.append(run_timed(server, command(server, 'run', 'true')))
+            run_timed(server, command(server, 'wait', 'run'))
             time.sleep(0.02)
     return {'queue_ms': statistics.median(seconds) * 1000}

@@ -467,8 +467,10 @@ class Memory(RunCase):
         self.wait(lambda: not self.workers())
         return sum(peaks.values())
 
-    def test_a_million_items(self):
-        self.assertLess(self.measure(1000000), 2 * self.measure(100000))
+    def test_ten_times_the_items_take_less_than_twice_the_memory(self):
+        """With HEADWAY_ITEMS=1000000, this takes an hour."""
+        count = int(os.environ.get("HEADWAY_ITEMS", 100000))
+        self.assertLess(self.measure(count), 2 * self.measure(count // 10))
 
 
 if __name__ == "__main__":

@@ -36,7 +36,7 @@ typedef struct
   GHashTable *failures;  /* HwRunJob: reported to headwayd */
   GHashTable *asked;     /* HwRunJob: the failures whose confirmation is awaited */
   GCancellable *stop;
-  HeadwayJob *next; /* owned, nullable: a delivery that cannot start yet */
+  GQueue deliveries; /* HeadwayJob (owned): the first one cannot start yet */
   guint limit;
   guint timer;
   gboolean is_taking;
@@ -223,10 +223,12 @@ on_taken (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   Worker *self = user_data;
   g_autoptr (GError) error = NULL;
+  HeadwayJob *delivery = headway_worker_next_finish (self->worker, result, &error);
 
-  self->next = headway_worker_next_finish (self->worker, result, &error);
   self->is_taking = FALSE;
-  self->has_ended = self->next == NULL;
+  self->has_ended = delivery == NULL;
+  if (delivery != NULL)
+    g_queue_push_tail (&self->deliveries, delivery);
   if (error != NULL && !g_cancellable_is_cancelled (self->stop))
     self->status = hw_cli_fail (error);
   advance (self);
@@ -245,26 +247,34 @@ on_timer (gpointer user_data)
   Worker *self = user_data;
 
   self->timer = 0;
-  if (self->next != NULL)
+  if (self->deliveries.length > 0)
     advance (self);
   else
     take (self);
 }
 
 static void
+take_if_wanted (Worker *self)
+{
+  if (!self->is_taking && !self->has_ended &&
+      g_hash_table_size (self->tasks) + self->deliveries.length < MAX (self->limit, 1))
+    take (self);
+}
+
+static void
 advance (Worker *self)
 {
-  guint delay_ms = self->next != NULL ? handle (self, self->next) : 0;
+  guint delay_ms = 0;
 
   g_clear_handle_id (&self->timer, g_source_remove);
-  if (delay_ms == 0)
-    g_clear_object (&self->next);
-  if (self->is_taking || self->has_ended)
-    return;
-  if (self->next == NULL && g_hash_table_size (self->tasks) < MAX (self->limit, 1))
-    take (self);
-  else
-    self->timer = g_timeout_add_once (self->next != NULL ? delay_ms : FULL_MS, on_timer, self);
+  /* The next job is on its way while this thread waits for the disk and for execve(). */
+  take_if_wanted (self);
+  while (self->deliveries.length > 0 &&
+         (delay_ms = handle (self, self->deliveries.head->data)) == 0)
+    g_object_unref (g_queue_pop_head (&self->deliveries));
+  take_if_wanted (self);
+  if (delay_ms > 0 || (!self->is_taking && !self->has_ended))
+    self->timer = g_timeout_add_once (delay_ms > 0 ? delay_ms : FULL_MS, on_timer, self);
 }
 
 /* --- Start and exit -------------------------------------------------------------------------- */
@@ -307,7 +317,8 @@ serve (Worker *self)
   g_signal_connect_swapped (self->worker, "notify::awaited", G_CALLBACK (on_awaited), self);
   self->has_ended = FALSE;
   advance (self);
-  while (!self->has_ended || g_hash_table_size (self->tasks) > 0 || self->is_confirming)
+  while (!self->has_ended || g_hash_table_size (self->tasks) + self->deliveries.length > 0 ||
+         self->is_confirming)
     g_main_context_iteration (NULL, TRUE);
   headway_worker_close (self->worker);
   g_clear_object (&self->worker);
