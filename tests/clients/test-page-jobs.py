@@ -167,13 +167,13 @@ class JobsTest(test_page.PageCase):
         self.assertEqual(self.page.run('document.querySelectorAll(":is(td span, small, h2, pre) *").length'), 0)
         self.assertEqual(self.page.run('typeof hacked'), 'undefined')
 
-
-class SourceTest(unittest.TestCase):
     def test_commands_without_a_worker_are_pointed_out(self):
         self.shell('headway group create run headway-run; headway pub run command 1')
         self.open_page()
         self.page.wait_text('#jobs-advice', 'headway run --resume')
 
+
+class SourceTest(unittest.TestCase):
     def test_german_has_every_text_and_no_other(self):
         script, shared = test_page.read(test_page.PAGE, 'jobs.js'), test_page.read(test_page.PAGE, 'page.js')
         own, known = (set(re.findall(r"(?m)^  '(.+?)':(?! \[)", text)) for text in (script, shared))

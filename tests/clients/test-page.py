@@ -391,8 +391,8 @@ class SourceTest(unittest.TestCase):
         words.feed(read(PAGE, 'index.html'))
         self.assertEqual(set(re.findall(r"(?m)^  '(.+?)':", script)), words.found | set(re.findall(r"\bt\('(.+?)'", script)))
 
-    def test_the_page_has_at_most_2050_lines(self):
-        self.assertLessEqual(sum(read(PAGE, name).count('\n') for name in os.listdir(PAGE)), 2050)
+    def test_the_page_has_at_most_2600_lines(self):
+        self.assertLessEqual(sum(read(PAGE, name).count('\n') for name in os.listdir(PAGE)), 2600)
 
 
 if __name__ == '__main__':

@@ -89,7 +89,7 @@ class Elsewhere(Installed):
         shutil.copytree(PYTHON_PACKAGE, f'{self.folder}/repository/src/clients/python')
         for words in 'init', 'add .', '-c user.name=Test -c user.email=test@example.org commit --message=Test':
             self.execute('git', '-C', 'repository', *words.split())
-        self.install(f'headway-client[celery] @ git+file://{self.folder}/repository#subdirectory=src/clients/python')
+        self.install(f'headway-client[celery] @ git+file://localhost{self.folder}/repository#subdirectory=src/clients/python')
         self.run_examples('http')
         self.run_celery()
 
