@@ -5,6 +5,7 @@
 #include "base/json-slice.h"
 #include "cli/dbus.h"
 #include "cli/group.h"
+#include "cli/run/queue.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
@@ -49,6 +50,7 @@ hw_cli_close (HwCli *cli, char **argv)
   g_autoptr (GVariant) bus = NULL;
   g_autoptr (GVariant) groups = NULL;
   g_autoptr (GPtrArray) scheduled = NULL;
+  g_autoptr (HwRunQueue) commands = NULL;
   guint64 n_unfinished;
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;
@@ -63,6 +65,7 @@ hw_cli_close (HwCli *cli, char **argv)
   groups = headway_client_list_groups (hw_cli_get_client (cli), words[0], NULL, NULL);
   n_unfinished = groups != NULL ? hw_cli_groups_count_unfinished (groups) : 0;
   scheduled = headway_client_list_scheduled (hw_cli_get_client (cli), words[0], NULL, NULL);
+  commands = hw_run_queue_find (cli, words[0]);
   if (!headway_client_close_bus (hw_cli_get_client (cli), words[0], NULL, &error))
     return hw_cli_fail (error);
   hw_cli_groups_say_deleted (n_unfinished);
@@ -70,7 +73,9 @@ hw_cli_close (HwCli *cli, char **argv)
   if (has (bus, "store-state", "cluster_away"))
     hw_cli_say (_ ("the database is unreachable, so bus \"%s\" may remain open on other machines"),
                 words[0]);
-  if (has (bus, "storage", "durable"))
+  if (commands != NULL)
+    hw_run_queue_remove (commands);
+  else if (has (bus, "storage", "durable"))
     hw_cli_say (_ ("the events on disk were deleted. A new bus \"%s\" will keep its events in "
                    "memory unless you create it with: headway create %s %s"),
                 words[0], words[0],

@@ -19,6 +19,9 @@
   "list BUS | create|set BUS GROUP [PATTERN...] | pause|resume BUS [GROUP] | "                     \
   "failed|retry|discard BUS GROUP [ID...] | delete BUS GROUP"
 
+/* The worker that `run` has started may not have connected yet. */
+#define WORKER_START_MS 1000
+
 typedef struct
 {
   HwCli *cli; /* borrowed, outlives self, as do the others */
@@ -110,7 +113,10 @@ get_obstacle (GVariant *group)
   if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
     return _ ("paused");
   if (g_str_equal (blocked, "no-worker") && g_str_equal (name, HW_RUN_GROUP))
-    return _ ("commands are waiting without a worker; to start them, run: headway run --resume");
+    return hw_cli_dbus_get_number (group, "oldest-waiting-ms") < WORKER_START_MS
+             ? NULL
+             : _ (
+                 "commands are waiting without a worker; to start them, run: headway run --resume");
   for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
     if (g_str_equal (blocked, causes[i][0]))
       return _ (causes[i][1]);

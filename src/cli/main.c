@@ -86,7 +86,8 @@ parse_global_options (HwCli *cli, char ***argv, gboolean *show_version, GError *
   char **rest;
 
   g_option_context_set_strict_posix (context, TRUE);
-  g_option_context_set_summary (context, _ ("Publish events to Headway and read them."));
+  g_option_context_set_summary (context,
+                                _ ("Queue commands and other jobs, and publish and read events."));
   g_option_context_set_description (context, description);
   g_option_context_add_main_entries (context, entries, GETTEXT_PACKAGE);
   hw_cli_add_global_options (cli, context);

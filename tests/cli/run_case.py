@@ -12,6 +12,7 @@ import signal
 import subprocess
 import termios
 import time
+import urllib.request
 
 from cli_case import HEADWAY, PATIENCE, Case
 
@@ -72,6 +73,12 @@ class RunCase(Case):
     def queue(self, *arguments, **options):
         """Returns the id as text."""
         return str(int(self.headway("run", *arguments, **options)))
+
+    def call(self, method, path, body=None):
+        """A request of a program other than `headway`, such as the live page."""
+        token = pathlib.Path(self.ready["tokenFile"]).read_text().strip()
+        request = urllib.request.Request(self.tcp_url + path, body, {"Authorization": f"Bearer {token}"}, method=method)
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
 
     def terminal(self, script):
         terminal = Terminal(["bash", "-c", script], self.env, self.home)

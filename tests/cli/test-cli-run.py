@@ -16,7 +16,6 @@ import struct
 import subprocess
 import sys
 import time
-import urllib.request
 import zlib
 
 sys.dont_write_bytecode = True
@@ -135,9 +134,7 @@ class Command(RunCase):
     def test_a_retry_of_the_page_waits_until_it_is_resumed(self):
         self.headway("run", "--queue=q", "--wait", "sh", "-c", "echo a >> starts; false", status=1)
         self.wait(lambda: not self.workers())
-        token = pathlib.Path(self.ready["tokenFile"]).read_text().strip()
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(urllib.request.Request(
-            f"{self.tcp_url}/bus/q/jobs/retry", b'{"ids":[1]}', {"Authorization": f"Bearer {token}"})).close()
+        self.call("POST", "/bus/q/jobs/retry", b'{"ids":[1]}')
         self.wait(lambda: b"headway run --resume" in self.headway("jobs"))
         self.headway("run", "--resume")
         self.assertEqual(self.await_starts(2), ["a", "a"])
@@ -152,6 +149,11 @@ class Command(RunCase):
         self.assertEqual((self.job(number)["state"], self.starts()), ("cancelled", [pid]))
         with contextlib.suppress(FileNotFoundError):
             self.assertIn(") Z", pathlib.Path(f"/proc/{pid}/stat").read_text())
+
+    def test_a_job_cannot_wait_for_its_own_queue(self):
+        self.headway("run", "--wait", "sh", "-c", "headway run --wait true", status=2)
+        self.assertIn("--queue", self.errors)
+        self.headway("run", "--wait", "sh", "-c", "headway run true && headway run --wait --queue=ru true")
 
     def test_on_a_terminal(self):
         terminal = self.terminal(f"headway run {shlex.join(HOLD)} a; sleep 100")
@@ -197,8 +199,8 @@ class Files(RunCase):
 
     def test_a_full_disk_fails_the_job_alone(self):
         script = """mount -t tmpfs -o size=256k none "$XDG_STATE_HOME"
-                    headway run --wait sh -c 'head -c 1000000 /dev/zero; true' | wc -c
-                    ! headway run true
+                    headway run --wait sh -c 'head -c 1000000 /dev/zero; true' > out || echo $?
+                    headway run true || echo $?
                     rm "$XDG_STATE_HOME"/headway/run/*/*/*/0.1
                     headway run --wait echo fine"""
         os.mkdir("small")
@@ -206,13 +208,16 @@ class Files(RunCase):
             self.skipTest("no user namespaces")
         done = subprocess.run(["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec", script], capture_output=True,
                               env={**self.env, "XDG_STATE_HOME": f"{self.home}/small"}, text=True, timeout=PATIENCE, check=True)
-        self.assertEqual((done.stdout.split()[1], done.stderr.count("No space left")), ("fine", 2))
+        self.assertEqual((done.stdout, done.stderr.count("No space left")), ("1\n1\nfine\n", 2))
         self.assertEqual([(job["id"], job["state"]) for job in self.jobs("run", "--state=done,failed")], [(1, "failed"), (2, "done")])
 
     def test_old_files_and_their_dead_letters_are_removed(self):
         self.headway("run", "--wait", "sh", "-c", "echo a; false", status=1)
         self.headway("run", "--wait", "--queue=closed", "true")
-        self.headway("close", "closed")
+        self.headway("run", "--wait", "--queue=removed", "true")
+        self.headway("close", "removed")
+        self.call("DELETE", "/bus/closed")
+        self.assertEqual((len(self.files("closed@*")), self.files("removed@*")), (1, []))
         self.headway("group", "pause", "run")
         self.queue(*RECORD, "old")
         self.kill_workers()
@@ -248,6 +253,23 @@ class Files(RunCase):
         self.assertEqual(self.headway("output", "run", "1"), b"a\n")
         self.headway("run", "--wait", *RECORD, "c")
         self.assertEqual(self.starts(), ["a", "b", "c"])
+        self.wait(lambda: not self.workers())
+        self.call("DELETE", "/bus/run")
+        time.sleep(1)
+        self.headway("pub", "run", "t", "1")
+        self.headway("group", "create", "run", "headway-run")
+        self.headway("run", "true", status=1)
+
+    def test_a_job_that_another_worker_has_taken_is_no_success(self):
+        self.queue(*HOLD, "first")
+        self.await_starts(1)
+        self.start("work", "run", "headway-run", "--", "true")
+        self.wait(lambda: json.loads(self.headway("group", "list", "run", "--json"))[0]["workers"] == 2)
+        worker, = self.workers()
+        self.headway("group", "set", "run", "headway-run", "--max-running=9")
+        os.kill(worker, signal.SIGSTOP)
+        self.assertEqual(self.headway("run", "--each", "--queue=run", *RECORD, stdin=b"a\nb\n", status=1), b"")
+        self.assertIn("0 done", self.errors)
 
     def test_no_event_of_a_token_runs_anything(self):
         self.env["SECRET"] = "sesame"
@@ -359,6 +381,22 @@ class Batch(RunCase):
         self.headway("wait", "batch")
         self.assertEqual(self.starts(), list("12345"))
 
+    def test_a_queue_that_goes_away_is_an_error(self):
+        for queue, removal in ("a", ("close", "a")), ("b", ("group", "delete", "b", "headway-run")):
+            batch = self.start("run", "--each", "--detach", f"--queue={queue}", *HOLD)
+            print(queue, file=batch.process.stdin, flush=True)
+            self.wait(lambda: queue in self.starts())
+            self.headway(*removal)
+            print("late", file=batch.process.stdin, flush=True)
+            self.assertEqual(batch.wait_exit(), 1)
+            self.wait(lambda: not self.workers())
+        self.assertEqual([bus["name"] for bus in json.loads(self.headway("buses", "--json"))], ["b"])
+
+    def test_a_rate_limit_only_slows_it_down(self):
+        self.settings = "principal-events-per-second=100\n"
+        self.restart_daemon()
+        self.assertEqual(len(self.lines("echo", stdin=b"a\n" * 260)), 260)
+
     def test_a_full_queue_makes_it_wait_unless_it_is_full_of_dead_letters(self):
         self.headway("run", "--queue=batch", "-j2")
         self.headway("set", "batch", "--keep-bytes=1M")
@@ -390,6 +428,23 @@ class Crashes(RunCase):
         self.let_go()
         self.headway("wait", "run", number)
         self.assertEqual(self.starts(), ["a"])
+
+    def test_a_command_without_a_lease_can_be_cancelled(self):
+        number = self.queue(*HOLD, "a")
+        self.await_starts(1)
+        self.headway("group", "pause", "run")
+        self.headway("group", "set", "run", "headway-run", "--timeout=100ms")
+        self.wait(lambda: self.job(number)["state"] != "running")
+        self.headway("cancel", "run", number)
+        self.wait(lambda: not self.workers())
+
+    def test_a_worker_that_is_stopping_gets_a_successor(self):
+        self.queue("sh", "-c", "trap 'echo b >> starts; sleep 1; exit' TERM; echo a >> starts; sleep 100 & wait")
+        self.await_starts(1)
+        self.signal_workers(signal.SIGTERM)
+        self.await_starts(2)
+        self.queue(*RECORD, "c")
+        self.await_starts(3)
 
     def test_the_end_of_the_worker_fails_the_running_jobs_as_interrupted(self):
         for number in signal.SIGKILL, signal.SIGTERM:
@@ -428,26 +483,27 @@ class Crashes(RunCase):
 
     def test_random_kills(self):
         seed = int(os.environ.get("HEADWAY_SEED", 1))
-        chance, printed = random.Random(seed), {}
+        chance, printed, victims = random.Random(seed), {}, []
         self.headway("run", "-j3")
         for number in range(1500 if LONG else 150):
             script = f'echo "$0" >> starts; sleep 0.0{chance.randrange(6)}; exit {int(chance.random() < 0.2)}'
             with subprocess.Popen([HEADWAY, "run", "sh", "-c", script, str(number)], env=self.env, stdout=subprocess.PIPE,
                                   stderr=subprocess.PIPE) as process:
                 time.sleep(chance.random() * 0.04)
-                victim = chance.choices(["none", "run", "worker", "headwayd"], [14, 4, 2, 1])[0]
+                victims += chance.choices(["none", "run", "worker", "headwayd"], [14, 4, 2, 1])
                 {"none": list, "run": process.kill, "worker": lambda: self.signal_workers(signal.SIGKILL),
-                 "headwayd": lambda: self.restart_daemon(signal.SIGKILL)}[victim]()
+                 "headwayd": lambda: self.restart_daemon(signal.SIGKILL)}[victims[-1]]()
                 if out := process.communicate(timeout=3 * PATIENCE)[0]:
                     printed[int(out)] = str(number)
         self.wait(lambda: self.headway("run", "--resume") == b"" and not self.jobs("run", "--state=waiting,running,retrying"))
         starts = self.starts()
         self.assertEqual(len(starts), len(set(starts)), f"seed {seed}")
         self.assertGreater(len(printed), 75)
+        self.assertLessEqual(sum("interrupted" in job["reason"] for job in self.jobs("run")), 3 * victims.count("worker"))
         for job in self.jobs("run", *map(str, printed)):
             if "interrupted" not in job.get("reason", ""):
                 self.assertIn(printed[job["id"]], starts, f"seed {seed}: {job}")
-                self.assertTrue(job["state"] == "done" or job["reason"] == "the command exited with status 1", job)
+                self.assertTrue(job["state"] == "done" or job["reason"].startswith("the command exited with status 1"), job)
 
 
 class Memory(RunCase):

@@ -147,15 +147,15 @@ queue_items (Batch *self)
       hw_run_get_signal () != 0)
     return FALSE;
   if (hw_run_submission_add (self->submission, self->items, &error))
-    g_ptr_array_set_size (self->items, 0);
-  else if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK))
+    return TRUE;
+  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK))
     self->publish_us = g_get_monotonic_time () + FULL_US;
   else
     {
       fail (self, error);
       stop_queuing (self);
     }
-  return error == NULL;
+  return FALSE;
 }
 
 /* --- Outcomes -------------------------------------------------------------------------------- */
@@ -294,14 +294,16 @@ summarize (Batch *self)
 {
   HwRunSubmission *submission = self->submission;
   g_autoptr (GPtrArray) lines = g_ptr_array_new_with_free_func (g_free);
-  guint64 n_done = 0, n_failed = 0;
+  guint64 n_done = 0, n_failed = 0, n_unsuccessful = 0;
 
   for (HwRunJob job = { submission->record };
        job.index < submission->n_jobs && hw_run_job_reload (&job, NULL); job.index++)
     {
       show (self, &job);
       n_done += job.row.mark.state == HW_RUN_SUCCEEDED ? 1 : 0;
-      if (has_failed (&job) && ++n_failed <= NAMED_FAILURES)
+      n_failed += has_failed (&job) ? 1 : 0;
+      /* This includes those that were cancelled halfway. */
+      if (job.row.mark.state >= HW_RUN_FAILED && ++n_unsuccessful <= NAMED_FAILURES)
         append_failure (lines, &job);
     }
   hw_cli_bar_clear (&self->bar);
@@ -310,8 +312,8 @@ summarize (Batch *self)
                 HW_CLI_NUMBER (n_failed), HW_CLI_NUMBER (submission->n_jobs));
   for (guint i = 0; i < lines->len; i++)
     hw_cli_say ("  %s", (char *) lines->pdata[i]);
-  if (n_failed > lines->len)
-    hw_cli_say (_ ("  … and %s more"), HW_CLI_NUMBER (n_failed - lines->len));
+  if (n_unsuccessful > lines->len)
+    hw_cli_say (_ ("  … and %s more"), HW_CLI_NUMBER (n_unsuccessful - lines->len));
   if (n_done + n_failed < submission->n_jobs)
     hw_cli_say (_ ("cancelled or not run: %s"),
                 HW_CLI_NUMBER (submission->n_jobs - n_done - n_failed));

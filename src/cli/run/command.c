@@ -103,7 +103,7 @@ hw_run_command_expand (char **arguments, const char *item)
 static const char *
 find_script (char **arguments)
 {
-  static const char *const shells[] = { "sh",  "ash",  "bash", "dash", "ksh",  "mksh",
+  static const char *const shells[] = { "sh",  "ash",  "bash", "dash", "ksh",  "mksh", "rbash",
                                         "zsh", "fish", "csh",  "tcsh", "yash", NULL };
   g_autofree char *name = g_path_get_basename (*arguments);
   gboolean has_script = FALSE;
@@ -115,8 +115,9 @@ find_script (char **arguments)
       const char *letters = g_str_has_prefix (*arguments, "--") ? "" : *arguments;
 
       has_script = has_script || strchr (letters, 'c') != NULL;
-      /* These take a value, as in "-euo pipefail". */
-      if (strpbrk (letters, "oO") != NULL && arguments[1] != NULL)
+      /* These take a value, as in "-euo pipefail" and "--rcfile x". */
+      if ((strpbrk (letters, "oO") != NULL || g_str_has_suffix (*arguments, "file")) &&
+          arguments[1] != NULL)
         arguments++;
     }
   return has_script ? *arguments : NULL;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define RESTARTS_MAX 10
+#define STOPPING_US  (20 * G_TIME_SPAN_MILLISECOND)
 
 /* @environment: (transfer full). Returns: (transfer full): with the variables that make the worker
  * find the same headwayd and the same files. */
@@ -20,10 +21,11 @@ add_addresses (HwRunQueue *queue, char **environment)
 {
   const char *address =
     queue->cli->http_url != NULL ? queue->cli->http_url : queue->cli->bus_address;
+  g_autofree char *home = hw_run_dup_state_home ();
 
   environment =
     g_environ_setenv (environment, "HEADWAY_ADDRESS", address != NULL ? address : "session", TRUE);
-  return g_environ_setenv (environment, "XDG_STATE_HOME", g_get_user_state_dir (), TRUE);
+  return g_environ_setenv (environment, "XDG_STATE_HOME", home, TRUE);
 }
 
 /* --- As a transient unit --------------------------------------------------------------------- */
@@ -159,6 +161,19 @@ start (HwRunQueue *queue, int lock, GError **error)
   return FALSE;
 }
 
+/* Returns: whether it has the lock. Otherwise errno says why not. */
+static gboolean
+acquire (int lock)
+{
+  while (flock (lock, LOCK_EX | LOCK_NB) < 0)
+    {
+      if (errno != EWOULDBLOCK || lseek (lock, 0, SEEK_END) <= 0)
+        return FALSE;
+      g_usleep (STOPPING_US);
+    }
+  return ftruncate (lock, 0) == 0;
+}
+
 /* Returns: 1 if it has started a worker, 0 if there was one, or -1. */
 static int
 launch (HwRunQueue *queue, GError **error)
@@ -166,7 +181,7 @@ launch (HwRunQueue *queue, GError **error)
   int lock = hw_run_record_open (queue->folder, "worker.lock", O_RDWR | O_CREAT, error);
   int outcome = -1;
 
-  if (lock >= 0 && flock (lock, LOCK_EX | LOCK_NB) == 0)
+  if (lock >= 0 && acquire (lock))
     outcome = start (queue, lock, error) ? 1 : -1;
   else if (lock >= 0 && (errno == EWOULDBLOCK || hw_run_set_file_error (queue->folder, error)))
     outcome = 0;
@@ -203,5 +218,31 @@ hw_run_supervise_worker (HwRunQueue *queue, GError **error)
     error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
     _ ("the jobs are queued, but their worker keeps exiting; see the journal or %s/worker.log"),
     queue->folder);
+  return FALSE;
+}
+
+gboolean
+hw_run_is_job_of (const char *name)
+{
+  g_autoptr (GString) tail =
+               g_string_append (g_string_new_len ("\0run\0--worker\0--queue=", 22), name);
+
+  for (gint64 pid = getppid (); pid > 1;)
+    {
+      g_autofree char *process = g_strdup_printf ("/proc/%d", (int) pid);
+      char text[PATH_MAX + 256] = "";
+      gssize n = hw_run_record_read (process, "cmdline", 0, text, sizeof text, NULL);
+      const char *name_end;
+
+      if (n > (gssize) tail->len &&
+          memcmp (text + n - tail->len - 1, tail->str, tail->len + 1) == 0)
+        return TRUE;
+      n = hw_run_record_read (process, "stat", 0, text, sizeof text - 1, NULL);
+      text[MAX (n, 0)] = '\0';
+      /* The parent follows the name and the state. */
+      name_end = strrchr (text, ')');
+      pid =
+        name_end != NULL && strlen (name_end) > 4 ? g_ascii_strtoll (name_end + 4, NULL, 10) : 0;
+    }
   return FALSE;
 }

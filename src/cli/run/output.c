@@ -180,9 +180,14 @@ hw_run_output_follow (HwRunQueue *queue, HwRunJob *job, gboolean is_owner, GErro
       if (outcome == 0 && is_check && !is_owner && !is_explained &&
           job->row.mark.state != HW_RUN_STARTED && isatty (STDERR_FILENO))
         is_explained = say_obstacles (queue);
+      if (outcome == 0 && i == PERIODS_PER_CHECK && is_owner && job->row.mark.n_starts == 0 &&
+          !queue->is_paused && isatty (STDERR_FILENO))
+        hw_cli_say (_ ("job %s is waiting for its turn; see \"headway jobs %s\""),
+                    HW_CLI_NUMBER (job->row.id), queue->name);
       if (cause != NULL)
         {
-          g_propagate_error (error, g_steal_pointer (&cause));
+          g_propagate_prefixed_error (error, g_steal_pointer (&cause), _ ("job %s may go on: "),
+                                      HW_CLI_NUMBER (job->row.id));
           return FALSE;
         }
       if (print_error != NULL && !is_owner)
@@ -214,15 +219,16 @@ print (HwCli *cli, const Options *options, GError **error)
       (queue = hw_run_queue_open (cli, options->words[0], error)) == NULL ||
       (job = hw_run_queue_find_job (queue, g_array_index (ids, guint64, 0), error)) == NULL)
     return FALSE;
-  if (job->row.mark.state == HW_RUN_SUCCEEDED && job->row.shown_start == job->row.mark.n_starts)
-    {
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                   _ ("the output of job %s was printed by its batch, and is not kept"),
-                   HW_CLI_NUMBER (job->row.id));
-      return FALSE;
-    }
-  return options->follows ? hw_run_output_follow (queue, job, FALSE, error)
-                          : hw_run_output_copy (job, &(HwRunCursor){ 0 }, error);
+  if (!(options->follows ? hw_run_output_follow (queue, job, FALSE, error)
+                         : hw_run_output_copy (job, &(HwRunCursor){ 0 }, error)))
+    return FALSE;
+  if (hw_run_job_reload (job, NULL) &&
+      (job->row.mark.state != HW_RUN_SUCCEEDED || job->row.shown_start != job->row.mark.n_starts))
+    return TRUE;
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+               _ ("the output of job %s was printed by its batch, and is not kept"),
+               HW_CLI_NUMBER (job->row.id));
+  return FALSE;
 }
 
 static int

@@ -69,8 +69,17 @@ check_owner (HeadwayClient *client, GError **error)
 /* --- Directories ----------------------------------------------------------------------------- */
 
 char *
+hw_run_dup_state_home (void)
+{
+  return g_path_is_absolute (g_get_user_state_dir ())
+           ? g_strdup (g_get_user_state_dir ())
+           : g_build_filename (g_get_home_dir (), ".local", "state", NULL);
+}
+
+char *
 hw_run_dup_root (GError **error)
 {
+  g_autofree char *home = hw_run_dup_state_home ();
   g_autofree char *machine = NULL;
   g_autofree char *root = NULL;
   g_autoptr (GError) cause = NULL;
@@ -79,7 +88,7 @@ hw_run_dup_root (GError **error)
   /* A container may have no id. */
   g_file_get_contents ("/etc/machine-id", &machine, NULL, NULL);
   root =
-    g_build_filename (g_get_user_state_dir (), "headway", "run",
+    g_build_filename (home, "headway", "run",
                       machine != NULL && *g_strstrip (machine) != '\0' ? machine : "local", NULL);
   if (hw_run_record_read (root, "version", 0, version, sizeof version - 1, &cause) < 0 &&
       cause->code != G_FILE_ERROR_NOENT)
@@ -116,24 +125,24 @@ hw_run_dup_name_of_folder (const char *folder)
   return g_strndup (name, strcspn (name, "@"));
 }
 
-/* Returns: (transfer full) (nullable): the youngest directory of a queue with this @name. */
+/* Returns: (transfer full) (nullable): the directory of a queue with this @name that was used last,
+ * unless that was before @since_us. */
 static char *
-find_youngest (const char *name)
+find_youngest (const char *name, guint64 since_us)
 {
   g_autoptr (GPtrArray) folders = hw_run_list_folders (NULL);
   const char *youngest = NULL;
-  time_t time = 0;
 
   for (guint i = 0; folders != NULL && i < folders->len; i++)
     {
       g_autofree char *found = hw_run_dup_name_of_folder (folders->pdata[i]);
-      g_autofree char *lock = g_build_filename (folders->pdata[i], "worker.lock", NULL);
       GStatBuf status;
 
-      if (g_str_equal (found, name) && g_stat (lock, &status) == 0 && status.st_mtime >= time)
+      if (g_str_equal (found, name) && g_stat (folders->pdata[i], &status) == 0 &&
+          (guint64) (status.st_mtime + 1) * G_USEC_PER_SEC > since_us)
         {
           youngest = folders->pdata[i];
-          time = status.st_mtime;
+          since_us = (guint64) status.st_mtime * G_USEC_PER_SEC;
         }
     }
   return g_strdup (youngest);
@@ -186,10 +195,13 @@ hw_run_queue_open (HwCli *cli, const char *name, GError **error)
     return NULL;
   if (!g_file_test (folder, G_FILE_TEST_IS_DIR))
     {
-      if (hw_cli_dbus_get_number (bus, "last-event-id") >= RESTORED_ID_MIN)
+      /* A restored bus has events from the time of our files, but its successor has none. */
+      guint64 since_us = hw_cli_dbus_get_number (bus, "first-event-time");
+
+      if (hw_cli_dbus_get_number (bus, "last-event-id") >= RESTORED_ID_MIN && since_us > 0)
         group = describe_group (client, name, NULL);
       g_free (folder);
-      folder = group != NULL ? find_youngest (name) : NULL;
+      folder = group != NULL ? find_youngest (name, since_us) : NULL;
     }
   if (folder == NULL)
     {
@@ -200,6 +212,12 @@ hw_run_queue_open (HwCli *cli, const char *name, GError **error)
   self = g_new (HwRunQueue, 1);
   *self = (HwRunQueue){ cli, client, g_strdup (name), g_steal_pointer (&folder) };
   return self;
+}
+
+HwRunQueue *
+hw_run_queue_find (HwCli *cli, const char *bus)
+{
+  return hw_run_check_address (cli, NULL) ? hw_run_queue_open (cli, bus, NULL) : NULL;
 }
 
 void
@@ -337,6 +355,34 @@ hw_run_queue_is_closed (HwRunQueue *self)
                              g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS);
 }
 
+gboolean
+hw_run_queue_check (HwRunQueue *self, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  G_GNUC_UNUSED g_autoptr (GVariant) group = describe_group (self->client, self->name, &cause);
+
+  if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP) &&
+      !hw_run_queue_is_closed (self))
+    return TRUE;
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+               _ ("queue \"%s\" was closed, or its group was deleted"), self->name);
+  return FALSE;
+}
+
+void
+hw_run_queue_remove (HwRunQueue *self)
+{
+  g_autoptr (GDir) records = g_dir_open (self->folder, 0, NULL);
+
+  for (const char *name; records != NULL && (name = g_dir_read_name (records)) != NULL;)
+    {
+      g_autofree char *record = g_build_filename (self->folder, name, NULL);
+
+      hw_run_remove_folder (record);
+    }
+  hw_run_remove_folder (self->folder);
+}
+
 int
 hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error)
 {
@@ -382,9 +428,8 @@ hw_run_queue_find_job (HwRunQueue *self, guint64 id, GError **error)
     job = hw_run_job_search (self->folder, id);
   if (job == NULL)
     g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                 _ (
-                   "queue \"%s\" has no command %s; commands are kept for seven days, and those of "
-                   "a batch that has succeeded only until it ends"),
+                 _ ("queue \"%s\" has no command %s; it may be in another queue, or its files have "
+                    "been removed"),
                  self->name, HW_CLI_NUMBER (id));
   return job;
 }

@@ -28,6 +28,8 @@ typedef struct
 
 /* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */
 gboolean hw_run_check_address (const HwCli *cli, GError **error);
+/* Returns: (transfer full): $XDG_STATE_HOME, or its default if that is not absolute. */
+char *hw_run_dup_state_home (void);
 /* Returns: (transfer full) (nullable): the directory of all queues, which need not exist. */
 char *hw_run_dup_root (GError **error);
 /* Returns: (transfer full) (nullable): the directories of all queues, also of closed ones. */
@@ -38,6 +40,8 @@ char *hw_run_dup_name_of_folder (const char *folder);
 /* Returns: (transfer full) (nullable). The error is HEADWAY_ERROR_NO_SUCH_BUS if there is no bus,
  * and HW_CLI_ERROR_FAILED if it is not a queue of commands. */
 HwRunQueue *hw_run_queue_open (HwCli *cli, const char *name, GError **error);
+/* Returns: (transfer full) (nullable): NULL if @bus is not a queue of commands of this user. */
+HwRunQueue *hw_run_queue_find (HwCli *cli, const char *bus);
 /* Creates what is missing. @parallel: 0 keeps the limit of the queue, or else sets @initial. */
 HwRunQueue *hw_run_queue_ensure (
   HwCli *cli, const char *name, guint parallel, guint initial, GError **error);
@@ -46,6 +50,10 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunQueue, hw_run_queue_free)
 
 /* Whether the bus is known to have been closed, even if there is a new one of its name. */
 gboolean hw_run_queue_is_closed (HwRunQueue *self);
+/* Fails with HW_CLI_ERROR_FAILED if the bus or its group is known to be gone. */
+gboolean hw_run_queue_check (HwRunQueue *self, GError **error);
+/* Removes all files of a queue that has been closed. */
+void hw_run_queue_remove (HwRunQueue *self);
 /* @topic: (nullable). Returns: 1 if it has an unfinished job, 0 if not, or -1. */
 int hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error);
 /* @listed: a job of headway_client_list_jobs(). Returns: (transfer full) (nullable). */

@@ -8,18 +8,11 @@
 
 #define JOBS_PER_CALL 4096
 
-/* Returns: (transfer full) (nullable): NULL if @bus is not a queue of commands. */
-static HwRunQueue *
-open_if_queue (HwCli *cli, const char *bus)
-{
-  return hw_run_check_address (cli, NULL) ? hw_run_queue_open (cli, bus, NULL) : NULL;
-}
-
 gboolean
 hw_run_prepare_retry (HwCli *cli, const char *bus, GVariant *selector, GError **error)
 {
   g_autoptr (GVariant) given = g_variant_ref_sink (selector);
-  g_autoptr (HwRunQueue) queue = open_if_queue (cli, bus);
+  g_autoptr (HwRunQueue) queue = hw_run_queue_find (cli, bus);
   guint64 after_id = 0;
 
   for (gsize n_jobs = JOBS_PER_CALL; queue != NULL && n_jobs == JOBS_PER_CALL;)
@@ -59,7 +52,7 @@ hw_run_resume_queue (HwRunQueue *queue, GError **error)
 gboolean
 hw_run_resume (HwCli *cli, const char *bus, GError **error)
 {
-  g_autoptr (HwRunQueue) queue = open_if_queue (cli, bus);
+  g_autoptr (HwRunQueue) queue = hw_run_queue_find (cli, bus);
 
   return queue == NULL || hw_run_resume_queue (queue, error);
 }

@@ -4,6 +4,7 @@
 
 #include "base/limits.h"
 #include "cli/run/batch.h"
+#include "cli/run/launcher.h"
 #include "cli/run/output.h"
 #include "cli/run/resume.h"
 #include "cli/run/signals.h"
@@ -49,7 +50,9 @@ report_end (const HwRunJob *job)
   const HwRunMark *mark = &job->row.mark;
   gboolean has_ended = mark->state >= HW_RUN_SUCCEEDED;
   g_autofree char *reason =
-    has_ended ? hw_run_job_dup_reason (job) : g_strdup (_ ("the command was cancelled"));
+    has_ended
+      ? hw_run_job_dup_reason (job)
+      : g_strdup (_ ("it was cancelled, or another program has taken it, before the command ran"));
 
   if (has_ended && mark->cause == HW_RUN_EXITED)
     return mark->code;
@@ -88,7 +91,10 @@ run_one (HwRunSubmission *submission, gboolean waits)
     }
   id = HW_CLI_NUMBER (submission->first_id);
   if (hw_cli_print_line (id) != HW_CLI_EXIT_OK)
-    return HW_CLI_EXIT_FAILED;
+    {
+      hw_cli_say (_ ("job %s is queued all the same"), id);
+      return HW_CLI_EXIT_FAILED;
+    }
   if (isatty (STDERR_FILENO))
     hw_cli_say (_ ("to see the output, run: headway output %s %s --follow"),
                 submission->queue->name, id);
@@ -110,10 +116,15 @@ read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, G
 {
   g_autoptr (HwRunQueue) queue = hw_run_queue_open (cli, name, error);
   g_autoptr (HwRunJob) job = queue != NULL ? hw_run_queue_find_job (queue, id, error) : NULL;
+  g_autofree char *line = NULL;
 
   if (job == NULL || !hw_run_job_read_command (job, command, error))
     return FALSE;
   command->takes_item = FALSE;
+  command->attempts = 1;
+  line = hw_run_command_describe (command->arguments);
+  if (isatty (STDERR_FILENO))
+    hw_cli_say (_ ("job %s of queue \"%s\" was: %s"), HW_CLI_NUMBER (id), name, line);
   return TRUE;
 }
 
@@ -130,6 +141,11 @@ submit (HwCli *cli, const Options *options, const char *name, mode_t mask)
                            : describe_caller (options, mask, &command, &error)) ||
       (queue = hw_run_queue_ensure (cli, name, (guint) options->parallel, initial, &error)) == NULL)
     return hw_cli_fail (error);
+  if (options->parallel > 0 && isatty (STDERR_FILENO))
+    hw_cli_say (_ ("from now on, the limit of queue \"%s\" is %s at a time"), name,
+                HW_CLI_NUMBER (options->parallel));
+  if (options->is_batch && isatty (STDIN_FILENO))
+    hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   if (command.arguments[0] == NULL)
     return hw_run_resume_queue (queue, &error) ? HW_CLI_EXIT_OK : hw_cli_fail (error);
   command.attempts = options->attempts > 0 ? (guint32) options->attempts : command.attempts;
@@ -153,7 +169,14 @@ run (HwCli *cli, gpointer user_data)
   g_autoptr (GError) error = NULL;
 
   cli->retry_ms = options->is_worker ? WORKER_RETRY_MS : PUBLISH_RETRY_MS;
-  if (!options->is_worker && (!options->resumes || options->parallel > 0))
+  if ((options->waits || (options->is_batch && !options->detaches)) && hw_run_is_job_of (name))
+    {
+      hw_cli_say (_ ("a job of queue \"%s\" cannot wait for that queue, because it holds one of "
+                     "its places; choose another with --queue"),
+                  name);
+      return HW_CLI_EXIT_USAGE;
+    }
+  if (!options->is_worker && !options->resumes)
     return submit (cli, options, name, mask);
   if (!options->is_worker && options->queue == NULL)
     return hw_run_resume_all (cli);
@@ -183,6 +206,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
     return hw_cli_refuse (error, _ ("only one of COMMAND, --again and --resume can be given"));
   if ((options->uses_nul || options->detaches) && !options->is_batch)
     return hw_cli_refuse (error, _ ("--null and --detach require --each"));
+  if (options->resumes && options->parallel > 0)
+    return hw_cli_refuse (error, _ ("--parallel cannot be used with --resume"));
   if (options->waits && options->detaches)
     return hw_cli_refuse (error, _ ("--wait cannot be used with --detach"));
   if ((options->is_batch && !has_command) ||
@@ -234,5 +259,12 @@ hw_cli_queue_command (HwCli *cli, char **argv)
   };
   g_auto (GStrv) ours = hw_cli_split_options (entries, argv, &options.command);
 
+  /* Elsewhere in this program, -0 is a number. */
+  for (char **word = ours; *word != NULL; word++)
+    if (g_str_equal (*word, "-0"))
+      {
+        g_free (*word);
+        *word = g_strdup ("--null");
+      }
   return hw_cli_run (cli, &syntax, entries, ours, &options.words, run);
 }

@@ -96,9 +96,8 @@ publish_and_bind (HwRunSubmission *self, GPtrArray *events, HwRunRow *rows, GErr
 }
 
 static gboolean
-publish (HwRunSubmission *self, GPtrArray *items, GError **error)
+publish (HwRunSubmission *self, GPtrArray *items, guint n_rows, GError **error)
 {
-  guint n_rows = items != NULL ? items->len : 1;
   g_autofree HwRunRow *rows = g_new0 (HwRunRow, n_rows);
   g_autoptr (GPtrArray) events = g_ptr_array_new_with_free_func (g_object_unref);
   g_autoptr (GString) bytes = g_string_new (NULL);
@@ -160,18 +159,25 @@ judge_refusal (HwRunSubmission *self, const GError *refusal, GError **error)
 gboolean
 hw_run_submission_add (HwRunSubmission *self, GPtrArray *items, GError **error)
 {
+  /* A rate limit may never accept so many at once. */
+  guint n_rows = items == NULL         ? 1
+                 : self->n_refused > 0 ? CLAMP (self->n_refused / 2, 1, items->len)
+                                       : items->len;
   g_autoptr (GError) cause = NULL;
 
-  /* A publish would create a closed bus again, in memory and without a group. */
-  if (items != NULL && hw_run_queue_is_closed (self->queue))
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("queue \"%s\" was closed"),
-                 self->queue->name);
-  else if (publish (self, items, &cause))
+  /* A publish would create a closed bus again, and makes no job without the group. */
+  if ((items != NULL || self->n_refused > 0) && !hw_run_queue_check (self->queue, error))
+    return FALSE;
+  if (publish (self, items, n_rows, &cause))
     {
+      self->n_refused = 0;
       self->stuck_us = 0;
+      if (items != NULL)
+        g_ptr_array_remove_range (items, 0, n_rows);
       return hw_run_launch_worker (self->queue, error);
     }
-  else if (g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED))
+  self->n_refused = n_rows;
+  if (g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED))
     judge_refusal (self, cause, error);
   else
     g_propagate_error (error, g_steal_pointer (&cause));

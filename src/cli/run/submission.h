@@ -17,6 +17,7 @@ typedef struct
   guint64 first_id;
   guint64 last_id;
   guint64 n_item_bytes;
+  guint n_refused; /* the size of the last publish if that was refused, or else 0 */
   gint64 stuck_us; /* since when the queue is full without an unfinished job, or 0 */
 } HwRunSubmission;
 
@@ -28,9 +29,9 @@ HwRunSubmission *hw_run_submission_new (HwRunQueue *queue,
 void hw_run_submission_free (HwRunSubmission *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunSubmission, hw_run_submission_free)
 
-/* Queues a job for each of @items, or with NULL the one job of a command without items, and sees to
- * a worker. The error G_IO_ERROR_WOULD_BLOCK means that the queue is full for now. After any error,
- * `n_jobs` tells whether the jobs are queued. */
+/* Queues a job for the first few of @items and removes them, or with NULL the one job of a command
+ * without items, and sees to a worker. The error G_IO_ERROR_WOULD_BLOCK means that the queue is
+ * full for now. After any error, `n_jobs` tells whether the jobs are queued. */
 gboolean hw_run_submission_add (HwRunSubmission *self, GPtrArray *items, GError **error);
 
 G_END_DECLS

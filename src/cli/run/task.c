@@ -85,14 +85,24 @@ hw_run_task_interrupt (HwRunTask *self)
   terminate (self, HW_RUN_INTERRUPTED, 0);
 }
 
-/* A lost lease stops nothing: the job will be delivered again, and only to this worker. */
-static gboolean
-on_cancelled (GCancellable *cancellable, gpointer user_data)
+gboolean
+hw_run_task_has_lost_lease (HwRunTask *self)
 {
-  HwRunTask *self = user_data;
+  return headway_job_is_lease_lost (self->deliveries->pdata[self->deliveries->len - 1]);
+}
 
-  if (!headway_job_is_lease_lost (self->deliveries->pdata[self->deliveries->len - 1]))
-    terminate (self, HW_RUN_CANCELLED, 0);
+void
+hw_run_task_cancel (HwRunTask *self)
+{
+  terminate (self, HW_RUN_CANCELLED, 0);
+}
+
+/* A lost lease stops nothing, because the job comes back to this worker. */
+static gboolean
+on_cancelled (GCancellable *cancellable, gpointer self)
+{
+  if (!hw_run_task_has_lost_lease (self))
+    hw_run_task_cancel (self);
   return G_SOURCE_REMOVE;
 }
 
@@ -119,7 +129,6 @@ on_output (int stream, const char *bytes, gsize length, gpointer user_data)
     terminate (self, HW_RUN_NO_FILE, code);
 }
 
-/* At a shutdown, the command may get its signal just before the worker does. */
 static gboolean
 is_being_ended (const HwCliChildResult *result, gpointer user_data)
 {
@@ -147,12 +156,15 @@ get_errno (const GError *error)
     { G_SPAWN_ERROR_TOO_BIG, E2BIG },   { G_SPAWN_ERROR_NOTDIR, ENOTDIR },
     { G_SPAWN_ERROR_TXTBUSY, ETXTBSY }, { G_SPAWN_ERROR_NOMEM, ENOMEM },
     { G_SPAWN_ERROR_FORK, EAGAIN },     { G_SPAWN_ERROR_NAMETOOLONG, ENAMETOOLONG },
+    { G_SPAWN_ERROR_LOOP, ELOOP },      { G_SPAWN_ERROR_NOEXEC, ENOEXEC },
+    { G_SPAWN_ERROR_PERM, EPERM },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (codes); i++)
     if (g_error_matches (error, G_SPAWN_ERROR, codes[i][0]))
       return codes[i][1];
-  return ENOEXEC;
+  /* The message in the output has the cause, which is usually a lack of descriptors. */
+  return EAGAIN;
 }
 
 /* Returns: HW_RUN_EXITED if the command is running. @code: (out). */

@@ -23,6 +23,9 @@ HwRunTask *hw_run_task_start (HwRunJob *job,
                               gpointer user_data);
 /* headwayd has delivered the job again. */
 void hw_run_task_add_delivery (HwRunTask *self, HeadwayJob *delivery);
+/* Whether no delivery is left that would tell of a cancellation. */
+gboolean hw_run_task_has_lost_lease (HwRunTask *self);
+void hw_run_task_cancel (HwRunTask *self);
 /* Sends SIGTERM, and SIGKILL later or on the second call. */
 void hw_run_task_interrupt (HwRunTask *self);
 

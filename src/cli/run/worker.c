@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <glib/gi18n.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -26,6 +27,8 @@
 #define BINDING_MS      2
 #define CONFIRM_MS      2000
 #define CONFIRM_IDS_MAX 1024
+#define FDS_PER_TASK    4
+#define FDS_SPARE       64
 #define RETRY_MS        1000
 
 typedef struct
@@ -105,12 +108,18 @@ confirm (Worker *self)
     CONFIRM_MS, NULL, on_confirmed, self);
 }
 
-/* Reports the outcome in the mark of @job, (transfer full). */
+/* Reports the outcome in the mark of @job, (transfer full). @is_repeat: it has been reported
+ * before. */
 static void
-report (Worker *self, HwRunJob *job, HeadwayJob **deliveries, guint n_deliveries)
+report (
+  Worker *self, HwRunJob *job, HeadwayJob **deliveries, guint n_deliveries, gboolean is_repeat)
 {
   const HwRunMark *mark = &job->row.mark;
-  g_autofree char *reason = hw_run_job_dup_reason (job);
+  g_autofree char *cause = hw_run_job_dup_reason (job);
+  /* A retry that overtakes the confirmation looks like a delivery after a crash. */
+  g_autofree char *reason =
+    is_repeat ? g_strdup_printf (_ ("%s; it was not started again, so repeat a retry"), cause)
+              : g_strdup (cause);
 
   /* This only makes the batch print sooner: at its end, it reads all rows. */
   if (mark->state != HW_RUN_QUEUED && job->row.item_length > 0)
@@ -137,7 +146,7 @@ on_finished (HwRunJob *job, GPtrArray *deliveries, gpointer user_data)
   Worker *self = user_data;
   gboolean was_running = g_hash_table_remove (self->tasks, &job->row.id);
 
-  report (self, job, (HeadwayJob **) deliveries->pdata, deliveries->len);
+  report (self, job, (HeadwayJob **) deliveries->pdata, deliveries->len, FALSE);
   if (was_running)
     advance (self);
 }
@@ -149,6 +158,7 @@ static gboolean
 has_room (Worker *self)
 {
   g_autoptr (GVariant) group = NULL;
+  struct rlimit fds;
   guint64 limit;
 
   if (g_hash_table_size (self->tasks) < self->limit)
@@ -157,6 +167,10 @@ has_room (Worker *self)
                                          NULL);
   limit = group != NULL ? hw_cli_dbus_get_number (group, "max-running") : MAX (self->limit, 1);
   self->limit = limit > 0 && limit < HW_RUN_PARALLEL_MAX ? (guint) limit : HW_RUN_PARALLEL_MAX;
+  if (getrlimit (RLIMIT_NOFILE, &fds) == 0)
+    self->limit =
+      (guint) MIN (self->limit,
+                   (MAX (fds.rlim_cur, FDS_SPARE + FDS_PER_TASK) - FDS_SPARE) / FDS_PER_TASK);
   return g_hash_table_size (self->tasks) < self->limit;
 }
 
@@ -197,11 +211,11 @@ handle (Worker *self, HeadwayJob *delivery)
   if (job != NULL && job->row.mark.state == HW_RUN_STARTED)
     {
       hw_run_job_conclude (job, HW_RUN_INTERRUPTED, 0);
-      report (self, g_steal_pointer (&job), &delivery, 1);
+      report (self, g_steal_pointer (&job), &delivery, 1, FALSE);
     }
   else if (job != NULL &&
            (job->row.mark.state == HW_RUN_SUCCEEDED || job->row.mark.state == HW_RUN_FAILED))
-    report (self, g_steal_pointer (&job), &delivery, 1);
+    report (self, g_steal_pointer (&job), &delivery, 1, TRUE);
   else if (task != NULL)
     hw_run_task_add_delivery (task, delivery);
   else if (g_cancellable_is_cancelled (self->stop) ||
@@ -216,6 +230,34 @@ handle (Worker *self, HeadwayJob *delivery)
   else if ((task = hw_run_task_start (g_steal_pointer (&job), delivery, on_finished, self)) != NULL)
     g_hash_table_insert (self->tasks, key, task);
   return 0;
+}
+
+static gboolean
+is_cancelled (HwRunQueue *queue, guint64 id)
+{
+  g_autoptr (GVariant) jobs =
+      headway_client_list_jobs (queue->client, queue->name,
+                                g_variant_new_parsed ("{'ids': <[%t]>, 'states': <['cancelled']>}",
+                                                      id),
+                                NULL, NULL);
+
+  return (jobs != NULL && g_variant_n_children (jobs) > 0) || !hw_run_queue_check (queue, NULL);
+}
+
+/* Without a lease, no heartbeat tells that a job is cancelled or deleted. */
+static gboolean
+on_lease_check_due (gpointer user_data)
+{
+  Worker *self = user_data;
+  GHashTableIter iter;
+  gpointer id, task;
+
+  g_hash_table_iter_init (&iter, self->tasks);
+  while (!g_cancellable_is_cancelled (self->stop) && g_hash_table_iter_next (&iter, &id, &task))
+    if ((self->has_ended || hw_run_task_has_lost_lease (task)) &&
+        is_cancelled (self->queue, *(guint64 *) id))
+      hw_run_task_cancel (task);
+  return G_SOURCE_CONTINUE;
 }
 
 static void
@@ -285,6 +327,7 @@ on_signal (gpointer user_data)
   Worker *self = user_data;
   GHashTableIter iter;
   gpointer task;
+  G_GNUC_UNUSED int unchecked = ftruncate (STDIN_FILENO, 1);
 
   g_cancellable_cancel (self->stop);
   g_hash_table_iter_init (&iter, self->tasks);
@@ -344,7 +387,7 @@ hw_run_work (HwRunQueue *queue)
   g_autoptr (GHashTable) asked = g_hash_table_new_similar (failures);
   g_autoptr (GCancellable) stop = g_cancellable_new ();
   Worker self = { queue, NULL, tasks, failures, asked, stop };
-  guint signals, expiry;
+  guint signals, expiry, lease_check;
 
   if (!take_lock (queue))
     {
@@ -353,16 +396,18 @@ hw_run_work (HwRunQueue *queue)
     }
   signals = hw_cli_watch_stop_signals (on_signal, &self);
   expiry = g_timeout_add_seconds (HW_RUN_EXPIRY_PERIOD_SECONDS, on_expiry_due, queue->cli);
+  lease_check = g_timeout_add_seconds (1, on_lease_check_due, &self);
   hw_cli_watchdog_start (queue->client);
   hw_run_expire_records (queue->cli);
-  do
+  /* A HeadwayWorker would create a missing group. */
+  for (gboolean has_work = TRUE; has_work && hw_run_queue_check (queue, NULL) && take_lock (queue);)
     {
       serve (&self);
       flock (STDIN_FILENO, LOCK_UN);
+      has_work = !g_cancellable_is_cancelled (stop) && self.status == HW_CLI_EXIT_OK &&
+                 hw_run_queue_is_busy (queue, NULL, NULL) != 0;
     }
-  while (!g_cancellable_is_cancelled (stop) && self.status == HW_CLI_EXIT_OK &&
-         hw_run_queue_is_busy (queue, NULL, NULL) != 0 && !hw_run_queue_is_closed (queue) &&
-         take_lock (queue));
+  g_source_remove (lease_check);
   g_source_remove (expiry);
   g_source_remove (signals);
   return self.status;
