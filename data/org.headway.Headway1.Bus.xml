@@ -359,7 +359,7 @@
     <!--
         ListJobs:
         @options: Which jobs; see below.
-        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the number ``attempts``, the times ``started-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
+        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the number ``attempts``, the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
         @info: ``more`` (b) is true if there may be further jobs, and ``next`` (s) then continues the list. ``finished`` (b) is true if none of the given ids, or no job of the groups, is unfinished.
         @since: 0.3
 

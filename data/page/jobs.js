@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The jobs of the live page: their card, and the view that replaces the events of the chosen bus.
-// page.js announces each round of reports. Jobs are requested only after a change has shown up there.
+// The address says what is shown, and a click only changes the address. page.js announces each round of reports.
+// Jobs are requested only after a change has shown up there.
 import {
-  $, DEPTH_STEPS, GERMAN, STRING_OR_SIGN, busPath, dataOf, dayOrClock, drawCurve, elementsOf, groupPath,
-  join, number, preferBus, request, showEnvelope, t, updates, write,
+  $, DEPTH_STEPS, GERMAN, STRING_OR_SIGN, address, busPath, countTrouble, dataOf, dayOrClock, drawCurve, elementsOf,
+  groupPath, join, navigate, number, preferBus, request, showEnvelope, t, updates, write,
 } from './page.js'
 
 const PAGE_JOBS = 50
 const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a response may be empty
 const TREND_ROUNDS = 120
-const CELL_CHARACTERS = 160
+const CELL_CHARACTERS = 400
+const STUCK_MS = 10 * 60 * 1000
+const WORKER_START_MS = 1000
 const RUN_GROUP = 'headway-run' // of the queues of `headway run`
 
 Object.assign(GERMAN, {
@@ -39,6 +42,21 @@ Object.assign(GERMAN, {
   'This event is not a job': 'Dieses Ereignis ist kein Auftrag',
   'Cancel job': 'Auftrag abbrechen',
   'Discard': 'Verwerfen',
+  'Select job %': 'Auftrag % auswählen',
+  'Retry % selected': '% ausgewählte wiederholen',
+  'Cancel % selected': '% ausgewählte abbrechen',
+  'Discard % selected': '% ausgewählte verwerfen',
+  'Retry all': 'Alle wiederholen',
+  'Cancel all': 'Alle abbrechen',
+  'Discard all': 'Alle verwerfen',
+  'Cancel all unfinished jobs that match, on every page?': 'Alle passenden unerledigten Aufträge abbrechen, auf allen Seiten?',
+  'Discard all failed jobs that match, on every page?': 'Alle passenden gescheiterten Aufträge verwerfen, auf allen Seiten?',
+  'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
+  'Jobs cancelled or discarded: %': 'Abgebrochene oder verworfene Aufträge: %',
+  'Nothing matches up to #%; Next searches on': 'Bis #% passt nichts; „Weiter“ sucht danach',
+  'attempts: %': 'Versuche: %',
+  'stuck?': 'hängt?',
+  'no progress for %': 'seit % kein Fortschritt',
   'published %': 'gesendet %',
   'started %': 'gestartet %',
   'finished %': 'beendet %',
@@ -67,6 +85,10 @@ const OBSTACLES = {
   'quota': [t('quota is full'), 'bad'],
 }
 
+const RETRIABLE = ['retrying', 'failed']
+const UNFINISHED = ['waiting', 'running', 'retrying']
+const ALL_STATES = [...UNFINISHED, 'failed', 'done', 'cancelled', 'unknown']
+
 const tabs = [...$('tabs').children]
 const counterOf = state => state === 'running' ? 'inFlight' : state
 const clone = id => $(id).content.firstElementChild.cloneNode(true)
@@ -75,8 +97,9 @@ let report = null // of the chosen bus
 let groups = []
 let isRefused = false // the bus has groups, but the user may see none of them
 let trends = new Map() // the last rounds of each bus
-let isWanted = null // whether to show jobs instead of events; null: yes for a queue
-let view = null // the state on the screen, and the position of each page up to the current one
+let hadTrouble = false // since the bus was chosen; the layout must not jump when the last dead letter is retried
+let view = null // the selector and the position of the list on the screen
+let earlier = [] // the positions of the pages before it, as far as this tab has seen them
 let opened = null // the job in the dialog
 
 function showBadge(element, [word, tone] = ['', 'good']) {
@@ -107,18 +130,13 @@ async function fetchJobs(bus, query) {
 // --- The card and the charts ---
 
 function showCard(reports) {
-  const alarms = ({jobs}) => jobs.failed + jobs.withoutWorker + jobs.lost
-  const found = reports.filter(each => each.jobs && (alarms(each) || each.jobs.pausedGroups))
-  const [worst] = found.sort((a, b) => alarms(b) - alarms(a))
+  const found = reports.filter(each => each.jobs && (countTrouble(each) || each.jobs.pausedGroups))
+  const [worst] = found.sort((a, b) => countTrouble(b) - countTrouble(a))
   const {failed, withoutWorker, lost, pausedGroups} = worst?.jobs ?? {}
   const [, name, detail] = $('trouble').children
   $('trouble').disabled = !worst
-  $('trouble').dataset.tone = !worst ? 'good' : alarms(worst) ? 'bad' : 'warn'
-  $('trouble').onclick = () => {
-    preferBus(worst)
-    view = null
-    showJobs(true)
-  }
+  $('trouble').dataset.tone = !worst ? 'good' : countTrouble(worst) ? 'bad' : 'warn'
+  $('trouble').onclick = () => preferBus(worst, {view: 'jobs'})
   write(name, worst?.bus ?? t('No trouble'))
   write(detail, join(failed && t('% failed', failed), withoutWorker && t('% waiting with no worker', withoutWorker),
     lost && t('% lost', lost), pausedGroups && t('paused'), found.length > 1 && t('% more', found.length - 1)))
@@ -163,12 +181,13 @@ function showGroups() {
     write(button, group.paused ? t('Resume group') : t('Pause group'))
     button.onclick = () => pauseGroup(report.bus, group.name, !group.paused)
   }
-  const needsResume = groups.some(group => group.name === RUN_GROUP && group.blocked === 'no-worker')
+  const needsResume = groups.some(group => group.name === RUN_GROUP && group.blocked === 'no-worker' &&
+    group.oldestWaitingMs >= WORKER_START_MS)
   write($('jobs-advice'), needsResume ? t('Commands are waiting without a worker. To start them, run: headway run --resume') : '')
   const [choice, names] = [$('group'), ['', ...groups.map(group => group.name)]]
-  choice.hidden = groups.length < 2
+  choice.hidden = groups.length < 2 && !address().group
   if (choice.length > 0 && `${names}` === `${[...choice.options].map(option => option.value)}`) return
-  const chosen = choice.value
+  const chosen = address().group
   choice.replaceChildren(...names.map(name => new Option(name || t('All groups'), name, false, name === chosen)))
 }
 
@@ -184,61 +203,88 @@ const stateOf = job => STATES[job.cancelling ? 'cancelling' : job.state]
 const topicOf = job => job.event?.topic ?? job.event?.type
 const publishedAt = job => Number.isFinite(job.event?._meta?.serverTimestamp) ? job.event._meta.serverTimestamp : undefined
 
-function drawRow(row, job) {
-  const [id, what, state, , worker, note] = row.children
+function describeStall(job) {
+  const since = job.progressAt ?? job.startedAt
+  return job.state === 'running' && Date.now() - since >= STUCK_MS && t('no progress for %', formatAge(since))
+}
+
+// Shows the buttons that apply to `job`, and hides the others.
+function showActions(job, retry, cancel, cancelLabel) {
+  retry.hidden = !RETRIABLE.includes(job.state)
+  cancel.hidden = !job.group || job.cancelling || !(UNFINISHED.includes(job.state) || job.state === 'failed')
+  write(retry, t('Retry'))
+  write(cancel, job.state === 'failed' ? t('Discard') : cancelLabel)
+}
+
+function drawRow(row) {
+  const {job} = row
+  const [choice, id, what, state, age, actions] = row.children
+  const [title, note] = what.children
   const percent = job.progress?.percent ?? job.progress
   const hasBar = typeof percent === 'number' && percent >= 0 && percent <= 100
+  const stall = describeStall(job)
   // A traceback names its exception last.
   const text = hasBar ? `${Math.round(percent)} %`
     : job.texts.progress ?? job.texts.result ?? job.reason?.trim().split('\n').at(-1) ?? ''
+  choice.firstChild.setAttribute('aria-label', t('Select job %', `#${job.id}`))
   write(id.firstChild, `#${job.id}`)
-  write(what.firstChild, join(groups.length > 1 && job.group, topicOf(job)))
-  write(what.lastChild, job.event ? dataOf(job.texts.event, CELL_CHARACTERS) : '')
-  showBadge(state.firstChild, stateOf(job))
-  write(worker, job.worker ?? '')
+  write(title.firstChild, join(groups.length > 1 && job.group, topicOf(job)))
+  write(title.lastChild, job.event ? dataOf(job.texts.event, CELL_CHARACTERS) : '')
   Object.assign(note.firstChild, {hidden: !hasBar, value: hasBar ? percent : 0})
   note.firstChild.setAttribute('aria-label', t('Progress'))
-  write(note.lastChild, text.slice(0, CELL_CHARACTERS))
-  row.since = job.startedAt ?? job.finishedAt ?? publishedAt(job)
-  row.onclick = () => openJob(job.id, job.group)
+  write(note.lastChild, join(stall, text.slice(0, CELL_CHARACTERS), job.worker))
+  showBadge(state.firstChild, stall ? [t('stuck?'), 'warn'] : stateOf(job))
+  write(age, formatAge(job.startedAt ?? job.finishedAt ?? publishedAt(job)))
+  showActions(job, ...actions.children, t('Cancel'))
+  row.classList.toggle('stuck', Boolean(stall))
+  row.dataset.state = job.state
 }
 
-const showAges = () => [...$('job-rows').children].forEach(row => write(row.children[3], formatAge(row.since)))
+const rows = () => [...$('job-rows').children]
+const boxOf = row => row.querySelector('input')
+const selection = () => rows().filter(row => boxOf(row).checked).map(row => row.job)
 
-// A row keeps its element, so that it keeps the focus.
+// A row keeps its element, so that it keeps the focus and stays selected.
 function drawRows(jobs) {
   const list = $('job-rows')
   const keys = jobs.map(job => `${job.id} ${job.group}`)
-  for (const row of [...list.children]) if (!keys.includes(row.key)) row.remove()
+  const focused = rows().findIndex(row => row.contains(document.activeElement))
+  for (const row of rows()) if (!keys.includes(row.key)) row.remove()
   jobs.forEach((job, index) => {
     if (list.children[index]?.key !== keys[index])
       list.insertBefore(Object.assign(clone('job-row'), {key: keys[index]}), list.children[index] ?? null)
-    drawRow(list.children[index], job)
+    drawRow(Object.assign(list.children[index], {job}))
   })
-  showAges()
+  if (focused >= 0 && !list.contains(document.activeElement))
+    ((rows()[focused] ?? rows().at(-1))?.querySelector('.open') ?? $('job-topic')).focus()
+  showTools()
 }
 
 async function loadRows(shown) {
-  const selector = {state: shown.state, ...$('group').value && {group: $('group').value}}
+  const {state, group, topic, after = 0} = shown
+  const selector = {state: state === 'all' ? ALL_STATES : state, ...group && {group}, ...topic && {topic}}
   const jobs = []
-  let page = {next: shown.starts.at(-1), more: report.jobs.groups > 0}
+  let page = {next: after, more: report.jobs.groups > 0}
   for (let count = 0; page.more && jobs.length < PAGE_JOBS && count < PAGE_REQUESTS; count++) {
-    page = await fetchJobs(report.bus, {...selector, after: page.next, limit: PAGE_JOBS - jobs.length})
+    page = await fetchJobs(shown.bus, {...selector, after: page.next, limit: PAGE_JOBS - jobs.length})
     if (shown !== view) return
     jobs.push(...page.jobs)
   }
   drawRows(jobs)
-  write($('no-jobs'), jobs.length > 0 ? '' : report.jobs.groups > 0 ? t('No jobs to show')
-    : t('Jobs are listed once a worker has created a group'))
+  write($('no-jobs'), jobs.length > 0 ? '' : page.more ? t('Nothing matches up to #%; Next searches on', `${parseInt(page.next)}`)
+    : report.jobs.groups > 0 ? t('No jobs to show') : t('Jobs are listed once a worker has created a group'))
   $('next-jobs').disabled = !page.more
-  $('next-jobs').onclick = () => turnTo(shown.state, [...shown.starts, page.next])
+  $('next-jobs').onclick = () => {
+    earlier.push(Number.parseInt(after))
+    navigate({after: page.next})
+  }
 }
 
 async function refreshRows(counts) {
   const shown = view
   // Progress changes no counter. Finished jobs need a scan of the log, so they wait for their own.
-  const key = {running: performance.now(), done: counts.done, cancelled: counts.cancelled}[shown.state] ??
-    JSON.stringify([counts, report.jobs.groups])
+  const key = rows().some(row => row.job.state === 'running') ? performance.now()
+    : {done: counts.done, cancelled: counts.cancelled}[shown.state] ?? JSON.stringify([counts, report.jobs.groups])
   if (shown.isLoading || shown.key === key) return
   Object.assign(shown, {isLoading: true, key})
   try {
@@ -250,34 +296,98 @@ async function refreshRows(counts) {
   shown.isLoading = false
 }
 
-function turnTo(state, starts = [0]) {
-  view = {state, starts}
-  $('job-list').dataset.state = state
+function turnTo(wanted) {
+  const names = ['bus', 'state', 'group', 'topic', 'after']
+  if (view && names.every(name => view[name] === wanted[name])) return
+  view = wanted
+  earlier = earlier.filter(after => after < parseInt(wanted.after))
   drawRows([])
-  for (const id of ['no-jobs', 'jobs-refusal']) write($(id), '')
-  $('previous-jobs').disabled = starts.length === 1
+  for (const id of ['no-jobs', 'jobs-refusal', 'outcome']) write($(id), '')
+  $('job-topic').value = wanted.topic ?? ''
+  $('group').value = wanted.group ?? ''
+  $('previous-jobs').disabled = !wanted.after
   $('next-jobs').disabled = true
-  showJobs()
 }
 
-function showJobs(wanted = isWanted) {
-  isWanted = wanted
-  const isShown = Boolean(report.jobs && (isWanted ?? (report.jobs.queue && !isRefused)))
+function showJobs() {
+  const {view: wanted, state, group, topic, after} = address()
+  hadTrouble ||= countTrouble(report) > 0
+  const isShown = Boolean(report.jobs && (wanted ? wanted === 'jobs' : !isRefused && (report.jobs.queue || hadTrouble)))
   $('board').classList.toggle('jobs', isShown)
+  $('board').classList.toggle('trouble', hadTrouble)
   $('to-jobs').hidden = !report.jobs
   if (!isShown) return
-  const source = groups.find(group => group.name === $('group').value) ?? report.jobs
-  const counts = Object.fromEntries(tabs.map(({value}) => [value, source[counterOf(value)]]))
-  if (!view) return turnTo(['failed', 'running', 'waiting', 'retrying', 'done'].find(state => counts[state]) ?? 'waiting')
+  const source = groups.find(each => each.name === group) ?? report.jobs
+  const counts = Object.fromEntries(tabs.map(({value}) => [value, source[counterOf(value)] ?? 0]))
+  counts.all = Object.values(counts).reduce((sum, count) => sum + count)
+  if (!Object.hasOwn(counts, state))
+    return navigate({state: ['failed', 'running', 'waiting', 'retrying', 'done'].find(each => counts[each]) ?? 'waiting'}, true)
+  turnTo({bus: report.bus, state, group, topic, after})
   write($('queue'), report.bus)
   for (const tab of tabs) {
     write(tab.lastChild, number(counts[tab.value]))
-    tab.dataset.tone = counts[tab.value] ? STATES[tab.value][1] : ''
-    tab.setAttribute('aria-pressed', tab.value === view.state)
+    tab.dataset.tone = counts[tab.value] ? STATES[tab.value]?.[1] ?? 'good' : ''
+    tab.setAttribute('aria-pressed', tab.value === state)
   }
   showTrends()
-  showAges()
+  rows().forEach(drawRow)
   refreshRows(counts)
+}
+
+// --- Retrying and cancelling ---
+
+// The states keep "Cancel" from discarding a job that has just failed, and the reverse.
+const statesFor = (action, state) => action === 'retry' ? RETRIABLE : state === 'failed' ? [state] : UNFINISHED
+
+// The buttons apply to the selected jobs, or else to all that match the filters.
+function showTools() {
+  const chosen = selection()
+  const states = chosen.length > 0 ? chosen.map(job => job.state) : rows().length === 0 ? [] : view.state === 'all' ? UNFINISHED : [view.state]
+  const discards = states.every(state => state === 'failed')
+  $('retry-jobs').hidden = !states.some(state => RETRIABLE.includes(state))
+  $('cancel-jobs').hidden = !states.some(state => UNFINISHED.includes(state) || state === 'failed')
+  write($('retry-jobs'), chosen.length > 0 ? t('Retry % selected', chosen.length) : t('Retry all'))
+  write($('cancel-jobs'), chosen.length === 0 ? discards ? t('Discard all') : t('Cancel all')
+    : discards ? t('Discard % selected', chosen.length) : t('Cancel % selected', chosen.length))
+  Object.assign($('select-jobs'), {checked: chosen.length > 0, indeterminate: chosen.length > 0 && chosen.length < rows().length})
+}
+
+async function change(action, selectors, refusal) {
+  const [bus, hadFocus] = [report.bus, document.activeElement]
+  let count = 0
+  for (const id of [refusal, 'outcome']) write($(id), '')
+  try {
+    for (const selector of selectors) count += JSON.parse(await request(`${busPath(bus)}/jobs/${action}`, {}, selector)).count
+    write($('outcome'), action === 'retry' ? t('Jobs queued again: %', count) : t('Jobs cancelled or discarded: %', count))
+  } catch (error) {
+    write($(refusal), error.message)
+  }
+  if (view) await loadRows(view).catch(() => {})
+  if (hadFocus.hidden && !$('job').open) $('job-topic').focus()
+}
+
+// An event has a job in each group, and only those of `jobs` are meant.
+function changeJobs(action, jobs, refusal = 'jobs-refusal') {
+  const selectors = new Map()
+  for (const {id, group, state} of jobs) {
+    const states = statesFor(action, state)
+    const key = `${group} ${states}`
+    selectors.set(key, {group, states, ids: [...selectors.get(key)?.ids ?? [], id]})
+  }
+  for (const row of rows()) boxOf(row).checked &&= !jobs.includes(row.job)
+  return change(action, selectors.values(), refusal)
+}
+
+function changeMany(action) {
+  if (selection().length > 0) return changeJobs(action, selection())
+  const {state, group, topic} = view
+  const selector = {states: state === 'all' ? statesFor(action) : [state], group, topics: topic && [topic]}
+  if (action === 'retry') return change(action, [selector], 'jobs-refusal')
+  write($('question'), state === 'failed' ? t('Discard all failed jobs that match, on every page?')
+    : t('Cancel all unfinished jobs that match, on every page?'))
+  write($('confirmed'), $('cancel-jobs').textContent)
+  $('confirmed').onclick = () => change(action, [selector], 'jobs-refusal')
+  $('confirm').showModal()
 }
 
 // --- One job ---
@@ -290,22 +400,20 @@ function showSection(id, json, text) {
 }
 
 function drawJob(job) {
-  const {state, texts} = job
+  const {texts} = job
   const [published, time] = [publishedAt(job), ms => dayOrClock(ms).split('.')[0]]
   // A result that is a string may be the output of a command, with many lines.
   const output = job.resultExpired ? t('The result is no longer stored') : typeof job.result === 'string' && job.result
   write($('job-title'), join(topicOf(job), `#${job.id}`))
   showBadge($('job-state'), stateOf(job))
-  write($('job-facts'), join(job.group, job.attempts && t('attempts: %', job.attempts), job.worker,
+  write($('job-facts'), join(job.group, job.attempts && t('attempts: %', job.attempts), job.worker, describeStall(job),
     published && t('published %', time(published)), job.startedAt && t('started %', time(job.startedAt)),
     job.retryAt && t('next attempt %', time(job.retryAt)), job.finishedAt && t('finished %', time(job.finishedAt))))
   showSection('job-data', texts.event && dataOf(texts.event))
   showSection('job-progress', texts.progress)
   showSection('job-reason', null, job.reason)
   showSection('job-result', texts.result, output)
-  $('retry-job').hidden = !['retrying', 'failed'].includes(state)
-  $('cancel-job').hidden = !job.group || job.cancelling || !['waiting', 'running', 'retrying', 'failed'].includes(state)
-  write($('cancel-job'), state === 'failed' ? t('Discard') : t('Cancel job'))
+  showActions(job, $('retry-job'), $('cancel-job'), t('Cancel job'))
 }
 
 // Resolves to whether the dialog is still meant for that job.
@@ -319,62 +427,83 @@ async function loadJob(wanted) {
   return true
 }
 
-async function openJob(id, group) {
-  opened = {bus: report.bus, id, group, turn: 0}
+// In the address, a job is its id, followed by a dot and its group if that is known.
+async function showJob() {
+  const {bus, job: name} = address()
+  if (opened?.name === name && opened?.bus === bus || bus !== report.bus) return
+  opened = name && {name, bus, id: parseInt(name), group: name.replace(/^\d*\.?/, ''), turn: 0}
+  if (!name) return $('job').close()
   for (const each of ['job-refusal', 'jobs-refusal']) write($(each), '')
   try {
-    if (await loadJob(opened)) $('job').showModal()
+    if (await loadJob(opened) && !$('job').open) $('job').showModal()
   } catch (error) {
+    navigate({job: ''}, true)
     write($('jobs-refusal'), error.message)
   }
 }
 
-// The states keep a click on "Cancel job" from discarding a job that has just failed, and the reverse.
-async function changeJob(action) {
-  const {bus, id, group, state} = opened
-  const states = action === 'retry' ? ['retrying', 'failed'] : state === 'failed' ? [state] : ['waiting', 'running', 'retrying']
-  write($('job-refusal'), '')
-  try {
-    await request(`${busPath(bus)}/jobs/${action}`, {}, {ids: [id], group, states})
-    if (view) view.key = null
-    await loadJob(opened)
-  } catch (error) {
-    write($('job-refusal'), error.message)
-  }
+const openJob = (id, group) => navigate({job: group ? `${id}.${group}` : `${id}`})
+
+async function changeOpened(action) {
+  const wanted = opened
+  await changeJobs(action, [wanted], 'job-refusal')
+  await loadJob(wanted).catch(() => {})
+  if ($('job').open && !$('job').querySelector(':focus:not([hidden])')) $('job').querySelector('[autofocus]').focus()
 }
 
 // --- Start ---
 
-for (const tab of tabs) tab.onclick = () => turnTo(tab.value)
-$('group').onchange = () => turnTo(view.state)
-$('previous-jobs').onclick = () => turnTo(view.state, view.starts.slice(0, -1))
-$('retry-job').onclick = () => changeJob('retry')
-$('cancel-job').onclick = () => changeJob('cancel')
-for (const [id, other] of [['to-jobs', 'to-events'], ['to-events', 'to-jobs']]) {
+for (const tab of tabs) tab.onclick = () => navigate({state: tab.value, after: ''})
+$('group').onchange = () => navigate({group: $('group').value, after: ''})
+$('job-topic').onchange = $('job-topic').onsearch = () => navigate({topic: $('job-topic').value.trim(), after: ''})
+$('previous-jobs').onclick = () => navigate({after: earlier.at(-1)})
+$('retry-jobs').onclick = () => changeMany('retry')
+$('cancel-jobs').onclick = () => changeMany('cancel')
+$('retry-job').onclick = () => changeOpened('retry')
+$('cancel-job').onclick = () => changeOpened('cancel')
+$('job').onclose = () => $('job').open || navigate({job: ''}, true)
+$('select-jobs').onchange = () => {
+  for (const row of rows()) boxOf(row).checked = $('select-jobs').checked
+  showTools()
+}
+$('job-rows').onclick = ({target}) => {
+  const {job} = target.closest('tr')
+  if (target.matches('.retry, .cancel')) changeJobs(target.className, [job])
+  else if (target.closest('td:first-child')) showTools()
+  else if (getSelection().isCollapsed || target.matches('.open')) openJob(job.id, job.group)
+}
+for (const [id, other, wanted] of [['to-jobs', 'to-events', 'jobs'], ['to-events', 'to-jobs', 'events']]) {
   $(id).onclick = () => {
-    showJobs(id === 'to-jobs')
+    navigate({view: wanted})
     $(other).focus()
   }
 }
 $('find-job').onsubmit = submission => {
   submission.preventDefault()
-  openJob(Number($('job-id').value.replace('#', '')), $('group').value)
+  openJob(Number($('job-id').value.replace('#', '')), address().group)
 }
 
 updates.addEventListener('round', ({detail: reports}) => {
   showCard(reports)
   extendTrends(reports)
   // The header says so if headwayd is away.
-  if ($('job').open && !['done', 'cancelled'].includes(opened.state)) loadJob(opened).catch(() => {})
+  if ($('job').open && opened && !['done', 'cancelled'].includes(opened.state)) loadJob(opened).catch(() => {})
 })
 
 updates.addEventListener('bus', ({detail}) => {
   if (detail.bus !== report?.bus) {
-    [isWanted, isRefused, view, groups] = [null, false, null, []]
+    [hadTrouble, isRefused, view, groups] = [false, false, null, []]
     Object.assign($('group'), {value: '', hidden: true})
   }
   report = detail
   showJobs()
+  showJob()
+})
+
+updates.addEventListener('address', () => {
+  if (report?.bus !== address().bus) return
+  showJobs()
+  showJob()
 })
 
 updates.addEventListener('groups', ({detail}) => {

@@ -18,13 +18,32 @@ const RENEW_MS = 10 * 60 * 1000
 
 export const $ = id => document.getElementById(id)
 
-// Tells jobs.js of each `round` of reports, of the report of the chosen `bus`, and of its `groups`.
+// Tells jobs.js of each `round` of reports, of the report of the chosen `bus`, of its `groups`, and of a new `address`.
 export const updates = new EventTarget()
 const announce = (type, detail) => updates.dispatchEvent(new CustomEvent(type, {detail}))
 
 // An unchanged text stays, so that a screen reader does not repeat it.
 export function write(element, text) {
   if (element.textContent !== text) element.textContent = text
+}
+
+// --- The address ---
+
+// The query of the address says what is shown, so reloading and Back work. The ticket stays in the tab.
+export const address = () => Object.fromEntries(new URLSearchParams(location.search))
+
+// An empty member of `changes` is removed. `replaces`: the user would not want to go back to the present view.
+export function navigate(changes, replaces = false) {
+  const query = `${new URLSearchParams(Object.entries({...address(), ...changes}).filter(([, value]) => value))}`
+  if (query === location.search.slice(1)) return
+  history[replaces ? 'replaceState' : 'pushState'](null, '', location.pathname + (query && `?${query}`))
+  followAddress()
+}
+
+function followAddress() {
+  const report = reports.find(each => each.bus === address().bus)
+  if (report && report.bus !== chosenBus) chooseBus(report)
+  announce('address')
 }
 
 // --- Words ---
@@ -135,13 +154,7 @@ export const GERMAN = {
   '% done': '% erledigt',
   '% failed': '% fehlgeschlagen',
   'oldest waiting for % s': 'ältester wartet seit % s',
-  'Dead letters of %': 'Fehlgeschlagene Aufträge von %',
-  'No dead letters': 'Keine fehlgeschlagenen Aufträge',
-  'attempts: %': 'Versuche: %',
-  'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
   'Retry': 'Wiederholen',
-  'Retry all': 'Alle wiederholen',
-  'Show more': 'Mehr anzeigen',
   'no worker': 'kein Worker',
   'Jobs': 'Aufträge',
   'Events': 'Ereignisse',
@@ -150,6 +163,11 @@ export const GERMAN = {
   'Group': 'Gruppe',
   'Job id': 'Auftrags-ID',
   'Open job #123': 'Auftrag #123 öffnen',
+  'All': 'Alle',
+  'Topic, such as image.*': 'Thema, etwa image.*',
+  'Select all on this page': 'Alle auf dieser Seite auswählen',
+  'Actions': 'Aktionen',
+  'Keep': 'Behalten',
   'Waiting': 'Wartend',
   'Running': 'Laufend',
   'Retrying': 'Wiederholung',
@@ -160,8 +178,6 @@ export const GERMAN = {
   'Data': 'Daten',
   'State': 'Zustand',
   'Age': 'Alter',
-  'Worker': 'Worker',
-  'Progress or outcome': 'Fortschritt oder Ausgang',
   'Progress': 'Fortschritt',
   'Reason': 'Grund',
   'Result': 'Ergebnis',
@@ -395,10 +411,13 @@ function endRound(totals) {
   if (reports.length === 0) return showFirstLines()
   showFindings()
   announce('round', reports)
-  chooseBus(reports.find(report => report.bus === sessionStorage.bus) ??
+  chooseBus(reports.find(report => report.bus === address().bus) ??
     reports.find(report => report.bus === chosenBus) ??
+    reports.filter(countTrouble).sort((a, b) => countTrouble(b) - countTrouble(a))[0] ??
     reports.reduce((busiest, report) => report.events > busiest.events ? report : busiest))
 }
+
+export const countTrouble = ({jobs}) => jobs ? jobs.failed + jobs.withoutWorker + jobs.lost : 0
 
 function showFirstLines() {
   write($('first-lines'), [
@@ -514,9 +533,10 @@ function showParties({bus, principals, readers, departed, handlers}) {
   ])
 }
 
-export function preferBus(report) {
-  sessionStorage.bus = report.bus
-  chooseBus(report)
+// Only the text of the filter goes along to another bus.
+export function preferBus({bus}, view = {}) {
+  const forgotten = Object.keys(address()).filter(name => name !== 'filter').map(name => [name, ''])
+  navigate({...Object.fromEntries(forgotten), bus, ...view})
 }
 
 function chooseBus(report) {
@@ -527,13 +547,13 @@ function chooseBus(report) {
   }
   showParties(report)
   showGroups(report)
+  if (!address().bus) navigate({bus: chosenBus}, true)
   announce('bus', report)
 }
 
 // --- Consumer groups ---
 
 let groupsKey = '' // the bus and the sums for which the groups were last requested
-let letterRun = null
 
 export const groupPath = (bus, name) => `${busPath(bus)}/groups/${encodeURIComponent(name)}`
 
@@ -555,53 +575,9 @@ async function showGroups({bus, jobs}) {
       (group.lost || group.lostUnknown) && t('% lost', group.lostUnknown ? `${number(group.lost)}+` : group.lost),
       group.waiting && t('oldest waiting for % s', Math.round(group.oldestWaitingMs / 1000))),
     state: group.failed ? [t('% failed', group.failed), 'bad'] : null,
-    choose: () => openLetters(bus, group.name),
+    choose: () => preferBus({bus}, {view: 'jobs', group: group.name}),
   })))
   announce('groups', groups ?? [])
-}
-
-function openLetters(bus, name) {
-  const path = `${groupPath(bus, name)}/failed`
-  const run = letterRun = {}
-  const report = promise => promise.catch(error => write($('outcome'), error.message))
-
-  async function retry(selection, elements) {
-    const {count} = JSON.parse(await request(`${path}/retry`, {}, selection))
-    write($('outcome'), t('Jobs queued again: %', count))
-    for (const element of elements) element.remove()
-    $('more-letters').hidden ||= selection.all
-  }
-
-  function addLetter(text) {
-    const {attempts, reason, failedAt, event} = JSON.parse(text)
-    const item = $('letter').content.firstElementChild.cloneNode(true)
-    const envelope = text.slice(text.indexOf(',"event":') + ',"event":'.length, -1)
-    translate(item)
-    write(item.querySelector('b'), join(event.topic ?? event.type, `#${event.id}`))
-    write(item.querySelector('small'), join(dayOrClock(failedAt), t('attempts: %', attempts)))
-    write(item.querySelector('.reason'), reason)
-    showEnvelope(item.querySelector('pre'), envelope)
-    item.querySelector('button').onclick = () => report(retry({ids: [event.id]}, [item]))
-    $('letters').append(item)
-  }
-
-  async function load(after) {
-    $('more-letters').hidden = true
-    const text = await request(path, {after, limit: 50})
-    if (run !== letterRun) return
-    const {next, more} = JSON.parse(text)
-    elementsOf(text).forEach(addLetter)
-    $('retry-all').disabled = !$('letters').firstChild
-    if ($('retry-all').disabled) write($('outcome'), t('No dead letters'))
-    Object.assign($('more-letters'), {hidden: !more, onclick: () => report(load(next))})
-  }
-
-  write($('failed-title'), t('Dead letters of %', name))
-  write($('outcome'), '')
-  $('letters').replaceChildren()
-  $('retry-all').onclick = () => report(retry({all: true}, [...$('letters').children]))
-  $('failed').showModal()
-  report(load(0))
 }
 
 // --- Events ---
@@ -771,8 +747,13 @@ $('chip').onclick = () => {
   $('search').focus()
 }
 
-$('search').oninput = () => {
-  const wanted = $('search').value.trim()
+$('search').oninput = () => setSearch($('search').value)
+$('search').onchange = () => navigate({filter: $('search').value}, true)
+
+const restoreSearch = () => setSearch($('search').value = address().filter ?? '')
+
+function setSearch(text) {
+  const wanted = text.trim()
   const hasText = event => [event.topic, event.principal, dataOf(event.text)]
     .some(text => text.toLowerCase().includes(wanted.toLowerCase()))
   searchTest = wanted.includes('*') ? event => matchesPattern(wanted, event.topic) : wanted && hasText
@@ -1105,7 +1086,7 @@ $('draft').onsubmit = async submission => {
   isPublishing = false
   write($('refusal'), refusal)
   if (refusal) return
-  sessionStorage.bus = draft.bus
+  if (draft.bus !== chosenBus) preferBus(draft)
   $('compose').close()
 }
 
@@ -1121,9 +1102,10 @@ function openStreams() {
 
 async function start() {
   const code = location.hash.slice(1)
-  history.replaceState(null, '', location.pathname)
+  history.replaceState(null, '', location.pathname + location.search)
   document.documentElement.lang = language
   translate(document.body)
+  restoreSearch()
   if (code) await fetchTicket(code)
   if (!instance.ticket) return lock()
   setInterval(() => fetchTicket(), RENEW_MS)
@@ -1132,5 +1114,9 @@ async function start() {
 }
 
 // A new link in an open tab changes only the part behind the #.
-onhashchange = () => location.reload()
+onhashchange = () => location.hash && location.reload()
+onpopstate = () => {
+  restoreSearch()
+  followAddress()
+}
 start()

@@ -348,6 +348,7 @@ const HwField hw_job_fields[] = {
   { "cancelling", HW_FIELD_BOOLEAN, JOB (is_cancelling) },
   { "reason", HW_FIELD_STRING, JOB (reason) },
   { "progress", HW_FIELD_JSON, JOB (progress) },
+  { "progress-at", HW_FIELD_TIME, JOB (progress_ms), .json_name = "progressAt" },
   { "result", HW_FIELD_JSON, JOB (result) },
   { "result-expired", HW_FIELD_BOOLEAN, JOB (is_result_expired), .json_name = "resultExpired" },
   { "event", HW_FIELD_EVENT, JOB (event) },

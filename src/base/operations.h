@@ -221,7 +221,8 @@ typedef struct
   guint attempts;
   const char *worker;
   const char *reason;
-  gint64 started_ms; /* since 1970, as are the next two */
+  gint64 started_ms; /* since 1970, as are the next three */
+  gint64 progress_ms;
   gint64 retry_ms;
   gint64 finished_ms;
   gboolean is_cancelling;

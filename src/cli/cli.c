@@ -647,11 +647,14 @@ hw_cli_print_line (const char *text)
 }
 
 int
-hw_cli_print_count (guint64 count, gboolean json)
+hw_cli_print_count (guint64 count, gboolean json, const char *predicate)
 {
   g_autofree char *object = g_strdup_printf ("{\"count\":%s}", HW_CLI_NUMBER (count));
+  int status = hw_cli_print_line (json ? object : HW_CLI_NUMBER (count));
 
-  return hw_cli_print_line (json ? object : HW_CLI_NUMBER (count));
+  if (!json && isatty (STDOUT_FILENO))
+    hw_cli_say ("%s %s", HW_CLI_NUMBER (count), predicate);
+  return status;
 }
 
 int

@@ -183,8 +183,9 @@ int hw_cli_fail (const GError *error);
 int hw_cli_print_line (const char *text);
 /* Does the same for any bytes, and adds no newline. */
 int hw_cli_print (const char *bytes, gsize length);
-/* Prints @count alone, or as a JSON object. */
-int hw_cli_print_count (guint64 count, gboolean json);
+/* Prints @count alone, or as a JSON object. On a terminal, where a number looks like an id, a
+ * sentence follows: the number, and then @predicate, (translated). */
+int hw_cli_print_count (guint64 count, gboolean json, const char *predicate);
 
 /* The commands. @argv is NULL-terminated and starts with the name of the command. Each returns
  * the exit status of the program. */

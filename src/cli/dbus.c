@@ -65,3 +65,26 @@ hw_cli_ids_to_variant (const guint64 *ids, gsize n_ids)
 {
   return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids, n_ids, sizeof *ids);
 }
+
+char **
+hw_cli_select_buses (HeadwayClient *client, const char *bus, gboolean needs_jobs, GError **error)
+{
+  g_autoptr (GVariant) buses = bus == NULL ? headway_client_list_buses (client, NULL, error) : NULL;
+  g_autoptr (GStrvBuilder) names = g_strv_builder_new ();
+
+  for (gsize i = 0; buses != NULL && i < g_variant_n_children (buses); i++)
+    {
+      g_autoptr (GVariant) info = g_variant_get_child_value (buses, i);
+      g_autofree char *name = hw_cli_dbus_dup_text (info, "name");
+      g_autofree char *when_full = hw_cli_dbus_dup_text (info, "when-full");
+      gboolean is_selected = !needs_jobs || g_str_equal (when_full, "refuse");
+      g_autoptr (GVariant) groups =
+                   is_selected ? NULL : headway_client_list_groups (client, name, NULL, NULL);
+
+      if (is_selected || (groups != NULL && g_variant_n_children (groups) > 0))
+        g_strv_builder_add (names, name);
+    }
+  if (bus != NULL)
+    g_strv_builder_add (names, bus);
+  return bus != NULL || buses != NULL ? g_strv_builder_end (names) : NULL;
+}

@@ -37,4 +37,11 @@ GVariant *hw_cli_dict_add_bus (GVariant *dict, const char *bus);
 /* Returns: (transfer floating): @ids as an `at`. */
 GVariant *hw_cli_ids_to_variant (const guint64 *ids, gsize n_ids);
 
+/* Returns: (transfer full) (nullable): @bus alone, or with NULL the names of all buses.
+ * @needs_jobs: only queues and buses with a group. */
+char **hw_cli_select_buses (HeadwayClient *client,
+                            const char *bus,
+                            gboolean needs_jobs,
+                            GError **error);
+
 G_END_DECLS

@@ -16,7 +16,7 @@
 #include <glib/gi18n.h>
 
 #define WORDS                                                                                      \
-  "list BUS | create|set BUS GROUP [PATTERN...] | pause|resume BUS [GROUP] | "                     \
+  "list [BUS] | create|set BUS GROUP [PATTERN...] | pause|resume BUS [GROUP] | "                   \
   "failed|retry|discard BUS GROUP [ID...] | delete BUS GROUP"
 
 /* The worker that `run` has started may not have connected yet. */
@@ -225,8 +225,13 @@ hw_cli_groups_append_json (GVariant *groups, GString *json)
   for (gsize i = 0; i < g_variant_n_children (groups); i++)
     {
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      const char *bus;
 
       hw_dict_append_json (g_string_append (json, i > 0 ? "," : ""), hw_group_fields, group, FALSE);
+      if (!g_variant_lookup (group, "bus", "&s", &bus))
+        continue;
+      append_string (g_string_append (g_string_truncate (json, json->len - 1), ",\"bus\":"), bus);
+      g_string_append_c (json, '}');
     }
   g_string_append_c (json, ']');
 }
@@ -288,26 +293,22 @@ hw_cli_groups_sum (GVariant *groups, const char *name, const char *key)
   return sum;
 }
 
-char **
-hw_cli_list_job_buses (HeadwayClient *client, GError **error)
+void
+hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry)
 {
-  g_autoptr (GVariant) buses = headway_client_list_buses (client, NULL, error);
-  g_autoptr (GStrvBuilder) names = g_strv_builder_new ();
+  const char *const retried[] = { "retrying", "failed", NULL };
+  const char *const cancelled[] = { "waiting", "running", "retrying", "failed", NULL };
 
-  for (gsize i = 0; buses != NULL && i < g_variant_n_children (buses); i++)
+  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
     {
-      g_autoptr (GVariant) bus = g_variant_get_child_value (buses, i);
-      g_autofree char *name = hw_cli_dbus_dup_text (bus, "name");
-      g_autofree char *when_full = hw_cli_dbus_dup_text (bus, "when-full");
-      g_autoptr (GVariant) groups = g_str_equal (when_full, "refuse")
-                                      ? NULL
-                                      : headway_client_list_groups (client, name, NULL, NULL);
+      g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+      g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
 
-      if (g_str_equal (when_full, "refuse") ||
-          (groups != NULL && g_variant_n_children (groups) > 0))
-        g_strv_builder_add (names, name);
+      if (!g_strv_contains (is_retry ? retried : cancelled, state))
+        hw_cli_say (is_retry ? _ ("job %s cannot be retried, because its state is %s")
+                             : _ ("job %s cannot be cancelled, because its state is %s"),
+                    HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id")), state);
     }
-  return buses != NULL ? g_strv_builder_end (names) : NULL;
 }
 
 void
@@ -321,22 +322,26 @@ hw_cli_groups_say_deleted (guint64 n_jobs)
 
 /* --- Actions -------------------------------------------------------------------------------- */
 
-#define ROW "%-*s  %9s  %9s  %9s  %9s  %9s  %9s  %7s"
+#define ROW "%-*s%-*s  %9s  %9s  %9s  %9s  %9s  %9s  %7s"
 
 static void
-append_table (GVariant *groups, GString *table)
+append_table (GVariant *groups, gboolean has_bus, GString *table)
 {
   int width = (int) strlen (_ ("GROUP"));
+  int bus_width = has_bus ? (int) strlen (_ ("BUS")) + 2 : 0;
 
   for (gsize i = 0; i < g_variant_n_children (groups); i++)
     {
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
       g_autofree char *name = dup_name (group);
+      g_autofree char *bus = hw_cli_dbus_dup_text (group, "bus");
 
       width = MAX (width, (int) strlen (name));
+      bus_width = has_bus ? MAX (bus_width, (int) strlen (bus) + 2) : 0;
     }
-  g_string_printf (table, ROW, width, _ ("GROUP"), _ ("WAITING"), _ ("IN FLIGHT"), _ ("RETRYING"),
-                   _ ("DONE"), _ ("FAILED"), _ ("LOST"), _ ("OLDEST"));
+  g_string_printf (table, ROW, bus_width, has_bus ? _ ("BUS") : "", width, _ ("GROUP"),
+                   _ ("WAITING"), _ ("IN FLIGHT"), _ ("RETRYING"), _ ("DONE"), _ ("FAILED"),
+                   _ ("LOST"), _ ("OLDEST"));
   for (gsize i = 0; i < g_variant_n_children (groups); i++)
     {
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
@@ -344,11 +349,41 @@ append_table (GVariant *groups, GString *table)
       g_autofree char *lost = format_lost (group);
       g_autofree char *oldest = format_oldest (group);
       g_autofree char *limits = describe_limits (group);
+      g_autofree char *bus = hw_cli_dbus_dup_text (group, "bus");
 
-      g_string_append_printf (table, "\n" ROW, width, name, COUNT ("waiting"), COUNT ("in-flight"),
-                              COUNT ("retrying"), COUNT ("done"), COUNT ("failed"), lost, oldest);
+      g_string_append_printf (table, "\n" ROW, bus_width, bus, width, name, COUNT ("waiting"),
+                              COUNT ("in-flight"), COUNT ("retrying"), COUNT ("done"),
+                              COUNT ("failed"), lost, oldest);
       g_string_append_printf (table, "%s%s", *limits != '\0' ? "  " : "", limits);
     }
+}
+
+/* Returns: (transfer full) (nullable): the groups of all buses, each with the key `bus`. */
+static GVariant *
+list_all_groups (HeadwayClient *client, GError **error)
+{
+  g_auto (GStrv) buses = hw_cli_select_buses (client, NULL, FALSE, error);
+  g_auto (GVariantBuilder) all = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
+
+  for (char **bus = buses; buses != NULL && *bus != NULL; bus++)
+    {
+      g_autoptr (GError) cause = NULL;
+      g_autoptr (GVariant) groups = headway_client_list_groups (client, *bus, NULL, &cause);
+
+      if (groups == NULL && !hw_cli_is_unseen (cause))
+        {
+          g_propagate_error (error, g_steal_pointer (&cause));
+          return NULL;
+        }
+      for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups); i++)
+        {
+          g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+          g_autoptr (GVariant) named = hw_cli_dict_add_bus (group, *bus);
+
+          g_variant_builder_add_value (&all, named);
+        }
+    }
+  return buses != NULL ? g_variant_ref_sink (g_variant_builder_end (&all)) : NULL;
 }
 
 static int
@@ -356,7 +391,9 @@ list_groups (const Request *request)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) groups =
-               headway_client_list_groups (request->client, request->bus, NULL, &error);
+               request->bus != NULL
+                 ? headway_client_list_groups (request->client, request->bus, NULL, &error)
+                 : list_all_groups (request->client, &error);
   g_autoptr (GString) text = g_string_new (NULL);
 
   if (groups == NULL)
@@ -364,7 +401,7 @@ list_groups (const Request *request)
   if (request->json)
     hw_cli_groups_append_json (groups, text);
   else
-    append_table (groups, text);
+    append_table (groups, request->bus == NULL, text);
   return hw_cli_print_line (text->str);
 }
 
@@ -539,31 +576,39 @@ list_failed (const Request *request)
 static int
 settle_failed (const Request *request, gboolean is_retry)
 {
-  g_autoptr (GError) error = NULL;
   const guint64 *ids = (const guint64 *) (gpointer) request->ids->data;
+  guint n_ids = request->ids->len;
+  g_autoptr (GVariant) selector = g_variant_ref_sink (
+    n_ids > 0 ? g_variant_new_parsed ("{'group': <%s>, 'ids': <%@at>}", request->group,
+                                      hw_cli_ids_to_variant (ids, n_ids))
+              : g_variant_new_parsed ("{'group': <%s>}", request->group));
+  g_autoptr (GVariant) before =
+               is_retry && n_ids > 0
+                 ? headway_client_list_jobs (request->client, request->bus, selector, NULL, NULL)
+                 : NULL;
+  g_autoptr (GError) error = NULL;
   guint64 count = 0;
   int status;
 
-  if (!is_retry ||
-      hw_run_prepare_retry (request->cli, request->bus,
-                            request->ids->len > 0
-                              ? g_variant_new_parsed ("{'ids': <%@at>}",
-                                                      hw_cli_ids_to_variant (ids,
-                                                                             request->ids->len))
-                              : g_variant_new ("a{sv}", NULL),
-                            &error))
-    count = (is_retry ? headway_client_retry_failed
-                      : headway_client_discard_failed) (request->client, request->bus,
-                                                        request->group, ids, request->ids->len,
-                                                        request->ids->len == 0, NULL, &error);
+  if (!is_retry || hw_run_prepare_retry (request->cli, request->bus, selector, &error))
+    count =
+      (is_retry ? headway_client_retry_failed
+                : headway_client_discard_failed) (request->client, request->bus, request->group,
+                                                  ids, n_ids, n_ids == 0, NULL, &error);
   if (error == NULL && is_retry)
     hw_run_resume (request->cli, request->bus, &error);
   if (error != NULL)
     return hw_cli_fail (error);
-  if (hw_cli_print_count (count, request->json) != HW_CLI_EXIT_OK)
+  if (hw_cli_print_count (count, request->json,
+                          is_retry
+                            ? g_dngettext (NULL, "job will run again", "jobs will run again", count)
+                            : g_dngettext (NULL, "job was discarded", "jobs were discarded",
+                                           count)) != HW_CLI_EXIT_OK)
     return HW_CLI_EXIT_FAILED;
   status = check_all_found (request, count);
-  if (is_retry && count < MAX (request->ids->len, 1))
+  if (count < n_ids)
+    hw_cli_jobs_say_unchanged (before, TRUE);
+  if (is_retry && count < MAX (n_ids, 1))
     hw_cli_groups_say_replaced (request->client, request->bus, request->group);
   return status;
 }
@@ -587,7 +632,7 @@ run (HwCli *cli, gpointer user_data)
   g_autoptr (GError) error = NULL;
 
   request->bus = words[1];
-  request->group = words[2];
+  request->group = n_words > 2 ? words[2] : NULL;
   request->cli = cli;
   request->client = hw_cli_get_client (cli);
   if ((g_str_equal (action, "create") || g_str_equal (action, "set")) && n_words >= 3)
@@ -598,9 +643,10 @@ run (HwCli *cli, gpointer user_data)
       hw_cli_say (_ ("only \"group create\" and \"group set\" take the options of a group"));
       return HW_CLI_EXIT_USAGE;
     }
-  if ((g_str_equal (action, "pause") || g_str_equal (action, "resume")) && n_words <= 3)
+  if ((g_str_equal (action, "pause") || g_str_equal (action, "resume")) && n_words >= 2 &&
+      n_words <= 3)
     return set_paused (request, g_str_equal (action, "pause"));
-  if (g_str_equal (action, "list") && n_words == 2)
+  if (g_str_equal (action, "list") && n_words <= 2)
     return list_groups (request);
   if (g_str_equal (action, "delete") && n_words == 3)
     return delete_group (request);
@@ -626,7 +672,7 @@ hw_cli_group (HwCli *cli, char **argv)
     _ ("List, create, change, pause or delete consumer groups, and show, retry or discard failed "
        "jobs."),
     _ ("Without an ID, failed, retry and discard apply to all dead letters of the group."),
-    2,
+    1,
     G_MAXUINT,
     .options = &request,
   };

@@ -30,8 +30,9 @@ void hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const c
 /* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 
-/* Returns: (transfer full) (nullable): the names of the queues and of the buses with a group. */
-char **hw_cli_list_job_buses (HeadwayClient *client, GError **error);
+/* Reports on standard error the state of each of @jobs, (nullable), that a retry leaves alone, or
+ * else a cancellation. @jobs is the `aa{sv}` of headway_client_list_jobs(). */
+void hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry);
 
 /* Returns: (transfer full): an age in its two largest units, such as `3m20s`. */
 char *hw_cli_format_age (guint64 ms);

@@ -7,12 +7,16 @@
 #include "base/operations.h"
 #include "cli/dbus.h"
 #include "cli/group.h"
+#include "cli/run/queue.h"
 
 #include <glib/gi18n.h>
 
-#define N_COLUMNS 9
-/* Of the topic and the data, so that the last column stays in sight. */
-#define CELL_WIDTH_MAX 24
+#define N_COLUMNS HW_CLI_JOB_COLUMNS
+/* The last three columns share the rest of a terminal. */
+#define TOPIC_COLUMN   (N_COLUMNS - 3)
+#define CELL_WIDTH_MIN 6
+/* In a pipe, a longer cell moves the rest of its own line instead of widening all lines. */
+#define PIPE_WIDTH_MAX 60
 #define INDENT         "\n           "
 
 void
@@ -89,6 +93,20 @@ get_time (GVariant *job, const char *key)
   return time_us;
 }
 
+gint64
+hw_cli_job_get_time (GVariant *job)
+{
+  return get_time (job, NULL);
+}
+
+/* Returns: (transfer full): the time since @since_us, or "" for 0. */
+static char *
+dup_elapsed (gint64 since_us)
+{
+  return since_us > 0 ? hw_cli_format_age ((guint64) MAX (g_get_real_time () - since_us, 0) / 1000)
+                      : g_strdup ("");
+}
+
 static char *
 dup_state (GVariant *job)
 {
@@ -126,6 +144,7 @@ hw_cli_job_append_details (GString *out, GVariant *job)
     { _ ("worker"), hw_cli_dbus_dup_text (job, "worker") },
     { _ ("published"), dup_time (job, NULL) },
     { _ ("started"), dup_time (job, "started-at") },
+    { _ ("run time"), dup_elapsed (get_time (job, "started-at")) },
     { _ ("retry at"), dup_time (job, "retry-at") },
     { _ ("finished"), dup_time (job, "finished-at") },
     { _ ("topic"), unquote (dup_of_event (job, "topic")) },
@@ -173,30 +192,22 @@ measure_text (const char *text)
   return width;
 }
 
-/* @text: (transfer full). Returns: (transfer full): harmless text of at most @width cells. */
-static char *
-fit (char *text, guint width)
+/* Appends @text, cut to @limit cells and padded to @width. */
+static void
+append_cell (GString *line, const char *text, guint width, guint limit)
 {
-  g_autofree char *raw = text;
-  g_autofree char *shown = hw_cli_neutralise (g_strdelimit (raw, "\n\t", ' '), -1);
-  char *end = shown;
+  guint used = measure_text (text);
+  const char *end = text;
 
-  if (measure_text (shown) <= width)
-    return g_steal_pointer (&shown);
-  for (guint used = 0; (used += measure (g_utf8_get_char (end))) < width;)
-    end = g_utf8_next_char (end);
-  *end = '\0';
-  return g_strconcat (shown, "…", NULL);
-}
-
-/* How long a job has been running, or else has existed. */
-static char *
-dup_age (GVariant *job)
-{
-  gint64 since_us = MAX (get_time (job, "started-at"), get_time (job, NULL));
-
-  return since_us > 0 ? hw_cli_format_age ((guint64) MAX (g_get_real_time () - since_us, 0) / 1000)
-                      : g_strdup ("-");
+  if (used <= limit)
+    g_string_append (line, text);
+  else
+    {
+      for (used = 1; used + measure (g_utf8_get_char (end)) <= limit; end = g_utf8_next_char (end))
+        used += measure (g_utf8_get_char (end));
+      g_string_append (g_string_append_len (line, text, end - text), "…");
+    }
+  g_string_append_printf (line, "%*s", (int) (width - MIN (used, width)), "");
 }
 
 /* The error is in the last line of a reason, behind the exit status that `work` puts first. */
@@ -218,15 +229,20 @@ static char *
 dup_note (GVariant *job)
 {
   static const char *const keys[] = { "progress", "result", "worker" };
+  g_autofree char *elapsed = dup_elapsed (get_time (job, "started-at"));
+  g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
+  g_autofree char *note = NULL;
+  const char *text;
 
-  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
-    {
-      const char *text;
-
-      if (g_variant_lookup (job, keys[i], "&s", &text))
-        return unquote (g_strdup (text));
-    }
-  return dup_error (job);
+  /* A queue of commands has only one worker. */
+  for (gsize i = 0; note == NULL && i < G_N_ELEMENTS (keys) && !g_str_equal (group, HW_RUN_GROUP);
+       i++)
+    if (g_variant_lookup (job, keys[i], "&s", &text))
+      note = unquote (g_strdup (text));
+  if (*elapsed == '\0')
+    return note != NULL ? g_steal_pointer (&note) : dup_error (job);
+  return note != NULL ? g_strdup_printf (_ ("for %s: %s"), elapsed, note)
+                      : g_strdup_printf (_ ("for %s"), elapsed);
 }
 
 static void
@@ -239,18 +255,43 @@ add_row (GPtrArray *cells, GVariant *job)
     hw_cli_dbus_dup_text (job, "group"),
     dup_state (job),
     g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "-"),
-    dup_age (job),
-    fit (unquote (dup_of_event (job, "topic")), CELL_WIDTH_MAX),
-    fit (dup_of_event (job, "data"), CELL_WIDTH_MAX),
+    get_time (job, NULL) > 0 ? dup_elapsed (get_time (job, NULL)) : g_strdup ("-"),
+    unquote (dup_of_event (job, "topic")),
+    unquote (dup_of_event (job, "data")),
     dup_note (job),
   };
 
   for (gsize i = 0; i < N_COLUMNS; i++)
-    g_ptr_array_add (cells, row[i]);
+    {
+      g_ptr_array_add (cells, hw_cli_neutralise (g_strdelimit (row[i], "\n\t", ' '), -1));
+      g_free (row[i]);
+    }
+}
+
+/* Narrows the widest of the last columns until all fit. The topic gives way first, because it is
+ * often the same in every row. */
+static void
+fit_columns (const HwCliJobTable *self, guint *widths)
+{
+  guint total = 0;
+
+  for (guint i = self->has_bus ? 0 : 1; i < N_COLUMNS; i++)
+    total +=
+      (widths[i] = MIN (self->widths[i], self->width > 0 ? self->width : PIPE_WIDTH_MAX)) + 2;
+  for (total -= 2; self->width > 0 && total > self->width; total--)
+    {
+      guint widest = widths[N_COLUMNS - 2] >= widths[N_COLUMNS - 1] ? N_COLUMNS - 2 : N_COLUMNS - 1;
+
+      if (widths[TOPIC_COLUMN] > CELL_WIDTH_MIN && 2 * widths[TOPIC_COLUMN] > widths[widest])
+        widest = TOPIC_COLUMN;
+      if (widths[widest] <= CELL_WIDTH_MIN)
+        return;
+      widths[widest]--;
+    }
 }
 
 void
-hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, gboolean has_bus, guint width)
+hw_cli_job_table_append (HwCliJobTable *self, GString *out, GPtrArray *jobs)
 {
   const char *const headings[N_COLUMNS] = { _ ("BUS"),   _ ("ID"),    _ ("GROUP"),
                                             _ ("STATE"), _ ("TRIES"), _ ("AGE"),
@@ -258,21 +299,25 @@ hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, gboolean has_bus, guint
   g_autoptr (GPtrArray) cells = g_ptr_array_new_with_free_func (g_free);
   guint widths[N_COLUMNS] = { 0 };
 
-  for (guint i = 0; i < N_COLUMNS; i++)
+  for (guint i = 0; i < N_COLUMNS && !self->has_heading; i++)
     g_ptr_array_add (cells, g_strdup (headings[i]));
+  self->has_heading = TRUE;
   for (guint i = 0; i < jobs->len; i++)
     add_row (cells, jobs->pdata[i]);
   for (guint i = 0; i < cells->len; i++)
-    widths[i % N_COLUMNS] = MAX (widths[i % N_COLUMNS], measure_text (cells->pdata[i]));
+    self->widths[i % N_COLUMNS] = MAX (self->widths[i % N_COLUMNS], measure_text (cells->pdata[i]));
+  fit_columns (self, widths);
   for (guint first = 0; first < cells->len; first += N_COLUMNS)
     {
       g_autoptr (GString) line = g_string_new (NULL);
-      g_autofree char *shown = NULL;
 
-      for (guint i = has_bus ? 0 : 1; i < N_COLUMNS; i++)
-        g_string_append_printf (line, "%s%*s", (char *) cells->pdata[first + i],
-                                (int) (widths[i] + 2 - measure_text (cells->pdata[first + i])), "");
-      shown = fit (g_strdup (g_strchomp (line->str)), width);
-      g_string_append_c (g_string_append (out, shown), '\n');
+      for (guint i = self->has_bus ? 0 : 1; i < N_COLUMNS; i++)
+        {
+          append_cell (line, cells->pdata[first + i], widths[i],
+                       self->width > 0 ? widths[i] : G_MAXUINT);
+          g_string_append (line, "  ");
+        }
+      append_cell (out, g_strchomp (line->str), 0, self->width > 0 ? self->width : G_MAXUINT);
+      g_string_append_c (out, '\n');
     }
 }

@@ -17,14 +17,17 @@ hw_cli_bar_is_wanted (void)
 void
 hw_cli_bar_draw (HwCliBar *self, guint64 n_finished, guint64 n_total, const char *text)
 {
-  g_autofree char *cells = g_strnfill (N_CELLS * MIN (n_finished, n_total) / MAX (n_total, 1), '#');
-  g_autofree char *line = g_strdup_printf ("[%-*s] %s", N_CELLS, cells, text);
   struct winsize size;
+  int width =
+    ioctl (STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : G_MAXINT;
+  int n_cells = CLAMP (width - (int) g_utf8_strlen (text, -1) - (int) strlen ("[]  "), 1, N_CELLS);
+  g_autofree char *cells =
+    g_strnfill ((guint) n_cells * MIN (n_finished, n_total) / MAX (n_total, 1), '#');
+  g_autofree char *line = g_strdup_printf ("[%-*s] %s", n_cells, cells, text);
 
   /* A line that wraps cannot be drawn over. */
-  if (ioctl (STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 &&
-      g_utf8_strlen (line, -1) >= size.ws_col)
-    *g_utf8_offset_to_pointer (line, size.ws_col - 1) = '\0';
+  if (g_utf8_strlen (line, -1) >= width)
+    *g_utf8_offset_to_pointer (line, width - 1) = '\0';
   g_printerr ("\r%s\033[K", line);
   self->is_shown = TRUE;
 }

@@ -10,6 +10,7 @@
 #include "cli/group-options.h"
 #include "cli/input.h"
 #include "cli/stop-signals.h"
+#include "cli/unmatched.h"
 #include "cli/wait.h"
 
 #include <errno.h>
@@ -294,6 +295,14 @@ read_input (GError **error)
   return g_steal_pointer (&input);
 }
 
+static void
+warn_if_unmatched (HwCli *cli, const char *bus, HeadwayEvent *event)
+{
+  g_autoptr (GVariant) groups = hw_cli_list_queue_groups (cli, bus);
+
+  hw_cli_warn_if_unmatched (cli, bus, &groups, event);
+}
+
 static int
 schedule (HwCli *cli, const PubOptions *options, HeadwayEvent *event)
 {
@@ -315,6 +324,7 @@ schedule (HwCli *cli, const PubOptions *options, HeadwayEvent *event)
     hw_cli_say (_ ("nothing was scheduled, because key \"%s\" was already used for this event; to "
                    "schedule it anyway, add --replace"),
                 options->key);
+  warn_if_unmatched (cli, bus, event);
   return hw_cli_print_line (time);
 }
 
@@ -356,6 +366,8 @@ publish_one (HwCli *cli, const PubOptions *options)
                                       &error);
   if (id == 0)
     return hw_cli_fail (error);
+  if (!options->wait)
+    warn_if_unmatched (cli, options->words[0], event);
   return options->wait ? await_jobs (cli, options, &id, 1, HW_CLI_EXIT_OK)
                        : hw_cli_print_line (HW_CLI_NUMBER (id));
 }
@@ -371,6 +383,8 @@ typedef struct
   guint64 *numbers;    /* the line of each event without an answer; blank lines make no event */
   HwCliJsonJoiner joiner;
   HwLineBuffer input;
+  HwCli *cli;       /* borrowed, outlives self */
+  GVariant *groups; /* owned, nullable: see hw_cli_warn_if_unmatched() */
   guint n_repaired;
   gboolean has_skipped;
   guint64 refused;  /* the first event that the daemon has refused; 0: none */
@@ -501,12 +515,17 @@ send_line (Lines *self, HwJsonSlice line, GError **error)
     return TRUE;
   LINE_OF (self, headway_publisher_get_n_sent (self->publisher) + 1) = get_first_line (self);
   if (!self->options->ndjson)
-    {
-      headway_event_set_data (self->event, self->json->str);
-      return headway_publisher_send_event (self->publisher, self->event, NULL, error);
-    }
-  event = hw_cli_input_parse_event (self->json->str, self->event, error);
-  return event != NULL && headway_publisher_send_event (self->publisher, event, NULL, error);
+    headway_event_set_data (self->event, self->json->str);
+  else if ((event = hw_cli_input_parse_event (self->json->str, self->event, error)) == NULL)
+    return FALSE;
+  if (self->groups != NULL)
+    hw_cli_warn_if_unmatched (self->cli, self->options->words[0], &self->groups,
+                              event != NULL ? event : self->event);
+  /* All lines have the same topic. */
+  if (event == NULL)
+    g_clear_pointer (&self->groups, g_variant_unref);
+  return headway_publisher_send_event (self->publisher, event != NULL ? event : self->event, NULL,
+                                       error);
 }
 
 /* The first line alone may be too short to be recognized as UTF-16. */
@@ -638,7 +657,7 @@ report (Lines *self)
 }
 
 static int
-read_lines (const PubOptions *options, HeadwayPublisher *publisher)
+read_lines (HwCli *cli, const PubOptions *options, HeadwayPublisher *publisher)
 {
   g_autoptr (HeadwayEvent) event = create_event (options);
   g_autoptr (GString) json = g_string_new (NULL);
@@ -649,7 +668,9 @@ read_lines (const PubOptions *options, HeadwayPublisher *publisher)
                  json,
                  numbers,
                  { json, options->ndjson },
-                 { .uses_nul = options->uses_nul } };
+                 { .uses_nul = options->uses_nul },
+                 cli,
+                 options->wait ? NULL : hw_cli_list_queue_groups (cli, options->words[0]) };
   guint source = g_unix_fd_add (STDIN_FILENO, G_IO_IN, on_input, &self);
   int status;
 
@@ -664,6 +685,7 @@ read_lines (const PubOptions *options, HeadwayPublisher *publisher)
   headway_publisher_flush (publisher, NULL, NULL);
   status = report (&self);
   hw_line_buffer_clear (&self.input);
+  g_clear_pointer (&self.groups, g_variant_unref);
   g_clear_error (&self.error);
   return status;
 }
@@ -688,9 +710,9 @@ publish_lines (HwCli *cli, const PubOptions *options)
   publisher = g_object_new (HEADWAY_TYPE_PUBLISHER, "client", hw_cli_get_client (cli), "bus",
                             options->words[0], "stop-on-error", TRUE, NULL);
   if (!options->wait)
-    return read_lines (options, publisher);
+    return read_lines (cli, options, publisher);
   g_signal_connect (publisher, "published", G_CALLBACK (on_published), ids);
-  status = read_lines (options, publisher);
+  status = read_lines (cli, options, publisher);
   /* The repeat of a signal must not end the command. */
   if (!is_interrupted)
     {

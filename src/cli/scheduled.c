@@ -1,23 +1,31 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway scheduled BUS`: lists and cancels waiting events, or those refused when due. */
+/* `headway scheduled`: lists and cancels waiting events, or those refused when due. */
 #include "config.h"
 
 #include "base/json-slice.h"
-#include "cli/cli.h"
+#include "cli/dbus.h"
 
 #include <glib/gi18n.h>
 
 typedef struct
 {
-  char *key;   /* owned, nullable */
-  char *owner; /* owned, nullable */
+  char *key;    /* owned, nullable */
+  char *owner;  /* owned, nullable */
+  char **words; /* owned: the bus, if any */
   gboolean cancel_all;
   gboolean refused;
   gboolean json;
 } Options;
 
+/* An event of a list. */
+typedef struct
+{
+  HeadwayEvent *event; /* owned */
+  const char *bus;     /* borrowed, nullable: it is printed only in a list of all buses */
+} Entry;
+
 static void
-append_json (GString *out, HeadwayEvent *event)
+append_json (GString *out, HeadwayEvent *event, const char *bus)
 {
   const char *key = headway_event_get_key (event);
   g_autofree char *envelope = headway_event_to_json (event);
@@ -36,6 +44,8 @@ append_json (GString *out, HeadwayEvent *event)
   if (headway_event_get_every_ms (event) > 0)
     g_string_append_printf (out, ",\"everyMs\":%" G_GUINT64_FORMAT,
                             headway_event_get_every_ms (event));
+  if (bus != NULL)
+    hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), bus, strlen (bus));
   g_string_append (out, "}\n");
 }
 
@@ -58,7 +68,7 @@ append_period (GString *out, HeadwayEvent *event)
 }
 
 static void
-append_line (GString *out, HeadwayEvent *event)
+append_line (GString *out, HeadwayEvent *event, const char *bus)
 {
   g_autofree char *time = hw_cli_format_time (headway_event_get_at (event));
   const char *key = headway_event_get_key (event);
@@ -67,6 +77,8 @@ append_line (GString *out, HeadwayEvent *event)
     g_strjoin ("  ", time, key != NULL ? key : "-", headway_event_get_topic (event),
                *principal != '\0' ? principal : "system", headway_event_get_data (event), NULL);
 
+  if (bus != NULL)
+    g_string_append_printf (out, "%s  ", bus);
   hw_cli_append_neutralised (out, line, -1);
   g_string_append_c (out, '\n');
   if (headway_event_get_reason (event) != NULL)
@@ -75,34 +87,69 @@ append_line (GString *out, HeadwayEvent *event)
     append_period (out, event);
 }
 
-/* Errors are ignored, because a headwayd before 0.3 has no such list. */
 static void
-mention_refused (HeadwayClient *client, const char *bus)
+clear_entry (gpointer entry)
 {
-  g_autoptr (GPtrArray) events = headway_client_list_refused (client, bus, 1, NULL, NULL);
-
-  if (events != NULL && events->len > 0)
-    hw_cli_say (_ ("some events were refused when they became due; --refused lists them"));
+  g_object_unref (((Entry *) entry)->event);
 }
 
 static int
+compare_entries (gconstpointer a, gconstpointer b)
+{
+  gint64 first_us = headway_event_get_at (((const Entry *) a)->event);
+  gint64 second_us = headway_event_get_at (((const Entry *) b)->event);
+
+  return (first_us > second_us) - (first_us < second_us);
+}
+
+/* Errors are ignored, because a headwayd before 0.3 has no such list. */
+static gboolean
+has_refused (HeadwayClient *client, const char *bus)
+{
+  g_autoptr (GPtrArray) events = headway_client_list_refused (client, bus, 1, NULL, NULL);
+
+  return events != NULL && events->len > 0;
+}
+
+/* @bus: (nullable): all buses. */
+static int
 list (HwCli *cli, const char *bus, const Options *options)
 {
-  g_autoptr (GError) error = NULL;
   HeadwayClient *client = hw_cli_get_client (cli);
-  g_autoptr (GPtrArray) events = options->refused
-                                   ? headway_client_list_refused (client, bus, 0, NULL, &error)
-                                   : headway_client_list_scheduled (client, bus, NULL, &error);
+  g_autoptr (GError) error = NULL;
+  g_auto (GStrv) buses = hw_cli_select_buses (client, bus, FALSE, &error);
+  g_autoptr (GArray) entries = g_array_new (FALSE, FALSE, sizeof (Entry));
   g_autoptr (GString) text = g_string_new (NULL);
+  gboolean mentions_refused = FALSE;
   int status;
 
-  if (events == NULL)
+  g_array_set_clear_func (entries, clear_entry);
+  for (char **name = buses; error == NULL && *name != NULL; name++)
+    {
+      g_autoptr (GPtrArray) events =
+                   options->refused ? headway_client_list_refused (client, *name, 0, NULL, &error)
+                                    : headway_client_list_scheduled (client, *name, NULL, &error);
+
+      for (guint i = 0; events != NULL && i < events->len; i++)
+        g_array_append_vals (entries,
+                             &(Entry){ g_object_ref (events->pdata[i]),
+                                       bus == NULL ? *name : NULL },
+                             1);
+      mentions_refused =
+        mentions_refused || (events != NULL && !options->refused && has_refused (client, *name));
+      if (bus == NULL && hw_cli_is_unseen (error))
+        g_clear_error (&error);
+    }
+  if (error != NULL)
     return hw_cli_fail (error);
-  for (guint i = 0; i < events->len; i++)
-    (options->json ? append_json : append_line) (text, events->pdata[i]);
+  if (bus == NULL)
+    g_array_sort (entries, compare_entries);
+  for (guint i = 0; i < entries->len; i++)
+    (options->json ? append_json : append_line) (text, g_array_index (entries, Entry, i).event,
+                                                 g_array_index (entries, Entry, i).bus);
   status = hw_cli_print (text->str, text->len);
-  if (!options->refused)
-    mention_refused (client, bus);
+  if (mentions_refused)
+    hw_cli_say (_ ("some events were refused when they became due; --refused lists them"));
   return status;
 }
 
@@ -121,7 +168,9 @@ cancel (HwCli *cli, const char *bus, const Options *options)
 
   if (error != NULL)
     return hw_cli_fail (error);
-  status = hw_cli_print_count (count, options->json);
+  status =
+    hw_cli_print_count (count, options->json,
+                        g_dngettext (NULL, "event was removed", "events were removed", count));
   if (count > 0 || options->cancel_all)
     return status;
   hw_cli_say (options->refused ? _ ("no refused event has the key \"%s\"")
@@ -136,6 +185,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   const Options *options = user_data;
 
+  if ((options->key != NULL || options->cancel_all) && options->words[0] == NULL)
+    return hw_cli_refuse (error, _ ("--cancel and --cancel-all require BUS"));
   if (options->owner != NULL && (!options->cancel_all || options->refused))
     return hw_cli_refuse (error, _ ("--owner requires --cancel-all, without --refused"));
   if (options->key == NULL || (*options->key != '\0' && !options->cancel_all))
@@ -150,11 +201,12 @@ hw_cli_scheduled (HwCli *cli, char **argv)
   Options options = { 0 };
   const HwCliSyntax syntax = {
     "scheduled",
-    "BUS",
+    "[BUS]",
     _ ("List or cancel the events that were scheduled with \"headway pub --in\", \"--at\" or "
        "\"--every\"."),
-    _ ("Each line has the time, the key, the topic, the principal and the data."),
-    1,
+    _ ("Each line has the time, the key, the topic, the principal and the data. Without BUS, it "
+       "starts with the bus."),
+    0,
     1,
     check_options,
     &options,
@@ -170,11 +222,12 @@ hw_cli_scheduled (HwCli *cli, char **argv)
     { "json", 0, 0, G_OPTION_ARG_NONE, &options.json, N_ ("Print JSON") },
     { NULL },
   };
-  g_auto (GStrv) words = NULL;
   int status = HW_CLI_EXIT_USAGE;
 
-  if (hw_cli_parse (cli, &syntax, entries, argv, &words))
-    status = (options.key != NULL || options.cancel_all ? cancel : list) (cli, words[0], &options);
+  if (hw_cli_parse (cli, &syntax, entries, argv, &options.words))
+    status =
+      (options.key != NULL || options.cancel_all ? cancel : list) (cli, options.words[0], &options);
+  g_strfreev (options.words);
   g_free (options.key);
   g_free (options.owner);
   return status;

@@ -16,7 +16,19 @@
 
 /* Results are printed after each step, and only those of one step are in memory. */
 #define IDS_PER_STEP 256
-#define REDRAW_MS    500
+/* The bar counts the jobs of later ids as waiting. */
+#define IDS_PER_BAR 1024
+#define REDRAW_MS   500
+
+typedef struct
+{
+  guint64 n_done;
+  guint64 n_failed;
+  guint64 n_cancelled; /* or lost */
+  guint64 n_running;
+  guint64 n_retrying;
+  guint64 n_waiting;
+} Counts;
 
 typedef struct
 {
@@ -30,6 +42,7 @@ typedef struct
   GVariant *groups; /* borrowed, nullable: their counters at the start of a wait without ids */
   gsize n_ids;
   gsize n_passed; /* ids of earlier steps */
+  Counts passed;  /* their jobs */
   HwCliBar bar;
   gboolean has_given_up;
   int status;
@@ -77,13 +90,30 @@ has_state (GVariant *job, const char *state)
 /* --- The progress bar ------------------------------------------------------------------------ */
 
 static void
-draw_bar (Wait *self, guint64 n_finished, guint64 n_running, guint64 n_waiting)
+count_job (Counts *counts, GVariant *job)
 {
-  g_autofree char *counts =
-    g_strdup_printf (_ ("%s finished, %s running, %s waiting"), HW_CLI_NUMBER (n_finished),
-                     HW_CLI_NUMBER (n_running), HW_CLI_NUMBER (n_waiting));
+  (*(has_state (job, "done")       ? &counts->n_done
+     : has_state (job, "failed")   ? &counts->n_failed
+     : has_state (job, "running")  ? &counts->n_running
+     : has_state (job, "retrying") ? &counts->n_retrying
+     : has_state (job, "waiting")  ? &counts->n_waiting
+                                   : &counts->n_cancelled))++;
+}
 
-  hw_cli_bar_draw (&self->bar, n_finished, n_finished + n_running + n_waiting, counts);
+static void
+draw_bar (Wait *self, Counts counts)
+{
+  guint64 n_finished = counts.n_done + counts.n_failed + counts.n_cancelled;
+  g_autoptr (GString) text = g_string_new (NULL);
+
+  g_string_printf (text, _ ("%s done, %s failed, %s running, %s retrying, %s waiting"),
+                   HW_CLI_NUMBER (counts.n_done), HW_CLI_NUMBER (counts.n_failed),
+                   HW_CLI_NUMBER (counts.n_running), HW_CLI_NUMBER (counts.n_retrying),
+                   HW_CLI_NUMBER (counts.n_waiting));
+  if (counts.n_cancelled > 0)
+    g_string_append_printf (text, _ (", %s cancelled"), HW_CLI_NUMBER (counts.n_cancelled));
+  hw_cli_bar_draw (&self->bar, n_finished,
+                   n_finished + counts.n_running + counts.n_retrying + counts.n_waiting, text->str);
 }
 
 /* How much a counter has grown since the start. */
@@ -120,33 +150,32 @@ explain (Wait *self, GVariant *groups)
     say_once (self, retrying);
 }
 
-/* While headwayd is away, the bar stays as it is. */
+/* While headwayd is away, the bar stays as it is. @ids: (nullable): those that have not passed. */
 static void
-show_progress (Wait *self, const guint64 *ids, gsize n_ids)
+show_progress (Wait *self, const guint64 *ids)
 {
-  g_autoptr (GVariant) jobs =
-               ids != NULL ? list (self, ids, n_ids, "waiting,running,retrying", NULL) : NULL;
+  gsize n_listed = MIN (self->n_ids - self->n_passed, IDS_PER_BAR);
+  g_autoptr (GVariant) jobs = ids != NULL ? list (self, ids, n_listed, NULL, NULL) : NULL;
   g_autoptr (GVariant) groups = list_groups (self);
-  gsize n_unfinished = jobs != NULL ? g_variant_n_children (jobs) : 0;
-  gsize n_running = 0;
+  Counts counts = self->passed;
 
-  for (gsize i = 0; i < n_unfinished; i++)
+  counts.n_waiting += self->n_ids - self->n_passed - n_listed;
+  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
     {
       g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
 
-      n_running += has_state (job, "running") ? 1 : 0;
+      count_job (&counts, job);
     }
   explain (self, groups);
   if (jobs != NULL)
-    draw_bar (self, self->n_passed + n_ids - MIN (n_unfinished, n_ids), n_running,
-              self->n_ids - self->n_passed - n_ids + n_unfinished - n_running);
+    draw_bar (self, counts);
   else if (groups != NULL && self->groups != NULL && g_variant_n_children (groups) > 0)
     draw_bar (self,
-              count_new (self, groups, "done") + count_new (self, groups, "failed") +
-                count_new (self, groups, "cancelled"),
-              hw_cli_groups_sum (groups, self->group, "in-flight"),
-              hw_cli_groups_sum (groups, self->group, "waiting") +
-                hw_cli_groups_sum (groups, self->group, "retrying"));
+              (Counts){ count_new (self, groups, "done"), count_new (self, groups, "failed"),
+                        count_new (self, groups, "cancelled") + count_new (self, groups, "lost"),
+                        hw_cli_groups_sum (groups, self->group, "in-flight"),
+                        hw_cli_groups_sum (groups, self->group, "retrying"),
+                        hw_cli_groups_sum (groups, self->group, "waiting") });
 }
 
 /* --- Waiting --------------------------------------------------------------------------------- */
@@ -171,7 +200,7 @@ await (Wait *self, const guint64 *ids, gsize n_ids)
 
       if (is_late && !is_last)
         {
-          show_progress (self, ids, n_ids);
+          show_progress (self, ids);
           continue;
         }
       hw_cli_bar_clear (&self->bar);
@@ -209,6 +238,7 @@ report (Wait *self, GVariant *job)
   const char *result;
   gboolean is_expired;
 
+  count_job (&self->passed, job);
   if (has_state (job, "failed"))
     say_reason (id, group, reason);
   else if (has_state (job, "cancelled"))

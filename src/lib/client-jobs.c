@@ -202,8 +202,9 @@ join_pages (GVariant *result)
  *
  * Each job has an `id` (`t`) and a `state` (`s`): `waiting`, `running`, `retrying`, `done`,
  * `failed`, `cancelled` or `unknown`. Where they apply, it also has `group`, `worker` and `reason`
- * (`s`), `attempts` (`u`), `started-at`, `retry-at` and `finished-at` (`x`, microseconds since
- * 1970), `cancelling` and `result-expired` (`b`), and `progress`, `result` and `event` as JSON text
+ * (`s`), `attempts` (`u`), `started-at`, `progress-at`, `retry-at` and `finished-at` (`x`,
+ * microseconds since 1970), `cancelling` and `result-expired` (`b`), and `progress`, `result` and
+ * `event` as JSON text
  * (`s`).
  *
  * Returns: (transfer full): an `aa{sv}` in id order

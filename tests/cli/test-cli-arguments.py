@@ -63,7 +63,7 @@ class Arguments(unittest.TestCase):
         for option, text in (("--from=then", "oldest or now"), ("--by=x", "principal or topic"), ("--attempts=1001", "1 to 1000"),
                              ("--parallel=0", "1 to 256"), ("--retry-delay=2h", "1ms to 1h"), ("--timeout=x", "such as 30s")):
             self.check(2, "work", "b", "g", option, "--", "true", says=text)
-        for arguments in (["list"], ["list", "b", "g"], ["retry", "b"], ["delete", "b", "g", "1"], ["discard", "b", "g", ""], ["x", "b"]):
+        for arguments in (["pause"], ["list", "b", "g"], ["retry", "b"], ["delete", "b", "g", "1"], ["discard", "b", "g", ""], ["x", "b"]):
             self.check(2, "group", *arguments)
         for patterns in [], ["t"]:
             self.check(1, "work", "b", "g", *patterns, "--", "true", says="message bus")

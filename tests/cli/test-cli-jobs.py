@@ -3,6 +3,7 @@
 """`headway jobs`, `wait`, `cancel`, `retry` and `pub --wait`, and what a command of `work` can say and hear."""
 
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
@@ -10,8 +11,10 @@ import pty
 import re
 import select
 import signal
+import struct
 import subprocess
 import sys
+import termios
 import time
 
 sys.dont_write_bytecode = True
@@ -47,9 +50,10 @@ class JobCase(Case):
             time.sleep(0.02)
 
     @contextlib.contextmanager
-    def terminal(self, *arguments, status=None):
+    def terminal(self, *arguments, status=None, columns=0):
         """Yields a function that reads the screen of the command until it has some text."""
         ours, theirs = pty.openpty()
+        fcntl.ioctl(ours, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
         screen = bytearray()
 
         def read_until(text):
@@ -124,7 +128,7 @@ class Jobs(JobCase):
         # The event is stored before its publisher has the answer, which it would not get from a killed daemon.
         self.restart_daemon()
         with self.terminal("wait", "b") as read_until:
-            read_until("0 finished, 0 running, 1 waiting")
+            read_until("0 done, 0 failed, 0 running, 0 retrying, 1 waiting")
             self.restart_daemon(signal.SIGKILL)
             self.work("cat; exit 65")
             read_until('job 1 of group "g" failed')
@@ -219,7 +223,78 @@ class Commands(JobCase):
         lines = self.run_headway("jobs", "b")[0].splitlines()
         self.assertEqual([line.split()[:3] for line in lines[:4]],
                          [["ID", "GROUP", "STATE"], ["2", "g", "running"], ["1", "g", "failed"], ["3", "g", "waiting"]])
-        self.assertEqual(lines[21:], ["… and 11 more; --json lists all"])
+        self.assertEqual(len(lines), 32)
+        self.assertRegex(lines[1], r"running .* for \d+s: ")
+        self.run_headway("cancel", "b", "30", "31")
+        with self.terminal("jobs", "b", status=0) as read_until:
+            self.assertEqual(read_until("these too\r\n").splitlines()[20:],
+                             ["… and 10 more; a pipe gets all", "0 done, 2 cancelled; --all lists these too"])
+
+    def test_the_table_uses_the_width_of_the_terminal_and_a_pipe_cuts_nothing(self):
+        self.run_headway("group", "create", "b", "g")
+        self.run_headway("pub", "b", "t" * 100, "--string", "界" * 150)
+        self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", f"echo {'r' * 300} >&2; exit 65")
+        self.assertRegex(self.run_headway("jobs", "b")[0], "t{100}  界{150}  r{300}\n")
+        for columns, shown in (200, 28), (80, 5):
+            with self.terminal("jobs", "b", status=0, columns=columns) as read_until:
+                row = read_until("these too").splitlines()[1]
+            self.assertEqual((len(row) + row.count("界"), row.count("界") >= shown, row.count("…")), (columns, True, 3), row)
+
+    def test_finished_and_newest_jobs(self):
+        self.queue(3)
+        self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 2 ] || exit 65")
+        self.publish(9000)
+        self.run_headway("cancel", "b", "9002")
+        self.run_headway("group", "create", "c", "g")
+        self.run_headway("pub", "c", "t", "1")
+        for arguments, ids in ((["--all", "-n3"], [9001, 9002, 9003]), (["-n", "2"], [9001, 9003]), (["--state=done", "--last=1"], [3]),
+                               (["--state=failed", "-n5"], [2]), (["--state=all"], list(range(1, 9004)))):
+            self.assertEqual([job["id"] for job in self.jobs(*arguments)], ids)
+            self.assertEqual(list(map(int, re.findall(r"(?m)^\d+", self.run_headway("jobs", "b", *arguments)[0]))), ids)
+        self.assertEqual([line.split()[:2] for line in self.run_headway("jobs", "-n2")[0].splitlines()[1:3]], [["b", "9003"], ["c", "1"]])
+
+    def test_lists_of_all_buses(self):
+        for bus, delay in ("b", "2h"), ("c", "1h"):
+            self.run_headway("group", "create", bus, "g")
+            self.run_headway("pub", bus, "t", "1", f"--in={delay}")
+        self.assertEqual([line.split()[:2] for line in self.run_headway("group", "list")[0].splitlines()],
+                         [["BUS", "GROUP"], ["b", "g"], ["c", "g"]])
+        self.assertEqual([group["bus"] for group in json.loads(self.run_headway("group", "list", "--json")[0])], ["b", "c"])
+        self.assertEqual([line.split()[0] for line in self.run_headway("scheduled")[0].splitlines()], ["c", "b"])
+        self.assertEqual([json.loads(line)["bus"] for line in self.run_headway("scheduled", "--json")[0].splitlines()], ["c", "b"])
+        for arguments in ["scheduled", "--cancel-all"], ["group", "pause"], ["group", "delete"]:
+            self.run_headway(*arguments, status=2)
+
+    def test_counts_read_as_counts(self):
+        self.queue(6, "--retry-delay=1h")
+        self.work(f"case $HEADWAY_ID in 1) ;; 2) exit 65;; 3) exit 1;; *) {HOLD};; esac").wait_lines(1)
+        with self.terminal("wait", "b", *"123456") as read_until:
+            read_until("1 done, 1 failed, 1 running, 1 retrying, 2 waiting")
+            with self.terminal("cancel", "b", "5", "6", status=0) as read_answer:
+                read_answer("2\r\nheadway: 2 jobs were cancelled")
+            read_until("1 done, 1 failed, 1 running, 1 retrying, 0 waiting, 2 cancelled")
+        for arguments in ["retry", "b", "1", "5"], ["group", "retry", "b", "g", "1", "5"]:
+            self.assertRegex(self.run_headway(*arguments, status=1)[1], "job 1 cannot be retried.* done\n.*job 5 .* cancelled\n")
+        with self.terminal("retry", "b", "2", status=0) as read_until:
+            read_until("1 job will run again")
+
+    def test_pub_warns_of_an_event_that_no_group_takes(self):
+        self.run_headway("create", "b", "--queue")
+        self.assertEqual(self.run_headway("pub", "b", "early", "1")[1], "")
+        self.run_headway("group", "create", "b", "g", "a.*", "*", "*.x.y")
+        self.run_headway("group", "create", "b", "h", "b.*", "--type=special")
+        for topic in "a", "a.b", "a.b.c", "ab.c", "b.c", "b.x", "b.x.y", "b.x.y.z":
+            number, warning = self.run_headway("pub", "b", topic, "1")
+            self.assertEqual("is not a job" in warning, self.run_headway("jobs", "b", number.strip(), "--json", status=None)[0] == "",
+                             topic)
+        for arguments, stdin, count in ((["b.c", "1", "--type=special"], "", 0), (["b.c", "1", "--in=1h"], "", 1),
+                                        (["b.c", "--lines"], "a\nb\n", 1),
+                                        (["--ndjson"], '{"topic":"a","data":1}\n' + '{"topic":"b.c","data":1}\n' * 2, 1)):
+            self.assertEqual(self.run_headway("pub", "b", *arguments, stdin=stdin)[1].count('topic "b.c"'), count)
+        for name, rights, count in ("all", ["publish,work", "b"], 1), ("some", ["publish,work", "b", "b.*"], 0), ("none", ["publish", "b"],
+                                                                                                                  0):
+            self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", name, *rights)[0].strip()
+            self.assertEqual(self.run_headway(f"--http={self.tcp_url}", "pub", "b", "b.c", "1", plain=True)[1].count("\n"), count)
 
     def test_texts_cannot_control_a_terminal(self):
         self.work(r'printf "\033[31m"; printf "\033[32m" >&2; exit $(cat)', "--keep-output")
@@ -278,7 +353,7 @@ class Commands(JobCase):
                 with self.terminal("wait", "b", status=1) as read_until:
                     read_until("no worker has come")
                     self.start("work", "b", "g", "--until-empty", "--", "sh", "-c", HOLD + "; exit 65", f"{self.folder}/go")
-                    read_until("1 running, 2 waiting")
+                    read_until("1 running, 0 retrying, 2 waiting")
                     self.run_headway("cancel", "b", "--state=waiting")
                     self.let_go()
                     read_until('of group "g" failed')
@@ -350,7 +425,7 @@ class Commands(JobCase):
         with self.terminal("wait", "b", status=0) as read_until:
             read_until(notice)
             self.publish(1)
-            self.assertEqual(read_until("2 waiting").count(notice), 1)
+            self.assertEqual(read_until("2 retrying").count(notice), 1)
             self.let_go()
             self.wait(lambda: self.run_headway("retry", "b", "--all") and not self.jobs())
         self.assertIn("\nlast error the command exited with status 1\n", self.run_headway("jobs", "b", "1")[0])

@@ -101,6 +101,7 @@ class Command(RunCase):
             "the command cannot start: Permission denied"])
         self.headway("output", "run", number)
         self.assertIn("/gone: No such file", self.errors)
+        self.assertRegex(self.headway("jobs", "run", number).decode(), f"folder .*/gone\noutput +headway output run {number}\n")
 
     def test_order_and_a_limit_that_changes_and_is_remembered(self):
         for number in range(6):

@@ -20,7 +20,7 @@ PROGRAMS = ('chromium', 'chromium-headless-shell')
 FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
          '--disable-component-update', '--disable-sync', '--disable-extensions', '--disable-dev-shm-usage', '--no-proxy-server',
          '--disable-breakpad', '--remote-debugging-pipe', '--ignore-certificate-errors']
-KEY_CODES = {'Tab': 9, 'Enter': 13, ' ': 32, 'End': 35, 'ArrowDown': 40}
+KEY_CODES = {'Escape': 27, 'Tab': 9, 'Enter': 13, ' ': 32, 'End': 35, 'ArrowDown': 40}
 
 
 def find():

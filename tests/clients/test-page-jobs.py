@@ -14,6 +14,8 @@ sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
 from browser_case import DOCS  # noqa: E402
+from timing import limit  # noqa: E402
+from unittest_tap import diagnose  # noqa: E402
 
 test_page = importlib.import_module('test-page')
 
@@ -23,7 +25,7 @@ TRACEBACK = '''exit status 1: Traceback (most recent call last):
 OSError: image file is truncated'''
 
 
-class JobsTest(test_page.PageCase):
+class JobsCase(test_page.PageCase):
     def call(self, path, method='POST', **body):
         answer = self.shell(f'curl -fsS --unix-socket headway/http.sock -X {method} localhost/bus/{path} -d @-', json.dumps(body))
         return json.loads(answer or 'null')
@@ -41,8 +43,11 @@ class JobsTest(test_page.PageCase):
         self.shell('headway create photos --queue; headway group create photos thumbnails')
         self.add_photos(1, count)
 
+    def fail_jobs(self, count):
+        self.work('nack', receipts=self.take(count), retry=False, reason=TRACEBACK)
+
     def wait_jobs(self, *ids):
-        self.page.wait_text('#job-rows button', '^' + ' '.join(f'#{id}' for id in ids) + '$')
+        self.page.wait_text('#job-rows .open', '^' + ' '.join(f'#{id}' for id in ids) + '$')
 
     def wait_tone(self, tone):
         harness.wait_for(lambda: self.page.run('document.getElementById("trouble").dataset.tone') == tone, f'a card that is {tone}')
@@ -69,9 +74,11 @@ class JobsTest(test_page.PageCase):
         self.page.click('#tabs [value=running]')
         self.take_picture('jobs-dark', 'dark', 1280, 720)
         self.page.click('#tabs [value=failed]')
-        self.page.click('#job-rows button')
+        self.page.click('#job-rows .open')
         self.take_picture('jobs-detail', 'light', 1280, 720)
 
+
+class JobsTest(JobsCase):
     def test_trouble_shows_without_a_click(self):
         self.begin(20)
         self.shell('headway group create photos faces; headway pub news door 1')
@@ -88,12 +95,12 @@ class JobsTest(test_page.PageCase):
         self.assertRegex(self.page.text('#buses [title^=mail]'), 'no worker')
         self.page.click('#trouble')
         self.page.wait_text('#job-rows',
-                            r'^#1\s+thumbnails · image.new "IMG_0001.jpg"\s+failed\s+\d+ s\s+OSError: image file is truncated\s+#2')
+                            r'^\s*#1\s+thumbnails · image.new "IMG_0001.jpg"\s+OSError: image file is truncated\s+failed\s+\d+ s')
         self.page.wait_text('#groups', r'(?s)faces.*no worker.*thumbnails.*3 failed')
         self.assertRegex(self.page.text('#tabs'), r'Waiting 34\s+Running 2\s+Retrying 1\s+Failed 3\s+Done 0\s+Cancelled 0')
         self.assertEqual(self.page.text('#backlog b'), '35')
         self.page.click('#tabs [value=running]')
-        self.page.wait_text('#job-rows', r'(?s)#5.*running\s+\d+ s.*resize-1.*40 %.*#6.*resize-2.*"reading"')
+        self.page.wait_text('#job-rows', r'(?s)#5.*40 % · .*resize-1.*running\s+\d+ s.*#6.*"reading".*resize-2')
         for look in ('light', 1280, 720), ('dark', 1280, 720), ('light', 360, 1500):
             self.look(*look)
             self.assert_accessible()
@@ -117,7 +124,7 @@ class JobsTest(test_page.PageCase):
         self.work('nack', receipts=[failed], retry=False, reason=TRACEBACK)
         self.open_page()
         self.wait_jobs(1)
-        self.page.tab_to('#job-rows button')
+        self.page.tab_to('#job-rows .open')
         self.page.press('Enter')
         self.page.wait_text('#job-data', '^"IMG_0001.jpg"$')
         self.assertEqual(self.page.text('#job-reason'), TRACEBACK)
@@ -148,6 +155,113 @@ class JobsTest(test_page.PageCase):
         self.page.wait_text('#job-result', r'^{\s+"result": \[\s+12345678901234567890,\s+"}"\s+]\s+}$')
         self.assertEqual(self.page.text('#job-state, #retry-job, #cancel-job'), 'done')
 
+    def states(self):
+        return ''.join(job['state'][0] for job in map(json.loads, self.shell('headway jobs photos --all --json').splitlines()))
+
+    def test_jobs_are_changed_alone_as_a_selection_and_as_all_that_match(self):
+        self.begin(5)
+        self.shell('seq 3 | headway pub photos video.new --lines')
+        self.fail_jobs(8)
+        self.open_page()
+        self.wait_jobs(*range(1, 9))
+        self.page.click('#job-rows .retry')
+        self.wait_jobs(*range(2, 9))
+        for row in 1, 3:
+            self.page.click(f'#job-rows tr:nth-child({row}) input')
+        self.page.wait_text('#job-tools', r'Retry 2 selected\s+Discard 2 selected')
+        self.page.click('#cancel-jobs')
+        self.wait_jobs(3, 5, 6, 7, 8)
+        self.page.click('#job-topic')
+        self.page.type('video.*')
+        self.page.press('Enter')
+        self.wait_jobs(6, 7, 8)
+        self.page.click('#retry-jobs')
+        self.page.wait_text('#outcome', 'queued again: 3')
+        self.assertEqual(self.states(), 'wcfcfwww')
+        self.page.click('#tabs [value=all]')
+        self.wait_jobs(6, 7, 8)
+        for answer, states in ('[autofocus]', 'wcfcfwww'), ('.primary', 'wcfcfccc'):
+            self.page.click('#cancel-jobs')
+            self.assert_accessible()
+            self.page.click(f'#confirm {answer}')
+            harness.wait_for(lambda: self.states() == states, states)
+
+    def test_the_keyboard_is_enough(self):
+        self.begin(60)
+        self.fail_jobs(60)
+        self.open_page()
+        self.wait_jobs(*range(1, 51))
+        self.page.tab_to('#select-jobs')
+        self.page.press(' ')
+        self.page.wait_text('#retry-jobs', '50 selected')
+        self.page.press(' ')
+        self.page.tab_to('#job-rows .cancel')
+        self.page.press('Enter')
+        self.wait_jobs(*range(2, 52))
+        self.page.press('Enter')
+        self.page.wait_text('#job-title', '#2$')
+        self.page.tab_to('#retry-job')
+        self.page.press('Enter')
+        self.page.wait_text('#job-state', 'waiting')
+        self.page.press('Escape')
+        self.page.tab_to('#retry-jobs')
+        self.page.press('Enter')
+        self.page.wait_text('#outcome', 'queued again: 58')
+
+    def test_each_view_has_an_address(self):
+        self.begin(60)
+        self.fail_jobs(1)
+        self.shell('seq 100 | headway pub news door --lines')
+        self.open_page()
+        self.wait_jobs(1)
+        self.page.click('#tabs [value=waiting]')
+        self.wait_jobs(*range(2, 52))
+        self.page.click('#next-jobs')
+        self.wait_jobs(*range(52, 61))
+        self.page.click('#job-rows .open')
+        self.page.wait_text('#job-title', '#52$')
+        address = self.page.run('location.href')
+        self.assertEqual(address.partition('?')[2], 'bus=photos&state=waiting&after=51&job=52.thumbnails')
+        with self.page.loading('the reload'):
+            self.page.command('Page.reload')
+        self.page.wait_text('#job[open] #job-title', '#52$')
+        self.page.run('history.back()')
+        harness.wait_for(lambda: not self.page.run('document.getElementById("job").open'), 'a closed dialog')
+        self.page.click('#buses [title^=news]')
+        self.page.wait_text('#event-0', '#100$')
+        for ids in range(52, 61), range(2, 52), [1]:
+            self.page.run('history.back()')
+            self.wait_jobs(*ids)
+        self.open(address)
+        self.page.wait_text('#locked', 'headway open')
+
+    def test_a_failed_job_is_on_the_first_screen_and_its_group_leads_to_it(self):
+        self.shell('for n in 1 2 3 4 5 6; do seq 50 | headway pub bus$n t --lines; done\n'
+                   'headway create photos; headway group create photos thumbnails')
+        self.add_photos(1, 1)
+        self.fail_jobs(1)
+        self.open_page()
+        self.look('light', 683, 768)
+        self.page.wait_text('#job-rows .note', '^OSError: image file is truncated$')
+        self.assertLess(self.page.run('document.querySelector("#job-rows tr").getBoundingClientRect().bottom + scrollY'), 768)
+        self.page.click('#to-events')
+        self.page.click('#groups button')
+        self.wait_jobs(1)
+
+    def test_a_job_without_new_progress_stands_out(self):
+        self.begin(3)
+        silent, stalled, busy = self.take(3)
+        self.work('extend', receipts=[stalled], progress={stalled: 40}, leaseMs=600_000)
+        time.sleep(3)
+        self.work('extend', receipts=[stalled, busy], progress={stalled: 40, busy: 41}, leaseMs=600_000)
+        self.open_page()
+        self.wait_jobs(1, 2, 3)
+        self.assertEqual(self.page.text('.stuck'), '')
+        self.page.run(f'Date.now = () => {json.loads(self.shell("headway jobs photos 3 --json"))["progressAt"] + 599_000};0')
+        self.page.wait_text('.stuck .open', '^#1 #2$')
+        self.assertEqual(self.page.text('.stuck').count('no progress for 10 min'), 2)
+        self.assert_accessible()
+
     def test_the_text_of_users_stays_text_even_without_the_policy(self):
         markup = '\n'.join(test_page.ATTACKS[:10])
         self.shell('headway create photos --queue; headway group create photos thumbnails')
@@ -158,8 +272,8 @@ class JobsTest(test_page.PageCase):
         self.open_page(language='de-DE')
         self.page.command('Page.setBypassCSP', enabled=True)
         self.page.load(self.link.partition('#')[0])
-        self.page.wait_text('#job-rows', r'(?s)<svg/onload=hacked=1> "<script>.*läuft.*<img src=x onerror=hacked=1>.*"<script>')
-        self.page.click('#job-rows button')
+        self.page.wait_text('#job-rows', r'(?s)<svg/onload=hacked=1> "<script>.*"<script>.*<img src=x onerror=hacked=1>.*läuft')
+        self.page.click('#job-rows .open')
         self.page.wait_text('#job-reason', f'^{re.escape(markup)}$')
         self.assertEqual([json.loads(self.page.text(selector)) for selector in ('#job-data', '#job-progress')], [markup] * 2)
         self.work('ack', receipts=[receipt], result=markup)
@@ -171,6 +285,22 @@ class JobsTest(test_page.PageCase):
         self.shell('headway group create run headway-run; headway pub run command 1')
         self.open_page()
         self.page.wait_text('#jobs-advice', 'headway run --resume')
+
+
+class SizeTest(JobsCase):
+    def test_the_list_of_a_million_jobs_appears_within_a_second(self):
+        self.shell('headway create photos --queue --keep-bytes=1G; headway group create photos thumbnails')
+        for first in range(0, 1_010_000, 101_000):
+            self.add_photos(first + 1, first + 101_000)
+        for _ in range(10):
+            self.fail_jobs(1000)
+        self.open_page()
+        for state, first in ('failed', 1), ('waiting', 10_001), ('all', 1):
+            began = time.monotonic()
+            self.page.load(f'{self.link.partition("#")[0]}?bus=photos&state={state}')
+            self.wait_jobs(*range(first, first + 50))
+            diagnose(f'{state}: {time.monotonic() - began:.2f} s from loading the page')
+            self.assertLess(time.monotonic() - began, limit(1))
 
 
 class SourceTest(unittest.TestCase):

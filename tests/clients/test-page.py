@@ -326,25 +326,6 @@ class HistoryTest(PageCase):
         self.page.wait_text('#event-1', re.escape('[12345678901234567890, "]}"]'))
         self.page.wait_text('#reach', 'No older events')
 
-    def test_a_dead_letter_is_read_and_retried(self):
-        def work(action, **body):
-            return self.shell(f'curl -fsS --unix-socket headway/http.sock localhost/bus/jobs/groups/thumbnails/{action} -d @-', json.dumps(body))
-
-        self.shell('headway create jobs --queue; printf "cat.jpg\\ndog.jpg\\nowl.jpg\\n" | headway pub jobs image.new --lines')
-        jobs = json.loads(work('take', max=2))['jobs']
-        work('nack', receipts=[job['receipt'] for job in jobs], retry=False, reason=ATTACKS[1])
-        self.open_page()
-        self.page.wait_text('#groups', r'thumbnails\s+1 waiting · 0 in flight · 0 done · oldest waiting for \d+ s\s+2 failed')
-        self.page.click('#groups button')
-        self.page.wait_text('#letters', rf'(?s)image.new · #1.*attempts: 1.*{re.escape(ATTACKS[1])}.*"cat.jpg".*#2')
-        self.assert_accessible()
-        self.page.click('#letters button')
-        self.page.wait_text('#outcome', 'queued again: 1')
-        self.assertNotIn('cat.jpg', self.page.text('#letters'))
-        self.page.click('#retry-all')
-        self.page.wait_text('#letters', '^$')
-        self.assertEqual(sorted(job['event']['data'] for job in json.loads(work('take', max=9))['jobs']), ['cat.jpg', 'dog.jpg', 'owl.jpg'])
-
 
 class SpeedTest(PageCase):
     def test_10000_events_a_second_keep_30_frames_and_flat_memory(self):

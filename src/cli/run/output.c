@@ -3,6 +3,7 @@
 
 #include "cli/run/output.h"
 
+#include "cli/dbus.h"
 #include "cli/group.h"
 #include "cli/run/launcher.h"
 #include "cli/run/signals.h"
@@ -198,6 +199,23 @@ hw_run_output_follow (HwRunQueue *queue, HwRunJob *job, gboolean is_owner, GErro
     return TRUE;
   g_propagate_error (error, g_steal_pointer (&print_error));
   return FALSE;
+}
+
+void
+hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *text)
+{
+  g_autofree char *group = hw_cli_dbus_dup_text (listed, "group");
+  g_autoptr (HwRunQueue) queue =
+               g_str_equal (group, HW_RUN_GROUP) ? hw_run_queue_find (cli, bus) : NULL;
+  g_autoptr (HwRunJob) job = queue != NULL ? hw_run_queue_load_listed (queue, listed) : NULL;
+  g_auto (HwRunCommand) command = { 0 };
+  g_autofree char *folder = NULL;
+
+  if (job == NULL || !hw_run_job_read_command (job, &command, NULL))
+    return;
+  folder = hw_cli_neutralise (command.folder, -1);
+  g_string_append_printf (text, _ ("folder     %s\noutput     headway output %s %s\n"), folder, bus,
+                          HW_CLI_NUMBER (job->row.id));
 }
 
 /* --- The command ----------------------------------------------------------------------------- */

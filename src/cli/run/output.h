@@ -32,4 +32,8 @@ gboolean hw_run_output_copy (const HwRunJob *job, HwRunCursor *cursor, GError **
  * the job, so it keeps a worker running, and a signal other than SIGHUP cancels the job. */
 gboolean hw_run_output_follow (HwRunQueue *queue, HwRunJob *job, gboolean is_owner, GError **error);
 
+/* Appends the folder of @listed, a job of headway_client_list_jobs(), and how to see its output, if
+ * it is a command. */
+void hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *text);
+
 G_END_DECLS

@@ -282,8 +282,9 @@ set_origin (HwJob *self, HwPrincipal *principal, const char *topic)
 
 /* Progress is only for display, so it is left out when the budget is short. */
 void
-hw_job_set_progress (HwJob *self, const char *text)
+hw_job_set_progress (HwJob *self, const char *given)
 {
+  g_autofree char *text = given != NULL ? g_strdelimit (g_strdup (given), "\r\n", ' ') : NULL;
   HwGroup *group = self->queue->group;
 
   if (g_strcmp0 (text, self->progress) == 0)
@@ -293,8 +294,9 @@ hw_job_set_progress (HwJob *self, const char *text)
   if (text == NULL || !hw_group_afford (group, HW_COST_UNSTORED, 0, (guint64) measure_text (text),
                                         HW_PRIORITY_JOB, NULL))
     return;
-  self->progress = g_strdelimit (g_strdup (text), "\r\n", ' ');
-  hw_costs_add (group->costs, HW_COST_UNSTORED, 0, measure_text (text));
+  self->progress = g_steal_pointer (&text);
+  self->progress_ms = group->groups->tasks->now.real_us / 1000;
+  hw_costs_add (group->costs, HW_COST_UNSTORED, 0, measure_text (self->progress));
   report (self, HW_REPORT_PROGRESS, self->progress);
 }
 

@@ -9,17 +9,18 @@
 
 typedef struct
 {
-  HwJobFacts facts;  /* owns its pointers, which are known once the job has started */
-  HwJobQueue *queue; /* borrowed */
-  gint64 time_ms;    /* since 1970: when it has started or failed, or when its retry is due */
-  gint64 started_us; /* monotonic, while it has a lease */
-  gint64 renewed_us; /* likewise: when the lease last began */
-  char *reason;      /* owned, nullable */
-  char *progress;    /* owned, nullable: of the attempt in flight */
-  guint32 size;      /* of its envelope; 0 after a start, until the scan has found the event */
-  guint32 token;     /* tells the receipts of different attempts apart */
-  guint64 signature; /* of the receipt with that token; 0 after a start */
-  guint64 delivery;  /* of the take that has started it */
+  HwJobFacts facts;   /* owns its pointers, which are known once the job has started */
+  HwJobQueue *queue;  /* borrowed */
+  gint64 time_ms;     /* since 1970: when it has started or failed, or when its retry is due */
+  gint64 started_us;  /* monotonic, while it has a lease */
+  gint64 renewed_us;  /* likewise: when the lease last began */
+  char *reason;       /* owned, nullable */
+  char *progress;     /* owned, nullable: of the attempt in flight */
+  gint64 progress_ms; /* since 1970: when that has changed */
+  guint32 size;       /* of its envelope; 0 after a start, until the scan has found the event */
+  guint32 token;      /* tells the receipts of different attempts apart */
+  guint64 signature;  /* of the receipt with that token; 0 after a start */
+  guint64 delivery;   /* of the take that has started it */
   guint lease_ms;
   guint32 outage_ms;      /* of the `contact` of the log, when the lease last began */
   guint state : 3;        /* HwJobState */
@@ -99,7 +100,7 @@ void hw_group_apply_timeout (HwGroup *self);
  * length, and then nothing is stored. */
 void hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms);
 /* @text: (nullable): JSON. */
-void hw_job_set_progress (HwJob *self, const char *text);
+void hw_job_set_progress (HwJob *self, const char *given);
 
 /* All of the following may free the job. */
 

@@ -78,6 +78,7 @@ hw_group_describe_job (HwGroup *self, HwJobInfo *info)
   info->attempts = job->facts.attempts;
   info->reason = job->reason;
   info->progress = job->progress;
+  info->progress_ms = job->progress != NULL ? job->progress_ms : 0;
   info->worker = job->worker != NULL ? job->worker->label : NULL;
   info->is_cancelling = job->is_cancelled;
   info->started_ms = job->state == HW_JOB_IN_FLIGHT && !job->has_old_receipt ? job->time_ms : 0;

@@ -222,6 +222,7 @@ export interface JobInfo {
   finishedAt?: number;
   cancelling?: boolean;
   progress?: Data;
+  progressAt?: number;
   result?: Data;
   resultExpired?: boolean;
   reason?: string;

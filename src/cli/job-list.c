@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/job-list.h"
+
+#include "cli/dbus.h"
+#include "cli/group.h"
+#include "cli/job-view.h"
+#include "cli/run/output.h"
+
+#include <glib/gi18n.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+/* Far more than a bus has groups, each of which can have a job for the same id. */
+#define PAGE_JOBS 8192
+
+#define DEFAULT_ROWS    24
+#define DEFAULT_COLUMNS 80
+/* The heading, the lines about the rest and the finished jobs, and the prompts before and after. */
+#define OTHER_ROWS 5
+
+typedef struct
+{
+  HwCli *cli; /* borrowed, outlives self, as do the next two */
+  const HwCliJobQuery *query;
+  char **buses;
+  HwCliJobTable table;
+  guint64 last_id; /* that was printed */
+  guint n_ids;     /* how many different ones that were */
+  int status;
+} List;
+
+static GPtrArray *
+create_jobs (void)
+{
+  return g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+}
+
+static guint64
+get_id (GPtrArray *jobs, guint index)
+{
+  return hw_cli_dbus_get_number (jobs->pdata[index], "id");
+}
+
+static gboolean
+goes_on (const List *self)
+{
+  return self->status == HW_CLI_EXIT_OK && !ferror (stdout);
+}
+
+/* --- Fetching -------------------------------------------------------------------------------- */
+
+/* Appends up to @limit jobs to @jobs. @states: (nullable): in place of those of the query. */
+static void
+fetch (List *self, const char *bus, char **states, guint64 after_id, guint limit, GPtrArray *jobs)
+{
+  g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (self->query->selector);
+  g_autoptr (GVariant) list = NULL;
+  g_autoptr (GError) error = NULL;
+
+  if (!goes_on (self) || (states != NULL && *states == NULL))
+    return;
+  if (states != NULL)
+    g_variant_dict_insert (&selector, "states", "^as", states);
+  g_variant_dict_insert (&selector, "after", "s", HW_CLI_NUMBER (after_id));
+  g_variant_dict_insert (&selector, "limit", "u", limit);
+  list = headway_client_list_jobs (hw_cli_get_client (self->cli), bus,
+                                   g_variant_dict_end (&selector), NULL, &error);
+  if (list == NULL && (self->query->bus != NULL || !hw_cli_is_unseen (error)))
+    self->status = hw_cli_fail (error);
+  for (gsize i = 0; list != NULL && i < g_variant_n_children (list); i++)
+    {
+      g_autoptr (GVariant) job = g_variant_get_child_value (list, i);
+
+      g_ptr_array_add (jobs, self->query->bus != NULL ? g_variant_ref (job)
+                                                      : hw_cli_dict_add_bus (job, bus));
+    }
+}
+
+/* Appends the next page to @jobs. @after_id: (inout). Returns: whether there may be more. */
+static gboolean
+fetch_page (List *self, const char *bus, char **states, guint64 *after_id, GPtrArray *jobs)
+{
+  guint first = jobs->len;
+  guint64 last_id;
+
+  fetch (self, bus, states, *after_id, PAGE_JOBS, jobs);
+  if (jobs->len - first < PAGE_JOBS)
+    return FALSE;
+  /* The limit may have divided the jobs of the last id, so the next page gets those. */
+  for (last_id = get_id (jobs, jobs->len - 1); get_id (jobs, jobs->len - 1) == last_id;)
+    g_ptr_array_remove_index (jobs, jobs->len - 1);
+  *after_id = get_id (jobs, jobs->len - 1);
+  return TRUE;
+}
+
+static void
+keep_last (GPtrArray *jobs, guint n_jobs)
+{
+  if (jobs->len > n_jobs)
+    g_ptr_array_remove_range (jobs, 0, jobs->len - n_jobs);
+}
+
+/* headwayd lists only forwards, so this tries ever longer ends of the bus. Returns: (transfer
+ * full). */
+static GPtrArray *
+fetch_newest (List *self, const char *bus)
+{
+  g_autoptr (GVariant) info =
+               headway_client_describe_bus (hw_cli_get_client (self->cli), bus, NULL, NULL);
+  guint64 last_id = info != NULL ? hw_cli_dbus_get_number (info, "last-event-id") : 0;
+  guint n_wanted = self->query->n_last;
+
+  for (guint64 n_ids = n_wanted;; n_ids *= 8)
+    {
+      g_autoptr (GPtrArray) jobs = create_jobs ();
+      guint64 after_id = last_id - MIN (n_ids, last_id);
+
+      while (fetch_page (self, bus, NULL, &after_id, jobs))
+        keep_last (jobs, n_wanted);
+      keep_last (jobs, n_wanted);
+      if (jobs->len == n_wanted || n_ids >= last_id || !goes_on (self))
+        return g_steal_pointer (&jobs);
+    }
+}
+
+/* Returns: (transfer full): the selected states that are `running`, or else those that are not. */
+static char **
+dup_states (const List *self, gboolean is_running)
+{
+  static const char *const usual[] = { "running", "waiting", "retrying", "failed", NULL };
+  g_autoptr (GStrvBuilder) states = g_strv_builder_new ();
+  g_autofree const char **given = NULL;
+
+  g_variant_lookup (self->query->selector, "states", "^a&s", &given);
+  for (const char *const *state = given != NULL ? given : usual; *state != NULL; state++)
+    if (g_str_equal (*state, "running") == is_running)
+      g_strv_builder_add (states, *state);
+  return g_strv_builder_end (states);
+}
+
+/* --- Printing -------------------------------------------------------------------------------- */
+
+static gboolean
+is_table (const List *self)
+{
+  return !self->query->json && self->query->n_ids == 0;
+}
+
+static void
+print_text (List *self, const GString *text)
+{
+  if (goes_on (self))
+    self->status = hw_cli_print (text->str, text->len);
+}
+
+static void
+print_jobs (List *self, GPtrArray *jobs)
+{
+  g_autoptr (GString) text = g_string_new (NULL);
+
+  if (is_table (self))
+    hw_cli_job_table_append (&self->table, text, jobs);
+  for (guint i = 0; !is_table (self) && i < jobs->len; i++)
+    {
+      if (self->query->json)
+        hw_cli_job_append_json (text, jobs->pdata[i]);
+      else
+        {
+          hw_cli_job_append_details (g_string_append (text, self->n_ids > 0 ? "\n" : ""),
+                                     jobs->pdata[i]);
+          hw_run_append_details (self->cli, self->query->bus, jobs->pdata[i], text);
+        }
+      self->n_ids += get_id (jobs, i) != self->last_id ? 1 : 0;
+      self->last_id = get_id (jobs, i);
+    }
+  print_text (self, text);
+}
+
+/* Prints in parts, so that a long queue needs little memory. */
+static void
+print_all (List *self)
+{
+  gboolean has_order = !is_table (self) || self->query->all;
+  g_auto (GStrv) running = dup_states (self, TRUE);
+  g_auto (GStrv) others = has_order ? NULL : dup_states (self, FALSE);
+  g_autoptr (GPtrArray) jobs = create_jobs ();
+
+  for (char **bus = self->buses; *bus != NULL; bus++)
+    for (int pass = has_order ? 1 : 0; pass < 2; pass++)
+      for (guint64 after_id = 0;
+           fetch_page (self, *bus, pass == 0 ? running : others, &after_id, jobs);)
+        {
+          print_jobs (self, jobs);
+          g_ptr_array_set_size (jobs, 0);
+        }
+  print_jobs (self, jobs);
+}
+
+static int
+compare_times (gconstpointer a, gconstpointer b)
+{
+  gint64 first_us = hw_cli_job_get_time (*(GVariant *const *) a);
+  gint64 second_us = hw_cli_job_get_time (*(GVariant *const *) b);
+
+  return (first_us > second_us) - (first_us < second_us);
+}
+
+static void
+print_newest (List *self)
+{
+  g_autoptr (GPtrArray) jobs = create_jobs ();
+
+  for (char **bus = self->buses; *bus != NULL; bus++)
+    {
+      g_ptr_array_extend_and_steal (jobs, fetch_newest (self, *bus));
+      if (bus > self->buses)
+        g_ptr_array_sort (jobs, compare_times);
+      keep_last (jobs, self->query->n_last);
+    }
+  print_jobs (self, jobs);
+}
+
+/* Gives each bus an equal share of @n_rows. Returns: whether jobs are left out. */
+static gboolean
+print_screen (List *self, guint n_rows)
+{
+  g_auto (GStrv) running = dup_states (self, TRUE);
+  g_auto (GStrv) others = dup_states (self, FALSE);
+  g_autoptr (GPtrArray) parts = g_ptr_array_new_with_free_func ((GDestroyNotify) g_ptr_array_unref);
+  g_autoptr (GPtrArray) shown = g_ptr_array_new ();
+  guint n_jobs = 0;
+
+  for (char **bus = self->buses; *bus != NULL; bus++)
+    {
+      GPtrArray *jobs = create_jobs ();
+
+      fetch (self, *bus, running, 0, n_rows + 1, jobs);
+      fetch (self, *bus, others, 0, n_rows + 1, jobs);
+      n_jobs += jobs->len;
+      g_ptr_array_add (parts, jobs);
+    }
+  for (guint n_left = n_jobs; n_left > n_rows; n_left--)
+    {
+      GPtrArray *longest = parts->pdata[0];
+
+      for (guint i = 1; i < parts->len; i++)
+        longest = ((GPtrArray *) parts->pdata[i])->len >= longest->len ? parts->pdata[i] : longest;
+      g_ptr_array_remove_index (longest, longest->len - 1);
+    }
+  for (guint i = 0; i < parts->len; i++)
+    g_ptr_array_extend (shown, parts->pdata[i], NULL, NULL);
+  print_jobs (self, shown);
+  return n_jobs > n_rows;
+}
+
+/* --- Below the table ------------------------------------------------------------------------- */
+
+static void
+append_obstacles (List *self, const char *bus, GVariant *groups, GString *text)
+{
+  g_autofree char *obstacles = hw_cli_groups_dup_obstacles (groups, self->query->group);
+  g_autoptr (GPtrArray) jobs = create_jobs ();
+
+  if (obstacles != NULL && self->query->bus == NULL)
+    g_string_append_printf (text, _ ("bus \"%s\", "), bus);
+  if (groups == NULL || g_variant_n_children (groups) == 0)
+    fetch (self, bus, NULL, 0, 1, jobs);
+  if (jobs->len > 0)
+    obstacles = hw_cli_groups_dup_missing (bus, jobs->pdata[0]);
+  if (obstacles != NULL)
+    g_string_append_printf (text, "%s\n", obstacles);
+}
+
+/* @n_shown: the rows of a table that leaves jobs out, or else 0. */
+static void
+print_notes (List *self, guint n_shown)
+{
+  const HwCliJobQuery *query = self->query;
+  g_autoptr (GString) text = g_string_new (NULL);
+  g_autofree char *rest = NULL;
+  guint64 n_listed = 0, n_done = 0, n_cancelled = 0;
+
+  for (char **bus = self->buses; *bus != NULL; bus++)
+    {
+      g_autoptr (GVariant) groups =
+                   headway_client_list_groups (hw_cli_get_client (self->cli), *bus, NULL, NULL);
+
+      append_obstacles (self, *bus, groups, text);
+      if (groups == NULL)
+        continue;
+      n_listed += hw_cli_groups_sum (groups, query->group, "waiting") +
+                  hw_cli_groups_sum (groups, query->group, "in-flight") +
+                  hw_cli_groups_sum (groups, query->group, "retrying") +
+                  hw_cli_groups_sum (groups, query->group, "failed");
+      n_done += hw_cli_groups_sum (groups, query->group, "done");
+      n_cancelled += hw_cli_groups_sum (groups, query->group, "cancelled");
+    }
+  rest =
+    !query->is_narrowed && n_listed > n_shown
+      ? g_strdup_printf (_ ("… and %s more; a pipe gets all"), HW_CLI_NUMBER (n_listed - n_shown))
+      : g_strdup (_ ("… and more; a pipe gets all"));
+  if (n_shown > 0)
+    g_string_prepend (g_string_prepend_c (text, '\n'), rest);
+  if (self->table.width > 0 && !query->is_narrowed && !query->all)
+    g_string_append_printf (text, _ ("%s done, %s cancelled; --all lists these too\n"),
+                            HW_CLI_NUMBER (n_done), HW_CLI_NUMBER (n_cancelled));
+  print_text (self, text);
+}
+
+int
+hw_cli_list_jobs (HwCli *cli, const HwCliJobQuery *query)
+{
+  g_autoptr (GError) error = NULL;
+  g_auto (GStrv) buses = hw_cli_select_buses (hw_cli_get_client (cli), query->bus, TRUE, &error);
+  List self = { cli, query, buses, { .has_bus = query->bus == NULL } };
+  struct winsize size = { 0 };
+  guint n_shown = 0;
+
+  if (buses == NULL)
+    return hw_cli_fail (error);
+  if (ioctl (STDOUT_FILENO, TIOCGWINSZ, &size) == 0 &&
+      (size.ws_row <= OTHER_ROWS || size.ws_col == 0))
+    size = (struct winsize){ DEFAULT_ROWS, DEFAULT_COLUMNS };
+  self.table.width = size.ws_col;
+  if (query->n_last > 0)
+    print_newest (&self);
+  else if (!is_table (&self) || query->all || size.ws_col == 0)
+    print_all (&self);
+  else if (print_screen (&self, size.ws_row - OTHER_ROWS))
+    n_shown = size.ws_row - OTHER_ROWS;
+  if (is_table (&self))
+    print_notes (&self, n_shown);
+  if (!goes_on (&self) || self.n_ids >= query->n_ids || query->n_last > 0)
+    return self.status;
+  hw_cli_say (_ ("not every ID is a selected job (found %u of %u)"), self.n_ids, query->n_ids);
+  return HW_CLI_EXIT_FAILED;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The output of `headway jobs`. */
+#pragma once
+
+#include "cli/cli.h"
+
+G_BEGIN_DECLS
+
+typedef struct
+{
+  const char *bus;    /* nullable: all buses with jobs */
+  const char *group;  /* nullable */
+  GVariant *selector; /* of headway_client_list_jobs() */
+  guint n_ids;
+  guint n_last;         /* 0: no limit */
+  gboolean is_narrowed; /* by more than the group, so its counters do not describe the list */
+  gboolean all;         /* the table need not fit on the screen */
+  gboolean json;
+} HwCliJobQuery;
+
+/* Returns the exit status. */
+int hw_cli_list_jobs (HwCli *cli, const HwCliJobQuery *query);
+
+G_END_DECLS
