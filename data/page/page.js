@@ -413,11 +413,12 @@ function endRound(totals) {
   announce('round', reports)
   chooseBus(reports.find(report => report.bus === address().bus) ??
     reports.find(report => report.bus === chosenBus) ??
-    reports.filter(countTrouble).sort((a, b) => countTrouble(b) - countTrouble(a))[0] ??
+    findTrouble(reports) ??
     reports.reduce((busiest, report) => report.events > busiest.events ? report : busiest))
 }
 
 export const countTrouble = ({jobs}) => jobs ? jobs.failed + jobs.withoutWorker + jobs.lost : 0
+const findTrouble = some => some.filter(countTrouble).sort((a, b) => countTrouble(b) - countTrouble(a))[0]
 
 function showFirstLines() {
   write($('first-lines'), [
@@ -1100,6 +1101,20 @@ function openStreams() {
   eventStream?.open()
 }
 
+// The first round takes a second, but a list of jobs needs only the counters of its bus.
+async function showJobsEarly() {
+  const {bus} = address()
+  const early = [JSON.parse(await request(bus ? busPath(bus) : 'bus'))].flat().filter(each => each.jobs).map(each => ({
+    bus: each.name, storage: each.storage, events: 0, principals: [], readers: [], departed: [], handlers: [],
+    jobs: {withoutWorker: 0, queue: each.whenFull === 'refuse', ...each.jobs},
+  }))
+  const report = bus ? early[0] : findTrouble(early)
+  if (!report || reports.length > 0 || isLocked) return
+  reports = [report]
+  showView('board')
+  chooseBus(report)
+}
+
 async function start() {
   const code = location.hash.slice(1)
   history.replaceState(null, '', location.pathname + location.search)
@@ -1111,6 +1126,7 @@ async function start() {
   setInterval(() => fetchTicket(), RENEW_MS)
   document.onvisibilitychange = openStreams
   openStreams()
+  showJobsEarly().catch(() => {})
 }
 
 // A new link in an open tab changes only the part behind the #.
