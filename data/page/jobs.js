@@ -12,6 +12,7 @@ const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a re
 const TREND_ROUNDS = 120
 const CELL_CHARACTERS = 400
 const STUCK_MS = 10 * 60 * 1000
+const RELOAD_MS = 5000
 const WORKER_START_MS = 1000
 const RUN_GROUP = 'headway-run' // of the queues of `headway run`
 
@@ -42,6 +43,7 @@ Object.assign(GERMAN, {
   'This event is not a job': 'Dieses Ereignis ist kein Auftrag',
   'Cancel job': 'Auftrag abbrechen',
   'Discard': 'Verwerfen',
+  'To see the output, run': 'Die Ausgabe zeigt',
   'Select job %': 'Auftrag % auswählen',
   'Retry % selected': '% ausgewählte wiederholen',
   'Cancel % selected': '% ausgewählte abbrechen',
@@ -49,8 +51,11 @@ Object.assign(GERMAN, {
   'Retry all': 'Alle wiederholen',
   'Cancel all': 'Alle abbrechen',
   'Discard all': 'Alle verwerfen',
-  'Cancel all unfinished jobs that match, on every page?': 'Alle passenden unerledigten Aufträge abbrechen, auf allen Seiten?',
-  'Discard all failed jobs that match, on every page?': 'Alle passenden gescheiterten Aufträge verwerfen, auf allen Seiten?',
+  'Retry all jobs of % that match, on every page?': 'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
+  'Cancel all unfinished jobs of % that match, on every page?': 'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
+  'Discard all failed jobs of % that match, on every page?': 'Alle passenden gescheiterten Aufträge von % verwerfen, auf allen Seiten?',
+  'Discarded jobs count as done, but are listed as cancelled':
+    'Verworfene Aufträge zählen als erledigt, stehen aber unter den abgebrochenen',
   'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
   'Jobs cancelled or discarded: %': 'Abgebrochene oder verworfene Aufträge: %',
   'Nothing matches up to #%; Next searches on': 'Bis #% passt nichts; „Weiter“ sucht danach',
@@ -130,16 +135,17 @@ async function fetchJobs(bus, query) {
 // --- The card and the charts ---
 
 function showCard(reports) {
-  const found = reports.filter(each => each.jobs && (countTrouble(each) || each.jobs.pausedGroups))
+  const found = reports.filter(each => each.jobs && (countTrouble(each) || each.jobs.retrying || each.jobs.pausedGroups))
   const [worst] = found.sort((a, b) => countTrouble(b) - countTrouble(a))
-  const {failed, withoutWorker, lost, pausedGroups} = worst?.jobs ?? {}
+  const {failed, withoutWorker, lost, retrying, pausedGroups} = worst?.jobs ?? {}
   const [, name, detail] = $('trouble').children
   $('trouble').disabled = !worst
   $('trouble').dataset.tone = !worst ? 'good' : countTrouble(worst) ? 'bad' : 'warn'
   $('trouble').onclick = () => preferBus(worst, {view: 'jobs'})
   write(name, worst?.bus ?? t('No trouble'))
   write(detail, join(failed && t('% failed', failed), withoutWorker && t('% waiting with no worker', withoutWorker),
-    lost && t('% lost', lost), pausedGroups && t('paused'), found.length > 1 && t('% more', found.length - 1)))
+    lost && t('% lost', lost), retrying && t('% retrying', retrying), pausedGroups && t('paused'),
+    found.length > 1 && t('other buses: %', found.length - 1)))
 }
 
 function extendTrends(reports) {
@@ -203,6 +209,17 @@ const stateOf = job => STATES[job.cancelling ? 'cancelling' : job.state]
 const topicOf = job => job.event?.topic ?? job.event?.type
 const publishedAt = job => Number.isFinite(job.event?._meta?.serverTimestamp) ? job.event._meta.serverTimestamp : undefined
 
+const formatTime = ms => dayOrClock(ms).split('.')[0]
+// eslint-disable-next-line no-control-regex
+const withoutColours = text => text?.replace(/\x1b\[[0-9;]*[mK]/g, '')
+
+// A traceback names its exception last. Node.js names it above the stack trace.
+function summarizeReason({reason = ''}) {
+  const lines = withoutColours(reason).trim().split(/[\r\n]/)
+  const trace = lines.at(-1).startsWith('Node.js v') ? lines.findIndex(line => line.startsWith('    at ')) : 0
+  return lines.at(Math.max(trace, 0) - 1)
+}
+
 function describeStall(job) {
   const since = job.progressAt ?? job.startedAt
   return job.state === 'running' && Date.now() - since >= STUCK_MS && t('no progress for %', formatAge(since))
@@ -223,16 +240,15 @@ function drawRow(row) {
   const percent = job.progress?.percent ?? job.progress
   const hasBar = typeof percent === 'number' && percent >= 0 && percent <= 100
   const stall = describeStall(job)
-  // A traceback names its exception last.
-  const text = hasBar ? `${Math.round(percent)} %`
-    : job.texts.progress ?? job.texts.result ?? job.reason?.trim().split('\n').at(-1) ?? ''
+  const text = hasBar ? `${Math.round(percent)} %` : job.texts.progress ?? job.texts.result ?? summarizeReason(job)
   choice.firstChild.setAttribute('aria-label', t('Select job %', `#${job.id}`))
   write(id.firstChild, `#${job.id}`)
   write(title.firstChild, join(groups.length > 1 && job.group, topicOf(job)))
   write(title.lastChild, job.event ? dataOf(job.texts.event, CELL_CHARACTERS) : '')
   Object.assign(note.firstChild, {hidden: !hasBar, value: hasBar ? percent : 0})
   note.firstChild.setAttribute('aria-label', t('Progress'))
-  write(note.lastChild, join(stall, text.slice(0, CELL_CHARACTERS), job.worker))
+  write(note.lastChild, join(stall, text.slice(0, CELL_CHARACTERS), job.worker,
+    ...job.retryAt ? [t('attempts: %', job.attempts), t('next attempt %', formatTime(job.retryAt))] : []))
   showBadge(state.firstChild, stall ? [t('stuck?'), 'warn'] : stateOf(job))
   write(age, formatAge(job.startedAt ?? job.finishedAt ?? publishedAt(job)))
   showActions(job, ...actions.children, t('Cancel'))
@@ -272,7 +288,9 @@ async function loadRows(shown) {
   }
   drawRows(jobs)
   write($('no-jobs'), jobs.length > 0 ? '' : page.more ? t('Nothing matches up to #%; Next searches on', `${parseInt(page.next)}`)
-    : report.jobs.groups > 0 ? t('No jobs to show') : t('Jobs are listed once a worker has created a group'))
+    : report.jobs.groups === 0 ? t('Jobs are listed once a worker has created a group')
+      : join(t('No jobs to show'),
+        state === 'done' && report.jobs.done > 0 && t('Discarded jobs count as done, but are listed as cancelled')))
   $('next-jobs').disabled = !page.more
   $('next-jobs').onclick = () => {
     earlier.push(Number.parseInt(after))
@@ -282,9 +300,11 @@ async function loadRows(shown) {
 
 async function refreshRows(counts) {
   const shown = view
-  // Progress changes no counter. Finished jobs need a scan of the log, so they wait for their own.
+  // Progress changes no counter, and neither does a retry that fails again at once. Finished jobs need a scan of the log,
+  // so they wait for their own counters.
   const key = rows().some(row => row.job.state === 'running') ? performance.now()
-    : {done: counts.done, cancelled: counts.cancelled}[shown.state] ?? JSON.stringify([counts, report.jobs.groups])
+    : {done: counts.done, cancelled: counts.done + counts.cancelled}[shown.state] ??
+      JSON.stringify([counts, report.jobs.groups, RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS)])
   if (shown.isLoading || shown.key === key) return
   Object.assign(shown, {isLoading: true, key})
   try {
@@ -300,6 +320,7 @@ function turnTo(wanted) {
   const names = ['bus', 'state', 'group', 'topic', 'after']
   if (view && names.every(name => view[name] === wanted[name])) return
   view = wanted
+  $('confirm').close()
   earlier = earlier.filter(after => after < parseInt(wanted.after))
   drawRows([])
   for (const id of ['no-jobs', 'jobs-refusal', 'outcome']) write($(id), '')
@@ -314,14 +335,13 @@ function showJobs() {
   hadTrouble ||= countTrouble(report) > 0
   const isShown = Boolean(report.jobs && (wanted ? wanted === 'jobs' : !isRefused && (report.jobs.queue || hadTrouble)))
   $('board').classList.toggle('jobs', isShown)
-  $('board').classList.toggle('trouble', hadTrouble)
   $('to-jobs').hidden = !report.jobs
   if (!isShown) return
   const source = groups.find(each => each.name === group) ?? report.jobs
   const counts = Object.fromEntries(tabs.map(({value}) => [value, source[counterOf(value)] ?? 0]))
   counts.all = Object.values(counts).reduce((sum, count) => sum + count)
   if (!Object.hasOwn(counts, state))
-    return navigate({state: ['failed', 'running', 'waiting', 'retrying', 'done'].find(each => counts[each]) ?? 'waiting'}, true)
+    return navigate({state: ['failed', 'retrying', 'running', 'waiting', 'done'].find(each => counts[each]) ?? 'waiting'}, true)
   turnTo({bus: report.bus, state, group, topic, after})
   write($('queue'), report.bus)
   for (const tab of tabs) {
@@ -352,22 +372,24 @@ function showTools() {
   Object.assign($('select-jobs'), {checked: chosen.length > 0, indeterminate: chosen.length > 0 && chosen.length < rows().length})
 }
 
-async function change(action, selectors, refusal) {
-  const [bus, hadFocus] = [report.bus, document.activeElement]
+async function change(action, bus, selectors, refusal = 'jobs-refusal') {
+  const hadFocus = document.activeElement
   let count = 0
   for (const id of [refusal, 'outcome']) write($(id), '')
   try {
     for (const selector of selectors) count += JSON.parse(await request(`${busPath(bus)}/jobs/${action}`, {}, selector)).count
-    write($('outcome'), action === 'retry' ? t('Jobs queued again: %', count) : t('Jobs cancelled or discarded: %', count))
   } catch (error) {
     write($(refusal), error.message)
   }
+  if (count > 0 || !$(refusal).textContent)
+    write($('outcome'), action === 'retry' ? t('Jobs queued again: %', count) : t('Jobs cancelled or discarded: %', count))
+  if (view) view.key = null
   if (view) await loadRows(view).catch(() => {})
   if (hadFocus.hidden && !$('job').open) $('job-topic').focus()
 }
 
 // An event has a job in each group, and only those of `jobs` are meant.
-function changeJobs(action, jobs, refusal = 'jobs-refusal') {
+function changeJobs(action, bus, jobs, refusal) {
   const selectors = new Map()
   for (const {id, group, state} of jobs) {
     const states = statesFor(action, state)
@@ -375,18 +397,22 @@ function changeJobs(action, jobs, refusal = 'jobs-refusal') {
     selectors.set(key, {group, states, ids: [...selectors.get(key)?.ids ?? [], id]})
   }
   for (const row of rows()) boxOf(row).checked &&= !jobs.includes(row.job)
-  return change(action, selectors.values(), refusal)
+  return change(action, bus, selectors.values(), refusal)
 }
 
 function changeMany(action) {
-  if (selection().length > 0) return changeJobs(action, selection())
-  const {state, group, topic} = view
+  if (selection().length > 0) return changeJobs(action, view.bus, selection())
+  const {bus, state, group, topic} = view
   const selector = {states: state === 'all' ? statesFor(action) : [state], group, topics: topic && [topic]}
-  if (action === 'retry') return change(action, [selector], 'jobs-refusal')
-  write($('question'), state === 'failed' ? t('Discard all failed jobs that match, on every page?')
-    : t('Cancel all unfinished jobs that match, on every page?'))
-  write($('confirmed'), $('cancel-jobs').textContent)
-  $('confirmed').onclick = () => change(action, [selector], 'jobs-refusal')
+  write($('question'), action === 'retry' ? t('Retry all jobs of % that match, on every page?', bus)
+    : state === 'failed' ? t('Discard all failed jobs of % that match, on every page?', bus)
+      : t('Cancel all unfinished jobs of % that match, on every page?', bus))
+  write($('question-filter'), join(group, topic))
+  write($('confirmed'), $(`${action}-jobs`).textContent)
+  $('confirmed').onclick = () => {
+    navigate({after: ''}, true)
+    change(action, bus, [selector])
+  }
   $('confirm').showModal()
 }
 
@@ -399,9 +425,9 @@ function showSection(id, json, text) {
   else showEnvelope($(id), json ?? '')
 }
 
-function drawJob(job) {
+function drawJob(job, bus) {
   const {texts} = job
-  const [published, time] = [publishedAt(job), ms => dayOrClock(ms).split('.')[0]]
+  const [published, time] = [publishedAt(job), formatTime]
   // A result that is a string may be the output of a command, with many lines.
   const output = job.resultExpired ? t('The result is no longer stored') : typeof job.result === 'string' && job.result
   write($('job-title'), join(topicOf(job), `#${job.id}`))
@@ -411,7 +437,8 @@ function drawJob(job) {
     job.retryAt && t('next attempt %', time(job.retryAt)), job.finishedAt && t('finished %', time(job.finishedAt))))
   showSection('job-data', texts.event && dataOf(texts.event))
   showSection('job-progress', texts.progress)
-  showSection('job-reason', null, job.reason)
+  showSection('job-reason', null, withoutColours(job.reason))
+  showSection('job-output', null, job.group === RUN_GROUP && job.state !== 'waiting' && `headway output ${bus} ${job.id}`)
   showSection('job-result', texts.result, output)
   showActions(job, $('retry-job'), $('cancel-job'), t('Cancel job'))
 }
@@ -423,7 +450,7 @@ async function loadJob(wanted) {
   if (!job) throw new Error(t('This event is not a job'))
   if (wanted !== opened || turn !== wanted.turn) return false
   Object.assign(wanted, {group: job.group, state: job.state})
-  drawJob(job)
+  drawJob(job, wanted.bus)
   return true
 }
 
@@ -446,12 +473,20 @@ const openJob = (id, group) => navigate({job: group ? `${id}.${group}` : `${id}`
 
 async function changeOpened(action) {
   const wanted = opened
-  await changeJobs(action, [wanted], 'job-refusal')
+  await changeJobs(action, wanted.bus, [wanted], 'job-refusal')
   await loadJob(wanted).catch(() => {})
   if ($('job').open && !$('job').querySelector(':focus:not([hidden])')) $('job').querySelector('[autofocus]').focus()
 }
 
 // --- Start ---
+
+// After the first click of a double click, another job or button may be under the pointer.
+addEventListener('click', click => {
+  if (click.detail < 2 || !click.target.closest('#job-rows, #retry-jobs, #cancel-jobs, #retry-job, #cancel-job, #confirmed') ||
+    click.target.matches('input')) return
+  click.stopPropagation()
+  click.preventDefault()
+}, true)
 
 for (const tab of tabs) tab.onclick = () => navigate({state: tab.value, after: ''})
 $('group').onchange = () => navigate({group: $('group').value, after: ''})
@@ -468,7 +503,7 @@ $('select-jobs').onchange = () => {
 }
 $('job-rows').onclick = ({target}) => {
   const {job} = target.closest('tr')
-  if (target.matches('.retry, .cancel')) changeJobs(target.className, [job])
+  if (target.matches('.retry, .cancel')) changeJobs(target.className, view.bus, [job])
   else if (target.closest('td:first-child')) showTools()
   else if (getSelection().isCollapsed || target.matches('.open')) openJob(job.id, job.group)
 }
@@ -493,6 +528,8 @@ updates.addEventListener('round', ({detail: reports}) => {
 updates.addEventListener('bus', ({detail}) => {
   if (detail.bus !== report?.bus) {
     [hadTrouble, isRefused, view, groups] = [false, false, null, []]
+    $('confirm').close()
+    if (address().bus !== detail.bus) $('job').close()
     Object.assign($('group'), {value: '', hidden: true})
   }
   report = detail

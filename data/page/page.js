@@ -51,6 +51,7 @@ function followAddress() {
 export const GERMAN = {
   'connecting': 'verbindet',
   'live': 'live',
+  'headwayd is unreachable, so the outcome is unknown': 'headwayd ist nicht erreichbar, daher ist der Ausgang unbekannt',
   'headwayd is unreachable': 'headwayd ist nicht erreichbar',
   'headwayd is not responding': 'headwayd antwortet nicht',
   'no access': 'kein Zugang',
@@ -104,6 +105,7 @@ export const GERMAN = {
   '% lost at %': '% verloren um %',
   '% missed': '% verpasst',
   '% queued': '% wartend',
+  'other buses: %': 'weitere Busse: %',
   '% more': '% weitere',
   'on %': 'auf %',
   'handler of %': 'Handler von %',
@@ -152,17 +154,17 @@ export const GERMAN = {
   '% in flight': '% in Arbeit',
   '% retrying': '% in Wiederholung',
   '% done': '% erledigt',
-  '% failed': '% fehlgeschlagen',
+  '% failed': '% gescheitert',
   'oldest waiting for % s': 'ältester wartet seit % s',
   'Retry': 'Wiederholen',
   'no worker': 'kein Worker',
   'Jobs': 'Aufträge',
   'Events': 'Ereignisse',
   'Backlog': 'Rückstand',
-  'Done per second': 'Erledigt pro Sekunde',
+  'Done per second': 'Erledigt/s',
   'Group': 'Gruppe',
   'Job id': 'Auftrags-ID',
-  'Open job #123': 'Auftrag #123 öffnen',
+  'Open job #123': '#123 öffnen',
   'All': 'Alle',
   'Topic, such as image.*': 'Thema, etwa image.*',
   'Select all on this page': 'Alle auf dieser Seite auswählen',
@@ -323,7 +325,8 @@ export async function request(path, query, body, method) {
     return body ? post(url(path, query), JSON.stringify(body), method) : fetch(url(path, query))
   }).catch(() => null)
   if (answer?.ok) return answer.text()
-  throw new Error(answer?.status < 500 ? (await answer.json()).error : t('headwayd is unreachable'))
+  if (answer?.status < 500) throw new Error((await answer.json()).error)
+  throw new Error(body ? t('headwayd is unreachable, so the outcome is unknown') : t('headwayd is unreachable'))
 }
 
 // A Stream reconnects by itself, because an EventSource would come back with its old ticket.
@@ -414,7 +417,9 @@ function endRound(totals) {
   chooseBus(reports.find(report => report.bus === address().bus) ??
     reports.find(report => report.bus === chosenBus) ??
     findTrouble(reports) ??
+    reports.find(report => report.jobs?.retrying) ??
     reports.reduce((busiest, report) => report.events > busiest.events ? report : busiest))
+  if (address().bus !== chosenBus) preferBus({bus: chosenBus}, {}, true)
 }
 
 export const countTrouble = ({jobs}) => jobs ? jobs.failed + jobs.withoutWorker + jobs.lost : 0
@@ -535,9 +540,9 @@ function showParties({bus, principals, readers, departed, handlers}) {
 }
 
 // Only the text of the filter goes along to another bus.
-export function preferBus({bus}, view = {}) {
+export function preferBus({bus}, view = {}, replaces = false) {
   const forgotten = Object.keys(address()).filter(name => name !== 'filter').map(name => [name, ''])
-  navigate({...Object.fromEntries(forgotten), bus, ...view})
+  navigate({...Object.fromEntries(forgotten), bus, ...view}, replaces)
 }
 
 function chooseBus(report) {

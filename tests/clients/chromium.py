@@ -74,7 +74,7 @@ class Page:
         except AssertionError as error:
             raise AssertionError(f'{error}: {self.text(selector)[-500:]!r}') from None
 
-    def click(self, selector):
+    def click(self, selector, count=1):
         """Moves the mouse first, and looks again, because rows change places until the pointer is over them."""
         def point():
             x, y = self.run(f'{{ const box = {element}.getBoundingClientRect(); [box.x + box.width / 2, box.y + box.height / 2] }}')
@@ -86,12 +86,13 @@ class Page:
         self.run(f'{element}.scrollIntoViewIfNeeded()')
         x, y = harness.wait_for(point, f'pointing at {selector}')
         for kind in ('mousePressed', 'mouseReleased'):
-            self.command('Input.dispatchMouseEvent', type=kind, x=x, y=y, button='left', clickCount=1)
+            self.command('Input.dispatchMouseEvent', type=kind, x=x, y=y, button='left', clickCount=count)
 
     def press(self, *keys):
         for key in keys:
             for kind in ('keyDown', 'keyUp'):
-                self.command('Input.dispatchKeyEvent', type=kind, key=key, windowsVirtualKeyCode=KEY_CODES[key], text={'Enter': '\r', ' ': ' '}.get(key, ''))
+                self.command('Input.dispatchKeyEvent', type=kind, key=key, windowsVirtualKeyCode=KEY_CODES[key],
+                             text={'Enter': '\r', ' ': ' '}.get(key, ''))
 
     def tab_to(self, selector):
         harness.wait_for(lambda: self.run(f'document.activeElement.matches({selector!r})') or self.press('Tab'), f'the focus on {selector}')

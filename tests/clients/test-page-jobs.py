@@ -88,7 +88,7 @@ class JobsTest(JobsCase):
         first, second = self.take(1) + self.take(1, 'resize-2')
         self.work('extend', receipts=[first, second], progress={first: 40, second: 'reading'}, leaseMs=600_000)
         self.open_page()
-        self.page.wait_text('#trouble', r'photos\s+3 failed · 20 waiting with no worker · 1 more')
+        self.page.wait_text('#trouble', r'photos\s+3 failed · 20 waiting with no worker · 1 retrying · other buses: 1')
         self.wait_tone('bad')
         self.page.click('#buses [title^=mail]')
         self.page.wait_text('#jobs', r'(?s)Waiting 1\b.*once a worker has created a group')
@@ -176,15 +176,68 @@ class JobsTest(JobsCase):
         self.page.press('Enter')
         self.wait_jobs(6, 7, 8)
         self.page.click('#retry-jobs')
+        self.page.click('#confirmed')
         self.page.wait_text('#outcome', 'queued again: 3')
         self.assertEqual(self.states(), 'wcfcfwww')
         self.page.click('#tabs [value=all]')
         self.wait_jobs(6, 7, 8)
-        for answer, states in ('[autofocus]', 'wcfcfwww'), ('.primary', 'wcfcfccc'):
+        for answer in '[autofocus]', '.primary':
             self.page.click('#cancel-jobs')
             self.assert_accessible()
+            self.assertEqual(self.states(), 'wcfcfwww')
             self.page.click(f'#confirm {answer}')
-            harness.wait_for(lambda: self.states() == states, states)
+        self.page.wait_text('#outcome', 'discarded: 3')
+        self.assertEqual(self.states(), 'wcfcfccc')
+
+    def test_a_retrying_job_shows_its_error_and_its_next_attempt(self):
+        self.begin(1)
+        self.work('nack', receipts=self.take(1), delayMs=600_000, reason='^\n\x1b[31mError\x1b[0m: gone\n    at f\n\nNode.js v20.1.0\n')
+        self.open_page()
+        self.wait_tone('warn')
+        self.page.wait_text('#job-rows .note', '^Error: gone · attempts: 1 · next attempt')
+
+    def test_a_double_click_changes_one_job(self):
+        self.begin(3)
+        self.fail_jobs(3)
+        self.open_page()
+        self.wait_jobs(1, 2, 3)
+        self.page.click('#job-rows .cancel')
+        self.wait_jobs(2, 3)
+        self.page.click('#job-rows .cancel', count=2)
+        self.page.click('#job-rows tr:nth-child(2) .retry')
+        self.wait_jobs(2)
+        self.assertEqual(self.states(), 'cfw')
+
+    def test_a_dialog_does_not_outlast_its_bus(self):
+        self.shell('headway group create mail thumbnails; headway pub mail welcome 1')
+        for button in '#cancel-jobs', '#job-rows .open':
+            self.begin(1)
+            self.open_page()
+            self.page.click('#buses [title^=photos]')
+            self.page.click(button)
+            self.page.wait_text('dialog[open]', 'photos|IMG')
+            self.shell('headway close photos')
+            harness.wait_for(lambda: self.page.run('!document.querySelector("dialog[open]") && !location.search.includes("photos")'),
+                             'another bus without a dialog')
+
+    def test_a_job_that_fails_again_at_once_stays_in_the_list(self):
+        self.begin(1)
+        self.fail_jobs(1)
+        self.open_page()
+        self.page.wait_text('#job-rows', 'truncated')
+        self.shell('headway retry photos 1; headway work photos thumbnails --until-empty -- sh -c "echo again >&2; exit 65"')
+        self.page.wait_text('#job-rows', 'again')
+
+    def test_a_change_that_fails_says_what_was_changed(self):
+        self.begin(1)
+        self.shell('headway group create photos zz')
+        self.open_page()
+        self.wait_jobs(1, 1)
+        self.page.click('#select-jobs')
+        self.page.run('{ const real = fetch; fetch = (url, options) => options?.body?.includes("zz") ? Promise.reject() : real(url, options) };0')
+        self.page.click('#cancel-jobs')
+        self.page.wait_text('#jobs-refusal', 'outcome is unknown')
+        self.page.wait_text('#outcome', 'discarded: 1')
 
     def test_the_keyboard_is_enough(self):
         self.begin(60)
@@ -205,6 +258,8 @@ class JobsTest(JobsCase):
         self.page.wait_text('#job-state', 'waiting')
         self.page.press('Escape')
         self.page.tab_to('#retry-jobs')
+        self.page.press('Enter')
+        self.page.tab_to('#confirmed')
         self.page.press('Enter')
         self.page.wait_text('#outcome', 'queued again: 58')
 
