@@ -5,7 +5,8 @@
 # Runs a shell, or that command, beside a headwayd and a message bus of its own. Settings, state,
 # sockets and logs lie in a new folder, $HEADWAY_SHELL, that goes with the shell.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+self=$(realpath "$0")
+cd "$(dirname "$self")/.."
 build=$(realpath "${BUILD:-build}")
 
 if [[ -z ${HEADWAY_SHELL:-} ]]; then
@@ -14,7 +15,7 @@ if [[ -z ${HEADWAY_SHELL:-} ]]; then
     trap 'rm -rf "$HEADWAY_SHELL"' EXIT
     # Ctrl-C is for what runs in the shell. This script still has to clean up.
     trap : INT
-    dbus-run-session -- "$0" "$@" 3>&2 2> "$HEADWAY_SHELL/message-bus.log"
+    dbus-run-session -- "$self" "$@" 3>&2 2> "$HEADWAY_SHELL/message-bus.log"
     exit
 fi
 

@@ -73,9 +73,14 @@ hw_cli_close (HwCli *cli, char **argv)
   if (has (bus, "store-state", "cluster_away"))
     hw_cli_say (_ ("the database is unreachable, so bus \"%s\" may remain open on other machines"),
                 words[0]);
-  if (commands != NULL)
-    hw_run_queue_remove (commands);
-  else if (has (bus, "storage", "durable"))
+  /* The files of a restored queue may belong to the headwayd of the original, so they are left to
+   * expire. */
+  if (commands != NULL && !commands->is_restored)
+    {
+      hw_run_queue_remove (commands);
+      hw_cli_say (_ ("the commands of queue \"%s\" and their output were deleted"), words[0]);
+    }
+  else if (commands == NULL && has (bus, "storage", "durable"))
     hw_cli_say (_ ("the events on disk were deleted. A new bus \"%s\" will keep its events in "
                    "memory unless you create it with: headway create %s %s"),
                 words[0], words[0],

@@ -78,10 +78,12 @@ hw_cli_select_buses (HeadwayClient *client, const char *bus, gboolean needs_jobs
       g_autofree char *name = hw_cli_dbus_dup_text (info, "name");
       g_autofree char *when_full = hw_cli_dbus_dup_text (info, "when-full");
       gboolean is_selected = !needs_jobs || g_str_equal (when_full, "refuse");
+      g_autoptr (GError) cause = NULL;
       g_autoptr (GVariant) groups =
-                   is_selected ? NULL : headway_client_list_groups (client, name, NULL, NULL);
+                   is_selected ? NULL : headway_client_list_groups (client, name, NULL, &cause);
 
-      if (is_selected || (groups != NULL && g_variant_n_children (groups) > 0))
+      /* After another error, the caller's own request finds out. */
+      if (groups != NULL ? g_variant_n_children (groups) > 0 : !hw_cli_is_unseen (cause))
         g_strv_builder_add (names, name);
     }
   if (bus != NULL)

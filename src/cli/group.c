@@ -294,7 +294,7 @@ hw_cli_groups_sum (GVariant *groups, const char *name, const char *key)
 }
 
 void
-hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry)
+hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry, const char *const *states)
 {
   const char *const retried[] = { "retrying", "failed", NULL };
   const char *const cancelled[] = { "waiting", "running", "retrying", "failed", NULL };
@@ -304,7 +304,8 @@ hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry)
       g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
       g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
 
-      if (!g_strv_contains (is_retry ? retried : cancelled, state))
+      if (!g_strv_contains (is_retry ? retried : cancelled, state) ||
+          (states != NULL && !g_strv_contains (states, state)))
         hw_cli_say (is_retry ? _ ("job %s cannot be retried, because its state is %s")
                              : _ ("job %s cannot be cancelled, because its state is %s"),
                     HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id")), state);
@@ -322,39 +323,54 @@ hw_cli_groups_say_deleted (guint64 n_jobs)
 
 /* --- Actions -------------------------------------------------------------------------------- */
 
-#define ROW "%-*s%-*s  %9s  %9s  %9s  %9s  %9s  %9s  %7s"
+#define N_COLUMNS 10
 
+/* The names are aligned left and the numbers right. The last column is free text. */
 static void
 append_table (GVariant *groups, gboolean has_bus, GString *table)
 {
-  int width = (int) strlen (_ ("GROUP"));
-  int bus_width = has_bus ? (int) strlen (_ ("BUS")) + 2 : 0;
+  const char *const headings[N_COLUMNS] = {
+    _ ("BUS"),  _ ("GROUP"),  _ ("WAITING"), _ ("IN FLIGHT"), _ ("RETRYING"),
+    _ ("DONE"), _ ("FAILED"), _ ("LOST"),    _ ("OLDEST"),    ""
+  };
+  g_autoptr (GPtrArray) cells = g_ptr_array_new_with_free_func (g_free);
+  glong widths[N_COLUMNS] = { 0 };
 
+  for (guint i = 0; i < N_COLUMNS; i++)
+    g_ptr_array_add (cells, g_strdup (headings[i]));
   for (gsize i = 0; i < g_variant_n_children (groups); i++)
     {
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-      g_autofree char *name = dup_name (group);
-      g_autofree char *bus = hw_cli_dbus_dup_text (group, "bus");
+      char *row[N_COLUMNS] = { hw_cli_dbus_dup_text (group, "bus"),
+                               dup_name (group),
+                               g_strdup (COUNT ("waiting")),
+                               g_strdup (COUNT ("in-flight")),
+                               g_strdup (COUNT ("retrying")),
+                               g_strdup (COUNT ("done")),
+                               g_strdup (COUNT ("failed")),
+                               format_lost (group),
+                               format_oldest (group),
+                               describe_limits (group) };
 
-      width = MAX (width, (int) strlen (name));
-      bus_width = has_bus ? MAX (bus_width, (int) strlen (bus) + 2) : 0;
+      for (guint column = 0; column < N_COLUMNS; column++)
+        g_ptr_array_add (cells, row[column]);
     }
-  g_string_printf (table, ROW, bus_width, has_bus ? _ ("BUS") : "", width, _ ("GROUP"),
-                   _ ("WAITING"), _ ("IN FLIGHT"), _ ("RETRYING"), _ ("DONE"), _ ("FAILED"),
-                   _ ("LOST"), _ ("OLDEST"));
-  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+  for (guint i = 0; i < cells->len; i++)
+    widths[i % N_COLUMNS] = MAX (widths[i % N_COLUMNS], g_utf8_strlen (cells->pdata[i], -1));
+  g_string_truncate (table, 0);
+  for (guint i = 0; i < cells->len; i++)
     {
-      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-      g_autofree char *name = dup_name (group);
-      g_autofree char *lost = format_lost (group);
-      g_autofree char *oldest = format_oldest (group);
-      g_autofree char *limits = describe_limits (group);
-      g_autofree char *bus = hw_cli_dbus_dup_text (group, "bus");
+      const char *cell = cells->pdata[i];
+      guint column = i % N_COLUMNS;
+      int padding = (int) (widths[column] - g_utf8_strlen (cell, -1));
 
-      g_string_append_printf (table, "\n" ROW, bus_width, bus, width, name, COUNT ("waiting"),
-                              COUNT ("in-flight"), COUNT ("retrying"), COUNT ("done"),
-                              COUNT ("failed"), lost, oldest);
-      g_string_append_printf (table, "%s%s", *limits != '\0' ? "  " : "", limits);
+      if (column == N_COLUMNS - 1)
+        g_string_append_printf (table, "%s%s%s", *cell != '\0' ? "  " : "", cell,
+                                i + 1 < cells->len ? "\n" : "");
+      else if (column > 1)
+        g_string_append_printf (table, "  %*s%s", padding, "", cell);
+      else if (column == 1 || has_bus)
+        g_string_append_printf (table, "%s%*s", cell, padding + (column == 0 ? 2 : 0), "");
     }
 }
 
@@ -607,7 +623,7 @@ settle_failed (const Request *request, gboolean is_retry)
     return HW_CLI_EXIT_FAILED;
   status = check_all_found (request, count);
   if (count < n_ids)
-    hw_cli_jobs_say_unchanged (before, TRUE);
+    hw_cli_jobs_say_unchanged (before, TRUE, (const char *const[]){ "failed", NULL });
   if (is_retry && count < MAX (n_ids, 1))
     hw_cli_groups_say_replaced (request->client, request->bus, request->group);
   return status;

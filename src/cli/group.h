@@ -31,8 +31,9 @@ void hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const c
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 
 /* Reports on standard error the state of each of @jobs, (nullable), that a retry leaves alone, or
- * else a cancellation. @jobs is the `aa{sv}` of headway_client_list_jobs(). */
-void hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry);
+ * else a cancellation. @jobs is the `aa{sv}` of headway_client_list_jobs(). @states: (nullable):
+ * those that the request was limited to. */
+void hw_cli_jobs_say_unchanged (GVariant *jobs, gboolean is_retry, const char *const *states);
 
 /* Returns: (transfer full): an age in its two largest units, such as `3m20s`. */
 char *hw_cli_format_age (guint64 ms);

@@ -18,8 +18,9 @@
 
 #define DEFAULT_ROWS    24
 #define DEFAULT_COLUMNS 80
-/* The heading, the lines about the rest and the finished jobs, and the prompts before and after. */
-#define OTHER_ROWS 5
+/* The heading, the lines about the rest, the failed and the finished jobs, and the prompts before
+ * and after. */
+#define OTHER_ROWS 6
 
 typedef struct
 {
@@ -29,6 +30,7 @@ typedef struct
   HwCliJobTable table;
   guint64 last_id; /* that was printed */
   guint n_ids;     /* how many different ones that were */
+  gboolean has_answer;
   int status;
 } List;
 
@@ -70,6 +72,7 @@ fetch (List *self, const char *bus, char **states, guint64 after_id, guint limit
                                    g_variant_dict_end (&selector), NULL, &error);
   if (list == NULL && (self->query->bus != NULL || !hw_cli_is_unseen (error)))
     self->status = hw_cli_fail (error);
+  self->has_answer |= list != NULL;
   for (gsize i = 0; list != NULL && i < g_variant_n_children (list); i++)
     {
       g_autoptr (GVariant) job = g_variant_get_child_value (list, i);
@@ -179,20 +182,50 @@ print_jobs (List *self, GPtrArray *jobs)
   print_text (self, text);
 }
 
-/* Prints in parts, so that a long queue needs little memory. */
+static char *
+dup_key (GVariant *job)
+{
+  g_autofree char *bus = hw_cli_dbus_dup_text (job, "bus");
+  g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
+
+  return g_strjoin (" ", bus, group, HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id")), NULL);
+}
+
+/* Removes the jobs from @first on that are in @keys, or with @adds, adds their keys. */
+static void
+sift (GPtrArray *jobs, guint first, GHashTable *keys, gboolean adds)
+{
+  for (guint i = jobs->len; i-- > first && (adds || g_hash_table_size (keys) > 0);)
+    {
+      g_autofree char *key = dup_key (jobs->pdata[i]);
+
+      if (adds)
+        g_hash_table_add (keys, g_steal_pointer (&key));
+      else if (g_hash_table_remove (keys, key))
+        g_ptr_array_remove_index (jobs, i);
+    }
+}
+
+/* Prints in parts, so that a long queue needs little memory. A job may start between the pass for
+ * running jobs and the other, so the second has every selected state. */
 static void
 print_all (List *self)
 {
   gboolean has_order = !is_table (self) || self->query->all;
   g_auto (GStrv) running = dup_states (self, TRUE);
-  g_auto (GStrv) others = has_order ? NULL : dup_states (self, FALSE);
   g_autoptr (GPtrArray) jobs = create_jobs ();
+  g_autoptr (GHashTable) listed = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
 
-  for (char **bus = self->buses; *bus != NULL; bus++)
-    for (int pass = has_order ? 1 : 0; pass < 2; pass++)
-      for (guint64 after_id = 0;
-           fetch_page (self, *bus, pass == 0 ? running : others, &after_id, jobs);)
+  for (int pass = has_order ? 1 : 0; pass < 2; pass++)
+    for (char **bus = self->buses; *bus != NULL; bus++)
+      for (guint64 after_id = 0;;)
         {
+          guint first = jobs->len;
+          gboolean has_more = fetch_page (self, *bus, pass == 0 ? running : NULL, &after_id, jobs);
+
+          sift (jobs, first, listed, pass == 0);
+          if (!has_more)
+            break;
           print_jobs (self, jobs);
           g_ptr_array_set_size (jobs, 0);
         }
@@ -221,6 +254,15 @@ print_newest (List *self)
       keep_last (jobs, self->query->n_last);
     }
   print_jobs (self, jobs);
+}
+
+static int
+compare_running (gconstpointer a, gconstpointer b)
+{
+  g_autofree char *first = hw_cli_dbus_dup_text (*(GVariant *const *) a, "state");
+  g_autofree char *second = hw_cli_dbus_dup_text (*(GVariant *const *) b, "state");
+
+  return g_str_equal (second, "running") - g_str_equal (first, "running");
 }
 
 /* Gives each bus an equal share of @n_rows. Returns: whether jobs are left out. */
@@ -252,6 +294,7 @@ print_screen (List *self, guint n_rows)
     }
   for (guint i = 0; i < parts->len; i++)
     g_ptr_array_extend (shown, parts->pdata[i], NULL, NULL);
+  g_ptr_array_sort (shown, compare_running);
   print_jobs (self, shown);
   return n_jobs > n_rows;
 }
@@ -281,13 +324,16 @@ print_notes (List *self, guint n_shown)
   const HwCliJobQuery *query = self->query;
   g_autoptr (GString) text = g_string_new (NULL);
   g_autofree char *rest = NULL;
-  guint64 n_listed = 0, n_done = 0, n_cancelled = 0;
+  guint64 n_listed = 0, n_failed = 0, n_finished = 0;
 
   for (char **bus = self->buses; *bus != NULL; bus++)
     {
+      g_autoptr (GError) error = NULL;
       g_autoptr (GVariant) groups =
-                   headway_client_list_groups (hw_cli_get_client (self->cli), *bus, NULL, NULL);
+                   headway_client_list_groups (hw_cli_get_client (self->cli), *bus, NULL, &error);
 
+      if (groups == NULL && goes_on (self) && !hw_cli_is_unseen (error))
+        self->status = hw_cli_fail (error);
       append_obstacles (self, *bus, groups, text);
       if (groups == NULL)
         continue;
@@ -295,8 +341,9 @@ print_notes (List *self, guint n_shown)
                   hw_cli_groups_sum (groups, query->group, "in-flight") +
                   hw_cli_groups_sum (groups, query->group, "retrying") +
                   hw_cli_groups_sum (groups, query->group, "failed");
-      n_done += hw_cli_groups_sum (groups, query->group, "done");
-      n_cancelled += hw_cli_groups_sum (groups, query->group, "cancelled");
+      n_failed += hw_cli_groups_sum (groups, query->group, "failed");
+      n_finished += hw_cli_groups_sum (groups, query->group, "done") +
+                    hw_cli_groups_sum (groups, query->group, "cancelled");
     }
   rest =
     !query->is_narrowed && n_listed > n_shown
@@ -304,9 +351,12 @@ print_notes (List *self, guint n_shown)
       : g_strdup (_ ("… and more; a pipe gets all"));
   if (n_shown > 0)
     g_string_prepend (g_string_prepend_c (text, '\n'), rest);
+  if (n_shown > 0 && n_failed > 0 && !query->is_narrowed)
+    g_string_append_printf (text, _ ("%s failed; --state=failed lists only these\n"),
+                            HW_CLI_NUMBER (n_failed));
   if (self->table.width > 0 && !query->is_narrowed && !query->all)
-    g_string_append_printf (text, _ ("%s done, %s cancelled; --all lists these too\n"),
-                            HW_CLI_NUMBER (n_done), HW_CLI_NUMBER (n_cancelled));
+    g_string_append_printf (text, _ ("%s done or cancelled; --all lists these too\n"),
+                            HW_CLI_NUMBER (n_finished));
   print_text (self, text);
 }
 
@@ -333,7 +383,12 @@ hw_cli_list_jobs (HwCli *cli, const HwCliJobQuery *query)
     n_shown = size.ws_row - OTHER_ROWS;
   if (is_table (&self))
     print_notes (&self, n_shown);
-  if (!goes_on (&self) || self.n_ids >= query->n_ids || query->n_last > 0)
+  if (goes_on (&self) && query->group != NULL && !self.has_answer)
+    {
+      hw_cli_say (_ ("no bus has a group \"%s\""), query->group);
+      return HW_CLI_EXIT_FAILED;
+    }
+  if (!goes_on (&self) || self.n_ids >= query->n_ids)
     return self.status;
   hw_cli_say (_ ("not every ID is a selected job (found %u of %u)"), self.n_ids, query->n_ids);
   return HW_CLI_EXIT_FAILED;

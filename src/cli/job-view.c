@@ -14,6 +14,7 @@
 #define N_COLUMNS HW_CLI_JOB_COLUMNS
 /* The last three columns share the rest of a terminal. */
 #define TOPIC_COLUMN   (N_COLUMNS - 3)
+#define GROUP_COLUMN   2
 #define CELL_WIDTH_MIN 6
 /* In a pipe, a longer cell moves the rest of its own line instead of widening all lines. */
 #define PIPE_WIDTH_MAX 60
@@ -210,19 +211,38 @@ append_cell (GString *line, const char *text, guint width, guint limit)
   g_string_append_printf (line, "%*s", (int) (width - MIN (used, width)), "");
 }
 
-/* The error is in the last line of a reason, behind the exit status that `work` puts first. */
+/* Returns: (transfer full): @text, (transfer full), without the matches of @pattern. */
+static char *
+remove_matches (char *text, const char *pattern)
+{
+  g_autofree char *held = text;
+  g_auto (GStrv) parts = g_regex_split_simple (pattern, text, 0, 0);
+
+  return g_strjoinv ("", parts);
+}
+
+/* The error is in the last line of a reason, behind the exit status that `work` puts first. Node.js
+ * names it above the stack trace instead. */
 static char *
 dup_error (GVariant *job)
 {
-  g_autofree char *reason = g_strchomp (hw_cli_dbus_dup_text (job, "reason"));
+  char *text = g_strchomp (hw_cli_dbus_dup_text (job, "reason"));
+  g_autofree char *reason =
+    strchr (text, '\033') != NULL ? g_strchomp (remove_matches (text, "\033\\[[0-9;]*[mK]")) : text;
+  g_auto (GStrv) lines = g_strsplit_set (reason, "\r\n", -1);
+  guint n_lines = g_strv_length (lines);
   const char *status = _ ("the command exited with status %d");
+  gsize n_words = strcspn (status, "%");
   const char *colon = strstr (reason, ": ");
-  const char *newline = strrchr (reason, '\n');
 
-  if (newline != NULL)
-    return g_strdup (newline + 1);
-  return g_strdup (colon != NULL && strncmp (reason, status, strcspn (status, "%")) == 0 ? colon + 2
-                                                                                         : reason);
+  for (guint i = 1; i < n_lines && g_str_has_prefix (lines[n_lines - 1], "Node.js v"); i++)
+    if (g_str_has_prefix (lines[i], "    at "))
+      return g_strdup (lines[i - 1]);
+  if (n_lines > 1)
+    return g_strdup (lines[n_lines - 1]);
+  if (strncmp (reason, status, n_words) != 0)
+    return g_steal_pointer (&reason);
+  return colon != NULL ? g_strdup (colon + 2) : g_strdup_printf (_ ("status %s"), reason + n_words);
 }
 
 static char *
@@ -231,6 +251,7 @@ dup_note (GVariant *job)
   static const char *const keys[] = { "progress", "result", "worker" };
   g_autofree char *elapsed = dup_elapsed (get_time (job, "started-at"));
   g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
+  gint64 wait_us = get_time (job, "retry-at") - g_get_real_time ();
   g_autofree char *note = NULL;
   const char *text;
 
@@ -239,6 +260,13 @@ dup_note (GVariant *job)
        i++)
     if (g_variant_lookup (job, keys[i], "&s", &text))
       note = unquote (g_strdup (text));
+  if (note == NULL && wait_us > 0)
+    {
+      g_autofree char *error = dup_error (job);
+      g_autofree char *wait = hw_cli_format_age ((guint64) wait_us / 1000);
+
+      return g_strdup_printf (_ ("%s (again in %s)"), error, wait);
+    }
   if (*elapsed == '\0')
     return note != NULL ? g_steal_pointer (&note) : dup_error (job);
   return note != NULL ? g_strdup_printf (_ ("for %s: %s"), elapsed, note)
@@ -268,8 +296,8 @@ add_row (GPtrArray *cells, GVariant *job)
     }
 }
 
-/* Narrows the widest of the last columns until all fit. The topic gives way first, because it is
- * often the same in every row. */
+/* Narrows the widest of the last columns until all fit. The group and the topic give way first,
+ * because they are often the same in every row, and the note last. */
 static void
 fit_columns (const HwCliJobTable *self, guint *widths)
 {
@@ -280,10 +308,14 @@ fit_columns (const HwCliJobTable *self, guint *widths)
       (widths[i] = MIN (self->widths[i], self->width > 0 ? self->width : PIPE_WIDTH_MAX)) + 2;
   for (total -= 2; self->width > 0 && total > self->width; total--)
     {
-      guint widest = widths[N_COLUMNS - 2] >= widths[N_COLUMNS - 1] ? N_COLUMNS - 2 : N_COLUMNS - 1;
+      guint widest = widths[N_COLUMNS - 2] > CELL_WIDTH_MIN &&
+                         3 * widths[N_COLUMNS - 2] >= 2 * widths[N_COLUMNS - 1]
+                       ? N_COLUMNS - 2
+                       : N_COLUMNS - 1;
+      guint label = widths[GROUP_COLUMN] > widths[TOPIC_COLUMN] ? GROUP_COLUMN : TOPIC_COLUMN;
 
-      if (widths[TOPIC_COLUMN] > CELL_WIDTH_MIN && 2 * widths[TOPIC_COLUMN] > widths[widest])
-        widest = TOPIC_COLUMN;
+      if (widths[label] > CELL_WIDTH_MIN && 3 * widths[label] > widths[widest])
+        widest = label;
       if (widths[widest] <= CELL_WIDTH_MIN)
         return;
       widths[widest]--;

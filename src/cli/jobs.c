@@ -54,12 +54,16 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
 {
   g_autoptr (GError) error = NULL;
   const char *bus = options->words[0];
-  g_autoptr (GVariant) before = options->ids->len > 0
-                                  ? headway_client_list_jobs (hw_cli_get_client (cli), bus,
-                                                              options->selector, NULL, NULL)
-                                  : NULL;
+  g_auto (GVariantDict) any_state = G_VARIANT_DICT_INIT (options->selector);
+  g_autofree const char **states = NULL;
+  g_autoptr (GVariant) before = NULL;
   guint64 count = 0;
 
+  g_variant_lookup (options->selector, "states", "^a&s", &states);
+  g_variant_dict_remove (&any_state, "states");
+  if (options->ids->len > 0)
+    before = headway_client_list_jobs (hw_cli_get_client (cli), bus,
+                                       g_variant_dict_end (&any_state), NULL, NULL);
   if (!is_retry || hw_run_prepare_retry (cli, bus, options->selector, &error))
     count = (is_retry ? headway_client_retry_jobs
                       : headway_client_cancel_jobs) (hw_cli_get_client (cli), bus,
@@ -81,7 +85,7 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
     hw_cli_say (is_retry ? _ ("not every ID is a retrying or failed job (found %s of %u)")
                          : _ ("not every ID is an unfinished or failed job (found %s of %u)"),
                 HW_CLI_NUMBER (count), options->ids->len);
-  hw_cli_jobs_say_unchanged (before, is_retry);
+  hw_cli_jobs_say_unchanged (before, is_retry, states);
   if (is_retry)
     hw_cli_groups_say_replaced (hw_cli_get_client (cli), options->words[0], options->group);
   return count < options->ids->len ? HW_CLI_EXIT_FAILED : HW_CLI_EXIT_OK;
@@ -113,6 +117,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   if (!hw_cli_parse_number ("last", options->last_text, HW_UNIT_COUNT, 1, LAST_MAX,
                             &options->n_last, error))
     return FALSE;
+  if (options->n_last > 0 && options->ids->len > 0)
+    return hw_cli_refuse (error, _ ("expected either ID or --last"));
   for (char **state = states; state != NULL && *state != NULL; state++)
     if (options->is_list && g_str_equal (g_strstrip (*state), "all"))
       options->all = TRUE;

@@ -227,18 +227,26 @@ class Commands(JobCase):
         self.assertRegex(lines[1], r"running .* for \d+s: ")
         self.run_headway("cancel", "b", "30", "31")
         with self.terminal("jobs", "b", status=0) as read_until:
-            self.assertEqual(read_until("these too\r\n").splitlines()[20:],
-                             ["… and 10 more; a pipe gets all", "0 done, 2 cancelled; --all lists these too"])
+            self.assertEqual(read_until("these too\r\n").splitlines()[19:],
+                             ["… and 11 more; a pipe gets all", "1 failed; --state=failed lists only these",
+                              "2 done or cancelled; --all lists these too"])
 
     def test_the_table_uses_the_width_of_the_terminal_and_a_pipe_cuts_nothing(self):
         self.run_headway("group", "create", "b", "g")
         self.run_headway("pub", "b", "t" * 100, "--string", "界" * 150)
         self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", f"echo {'r' * 300} >&2; exit 65")
         self.assertRegex(self.run_headway("jobs", "b")[0], "t{100}  界{150}  r{300}\n")
-        for columns, shown in (200, 28), (80, 5):
+        for columns, shown in (200, 24), (80, 5):
             with self.terminal("jobs", "b", status=0, columns=columns) as read_until:
                 row = read_until("these too").splitlines()[1]
             self.assertEqual((len(row) + row.count("界"), row.count("界") >= shown, row.count("…")), (columns, True, 3), row)
+
+    def test_the_note_is_the_line_with_the_error(self):
+        self.queue(4)
+        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "sh", "-c", r"""case $HEADWAY_ID in
+            1) node -e 'throw new Error("gone")';; 2) printf '10%%\r\033[31mbroken\033[0m\n' >&2; false;; 3) exit 7;; esac""")
+        self.assertEqual([re.split("  +", line)[-1] for line in self.run_headway("jobs", "b")[0].splitlines()[1:4]],
+                         ["Error: gone", "broken", "status 7"])
 
     def test_finished_and_newest_jobs(self):
         self.queue(3)
@@ -259,11 +267,22 @@ class Commands(JobCase):
             self.run_headway("pub", bus, "t", "1", f"--in={delay}")
         self.assertEqual([line.split()[:2] for line in self.run_headway("group", "list")[0].splitlines()],
                          [["BUS", "GROUP"], ["b", "g"], ["c", "g"]])
+        self.assertLess(len(self.run_headway("group", "list")[0].splitlines()[0]), 70)
         self.assertEqual([group["bus"] for group in json.loads(self.run_headway("group", "list", "--json")[0])], ["b", "c"])
         self.assertEqual([line.split()[0] for line in self.run_headway("scheduled")[0].splitlines()], ["c", "b"])
         self.assertEqual([json.loads(line)["bus"] for line in self.run_headway("scheduled", "--json")[0].splitlines()], ["c", "b"])
-        for arguments in ["scheduled", "--cancel-all"], ["group", "pause"], ["group", "delete"]:
+        for arguments in ["scheduled", "--cancel-all"], ["group", "pause"], ["group", "delete"], ["jobs", "b", "5", "-n1"]:
             self.run_headway(*arguments, status=2)
+        self.run_headway("jobs", "--group=g")
+        self.assertIn('no bus has a group "h"', self.run_headway("jobs", "--group=h", status=1)[1])
+
+    def test_a_pipe_gets_each_job_of_a_busy_queue_once(self):
+        self.queue(3000)
+        self.work("true")
+        for _ in range(12):
+            ids = sorted(map(int, re.findall(r"(?m)^\d+", self.run_headway("jobs", "b")[0])))
+            self.assertEqual(ids[2:], list(range(3001 - len(ids[2:]), 3001)))
+            self.assertEqual(len(set(ids)), len(ids))
 
     def test_counts_read_as_counts(self):
         self.queue(6, "--retry-delay=1h")
@@ -275,6 +294,8 @@ class Commands(JobCase):
             read_until("1 done, 1 failed, 1 running, 1 retrying, 0 waiting, 2 cancelled")
         for arguments in ["retry", "b", "1", "5"], ["group", "retry", "b", "g", "1", "5"]:
             self.assertRegex(self.run_headway(*arguments, status=1)[1], "job 1 cannot be retried.* done\n.*job 5 .* cancelled\n")
+        for arguments in ["retry", "b", "3", "--state=failed"], ["group", "retry", "b", "g", "3"]:
+            self.assertRegex(self.run_headway(*arguments, status=1)[1], "job 3 cannot be retried.* retrying\n")
         with self.terminal("retry", "b", "2", status=0) as read_until:
             read_until("1 job will run again")
 
@@ -302,7 +323,7 @@ class Commands(JobCase):
             self.assertIn(r"\u001b[31m", read_until("[31m"))
         shown = self.run_headway("pub", "b", "t", "65", "--wait", status=1)[1]
         shown += self.run_headway("jobs", "b")[0] + self.run_headway("jobs", "b", "1", "2")[0]
-        self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (6, 0))
+        self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (5, 0))
 
     def test_a_long_output_keeps_its_end(self):
         worker = self.work(r'yes "ä\"" | head -n 50000; echo end', "--keep-output")
@@ -322,7 +343,7 @@ class Commands(JobCase):
         script = 'case $(cat) in 1) echo "cp: no space";; 2) printf "Traceback\\nKeyError: 7\\n";; esac >&2; exit 65'
         self.work(script, "--keep-output", "--until-empty").wait_exit()
         self.assertEqual([re.split("  +", line)[-1] for line in self.run_headway("jobs", "b")[0].splitlines()],
-                         ["NOTE", "cp: no space", "KeyError: 7", "the command exited with status 65"])
+                         ["NOTE", "cp: no space", "KeyError: 7", "status 65"])
 
     def test_a_carriage_return_ends_a_line_of_progress(self):
         self.queue(2)

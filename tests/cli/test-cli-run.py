@@ -50,13 +50,15 @@ class Command(RunCase):
         folder = b"$(x) caf\xe9\n{}"
         os.mkdir(folder)
         environment = {**{os.fsencode(k): os.fsencode(v) for k, v in self.env.items()}, b"ODD": b"\xff\n"}
-        script = 'pwd -P; printf "%s|" "$ODD" "$@"; umask; cat; tty; ls /proc/$$/fd; grep SigIgn /proc/self/status; echo error >&2'
+        # Of the ignored signals, only the standard ones count: the posix_spawn() of make leaves those of glibc ignored.
+        script = ('pwd -P; printf "%s|" "$ODD" "$@"; umask; cat; tty; ls /proc/$$/fd; '
+                  'echo $((0x$(sed -n "s/^SigIgn:.//p" /proc/self/status) & 0x7fffffff)); echo error >&2')
         number = self.queue("sh", "-c", script, "sh", *ODD_NAMES, "", cwd=folder, env=environment, umask=0o027)
         variables = self.queue("env", "-0", env=environment)
         self.let_go()
         self.assertEqual(self.headway("output", "run", number, "--follow"),
                          os.path.realpath(folder) + b"\n" + b"|".join([b"\xff\n", *ODD_NAMES, b""])
-                         + b"|0027\nnot a tty\n0\n1\n2\nSigIgn:\t0000000000000000\n")
+                         + b"|0027\nnot a tty\n0\n1\n2\n0\n")
         self.assertEqual(self.errors, "error\n")
         self.assertEqual(dict(pair.split(b"=", 1) for pair in self.headway("output", "run", variables, "-f").split(b"\0")[:-1]),
                          environment)
@@ -85,6 +87,23 @@ class Command(RunCase):
         self.headway("close", "run")
         self.headway("run", "--wait", "true")
         self.assertEqual(json.loads(self.headway("info", "run", "--json"))["keepBytes"], 32 << 20)
+
+    def test_a_restored_queue_lists_its_jobs_and_leaves_the_files_to_the_original(self):
+        self.headway("run", "--wait", "echo", "kept")
+        self.headway("backup", "copy.db")
+        self.kill_workers()
+        self.stop_daemon()
+        os.rename(f"{self.folder}/state", "original")
+        os.mkdir(f"{self.folder}/state", 0o700)
+        os.rename("copy.db", f"{self.folder}/state/headway.db")
+        self.start_daemon()
+        for new_jobs in 0, 1:
+            for options in [], ["-n3"]:
+                lines = self.headway("jobs", "run", "--all", "--json", *options).splitlines()
+                self.assertEqual([json.loads(line)["state"] for line in lines], ["unknown"] + ["done"] * new_jobs)
+            self.headway("run", "--wait", "true")
+        self.headway("close", "run")
+        self.assertEqual(len(self.files("run@*")), 1)
 
     def test_the_status_of_wait_and_the_reasons(self):
         os.mkdir("gone")

@@ -210,7 +210,7 @@ hw_run_queue_open (HwCli *cli, const char *name, GError **error)
       return NULL;
     }
   self = g_new (HwRunQueue, 1);
-  *self = (HwRunQueue){ cli, client, g_strdup (name), g_steal_pointer (&folder) };
+  *self = (HwRunQueue){ cli, client, g_strdup (name), g_steal_pointer (&folder), group != NULL };
   return self;
 }
 

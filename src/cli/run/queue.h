@@ -22,8 +22,9 @@ typedef struct
   HeadwayClient *client;
   char *name; /* owned, as is the next */
   char *folder;
-  guint n_restarts;   /* of the worker, since one was last seen running */
-  gboolean is_paused; /* as far as the user has been told */
+  gboolean is_restored; /* from a backup, so `folder` is that of an earlier epoch */
+  guint n_restarts;     /* of the worker, since one was last seen running */
+  gboolean is_paused;   /* as far as the user has been told */
 } HwRunQueue;
 
 /* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */

@@ -18,6 +18,15 @@
 /* The answer takes this many bytes for a unit of work. */
 #define BYTES_PER_WORK 256
 
+/* Returns: the first id from the current one on that may have an event. A restore leaves a gap of
+ * more ids than a walk could ever visit. */
+static guint64
+find_event_id (const HwJobQuery *self)
+{
+  return hw_log_cache_skip_gap (self->cache,
+                                MAX (self->id, hw_groups_get_first_kept (self->groups)));
+}
+
 /* Returns: the first id from the current one on that can be a selected job. */
 static guint64
 find_id (HwJobQuery *self)
@@ -32,11 +41,11 @@ find_id (HwJobQuery *self)
     return G_MAXUINT64;
   if (selection->is_unclaimed &&
       (self->phase == HW_QUERY_WATCHING || (selection->states & 1u << HW_STATUS_WAITING) != 0))
-    return MIN (id, MAX (self->id, hw_groups_get_first_kept (self->groups)));
+    return MIN (id, find_event_id (self));
   if (self->phase == HW_QUERY_WATCHING)
     return id;
   if ((selection->states & HW_STATUSES_WITHOUT_JOB) != 0)
-    id = MIN (id, MAX (self->id, hw_groups_get_first_kept (self->groups)));
+    id = MIN (id, find_event_id (self));
   else if ((selection->states & 1u << HW_STATUS_WAITING) == 0)
     id = G_MAXUINT64;
   for (guint i = 0; i < selection->groups->len && id > self->id; i++)

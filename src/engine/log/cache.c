@@ -115,8 +115,7 @@ is_gone (const HwLogCache *self, guint64 id)
 
   if (log->options.storage == HW_STORAGE_MEMORY || log->store == NULL)
     return TRUE;
-  return (id < log->first_id && !self->reader.reads_held) ||
-         (id >= self->lost_id && id < self->found_id);
+  return (id < log->first_id && !self->reader.reads_held) || hw_log_cache_skip_gap (self, id) > id;
 }
 
 HwEvent *

@@ -49,4 +49,11 @@ void hw_log_cache_tick (HwLogCache *self);
  */
 HwEvent *hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_lost);
 
+/* Returns: @id, or the first id after it that the store has, if the last read has shown a gap. */
+static inline guint64
+hw_log_cache_skip_gap (const HwLogCache *self, guint64 id)
+{
+  return id >= self->lost_id && id < self->found_id ? self->found_id : id;
+}
+
 G_END_DECLS
