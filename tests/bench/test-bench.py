@@ -50,7 +50,8 @@ def verdict(limit, value):
 
 
 def goals(_build):
-    wanted = {('>= 0.9', 0.9): 'met', ('>= 0.9', 0.89): 'missed', ('> 1', 1): 'missed', ('> 1', 1.01): 'met', ('<= 3', 3): 'met', ('<= 3', 3.01): 'missed'}
+    wanted = {('>= 0.9', 0.9): 'met', ('>= 0.9', 0.89): 'missed', ('> 1', 1): 'missed', ('> 1', 1.01): 'met', ('<= 3', 3): 'met',
+              ('<= 3', 3.01): 'missed'}
     return same({key: verdict(*key) for key in wanted}, wanted)
 
 
@@ -58,7 +59,8 @@ def peers_that_are_missing(_build):
     def missing(_scale):
         raise Missing('nginx is not installed')
 
-    result = measure_row(row_of({'a': lambda scale: {'n': 2, 'foreign_share': 0}, 'b': missing}, rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 1')), SCALE, False)
+    result = measure_row(row_of({'a': lambda scale: {'n': 2, 'foreign_share': 0}, 'b': missing},
+                                rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 1')), SCALE, False)
     return (same(result['contenders']['b'], {'problem': 'nginx is not installed'}) + same(result['contenders']['a']['median']['n'], 2) +
             same(result['goals'][0]['verdict'], 'not measured: b: nginx is not installed'))
 
@@ -67,7 +69,8 @@ def dirty_runs(_build):
     shares = [0.9, 0.16, 0.15]
     numbers, thrown_away = bench.measure(lambda scale: {'n': 1, 'foreign_share': shares.pop(0)}, SCALE, False)
     stays = measure_row(row_of({'a': lambda scale: {'n': 1, 'foreign_share': 0.16}}), SCALE, False)
-    return (same((numbers['is_dirty'], thrown_away), (False, 2)) + same(stays['contenders']['a']['problem'], 'other processes kept the machine busy') +
+    return (same((numbers['is_dirty'], thrown_away), (False, 2)) + same(stays['contenders']['a']['problem'],
+                                                                        'other processes kept the machine busy') +
             same(stays['thrown_away'], 3 * (1 + bench.SPARE_ROUNDS)))
 
 
@@ -91,7 +94,8 @@ def goals_compare_what_ran_in_the_same_round(_build):
     result = measure_row(row_of({name: run_of(name) for name in speeds}, rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 0.8')),
                                rows.Scale(0, 0, 3), False)
     goal = result['goals'][0]
-    return (same((goal['value'], goal['lowest'], goal['highest'], goal['verdict']), (0.8, 0.3, 0.8, 'met')) + same(''.join(order), 'abbaab') +
+    return (same((goal['value'], goal['lowest'], goal['highest'], goal['verdict']), (0.8, 0.3, 0.8, 'met')) + same(''.join(order),
+                                                                                                                   'abbaab') +
             same(report.goal_text(goal), 'work: 0.8 (goal >= 0.8, 0.3 to 0.8) met'))
 
 
@@ -100,13 +104,15 @@ def real_rows(build):
     wanted = ('publish-http', 'stalled', 'publish-streamed', 'dbus-handler-1', 'history-topic', 'history-pages', 'fairness-flood',
               'python-publish')
     with tempfile.TemporaryDirectory() as folder:
-        done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--keep-dirty', f'--output={folder}', '--seconds=0.05',
+        done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--keep-dirty', f'--output={folder}',
+                               '--seconds=0.05',
                                '--size=0.01', '--repetitions=1', '--rows=' + ','.join(wanted)], capture_output=True, text=True, timeout=100, check=False)
         if done.returncode not in (0, 1):
             return [done.stdout, done.stderr]
         with open(os.path.join(folder, 'results.json'), encoding='utf-8') as file:
             results = json.load(file)
-        problems = [f'{name}, {contender}: {said["problem"]}' for name in wanted for contender, said in results['rows'][name]['contenders'].items()
+        problems = [f'{name}, {contender}: {said["problem"]}' for name in wanted for contender,
+                    said in results['rows'][name]['contenders'].items()
                     if 'median' not in said and 'not installed' not in said['problem'] and 'NotSupported' not in said['problem']
                     and said['problem'] != 'dbus-load is not built']
         problems += [] if all(row['is_trial'] for row in results['rows'].values()) else ['no word that it is a trial']
@@ -153,7 +159,7 @@ def the_page(_build):
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
     delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
     return ([f'{goal["work"]} is {goal["verdict"]}' for goal in report.all_goals(results)
-             if (f'| {goal["work"]} |' in text) != (goal['verdict'] == 'missed')] +
+             if (f'| {goal["work"]} | {goal["limit"]}' in text) != (goal['verdict'] == 'missed')] +
             same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)') in text, goal in text, line.format('', '') in readme), (True, True, True)) +
             same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
             same(max(n_prose, 100), 100))
@@ -167,7 +173,8 @@ def only_sound_results_are_published(_build: str) -> list[str]:
         return {**whole, 'rows': {'jobs-1': {**whole['rows']['jobs-1'], **(row or {})}}, **changes}
 
     failed = whole['rows']['jobs-1']['contenders'] | {'redis': {'problem': 'it crashed'}}
-    cases = {'--rows=jobs-1': [first], '4 undisturbed rounds': [first, second({'rounds': 4})], 'of 1.9 s': [first, second({'seconds': 1.9})],
+    cases = {'--rows=jobs-1': [first], '4 undisturbed rounds': [first, second({'rounds': 4})],
+             'of 1.9 s': [first, second({'seconds': 1.9})],
              'trial': [first, second({'is_trial': True})], 'it crashed': [first, second({'contenders': failed})],
              'their commit': [first, second(commit='b')], 'their versions': [first, second(versions={'redis': '0.1'})],
              'their machine': [first, second(machine={})], 'uncommitted': [{**first, 'commit': None}, second(commit=None)]}
@@ -190,8 +197,10 @@ def an_update_changes_only_its_rows(_build: str) -> list[str]:
 
 
 def two_digits(_build: str) -> list[str]:
-    wanted = {(4_149_000, ''): '4 100 000', (9960, ''): '10 000', (2660, ''): '2700', (10.8, ''): '11', (0.996, ''): '1.0', (0.0295, ''): '0.029',
-              (0, ''): '0', (-2.01, ''): '-2.0', (0.999, '>= 1'): '0.99', (1.38, '>= 1.4'): '1.3', (1.41, '>= 1.4'): '1.4', (10.2, '<= 10'): '11'}
+    wanted = {(4_149_000, ''): '4 100 000', (9960, ''): '10 000', (2660, ''): '2700', (10.8, ''): '11', (0.996, ''): '1.0',
+              (0.0295, ''): '0.029',
+              (0, ''): '0', (-2.01, ''): '-2.0', (0.999,
+                                                  '>= 1'): '0.99', (1.38, '>= 1.4'): '1.3', (1.41, '>= 1.4'): '1.4', (10.2, '<= 10'): '11'}
     return same({key: page.two_digits(*key) for key in wanted}, wanted)
 
 
@@ -232,10 +241,12 @@ def a_backlog_grows_until_it_lasts(_build: str) -> list[str]:
 
 
 def arguments_that_mean_nothing(build):
-    wanted = {'--seconds=0': 2, '--seconds=-1': 2, '--repetitions=0': 2, '--rows=': 1, '--rows=nothing': 1, '--docs=/nonexistent': 1, '--docs=/etc/passwd': 1}
+    wanted = {'--seconds=0': 2, '--seconds=-1': 2, '--repetitions=0': 2, '--rows=': 1, '--rows=nothing': 1, '--docs=/nonexistent': 1,
+              '--docs=/etc/passwd': 1}
     found = {}
     for argument in wanted:
-        done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--list', argument], capture_output=True, text=True,
+        done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--list', argument],
+                              capture_output=True, text=True,
                               timeout=100, check=False)
         found[argument] = done.returncode if 'Traceback' not in done.stderr else done.stderr
     return same(found, wanted)

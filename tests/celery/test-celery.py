@@ -157,7 +157,9 @@ class Publishing(Case):
             import headway
             note.delay(0)
             headway.Client().request('DELETE', '/bus/celery')
-            headway.Client().publish('celery', 'celery.shop.note', 1)
+            # The name is free once the old bus has stored its last event.
+            while refusal(lambda: headway.Client().publish('celery', 'celery.shop.note', 1)):
+                time.sleep(0.01)
             time.sleep(0.5)
             note.delay(1)""")
         self.assertEqual((self.daemon.call('GET', '/bus/celery')['whenFull'], self.errors), ('refuse', ''))

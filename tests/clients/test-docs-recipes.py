@@ -288,23 +288,23 @@ class Waybar(RecipeCase):
 
 class Readme(RecipeCase):
     def job(self, number):
-        """The lines of one of the three jobs, which blank lines separate."""
+        """The lines of one of the jobs, which blank lines separate."""
         with open(os.path.join(ROOT, 'README.md'), encoding='utf-8') as file:
             text = re.search(r'^```sh\n(.*?)^```$', file.read(), re.M | re.S)[1]
         return [line for line in text.split('\n\n')[number].splitlines() if not line.startswith('#')]
 
     def test_live_state(self):
-        unit, bar = self.job(0)
+        unit, bar = self.job(1)
         self.assertIn(' headway-bridge ', unit)
         self.start_bridge_with_battery(41)
         module = self.start(bar)
         module.wait(lambda: '{"percent":41,"state":"discharging"}' in module.lines, 'the battery')
 
     def test_a_script_when_something_happens(self):
-        self.check_wake(self.job(1)[0])
+        self.check_wake(self.job(2)[0])
 
     def test_jobs(self):
-        create, work, publish = self.job(2)
+        create, work, publish = self.job(3)
         self.script('resize.sh', 'echo "resizing $(cat)"')
         self.run_shell(create)
         worker = self.start(work)

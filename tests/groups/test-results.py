@@ -242,7 +242,7 @@ class ReportTest(JobsCase):
         self.begin(principal_events_per_second=1000)
         for number, path in enumerate(("b", G)):
             with self.subTest(path):
-                self.call("PUT", "b", QUEUE)
+                wait_until(lambda: self.ask("PUT", "b", QUEUE)[0] == 201, "the end of the old bus")
                 self.call("PUT", f"r{number}", DURABLE)
                 self.call("PUT", G, {"reportTo": f"r{number}"})
                 for principal in "abc":

@@ -121,7 +121,7 @@ class Packages(unittest.TestCase):
 
 
 class Desktop(unittest.TestCase):
-    """README's three jobs, typed by an ordinary user on a booted system. The tests run in the order of their names.
+    """README's jobs, typed by an ordinary user on a booted system. The tests run in the order of their names.
 
     A container has no battery and cannot sleep, so mocks replace UPower and logind, under the bus policies of the real ones.
     """
@@ -140,7 +140,7 @@ class Desktop(unittest.TestCase):
             systemctl mask --runtime --now upower systemd-logind
             for name in upower logind; do systemd-run /usr/bin/python3 -m dbusmock --system --template $name; done
             for name in UPower login1; do gdbus wait --system --timeout 50 org.freedesktop.$name; done""")
-        cls.live_state, cls.on_wake, cls.queue = readme_jobs()
+        _, cls.live_state, cls.on_wake, cls.queue = readme_jobs()
 
     def shell(self, script):
         return self.machine.run(f"cd; export XDG_RUNTIME_DIR=/run/user/$(id -u)\n{script}", "alice")
