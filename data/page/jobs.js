@@ -43,7 +43,6 @@ Object.assign(GERMAN, {
   'This event is not a job': 'Dieses Ereignis ist kein Auftrag',
   'Cancel job': 'Auftrag abbrechen',
   'Discard': 'Verwerfen',
-  'To see the output, run': 'Die Ausgabe zeigt',
   'Select job %': 'Auftrag % auswählen',
   'Retry % selected': '% ausgewählte wiederholen',
   'Cancel % selected': '% ausgewählte abbrechen',

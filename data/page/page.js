@@ -159,6 +159,7 @@ export const GERMAN = {
   'Retry': 'Wiederholen',
   'no worker': 'kein Worker',
   'Jobs': 'Aufträge',
+  'To see the output, run': 'Die Ausgabe zeigt',
   'Events': 'Ereignisse',
   'Backlog': 'Rückstand',
   'Done per second': 'Erledigt/s',

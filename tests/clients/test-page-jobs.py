@@ -234,7 +234,8 @@ class JobsTest(JobsCase):
         self.open_page()
         self.wait_jobs(1, 1)
         self.page.click('#select-jobs')
-        self.page.run('{ const real = fetch; fetch = (url, options) => options?.body?.includes("zz") ? Promise.reject() : real(url, options) };0')
+        self.page.run('{ const real = fetch; '
+                      'fetch = (url, options) => options?.body?.includes("zz") ? Promise.reject() : real(url, options) };0')
         self.page.click('#cancel-jobs')
         self.page.wait_text('#jobs-refusal', 'outcome is unknown')
         self.page.wait_text('#outcome', 'discarded: 1')
