@@ -667,6 +667,16 @@
     </property>
 
     <!--
+        Conflict:
+        @since: 0.4
+
+        ``cluster-bus`` if this bus is local although the cluster has one of the same name, ``cluster-node`` if another machine of its cluster has the same name as this one, and otherwise empty. Changes are not signaled.
+    -->
+    <property name="Conflict" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
         StoreState:
         @since: 0.1
 

@@ -4,7 +4,7 @@
 // Jobs are requested only after a change has shown up there.
 import {
   $, DEPTH_STEPS, GERMAN, STRING_OR_SIGN, address, busPath, countTrouble, dataOf, dayOrClock, drawCurve, elementsOf,
-  groupPath, join, navigate, number, preferBus, request, showEnvelope, t, updates, write,
+  groupPath, join, navigate, number, preferBus, request, showEnvelope, stateOfStore, t, updates, write,
 } from './page.js'
 
 const PAGE_JOBS = 50
@@ -134,7 +134,7 @@ async function fetchJobs(bus, query) {
 // --- The card and the charts ---
 
 function showCard(reports) {
-  const found = reports.filter(each => each.jobs && (countTrouble(each) || each.jobs.retrying || each.jobs.pausedGroups))
+  const found = reports.filter(each => each.trouble || countTrouble(each) || each.jobs?.retrying || each.jobs?.pausedGroups)
   const [worst] = found.sort((a, b) => countTrouble(b) - countTrouble(a))
   const {failed, withoutWorker, lost, retrying, pausedGroups} = worst?.jobs ?? {}
   const [, name, detail] = $('trouble').children
@@ -142,7 +142,8 @@ function showCard(reports) {
   $('trouble').dataset.tone = !worst ? 'good' : countTrouble(worst) ? 'bad' : 'warn'
   $('trouble').onclick = () => preferBus(worst, {view: 'jobs'})
   write(name, worst?.bus ?? t('No trouble'))
-  write(detail, join(failed && t('% failed', failed), withoutWorker && t('% waiting with no worker', withoutWorker),
+  write(detail, join(worst?.trouble && stateOfStore(worst)[0], failed && t('% failed', failed),
+    withoutWorker && t('% waiting with no worker', withoutWorker),
     lost && t('% lost', lost), retrying && t('% retrying', retrying), pausedGroups && t('paused'),
     found.length > 1 && t('other buses: %', found.length - 1)))
 }

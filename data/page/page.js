@@ -158,6 +158,9 @@ export const GERMAN = {
   'oldest waiting for % s': 'ältester wartet seit % s',
   'Retry': 'Wiederholen',
   'no worker': 'kein Worker',
+  'waiting for its leader': 'wartet auf die Leitung',
+  'database away': 'Datenbank fehlt',
+  'cannot write to the disk': 'kann nicht auf die Platte schreiben',
   'Jobs': 'Aufträge',
   'To see the output, run': 'Die Ausgabe zeigt',
   'Events': 'Ereignisse',
@@ -423,7 +426,10 @@ function endRound(totals) {
   if (address().bus !== chosenBus) preferBus({bus: chosenBus}, {}, true)
 }
 
-export const countTrouble = ({jobs}) => jobs ? jobs.failed + jobs.withoutWorker + jobs.lost : 0
+export const countTrouble = ({jobs, trouble}) =>
+  (jobs ? jobs.failed + jobs.withoutWorker + jobs.lost : 0) + (trouble && trouble !== 'jobs_unknown' ? 1 : 0)
+export const stateOfStore = ({trouble}) => trouble === 'jobs_unknown' ? [t('waiting for its leader'), 'warn'] :
+  [trouble === 'cluster_away' ? t('database away') : t('cannot write to the disk'), 'bad']
 const findTrouble = some => some.filter(countTrouble).sort((a, b) => countTrouble(b) - countTrouble(a))[0]
 
 function showFirstLines() {
@@ -493,7 +499,8 @@ function showRows(list, rows) {
   old.forEach(item => item.remove())
 }
 
-function stateOfBus({readers, handlers, principals, behind, jobs}) {
+function stateOfBus({readers, handlers, principals, behind, jobs, trouble}) {
+  if (trouble) return stateOfStore({trouble})
   if (readers.some(row => row.state === 'loses')) return STATES.loses
   if (handlers.some(isHung)) return STATES.suspended
   if (principals.some(row => row.floods)) return [t('flooding'), 'warn']

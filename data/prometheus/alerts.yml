@@ -1,9 +1,34 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# Prometheus alert rules for the consumer groups and the certificate of Headway. The durations suit
-# jobs that take seconds or minutes; copy the file to change them.
+# Prometheus alert rules for Headway. The durations suit jobs that take seconds or minutes; copy the
+# file to change them.
 groups:
   - name: headway
     rules:
+      # The second half recognizes a headwayd under any name of its job.
+      - alert: HeadwayDown
+        expr: up == 0 and on (job, instance) (up{job="headway"} or last_over_time(headway_start_time_seconds[7d]))
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: headwayd on {{ $labels.instance }} does not answer.
+
+      - alert: HeadwayCannotStore
+        expr: headway_store_state{state!="ok"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: headwayd on {{ $labels.instance }} cannot store events ({{ $labels.state }}).
+
+      - alert: HeadwayInboxGrowing
+        expr: deriv(headway_inbox_rows{state="waiting"}[10m]) > 0 and min_over_time(headway_inbox_rows{state="waiting"}[10m]) > 100
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: More and more rows from SQL are waiting for room in a queue or a schedule.
+
       # The age keeps a burst from firing this, as long as the workers soon catch up.
       - alert: HeadwayBacklogGrowing
         expr: |

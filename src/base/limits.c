@@ -25,7 +25,7 @@ const HwField hw_bus_option_fields[] = {
     .json_name = "channelCapacity", .initial = 1024 },
   { "replay-budget-bytes", HW_FIELD_UINT64, OFFSET (replay_budget_bytes), 0, HW_ID_MAX,
     .json_name = "replayBudgetBytes" },
-  { "storage", HW_FIELD_WORD, OFFSET (storage), 0, HW_STORAGE_CLUSTER, .words = hw_storage_names },
+  { "storage", HW_FIELD_WORD, OFFSET (storage), 0, HW_STORAGE_LOCAL, .words = hw_storage_names },
   { "keep-bytes", HW_FIELD_UINT64, OFFSET (keep_bytes), HW_KEEP_BYTES_MIN, HW_KEEP_BYTES_MAX,
     .json_name = "keepBytes", .initial = 32 << 20 },
   { "keep-seconds", HW_FIELD_UINT64, OFFSET (keep_seconds), 0, G_MAXUINT32,

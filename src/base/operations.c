@@ -44,6 +44,7 @@ const HwField hw_bus_fields[] = {
     .flags = HW_FIELD_OMIT_DEFAULT },
   { "inbox-refused", HW_FIELD_UINT64, AT (HwBusInfo, n_inbox_refused),
     .json_name = "inboxRefused", .flags = HW_FIELD_OMIT_DEFAULT },
+  { "conflict", HW_FIELD_STRING, AT (HwBusInfo, conflict), .flags = HW_FIELD_OMIT_DEFAULT },
   { "options", HW_FIELD_STRUCT, AT (HwBusInfo, options), .fields = hw_bus_option_fields },
   { NULL },
 };
@@ -474,6 +475,13 @@ void
 hw_request_clear (HwRequest *self)
 {
   hw_fields_clear (hw_operations[self->operation].request, self);
+}
+
+gboolean
+hw_request_changes_selection (const HwRequest *self)
+{
+  return self->ids == NULL && (self->is_all || self->operation == HW_OPERATION_CANCEL_JOBS ||
+                               self->operation == HW_OPERATION_RETRY_JOBS);
 }
 
 /* --- Arguments on D-Bus ---------------------------------------------------------------------- */

@@ -42,6 +42,7 @@ typedef struct
   const char *leader; /* borrowed */
   guint64 n_inbox;
   guint64 n_inbox_refused;
+  const char *conflict; /* static */
 } HwBusInfo;
 
 extern const HwField hw_bus_fields[];
@@ -154,6 +155,8 @@ typedef struct
   const char *group;
   const char *connection; /* of a worker whose death the adapter will report */
   guint64 delivery;       /* not 0: names a take whose reply may get lost, see hw_group_recall() */
+  guint64 end_id;         /* not 0: the events from this id on are newer than the request */
+  guint64 last_row;       /* with that: so are the rows of an inbox after this one */
 
   const char *const *receipts;
   const char *worker;
@@ -340,6 +343,8 @@ GVariant *hw_operation_add_paths (HwOperationId operation, const char *bus, GVar
 /* Gives all fields their defaults. @group: (nullable). */
 void hw_request_init (HwRequest *self, HwOperationId operation, const char *group);
 void hw_request_clear (HwRequest *self);
+/* Whether it cancels or retries whatever matches, rather than what it names. */
+gboolean hw_request_changes_selection (const HwRequest *self);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRequest, hw_request_clear)
 

@@ -72,6 +72,10 @@ typedef enum
   HW_STORAGE_MEMORY,
   HW_STORAGE_DURABLE, /* on the disk too, before readers see them */
   HW_STORAGE_CLUSTER, /* in a database that several machines share */
+
+  /* Only a request has these. */
+  HW_STORAGE_PERSISTENT, /* one of the last two, as the setting `storage` says */
+  HW_STORAGE_LOCAL,      /* durable, even if the cluster has a bus of that name */
 } HwStorage;
 
 /* Whether a store takes events, or why not (decision 102). */

@@ -83,15 +83,15 @@ apply (HwCli *cli, const Options *options, const char *name, GVariant *wanted, G
   g_autoptr (GError) failure = NULL;
 
   if (options->is_change)
-    return headway_client_set_storage (client, name, wanted, NULL, error);
-  if (headway_client_create_bus (client, name, wanted, NULL, &failure))
+    return hw_cli_put_bus (client, name, wanted, TRUE, error);
+  if (hw_cli_put_bus (client, name, wanted, FALSE, &failure))
     return TRUE;
   if (options->if_missing && g_error_matches (failure, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS))
     {
       g_autoptr (GVariant) changes = collect_options (options, TRUE, NULL);
 
       return g_variant_n_children (changes) == 0 ||
-             headway_client_set_storage (client, name, changes, NULL, error);
+             hw_cli_put_bus (client, name, changes, TRUE, error);
     }
   g_propagate_error (error, g_steal_pointer (&failure));
   return FALSE;
@@ -136,7 +136,7 @@ run (HwCli *cli, char **argv, gboolean is_change, const char *summary)
   const GOptionEntry flags[] = {
     { "json", 0, 0, G_OPTION_ARG_NONE, &options.json, N_ ("Print the bus as a JSON object") },
     { "queue", 0, 0, G_OPTION_ARG_NONE, &options.is_queue,
-      N_ ("Create a job queue: --storage=durable --when-full=refuse --keep-bytes=128M") },
+      N_ ("Create a job queue: --storage=persistent --when-full=refuse --keep-bytes=128M") },
     { "if-missing", 0, 0, G_OPTION_ARG_NONE, &options.if_missing,
       N_ ("If the bus exists, apply the given options to it") },
   };

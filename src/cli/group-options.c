@@ -7,6 +7,7 @@
 #include "cli/dbus.h"
 
 #include <glib/gi18n.h>
+#include <string.h>
 
 /* --- The command line ------------------------------------------------------------------------ */
 
@@ -132,9 +133,32 @@ hw_cli_group_options_collect (const HwCliGroupOptions *self,
 GVariant *
 hw_cli_create_queue_options (void)
 {
-  return g_variant_new_parsed ("{'storage': <'durable'>, 'when-full': <'refuse'>, "
+  return g_variant_new_parsed ("{'storage': <'persistent'>, 'when-full': <'refuse'>, "
                                "'keep-bytes': <%t>}",
                                HW_QUEUE_KEEP_BYTES);
+}
+
+gboolean
+hw_cli_put_bus (
+  HeadwayClient *client, const char *bus, GVariant *options, gboolean exists, GError **error)
+{
+  g_autoptr (GVariant) given = g_variant_ref_sink (options);
+  g_autofree char *storage = hw_cli_dbus_dup_text (given, "storage");
+  g_auto (GVariantDict) older = G_VARIANT_DICT_INIT (given);
+  g_autoptr (GError) refusal = NULL;
+
+  if ((exists ? headway_client_set_storage : headway_client_create_bus) (client, bus, given, NULL,
+                                                                         &refusal))
+    return TRUE;
+  if (!g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_INVALID_OPTION) ||
+      strstr (refusal->message, "\"storage\"") == NULL ||
+      !(g_str_equal (storage, "persistent") || g_str_equal (storage, "local")))
+    {
+      g_propagate_error (error, g_steal_pointer (&refusal));
+      return FALSE;
+    }
+  g_variant_dict_insert (&older, "storage", "s", "durable");
+  return hw_cli_put_bus (client, bus, g_variant_dict_end (&older), exists, error);
 }
 
 static gboolean
@@ -240,7 +264,7 @@ hw_cli_ensure_queue (HeadwayClient *client, const char *bus, GError **error)
                              headway_client_describe_bus (client, bus, NULL, &absence);
 
   if (!g_error_matches (absence, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
-      headway_client_create_bus (client, bus, hw_cli_create_queue_options (), NULL, &refusal) ||
+      hw_cli_put_bus (client, bus, hw_cli_create_queue_options (), FALSE, &refusal) ||
       g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS) ||
       g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED))
     return TRUE;

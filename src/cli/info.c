@@ -105,7 +105,7 @@ hw_cli_bus_append_json (GVariant *bus, GString *json)
   while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
     if (!(g_strv_contains (omitted_if_zero, key) && hw_cli_dbus_get_number (bus, key) == 0) &&
         !(g_strv_contains (omitted_in_memory, key) && has_word (bus, "storage", "memory")) &&
-        !(g_str_equal (key, "leader") && has_word (bus, key, "")))
+        !has_word (bus, key, ""))
       g_variant_builder_add (&members, "{sv}", key, value);
   shown = g_variant_ref_sink (g_variant_builder_end (&members));
   hw_dict_append_json (json, hw_bus_fields, shown, FALSE);
@@ -179,6 +179,11 @@ describe (GVariant *bus, GString *text)
   g_string_append_printf (text, _ ("last event   %s\n"), NUMBER ("last-event-id"));
   g_string_append_printf (text, _ ("first kept   %s\n"), NUMBER ("first-event-id"));
   describe_store (bus, text);
+  if (has_word (bus, "conflict", "cluster-bus"))
+    g_string_append (text,
+                     _ ("conflict     this bus is local, but the cluster has one of that name\n"));
+  if (has_word (bus, "conflict", "cluster-node"))
+    g_string_append (text, _ ("conflict     another machine has the same setting cluster-node\n"));
   if (hw_cli_dbus_get_number (bus, "keep-seconds") > 0)
     g_string_append_printf (text, _ ("kept for     %s s\n"), NUMBER ("keep-seconds"));
   if (has_word (bus, "when-full", "refuse"))

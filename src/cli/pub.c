@@ -730,8 +730,6 @@ static gboolean
 ensure_durable_bus (HwCli *cli, const char *bus)
 {
   HeadwayClient *client = hw_cli_get_client (cli);
-  g_autoptr (GVariant) durable =
-               g_variant_ref_sink (g_variant_new_parsed ("{'storage': <'durable'>}"));
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
   g_autofree char *storage = info != NULL ? hw_cli_dbus_dup_text (info, "storage") : NULL;
@@ -739,7 +737,8 @@ ensure_durable_bus (HwCli *cli, const char *bus)
   if (!g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     return g_strcmp0 (storage, "memory") == 0;
   g_clear_error (&error);
-  return !headway_client_create_bus (client, bus, durable, NULL, &error) &&
+  return !hw_cli_put_bus (client, bus, g_variant_new_parsed ("{'storage': <'persistent'>}"), FALSE,
+                          &error) &&
          !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS);
 }
 

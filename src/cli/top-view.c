@@ -387,7 +387,14 @@ add_stalled (Table *table, const HwJson *report, const HwJson *jobs)
 {
   guint64 n_jobs = get_number (jobs, "withoutWorker");
   guint64 n_paused = get_number (jobs, "pausedGroups");
+  g_autofree char *trouble = dup_text (report, "trouble");
 
+  if (*trouble != '\0')
+    table_add_row (table, TRUE, G_MAXUINT64,
+                   (char *[]){ dup_text (report, "bus"),
+                               g_str_equal (trouble, "jobs_unknown")
+                                 ? g_strdup (_ ("waiting for its leader"))
+                                 : g_strdup_printf (_ ("cannot store events: %s"), trouble) });
   if (n_jobs > 0)
     table_add_row (table, TRUE, n_jobs,
                    (char *[]){

@@ -359,15 +359,16 @@ warn_if_lossy (HeadwayWorker *worker)
   const char *name = headway_worker_get_bus (worker);
   g_autoptr (GVariant) bus =
                headway_client_describe_bus (headway_worker_get_client (worker), name, NULL, NULL);
-  const char *when_full = "drop";
+  const char *when_full = "drop", *storage = "";
 
   if (bus == NULL)
     return;
   g_variant_lookup (bus, "when-full", "&s", &when_full);
+  g_variant_lookup (bus, "storage", "&s", &storage);
   if (g_str_equal (when_full, "drop"))
     hw_cli_say (_ ("bus \"%s\" drops jobs when it is full; to keep them all, run: headway set %s "
-                   "--storage=durable --when-full=refuse"),
-                name, name);
+                   "--storage=%s --when-full=refuse"),
+                name, name, g_str_equal (storage, "cluster") ? storage : "durable");
 }
 
 static void

@@ -25,7 +25,8 @@ static const char session_settings[] =
   "SET plan_cache_mode = force_generic_plan;"
   "SET client_connection_check_interval = 1000;"
   "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5; SET tcp_user_timeout = 30000;"
-  "SET headway.news = ''; SET headway.leads = on;"
+  "SET headway.news = ''; SET headway.leads = on; SET headway.waits = on;"
+  "SET headway.cursors = '';"
   "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8' THEN"
   " 'the database does not have the encoding UTF8; name another one in the setting cluster' END";
 

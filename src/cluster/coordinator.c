@@ -3,7 +3,7 @@
 
 #include "cluster/coordinator.h"
 
-#include "cluster/ingester.h"
+#include "cluster/survey.h"
 
 /* Mail that is delivered in one turn of the main loop. */
 #define TURN_MAIL 256
@@ -56,7 +56,9 @@ hw_coordinator_tick (HwCoordinator *self, const HwClusterSettings *settings)
     {
       hw_leader_review (((HwMember *) at->data)->leader);
       hw_leader_fail_commits (((HwMember *) at->data)->leader);
+      hw_ingester_tick (((HwMember *) at->data)->leader);
     }
+  hw_survey_tick (self->machine);
   hw_forwarder_review (&self->forwarder, self->machine->trouble);
   hw_heartbeat_tick (&self->heartbeat, settings);
 }
@@ -71,7 +73,7 @@ hw_coordinator_end_session (HwCoordinator *self)
       hw_member_take_leader (at->data, NULL);
       hw_leader_step_down (((HwMember *) at->data)->leader);
     }
-  while (self->responder.busy.length > 0)
+  while (self->responder.busy.length + self->responder.barriers.length > 0)
     hw_responder_run (&self->responder);
   hw_forwarder_review (&self->forwarder, self->machine->trouble);
 }
@@ -81,7 +83,7 @@ hw_coordinator_drain (HwCoordinator *self, gboolean is_busy)
 {
   if (self->machine->session == NULL || self->has_resigned)
     return TRUE;
-  if (is_busy || !hw_forwarder_is_idle (&self->forwarder) ||
+  if (is_busy || !hw_forwarder_is_idle (&self->forwarder) || self->responder.barriers.length > 0 ||
       self->mailbox.outgoing.length + self->mailbox.incoming.length + self->responder.busy.length >
         0)
     return FALSE;
@@ -110,11 +112,14 @@ ask_leader (HwLeader *leader)
 }
 
 HwQuery *
-hw_coordinator_ask (HwMember *member)
+hw_coordinator_ask (HwCoordinator *self, HwMember *member)
 {
   HwLeader *leader = member->leader;
-  HwQuery *query = leader->has_turn ? ask_leader (leader) : NULL;
+  HwQuery *query = hw_forwarder_ask_mark (&self->forwarder, leader);
 
+  if (query != NULL)
+    return query;
+  query = leader->has_turn ? ask_leader (leader) : NULL;
   leader->has_turn = query == NULL && (query = hw_member_ask (member)) != NULL;
   return query != NULL ? query : ask_leader (leader);
 }
@@ -134,6 +139,8 @@ hw_coordinator_take_answer (HwCoordinator *self,
     return;
   if (kind == HW_QUERY_FETCH_INBOX)
     hw_ingester_take_answer (leader, result);
+  else if (kind == HW_QUERY_MARK)
+    hw_forwarder_take_mark (&self->forwarder, leader, result);
   else if (kind >= HW_QUERY_CLAIM)
     hw_leader_take_answer (leader, kind, result);
   hw_leader_review (leader);
@@ -165,7 +172,7 @@ hw_coordinator_take_exchange (HwCoordinator *self, const PGresult *result)
         leader->member->row.session == NULL)
       hw_leader_claim (leader, HW_CLAIM_ALWAYS);
     else if (leader != NULL)
-      hw_ingester_wake (leader);
+      hw_ingester_wake (leader, HW_ROWS_READY);
   hw_responder_review (&self->responder);
   hw_forwarder_review (&self->forwarder, self->machine->trouble);
 }
@@ -223,5 +230,6 @@ route_report (gpointer data, HwBus *source, const char *target, HwBatch *batch)
                     batch);
 }
 
-const HwRouter hw_coordinator_router = { route_request, route_cancel, route_schedule,
-                                         route_abandon, route_review, route_report };
+const HwRouter hw_coordinator_router = { route_request,     route_cancel, route_schedule,
+                                         route_abandon,     route_review, route_report,
+                                         hw_forwarder_leave };

@@ -31,7 +31,7 @@ void hw_coordinator_clear (HwCoordinator *self);
 
 /* Returns: (transfer full) (nullable): the next query of @member or of its leader, which take
  * turns. */
-HwQuery *hw_coordinator_ask (HwMember *member);
+HwQuery *hw_coordinator_ask (HwCoordinator *self, HwMember *member);
 /* Passes on the answer to that query. The last two arguments are those of HwLinkClass.answered().
  */
 void hw_coordinator_take_answer (HwCoordinator *self,

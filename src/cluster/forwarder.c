@@ -11,6 +11,12 @@
 /* A call waits this long for a leader, or for a database that is away. */
 #define WAIT_US (15 * G_USEC_PER_SEC)
 
+/* A call that selects jobs waits only this long to learn which exist. Others may come meanwhile. */
+#define MARK_US (2 * G_USEC_PER_SEC)
+
+/* A caller may close its connection right after its request, and still expect it to be served. */
+#define LEFT_US G_USEC_PER_SEC
+
 /* Calls of this size in all need no budget, because acknowledgments are what frees a spent one. */
 #define FREE_BYTES (1024 * 1024)
 
@@ -23,6 +29,8 @@ typedef struct
   HwCaller caller; /* owns its standing, and has no principal */
   HwCost charged;
   gint64 since_us;
+  gboolean has_left; /* its caller */
+  gboolean needs_mark;
   guint64 n_looks;  /* of the mailbox when it was sent; these may not have seen the leader yet */
   HwReplyFunc done; /* nullable: nobody waits for the reply */
   gpointer user_data;
@@ -136,6 +144,22 @@ send_cancellation (Call *self)
                              self->mail.term });
 }
 
+/* Outcomes of jobs are worth having late, and a take can carry them too. Returns: whether the call
+ * has ended. */
+static gboolean
+drop_if_abandoned (Call *self)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (!self->has_left || g_get_monotonic_time () - self->since_us < LEFT_US || is_take (self) ||
+      (hw_operations[self->operation].flags & HW_OPERATION_SETTLES) != 0)
+    return FALSE;
+  error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                               "the caller has left before its request could be sent");
+  finish (NULL, error, self);
+  return TRUE;
+}
+
 static void
 send_call (Call *self)
 {
@@ -193,7 +217,10 @@ hw_forwarder_flush (HwForwarder *self, HwLeader *claimed)
 
       next = at->next;
       if (has_leader (call))
-        send_call (take_unsent (self, at));
+        {
+          if (!drop_if_abandoned (take_unsent (self, at)))
+            send_call (call);
+        }
       else if (call->leader == claimed && is_passive (call) && claimed->claim == HW_CLAIM_NONE)
         g_queue_push_tail (&passive, take_unsent (self, at));
     }
@@ -221,6 +248,15 @@ call_new (HwForwarder *self, HwLeader *leader, HwMailKind kind, guint32 account,
   return call;
 }
 
+static void
+send_or_hold (Call *self)
+{
+  if (self->leader->n_unsent == 0 && has_leader (self))
+    send_call (self);
+  else
+    hold (self);
+}
+
 /* Returns: (nullable): @self, unless it has ended. */
 static Call *
 start (Call *self)
@@ -234,10 +270,14 @@ start (Call *self)
       finish (NULL, error, self);
       return NULL;
     }
-  if (self->leader->n_unsent == 0 && has_leader (self))
-    send_call (self);
+  if (self->needs_mark)
+    {
+      g_queue_push_tail (&self->forwarder->unmarked, self);
+      self->leader->wants_mark = TRUE;
+      hw_member_wake (self->leader->member);
+    }
   else
-    hold (self);
+    send_or_hold (self);
   return self;
 }
 
@@ -296,6 +336,7 @@ hw_forwarder_request (HwForwarder *self,
                    g_variant_new ("(**)", export_caller (self, caller, leader->member->log),
                                   hw_request_serialize (&sent)));
   call->operation = request->operation;
+  call->needs_mark = hw_request_changes_selection (request);
   call->caller.may_all = caller->may_all;
   call->caller.standing = caller->standing != NULL ? hw_standing_ref (caller->standing) : NULL;
   call->done = done;
@@ -320,8 +361,15 @@ hw_forwarder_cancel (HwForwarder *self, gpointer data)
   Call *call = data;
 
   call->done = NULL;
+  hw_forwarder_leave (call);
   if (call->mail.peer != NULL)
     send_cancellation (call);
+}
+
+void
+hw_forwarder_leave (gpointer call)
+{
+  ((Call *) call)->has_left = TRUE;
 }
 
 void
@@ -334,6 +382,59 @@ hw_forwarder_abandon (HwForwarder *self, const char *connection)
     start (call_new (self, leaders->pdata[i], HW_MAIL_ABANDON, 0,
                      g_variant_new ("(sb)", name, leaders->len > 1)));
   g_hash_table_remove (self->workers, connection);
+}
+
+/* --- Marks ----------------------------------------------------------------------------------- */
+
+HwQuery *
+hw_forwarder_ask_mark (HwForwarder *self, HwLeader *leader)
+{
+  if (!leader->wants_mark || leader->member->machine->session == NULL)
+    return NULL;
+  leader->wants_mark = FALSE;
+  self->marked_number = self->last_number;
+  return hw_query_new (HW_QUERY_MARK, leader->member->log);
+}
+
+static void
+set_mark (Call *self, const HwAnswer *mark)
+{
+  g_autoptr (GVariant) body = self->mail.body;
+  g_autoptr (GVariant) caller = NULL;
+  g_autoptr (GVariant) fields = NULL;
+  g_autofree char *text = g_strdup_printf (HW_MAIL_MARK_FORMAT, mark->id + 1, mark->number);
+  const char *operation, *group;
+
+  g_variant_get (body, "(*(&sm&sm&s*))", &caller, &operation, &group, NULL, &fields);
+  self->mail.body =
+    g_variant_ref_sink (g_variant_new ("(*(smsms*))", caller, operation, group, text, fields));
+  g_variant_get_data (self->mail.body);
+}
+
+static gboolean
+is_too_late (const Call *self)
+{
+  return g_get_monotonic_time () - self->since_us >= MARK_US;
+}
+
+void
+hw_forwarder_take_mark (HwForwarder *self, HwLeader *leader, const PGresult *result)
+{
+  HwAnswer mark = { result, "mark" };
+
+  hw_answer_next (&mark);
+  for (guint n = self->unmarked.length; n > 0; n--)
+    {
+      Call *call = g_queue_pop_head (&self->unmarked);
+
+      if (call->leader != leader || call->mail.number > self->marked_number || is_too_late (call))
+        g_queue_push_tail (&self->unmarked, call);
+      else if (!drop_if_abandoned (call))
+        {
+          set_mark (call, &mark);
+          send_or_hold (call);
+        }
+    }
 }
 
 /* --- Replies --------------------------------------------------------------------------------- */
@@ -482,6 +583,19 @@ hw_forwarder_review (HwForwarder *self, const GError *trouble)
         continue;
       g_hash_table_remove (self->sent, &call->mail.number);
       lose (call);
+    }
+  for (guint n = self->unmarked.length; n > 0; n--)
+    {
+      Call *call = g_queue_pop_head (&self->unmarked);
+      g_autoptr (GError) error = find_obstacle (call, trouble);
+
+      if (error == NULL && is_too_late (call))
+        error = hw_error_new_unstored (
+          HW_STORE_AWAY, "the database has not said in time which jobs exist, so none was changed");
+      if (error != NULL)
+        finish (NULL, error, call);
+      else
+        g_queue_push_tail (&self->unmarked, call);
     }
   for (guint n = self->unsent.length; n > 0; n--)
     {

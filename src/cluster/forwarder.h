@@ -14,9 +14,11 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  HwMailbox *mailbox;  /* borrowed */
-  GQueue unsent;       /* of the struct in forwarder.c (owned): waiting for a leader */
-  GHashTable *sent;    /* owned: number → the same (owned) */
+  HwMailbox *mailbox;    /* borrowed */
+  GQueue unsent;         /* of the struct in forwarder.c (owned): waiting for a leader */
+  GQueue unmarked;       /* of the same: waiting for HW_QUERY_MARK */
+  guint64 marked_number; /* the last call before that was asked */
+  GHashTable *sent;      /* owned: number → the same (owned) */
   GHashTable *workers; /* owned: connection → GPtrArray of the HwLeader (owned) that it has used */
   char *suffix;        /* owned: tells the connections of this process from those of others */
   guint64 last_number;
@@ -35,12 +37,17 @@ gpointer hw_forwarder_request (HwForwarder *self,
                                HwReplyFunc done,
                                gpointer user_data);
 void hw_forwarder_cancel (HwForwarder *self, gpointer call);
+void hw_forwarder_leave (gpointer call);
 void hw_forwarder_schedule (HwForwarder *self,
                             HwLeader *leader,
                             const HwCaller *caller,
                             HwBatch *batch);
 void hw_forwarder_abandon (HwForwarder *self, const char *connection);
 void hw_forwarder_review_callers (HwForwarder *self);
+
+/* Returns: (transfer full) (nullable): the query that tells which jobs are older than the calls. */
+HwQuery *hw_forwarder_ask_mark (HwForwarder *self, HwLeader *leader);
+void hw_forwarder_take_mark (HwForwarder *self, HwLeader *leader, const PGresult *result);
 
 void hw_forwarder_receive (HwForwarder *self, const HwMail *mail);
 /* Sends the calls whose bus has a leader by now. @claimed: (nullable): has just asked for one. */
@@ -52,7 +59,7 @@ void hw_forwarder_review (HwForwarder *self, const GError *trouble);
 static inline gboolean
 hw_forwarder_is_idle (const HwForwarder *self)
 {
-  return self->unsent.length + g_hash_table_size (self->sent) == 0;
+  return self->unsent.length + self->unmarked.length + g_hash_table_size (self->sent) == 0;
 }
 
 G_END_DECLS

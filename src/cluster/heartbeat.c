@@ -24,7 +24,7 @@ hw_heartbeat_ask (HwHeartbeat *self)
   g_autofree char *former = NULL;
   HwQuery *query;
 
-  if (self->machine->is_outdated)
+  if (self->machine->is_outdated || self->machine->members.length == 0)
     return NULL;
   if (self->machine->session != NULL)
     return hw_link_is_connected (self->link) ? NULL : ask_beat (self);
@@ -56,6 +56,20 @@ take_inbox_counts (HwEngine *engine, const PGresult *result)
     }
 }
 
+static void
+note_twin (HwMachine *machine, gboolean has_twin)
+{
+  if (has_twin && !machine->has_twin)
+    g_warning (
+      "another machine of the cluster is named \"%s\" too, so the two share principals and "
+      "idempotency keys; give each its own name in the setting cluster-node",
+      machine->engine->limits.node);
+  machine->has_twin = has_twin;
+  for (GList *at = machine->members.head; at != NULL; at = at->next)
+    if (hw_log_is_in_cluster (((HwMember *) at->data)->log))
+      ((HwMember *) at->data)->log->conflict = has_twin ? "cluster-node" : NULL;
+}
+
 void
 hw_heartbeat_take_answer (HwHeartbeat *self, HwQueryKind kind, const PGresult *result)
 {
@@ -64,7 +78,10 @@ hw_heartbeat_take_answer (HwHeartbeat *self, HwQueryKind kind, const PGresult *r
   if (kind == HW_QUERY_BEGIN_SESSION)
     self->machine->session = g_strdup (self->asked);
   else if (hw_answer_has (result, "alive"))
-    take_inbox_counts (self->machine->engine, result);
+    {
+      take_inbox_counts (self->machine->engine, result);
+      note_twin (self->machine, hw_answer_has (result, "twin"));
+    }
   else
     self->has_expired = self->machine->session != NULL;
 }

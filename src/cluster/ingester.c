@@ -5,15 +5,30 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "cluster/leader.h"
+#include "engine/timed/timed.h"
 
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
+
+/* Future rows are in no hurry, because the inbox publishes them too when they are due. */
+#define FUTURE_US (2 * G_USEC_PER_SEC)
+
+/* A topic that has found no room is skipped for this long. */
+#define SKIP_US     (200 * G_TIME_SPAN_MILLISECOND)
+#define SKIPPED_MAX 1024
+
+#define PUBLISHED_MAX 8192
 
 /* The rows of one principal from one answer. No further ones are taken until all have ended. */
 typedef struct
 {
   const char *name; /* borrowed: its key in `lanes` */
+  HwRowKind kind;
   guint n_rows;
+  guint64 oldest; /* of these, as is the next */
+  guint64 newest;
   guint blocked_from; /* later rows would overtake one that has to wait */
+  gboolean lacks_room;
   gboolean is_filling;
   gboolean has_progress;
 } Lane;
@@ -24,30 +39,134 @@ typedef struct
   Lane *lane;       /* borrowed */
   guint n_terms;
   guint place; /* in the answer */
+  guint64 number;
 } Row;
 
 void
-hw_ingester_wake (HwLeader *leader)
+hw_ingester_init (HwIngester *self)
 {
-  leader->ingester.is_wanted = TRUE;
+  *self = (HwIngester){
+    .lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
+    .skipped = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL),
+    .published = g_array_new (FALSE, FALSE, sizeof (HwInboxEvent)),
+  };
+}
+
+void
+hw_ingester_clear (HwIngester *self)
+{
+  for (guint i = 0; i < HW_N_ROW_KINDS; i++)
+    g_free (self->scans[i].next);
+  g_hash_table_unref (self->lanes);
+  g_hash_table_unref (self->skipped);
+  g_array_unref (self->published);
+}
+
+/* --- Passes ---------------------------------------------------------------------------------- */
+
+void
+hw_ingester_start (HwLeader *leader)
+{
+  leader->ingester.forgotten_id = leader->member->log->last_id;
+  for (guint i = 0; i < HW_N_ROW_KINDS; i++)
+    g_clear_pointer (&leader->ingester.scans[i].next, g_free);
+  hw_ingester_wake (leader, HW_ROWS_READY);
+}
+
+void
+hw_ingester_wake (HwLeader *leader, HwRowKind kind)
+{
+  leader->ingester.scans[kind].is_wanted = TRUE;
   if (leader->term != NULL)
     hw_member_wake (leader->member);
 }
 
+guint64
+hw_ingester_await_pass (HwLeader *leader, HwRowKind kind)
+{
+  HwInboxScan *scan = &leader->ingester.scans[kind];
+
+  hw_ingester_wake (leader, kind);
+  return scan->awaited = scan->current.number + 1;
+}
+
+void
+hw_ingester_tick (HwLeader *leader)
+{
+  if (leader->member->log->n_inbox == 0 ||
+      g_get_monotonic_time () < leader->ingester.next_future_us)
+    return;
+  leader->ingester.next_future_us = g_get_monotonic_time () + FUTURE_US;
+  hw_ingester_wake (leader, HW_ROWS_FUTURE);
+  if (leader->member->row.session == NULL)
+    hw_leader_claim (leader, HW_CLAIM_IF_NEEDED);
+}
+
+static void
+begin_pass (HwIngester *self, HwInboxPass *pass)
+{
+  *pass = (HwInboxPass){ pass->number + 1, 0, G_MAXUINT64, G_MAXUINT64 };
+  if (g_get_monotonic_time () >= self->skipped_until_us && self->asked == HW_ROWS_READY)
+    g_hash_table_remove_all (self->skipped);
+  if (g_hash_table_size (self->skipped) > 0 && self->asked == HW_ROWS_READY)
+    pass->newest = pass->oldest_blocked = self->oldest_skipped;
+}
+
+/* A row that the database has deleted is no event until its lane has ended. */
+static void
+end_pass (HwIngester *self, HwInboxScan *scan)
+{
+  GHashTableIter iter;
+  Lane *lane;
+
+  scan->last = scan->current;
+  g_hash_table_iter_init (&iter, self->lanes);
+  while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &lane))
+    if (lane->kind == self->asked)
+      {
+        scan->last.newest = MAX (scan->last.newest, lane->newest);
+        scan->last.oldest_moving = MIN (scan->last.oldest_moving, lane->oldest);
+      }
+}
+
+static void
+add_skipped (HwIngester *self, HwQuery *query)
+{
+  GString *json = g_string_new ("{");
+  GHashTableIter iter;
+  const char *key;
+
+  g_hash_table_iter_init (&iter, self->skipped);
+  while (g_hash_table_iter_next (&iter, (gpointer *) &key, NULL))
+    {
+      hw_json_append_string (g_string_append (json, json->len > 1 ? "," : ""), key, strlen (key));
+      g_string_append (json, ":0");
+    }
+  hw_query_add_string (query, g_string_append_c (json, '}'), FALSE);
+}
+
+/* A row that the schedule has must not be fetched again, because it may be due by then. */
 HwQuery *
 hw_ingester_ask (HwLeader *leader)
 {
   HwIngester *self = &leader->ingester;
   HwLog *log = leader->member->log;
+  HwRowKind kind = self->scans[!self->asked].is_wanted ? !self->asked : self->asked;
+  HwInboxScan *scan = &self->scans[kind];
   HwQuery *query;
 
-  if (!self->is_wanted || leader->step != HW_LEADER_LEADING ||
+  if (!scan->is_wanted || self->n_handing > 0 || leader->step != HW_LEADER_LEADING ||
       leader->member->step != HW_MEMBER_FOLLOWING || log->bus->is_closing)
     return NULL;
-  self->is_wanted = FALSE;
+  scan->is_wanted = FALSE;
+  self->asked = kind;
+  if (scan->next == NULL)
+    begin_pass (self, &scan->current);
   query = hw_query_new (HW_QUERY_FETCH_INBOX, log);
-  hw_query_add (query, self->next != NULL ? self->next : "");
+  hw_query_add (query, scan->next != NULL ? scan->next : "");
   hw_query_add_number (query, leader->member->machine->engine->limits.event_max_bytes);
+  hw_query_add_number (query, kind == HW_ROWS_READY);
+  add_skipped (self, query);
   return query;
 }
 
@@ -60,7 +179,7 @@ review_lane (HwLeader *leader, Lane *lane)
   if (lane->n_rows > 0 || lane->is_filling)
     return;
   if (lane->has_progress)
-    hw_ingester_wake (leader);
+    hw_ingester_wake (leader, lane->kind);
   g_hash_table_remove (leader->ingester.lanes, lane->name);
 }
 
@@ -71,6 +190,7 @@ end_row (const GError *error, gpointer user_data)
   g_autofree Row *self = user_data;
 
   self->lane->n_rows--;
+  self->leader->ingester.n_handing -= self->lane->kind == HW_ROWS_FUTURE ? 1 : 0;
   if (error != NULL)
     self->lane->blocked_from = MIN (self->lane->blocked_from, self->place);
   self->lane->has_progress |= self->place < self->lane->blocked_from;
@@ -78,10 +198,18 @@ end_row (const GError *error, gpointer user_data)
   hw_leader_unref (self->leader);
 }
 
+/* Returns: (transfer full): see jobs_of() in leaders.sql. */
+static char *
+name_record (guint64 number)
+{
+  return g_strdup_printf (" inbox %" G_GUINT64_FORMAT, number);
+}
+
 static void
-set_aside (Row *self, const char *name, const GError *error)
+set_aside (Row *self, const GError *error)
 {
   HwLeader *leader = self->leader;
+  g_autofree char *name = name_record (self->number);
   const char *word = hw_error_table[error->code].word;
 
   hw_leader_put_record (leader, name, g_strdup_printf ("%s: %s", word, error->message));
@@ -103,12 +231,37 @@ is_wanted (HwBatch *batch, HwLog *log)
 }
 
 static void
+remember (HwIngester *self, HwInboxEvent event)
+{
+  if (self->published->len >= PUBLISHED_MAX && self->n_readers == 0)
+    {
+      guint n = self->published->len - PUBLISHED_MAX / 2;
+
+      self->forgotten_id =
+        MAX (self->forgotten_id, g_array_index (self->published, HwInboxEvent, n - 1).id);
+      g_array_remove_range (self->published, 0, n);
+    }
+  g_array_append_val (self->published, event);
+}
+
+/* The limits of the schedule do not apply to the inbox. */
+static gboolean
+must_wait (const Row *self, const GError *error)
+{
+  return hw_error_is_temporary (error) ||
+         (self->lane->kind == HW_ROWS_FUTURE &&
+          (error->code == HW_ERROR_QUOTA_EXCEEDED || error->code == HW_ERROR_INVALID_OPTION));
+}
+
+static void
 on_published (HwBatch *batch, const GError *error, gpointer user_data)
 {
   Row *self = user_data;
 
-  if (error != NULL && !hw_error_is_temporary (error) && self->n_terms == self->leader->n_terms)
-    set_aside (self, batch->ends_record, error);
+  if (error == NULL && batch->first_id > 0 && self->lane->kind == HW_ROWS_READY)
+    remember (&self->leader->ingester, (HwInboxEvent){ batch->first_id, self->number });
+  if (error != NULL && !must_wait (self, error) && self->n_terms == self->leader->n_terms)
+    set_aside (self, error);
   else
     end_row (error, self);
 }
@@ -142,79 +295,188 @@ make_event (HwEngine *engine, const HwAnswer *answer, GError **error)
            : NULL;
 }
 
-/* The database has checked the permission, and each role has the rate limits of an account. */
+/* The database has checked the permission, and each role has the limits of an account. */
 static void
+import_role (HwCaller *caller, HwEngine *engine, const char *role, const HwEvent *event)
+{
+  g_autofree char *name = g_strconcat ("sql:", role, NULL);
+  g_autoptr (GVariant) value = g_variant_ref_sink (
+    g_variant_new (HW_CALLER_TYPE, hw_account_of_name (name), TRUE, event->principal->name, name,
+                   name, (guint64) 0, NULL));
+
+  hw_caller_import (caller, value, engine->principals);
+}
+
+/* Lets other topics pass that of @key, if a group gives each a share of the queue. */
+static gboolean
+skip_topic (HwLeader *leader, const Lane *lane, const char *key, guint64 number)
+{
+  HwIngester *self = &leader->ingester;
+  guint n, n_skipped = g_hash_table_size (self->skipped);
+  HwGroup *const *groups = hw_bus_get_groups (leader->member->log->bus, &n);
+
+  while (n > 0 && hw_group_get_options (groups[n - 1])->by != HW_BY_TOPIC)
+    n--;
+  if (n == 0 || n_skipped >= SKIPPED_MAX)
+    return FALSE;
+  self->oldest_skipped = n_skipped > 0 ? MIN (self->oldest_skipped, number) : number;
+  if (n_skipped == 0)
+    self->skipped_until_us = g_get_monotonic_time () + SKIP_US;
+  g_hash_table_add (self->skipped, g_strdup (lane->name));
+  g_hash_table_add (self->skipped, g_strdup (key));
+  self->scans[HW_ROWS_READY].is_wanted = TRUE;
+  return TRUE;
+}
+
+static HwBatch *
+start_row (HwLeader *leader, Lane *lane, const HwAnswer *answer, HwBatch *batch)
+{
+  const Row row = { g_rc_box_acquire (leader), lane, leader->n_terms, (guint) answer->next,
+                    answer->id };
+
+  lane->n_rows++;
+  lane->oldest = MIN (lane->oldest, answer->id);
+  lane->newest = MAX (lane->newest, answer->id);
+  leader->ingester.n_handing += lane->kind == HW_ROWS_FUTURE ? 1 : 0;
+  batch->user_data = g_memdup2 (&row, sizeof row);
+  return batch;
+}
+
+/* The commit that gives the schedule its record also deletes the row. Returns: as publish(). */
+static gboolean
+hand_over (HwLeader *leader, Lane *lane, guint64 number, const HwCaller *caller, HwBatch *batch)
+{
+  g_autofree char *name = name_record (number);
+  guint n_waiting = hw_timed_count_waiting (leader->member->log->bus);
+
+  hw_engine_publish (leader->member->machine->engine, caller, leader->member->log->bus, batch,
+                     hw_clock_now ());
+  if (hw_timed_count_waiting (leader->member->log->bus) > n_waiting)
+    hw_leader_put_record (leader, name, NULL);
+  lane->lacks_room = lane->blocked_from < G_MAXUINT;
+  return !lane->lacks_room;
+}
+
+/* Returns: FALSE if the row waits for room. */
+static gboolean
 publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
 {
   HwEngine *engine = leader->member->machine->engine;
   HwBus *bus = leader->member->log->bus;
-  g_autofree char *account = g_strconcat ("sql:", answer->facts, NULL);
+  g_autofree char *key =
+    g_strconcat (lane->name, strchr (strchr (answer->text, ' ') + 1, ' ') + 1, NULL);
+  g_autoptr (HwBatch) batch = hw_batch_new (1, on_published, NULL);
   g_autoptr (GError) error = NULL;
-  HwEvent *event = make_event (engine, answer, &error);
-  HwCaller caller = { hw_account_of_name (account), event != NULL ? event->principal : NULL, NULL,
-                      TRUE };
-  Row *row = g_new (Row, 1);
-  HwBatch *batch = hw_batch_new (1, on_published, row);
+  const char *role = answer->facts;
+  gboolean is_moving = TRUE;
+  HwCaller caller = { 0 };
+  HwEvent *event;
   gint64 wait_us;
 
-  *row = (Row){ g_rc_box_acquire (leader), lane, leader->n_terms, (guint) answer->next };
-  lane->n_rows++;
-  batch->ends_record = g_strdup_printf (" inbox %" G_GUINT64_FORMAT, answer->id);
-  batch->is_wanted = is_wanted;
+  if (lane->kind == HW_ROWS_READY && g_hash_table_contains (leader->ingester.skipped, key))
+    return FALSE;
+  event = make_event (engine, answer, &error);
   if (event == NULL)
     {
-      hw_batch_finish (batch, error);
-      return;
+      hw_batch_finish (start_row (leader, lane, answer, g_steal_pointer (&batch)), error);
+      return TRUE;
     }
   hw_batch_add (batch, event);
-  wait_us = hw_engine_get_wait_us (engine, &caller, bus, batch, hw_clock_now ());
-  if (wait_us == 0 || wait_us == HW_RATE_NEVER)
+  if (lane->kind == HW_ROWS_FUTURE)
     {
-      hw_engine_publish (engine, &caller, bus, batch, hw_clock_now ());
-      return;
+      batch->at_ms = g_ascii_strtoll (role, NULL, 10);
+      role = strchr (role, ' ') + 1;
     }
-  lane->blocked_from = row->place;
-  hw_batch_finish (batch, NULL);
+  import_role (&caller, engine, role, event);
+  wait_us = hw_engine_get_wait_us (engine, &caller, bus, batch, hw_clock_now ());
+  if (wait_us != 0 && wait_us != HW_RATE_NEVER)
+    {
+      is_moving = lane->kind == HW_ROWS_FUTURE || !hw_bus_is_full (bus, batch, NULL);
+      if (is_moving || !skip_topic (leader, lane, key, answer->id))
+        lane->blocked_from = (guint) answer->next;
+      lane->lacks_room = !is_moving;
+    }
+  else if (lane->kind == HW_ROWS_FUTURE)
+    is_moving = hand_over (leader, lane, answer->id, &caller,
+                           start_row (leader, lane, answer, g_steal_pointer (&batch)));
+  else
+    {
+      batch->ends_record = name_record (answer->id);
+      batch->is_wanted = is_wanted;
+      hw_engine_publish (engine, &caller, bus,
+                         start_row (leader, lane, answer, g_steal_pointer (&batch)),
+                         hw_clock_now ());
+    }
+  hw_principal_unref (caller.principal);
+  hw_standing_unref (caller.standing);
+  return is_moving;
 }
 
 /* Returns: (nullable): NULL if rows of that principal are still in progress. */
 static Lane *
-open_lane (HwIngester *self, const char *name)
+open_lane (HwIngester *self, const char *prefix)
 {
+  /* No principal has this character. */
+  g_autofree char *name = g_strconcat (prefix, self->asked == HW_ROWS_FUTURE ? "+" : "", NULL);
   Lane *lane;
 
   if (g_hash_table_contains (self->lanes, name))
     return NULL;
   lane = g_new (Lane, 1);
-  *lane = (Lane){ g_strdup (name), 0, G_MAXUINT, TRUE };
+  *lane = (Lane){ g_steal_pointer (&name), self->asked, .oldest = G_MAXUINT64,
+                  .blocked_from = G_MAXUINT, .is_filling = TRUE };
   g_hash_table_insert (self->lanes, (char *) lane->name, lane);
   return lane;
+}
+
+/* Takes the rows of one principal. Returns: whether @at has a row of the next one. */
+static gboolean
+take_rows (HwLeader *leader, HwInboxPass *pass, HwAnswer *at)
+{
+  g_autofree char *prefix = g_strndup (at->text, strcspn (at->text, " ") + 1);
+  Lane *lane = open_lane (&leader->ingester, prefix);
+  gboolean has_row = TRUE;
+
+  for (; has_row && g_str_has_prefix (at->text, prefix); has_row = hw_answer_next (at))
+    {
+      gboolean is_moving =
+        lane == NULL ||
+        (lane->blocked_from == G_MAXUINT ? publish (leader, lane, at) : !lane->lacks_room);
+      guint64 *oldest = is_moving ? &pass->oldest_moving : &pass->oldest_blocked;
+
+      *oldest = MIN (*oldest, at->id);
+      pass->newest = MAX (pass->newest, at->id);
+    }
+  if (lane == NULL)
+    return has_row;
+  lane->is_filling = FALSE;
+  review_lane (leader, lane);
+  return has_row;
 }
 
 void
 hw_ingester_take_answer (HwLeader *leader, const PGresult *result)
 {
   HwIngester *self = &leader->ingester;
-  HwAnswer more = { result, "more" }, at = { result, "row" };
-  gboolean has_row = hw_answer_next (&at);
+  HwInboxScan *scan = &self->scans[self->asked];
+  HwAnswer more = { result, "more" }, newest = { result, "newest" }, at = { result, "row" };
+  guint n_skipped = g_hash_table_size (self->skipped);
 
   if (leader->step != HW_LEADER_LEADING || leader->member->step != HW_MEMBER_FOLLOWING)
     return;
   hw_answer_next (&more);
-  self->is_wanted |= self->next != NULL && !has_row && more.text == NULL;
-  g_free (self->next);
-  self->next = g_strdup (more.text);
-  while (has_row)
-    {
-      g_autofree char *prefix = g_strndup (at.text, strcspn (at.text, " ") + 1);
-      Lane *lane = open_lane (self, prefix);
-
-      for (; has_row && g_str_has_prefix (at.text, prefix); has_row = hw_answer_next (&at))
-        if (lane != NULL && lane->blocked_from == G_MAXUINT)
-          publish (leader, lane, &at);
-      if (lane == NULL)
-        continue;
-      lane->is_filling = FALSE;
-      review_lane (leader, lane);
-    }
+  hw_answer_next (&newest);
+  /* The principals before `next` may have got rows meanwhile. */
+  scan->is_wanted |= scan->next != NULL && more.text == NULL && self->asked == HW_ROWS_READY;
+  g_free (scan->next);
+  scan->next = g_strdup (more.text);
+  scan->current.newest = MAX (scan->current.newest, newest.id);
+  for (gboolean has_row = hw_answer_next (&at); has_row;)
+    has_row = take_rows (leader, &scan->current, &at);
+  /* Rows that can pass the skipped ones may be further back. */
+  if (g_hash_table_size (self->skipped) > n_skipped)
+    scan->current.oldest_moving = MIN (scan->current.oldest_moving, self->oldest_skipped);
+  if (scan->next == NULL)
+    end_pass (self, scan);
+  scan->is_wanted |= scan->awaited > scan->last.number;
 }

@@ -1,14 +1,72 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A leader publishes the rows of the table headway.inbox. Each goes the normal way, in an append
- * that deletes it (decision 214). */
+/* Empties the inbox of a bus: publishes the rows that are ready, and hands the others to the
+ * schedule. */
 #pragma once
 
-#include "cluster/leader.h"
+#include "cluster/member.h"
 
 G_BEGIN_DECLS
 
-/* The inbox may have rows that are due. */
-void hw_ingester_wake (HwLeader *leader);
+typedef enum
+{
+  HW_ROWS_READY,
+  HW_ROWS_FUTURE,
+  HW_N_ROW_KINDS
+} HwRowKind;
+
+/* What a pass over all principals has found. The last three are numbers of rows. */
+typedef struct
+{
+  guint64 number;         /* of the pass */
+  guint64 newest;         /* 0: it has found none */
+  guint64 oldest_moving;  /* on its way out of the inbox; G_MAXUINT64: none, as for the next */
+  guint64 oldest_blocked; /* waits for room */
+} HwInboxPass;
+
+typedef struct
+{
+  gboolean is_wanted;
+  char *next;      /* owned, nullable: the principal with which `current` goes on */
+  guint64 awaited; /* the passes up to this one follow each other without a pause */
+  HwInboxPass current;
+  HwInboxPass last;
+} HwInboxScan;
+
+typedef struct
+{
+  guint64 id;
+  guint64 row;
+} HwInboxEvent;
+
+/* A leader embeds it. */
+typedef struct
+{
+  HwInboxScan scans[HW_N_ROW_KINDS];
+  HwRowKind asked;
+  GHashTable *lanes;   /* owned: name of a principal → the struct in ingester.c (owned) */
+  GHashTable *skipped; /* owned: the keys for fetch_inbox() in inbox.sql */
+  guint64 oldest_skipped;
+  gint64 skipped_until_us;
+  guint n_handing;   /* rows that the schedule has, and the next commit deletes */
+  GArray *published; /* owned: HwInboxEvent, for all such events after `forgotten_id` */
+  guint64 forgotten_id;
+  guint n_readers; /* of `published`, which only grows meanwhile */
+  gint64 next_future_us;
+  gint64 next_log_us;
+} HwIngester;
+
+void hw_ingester_init (HwIngester *self);
+void hw_ingester_clear (HwIngester *self);
+/* The leader has loaded its records. */
+void hw_ingester_start (HwLeader *leader);
+
+/* The inbox may have rows of @kind. */
+void hw_ingester_wake (HwLeader *leader, HwRowKind kind);
+/* Returns: the number of a pass that begins after this call. */
+guint64 hw_ingester_await_pass (HwLeader *leader, HwRowKind kind);
+/* Call this several times a second. */
+void hw_ingester_tick (HwLeader *leader);
+
 /* Returns: (transfer full) (nullable). */
 HwQuery *hw_ingester_ask (HwLeader *leader);
 void hw_ingester_take_answer (HwLeader *leader, const PGresult *result);

@@ -34,6 +34,7 @@ typedef struct
     TARGET_FULL,
     TARGET_MISSING
   } state;
+  gboolean is_cycle;
   gint64 until_us;
   GString *reports; /* owned, nullable: JSON for the next commit, each with a comma in front */
 } Target;
@@ -87,8 +88,9 @@ hw_leader_new (HwMember *member, HwMailbox *mailbox)
     .released = g_string_new (NULL),
     .targets = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, target_free),
     .waiters = g_array_new (FALSE, FALSE, sizeof (Waiter)),
-    .ingester.lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
   };
+  hw_ingester_init (&self->ingester);
+  hw_bundler_init (&self->bundler);
   hw_log_cache_init (&self->cache, member->log, on_event_read, self);
   self->cache.reader.reads_held = TRUE;
   return member->leader = self;
@@ -106,8 +108,8 @@ leader_clear (gpointer data)
   g_string_free (self->released, TRUE);
   g_hash_table_unref (self->targets);
   g_array_unref (self->waiters);
-  g_hash_table_unref (self->ingester.lanes);
-  g_free (self->ingester.next);
+  hw_ingester_clear (&self->ingester);
+  hw_bundler_clear (&self->bundler);
   g_free (self->claimed_term);
   g_free (self->loaded);
   g_free (self->backlogs);
@@ -176,6 +178,7 @@ hw_leader_step_down (HwLeader *self)
   g_tree_remove_all (self->changes);
   g_string_truncate (self->released, 0);
   g_hash_table_remove_all (self->targets);
+  hw_bundler_reset (&self->bundler);
   hw_leader_fail_commits (self);
   /* A bus that closes frees its groups by itself. */
   if (get_bus (self) != NULL && !get_bus (self)->is_closed)
@@ -278,13 +281,16 @@ take_records (HwLeader *self, const PGresult *result)
 
   self->member->machine->engine->tasks.now = hw_clock_now ();
   while (hw_answer_next (&at))
-    hw_bus_load_record (get_bus (self), at.text, at.data);
+    {
+      hw_bundler_load (&self->bundler, at.text);
+      hw_bus_load_record (get_bus (self), at.text, at.data);
+    }
   g_free (self->loaded);
   self->loaded = g_strdup (at.text);
   if (at.text != NULL)
     return;
   self->step = HW_LEADER_LEADING;
-  self->ingester.is_wanted = TRUE;
+  hw_ingester_start (self);
   hw_bus_resume (get_bus (self), hw_clock_now ());
   hw_member_wake (self->member);
 }
@@ -364,26 +370,56 @@ on_probed (const GError *error, gpointer user_data)
   g_free (probe->target);
 }
 
-/* The group deletes the records of the reports at once, so the next commit has both changes. */
-void
-hw_leader_report (HwLeader *self, const char *name, HwBatch *batch)
+/* Returns: (transfer none): it is part of the next commit. */
+static Target *
+touch_target (HwLeader *self, const char *name)
 {
   Target *target = g_hash_table_lookup (self->targets, name);
-  g_autoptr (GError) error = NULL;
-  gboolean is_known = target != NULL && g_get_monotonic_time () < target->until_us;
 
   if (target == NULL)
     g_hash_table_insert (self->targets, g_strdup (name), target = g_new0 (Target, 1));
   if (target->reports == NULL)
     target->reports = g_string_new (NULL);
-  if (!is_known)
+  return target;
+}
+
+void
+hw_leader_probe (HwLeader *self, const char *name, HwStoreDone done, gpointer user_data)
+{
+  touch_target (self, name);
+  hw_leader_commit (self, done, user_data);
+}
+
+GError *
+hw_leader_check_cycle (const HwLeader *self, const char *name)
+{
+  const Target *target = g_hash_table_lookup (self->targets, name);
+
+  if (target == NULL || !target->is_cycle)
+    return NULL;
+  return g_error_new_literal (
+    HW_ERROR, HW_ERROR_INVALID_OPTION,
+    "the reports would form a cycle that leads back to this bus; report to another one");
+}
+
+/* The group deletes the records of the reports at once, so the next commit has both changes. */
+void
+hw_leader_report (HwLeader *self, const char *name, HwBatch *batch)
+{
+  Target *target = touch_target (self, name);
+  g_autoptr (GError) error = NULL;
+
+  if (g_get_monotonic_time () >= target->until_us)
     {
       hw_leader_commit (self, on_probed,
                         g_memdup2 (&(Probe){ self, g_strdup (name), batch }, sizeof (Probe)));
       return;
     }
   if (target->state == TARGET_MISSING)
-    error = g_error_new (HW_ERROR, HW_ERROR_NO_SUCH_BUS, "there is no cluster bus \"%s\"", name);
+    error = g_error_new (HW_ERROR, HW_ERROR_NO_SUCH_BUS,
+                         target->is_cycle ? "the reports of bus \"%s\" lead back here in a cycle"
+                                          : "there is no cluster bus \"%s\"",
+                         name);
   else if (target->state == TARGET_FULL)
     error = g_error_new (HW_ERROR, HW_ERROR_BUS_FULL, "the inbox of bus \"%s\" is full", name);
   else
@@ -455,9 +491,13 @@ build_commit (HwLeader *self, const char *term)
   g_autofree char *released =
     g_strdup_printf ("{%s}", self->released->str + MIN (self->released->len, 1));
   const guint64 ids[] = { self->term != NULL ? log->hold_id : 0, self->hold_id };
+  g_autoptr (HwRecords) records =
+               self->term != NULL && self->member->machine->revision == HW_SCHEMA_REVISION
+                 ? hw_bundler_pack (&self->bundler, self->changes)
+                 : g_tree_ref (self->changes);
 
   hw_query_add (query, term);
-  hw_query_add_records (query, self->changes);
+  hw_query_add_records (query, records);
   for (gsize i = 0; i < G_N_ELEMENTS (ids); i++)
     if (self->hold_id > 0)
       hw_query_add_number (query, MIN (ids[i], G_MAXINT64));
@@ -570,6 +610,7 @@ take_commit (HwLeader *self, const PGresult *result)
       Target *target = g_hash_table_lookup (self->targets, at.text);
 
       target->state = at.number;
+      target->is_cycle = at.id > 0;
       target->until_us = g_get_monotonic_time () + TARGET_US;
     }
   if (self->has_news)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "cluster/bundler.h"
+#include "cluster/ingester.h"
 #include "cluster/mailbox.h"
 #include "engine/log/cache.h"
 
@@ -20,15 +22,6 @@ typedef enum
   HW_CLAIM_IF_NEEDED, /* if the bus has jobs */
   HW_CLAIM_ALWAYS,
 } HwClaimKind;
-
-/* How far ingester.c has come in publishing the rows of the inbox. */
-typedef struct
-{
-  gboolean is_wanted;
-  char *next;        /* owned, nullable: the principal to go on with */
-  GHashTable *lanes; /* owned: name of a principal → the struct in ingester.c (owned) */
-  gint64 next_log_us;
-} HwIngester;
 
 /**
  * HwLeader:
@@ -63,6 +56,7 @@ struct _HwLeader
   guint n_committing;  /* the first of these wait for the commit that is in progress */
   guint64 hold_id;     /* the rows of the log in front of it may go; 0: all may */
   HwLogCache cache;
+  HwBundler bundler;
   char *backlogs; /* owned, nullable: as they were last shared */
   gint64 next_share_us;
   gboolean has_news;       /* for the other machines, after the commit */
@@ -71,7 +65,10 @@ struct _HwLeader
 
   HwIngester ingester;
   GQueue requests; /* for responder.c */
-  guint n_unsent;  /* for forwarder.c */
+  guint n_unsent;  /* for forwarder.c, as is the next */
+  gboolean wants_mark;
+  gint64 survey_us; /* for survey.c, as is the next */
+  gboolean is_surveyed;
 };
 
 HwLeader *hw_leader_new (HwMember *member, HwMailbox *mailbox);
@@ -94,6 +91,11 @@ void hw_leader_release (HwLeader *self, HwIdRange range);
 void hw_leader_commit (HwLeader *self, HwStoreDone done, gpointer user_data);
 /* Calls those `done` that no commit will answer. Call this from the main loop. */
 void hw_leader_fail_commits (HwLeader *self);
+/* Like hw_leader_commit(), and asks the database whether the bus @target takes reports. */
+void hw_leader_probe (HwLeader *self, const char *target, HwStoreDone done, gpointer user_data);
+/* Returns: (transfer full) (nullable): INVALID_OPTION if, as that has told, the reports of @target
+ * lead back to this bus. */
+GError *hw_leader_check_cycle (const HwLeader *self, const char *target);
 /* Serves HwRouter. */
 void hw_leader_report (HwLeader *self, const char *target, HwBatch *batch);
 

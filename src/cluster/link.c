@@ -24,7 +24,7 @@ struct _HwLink
   gpointer tag;
   int pid; /* of the server process */
   gboolean is_flushing;
-  gboolean is_outdated;                   /* the schema of the last connection */
+  guint revision;                         /* of the schema of the last connection */
   guint n_queries;                        /* without an answer */
   HwQueryKind kinds[HW_LINK_QUERIES_MAX]; /* of these queries */
   guint n_parts;                          /* of the first query, which have got their results */
@@ -73,10 +73,10 @@ hw_link_is_connected (const HwLink *self)
   return self->connection != NULL;
 }
 
-gboolean
-hw_link_is_outdated (const HwLink *self)
+guint
+hw_link_get_revision (const HwLink *self)
 {
-  return self->is_outdated;
+  return self->revision;
 }
 
 gint64
@@ -250,9 +250,9 @@ on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
       self->klass->lost (self->data, error);
       return;
     }
-  if (session->revision < HW_SCHEMA_REVISION && !self->is_outdated)
+  if (session->revision < HW_SCHEMA_REVISION && session->revision != self->revision)
     g_warning ("the schema headway is out of date; " HW_MIGRATION_ADVICE);
-  self->is_outdated = session->revision < HW_SCHEMA_REVISION;
+  self->revision = session->revision;
   self->connection = g_steal_pointer (&session->connection);
   self->pid = session->pid;
   PQsetNoticeReceiver (self->connection, on_warning, self);

@@ -36,8 +36,8 @@ void hw_link_open (HwLink *self, const HwClusterSettings *settings);
 void hw_link_close (HwLink *self);
 
 gboolean hw_link_is_connected (const HwLink *self);
-/* Whether the schema lacks what jobs need. */
-gboolean hw_link_is_outdated (const HwLink *self);
+/* See HwSession. */
+guint hw_link_get_revision (const HwLink *self);
 /* Microseconds for which the next answer, or an attempt to connect, has been due. */
 gint64 hw_link_get_wait_us (const HwLink *self);
 

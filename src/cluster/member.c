@@ -3,6 +3,7 @@
 
 #include "cluster/member.h"
 
+#include "base/clock.h"
 #include "base/digits.h"
 #include "base/error.h"
 #include "cluster/migration.h"
@@ -21,6 +22,10 @@
 #define PAUSE_US (200 * 1000)
 
 #define FULL_RETRY_MS 500
+
+/* An append that has to wait for the leader is repeated at this interval, and for this long. */
+#define BEHIND_PAUSE_US (20 * 1000)
+#define BEHIND_US       (15 * G_USEC_PER_SEC)
 
 #define IS_MOVING "another machine is moving the bus"
 
@@ -312,6 +317,12 @@ find_refusal (HwMember *self, const PGresult *result, const HwBatch *batch)
       self->is_in_doubt = TRUE;
       return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
                                   "the leader of the bus has changed");
+    }
+  if (hw_answer_has (result, "behind"))
+    {
+      self->paused_until_us = g_get_monotonic_time () + BEHIND_PAUSE_US;
+      if (g_get_monotonic_time () - batch->queued_us >= BEHIND_US)
+        return hw_error_new_unstored (HW_STORE_AWAY, "the bus is waiting for its leader");
     }
   if (!hw_answer_has (result, "full"))
     return NULL;
@@ -658,6 +669,8 @@ choose_query (HwMember *self)
   switch (self->step)
     {
     case HW_MEMBER_CREATING:
+      if (!hw_log_is_in_cluster (self->log))
+        return hw_query_new (HW_QUERY_LOOK, NULL);
       return ask_enter (self, "create", &self->log->options, self->last_id);
     case HW_MEMBER_FOLLOWING:
     case HW_MEMBER_ANNOUNCING:
@@ -758,10 +771,15 @@ find_difference (const HwBusOptions *own, const HwBusOptions *shared, const HwBu
 static gboolean
 check_options (HwMember *self, const SharedBus *bus, GError **error)
 {
-  const HwField *spec =
-    find_difference (&self->log->options, &bus->options, &self->machine->engine->limits.bus);
+  HwBusOptions defaults = self->machine->engine->limits.bus;
+  const HwField *spec;
 
-  if (spec == NULL)
+  if (self->log->options.when_full == HW_WHEN_FULL_REFUSE &&
+      self->log->options.keep_bytes == HW_QUEUE_KEEP_BYTES)
+    defaults.keep_bytes = HW_QUEUE_KEEP_BYTES;
+  spec = find_difference (&self->log->options, &bus->options, &defaults);
+  self->log->has_other_options = spec != NULL;
+  if (spec == NULL || self->log->options.may_join)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_BUS_EXISTS,
                "bus \"%s\" already exists in the cluster with %s=%" G_GUINT64_FORMAT
@@ -977,6 +995,20 @@ take_extension (HwMember *self, const PGresult *result)
   publish_sent (self);
 }
 
+/* Joins the bus if the cluster has it, and otherwise leaves it to the local store. */
+static void
+take_bus_list (HwMember *self, const PGresult *result)
+{
+  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
+    if (g_str_equal (at.text, self->log->name))
+      self->log->options.storage = HW_STORAGE_CLUSTER;
+  if (hw_log_is_in_cluster (self->log))
+    return;
+  self->step = HW_MEMBER_GONE;
+  self->log->is_reserving = self->log->options.may_join = FALSE;
+  hw_log_has_ids (self->log, 0, hw_clock_now ());
+}
+
 void
 hw_member_take_answer (HwMember *self, const PGresult *result, const GError *refusal)
 {
@@ -987,6 +1019,8 @@ hw_member_take_answer (HwMember *self, const PGresult *result, const GError *ref
     return;
   if (self->step == HW_MEMBER_DISCARDING)
     self->step = HW_MEMBER_GONE;
+  else if (self->asked == HW_QUERY_LOOK)
+    take_bus_list (self, result);
   else if (self->asked == HW_QUERY_EXTEND)
     take_extension (self, result);
   else if (refusal != NULL || !take_result (self, result, &error))

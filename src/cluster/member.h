@@ -18,9 +18,11 @@ typedef struct
   GError *trouble;      /* owned, nullable: why the database is away */
   HwTurns turns;        /* batches that are not sent yet */
   HwPolled work;        /* its turn asks the members for the next query */
+  guint revision;       /* of the schema */
   gboolean is_outdated; /* the schema lacks what jobs need */
   char *session;        /* owned, nullable: names the connection while the database knows it */
   HwContact contact;
+  gboolean has_twin; /* another machine has the same cluster-node */
 } HwMachine;
 
 typedef enum

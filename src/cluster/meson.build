@@ -10,6 +10,8 @@ endforeach
 configure_file(output: 'schema-text.h', configuration: {'SCHEMA_TEXT': '"' + schema_text + '"'})
 
 cluster_lib = static_library('headway-cluster', files(
+    'barrier.c',
+    'bundler.c',
     'compression.c',
     'connect.c',
     'coordinator.c',
@@ -26,6 +28,7 @@ cluster_lib = static_library('headway-cluster', files(
     'query.c',
     'responder.c',
     'session.c',
+    'survey.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

@@ -80,6 +80,8 @@ struct _HwCluster
   gint64 next_read_us;
   gint64 next_save_us;
   guint tick_id;
+  guint check_id;
+  gboolean must_check; /* whether a local bus has the name of a cluster bus */
 };
 
 static void store_iface_init (HwStoreInterface *iface);
@@ -103,10 +105,26 @@ wake_at (HwCluster *self, gint64 at_us)
     hw_polled_set_due (&self->machine.work, at_us);
 }
 
+/* Returns: (nullable): NULL if @log is not in the cluster. */
+static HwMember *
+find_member (HwCluster *self, const HwLog *log)
+{
+  HwMember *member = g_hash_table_lookup (self->machine.by_name, log->name);
+
+  return member != NULL && member->log == log && member->step < HW_MEMBER_DISCARDING ? member
+                                                                                     : NULL;
+}
+
 /* @cause: (nullable): NULL if the database is there. */
 static void
 set_trouble (HwCluster *self, const char *cause)
 {
+  /* The check of local buses is not worth a warning. */
+  if (cause != NULL && self->machine.members.length == 0)
+    {
+      self->must_check = FALSE;
+      return;
+    }
   if (cause != NULL && self->machine.trouble == NULL)
     {
       g_warning ("cluster buses cannot accept events: %s (cluster_away)", cause);
@@ -168,7 +186,7 @@ ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
       if (!asks_all && now_us >= member->active_until_us)
         continue;
       query = member == self->pending[0].member ? hw_member_ask_ahead (member)
-                                                : hw_coordinator_ask (member);
+                                                : hw_coordinator_ask (&self->coordinator, member);
       if (query == NULL)
         continue;
       hw_member_activate (member);
@@ -320,8 +338,36 @@ take_read (HwCluster *self, const PGresult *result)
 }
 
 static void
+check_local_buses (HwCluster *self, const PGresult *result)
+{
+  g_autoptr (GPtrArray) buses = hw_engine_list (self->machine.engine, NULL);
+  g_autoptr (GHashTable) shared = g_hash_table_new (g_str_hash, g_str_equal);
+
+  self->must_check = FALSE;
+  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
+    g_hash_table_add (shared, (gpointer) at.text);
+  for (guint i = 0; i < buses->len; i++)
+    {
+      HwLog *log = ((HwBus *) buses->pdata[i])->log;
+      gboolean is_split = g_hash_table_contains (shared, log->name);
+
+      if (find_member (self, log) != NULL)
+        continue;
+      if (is_split && log->conflict == NULL)
+        g_warning (
+          "bus \"%s\" is local to this machine, and shares nothing with the cluster bus of "
+          "that name; to join that, close it and create it with --storage=cluster",
+          log->name);
+      log->conflict = is_split ? "cluster-bus" : NULL;
+    }
+}
+
+static void
 take_look (HwCluster *self, const PGresult *result)
 {
+  HwAnswer schema = { result, "leads" };
+
+  check_local_buses (self, result);
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     {
       const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
@@ -331,7 +377,9 @@ take_look (HwCluster *self, const PGresult *result)
 
       hear (self, at.text, is_stale ? G_MAXUINT64 : at.id);
     }
-  self->has_new_schema = self->machine.is_outdated && hw_answer_has (result, "leads");
+  /* The schema of version 0.3 answers without a number. */
+  self->has_new_schema = self->machine.revision < HW_SCHEMA_REVISION && hw_answer_next (&schema) &&
+                         MAX (schema.id, HW_SCHEMA_REVISION_JOBS) > self->machine.revision;
   if (hw_answer_has (result, "more"))
     self->next_look_us = g_get_monotonic_time () + SWEEP_US;
 }
@@ -371,7 +419,8 @@ on_connected (gpointer data)
   HwCluster *self = data;
 
   self->must_ask_all = TRUE;
-  self->machine.is_outdated = hw_link_is_outdated (self->link);
+  self->machine.revision = hw_link_get_revision (self->link);
+  self->machine.is_outdated = self->machine.revision < HW_SCHEMA_REVISION_JOBS;
   wake (self);
 }
 
@@ -471,7 +520,7 @@ on_tick (gpointer user_data)
 
   remove_gone (self);
   if (self->machine.members.length == 0 && self->reads.current == NULL &&
-      self->reads.waiting.length == 0)
+      self->reads.waiting.length == 0 && !self->must_check)
     {
       disconnect (self);
       set_trouble (self, NULL);
@@ -503,7 +552,7 @@ on_tick (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* A machine without a bus of the cluster has neither a timer nor a connection. */
+/* A machine without a bus of the cluster connects only to check its local buses. */
 static void
 activate (HwCluster *self)
 {
@@ -515,6 +564,28 @@ activate (HwCluster *self)
   self->tick_id = g_timeout_add (TICK_MS, on_tick, self);
   if (*self->settings.address != '\0')
     ensure_link (self);
+}
+
+static gboolean
+on_check (gpointer user_data)
+{
+  HwCluster *self = user_data;
+
+  if (self->machine.engine != NULL && hw_engine_count_buses (self->machine.engine) > 0)
+    {
+      self->must_check = TRUE;
+      activate (self);
+    }
+  return G_SOURCE_CONTINUE;
+}
+
+static void
+on_bus_added (HwCluster *self, HwBus *bus)
+{
+  if (self->check_id == 0 || hw_log_is_in_cluster (bus->log))
+    return;
+  self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SWEEP_US);
+  on_check (self);
 }
 
 static HwMember *
@@ -537,16 +608,6 @@ get_local (HwStore *store)
   return HW_CLUSTER (store)->machine.local;
 }
 
-/* Returns: (nullable): NULL if @log is not in the cluster. */
-static HwMember *
-find_member (HwCluster *self, const HwLog *log)
-{
-  HwMember *member = g_hash_table_lookup (self->machine.by_name, log->name);
-
-  return member != NULL && member->log == log && member->step < HW_MEMBER_DISCARDING ? member
-                                                                                     : NULL;
-}
-
 static gboolean
 store_check (HwStore *store, const HwBusOptions *options, GError **error)
 {
@@ -566,7 +627,8 @@ store_get_mark (HwStore *store, const char *name)
 static void
 store_reserve (HwStore *store, HwLog *log, guint64 up_to)
 {
-  if (log->options.storage == HW_STORAGE_CLUSTER)
+  if (log->options.storage == HW_STORAGE_CLUSTER ||
+      (log->options.may_join && *HW_CLUSTER (store)->settings.address != '\0'))
     add_member (HW_CLUSTER (store), log, HW_MEMBER_CREATING);
   else
     hw_store_reserve (get_local (store), log, up_to);
@@ -747,6 +809,9 @@ hw_cluster_configure (HwCluster *self, const char *address, const char *password
   hw_cluster_settings_clear (&self->settings);
   self->settings = (HwClusterSettings){ g_strdup (address), g_strdup (password_file), copies };
   self->backoff_us = 0;
+  g_clear_handle_id (&self->check_id, g_source_remove);
+  if (*address != '\0')
+    self->check_id = g_timeout_add_seconds (LOOK_US / G_USEC_PER_SEC, on_check, self);
   disconnect (self);
   if (self->machine.members.length > 0)
     interrupt (self, "the setting cluster has changed");
@@ -761,6 +826,9 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
   self->machine.engine = engine;
   engine->router = &hw_coordinator_router;
   engine->router_data = &self->coordinator;
+  g_signal_connect_object (engine, "bus-added", G_CALLBACK (on_bus_added), self, G_CONNECT_SWAPPED);
+  if (self->check_id != 0)
+    on_check (self);
   for (guint i = 0; i < buses->len; i++)
     {
       HwLog *log = ((HwBus *) g_ptr_array_index (buses, i))->log;
@@ -803,6 +871,7 @@ hw_cluster_close (HwCluster *self)
   remove_gone (self);
   hw_forwarder_review (&self->coordinator.forwarder, error);
   g_clear_handle_id (&self->tick_id, g_source_remove);
+  g_clear_handle_id (&self->check_id, g_source_remove);
   if (self->machine.engine != NULL)
     self->machine.engine->router = NULL;
   self->machine.engine = NULL;

@@ -12,15 +12,19 @@
  * server sets up each operator and each column of an answer anew for each call, so there are few.
  * $1: bus, $2: sender, $3: sequence and $4: last id of its previous append,
  * $5 to $11: columns of the new row. */
-#define EXTEND(condition)                                                                          \
+#define EXTEND(set, condition)                                                                     \
   "WITH b AS (UPDATE headway.bus SET last = $5, total = total + $6, sender_after = last,"          \
-  "  sender_sequence = sender_sequence + 1::bigint"                                                \
+  "  sender_sequence = sender_sequence + 1::bigint" set                                            \
   "  WHERE name = $1 AND sender = $2 AND sender_sequence = $3 AND last = $4 AND state = 'open'"    \
   "  AND total + $6 <= extend_max" condition " RETURNING number, total)"                           \
   " INSERT INTO headway.commit (bus, total, last, bytes, count, time, checksum, envelopes, facts)" \
   " SELECT number, total, $5, $6, $7, $8, $9, $10, $11 FROM b"
 
 #define HAS_STANDBY_NAMES "current_setting ('synchronous_standby_names') <> ''"
+
+/* See step 8 in tables.sql. After a longer pause, a whole append finds the row. */
+#define NEW_ERA   ", era = headway.era ()"
+#define IS_RECENT " AND era >= headway.era () - 8"
 
 /* A statement of its own follows each write, and returns a row if the write counts as accepted.
  * PostgreSQL also ends the wait for a standby when synchronous_standby_names is cleared, or when a
@@ -49,6 +53,15 @@ static const char read_rows[] =
   "SELECT * FROM headway.read (headway.find ($1, $2), $3, $4, $5) UNION ALL"
   " SELECT a.* FROM headway.bus b, headway.describe (b) a WHERE b.number = headway.find ($1, $2)";
 
+/* The last id of a bus, and the number of the last row of any inbox, at the same moment. */
+static const char mark[] =
+  "SELECT a.* FROM headway.bus b, headway.say ('mark', b.last, (SELECT max (number) FROM"
+  " headway.inbox)) a WHERE b.number = headway.find ($1, $2)";
+
+/* Revision 7 skips no topics, and keeps the rows that are not due. */
+static const char fetch_ready_rows[] =
+  "SELECT * FROM headway.fetch_inbox ($1, $2, $3, $4) WHERE $5 AND $6::jsonb IS NOT NULL";
+
 #define CALL(function, arguments)                                                                  \
   {                                                                                                \
     function, "SELECT * FROM headway." function " (" arguments ")"                                 \
@@ -73,7 +86,8 @@ static const struct
   [HW_QUERY_CLAIM] = CALL ("claim", "$1, $2, $3, $4, $5"),
   [HW_QUERY_LOAD] = CALL ("load", "$1, $2, $3"),
   [HW_QUERY_COMMIT] = CALL ("commit_jobs", "$1, $2, $3, $4, $5, $6, $7, $8, $9"),
-  [HW_QUERY_FETCH_INBOX] = CALL ("fetch_inbox", "$1, $2, $3, $4"),
+  [HW_QUERY_FETCH_INBOX] = CALL ("fetch_inbox", "$1, $2, $3, $4, $5, $6"),
+  [HW_QUERY_MARK] = { "mark", mark },
 };
 
 enum
@@ -109,14 +123,22 @@ prepare (PGconn *connection, const char *name, const char *start, const char *en
 gboolean
 hw_query_prepare (const HwSession *session)
 {
-  const char *extend = session->copies == 1 ? EXTEND ("") : EXTEND (" AND " HAS_STANDBY_NAMES);
+  static const char *const extensions[][2] = {
+    { EXTEND ("", ""), EXTEND ("", " AND " HAS_STANDBY_NAMES) },
+    { EXTEND (NEW_ERA, IS_RECENT), EXTEND (NEW_ERA, IS_RECENT " AND " HAS_STANDBY_NAMES) },
+  };
+  gboolean is_current = session->revision == HW_SCHEMA_REVISION;
   const char *condition = session->copies == 1    ? "true"
                           : session->revision < 6 ? IS_REPLICATED
                                                   : IS_REPLICATED " OR headway.await_standby ()";
-  guint n_calls = session->revision < HW_SCHEMA_REVISION ? HW_QUERY_BEGIN_SESSION : HW_N_QUERIES;
+  guint n_calls =
+    session->revision < HW_SCHEMA_REVISION_JOBS ? HW_QUERY_BEGIN_SESSION : HW_N_QUERIES;
 
   for (guint i = 0; i < n_calls; i++)
-    if (!prepare (session->connection, calls[i].name, i == HW_QUERY_EXTEND ? extend : calls[i].sql,
+    if (!prepare (session->connection, calls[i].name,
+                  i == HW_QUERY_EXTEND ? extensions[is_current][session->copies > 1]
+                  : i == HW_QUERY_FETCH_INBOX && !is_current ? fetch_ready_rows
+                                                             : calls[i].sql,
                   ""))
       return FALSE;
   for (guint i = 0; i < G_N_ELEMENTS (statements); i++)

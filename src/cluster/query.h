@@ -27,6 +27,7 @@ typedef enum
   HW_QUERY_LOAD,
   HW_QUERY_COMMIT,
   HW_QUERY_FETCH_INBOX,
+  HW_QUERY_MARK,
   HW_N_QUERIES
 } HwQueryKind;
 

@@ -5,7 +5,9 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "engine/requests.h"
+#include "cluster/barrier.h"
+
+#include <stdio.h>
 
 /* Requests that one bus serves in a turn of the main loop. */
 #define TURN_REQUESTS 64
@@ -23,6 +25,8 @@ typedef struct
   GError *error;   /* owned, nullable: why the mail cannot be read */
   guint64 refresh; /* see hw_member_refresh(); 0: it need not wait for the log */
   HwReplyTo reply_to;
+  HwBarrier barrier;
+  GVariant *denial; /* owned, nullable: `reply` with jobs left, while that is being confirmed */
   HwMailKind reply_kind;
   GVariant *reply; /* owned, nullable */
   HwClaim claim;   /* of `reply` */
@@ -73,6 +77,7 @@ request_free (Request *self)
   g_clear_pointer (&self->caller.standing, hw_standing_unref);
   hw_request_clear (&self->request);
   g_clear_pointer (&self->reply, g_variant_unref);
+  g_clear_pointer (&self->denial, g_variant_unref);
   hw_claim_clear (&self->claim);
   g_clear_error (&self->error);
   hw_mail_free (self->mail);
@@ -126,6 +131,27 @@ reply (Request *self, HwMailKind kind, GVariant *body)
 }
 
 static void
+on_confirmed (gboolean is_empty, gpointer user_data)
+{
+  Request *self = user_data;
+  g_autoptr (GVariant) claim = g_steal_pointer (&self->reply);
+
+  reply (self, HW_MAIL_REPLY, is_empty ? claim : self->denial);
+}
+
+static void
+confirm (Request *self, HwReply result)
+{
+  self->reply = g_variant_ref_sink (hw_reply_serialize (&result, self->request.operation, NULL));
+  result.is_empty = result.is_finished = FALSE;
+  self->denial = g_variant_ref_sink (hw_reply_serialize (&result, self->request.operation, NULL));
+  charge (self, self->denial);
+  hw_claim_set (&self->claim, self->responder->replies, self->caller.uid,
+                g_variant_get_size (self->denial));
+  hw_barrier_confirm (&self->barrier, on_confirmed);
+}
+
+static void
 on_reply (const HwReply *result, const GError *error, gpointer user_data)
 {
   Request *self = user_data;
@@ -141,7 +167,10 @@ on_reply (const HwReply *result, const GError *error, gpointer user_data)
       result = NULL;
     }
   g_hash_table_remove (self->responder->long_polls, self);
-  reply (self, HW_MAIL_REPLY, hw_reply_serialize (result, self->request.operation, error));
+  if (hw_barrier_must_confirm (&self->barrier, result))
+    confirm (self, *result);
+  else
+    reply (self, HW_MAIL_REPLY, hw_reply_serialize (result, self->request.operation, error));
 }
 
 static void
@@ -160,7 +189,7 @@ cancel (Request *self)
   g_autoptr (GError) error =
                g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
 
-  if (hw_reply_to_cancel (&self->reply_to, hw_clock_now ()))
+  if (hw_barrier_cancel (&self->barrier))
     on_reply (NULL, error, self);
 }
 
@@ -251,8 +280,9 @@ serve (Request *self)
     {
       if ((hw_operations[self->request.operation].flags & HW_OPERATION_LONG_POLL) != 0)
         g_hash_table_add (self->responder->long_polls, self);
-      hw_engine_request (engine, &self->caller, bus, &self->request, hw_clock_now (),
-                         &self->reply_to);
+      self->barrier = (HwBarrier){ self->leader, &self->responder->barriers, &self->caller,
+                                   &self->request, &self->reply_to };
+      hw_barrier_serve (&self->barrier);
     }
 }
 
@@ -298,6 +328,9 @@ parse (Request *self)
   if (mail->kind == HW_MAIL_REQUEST)
     hw_request_deserialize (&self->request, request, &self->error);
   self->request.delivery = mail->number;
+  if (self->request.connection != NULL && hw_request_changes_selection (&self->request))
+    sscanf (g_steal_pointer (&self->request.connection), HW_MAIL_MARK_FORMAT, &self->request.end_id,
+            &self->request.last_row);
 }
 
 /* A leader that stops still takes back the jobs that it could not deliver. */
@@ -358,6 +391,7 @@ serve_next (HwResponder *self, HwLeader *leader)
 void
 hw_responder_run (HwResponder *self)
 {
+  hw_barriers_run (&self->barriers);
   for (guint n = self->busy.length; n > 0; n--)
     {
       HwLeader *leader = g_queue_pop_head (&self->busy);

@@ -17,6 +17,7 @@ typedef struct
   GHashTable *long_polls; /* owned: the set of the struct in responder.c (borrowed) */
   HwLedger *replies;      /* owned: bytes that have not left yet */
   GQueue busy;            /* HwLeader (owned): those with `requests` */
+  GQueue barriers;        /* HwBarrier (borrowed) */
 } HwResponder;
 
 void hw_responder_init (HwResponder *self, HwMailbox *mailbox);

@@ -192,7 +192,12 @@ end_without_jobs (Pending *self)
 static void
 on_peer_left (HwDBusCharge *charge)
 {
-  end_without_jobs (HW_DBUS_OWNER (charge, Pending, charge));
+  Pending *self = HW_DBUS_OWNER (charge, Pending, charge);
+
+  if ((hw_operations[self->operation].flags & HW_OPERATION_LONG_POLL) != 0)
+    end_without_jobs (self);
+  else
+    hw_reply_to_leave (&self->reply_to);
 }
 
 void
@@ -268,8 +273,8 @@ ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc fun
     .waiter = { .go = on_room, .expire = on_late },
   };
   if ((is_long_poll || (flags & HW_OPERATION_COMMITS) != 0) &&
-      !hw_dbus_charge_take (&self->charge, call->peer, HW_DBUS_CHARGE_CALL, 0,
-                            is_long_poll ? on_peer_left : NULL, &error))
+      !hw_dbus_charge_take (&self->charge, call->peer, HW_DBUS_CHARGE_CALL, 0, on_peer_left,
+                            &error))
     {
       hw_dbus_call_fail (pending_free (self), error);
       return;

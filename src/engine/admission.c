@@ -288,10 +288,21 @@ counts_for (const HwBusEntry *entry, guint32 creator)
 }
 
 HwBusOptions
-hw_admission_complete_options (const HwBusOptions *options)
+hw_admission_complete_options (HwEngine *self, const HwBus *bus, const HwBusOptions *options)
 {
   HwBusOptions complete = *options;
+  guint present = bus != NULL ? bus->log->options.storage : HW_STORAGE_MEMORY;
+  gboolean prefers_cluster = self->limits.bus.storage == HW_STORAGE_CLUSTER;
 
+  complete.may_join =
+    bus == NULL && prefers_cluster &&
+    (options->storage == HW_STORAGE_DURABLE || options->storage == HW_STORAGE_PERSISTENT);
+  if (options->storage == HW_STORAGE_PERSISTENT && present != HW_STORAGE_MEMORY)
+    complete.storage = present;
+  else if (options->storage == HW_STORAGE_PERSISTENT && prefers_cluster)
+    complete.storage = HW_STORAGE_CLUSTER;
+  else if (options->storage >= HW_STORAGE_PERSISTENT)
+    complete.storage = HW_STORAGE_DURABLE;
   if (complete.when_full == HW_WHEN_FULL_REFUSE)
     complete.is_unreserved = FALSE;
   return complete;

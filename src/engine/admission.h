@@ -109,8 +109,11 @@ gboolean hw_admission_may_create (HwEngine *self, const HwCaller *caller, const 
 gboolean hw_admission_check_change (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBusOptions *options, GError **error);
 
-/* Returns: @options as the bus gets them. A queue never loses a job, so its room is reserved. */
-HwBusOptions hw_admission_complete_options (const HwBusOptions *options);
+/* Returns: @options as the bus gets them. A queue never loses a job, so its room is reserved.
+ * @bus: (nullable): NULL for a new one. */
+HwBusOptions hw_admission_complete_options (HwEngine *self,
+                                            const HwBus *bus,
+                                            const HwBusOptions *options);
 
 /* Checks max-buses and the disk quota for one more bus of @creator. */
 gboolean hw_admission_check_new_bus (

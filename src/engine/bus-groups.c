@@ -46,6 +46,21 @@ hw_bus_get_groups (const HwBus *self, guint *n)
   return list != NULL ? (HwGroup *const *) list->pdata : NULL;
 }
 
+void
+hw_group_counts_add (HwGroupCounts *sums, HwGroupCounts counts)
+{
+  sums->waiting += counts.waiting;
+  sums->in_flight += counts.in_flight;
+  sums->retrying += counts.retrying;
+  sums->done += counts.done;
+  sums->failed += counts.failed;
+  sums->lost += counts.lost;
+  sums->cancelled += counts.cancelled;
+  sums->lost_unknown |= counts.lost_unknown;
+  sums->is_scanning |= counts.is_scanning;
+  sums->oldest_waiting_ms = MAX (sums->oldest_waiting_ms, counts.oldest_waiting_ms);
+}
+
 HwGroupCounts
 hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups)
 {
@@ -54,20 +69,7 @@ hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups)
   HwGroup *const *groups = hw_bus_get_groups (self, &n);
 
   for (guint i = 0; i < n; i++)
-    {
-      HwGroupCounts counts = hw_group_get_counts (groups[i], now);
-
-      sums.waiting += counts.waiting;
-      sums.in_flight += counts.in_flight;
-      sums.retrying += counts.retrying;
-      sums.done += counts.done;
-      sums.failed += counts.failed;
-      sums.lost += counts.lost;
-      sums.cancelled += counts.cancelled;
-      sums.lost_unknown |= counts.lost_unknown;
-      sums.is_scanning |= counts.is_scanning;
-      sums.oldest_waiting_ms = MAX (sums.oldest_waiting_ms, counts.oldest_waiting_ms);
-    }
+    hw_group_counts_add (&sums, hw_group_get_counts (groups[i], now));
   if (n_groups != NULL)
     *n_groups = n;
   return sums;

@@ -947,5 +947,6 @@ hw_bus_describe (const HwBus *self)
     .leader = log->leader != NULL ? log->leader : "",
     .n_inbox = log->n_inbox,
     .n_inbox_refused = log->n_inbox_refused,
+    .conflict = log->conflict != NULL ? log->conflict : "",
   };
 }

@@ -143,6 +143,7 @@ HwGroups *hw_bus_ensure_groups (HwBus *self);
 HwGroup *const *hw_bus_get_groups (const HwBus *self, guint *n);
 /* The sums over all groups, with the longest wait. @n_groups: (out) (optional). */
 HwGroupCounts hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups);
+void hw_group_counts_add (HwGroupCounts *sums, HwGroupCounts counts);
 /* Whether `when-full=refuse` would refuse @batch at present. TRUE with BUS_FULL. */
 gboolean hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error);
 /* Whether a group may need the event @id. */

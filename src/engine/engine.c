@@ -365,7 +365,7 @@ hw_engine_set_storage (HwEngine *self,
                        HwStoreDone done,
                        gpointer user_data)
 {
-  const HwBusOptions next = hw_admission_complete_options (options);
+  const HwBusOptions next = hw_admission_complete_options (self, bus, options);
   g_autoptr (GError) error = NULL;
 
   if (hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_CHANGE, now, &error) &&

@@ -350,7 +350,8 @@ on_bus_granted (HwBusEntry *entry)
   for (guint i = 0; i < waiters->len; i++)
     {
       Waiter *waiter = &g_array_index (waiters, Waiter, i);
-      answer (waiter, bus, i > 0 && waiter->must_be_new ? exists : NULL);
+      answer (waiter, bus,
+              (i > 0 || bus->log->has_other_options) && waiter->must_be_new ? exists : NULL);
     }
 }
 
@@ -447,18 +448,20 @@ hw_engine_create (HwEngine *self,
                   HwBusReady ready,
                   gpointer user_data)
 {
-  const Waiter waiter = { ready,
-                          user_data,
-                          hw_admission_choose_creator (self, caller, name),
-                          hw_admission_complete_options (options != NULL ? options
-                                                                         : &self->limits.bus),
-                          TRUE,
-                          TRUE,
-                          caller->may_all };
+  const Waiter waiter = {
+    ready,
+    user_data,
+    hw_admission_choose_creator (self, caller, name),
+    hw_admission_complete_options (self, NULL, options != NULL ? options : &self->limits.bus),
+    TRUE,
+    TRUE,
+    caller->may_all
+  };
   g_autoptr (GError) error = NULL;
 
   if (check_opener (self, caller, name, HW_RIGHT_CREATE, now, &error) &&
-      hw_admission_check_bus_options (self, caller, options, &error))
+      hw_admission_check_bus_options (self, caller, options != NULL ? &waiter.options : NULL,
+                                      &error))
     open_bus (self, name, now, &waiter);
   else
     answer (&waiter, NULL, error);

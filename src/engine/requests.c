@@ -395,6 +395,13 @@ hw_reply_to_cancel (HwReplyTo *self, HwInstant now)
   return TRUE;
 }
 
+void
+hw_reply_to_leave (HwReplyTo *self)
+{
+  if (self->routed != NULL)
+    self->engine->router->leave (self->routed);
+}
+
 static gboolean
 ack (Call *self, GError **error)
 {

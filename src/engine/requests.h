@@ -41,6 +41,10 @@ void hw_engine_request_close (HwEngine *self,
  * FALSE if none is waiting. */
 gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);
 
+/* The caller of any other request has left. The reply still comes, but a request that is waiting
+ * for the leader of a cluster bus is not served. */
+void hw_reply_to_leave (HwReplyTo *self);
+
 /* The worker that has named @connection in its requests has died. Cancel its takes first. */
 void hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now);
 

@@ -29,6 +29,8 @@ typedef struct
   void (*review) (gpointer data);
   /* Takes the reports of a group of @source, (transfer full), for the bus @target. */
   void (*report) (gpointer data, HwBus *source, const char *target, HwBatch *batch);
+  /* Like hw_reply_to_leave(). */
+  void (*leave) (gpointer call);
 } HwRouter;
 
 /* Whether the router has to serve @caller. */

@@ -568,46 +568,53 @@ hw_stats_begin_round (HwStats *self, HwInstant now)
   return TRUE;
 }
 
-/* The report has no names of groups, because not everybody who reads it may know them. */
-static void
-add_obstacles (const HwStats *self, GString *json, HwBus *bus, guint64 n_unclaimed)
+/* Returns: (transfer full) (nullable): HwGroupInfo; NULL while the leader has not told them. */
+static GArray *
+list_groups (const HwStats *self, HwBus *bus)
 {
+  const HwLog *log = bus->log;
+  GArray *list;
   guint n;
   HwGroup *const *groups = hw_bus_get_groups (bus, &n);
-  guint64 n_workers = 0, n_paused = 0, n_without_worker = n_unclaimed;
 
+  if (hw_log_is_in_cluster (log) && log->leader != NULL &&
+      (!hw_log_is_led_here (log) || hw_groups_is_paused (bus->groups)))
+    return log->led_groups != NULL ? g_array_ref (log->led_groups) : NULL;
+  list = g_array_new (FALSE, FALSE, sizeof (HwGroupInfo));
   for (guint i = 0; i < n; i++)
-    {
-      HwGroupInfo info = hw_group_describe (groups[i], self->now);
-
-      n_workers += info.n_workers;
-      n_paused += info.options.is_paused ? 1 : 0;
-      n_without_worker += g_str_equal (info.blocked, "no-worker") ? info.counts.waiting : 0;
-    }
-  add_number (json, "workers", n_workers);
-  add_number (json, "pausedGroups", n_paused);
-  add_number (json, "withoutWorker", n_without_worker);
+    g_array_append_vals (list, (HwGroupInfo[]){ hw_group_describe (groups[i], self->now) }, 1);
+  return list;
 }
 
+/* The report has no names of groups, because not everybody who reads it may know them. */
 static void
-add_jobs (const HwStats *self, GString *json, HwBus *bus)
+add_jobs (const HwStats *self, GString *json, HwBus *bus, const GArray *groups)
 {
-  guint n_groups;
-  HwGroupCounts counts = hw_bus_count_jobs (bus, self->now, &n_groups);
   gboolean is_queue = bus->log->options.when_full == HW_WHEN_FULL_REFUSE;
   guint64 first_id = hw_log_get_first_id (bus->log);
+  guint64 n_workers = 0, n_paused = 0, n_without_worker = 0;
+  HwGroupCounts counts = { 0 };
 
-  if (n_groups == 0 && (!is_queue || first_id == 0 || bus->groups == NULL))
+  if (groups->len == 0 && (!is_queue || first_id == 0))
     return;
   /* The events of a queue wait for its first worker, which creates the group. */
-  if (n_groups == 0)
+  if (groups->len == 0)
     {
-      counts.waiting = bus->log->last_id - first_id + 1;
+      n_without_worker = counts.waiting = bus->log->last_id - first_id + 1;
       counts.oldest_waiting_ms =
         (guint64) MAX (0, self->now.real_us - hw_log_get_first_time (bus->log)) / 1000;
     }
+  for (guint i = 0; i < groups->len; i++)
+    {
+      const HwGroupInfo *info = &g_array_index (groups, HwGroupInfo, i);
+
+      hw_group_counts_add (&counts, info->counts);
+      n_workers += info->n_workers;
+      n_paused += info->options.is_paused ? 1 : 0;
+      n_without_worker += g_str_equal (info->blocked, "no-worker") ? info->counts.waiting : 0;
+    }
   g_string_append (json, "\"jobs\":{");
-  add_number (json, "groups", n_groups);
+  add_number (json, "groups", groups->len);
   add_number (json, "waiting", counts.waiting);
   add_number (json, "inFlight", counts.in_flight);
   add_number (json, "retrying", counts.retrying);
@@ -617,7 +624,9 @@ add_jobs (const HwStats *self, GString *json, HwBus *bus)
   add_number (json, "oldestWaitingMs", counts.oldest_waiting_ms);
   add_number (json, "cancelled", counts.cancelled);
   add_boolean (json, "queue", is_queue);
-  add_obstacles (self, json, bus, n_groups == 0 ? counts.waiting : 0);
+  add_number (json, "workers", n_workers);
+  add_number (json, "pausedGroups", n_paused);
+  add_number (json, "withoutWorker", n_without_worker);
   close_with (json, "},");
 }
 
@@ -626,6 +635,7 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
 {
   g_autoptr (GString) json = g_string_new ("{");
   g_autofree char *topic = create_topic (bus->log->name);
+  g_autoptr (GArray) groups = list_groups (self, bus);
   Sums sums = { tally->events, tally->bytes, bus->n_subscribers, 0, tally->departed_lost };
 
   add_text (json, "bus", bus->log->name);
@@ -637,7 +647,12 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
   add_readers (self, json, bus, &sums);
   add_departed (json, tally);
   add_handlers (self, json, bus, &sums);
-  add_jobs (self, json, bus);
+  if (groups != NULL)
+    add_jobs (self, json, bus, groups);
+  if (bus->log->store_state != HW_STORE_OK)
+    add_text (json, "trouble", hw_store_state_names[bus->log->store_state]);
+  else if (groups == NULL)
+    add_text (json, "trouble", "jobs_unknown");
   add_sums (self, json, &sums);
   close_with (json, "}");
   publish (self, topic, json->str);

@@ -682,7 +682,8 @@ hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
 {
   struct pollfd watched = { .fd = self->fd };
 
-  if (self->request != NULL && (!self->request->is_body_complete || watches_hang_up (self)))
+  if (self->request != NULL && (!self->request->is_body_complete ||
+                                (watches_hang_up (self) && !self->request->klass->is_final)))
     hw_http_request_check_validity (self->request);
   self->is_late = self->deadline_us > 0 && now_us >= self->deadline_us;
   if (self->is_late && self->request != NULL && hw_http_request_is_open (self->request))

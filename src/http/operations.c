@@ -64,7 +64,11 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 static void
 on_hang_up (HwHttpRequest *request)
 {
-  if (hw_reply_to_cancel (&((Call *) request->data)->reply_to, hw_clock_now ()))
+  Call *call = request->data;
+
+  if (!is_long_poll (call))
+    hw_reply_to_leave (&call->reply_to);
+  else if (hw_reply_to_cancel (&call->reply_to, hw_clock_now ()))
     on_reply (&(HwReply){ 0 }, NULL, request);
 }
 
@@ -109,6 +113,9 @@ hw_http_operations_handle (HwHttpRequest *request)
 {
   static const HwHttpRequestClass plain = { .body = serve };
   static const HwHttpRequestClass long_poll = { .body = serve, .hang_up = on_hang_up };
+  static const HwHttpRequestClass change = { .body = serve,
+                                             .hang_up = on_hang_up,
+                                             .is_final = TRUE };
   HwHttpRoute routes[HW_N_PUBLIC_OPERATIONS + 1] = { 0 };
   const HwOperation *operation;
   const HwHttpRoute *route;
@@ -129,5 +136,8 @@ hw_http_operations_handle (HwHttpRequest *request)
                                      NULL))
     return;
   hw_http_request_set_data (request, g_memdup2 (&call, sizeof call), call_free);
-  hw_http_request_collect (request, BODY_BYTES_MAX, is_long_poll (&call) ? &long_poll : &plain);
+  hw_http_request_collect (request, BODY_BYTES_MAX,
+                           is_long_poll (&call)                             ? &long_poll
+                           : (operation->flags & HW_OPERATION_COMMITS) != 0 ? &change
+                                                                            : &plain);
 }

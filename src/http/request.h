@@ -25,6 +25,7 @@ typedef struct _HwHttpRequest HwHttpRequest;
  *   Also called with `body_error`, which by default is the answer
  * @hang_up: (nullable): the client has closed its side after the body, while the request waits; by
  *   default nobody notices
+ * @is_final: the request takes effect even if its token ends while it waits
  *
  * The functions with which a route reads a body. None is called once the request is answered or its
  * client gone.
@@ -36,6 +37,7 @@ typedef struct
   void (*stop) (HwHttpRequest *request);
   void (*cut) (HwHttpRequest *request);
   void (*hang_up) (HwHttpRequest *request);
+  gboolean is_final;
 } HwHttpRequestClass;
 
 /**

@@ -90,7 +90,11 @@ static void
 answer_existing (HwHttpRequest *request, HwBus *bus, const GError *exists)
 {
   Creation *creation = request->data;
+  HwEngine *engine = request->context->engine;
 
+  if (hw_admission_complete_options (engine, NULL, &creation->options).may_join)
+    creation->options.storage = HW_STORAGE_PERSISTENT;
+  creation->options = hw_admission_complete_options (engine, bus, &creation->options);
   for (const HwField *at = hw_bus_option_fields; at->key != NULL; at++)
     if ((creation->given & hw_field_get_bit (at, hw_bus_option_fields)) != 0 &&
         hw_bus_options_get (&bus->log->options, at) != hw_bus_options_get (&creation->options, at))

@@ -3,9 +3,9 @@
 # What takes minutes is left to the suite `long`.
 cluster_tests = {'cluster': [], 'cluster-jobs': [], 'cluster-suites': []}
 if get_option('b_sanitize') == 'none'
-  cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'InboxTest'], 'cluster-guarantees': [], 'cluster-docs': []}
+  cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'LateRequestTest'], 'cluster-guarantees': [], 'cluster-docs': []}
 endif
-foreach name, cases : cluster_tests + {'cluster-timed': [], 'cluster-upgrade': []}
+foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [], 'cluster-timed': [], 'cluster-upgrade': []}
   test(name, python,
     args: [files('test-' + name + '.py'), cases],
     env: test_env,
@@ -19,7 +19,7 @@ endforeach
 
 long_cluster_env = test_env
 long_cluster_env.set('HEADWAY_LONG', '1')
-foreach name : ['cluster-faults', 'cluster-guarantees', 'cluster-jobs', 'cluster-suites', 'cluster-setups', 'cluster-upgrade']
+foreach name : ['cluster-faults', 'cluster-guarantees', 'cluster-inbox', 'cluster-jobs', 'cluster-suites', 'cluster-setups', 'cluster-upgrade']
   test(name + '-long', python,
     args: files('test-' + name + '.py'),
     env: long_cluster_env,

@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What is special about jobs in a cluster: leaders, moves, the inbox, and the bounds of the database.
+"""What is special about jobs in a cluster: leaders, moves, and the bounds of the database.
 
 With HEADWAY_LONG in the environment, the tests have their full size.
 """
+import collections
 import contextlib
+import itertools
 import json
 import os
 import pathlib
-import random
 import re
 import signal
 import socket
@@ -20,58 +21,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, ClusterCase, Machine, diagnose, main, read_text, wait_until  # noqa: E402
+from jobs_case import DAY_MS, IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
 from program import Program  # noqa: E402
-from servers import PROGRAMS  # noqa: E402
-
-IS_LONG = "HEADWAY_LONG" in os.environ
-MIB = 2**20
-DAY_MS = 86_400_000
-COUNTERS = ("waiting", "inFlight", "retrying", "done", "failed", "lost", "cancelled", "lostUnknown")
-
-
-def take(machine, most=1, **members):
-    return machine.call("POST", "/groups/g/take", {"max": most, "waitMs": 0, **members})["jobs"]
-
-
-def settle(machine, action, jobs, **members):
-    machine.call("POST", f"/groups/g/{action}", {"receipts": [job["receipt"] for job in jobs], **members}, 204)
-
-
-def work_off(machine):
-    events = []
-    while jobs := take(machine, 1024):
-        settle(machine, "ack", jobs)
-        events += [job["event"] for job in jobs]
-    return events
-
-
-def count(machine):
-    return {name: value for name, value in machine.ask("GET", "/groups/g")[1].items() if value and name in COUNTERS}
-
-
-class JobsCase(ClusterCase):
-    def queue(self, **options):
-        """Returns the leader and another machine."""
-        a = self.machine("a").join(**{"whenFull": "refuse", **options})
-        a.call("PUT", "/groups/g", {"retryMs": 0}, 201)
-        return a, self.machine("b").join()
-
-    def assert_counts(self, machine, **expected):
-        with contextlib.suppress(AssertionError):
-            wait_until(lambda: count(machine) == expected, "the counters")
-        self.assertEqual(count(machine), expected)
-
-    def open_session(self, user="postgres"):
-        """Returns a function that runs a statement in it, and returns the output with any error."""
-        address = self.servers.address(user=user) + "?target_session_attrs=primary"
-        psql = self.enterContext(subprocess.Popen([f"{PROGRAMS}/psql", "-XAtq", address],
-                                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
-
-        def run(statement):
-            print(f"{statement};\n\\echo END", file=psql.stdin, flush=True)
-            return "".join(iter(psql.stdout.readline, "END\n")).strip()
-
-        return run
 
 
 class LeaderTest(JobsCase):
@@ -188,26 +139,121 @@ class LeaderTest(JobsCase):
         self.assertLessEqual(count(b)["waiting"], 7)
         b.post({"principal": "quiet"})
 
-    def fill_without_leader(self, when_full, count_max, bytes_max):
-        """Returns the machine that takes over, and the error codes of its publishes before."""
-        a, b = self.queue(keepBytes=MIB, whenFull=when_full)
+    def test_the_database_bounds_a_queue(self):
+        a, b = self.queue(keepBytes=MIB)
         a.daemon.kill(signal.SIGSTOP)
         self.addCleanup(a.daemon.close)
         self.sql("UPDATE headway.bus SET backlogs = NULL; NOTIFY headway, 'jobs'")
-        answers = [b.ask("POST", "/events", {"topic": "t", "data": "x" * 200_000})[1] for _ in range(count_max)]
-        self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), bytes_max)
+        codes = [b.ask("POST", "/events", {"topic": "t", "data": "x" * 200_000})[1].get("code") for _ in range(20)]
+        self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 2.3 * MIB)
         a.daemon.stop(signal.SIGKILL)
         wait_until(lambda: count(b), "the next leader")
-        return b, [answer.get("code") for answer in answers]
-
-    def test_the_database_bounds_a_queue(self):
-        b, codes = self.fill_without_leader("refuse", 20, 2.3 * MIB)
         self.assertEqual(set(codes), {None, "bus_full"})
         self.assertEqual(len(work_off(b)), codes.count(None))
 
-    def test_the_database_bounds_a_bus_that_drops(self):
-        b, codes = self.fill_without_leader("drop", 120, 17.3 * MIB)
-        self.assertEqual((set(codes), count(b).get("lostUnknown")), ({None}, True))
+    def test_a_flood_displaces_only_its_own_jobs_while_the_leader_is_frozen(self):
+        a, b = self.queue(keepBytes=MIB, whenFull="drop")
+        a.daemon.kill(signal.SIGSTOP)
+        self.addCleanup(a.daemon.close)
+        b.post(*[{"principal": "quiet"}] * 5)
+        with ThreadPoolExecutor() as pool:
+            flood = pool.submit(lambda: [b.post({"data": "x" * 200_000, "principal": "flood"}) for _ in range(150)])
+            wait_until(lambda: b.call("GET")["lastEventId"] > 90, "the flood")
+            time.sleep(0.5)
+            if b.call("GET")["leader"] == "a":
+                self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 17.3 * MIB)
+            a.daemon.stop(signal.SIGKILL)
+            flood.result()
+        self.assertNotIn("lostUnknown", count(b))
+        self.assertEqual([event["principal"] for event in work_off(b)].count("quiet"), 5)
+
+    def test_a_new_leader_gives_the_same_answers(self):
+        a, b = self.queue()
+        b.shell("headway create reports --storage=cluster")
+        b.call("PUT", "/groups/g", {"maxRunning": 2, "timeoutMs": DAY_MS, "reportTo": "reports"})
+        b.call("PUT", "/groups/slow", {"rate": "1/h"}, 201)
+        b.call("PUT", "/groups/paused", {"paused": True, "newestOnly": True}, 201)
+        b.post(*[{"topic": f"t{number}", "principal": "ab"[number % 2]} for number in range(8)])
+        for action, members in ("ack", {"result": [1]}), ("nack", {"retry": False, "reason": "bad"}), ("nack", {"delayMs": DAY_MS}):
+            settle(b, action, take(b, worker="w"), **members)
+        running = take(b, 2, worker="w", leaseMs=DAY_MS)
+        b.call("POST", "/jobs/cancel", {"ids": [running[1]["event"]["id"], 8], "group": "g"})
+        slow, starts = b.call("POST", "/groups/slow/take", {"leaseMs": DAY_MS, "worker": "w"})["jobs"], []
+        later = {"topic": "t", "data": 1, "principal": "p", "delayMs": DAY_MS, "key": "k"}
+        b.call("POST", "/events", later)
+        b.call("POST", "/events", {**later, "key": "daily", "everyMs": DAY_MS, "replace": True})
+        wait_until(lambda: b.call("GET", "/groups/g")["reportsWaiting"] == 0, "the reports")
+
+        def answers():
+            heartbeats = [b.call("POST", f"/groups/{group}/extend", {"receipts": [job["receipt"] for job in jobs], "worker": "w"})
+                          for group, jobs in (("g", running), ("slow", slow))]
+            groups = [{**each, "oldestWaitingMs": 0} for each in b.call("GET", "/groups")]
+            jobs = b.call("GET", "/jobs?state=waiting,running,retrying,done,failed,cancelled")["jobs"]
+            starts.append([job.pop("startedAt", 0) for job in jobs])
+            return (heartbeats, groups, jobs, b.call("GET", "/scheduled"), b.call("POST", "/events", later)["at"], take(b, worker="w"),
+                    b.call("POST", "/groups/slow/take", {"waitMs": 0, "worker": "w"})["jobs"])
+
+        self.maxDiff = None
+        before = answers()
+        a.daemon.stop(signal.SIGKILL)
+        wait_until(lambda: b.call("GET").get("leader") == "b" and count(b), "the next leader")
+        self.assertEqual(answers(), before)
+        self.assertLess(max(abs(old - new) for old, new in zip(*starts)), 1000)
+
+    def test_jobs_that_share_a_row_survive_their_leader(self):
+        machines = list(self.queue())
+        for pause in 0, *[10] * IS_LONG:
+            leader, other = machines
+            other.post(*[{}] * 100)
+            jobs = take(other, 100, leaseMs=DAY_MS)
+            settle(other, "ack", jobs[:40])
+            settle(other, "nack", jobs[40:50], retry=False)
+            settle(other, "nack", jobs[50:70], release=True)
+            jobs[50:70] = take(other, 100, leaseMs=DAY_MS)
+            self.assertNotEqual(self.sql("SELECT count(*) FROM headway.bundle"), "0")
+            time.sleep(pause)
+            settle(other, "ack", jobs[90:])
+            before = count(other)
+            self.assertEqual((before["inFlight"], self.sql("SELECT count(*) FROM headway.bundle") == "0"), (40, pause > 0))
+            leader.daemon.stop(signal.SIGKILL)
+            self.assert_counts(other, **before)
+            settle(other, "ack", jobs[50:90])
+            other.call("POST", "/groups/g/failed/discard", {"all": True})
+            self.assertEqual(self.sql("SELECT count(*) FROM headway.record WHERE name LIKE '% job %'"), "0")
+            leader.start()
+            machines.reverse()
+
+    def test_a_cycle_of_reports_is_found_across_leaders(self):
+        a, b = self.queue()
+        b.shell("headway create other --queue --storage=cluster; headway group create other g --report-to=jobs")
+        a.shell("headway create other --queue --storage=cluster")
+        self.assertIn("cycle", a.shell("headway group set jobs g --report-to=other", 1))
+        # As after two requests at the same moment.
+        a.shell("headway create third --storage=cluster; headway group set jobs g --report-to=third")
+        a.stop()
+        b.stop()
+        self.sql("UPDATE headway.record SET text = replace(text, '''third''', '''other''')")
+        b.start()
+        b.shell("headway pub jobs t 1; headway work jobs g --until-empty -- true")
+        wait_until(lambda: b.call("GET", "/groups/g")["reportsDropped"] > 0, "the end of the cycle")
+        self.assertEqual(b.request("GET", "/bus/other")[1]["lastEventId"], 0)
+
+    def test_every_machine_shows_the_jobs_or_that_it_cannot(self):
+        a, b = self.queue()
+        a.post({}, {})
+        settle(a, "nack", take(a), retry=False)
+
+        def await_report(machine, condition):
+            with contextlib.closing(self.stream(machine.daemon, "headway", root="bus", query="?topic=stats.jobs")) as stream:
+                return next(frame["data"] for frame in itertools.islice(stream.follow(), 30) if "id" in frame and condition(frame["data"]))
+
+        for machine in a, b:
+            report = await_report(machine, lambda data: "trouble" not in data)
+            self.assertEqual((report["jobs"]["waiting"], report["jobs"]["failed"]), (1, 1))
+        self.addCleanup(self.servers.first.signal_all, signal.SIGCONT)
+        self.servers.first.signal_all(signal.SIGSTOP)
+        self.assertNotIn("jobs", await_report(b, lambda data: data.get("trouble") == "cluster_away"))
+        self.assertIn("cannot store events: cluster_away", b.shell("headway top --once"))
 
     def test_a_clean_stop_strands_no_job(self):
         a, b = self.queue()
@@ -272,6 +318,39 @@ class LeaderTest(JobsCase):
         self.assertIn("--owner=token:web", a.shell("headway token revoke web 2>&1"))
         self.assert_counts(a, waiting=3)
         self.assertEqual(b.shell("headway scheduled jobs --cancel-all --owner=token:web"), "2\n")
+
+
+class LateRequestTest(JobsCase):
+    def test_a_cancellation_spares_the_jobs_that_come_while_the_leader_is_frozen(self):
+        a, b = self.queue()
+        b.post({})
+        a.daemon.kill(signal.SIGSTOP)
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(b.call, "POST", "/jobs/cancel", {"all": True})
+            wait_until(lambda: self.sql("SELECT 1 FROM headway.mail"), "the request")
+            b.post({}, {})
+            a.daemon.kill(signal.SIGCONT)
+            self.assertEqual(answer.result()["count"], 1)
+        self.assert_counts(b, cancelled=1, waiting=2)
+
+    def test_what_a_caller_has_given_up_is_not_sent_later(self):
+        a = self.machine("a").join(whenFull="refuse")
+        a.call("PUT", "/groups/g", {}, 201)
+        self.sql("CREATE USER cut SUPERUSER")
+        self.addCleanup(self.sql, "DROP USER cut")
+        b = self.machine("b", self.servers.address(user="cut")).join()
+        self.sql("ALTER USER cut NOLOGIN")
+        self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'cut'")
+        b.wait_for_state("cluster_away")
+        with contextlib.closing(b.daemon.http()) as connection:
+            connection.request("DELETE", "/bus/jobs/groups/g")
+        b.shell("gdbus call --session --timeout=1 -d org.headway.Headway1 -o /org/headway/Headway1/bus/jobs "
+                "-m org.headway.Headway1.Bus.CreateGroup g \"{'paused': <true>}\" 2>&1 | grep -i timeout")
+        self.assertIn("none was changed", b.shell("headway cancel jobs --all", 1))
+        a.post({})
+        self.sql("ALTER USER cut LOGIN")
+        wait_until(lambda: b.ask("GET", "/groups")[0] == 200, "the connection")
+        self.assertEqual(len(take(b)), 1)
 
 
 class MoveTest(JobsCase):
@@ -361,114 +440,6 @@ class MoveTest(JobsCase):
             wait_until(lambda: self.sql("SELECT count(*) FROM headway.bus WHERE state = 'open'") == "0", "the end of the bus")
 
 
-class InboxTest(JobsCase):
-    def data(self, machine, total):
-        wait_until(lambda: self.sql("SELECT count(*) - count(refused) FROM headway.inbox") == "0", "an empty inbox")
-        machine.wait_for(total)
-        return [event["data"] for event in map(json.loads, machine.shell("headway log jobs --json").splitlines())]
-
-    def test_only_what_commits_is_published_however_late(self):
-        a, b = self.pair()
-        slow = self.open_session()
-        slow("BEGIN; SELECT headway.publish('jobs', 't', '\"late\"')")
-        self.sql("BEGIN; SELECT headway.publish('jobs', 't', '\"never\"'); ROLLBACK")
-        self.sql("SELECT headway.publish('jobs', 't', '\"soon\"', at => now() + '1 s'), headway.publish('jobs', 't', NULL)")
-        self.assertEqual(self.data(b, 2), [None, "soon"])
-        time.sleep(60 if IS_LONG else 0)
-        a.post({})
-        slow("COMMIT")
-        self.assertEqual(self.data(b, 4), [None, "soon", 1, "late"])
-
-    def test_serializable_transactions_do_not_conflict_and_meet_the_limit(self):
-        self.machine("a").join(keepBytes=MIB)
-        sessions = [self.open_session(), self.open_session()]
-        publish = "SELECT headway.publish('jobs', 't', to_jsonb(repeat('x', 300000)), at => now() + '1 h')"
-        for statement in "BEGIN ISOLATION LEVEL SERIALIZABLE", publish, publish, "COMMIT":
-            self.assertEqual([session(statement) for session in sessions], ["", ""])
-        wait_until(lambda: "is full" in sessions[0](f"BEGIN ISOLATION LEVEL SERIALIZABLE; {publish}; ROLLBACK"), "the limit")
-        self.sql("UPDATE headway.inbox SET refused = now()")
-        wait_until(lambda: sessions[0](publish) == "", "room")
-        self.sql("UPDATE headway.inbox SET refused = now(); SELECT headway.sweep()")
-        self.assertEqual(self.sql("SELECT count(*) FROM headway.inbox"), "4")
-
-    def test_a_role_needs_only_its_permission(self):
-        a = self.machine("a").join()
-        self.sql("CREATE USER shop")
-        self.addCleanup(self.sql, "DROP OWNED BY shop; DROP USER shop")
-        shop = self.open_session("shop")
-        publish = "SELECT headway.publish('jobs', 't', '1', principal => {})".format
-        self.assertIn("permission denied", shop(publish("NULL")))
-        self.sql("SELECT headway.allow('shop', 'other')")
-        self.assertIn('may not publish to bus "jobs"', shop(publish("NULL")))
-        self.sql("SELECT headway.allow('shop', 'jobs')")
-        self.assertEqual(shop(publish("NULL")), "")
-        self.assertIn("may not publish as", shop(publish("'customer'")))
-        self.sql("SELECT headway.allow('shop', 'jobs', true)")
-        self.assertEqual(shop(publish("'customer'")), "")
-        for name in "sql:postgres", "token:web", "prog:x@a", "", "a b":
-            self.assertRegex(shop(publish(f"'{name}'")), "may not publish as|invalid principal")
-        for statement in ("SELECT * FROM headway.inbox", "SELECT headway.allow('shop', 'x')", "SELECT headway.end_sessions(NULL)",
-                          "SELECT headway.put_reports('x', '{\"jobs\": []}')"):
-            self.assertIn("permission denied", shop(statement))
-        self.sql("SELECT headway.disallow('shop', 'jobs')")
-        self.assertIn("may not publish to", shop(publish("NULL")))
-        self.data(a, 2)
-        self.assertEqual(sorted(event["principal"] for event in a.call("GET", "/log")["events"]), ["customer", "sql:shop"])
-
-    def test_sql_refuses_what_headwayd_refuses(self):
-        a = self.machine("a").join()
-        session = self.open_session()
-        source = read_text(HERE / "../../src/engine/event/topic.c")
-        types = re.findall(r'"(\w+)",', source.partition("reserved_types[]")[2].partition("}")[0])
-        topics = ["", "a.", ".a", "a..b", "a*", "headway.x", "headway", "ü x'\"\\", "a\tb", "a\x7f", "a\x85", "a\n", "é" * 128, "é" * 129,
-                  "a." * 19 + "a", "a." * 20 + "a"]
-        types += ["", "é", "headway.x", "a:b/c", "x" * 129]
-        for topic, kind in [*((topic, "x") for topic in topics), *(("t", kind) for kind in types)]:
-            output = session(f"SELECT headway.publish('jobs', $q${topic}$q$, '1', $q${kind}$q$)")
-            status = a.ask("POST", "/events", {"topic": topic, "type": kind, "data": 1})[0]
-            self.assertEqual(output == "", status == 200, (topic, kind, output))
-        self.assertIn("no cluster bus", session("SELECT headway.publish('other', 't', '1')"))
-        self.assertEqual((len(self.data(a, 10)), self.sql("SELECT count(*) FROM headway.inbox")), (10, "0"))
-
-    def test_a_row_that_cannot_be_published_is_set_aside(self):
-        a, b = self.pair()
-        self.sql("SELECT headway.publish('jobs', 't', d) FROM unnest(ARRAY[to_jsonb(repeat('é', 2000000)), "
-                 "(repeat('[', 200) || repeat(']', 200))::jsonb, '3']) d; SELECT headway.publish('jobs', 't', '4', at => now() + '1 h')")
-        wait_until(lambda: "\ninbox        1 waiting, 2 set aside\n" in b.shell("headway info jobs"), "the counts")
-        self.assertIn('headway_inbox_rows{state="refused"} 2', b.shell("headway metrics"))
-        self.assertEqual(self.sql("SELECT split_part(reason, ':', 1) FROM headway.inbox ORDER BY number"), "too_large\ninvalid_json")
-        self.assertEqual([event["data"] for event in a.call("GET", "/log")["events"]], [3])
-        self.sql("UPDATE headway.inbox SET refused = refused - interval '7 days'; SELECT headway.sweep()")
-        self.assertEqual(self.sql("SELECT data FROM headway.inbox"), "4")
-
-    def test_on_a_full_queue_rows_wait_in_order_and_others_go_on(self):
-        _, b = self.queue(keepBytes=MIB)
-        flood = ("SELECT headway.publish('jobs', 't', jsonb_build_array(n, repeat('x', n * 7919 % 3000)), principal => 'flood') "
-                 "FROM generate_series({}, {}) n").format
-        self.sql(flood(1, 500))
-        wait_until(lambda: count(b).get("waiting", 0) > 200, "a full queue")
-        self.assertIn("is full for role", self.open_session()(flood(1, 600)))
-        self.sql("SELECT headway.publish('jobs', 't', '[0]', principal => 'quiet')")
-        wait_until(lambda: b.call("GET", "/jobs?principal=quiet")["jobs"], "the job of the other principal")
-        events = []
-        wait_until(lambda: events.extend(work_off(b)) or len(events) > 500, "all jobs")
-        self.assertEqual([event["data"][0] for event in events if event["principal"] == "flood"], list(range(1, 501)))
-
-    def test_a_leader_that_is_killed_while_it_drains_publishes_each_row_once(self):
-        machines = dict(zip("ab", self.pair(keepBytes=64 * MIB)))
-        total = 100_000 if IS_LONG else 20_000
-        self.sql(f"SELECT count(headway.publish('jobs', 't', to_jsonb(n))) FROM generate_series(1, {total}) n")
-        n_kills = 0
-        while self.sql("SELECT EXISTS (SELECT FROM headway.inbox)") == "t":
-            time.sleep(random.uniform(0.1, 0.4))
-            if leader := machines.get(self.sql("SELECT node FROM headway.bus JOIN headway.session ON id = leader")):
-                leader.daemon.stop(signal.SIGKILL)
-                leader.start()
-                n_kills += 1
-        self.assertGreater(n_kills, 1)
-        self.assertEqual(self.data(machines["a"], total), list(range(1, total + 1)))
-
-
 class BoundsTest(JobsCase):
     def test_an_idle_cluster_asks_little(self):
         machines = [self.machine(name) for name in "ab"]
@@ -502,6 +473,70 @@ class BoundsTest(JobsCase):
         if IS_LONG:
             diagnose(f"MiB of all tables, with dead tuples: {[size // MIB for size in sizes]}")
             self.assertLess(sizes[-1], 1.5 * sizes[len(sizes) // 2])
+
+    def count_blocks(self):
+        rows = self.sql("SELECT relname, heap_blks_read + heap_blks_hit + coalesce(idx_blks_read + idx_blks_hit, 0) "
+                        "FROM pg_statio_user_tables")
+        return collections.Counter({row.split("|")[0]: int(row.split("|")[1]) for row in rows.splitlines()})
+
+    def measure_jobs(self, machine, seconds):
+        """Returns the blocks that the database has read for each job."""
+        blocks, total, end = self.count_blocks(), 0, time.monotonic() + seconds
+        while time.monotonic() < end:
+            machine.post({})
+            settle(machine, "ack", take(machine, waitMs=20_000))
+            total += 1
+        blocks = self.count_blocks() - blocks
+        diagnose(f"{total / seconds:.0f} jobs a second; blocks for each: { {name: n // total for name, n in blocks.most_common(5)} }")
+        return blocks.total() / total
+
+    def test_a_long_transaction_does_not_make_jobs_ever_dearer(self):
+        """HEADWAY_SECONDS in the environment says how long it lasts."""
+        _, b = self.queue()
+        self.measure_jobs(b, 2)
+        before = self.measure_jobs(b, 20)
+        self.open_session()("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_xact_id()")
+        self.measure_jobs(b, int(os.environ.get("HEADWAY_SECONDS", 100)))
+        self.assertLess(self.measure_jobs(b, 20), 2 * before)
+
+    def test_no_statement_reads_more_in_a_large_database(self):
+        a = self.machine("a").join(whenFull="refuse")
+        a.call("PUT", "/groups/g", {}, 201)
+        a.shell("headway create full --queue --storage=cluster")
+        a.stop()
+        session = self.open_session()
+        rows = 5_000_000 if IS_LONG else 200_000
+        session("SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off; SET plan_cache_mode = force_generic_plan; "
+                "SELECT FROM headway.begin_session('s', 'psql', NULL)")
+        jobs, full = (self.sql(f"SELECT format('%L, %L', name, epochs[1]) FROM headway.bus WHERE name = '{name}'")
+                      for name in ("jobs", "full"))
+        calls = ["exchange('s', '{}', '{}', '', '{}', true)", "look()", f"follow({jobs}, 0, 9)", f"claim({jobs}, 's', 't', true)",
+                 f"commit_jobs({jobs}, 't', '{{}}', 1, 1, '{{}}', NULL, '{{\"full\": []}}')", f"load({jobs}, '')",
+                 "publish('jobs', 't', '1')", "publish('full', 't', '1')", "beat('s')",
+                 *(f"fetch_inbox({bus}, '', 9999, {ready}, '{skipped}')" for bus in (jobs, full)
+                   for ready, skipped in (("true", "{}"), ("true", '{"p ": 0, "p t": 0}'), ("false", "{}")))]
+
+        def measure(call):
+            """The first call reads the catalogs."""
+            for _ in range(2):
+                session("BEGIN; SET LOCAL headway.survey = ''; UPDATE headway.session SET expires = now() + '1 h' WHERE id = 's'")
+                output = session(f"EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM headway.{call}; ROLLBACK")
+            plan = json.loads(output)[0]["Plan"]
+            return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
+
+        def grow(total, n_closed):
+            self.sql(f"""INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, is_ready, used, refused)
+                SELECT number, 'r', 'p', 't', 'message', '1', CASE n % 3 WHEN 0 THEN now() + '1 day' ELSE 'infinity' END, n % 3 > 0, 0,
+                       CASE n % 30 WHEN 1 THEN now() END FROM headway.bus, generate_series(1, {total}) n WHERE name = 'full';
+                INSERT INTO headway.bus (name, state, epochs, options, start, first, last, is_swept)
+                SELECT 'old' || n, 'closed', '{{e}}', '', 0, 1, 0, true FROM generate_series(1, {n_closed}) n; ANALYZE""")
+            return {call: measure(call) for call in calls}
+
+        small, large = grow(3000, 0), grow(rows, 5000)
+        diagnose("blocks: " + ", ".join(f"{call.partition('(')[0]} {small[call]}/{large[call]}" for call in calls))
+        # The heartbeat counts for a fixed time.
+        self.assertLess(large.pop("beat('s')"), 50_000)
+        self.assertEqual([call for call in large if large[call] > 2 * small[call] + 20], [])
 
 
 class LoadBalancerTest(ClusterCase):
@@ -556,6 +591,26 @@ assert shop.app.control.ping(limit=1, timeout=20)""")
         self.assertEqual(client.wait_exit(), 0, client.err)
         wait_until(lambda: set(read_text(f"{self.folder}/runs").split()) == set(client.out), "all tasks")
         self.assertNotIn("Connection to broker lost", "\n".join(worker.err))
+
+    def test_a_worker_carries_on_when_a_machine_is_frozen(self):
+        machines, port, secret = self.start_machines("publish,work jobs")
+        for machine in machines:
+            machine.join(whenFull="refuse").ask("PUT", "/groups/g", {})
+        machines[0].call("POST", "/events", [{"topic": "t", "data": 1}] * 4000)
+        script = f"import headway, time; headway.Client('http://localhost:{port}').work('jobs', 'g', lambda job: time.sleep(0.05))"
+        worker = Program([sys.executable, "-Bc", script],
+                         {**os.environ, "PYTHONPATH": f"{HERE}/../../src/clients/python", "HEADWAY_TOKEN": secret})
+        self.addCleanup(worker.stop)
+        wait_until(lambda: count(machines[1]).get("done", 0) > 10, "the first jobs")
+        machines[0].daemon.kill(signal.SIGSTOP)
+        self.addCleanup(machines[0].daemon.stop, signal.SIGKILL)
+        time.sleep(45)
+        before = count(machines[1])["done"]
+        time.sleep(90)
+        self.assertGreater(count(machines[1])["done"] - before, 90 / 0.05 / 2)
+
+    if not IS_LONG:
+        del test_a_worker_carries_on_when_a_machine_is_frozen
 
     def test_clients_carry_on_when_a_machine_is_killed(self):
         sys.path.insert(1, str(HERE / "../../src/clients/python"))

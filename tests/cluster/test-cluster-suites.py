@@ -29,7 +29,6 @@ LEFT_OUT = {
                              "wait_fails_after_each_crash_of_a_bus_in_memory",
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
                                                      "from_now_includes_the_event_that_creates_the_bus",
-    "only the leader shows jobs in `top`": "info_delete_and_close",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",
     "the limit of a principal is approximate": "publisher_says_why_it_waits",
 }

@@ -65,12 +65,13 @@ class TimedTest(ClusterCase):
         for count, machine in enumerate((a, b), 2):
             for _ in range(count):
                 schedule(a, 3_600_000)
-            self.sql("SELECT headway.publish('jobs', 't', '1', at => now() + interval '1 h')")
+            # The schedule has no room for the last of these.
+            self.sql("SELECT headway.publish('jobs', 't', to_jsonb(repeat('x', 900000)), at => now() + '1 h') FROM generate_series(1, 5)")
             wait_until(lambda: machine.call("GET").get("inboxWaiting") == 1, "the count of the inbox")
             said = machine.shell("headway close jobs 2>&1")
-            self.assertIn(f"{count} scheduled events were deleted", said)
+            self.assertIn(f"{count + 4} scheduled events were deleted", said)
             self.assertIn("1 row in the inbox", said)
-            wait_until(lambda: f"was closed with {count} scheduled events" in a.daemon.errors(), "the line in the journal")
+            wait_until(lambda: f"was closed with {count + 4} scheduled events" in a.daemon.errors(), "the line in the journal")
             for each in a, b:
                 wait_until(lambda: each.ask("GET")[0] == 404, "the end of the bus")
             a.join()

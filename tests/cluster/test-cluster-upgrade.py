@@ -11,7 +11,7 @@ import sys
 from unittest import mock
 
 sys.dont_write_bytecode = True
-from cluster_harness import HERE, ClusterCase, main, wait_until  # noqa: E402
+from cluster_harness import HERE, SCRIPT, ClusterCase, main, wait_until  # noqa: E402
 from release_case import ReleaseChecks  # noqa: E402
 
 
@@ -53,8 +53,8 @@ class UpgradeTest(ReleaseChecks, ClusterCase):
         self.assert_keys_hold()
         ready = ("first", "message", "sql:postgres", "é"), ("second", "order", "shop", {"a": 2})
         self.assert_published_from_sql(*ready)
-        self.sql("UPDATE headway.inbox SET due = now() WHERE topic = 'later'")
-        self.assert_published_from_sql(*ready, ("later", "message", "sql:postgres", 3))
+        self.assertEqual([(each["event"]["topic"], each["event"]["data"]) for each in self.call("GET", "inbox/scheduled")["events"]],
+                         [("later", 3)])
         self.assertEqual(self.sql("SELECT topic, split_part(reason, ':', 1) FROM headway.inbox"), "deep|invalid_json")
 
     def test_a_user_who_cannot_migrate_keeps_its_jobs(self):
@@ -62,6 +62,9 @@ class UpgradeTest(ReleaseChecks, ClusterCase):
         self.join(machine)
         self.assert_jobs_go_on()
         self.assertEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        self.sql("SELECT headway.publish('inbox', 'third', '3')")
+        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 3, "the row")
 
     if "HEADWAYD_0_3" in os.environ:
         def test_a_machine_of_0_3_goes_on_beside_a_new_one(self):

@@ -2,6 +2,48 @@
 # For `promtool test rules`. Each series has one value per minute.
 rule_files: [../../data/prometheus/alerts.yml]
 tests:
+  - name: a headwayd that is down, but no other target
+    interval: 1m
+    input_series:
+      - {series: 'up{job="queue",instance="a"}', values: 1 1 0x10}
+      - {series: 'headway_start_time_seconds{job="queue",instance="a"}', values: 7 7 stale}
+      - {series: 'up{job="headway",instance="never"}', values: 0x12}
+      - {series: 'up{job="web",instance="a"}', values: 0x12}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: HeadwayDown
+        exp_alerts:
+          - exp_labels: {job: queue, instance: a, severity: critical}
+            exp_annotations: {summary: headwayd on a does not answer.}
+          - exp_labels: {job: headway, instance: never, severity: critical}
+            exp_annotations: {summary: headwayd on never does not answer.}
+
+  - name: a database that is away
+    interval: 1m
+    input_series:
+      - {series: 'headway_store_state{instance="a",state="ok"}', values: 1x10}
+      - {series: 'headway_store_state{instance="a",state="cluster_away"}', values: 0 0 1x8}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HeadwayCannotStore}
+      - eval_time: 3m
+        alertname: HeadwayCannotStore
+        exp_alerts:
+          - exp_labels: {instance: a, state: cluster_away, severity: critical}
+            exp_annotations: {summary: headwayd on a cannot store events (cluster_away).}
+
+  - name: an inbox that grows, but not one that shrinks or has a few rows
+    interval: 1m
+    input_series:
+      - {series: 'headway_inbox_rows{instance="growing",state="waiting"}', values: 200+100x40}
+      - {series: 'headway_inbox_rows{instance="shrinking",state="waiting"}', values: 9000-100x40}
+      - {series: 'headway_inbox_rows{instance="few",state="waiting"}', values: 0+1x40}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: HeadwayInboxGrowing
+        exp_alerts:
+          - exp_labels: {instance: growing, state: waiting, severity: warning}
+            exp_annotations: {summary: More and more rows from SQL are waiting for room in a queue or a schedule.}
+
   - name: a backlog that grows, but not one that shrinks, is young or is paused
     interval: 1m
     input_series:

@@ -5,6 +5,7 @@
 
 #include "base/json-slice.h"
 #include "cli/dbus.h"
+#include "cli/group-options.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -247,11 +248,11 @@ create_bus (HeadwayClient *client, const char *root, const char *name, GError **
                                 error) ||
           (g_mkdir_with_parents (draft, 0700) < 0 && !hw_run_set_file_error (draft, error)))
         return FALSE;
-      if (!headway_client_create_bus (client, name,
-                                      g_variant_new_parsed ("{'storage': <'durable'>, 'when-full': "
-                                                            "<'refuse'>, 'keep-bytes': <%t>}",
-                                                            KEEP_BYTES),
-                                      NULL, &cause))
+      if (!hw_cli_put_bus (client, name,
+                           g_variant_new_parsed ("{'storage': <'local'>, 'when-full': "
+                                                 "<'refuse'>, 'keep-bytes': <%t>}",
+                                                 KEEP_BYTES),
+                           FALSE, &cause))
         {
           if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) &&
               !g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT))

@@ -7,7 +7,7 @@
 -- Returns about the bytes that the waiting rows of `who` take with one more of `size`, or NULL if that is
 -- too much. Each row has that number, so they are only counted when it reaches keep-bytes. That misses
 -- concurrent transactions, and reading the inbox would make serializable ones fail. For both,
--- count_inboxes() fills the table full_inbox.
+-- count_inbox() fills the table full_inbox.
 CREATE OR REPLACE FUNCTION headway.measure_inbox(b headway.bus, who text, size bigint)
 RETURNS bigint STABLE SET enable_seqscan = off SET enable_sort = off SET jit = off LANGUAGE plpgsql AS $$
 DECLARE
@@ -36,7 +36,7 @@ RETURN 256 + octet_length(topic) + octet_length(data);
 
 CREATE OR REPLACE FUNCTION headway.publish(bus text, topic text, data jsonb, type text DEFAULT 'message',
                                            principal text DEFAULT NULL, at timestamptz DEFAULT NULL)
-RETURNS void SECURITY DEFINER SET search_path = pg_catalog, pg_temp LANGUAGE plpgsql AS $$
+RETURNS void SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off LANGUAGE plpgsql AS $$
 DECLARE
   own text := 'sql:' || session_user;
   may_name boolean := true;
@@ -52,7 +52,7 @@ BEGIN
         HINT = 'The owner of the schema headway grants that with headway.allow().';
     END IF;
   END IF;
-  SELECT * INTO b FROM headway.bus WHERE name = publish.bus AND state = 'open';
+  SELECT * INTO b FROM headway.bus WHERE name = publish.bus AND state = 'open' ORDER BY era DESC LIMIT 1;
   IF NOT FOUND THEN
     RAISE undefined_object USING MESSAGE = format('there is no cluster bus "%s"', bus);
   END IF;
@@ -90,7 +90,7 @@ BEGIN
                        bus, session_user, headway.option(b.options, 'keep-bytes'));
   END IF;
   INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, is_ready, used)
-  VALUES (b.number, session_user, principal, topic, type, json, CASE WHEN at > now() THEN at ELSE '-infinity' END,
+  VALUES (b.number, session_user, principal, topic, type, json, CASE WHEN at > now() THEN at ELSE 'infinity' END,
           (at > now()) IS NOT TRUE, bytes);
   IF lower(current_setting('headway.notify', true)) IN ('on', 'true', 'yes', '1') THEN
     PERFORM pg_notify('headway', '@');
@@ -116,129 +116,271 @@ END $$;
 
 REVOKE ALL ON FUNCTION headway.publish, headway.allow, headway.disallow FROM PUBLIC;
 
+-- Whether the reports of the groups of `target` lead to `source`, directly or through other buses.
+CREATE OR REPLACE FUNCTION headway.reports_to(target text, source text) RETURNS boolean STABLE LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN source IN (WITH RECURSIVE reached(name) AS (
+    SELECT target
+    UNION
+    -- The patterns of a group could look like the option, but they come first.
+    SELECT substring(r.text FROM '^.*''report-to'': <''([^'']+)''>') FROM reached,
+      LATERAL (SELECT number FROM headway.bus WHERE name = reached.name AND state = 'open' ORDER BY era DESC LIMIT 1) b,
+      LATERAL (SELECT text FROM headway.record WHERE bus = b.number AND strpos(name, ' ') = 0) r)
+    SELECT name FROM reached WHERE name IS NOT NULL);
+END $$;
+
 -- `reports` has a list of [PRINCIPAL, TOPIC, TYPE, DATA] for each bus, which may be empty. The answer
 -- says whether each bus takes more.
---   target   `number` is 0 if it does, 1 if its inbox is full, and 2 if it is missing; `text` is its name
+--   target   `number` is 0 if it does, 1 if its inbox is full, and 2 if it is missing; `text` is its name.
+--            With `id` 1, it counts as missing because its own reports lead back.
 CREATE OR REPLACE FUNCTION headway.put_reports(source text, reports jsonb) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
   target record;
+  is_cycle boolean;
   b headway.bus;
   bytes bigint;
 BEGIN
   FOR target IN SELECT * FROM jsonb_each(reports) LOOP
-    SELECT * INTO b FROM headway.bus WHERE name = target.key ORDER BY number DESC LIMIT 1;
+    SELECT * INTO b FROM headway.bus WHERE name = target.key AND state <> 'closed' ORDER BY era DESC LIMIT 1;
+    IF NOT FOUND THEN
+      SELECT * INTO b FROM headway.bus WHERE name = target.key ORDER BY number DESC LIMIT 1;
+    END IF;
+    is_cycle := headway.reports_to(target.key, source);
     bytes := headway.measure_inbox(b, '>' || source, (SELECT coalesce(sum(headway.measure_row(r ->> 1, r ->> 3)), 0)::bigint
                                            FROM jsonb_array_elements(target.value) r));
     INSERT INTO headway.inbox (bus, role, principal, topic, type, data, used)
     SELECT b.number, '>' || source, r ->> 0, r ->> 1, r ->> 2, r ->> 3, coalesce(bytes, headway.option(b.options, 'keep-bytes') + 1)
     FROM jsonb_array_elements(target.value) r WHERE b.number IS NOT NULL;
-    RETURN NEXT headway.say('target', 0, CASE WHEN coalesce(b.state, 'closed') = 'closed' THEN 2
-                                              WHEN bytes IS NULL OR b.state <> 'open' THEN 1 ELSE 0 END, target.key);
+    RETURN NEXT headway.say('target', is_cycle::int, CASE WHEN is_cycle OR coalesce(b.state, 'closed') = 'closed' THEN 2
+                                                          WHEN bytes IS NULL OR b.state <> 'open' THEN 1 ELSE 0 END, target.key);
   END LOOP;
 END $$;
 
--- Reads one entry of the index for each bus that has rows.
-CREATE OR REPLACE FUNCTION headway.find_due_inboxes() RETURNS SETOF bigint
+DROP FUNCTION IF EXISTS headway.find_due_inboxes;
+
+-- The buses with waiting rows. It reads one entry of an index for each.
+CREATE OR REPLACE FUNCTION headway.list_inboxes() RETURNS TABLE (log bigint, is_due boolean)
 STABLE SET enable_sort = off SET enable_incremental_sort = off LANGUAGE plpgsql AS $$
-DECLARE
-  log bigint := 0;
-  earliest timestamptz;
 BEGIN
+  log := 0;
   LOOP
-    SELECT bus, due INTO log, earliest FROM headway.inbox WHERE bus > log AND refused IS NULL ORDER BY bus, due LIMIT 1;
+    SELECT bus, true INTO log, is_due FROM headway.inbox WHERE bus > log AND refused IS NULL AND is_ready ORDER BY bus, principal LIMIT 1;
     EXIT WHEN NOT FOUND;
-    IF earliest <= now() THEN
-      RETURN NEXT log;
-    END IF;
+    RETURN NEXT;
+  END LOOP;
+  log := 0;
+  LOOP
+    SELECT bus, due <= now() INTO log, is_due FROM headway.inbox WHERE bus > log AND refused IS NULL AND NOT is_ready
+    ORDER BY bus, due LIMIT 1;
+    EXIT WHEN NOT FOUND;
+    RETURN NEXT;
   END LOOP;
 END $$;
 
--- Counts at most a million rows of each bus. One of the machines also notes which roles have too many.
+-- Counts the next slice of the rows of a role, and notes whether they are too many. Returns whether
+-- that was the last one. Until then, the result of the previous count stands, unless it is too low.
+CREATE OR REPLACE FUNCTION headway.count_inbox(b headway.bus, who text) RETURNS boolean
+SET enable_sort = off SET enable_incremental_sort = off LANGUAGE plpgsql AS $$
+DECLARE
+  slice constant int := 8192;
+  keep bigint := headway.option(b.options, 'keep-bytes');
+  c headway.inbox_count := coalesce((SELECT o FROM headway.inbox_count o WHERE bus = b.number AND role = who),
+                                    (b.number, who, '{0,0,0,0}', 0, '{0,0,0,0}')::headway.inbox_count);
+  n bigint;
+BEGIN
+  SELECT count(*), max(number), ARRAY[c.partial[1] + count(*) - count(refused),
+                                      c.partial[2] + coalesce(sum(bytes) FILTER (WHERE refused IS NULL), 0),
+                                      c.partial[3] + count(refused),
+                                      c.partial[4] + coalesce(sum(bytes) FILTER (WHERE refused IS NOT NULL), 0)]
+  INTO n, c.after, c.partial
+  FROM (SELECT number, refused, headway.measure_row(topic, data) AS bytes FROM headway.inbox
+        WHERE bus = b.number AND role = who AND (bus, role, number) > (b.number, who, c.after) ORDER BY number LIMIT slice) i;
+  IF n < slice THEN
+    c := (b.number, who, c.partial, 0, '{0,0,0,0}')::headway.inbox_count;
+  ELSIF c.partial[1] + c.partial[3] > c.total[1] + c.total[3] THEN
+    c.total := c.partial;
+  END IF;
+  IF c.total = '{0,0,0,0}' THEN
+    DELETE FROM headway.inbox_count WHERE bus = b.number AND role = who;
+  ELSE
+    INSERT INTO headway.inbox_count AS o SELECT c.* ON CONFLICT (bus, role)
+    DO UPDATE SET total = c.total, after = c.after, partial = c.partial WHERE o <> c;
+  END IF;
+  -- The second case spares each refused call of measure_inbox() a count of its own.
+  IF c.total[2] > keep OR (c.total[2] > keep - keep / 8 AND keep - keep / 64 < (
+      SELECT used FROM headway.inbox WHERE (bus, role) <= (b.number, who) ORDER BY bus DESC, role DESC, number DESC LIMIT 1)) THEN
+    INSERT INTO headway.full_inbox VALUES (b.number, who) ON CONFLICT DO NOTHING;
+  ELSE
+    DELETE FROM headway.full_inbox WHERE bus = b.number AND role = who;
+  END IF;
+  RETURN n < slice;
+END $$;
+
+-- Answers with the counts of the open buses. One machine at a time goes on counting, for 50 ms. The
+-- roles take turns in random order, so that none with few rows has to wait for one with millions.
 CREATE OR REPLACE FUNCTION headway.count_inboxes() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
-  notes boolean := pg_try_advisory_xact_lock(hashtext('headway inbox'));
-  log bigint := 0;
-  n record;
+  buses headway.bus[] := ARRAY(SELECT b FROM headway.list_buses() b WHERE state = 'open');
+  deadline timestamptz;
+  b headway.bus;
+  who text;
+  todo jsonb[] := '{}';
+  each jsonb;
 BEGIN
-  LOOP
-    log := least((SELECT min(bus) FROM headway.inbox WHERE bus > log), (SELECT min(bus) FROM headway.full_inbox WHERE bus > log));
-    EXIT WHEN log IS NULL;
-    SELECT b.name, b.state, sum(r.waiting)::bigint AS waiting, sum(r.refused)::bigint AS refused,
-           coalesce(array_agg(r.role) FILTER (WHERE r.bytes > headway.option(b.options, 'keep-bytes')), '{}') AS roles INTO n
-    FROM headway.bus b LEFT JOIN (
-      SELECT role, count(*) - count(refused) AS waiting, count(refused) AS refused, sum(bytes) FILTER (WHERE refused IS NULL) AS bytes
-      FROM (SELECT role, refused, headway.measure_row(topic, data) AS bytes FROM headway.inbox WHERE bus = log LIMIT 1000000) i
-      GROUP BY role) r ON true
-    WHERE b.number = log GROUP BY b.number;
-    IF notes THEN
-      DELETE FROM headway.full_inbox WHERE bus = log AND role <> ALL (n.roles);
-      INSERT INTO headway.full_inbox SELECT log, unnest(n.roles) ON CONFLICT DO NOTHING;
-    END IF;
-    IF n.state = 'open' THEN
-      RETURN NEXT headway.say('inbox', n.waiting, n.refused, n.name);
-    END IF;
-  END LOOP;
+  IF pg_try_advisory_xact_lock(hashtext('headway inbox')) THEN
+    FOR i IN 1 .. cardinality(buses) LOOP
+      b := buses[i];
+      who := '';
+      LOOP
+        who := least((SELECT min(role) FROM headway.inbox WHERE bus = b.number AND role > who),
+                     (SELECT min(role) FROM headway.inbox_count WHERE bus = b.number AND role > who),
+                     (SELECT min(role) FROM headway.full_inbox WHERE bus = b.number AND role > who));
+        EXIT WHEN who IS NULL;
+        todo := todo || jsonb_build_array(i, who);
+      END LOOP;
+    END LOOP;
+    deadline := clock_timestamp() + interval '50 ms';
+    todo := ARRAY(SELECT unnest(todo) ORDER BY random());
+    FOR turn IN 1 .. 2147483647 LOOP
+      each := todo[turn];
+      EXIT WHEN each IS NULL OR clock_timestamp() > deadline;
+      IF NOT headway.count_inbox(buses[(each -> 0)::int], each ->> 1) THEN
+        todo := todo || each;
+      END IF;
+    END LOOP;
+  END IF;
+  RETURN QUERY SELECT a.* FROM unnest(buses) o,
+    LATERAL (SELECT sum(total[1])::bigint AS waiting, sum(total[3])::bigint AS refused FROM headway.inbox_count WHERE bus = o.number) n,
+    headway.say('inbox', n.waiting, n.refused, o.name) a WHERE n.waiting IS NOT NULL;
 END $$;
 
--- The first due rows of each principal from `start` on. Rows are only ever selected by their presence,
--- so a transaction that commits late is not skipped.
---   kind   id       number         text                          envelopes                  facts
---   row    number   bytes of data  PRINCIPAL TYPE TOPIC          data, unless it is larger  role
---   more                           the principal to go on with
-CREATE OR REPLACE FUNCTION headway.fetch_inbox(bus_name text, epoch text, start text, data_max int)
+-- The first ready row of a principal whose topic is not `skipped`. That is found without passing the
+-- skipped rows, unless the principal has too many topics.
+CREATE OR REPLACE FUNCTION headway.find_passing_row(log bigint, who text, skipped jsonb) RETURNS headway.inbox
+STABLE LANGUAGE plpgsql AS $$
+DECLARE
+  head headway.inbox;
+  first headway.inbox;
+BEGIN
+  FOR n IN 1 .. 2048 LOOP
+    SELECT * INTO head FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
+      AND topic COLLATE "C" > coalesce(head.topic, '') ORDER BY topic COLLATE "C", due, number LIMIT 1;
+    IF NOT FOUND THEN
+      RETURN first;
+    ELSIF NOT skipped ? (who || ' ' || head.topic) AND ((head.due, head.number) > (first.due, first.number)) IS NOT TRUE THEN
+      first := head;
+    END IF;
+  END LOOP;
+  RETURN (SELECT i FROM headway.inbox i WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
+          AND NOT skipped ? (who || ' ' || topic) ORDER BY due, number LIMIT 1);
+END $$;
+
+-- The first rows of each principal from `start` on: those that are `ready`, or else those that are not
+-- due yet. Rows are only ever selected by their presence, so a transaction that commits late is not
+-- skipped. `skipped` has the keys "PRINCIPAL TOPIC" of rows that wait for room, and "PRINCIPAL " too.
+--   kind     id       number         text                          envelopes                  facts
+--   row      number   bytes of data  PRINCIPAL TYPE TOPIC          data, unless it is larger  role; unless ready, "AT ROLE"
+--   more                             the principal to go on with
+--   newest   the highest number of any row, if the answer has rows
+CREATE OR REPLACE FUNCTION headway.fetch_inbox(bus_name text, epoch text, start text, data_max int, ready boolean, skipped jsonb)
 RETURNS SETOF headway.answer SET enable_sort = off SET enable_incremental_sort = off LANGUAGE plpgsql AS $$
 DECLARE
   log bigint := headway.find(bus_name, epoch);
-  who text;
+  who text := start;
   room bigint := 2097152;
   r headway.inbox;
+  rows refcursor;
 BEGIN
   PERFORM set_config('synchronous_commit', 'off', true);
-  UPDATE headway.inbox SET is_ready = true WHERE number = ANY (ARRAY(
-    SELECT number FROM headway.inbox WHERE bus = log AND refused IS NULL AND due > '-infinity' AND due <= now() AND NOT is_ready
+  UPDATE headway.inbox SET is_ready = true WHERE ready AND number = ANY (ARRAY(
+    SELECT number FROM headway.inbox WHERE bus = log AND refused IS NULL AND NOT is_ready AND due <= now()
     ORDER BY due, number LIMIT 4096 FOR UPDATE SKIP LOCKED));
-  who := (SELECT principal FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal >= start COLLATE "C"
-          ORDER BY principal LIMIT 1);
-  WHILE who IS NOT NULL LOOP
+  LOOP
+    IF ready THEN
+      SELECT principal, due, number INTO r.principal, r.due, r.number FROM headway.inbox
+      WHERE bus = log AND refused IS NULL AND is_ready AND principal >= who COLLATE "C" ORDER BY principal, due, number LIMIT 1;
+    ELSE
+      SELECT principal INTO r.principal FROM headway.inbox
+      WHERE bus = log AND refused IS NULL AND NOT is_ready AND principal >= who COLLATE "C" ORDER BY principal LIMIT 1;
+    END IF;
+    EXIT WHEN NOT FOUND;
+    who := r.principal;
     IF room <= 0 THEN
       RETURN NEXT headway.say('more', 0, 0, who);
       EXIT;
+    ELSIF ready THEN
+      IF skipped ? (who || ' ') THEN
+        r := headway.find_passing_row(log, who, skipped);
+      END IF;
+      OPEN rows FOR SELECT * FROM (
+        SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
+          AND (due, number) >= (r.due, r.number) ORDER BY due, number LIMIT 4096) i WHERE NOT skipped ? (who || ' ' || topic);
+    ELSE
+      OPEN rows FOR SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND NOT is_ready AND principal = who COLLATE "C"
+        ORDER BY due, number LIMIT 256;
     END IF;
-    FOR r IN SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
-             ORDER BY due, number LIMIT 256 LOOP
+    FOR n IN 1 .. 256 LOOP
+      FETCH rows INTO r;
+      EXIT WHEN NOT FOUND;
       RETURN NEXT ('row', r.number, octet_length(r.data), concat_ws(' ', r.principal, r.type, r.topic),
                    CASE WHEN octet_length(r.data) <= data_max THEN convert_to(r.data, 'UTF8') END,
-                   convert_to(r.role, 'UTF8'))::headway.answer;
+                   convert_to(concat(CASE WHEN NOT ready THEN ceil(extract(epoch FROM r.due) * 1000) || ' ' END, r.role),
+                              'UTF8'))::headway.answer;
       room := room - 2048 - octet_length(r.data);
       EXIT WHEN room <= 0;
     END LOOP;
+    CLOSE rows;
     room := room - 512;
-    who := (SELECT principal FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal > who COLLATE "C"
-            ORDER BY principal LIMIT 1);
+    -- No name of a principal comes between these two.
+    who := who || ' ';
   END LOOP;
+  IF room < 2097152 THEN
+    RETURN NEXT headway.say('newest', (SELECT max(number) FROM headway.inbox), 0);
+  END IF;
 END $$;
+
+-- For version 0.3.
+CREATE OR REPLACE FUNCTION headway.fetch_inbox(bus_name text, epoch text, start text, data_max int)
+RETURNS SETOF headway.answer LANGUAGE sql AS $$
+  SELECT * FROM headway.fetch_inbox(bus_name, epoch, start, data_max, true, '{}')
+$$;
 
 -- Sets aside a batch of the rows of closed buses, or deletes a batch of those that were set aside a week
 -- ago, or before a further keep-bytes of their role. Returns whether there were any.
 CREATE OR REPLACE FUNCTION headway.sweep_inbox() RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+  c record;
+  freed bigint[];
 BEGIN
   UPDATE headway.inbox SET refused = now(), reason = 'closed: the bus was closed, or has left the cluster'
   WHERE number = ANY (ARRAY(
-    SELECT i.number FROM headway.find_due_inboxes() log JOIN headway.bus b ON b.number = log AND b.state = 'closed',
-    LATERAL (SELECT number FROM headway.inbox WHERE bus = log AND refused IS NULL LIMIT 1024) i LIMIT 1024));
+    SELECT i.number FROM headway.list_inboxes() l,
+    LATERAL (SELECT state FROM headway.bus WHERE number = l.log ORDER BY era DESC LIMIT 1) b,
+    LATERAL (SELECT number FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND is_ready UNION ALL
+             SELECT number FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND NOT is_ready) i
+    LIMIT 1024));
   IF NOT FOUND THEN
     DELETE FROM headway.inbox WHERE number = ANY (ARRAY(
       SELECT number FROM headway.inbox WHERE refused < now() - interval '7 days' LIMIT 1024));
   END IF;
-  IF NOT FOUND THEN
-    DELETE FROM headway.inbox WHERE number = ANY (ARRAY(
-      SELECT i.number FROM headway.bus b JOIN (
-        SELECT number, bus, sum(headway.measure_row(topic, data)) OVER (
-          PARTITION BY bus, role ORDER BY number DESC ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS later
-        FROM headway.inbox WHERE refused > '-infinity') i ON i.bus = b.number
-      WHERE later > headway.option(b.options, 'keep-bytes') LIMIT 16384));
+  IF FOUND OR NOT pg_try_advisory_xact_lock(hashtext('headway inbox')) THEN
+    RETURN FOUND;
   END IF;
-  RETURN FOUND;
+  SELECT n.bus, role, n.total[4] - headway.option(b.options, 'keep-bytes') AS excess INTO c
+  FROM headway.list_buses() b JOIN headway.inbox_count n ON n.bus = b.number WHERE n.total[4] > headway.option(b.options, 'keep-bytes');
+  IF NOT FOUND THEN
+    RETURN false;
+  END IF;
+  WITH deleted AS (DELETE FROM headway.inbox WHERE number = ANY (ARRAY(
+    SELECT number FROM (SELECT number, sum(headway.measure_row(topic, data)) OVER (ORDER BY number) AS bytes FROM headway.inbox
+                        WHERE bus = c.bus AND role = c.role AND refused IS NOT NULL ORDER BY number LIMIT 4096) oldest
+    WHERE bytes < c.excess)) RETURNING headway.measure_row(topic, data) AS bytes)
+  SELECT ARRAY[count(*), coalesce(sum(bytes), c.excess)] INTO freed FROM deleted;
+  -- A count in progress may have the deleted rows, and starts again.
+  UPDATE headway.inbox_count SET total[3] = total[3] - freed[1], total[4] = total[4] - freed[2],
+    after = CASE freed[1] WHEN 0 THEN after ELSE 0 END, partial = CASE freed[1] WHEN 0 THEN partial ELSE '{0,0,0,0}' END
+  WHERE bus = c.bus AND role = c.role;
+  RETURN true;
 END $$;
 
 -- A superuser may run this script on a schema that the user of headwayd owns. That user has to be able

@@ -11,7 +11,7 @@ RETURN (s).expires > now() AND headway.is_connected(s);
 
 CREATE OR REPLACE FUNCTION headway.live_sessions() RETURNS text[] LANGUAGE plpgsql AS $$
 BEGIN
-  RETURN ARRAY(SELECT id FROM headway.session s WHERE headway.is_alive(s) ORDER BY id);
+  RETURN ARRAY(SELECT id FROM headway.session s WHERE headway.is_alive(s) ORDER BY expires);
 END $$;
 
 -- A frozen machine may hold the lock of a bus, so its server process is terminated.
@@ -28,8 +28,10 @@ BEGIN
     END;
     DELETE FROM headway.session WHERE id = s.id;
   END LOOP;
-  DELETE FROM headway.mail WHERE ctid = ANY (ARRAY(
-    SELECT ctid FROM headway.mail WHERE recipient NOT IN (SELECT id FROM headway.session) FOR UPDATE SKIP LOCKED));
+  IF FOUND THEN
+    DELETE FROM headway.mail WHERE ctid = ANY (ARRAY(
+      SELECT ctid FROM headway.mail WHERE recipient NOT IN (SELECT id FROM headway.session) FOR UPDATE SKIP LOCKED));
+  END IF;
 END $$;
 
 -- `former` is the previous session of that headwayd, whose buses thereby lose their leader.
@@ -48,6 +50,7 @@ END $$;
 -- The heartbeat. It locks no bus.
 --   kind     id             number          text
 --   alive                                   without this row, the session is over
+--   twin                                    another machine has the same cluster-node
 --   inbox    waiting rows   rows set aside  name of the bus
 CREATE OR REPLACE FUNCTION headway.beat(session text) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 BEGIN
@@ -58,6 +61,9 @@ BEGIN
   PERFORM set_config('client_min_messages', 'error', true);
   PERFORM headway.end_sessions(NULL);
   PERFORM set_config('client_min_messages', 'warning', true);
+  -- A session from before a crash of the machine has not beaten since.
+  RETURN QUERY SELECT a.* FROM headway.session s, headway.session o, headway.say('twin', 0, 0) a
+    WHERE s.id = session AND o.id <> session AND o.node = s.node AND headway.is_alive(o) AND o.expires > s.started + interval '10 s';
   RETURN QUERY SELECT * FROM headway.count_inboxes();
 END $$;
 
@@ -75,32 +81,50 @@ DECLARE
   at int := 1;
   room bigint := 4194304;
   m headway.mail;
-  alive text[];
+  alive text[] := headway.live_sessions();
+  peer text;
+  -- The mail of one sender commits in order. Starting behind the last one passes no deleted rows.
+  cursors jsonb := coalesce(nullif(current_setting('headway.cursors', true), ''), '{}');
+  survey text := concat(headway.era() / 8, ARRAY(SELECT unnest(alive) ORDER BY 1));
 BEGIN
   -- Nothing here needs to survive a crash, and NOTIFY holds a server-wide lock until the commit ends.
   PERFORM set_config('synchronous_commit', 'off', true);
   FOR i IN 1 .. cardinality(recipients) LOOP
-    INSERT INTO headway.mail (recipient, sender, body) VALUES (recipients[i], session, substr(bodies, at, lengths[i]));
+    INSERT INTO headway.mail (recipient, sender, body)
+    SELECT recipients[i], session, substr(bodies, at, lengths[i])
+    WHERE recipients[i] = ANY (alive) OR EXISTS (SELECT FROM headway.session WHERE id = recipients[i]);
     PERFORM pg_notify('headway', '@' || recipients[i]);
     at := at + lengths[i];
   END LOOP;
   PERFORM pg_notify('headway', unnest(news));
-  FOR m IN SELECT * FROM headway.mail WHERE recipient = session ORDER BY number LOOP
-    IF room <= 0 THEN
-      RETURN NEXT headway.say('more', 0, 0);
-      EXIT;
-    END IF;
-    DELETE FROM headway.mail WHERE recipient = session AND number = m.number;
-    RETURN NEXT ('mail', 0, 0, m.sender, m.body, NULL)::headway.answer;
-    room := room - length(m.body);
+  FOR peer IN SELECT id FROM (SELECT unnest(alive) UNION SELECT jsonb_object_keys(cursors)) each(id) WHERE id <> session
+              ORDER BY cursors ->> id NULLS FIRST LOOP
+    FOR m IN SELECT * FROM headway.mail WHERE recipient = session AND sender = peer
+             AND number > coalesce(cursors ->> peer, '0')::xid8 ORDER BY number LOOP
+      IF room <= 0 THEN
+        RETURN NEXT headway.say('more', 0, 0);
+        EXIT;
+      END IF;
+      DELETE FROM headway.mail WHERE recipient = session AND sender = peer AND number = m.number;
+      RETURN NEXT ('mail', 0, 0, m.sender, m.body, NULL)::headway.answer;
+      room := room - length(m.body);
+      cursors := cursors || jsonb_build_object(peer, m.number::text);
+    END LOOP;
+    cursors := CASE WHEN peer = ANY (alive) OR room <= 0 THEN jsonb_build_object(peer, '0') || cursors ELSE cursors - peer END;
   END LOOP;
+  PERFORM set_config('headway.cursors', cursors::text, false);
   IF looks THEN
-    alive := headway.live_sessions();
     RETURN NEXT headway.say('looked', 0, 0);
     RETURN QUERY SELECT a.* FROM unnest(alive) id, headway.say('session', 0, 0, id) a;
-    RETURN QUERY SELECT a.* FROM headway.bus b, headway.say('wanted', 0, 0, b.name) a
-      WHERE b.state = 'open' AND (b.number IN (SELECT headway.find_due_inboxes())
-        OR ((b.has_records OR b.hold IS NOT NULL) AND (b.leader = ANY (alive)) IS NOT TRUE));
+    RETURN QUERY SELECT a.* FROM headway.list_inboxes() i,
+      LATERAL (SELECT name, state FROM headway.bus WHERE number = i.log ORDER BY era DESC LIMIT 1) b, headway.say('wanted', 0, 0, b.name) a
+      WHERE b.state = 'open' AND i.is_due;
+  END IF;
+  -- All buses are examined once a second, and when a session has ended.
+  IF looks AND survey IS DISTINCT FROM current_setting('headway.survey', true) THEN
+    PERFORM set_config('headway.survey', survey, false);
+    RETURN QUERY SELECT a.* FROM headway.list_buses() b, headway.say('wanted', 0, 0, b.name) a
+      WHERE b.state = 'open' AND (b.has_records OR b.hold IS NOT NULL) AND (b.leader = ANY (alive)) IS NOT TRUE;
   END IF;
 END $$;
 
@@ -108,7 +132,7 @@ END $$;
 --   leader   hold   SESSION TERM NODE    backlogs
 CREATE OR REPLACE FUNCTION headway.describe_leader(b headway.bus) RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
 BEGIN
-  RETURN QUERY SELECT a.* FROM headway.session s,
+  RETURN QUERY SELECT a.* FROM (SELECT * FROM headway.session WHERE expires > now() ORDER BY expires) s,
     headway.say('leader', b.hold, 0, concat_ws(' ', s.id, b.term, s.node), b.backlogs) a
     WHERE s.id = b.leader AND b.state = 'open';
 END $$;
@@ -116,9 +140,10 @@ END $$;
 -- The record `* floor` belongs to no group.
 CREATE OR REPLACE FUNCTION headway.has_jobs(b headway.bus) RETURNS boolean STABLE LANGUAGE plpgsql AS $$
 BEGIN
-  RETURN EXISTS (SELECT FROM headway.record WHERE bus = b.number AND name <> '* floor')
+  RETURN EXISTS (SELECT FROM headway.record WHERE bus = b.number AND name <> '* floor' AND NOT is_deleted)
     OR EXISTS (SELECT FROM headway.held WHERE bus = b.number)
-    OR EXISTS (SELECT FROM headway.inbox WHERE bus = b.number AND refused IS NULL)
+    OR EXISTS (SELECT FROM headway.inbox WHERE bus = b.number AND refused IS NULL AND is_ready)
+    OR EXISTS (SELECT FROM headway.inbox WHERE bus = b.number AND refused IS NULL AND NOT is_ready)
     OR coalesce(b.hold < b.first AND headway.refuses(b.options), false);
 END $$;
 
@@ -131,11 +156,12 @@ DECLARE
   alive text[] := headway.live_sessions();
   b headway.bus;
 BEGIN
-  SELECT * INTO b FROM headway.bus WHERE number = log;
+  SELECT * INTO b FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1;
   IF b.leader = session OR ((b.leader = ANY (alive)) IS NOT TRUE AND (is_needed OR b.hold IS NOT NULL OR headway.has_jobs(b))) THEN
     UPDATE headway.bus o SET leader = session, term = claim.term
     WHERE number = log AND state = 'open' AND o.term IS NOT DISTINCT FROM b.term AND session = ANY (alive);
-    SELECT * INTO b FROM headway.bus WHERE number = log;
+    PERFORM headway.unpack(log, 0, 9223372036854775807) WHERE FOUND;
+    SELECT * INTO b FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1;
   END IF;
   IF b.leader = ANY (headway.live_sessions()) THEN
     RETURN QUERY SELECT * FROM headway.describe_leader(b);
@@ -155,7 +181,7 @@ DECLARE
   room bigint := 1048576;
   r headway.record;
 BEGIN
-  FOR r IN SELECT * FROM headway.record WHERE bus = log AND name > after COLLATE "C" ORDER BY name LIMIT 2048 LOOP
+  FOR r IN SELECT * FROM headway.record WHERE bus = log AND name > after COLLATE "C" AND NOT is_deleted ORDER BY name LIMIT 2048 LOOP
     RETURN NEXT headway.say('record', 0, 0, r.name, r.text);
     room := room - octet_length(r.text);
     EXIT WHEN room <= 0;
@@ -169,7 +195,8 @@ DECLARE
   log bigint := headway.find(bus_name, epoch);
   h headway.held;
 BEGIN
-  RETURN QUERY SELECT a.* FROM headway.bus b, headway.describe(b) a WHERE b.number = log;
+  RETURN QUERY SELECT a.* FROM headway.describe((SELECT b FROM headway.bus b WHERE number = log ORDER BY era DESC LIMIT 1)) a
+    WHERE log IS NOT NULL;
   FOR h IN SELECT * FROM headway.held WHERE bus = log AND id > after ORDER BY id LIMIT 1024 LOOP
     RETURN NEXT headway.say('held', h.id, 0, NULL, h.text);
     bytes := bytes - octet_length(h.text);
@@ -193,28 +220,38 @@ $$;
 CREATE OR REPLACE FUNCTION headway.has_all(log bigint, records jsonb) RETURNS boolean STABLE LANGUAGE plpgsql AS $$
 BEGIN
   RETURN NOT EXISTS (SELECT FROM headway.jobs_of(records) j WHERE coalesce(
-    (SELECT true FROM headway.record r WHERE r.bus = log AND r.name = j.name COLLATE "C"),
+    (SELECT true FROM headway.record r WHERE r.bus = log AND r.name = j.name COLLATE "C" ORDER BY era DESC LIMIT 1),
     (SELECT refused IS NULL FROM headway.inbox i WHERE i.number = j.number)) IS NOT TRUE);
 END $$;
 
--- A null deletes. A text for a row of the inbox is the reason why it is set aside.
+-- A null deletes. A text for a row of the inbox is the reason why it is set aside. The record of a queue
+-- comes and goes with each job, and a lookup of a missing name visits all its versions. So that record
+-- is only marked, and left to sweep().
 CREATE OR REPLACE FUNCTION headway.put_jobs(log bigint, records jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   names text[]; texts text[]; ended text[]; published bigint[];
   j record;
 BEGIN
-  SELECT array_agg(name) FILTER (WHERE name IS NOT NULL AND text IS NOT NULL),
-         array_agg(text) FILTER (WHERE name IS NOT NULL AND text IS NOT NULL),
-         array_agg(name) FILTER (WHERE name IS NOT NULL AND text IS NULL),
+  SELECT array_agg(name) FILTER (WHERE name IS NOT NULL AND (text IS NOT NULL OR name LIKE '% queue %')),
+         array_agg(text) FILTER (WHERE name IS NOT NULL AND (text IS NOT NULL OR name LIKE '% queue %')),
+         array_agg(name) FILTER (WHERE text IS NULL AND name NOT LIKE '% queue %'),
          array_agg(number) FILTER (WHERE number IS NOT NULL AND text IS NULL)
   INTO names, texts, ended, published FROM headway.jobs_of(records);
   IF ended IS NOT NULL THEN
     -- With `name = ANY`, the planner may scan all records of the bus.
     DELETE FROM headway.record WHERE ctid = ANY (ARRAY(
-      SELECT (SELECT ctid FROM headway.record WHERE bus = log AND name = each COLLATE "C") FROM unnest(ended) each));
+      SELECT (SELECT ctid FROM headway.record WHERE bus = log AND name = each COLLATE "C" ORDER BY era DESC LIMIT 1)
+      FROM unnest(ended) each));
   END IF;
   IF names IS NOT NULL THEN
-    INSERT INTO headway.record SELECT log, unnest(names), unnest(texts) ON CONFLICT (bus, name) DO UPDATE SET text = excluded.text;
+    -- The lock of the bus keeps the names unique.
+    WITH given AS MATERIALIZED (
+      SELECT g.*, (SELECT ctid FROM headway.record WHERE bus = log AND name = g.name COLLATE "C" ORDER BY era DESC LIMIT 1) AS place
+      FROM unnest(names, texts) g(name, text)),
+    changed AS (UPDATE headway.record SET text = coalesce(given.text, ''), is_deleted = given.text IS NULL, era = headway.era()
+                FROM given WHERE ctid = place AND place IS NOT NULL RETURNING given.name)
+    INSERT INTO headway.record SELECT log, name, text, headway.era() FROM given
+    WHERE text IS NOT NULL AND (place IS NULL OR name NOT IN (SELECT name FROM changed));
   END IF;
   IF published IS NOT NULL THEN
     DELETE FROM headway.inbox WHERE number = ANY (published);
@@ -222,6 +259,36 @@ BEGIN
   FOR j IN SELECT substr(key, 14)::bigint AS number, value FROM jsonb_each_text(records)
            WHERE key LIKE 'group/ inbox %' AND value IS NOT NULL LOOP
     UPDATE headway.inbox SET refused = now(), reason = j.value WHERE number = j.number;
+  END LOOP;
+END $$;
+
+-- Moves the records that these bundles still have into the table of records.
+CREATE OR REPLACE FUNCTION headway.unpack(log bigint, low bigint, high bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  kept jsonb;
+BEGIN
+  WITH parts AS (DELETE FROM headway.bundle WHERE bus = log AND number BETWEEN low AND high RETURNING number, records)
+  SELECT jsonb_object_agg(key, text) INTO kept
+  FROM (SELECT key, min(value) AS text FROM parts, json_each_text(records::json) GROUP BY number, key HAVING count(*) = 1) each;
+  PERFORM headway.put_jobs(log, kept) WHERE kept IS NOT NULL;
+END $$;
+
+-- In `records`, `unpack/NUMBER` unpacks a bundle, `bundle/NUMBER` deletes one, and `bundle/NUMBER/PART`
+-- adds a part.
+CREATE OR REPLACE FUNCTION headway.put_bundles(log bigint, records jsonb) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  name text;
+  n bigint;
+BEGIN
+  FOR name IN SELECT key FROM jsonb_object_keys(records) key WHERE key LIKE 'bundle/%' OR key LIKE 'unpack/%' LOOP
+    n := split_part(name, '/', 2);
+    IF name LIKE 'unpack/%' THEN
+      PERFORM headway.unpack(log, n, n);
+    ELSIF records ->> name IS NULL THEN
+      DELETE FROM headway.bundle WHERE bus = log AND number = n;
+    ELSE
+      INSERT INTO headway.bundle VALUES (log, n, split_part(name, '/', 3)::bigint, records ->> name);
+    END IF;
   END LOOP;
 END $$;
 
@@ -237,12 +304,13 @@ DECLARE
   former headway.bus;
 BEGIN
   -- The lock is a write, so the commit waits for the standby even if nothing changes.
-  SELECT * INTO b FROM headway.bus WHERE number = log FOR UPDATE;
+  SELECT * INTO b FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1 FOR UPDATE;
   IF NOT headway.is_leader(b, term) THEN
     RETURN NEXT headway.say('stale', 0, 0);
     RETURN;
   END IF;
   former := b;
+  PERFORM headway.put_bundles(log, records);
   PERFORM headway.put_jobs(log, records);
   IF new_hold IS NULL AND b.hold IS NOT NULL AND NOT headway.refuses(b.options) THEN
     needed := b.last + 1;
@@ -260,10 +328,11 @@ BEGIN
   WHERE key LIKE 'held/%' ON CONFLICT DO NOTHING;
   b.backlogs := backlogs;
   -- A group keeps `hold` set, and a scan of its records would pass all that it has deleted.
-  b.has_records := b.hold IS NULL AND EXISTS (SELECT FROM headway.record WHERE bus = log AND name <> '* floor');
+  b.has_records := b.hold IS NULL AND EXISTS (SELECT FROM headway.record WHERE bus = log AND name <> '* floor' AND NOT is_deleted);
   IF b IS DISTINCT FROM former OR b.state = 'importing' THEN
     UPDATE headway.bus SET hold = b.hold, hold_total = b.hold_total, backlogs = b.backlogs,
-                           has_records = b.has_records, touched = now() WHERE number = log;
+                           has_records = b.has_records, touched = now(), era = headway.era()
+    WHERE number = log AND era = b.era;
   END IF;
   IF reports <> '{}' THEN
     RETURN QUERY SELECT * FROM headway.put_reports(bus_name, reports);
@@ -275,6 +344,7 @@ CREATE OR REPLACE FUNCTION headway.sweep_jobs(log bigint) RETURNS boolean LANGUA
 BEGIN
   DELETE FROM headway.record WHERE ctid = ANY (ARRAY(SELECT ctid FROM headway.record WHERE bus = log LIMIT 1024));
   IF NOT FOUND THEN
+    DELETE FROM headway.bundle WHERE bus = log;
     DELETE FROM headway.held WHERE ctid = ANY (ARRAY(SELECT ctid FROM headway.held WHERE bus = log LIMIT 1024));
   END IF;
   RETURN FOUND;

@@ -21,10 +21,30 @@ RETURN strpos(options, ' when-full=1') > 0;
 CREATE OR REPLACE FUNCTION headway.is_old() RETURNS boolean STABLE
 RETURN current_setting('headway.leads', true) IS DISTINCT FROM 'on';
 
+-- Eighths of a second; see step 8 in tables.sql.
+CREATE OR REPLACE FUNCTION headway.era() RETURNS bigint STABLE
+RETURN date_part('epoch', now()) * 8;
+
 CREATE OR REPLACE FUNCTION headway.find(bus_name text, epoch text) RETURNS bigint STABLE LANGUAGE plpgsql AS $$
+DECLARE
+  log bigint;
 BEGIN
-  RETURN (SELECT max(number) FILTER (WHERE epoch = ANY (epochs))
-          FROM headway.bus WHERE name = bus_name);
+  SELECT number INTO log FROM headway.bus WHERE name = bus_name AND state = 'open' AND epoch = ANY (epochs) ORDER BY era DESC LIMIT 1;
+  IF NOT FOUND THEN
+    SELECT max(number) FILTER (WHERE epoch = ANY (epochs)) INTO log FROM headway.bus WHERE name = bus_name;
+  END IF;
+  RETURN log;
+END $$;
+
+-- The open buses, and those that sweep() has still to finish.
+CREATE OR REPLACE FUNCTION headway.list_buses() RETURNS SETOF headway.bus STABLE LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN QUERY WITH RECURSIVE each(b) AS (
+    (SELECT o FROM headway.bus o WHERE NOT is_swept ORDER BY number DESC, era DESC LIMIT 1)
+    UNION ALL
+    SELECT (SELECT o FROM headway.bus o WHERE NOT is_swept AND number < (b).number ORDER BY number DESC, era DESC LIMIT 1)
+    FROM each WHERE (b).number IS NOT NULL)
+  SELECT (b).* FROM each WHERE (b).number IS NOT NULL;
 END $$;
 
 -- Rows behind the id `after` and in front of `before`, up to about `bytes`.
@@ -34,7 +54,7 @@ DECLARE
   c headway.commit;
 BEGIN
   -- Rows in front of both only wait for sweep().
-  after := greatest(after, (SELECT least(first, hold) - 1 FROM headway.bus WHERE number = log));
+  after := greatest(after, (SELECT least(first, hold) - 1 FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1));
   FOR c IN SELECT * FROM headway.commit
            WHERE bus = log AND last > after AND last < before ORDER BY last LIMIT 1024 LOOP
     RETURN NEXT ('commit', c.last, c.checksum, NULL, c.envelopes, c.facts)::headway.answer;
@@ -50,7 +70,7 @@ DECLARE
   log bigint := headway.find(bus_name, epoch);
   b headway.bus;
 BEGIN
-  SELECT * INTO STRICT b FROM headway.bus WHERE number = log;
+  SELECT * INTO STRICT b FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1;
   RETURN NEXT headway.describe(b);
   RETURN QUERY SELECT * FROM headway.describe_leader(b);
   RETURN QUERY SELECT * FROM headway.read(log, after, before, 1048576);
@@ -69,6 +89,16 @@ BEGIN
                             WHERE bus = b.number AND last >= id ORDER BY last LIMIT 1), b.total);
   RETURN b;
 END $$;
+
+-- Whether a bus that drops has too many events that its leader has not examined. The leader needs the
+-- time of a few large appends to choose which jobs to keep.
+CREATE OR REPLACE FUNCTION headway.is_behind(b headway.bus) RETURNS boolean IMMUTABLE
+RETURN (b).state = 'open' AND NOT headway.refuses((b).options) AND (b).total - (b).hold_total
+       > headway.option((b).options, 'keep-bytes') + greatest(headway.option((b).options, 'keep-bytes'), 16777216);
+
+-- Whether the session belongs to a headwayd that repeats an append after the answer `behind`.
+CREATE OR REPLACE FUNCTION headway.can_wait() RETURNS boolean STABLE
+RETURN current_setting('headway.waits', true) IS NOT DISTINCT FROM 'on';
 
 -- Applies keep-bytes and keep-seconds. The caller has locked the bus, and saves the result.
 CREATE OR REPLACE FUNCTION headway.trim(b headway.bus) RETURNS headway.bus LANGUAGE plpgsql AS $$
@@ -100,10 +130,8 @@ BEGIN
   b.first := coalesce(c.first, b.last + 1);
   b.first_total := coalesce(c.first_total, b.total);
   b.first_time := coalesce(c.time, 0);
-  -- This bounds a bus whose leader is away. The groups count the missing events as lost.
-  -- One that is there needs the time of a few large appends to choose which jobs to keep.
-  IF b.state = 'open' AND b.total - b.hold_total > 2 * keep AND NOT headway.refuses(b.options)
-     AND (b.total - b.hold_total > keep + 16777216 OR (b.leader = ANY (headway.live_sessions())) IS NOT TRUE) THEN
+  -- The groups count the missing events as lost.
+  IF headway.is_behind(b) AND NOT headway.can_wait() THEN
     b := headway.raise_hold(b, least(b.first, (
       SELECT last - count + 1 FROM headway.commit
       WHERE bus = b.number AND last >= b.hold AND b.total - total + bytes <= 2 * keep ORDER BY last LIMIT 1)));
@@ -165,13 +193,14 @@ BEGIN
   UPDATE headway.bus
   SET state = b.state, epochs = b.epochs, options = b.options, start = b.start, first = b.first,
       last = b.last, first_total = b.first_total, total = b.total, first_time = b.first_time,
-      holder = b.holder, touched = now(), hold = b.hold, hold_total = b.hold_total,
+      holder = b.holder, touched = now(), era = headway.era(), hold = b.hold, hold_total = b.hold_total,
       leader = CASE b.state WHEN 'open' THEN b.leader END, term = CASE b.state WHEN 'open' THEN b.term END,
       sender = b.sender, sender_sequence = b.sender_sequence, sender_after = b.sender_after,
       extend_max = CASE WHEN has_appended AND b.first <= b.last
                         THEN least(b.first_total, b.hold_total + headway.option(b.options, 'keep-bytes'))
                              + headway.option(b.options, 'keep-bytes') END
-  WHERE number = b.number;
+  WHERE number = b.number AND era = b.era;
+  ASSERT FOUND;
   RETURN headway.describe(b);
 END $$;
 
@@ -205,7 +234,7 @@ END $$;
 CREATE OR REPLACE FUNCTION headway.refuse_late(sender_name text, step bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO headway.sender AS s VALUES (0, sender_name, step, NULL, now())
-  ON CONFLICT (bus, name) DO UPDATE SET sequence = step, touched = now() WHERE s.sequence < step;
+  ON CONFLICT (bus, name, era) DO UPDATE SET sequence = step, touched = now() WHERE s.sequence < step;
   IF NOT FOUND THEN
     RAISE 'headwayd has given up this session';
   END IF;
@@ -226,6 +255,10 @@ BEGIN
   PERFORM headway.refuse_late(sender_name, step);
   PERFORM pg_advisory_xact_lock(hashtext('headway'), hashtext(bus_name));
   own := headway.find(bus_name, epoch);
+  -- Ids go on from one bus of a name to the next, which tells a bus that sweep() has removed from a lost one.
+  IF own IS NULL AND purpose = 'return' THEN
+    SELECT max(number) INTO own FROM headway.bus WHERE name = bus_name AND is_swept AND last > seen;
+  END IF;
   UPDATE headway.bus SET state = 'closed'
   WHERE purpose = 'import' AND number = own AND state <> 'open';
   SELECT * INTO b FROM headway.bus
@@ -318,22 +351,30 @@ DECLARE
   log bigint := headway.find(bus_name, epoch);
   b headway.bus;
   base bigint;
+  previous headway.sender;
   accepted bigint;
   may_write boolean;
   bytes bigint;
   line_at int := 1;
   fact_at int := 1;
 BEGIN
-  SELECT * INTO STRICT b FROM headway.bus WHERE number = log FOR UPDATE;
-  IF b.sender IS NOT NULL THEN
-    INSERT INTO headway.sender VALUES (log, b.sender, b.sender_sequence, b.sender_after, now())
-    ON CONFLICT (bus, name) DO UPDATE
-    SET sequence = excluded.sequence, after = excluded.after, touched = now();
+  SELECT * INTO STRICT b FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1 FOR UPDATE;
+  IF b.sender = sender_name THEN
+    previous.sequence := b.sender_sequence;
+    previous.after := b.sender_after;
+  ELSE
+    UPDATE headway.sender SET sequence = b.sender_sequence, after = b.sender_after, touched = now(), era = headway.era()
+    WHERE ctid = (SELECT ctid FROM headway.sender WHERE bus = log AND name = b.sender ORDER BY era DESC LIMIT 1);
+    IF NOT FOUND AND b.sender IS NOT NULL THEN
+      INSERT INTO headway.sender VALUES (log, b.sender, b.sender_sequence, b.sender_after, now(), headway.era());
+    END IF;
+    SELECT * INTO previous FROM headway.sender WHERE bus = log AND name = sender_name ORDER BY era DESC LIMIT 1;
   END IF;
   -- `sent` is the sequence of this append. A higher one was sent before this one had its answer, and
   -- `extend` has put it directly behind.
-  SELECT s.after + 1 - CASE WHEN sequence > sent THEN n ELSE 0 END INTO accepted FROM headway.sender s
-  WHERE bus = log AND name = sender_name AND sequence >= sent;
+  IF previous.sequence >= sent THEN
+    accepted := previous.after + 1 - CASE WHEN previous.sequence > sent THEN n ELSE 0 END;
+  END IF;
   may_write := accepted IS NULL AND b.state = old_state;
   -- An error would make that headwayd drop its connection for all buses.
   IF may_write AND headway.is_old() AND headway.refuses(b.options) THEN
@@ -356,6 +397,9 @@ BEGIN
   IF may_write AND new_state = 'open' AND headway.refuses(b.options)
      AND b.total - b.hold_total >= 2 * headway.option(b.options, 'keep-bytes') THEN
     RETURN NEXT headway.say('full', 0, 0);
+    may_write := false;
+  ELSIF may_write AND new_state = 'open' AND headway.is_behind(b) AND headway.can_wait() THEN
+    RETURN NEXT headway.say('behind', 0, 0);
     may_write := false;
   END IF;
 
@@ -444,12 +488,17 @@ BEGIN
   LOOP
     DELETE FROM headway.key WHERE ctid = ANY (ARRAY(
       SELECT ctid FROM headway.key WHERE expires < now() LIMIT 4096 FOR UPDATE SKIP LOCKED));
+    IF NOT FOUND THEN
+      DELETE FROM headway.record WHERE ctid = ANY (ARRAY(
+        SELECT ctid FROM headway.record WHERE is_deleted AND era < headway.era() - 8 * 60 ORDER BY era LIMIT 1024
+        FOR UPDATE SKIP LOCKED));
+    END IF;
     EXIT WHEN NOT FOUND AND NOT headway.sweep_inbox();
     IF clock_timestamp() > deadline THEN
       RETURN false;
     END IF;
   END LOOP;
-  FOR b IN SELECT * FROM headway.bus WHERE touched <> 'infinity' LOOP
+  FOR b IN SELECT * FROM headway.list_buses() LOOP
     done := 0;
     LOOP
       WITH deleted AS (DELETE FROM headway.commit WHERE ctid = ANY (ARRAY(
@@ -470,7 +519,17 @@ BEGIN
         RETURN false;
       END IF;
     END LOOP;
-    UPDATE headway.bus SET touched = 'infinity' WHERE number = b.number;
+    CONTINUE WHEN b.first <= b.last;
+    UPDATE headway.bus SET is_swept = true WHERE number = b.number;
+    DELETE FROM headway.inbox_count WHERE bus = b.number;
+    DELETE FROM headway.full_inbox WHERE bus = b.number;
+    -- The rows of an inbox that are set aside need the name of their bus.
+    DELETE FROM headway.bus o WHERE name = b.name AND is_swept
+      AND last < (SELECT max(last) FROM headway.bus WHERE name = b.name AND is_swept)
+      AND NOT EXISTS (SELECT FROM headway.inbox WHERE bus = o.number);
+    IF clock_timestamp() > deadline THEN
+      RETURN false;
+    END IF;
   END LOOP;
   RETURN true;
 END $$;
@@ -485,16 +544,19 @@ BEGIN
     DELETE FROM headway.sender WHERE touched < now() - interval '1 day';
     -- Other machines have a minute to read a closed bus to its end.
     UPDATE headway.bus SET state = 'closed', first = last + 1, hold = NULL, backlogs = NULL
-    WHERE state IN ('closed', 'importing') AND touched < now() - interval '1 min';
+    WHERE number = ANY (ARRAY(SELECT number FROM headway.list_buses() WHERE state IN ('closed', 'importing')))
+      AND state IN ('closed', 'importing') AND touched < now() - interval '1 min'
+      AND (state, first, hold) IS DISTINCT FROM ('closed', last + 1, NULL);
     IF NOT headway.sweep() THEN
       RETURN NEXT headway.say('more', 0, 0);
     END IF;
-    FOR b IN SELECT * FROM headway.bus WHERE state = 'open' AND first <= last
-             AND headway.option(options, 'keep-seconds') > 0 FOR UPDATE SKIP LOCKED LOOP
-      PERFORM headway.save(b);
+    FOR b IN SELECT * FROM headway.list_buses() WHERE state = 'open' AND first <= last
+             AND headway.option(options, 'keep-seconds') > 0 LOOP
+      SELECT * INTO b FROM headway.bus WHERE number = b.number AND era >= b.era AND state = 'open' FOR UPDATE SKIP LOCKED;
+      PERFORM headway.save(b) WHERE FOUND;
     END LOOP;
   END IF;
-  RETURN NEXT headway.say('leads', 0, 0);
-  RETURN QUERY SELECT a.* FROM headway.bus o, headway.say('bus', o.last, o.first, o.name) a
+  RETURN NEXT headway.say('leads', (SELECT tables FROM headway.revision), 0);
+  RETURN QUERY SELECT a.* FROM headway.list_buses() o, headway.say('bus', o.last, o.first, o.name) a
                WHERE o.state = 'open';
 END $$;

@@ -19,6 +19,7 @@ DECLARE
   step int := 0;
   functions_found int := 0;
   granted record;
+  added text[] := '{}';
 BEGIN
   -- Machines that start together take turns. Reading pg_class makes the work of the last one visible.
   PERFORM pg_advisory_xact_lock(hashtext('headway schema'));
@@ -31,7 +32,7 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 7 OR functions_found > 3 THEN
+  IF step > 8 OR functions_found > 4 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
@@ -44,7 +45,7 @@ BEGIN
     --   importing  a machine copies its own log in
     --   imported   the copy is complete, and that machine is about to use it
     --   left       the machine `holder` copies the log out; all others wait, because it may give up
-    --   closed     for good; the row stays, because the next bus of that name counts on from `last`
+    --   closed     for good; the newest row stays, because the next bus of that name counts on from `last`
     CREATE TABLE headway.bus (
       number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
       name text NOT NULL,
@@ -58,7 +59,7 @@ BEGIN
       total bigint NOT NULL DEFAULT 0,       -- and up to `last`
       first_time bigint NOT NULL DEFAULT 0,
       holder text,
-      -- The last append. The next append() copies it to headway.sender, so `extend` need not.
+      -- The last append. The next append() of another sender copies it to headway.sender.
       sender text, sender_sequence bigint, sender_after bigint,
       extend_max bigint,                     -- `extend` may raise `total` up to here; NULL forbids it
       touched timestamptz NOT NULL DEFAULT now()
@@ -102,8 +103,9 @@ BEGIN
     --   reused     the same           place of the batch in the append
     --   more                                       look() has left expired rows
     --   record                                     name; `envelopes` has the text
-    --   leads                                      look() says that the schema has leaders
+    --   leads      revision.tables                 look() says that the schema has leaders
     --   full                                       append() has reached twice keep-bytes
+    --   behind                                     append() has to wait for the leader
     --   stale                                      the term is over, and nothing was written
     -- The functions in leaders.sql and inbox.sql describe further kinds.
     CREATE TYPE headway.answer AS (
@@ -171,19 +173,59 @@ BEGIN
       role regrole, bus text, may_name_principal boolean NOT NULL, PRIMARY KEY (role, bus)
     );
 
-    -- Whoever may use the table of buses may use the new ones, except for the permissions.
-    FOR granted IN SELECT privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
-                   FROM pg_class, aclexplode(relacl) WHERE oid = 'headway.bus'::regclass LOOP
-      EXECUTE format('GRANT %s ON headway.session, headway.mail, headway.record, headway.held, headway.inbox, '
-                     'headway.full_inbox TO %s',
-                     granted.privilege_type, granted.role);
-    END LOOP;
-    -- A superuser may run this script on a schema that the user of headwayd owns.
-    FOR granted IN SELECT unnest(ARRAY['session', 'mail', 'record', 'held', 'inbox', 'full_inbox', 'permission']) AS name,
-                          relowner::regrole AS role FROM pg_class WHERE oid = 'headway.bus'::regclass LOOP
-      EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
-    END LOOP;
+    added := ARRAY['session', 'mail', 'record', 'held', 'inbox', 'full_inbox', 'permission'];
   END IF;
 
-  UPDATE headway.revision SET tables = 7, functions = 3;
+  IF step < 8 THEN
+    LOCK headway.bus, headway.inbox, headway.sender, headway.record, headway.session, headway.mail;
+
+    -- While any transaction stays open, PostgreSQL keeps all versions of a row, and a lookup visits
+    -- each that has the same key. So the keys of rows that change with each job end with the time of
+    -- the last change, and a lookup begins at the newest: ORDER BY era DESC LIMIT 1.
+    ALTER TABLE headway.bus ADD era bigint NOT NULL DEFAULT 0, DROP CONSTRAINT bus_pkey, ADD PRIMARY KEY (number, era),
+      ADD is_swept boolean NOT NULL DEFAULT false; -- it is closed, and no other table has its events or records
+    UPDATE headway.bus SET is_swept = true WHERE touched = 'infinity';
+    DROP INDEX headway.bus_name_idx;
+    CREATE INDEX ON headway.bus (name, era);
+    CREATE INDEX ON headway.bus (number, era) WHERE NOT is_swept;
+    ALTER TABLE headway.sender ADD era bigint NOT NULL DEFAULT 0, DROP CONSTRAINT sender_pkey, ADD PRIMARY KEY (bus, name, era);
+    ALTER TABLE headway.record ADD era bigint NOT NULL DEFAULT 0, DROP CONSTRAINT record_pkey, ADD PRIMARY KEY (bus, name, era),
+      ADD is_deleted boolean NOT NULL DEFAULT false; -- see put_jobs()
+    CREATE INDEX ON headway.record (era) WHERE is_deleted;
+    CREATE INDEX ON headway.record (bus) WHERE strpos(name, ' ') = 0; -- the definitions of groups
+    CREATE INDEX ON headway.session (expires);
+    ALTER TABLE headway.mail DROP CONSTRAINT mail_pkey, ADD PRIMARY KEY (recipient, sender, number);
+
+    -- A row without a time comes after those that are due.
+    DROP INDEX headway.inbox_bus_due_number_idx;
+    ALTER TABLE headway.inbox ALTER due SET DEFAULT 'infinity';
+    UPDATE headway.inbox SET due = 'infinity' WHERE due = '-infinity' AND refused IS NULL;
+    CREATE INDEX ON headway.inbox (bus, principal, topic COLLATE "C", due, number) WHERE refused IS NULL AND is_ready;
+    CREATE INDEX ON headway.inbox (bus, principal, due, number) WHERE refused IS NULL AND NOT is_ready;
+    CREATE INDEX ON headway.inbox (bus, due, number) WHERE refused IS NULL AND NOT is_ready;
+
+    -- See count_inbox(). Each array has the waiting rows, their bytes, the rows set aside, and theirs.
+    CREATE TABLE headway.inbox_count (
+      bus bigint, role text, total bigint[] NOT NULL,
+      after bigint NOT NULL, partial bigint[] NOT NULL, -- of the count in progress
+      PRIMARY KEY (bus, role)
+    ) WITH (fillfactor = 50);
+
+    -- Records of jobs, as JSON objects. The first part of a bundle has them, and each later one removes some.
+    CREATE TABLE headway.bundle (bus bigint, number bigint, part bigint, records text NOT NULL, PRIMARY KEY (bus, number, part));
+    ALTER TABLE headway.bundle ALTER records SET STORAGE EXTERNAL;
+    added := added || ARRAY['inbox_count', 'bundle'];
+  END IF;
+
+  -- Whoever may use the table of buses may use the new ones, except for the permissions.
+  FOR granted IN SELECT name, privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
+                 FROM unnest(added) name, pg_class, aclexplode(relacl) WHERE oid = 'headway.bus'::regclass AND name <> 'permission' LOOP
+    EXECUTE format('GRANT %s ON headway.%I TO %s', granted.privilege_type, granted.name, granted.role);
+  END LOOP;
+  -- A superuser may run this script on a schema that the user of headwayd owns.
+  FOR granted IN SELECT unnest(added) AS name, relowner::regrole AS role FROM pg_class WHERE oid = 'headway.bus'::regclass LOOP
+    EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
+  END LOOP;
+
+  UPDATE headway.revision SET tables = 8, functions = 4;
 END $steps$;

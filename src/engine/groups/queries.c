@@ -488,7 +488,8 @@ hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GErro
     .charged = cost,
     .start_us = now_us,
     .end_us = selection->wait_us > 0 ? now_us + selection->wait_us : 0,
-    .last_id = awaits_reports (request->operation) ? self->last_report : self->log->last_id,
+    .last_id = awaits_reports (request->operation) ? self->last_report
+                                                   : MIN (self->log->last_id, request->end_id - 1),
     .watches = g_ptr_array_new_with_free_func (g_free),
     .limit = request->limit,
     .page_work = PAGE_WORK,

@@ -88,6 +88,7 @@ hw_group_extend (HwGroup *self, HwGroupCall call, const char *worker, GError **e
   if (!check_receipts (request->receipts, request->progress, error))
     return FALSE;
   holder = hw_worker_get (self, worker);
+  hw_worker_set_label (holder, call.caller, request);
   for (const char *const *receipt = request->receipts; *receipt != NULL; receipt++)
     {
       HwJob *job = hw_job_find_lease (self, *receipt);

@@ -386,6 +386,7 @@ hw_log_unref (HwLog *self)
   g_clear_pointer (&self->reserved.bytes, g_hash_table_unref);
   g_clear_pointer (&self->unshared.bytes, g_hash_table_unref);
   g_free (self->leader);
+  g_clear_pointer (&self->led_groups, g_array_unref);
   g_clear_pointer (&self->backlogs, g_variant_unref);
   g_free (self->name);
   g_free (self);

@@ -122,6 +122,9 @@ struct _HwLog
   guint64 unshared_id;      /* 0 once `backlogs` has changed */
   guint64 n_inbox;          /* rows that wait in the inbox */
   guint64 n_inbox_refused;
+  gboolean has_other_options; /* than those with which this machine has joined it */
+  GArray *led_groups;         /* owned, nullable: HwGroupInfo without names, from the leader */
+  const char *conflict; /* static, nullable: see the property Conflict; a local bus has it too */
 
   HwUsage usage;
   GQueue commits; /* see hw_log_commit() */

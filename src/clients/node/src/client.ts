@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 
 import { busPath, checkList, completeEvent, formatTime, groupPath, joinList, toEpochMs, withQuery } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError, JobFailed, PermanentFailure, refuseUnknown, Retry } from './errors.js';
-import { QUEUE } from './group-setup.js';
+import { putBus, QUEUE } from './group-setup.js';
 import { Codec } from './json.js';
 import { Backoff, isTransient, retrying, type RetryPolicy, sleep } from './retry.js';
 import { Semaphore } from './semaphore.js';
@@ -182,7 +182,7 @@ export class Client {
   /** Creates a bus, unless it exists with these options. A `queue` is durable, and never drops a job. */
   async createBus(bus: string, busOptions: BusOptions & Abortable & { queue?: boolean } = {}): Promise<BusInfo> {
     const { queue, signal, ...options } = checkOptions(busOptions, arguments);
-    return this.#json('PUT', busPath(bus), { body: { ...queue && QUEUE, ...options }, signal });
+    return putBus({ ...queue && QUEUE, ...options }, (body) => this.#json('PUT', busPath(bus), { body, signal }));
   }
 
   /** Creates a consumer group, or changes the options of an existing one. */

@@ -7,7 +7,18 @@ import type { Transport } from './transport.js';
 import type { BusInfo, BusOptions, GroupOptions, Warn } from './types.js';
 
 /** The options of `headway create --queue`. */
-export const QUEUE: BusOptions = { storage: 'durable', whenFull: 'refuse', keepBytes: 128 << 20 };
+export const QUEUE: BusOptions = { storage: 'persistent', whenFull: 'refuse', keepBytes: 128 << 20 };
+
+/** Also serves a headwayd before 0.4, which does not know the storage `persistent`. */
+export async function putBus(options: BusOptions, put: (body: BusOptions) => Promise<BusInfo>): Promise<BusInfo> {
+  try {
+    return await put(options);
+  } catch (error) {
+    if (options.storage !== 'persistent' || !hasCode(error, 'invalid_option') || !String(error).includes('"storage"'))
+      throw error;
+    return put({ ...options, storage: 'durable' });
+  }
+}
 
 export interface GroupSetup {
   bus: string;
@@ -34,7 +45,7 @@ export async function setUpGroup(transport: Transport, { bus, group, options, wa
     try {
       const info: BusInfo | undefined = await send('GET', busPath(bus)).catch((error) => {
         if (mayCreateBus && hasCode(error, 'session_not_found'))
-          return send('PUT', busPath(bus), QUEUE);
+          return putBus(QUEUE, (body) => send('PUT', busPath(bus), body));
         throw error;
       }).catch(tolerate('bus_exists', 'not_authorized'));
       await putGroup().catch(async (error) => {
@@ -45,7 +56,7 @@ export async function setUpGroup(transport: Transport, { bus, group, options, wa
       });
       if (info !== undefined && info.whenFull !== 'refuse' && !options.newestOnly) {
         warn(`bus "${bus}" drops jobs when it is full; to keep them all, run: ` +
-          `headway set ${bus} --storage=durable --when-full=refuse`);
+          `headway set ${bus} --storage=${info.storage === 'cluster' ? 'cluster' : 'durable'} --when-full=refuse`);
       }
       return;
     } catch (error) {

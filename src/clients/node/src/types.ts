@@ -130,7 +130,7 @@ export interface TicketOptions extends Abortable {
 }
 
 export interface BusOptions {
-  storage?: 'memory' | 'durable' | 'cluster';
+  storage?: 'memory' | 'durable' | 'cluster' | 'persistent' | 'local';
   whenFull?: 'drop' | 'refuse';
   keepBytes?: number;
   keepSeconds?: number;

@@ -15,7 +15,7 @@ from ._protocol import Backoff, Call, Request, bus_path, fetch, is_idempotent, i
 from ._stream import add_loss
 from ._types import Duration, Error, Event, JobFailed, Json, encode_whole, log, to_event, to_ms
 
-QUEUE = {'storage': 'durable', 'whenFull': 'refuse', 'keepBytes': 128 << 20}
+QUEUE = {'storage': 'persistent', 'whenFull': 'refuse', 'keepBytes': 128 << 20}
 WAIT_MAX = 30  # seconds of one long poll, which is less than the usual timeout of a proxy
 WAIT_SLACK = 5
 IDS_MAX = 300  # in one URL; proxies commonly accept 8 KiB
@@ -140,9 +140,19 @@ def create_ticket(bus: str, origin: str, *, topics: Names = None, expires: Durat
     return str((yield from fetch('POST', '/tickets', body, is_repeatable=True))['ticket'])
 
 
+def put_bus(bus: str, options: Json, method: str = 'PUT', **keywords: Any) -> Call[Any]:
+    """Also serves a headwayd before 0.4, which does not know the storage `persistent`."""
+    try:
+        return (yield from fetch(method, bus_path(bus), options, **keywords))
+    except Error as error:
+        if options.get('storage') != 'persistent' or error.code != 'invalid_option' or '"storage"' not in str(error):
+            raise
+    return (yield from fetch(method, bus_path(bus), {**options, 'storage': 'durable'}, **keywords))
+
+
 def create_bus(bus: str, *, queue: bool = False, **options: Any) -> Call[Json]:
     """Creates a bus unless it exists with these options, such as `keep_bytes`. A queue is durable and never drops a job."""
-    return fetch('PUT', bus_path(bus), {**(QUEUE if check_flag('queue', queue) else {}), **to_members(to_options(options))})
+    return put_bus(bus, {**(QUEUE if check_flag('queue', queue) else {}), **to_members(to_options(options))})
 
 
 def create_group(bus: str, group: str, **options: Any) -> Call[Json]:
@@ -282,5 +292,5 @@ def join_group(bus: str, group: str, options: Json, is_bus_awaited: bool) -> Cal
         yield from fetch('GET', bus_path(bus, group))
         yield from create_group(bus, group, **options)
     if description is not None and description.get('whenFull') != 'refuse':
-        log.warning('bus "%s" drops jobs when it is full; to keep them all, run: headway set %s --storage=durable --when-full=refuse',
-                    bus, bus)
+        log.warning('bus "%s" drops jobs when it is full; to keep them all, run: headway set %s --storage=%s --when-full=refuse',
+                    bus, bus, 'cluster' if description.get('storage') == 'cluster' else 'durable')

@@ -9,6 +9,7 @@ import shlex
 import time
 from typing import Any, Mapping, TypeVar
 
+from .._calls import put_bus
 from .._endpoint import Endpoint, default_address, parse_token
 from .._pool import Pool
 from .._protocol import Call, bus_path, carry_out, check_name, fetch, is_temporary, with_retries
@@ -56,7 +57,7 @@ class Buses:
         """Falls back to the default size. A bus that somebody else has just created is good too."""
         for size in {'keepBytes': mebibytes << 20}, dict[str, int]():
             try:
-                self.fetch(method, bus_path(bus), {'storage': 'durable', **options, **size}, retry_for)
+                self.call(put_bus(bus, {'storage': 'persistent', **options, **size}, method, timeout=TIMEOUT), retry_for)
                 if not size:
                     log.warning('bus "%s" has only the default size, because %d MiB could not be reserved; an administrator can run: '
                                 'headway set %s --keep-bytes=%dM', bus, mebibytes, bus, mebibytes)
@@ -89,9 +90,9 @@ class Buses:
 
     def _check_tasks(self, bus: Json | None) -> None:
         is_queue = bus is None or bus.get('whenFull') == 'refuse'
-        if not is_queue and self.is_queue is not False:
-            log.warning('bus "%s" can drop tasks; to keep them all, run: headway set %s --storage=durable --when-full=refuse',
-                        self.tasks, self.tasks)
+        if bus is not None and not is_queue and self.is_queue is not False:
+            log.warning('bus "%s" can drop tasks; to keep them all, run: headway set %s --storage=%s --when-full=refuse',
+                        self.tasks, self.tasks, 'cluster' if bus['storage'] == 'cluster' else 'durable')
         self.is_queue = is_queue
 
     def _ensure_tasks(self) -> None:

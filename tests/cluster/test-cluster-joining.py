@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Which buses are shared and which are local, and that nobody takes the one for the other."""
+import json
+import sys
+
+sys.dont_write_bytecode = True
+from cluster_harness import HERE, ClusterCase, Machine, main, wait_until  # noqa: E402
+
+sys.path.insert(1, str(HERE / "../../src/clients/python"))
+import headway  # noqa: E402
+
+RELEASED_QUEUE = {"storage": "durable", "whenFull": "refuse", "keepBytes": 128 << 20}
+
+
+def storage(machine, bus="jobs"):
+    return machine.request("GET", f"/bus/{bus}")[1]["storage"]
+
+
+class JoiningTest(ClusterCase):
+    def preferring(self, name):
+        return Machine(self, name, f"cluster='{self.servers.address()}'\nstorage='cluster'\n")
+
+    def test_the_commands_and_the_package_follow_the_setting(self):
+        for machine, expected in (self.preferring("a"), "cluster"), (self.machine("b"), "durable"):
+            machine.shell("headway create one --queue; headway work two g --until-empty -- true; headway pub three t 1 --in=1h; "
+                          "headway pub four t 1 --wait --timeout=0.1 || true; headway create one --queue --if-missing")
+            with headway.Client(f"http+unix:{machine.daemon.socket}") as client:
+                for _ in range(2):
+                    client.create_bus("five", queue=True)
+                client.work("six", "g", print, until_empty=True)
+            self.assertEqual({storage(machine, bus) for bus in "one two three four five six".split()}, {expected})
+
+    def test_a_released_client_joins_a_bus_that_exists(self):
+        a, b = self.preferring("a"), self.preferring("b")
+        a.call("PUT", "", {"whenFull": "refuse", "keepBytes": 512 << 20}, 201)
+        for status in 201, 409:
+            self.assertEqual(b.ask("PUT", "", RELEASED_QUEUE)[0], status)
+        self.assertEqual(b.call("PUT", "", {"storage": "durable"})["storage"], "cluster")
+        b.request("PUT", "/bus/own", RELEASED_QUEUE)
+        self.assertEqual((storage(b, "own"), b.shell("headway pub own t 1")), ("durable", "1\n"))
+        b.shell("headway set jobs --storage=durable")
+        self.assertEqual(storage(b), "durable")
+
+    def test_a_worker_joins_a_bus_that_is_no_queue(self):
+        a, b = self.preferring("a").join(), self.preferring("b")
+        a.post({})
+        self.assertIn("already exists", b.shell("headway create jobs --queue", 1))
+        self.assertRegex(b.shell("headway work jobs g --until-empty -- cat 2>&1"), r"(?s)--storage=cluster --when-full=refuse.*1")
+
+    def test_a_queue_whose_size_was_changed_can_be_joined(self):
+        self.machine("a").shell("headway create jobs --queue --storage=cluster; headway set jobs --keep-bytes=1G")
+        b = self.machine("b")
+        self.assertIn("omit that option", b.shell("headway create jobs --queue --storage=cluster --keep-bytes=2G", 1))
+        self.assertEqual(json.loads(b.shell("headway create jobs --queue --storage=cluster --json"))["keepBytes"], 1 << 30)
+
+    def test_a_queue_of_commands_stays_local(self):
+        a = self.preferring("a")
+        self.preferring("b").shell("headway create run")
+        a.environment.update(XDG_STATE_HOME=f"{a.folder}/home", XDG_RUNTIME_DIR=a.folder)
+        self.assertEqual((a.shell("headway run --wait echo here"), storage(a, "run")), ("here\n", "durable"))
+        a.shell("headway close run")
+
+    def test_a_local_bus_with_the_name_of_a_cluster_bus_is_pointed_out(self):
+        a, b = self.machine("a").join(), self.machine("b")
+        b.shell("headway create other; headway create jobs --queue")
+        for n_starts in 1, 2:
+            wait_until(lambda: "this bus is local, but the cluster has one" in b.shell("headway info jobs"), "the conflict")
+            self.assertEqual(b.daemon.errors().count("shares nothing"), n_starts)
+            b.stop()
+            b.start()
+        self.assertNotIn("conflict", a.shell("headway info jobs --json") + b.shell("headway info other"))
+
+    def test_two_machines_with_one_name_are_pointed_out(self):
+        a = self.machine("a").join()
+        twin = Machine(self, "b", f"cluster='{self.servers.address()}'\n", flags=["--set=cluster-node=a"]).join()
+        for machine in a, twin:
+            wait_until(lambda: "the same setting cluster-node" in machine.shell("headway info jobs"), "the conflict")
+            self.assertIn('is named "a" too', machine.daemon.errors())
+        twin.stop()
+        wait_until(lambda: "conflict" not in a.call("GET"), "the end of the conflict")
+
+    def test_a_machine_that_has_missed_the_removal_of_its_bus_does_not_revive_it(self):
+        a, b = self.pair()
+        b.stop()
+        for _ in range(3):
+            a.shell("headway close jobs")
+            wait_until(lambda: a.ask("PUT", "", {"storage": "cluster"})[0] == 201, "the next bus")
+        a.shell("headway close jobs")
+        wait_until(lambda: self.sql("UPDATE headway.bus SET touched = now() - interval '1 h'; SELECT FROM headway.look(); "
+                                    "SELECT count(*), bool_and(is_swept) FROM headway.bus") == "1|t", "the sweep")
+        b.start()
+        wait_until(lambda: b.ask("GET")[0] == 404, "the end of the bus")
+        self.assertEqual(self.sql("SELECT state FROM headway.bus"), "closed")
+        self.assertEqual(a.join().post({})["lastId"], 5)
+
+
+if __name__ == "__main__":
+    main()
