@@ -37,8 +37,8 @@ class UpgradeTest(ReleaseChecks, ClusterCase):
         self.daemon = machine.daemon
         for bus in "states", "topics", "timed", "inbox":
             self.call("PUT", bus, {"storage": "cluster"})
-            # This waits until the machine leads the bus, and has loaded it.
-            self.call("GET", f"{bus}/groups")
+            # This waits until the bus has a leader that has loaded it. A migration can make one reconnect.
+            wait_until(lambda: machine.request("GET", f"/bus/{bus}/groups")[0] == 200, "the leader")
 
     def assert_published_from_sql(self, *expected):
         wait_until(lambda: self.call("GET", "inbox")["lastEventId"] >= len(expected), "the rows of the inbox")

@@ -83,7 +83,8 @@ BEGIN
     RAISE invalid_parameter_value USING MESSAGE = format('the time %s is in early 1970', at),
       HINT = 'A number of seconds was probably taken for milliseconds.';
   END IF;
-  bytes := headway.measure_inbox(b, session_user, headway.measure_row(topic, json));
+  -- With the collation of a name, the index on the role would not serve.
+  bytes := headway.measure_inbox(b, session_user::text COLLATE "default", headway.measure_row(topic, json));
   IF bytes IS NULL THEN
     RAISE program_limit_exceeded USING
       MESSAGE = format('the inbox of bus "%s" is full for role "%s"; the limit is about %s bytes (keep-bytes)',

@@ -177,7 +177,17 @@ BEGIN
   END IF;
 
   IF step < 8 THEN
-    LOCK headway.bus, headway.inbox, headway.sender, headway.record, headway.session, headway.mail;
+    -- Giving way soon keeps others from waiting behind this script, or from a deadlock with it.
+    SET LOCAL lock_timeout = '200 ms';
+    LOOP
+      BEGIN
+        LOCK headway.session, headway.mail, headway.bus, headway.inbox, headway.sender, headway.record;
+        EXIT;
+      EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+        PERFORM pg_sleep(0.5);
+      END;
+    END LOOP;
+    SET LOCAL lock_timeout = 0;
 
     -- While any transaction stays open, PostgreSQL keeps all versions of a row, and a lookup visits
     -- each that has the same key. So the keys of rows that change with each job end with the time of
