@@ -53,7 +53,6 @@ struct _HwHttpConnection
 
   HwHttpRequest *request;   /* owned, nullable */
   HwHttpChunks chunks;      /* of its body */
-  HwSoupExchange *exchange; /* owned, nullable: has the request on HTTPS */
   GInputStream *file;       /* owned, nullable: follows the output */
   GByteArray *input;        /* owned, nullable */
   gsize taken;              /* bytes of `input` */
@@ -212,19 +211,6 @@ expects_continue (const HwHttpHeader *header)
          (soup_message_headers_get_expectations (header->fields) & SOUP_EXPECTATION_CONTINUE) != 0;
 }
 
-static gboolean
-begin_exchange (HwHttpConnection *self)
-{
-  if (self->context->soup == NULL)
-    self->context->soup = hw_soup_server_new ();
-  self->exchange = hw_soup_exchange_new (self->context->soup, &self->request->header);
-  if (self->exchange != NULL)
-    return TRUE;
-  self->request->is_last = TRUE;
-  hw_http_request_answer_text (self->request, 400, "invalid_request", "the request is malformed");
-  return FALSE;
-}
-
 /* @length: of @block; 0 if HW_HTTP_HEADER_MAX bytes have no end of it. */
 static void
 begin_request (HwHttpConnection *self, const char *block, gsize length)
@@ -239,8 +225,7 @@ begin_request (HwHttpConnection *self, const char *block, gsize length)
                                    HW_HTTP_HEADER_MAX);
       return;
     }
-  if (!hw_http_request_parse (request, block, length, &self->header_cache) ||
-      (self->tls != NULL && !begin_exchange (self)))
+  if (!hw_http_request_parse (request, block, length, &self->header_cache))
     return;
 
   take_input (self, length);
@@ -347,22 +332,6 @@ look_for_hang_up (HwHttpConnection *self)
   return TRUE;
 }
 
-/* Has SoupServer decode @length bytes of a body, whose framing chunks.c has accepted. libsoup 3.2
- * would take a malformed size for the end of the body, and a second trailer for the next request.
- */
-static gboolean
-feed_exchange (HwHttpConnection *self, const char *input, gsize length)
-{
-  g_autoptr (GByteArray) body = g_byte_array_new ();
-
-  if (!hw_soup_exchange_feed (self->exchange, input, length, body) ||
-      (self->chunks.state == HW_HTTP_CHUNKS_DONE && !hw_soup_exchange_is_complete (self->exchange)))
-    return FALSE;
-  if (body->len > 0)
-    hw_http_request_add_body (self->request, (const char *) body->data, body->len);
-  return TRUE;
-}
-
 static gboolean
 read_body (HwHttpConnection *self)
 {
@@ -382,12 +351,12 @@ read_body (HwHttpConnection *self)
     }
 
   n = hw_http_chunks_next (&self->chunks, input, length, &skipped);
-  if (n < 0 || (self->exchange != NULL && !feed_exchange (self, input, skipped + (gsize) n)))
+  if (n < 0)
     {
       hw_http_request_answer_text (request, 400, "invalid_request", "the request is malformed");
       return TRUE;
     }
-  if (n > 0 && self->exchange == NULL)
+  if (n > 0)
     hw_http_request_add_body (request, input + skipped, (gsize) n);
   take_input (self, skipped + (gsize) n);
   /* The next steps unpack these bytes, and only then is the body complete. */
@@ -412,7 +381,6 @@ end_request (HwHttpConnection *self)
       hw_http_request_is_below_bus (self->request, "topics"))
     self->linger_bytes = (gsize) self->context->engine->limits.event_max_bytes + HW_LINE_SLACK;
   g_clear_pointer (&self->request, hw_http_request_unref);
-  g_clear_pointer (&self->exchange, hw_soup_exchange_free);
   self->is_idle = TRUE;
   self->deadline_us = g_get_monotonic_time () + IDLE_US;
 }
@@ -543,7 +511,6 @@ run (HwHttpConnection *self)
   if (self->fd < 0)
     {
       g_clear_pointer (&self->request, hw_http_request_unref);
-      g_clear_pointer (&self->exchange, hw_soup_exchange_free);
       return;
     }
   if (has_more)
@@ -591,7 +558,6 @@ connection_clear (gpointer data)
   HwHttpConnection *self = data;
 
   g_clear_pointer (&self->request, hw_http_request_unref);
-  g_clear_pointer (&self->exchange, hw_soup_exchange_free);
   g_clear_pointer (&self->header_cache, hw_http_header_cache_free);
   g_clear_pointer (&self->file, hw_http_file_free);
   g_clear_pointer (&self->input, g_byte_array_unref);
@@ -727,9 +693,6 @@ hw_http_connection_abandon (HwHttpConnection *self)
 void
 hw_http_connection_answer (HwHttpConnection *self, GString *answer, gboolean is_last)
 {
-  /* SoupServer cannot respond before it has read the whole body, which may never end. */
-  if (self->exchange != NULL && hw_soup_exchange_is_complete (self->exchange) && self->file == NULL)
-    answer = hw_soup_exchange_respond (self->exchange, answer);
   if (answer->len > HW_HTTP_SMALL_ANSWER_MAX)
     hw_claim_set (&self->unread, self->context->unread,
                   hw_caller_get_account (&self->request->caller), answer->len);

@@ -27,8 +27,7 @@ typedef struct
  * come, and writes the answers in order. A turn of the main loop does a bounded part of that.
  * Timers end the connection of a peer that is too slow (decision 19).
  *
- * On an https:// listener the bytes pass through TLS, and each request and its answer through
- * SoupServer (exchange.h). Routes cannot tell the difference.
+ * On an https:// listener the bytes pass through TLS. Routes cannot tell the difference.
  *
  * The server owns it until `closed`. An event stream takes the socket, and the connection still
  * counts until the stream has closed that.

@@ -71,7 +71,6 @@ context_clear (gpointer data)
   g_clear_object (&self->hub);
   g_clear_object (&self->engine);
   hw_codes_free (self->codes);
-  g_clear_pointer (&self->soup, hw_soup_server_free);
   g_free (self->socket_path);
   g_free (self->date);
 }

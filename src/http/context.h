@@ -4,7 +4,7 @@
 #include "access/codes.h"
 #include "access/tokens.h"
 #include "engine/engine.h"
-#include "http/exchange.h"
+#include "http/header.h"
 #include "wire/hub.h"
 #include "wire/tls.h"
 
@@ -49,7 +49,6 @@ typedef struct
   HwEngine *engine;      /* owned */
   HwStreamHub *hub;      /* owned */
   HwCodes *codes;        /* owned: of links to the live page */
-  HwSoupServer *soup;    /* owned, nullable: until the first HTTPS connection */
   char *socket_path;     /* owned, nullable: of the first Unix socket */
   GHashTable *presences; /* owned: account → its table of presences (owned); see presences.c */
   HwLedger *unread;      /* owned: bytes of large answers that the sockets have not taken yet */

@@ -14,7 +14,6 @@ http_lib = static_library('headway-http', page_resource, files(
     'dialect.c',
     'entrance.c',
     'events.c',
-    'exchange.c',
     'header.c',
     'lines.c',
     'listener.c',

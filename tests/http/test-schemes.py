@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""HTTP and HTTPS give the same answer to unusual but valid requests. Only HTTPS passes them through SoupServer."""
+"""HTTP and HTTPS give the same answer to unusual but valid requests."""
 
 import gzip
 import re
