@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, main, read_text, wait_until  # noqa: E402
-from jobs_case import IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
+from leader_case import IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
 from servers import PROGRAMS  # noqa: E402
 
 

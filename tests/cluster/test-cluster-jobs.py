@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, ClusterCase, Machine, diagnose, main, read_text, wait_until  # noqa: E402
-from jobs_case import DAY_MS, IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
+from leader_case import DAY_MS, IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
 from program import Program  # noqa: E402
 
 
@@ -212,7 +212,9 @@ class LeaderTest(JobsCase):
             jobs[50:70] = take(other, 100, leaseMs=DAY_MS)
             self.assertNotEqual(self.sql("SELECT count(*) FROM headway.bundle"), "0")
             time.sleep(pause)
-            settle(other, "ack", jobs[90:])
+            # A commit unpacks one bundle.
+            settle(other, "ack", jobs[90:95])
+            settle(other, "ack", jobs[95:])
             before = count(other)
             self.assertEqual((before["inFlight"], self.sql("SELECT count(*) FROM headway.bundle") == "0"), (40, pause > 0))
             leader.daemon.stop(signal.SIGKILL)

@@ -160,7 +160,7 @@ class UpgradeTest(SetupCase):
         self.load_fixture()
         self.assert_has_the_fixture(self.machine("a"))
         # Machines of the first release insist on version 5.
-        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|7|3")
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|8|4")
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)
@@ -400,7 +400,7 @@ class DeletionTest(SetupCase):
         a.start()
         a.post({})
         self.assertNotEqual(self.sql("SELECT count(*) FROM headway.commit WHERE bus = 2"), "0")
-        wait_until(lambda: self.sql("SELECT touched FROM headway.bus WHERE number = 2") == "infinity", "the last batch", 20)
+        wait_until(lambda: self.sql("SELECT is_swept FROM headway.bus WHERE number = 2") == "t", "the last batch", 20)
         self.assertEqual(self.sql("SELECT array_agg(bus), (SELECT count(*) FROM headway.value) FROM headway.commit"), "{1}|0")
 
     def test_a_lower_limit_hides_at_once_what_is_deleted_later(self) -> None:

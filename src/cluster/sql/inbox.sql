@@ -157,8 +157,6 @@ BEGIN
   END LOOP;
 END $$;
 
-DROP FUNCTION IF EXISTS headway.find_due_inboxes;
-
 -- The buses with waiting rows. It reads one entry of an index for each.
 CREATE OR REPLACE FUNCTION headway.list_inboxes() RETURNS TABLE (log bigint, is_due boolean)
 STABLE SET enable_sort = off SET enable_incremental_sort = off LANGUAGE plpgsql AS $$

@@ -206,6 +206,10 @@ BEGIN
     CREATE INDEX ON headway.session (expires);
     ALTER TABLE headway.mail DROP CONSTRAINT mail_pkey, ADD PRIMARY KEY (recipient, sender, number);
 
+    IF step = 7 THEN
+      DROP FUNCTION headway.find_due_inboxes;
+    END IF;
+
     -- A row without a time comes after those that are due.
     DROP INDEX headway.inbox_bus_due_number_idx;
     ALTER TABLE headway.inbox ALTER due SET DEFAULT 'infinity';
