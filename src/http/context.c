@@ -70,6 +70,7 @@ context_clear (gpointer data)
   hw_ledger_unref (self->unread);
   g_clear_object (&self->hub);
   g_clear_object (&self->engine);
+  g_clear_object (&self->soup);
   hw_codes_free (self->codes);
   g_free (self->socket_path);
   g_free (self->date);

@@ -49,6 +49,7 @@ typedef struct
   HwEngine *engine;      /* owned */
   HwStreamHub *hub;      /* owned */
   HwCodes *codes;        /* owned: of links to the live page */
+  SoupServer *soup;      /* owned, nullable: until the first subscriber; see soup.h */
   char *socket_path;     /* owned, nullable: of the first Unix socket */
   GHashTable *presences; /* owned: account → its table of presences (owned); see presences.c */
   HwLedger *unread;      /* owned: bytes of large answers that the sockets have not taken yet */

@@ -63,12 +63,12 @@ read_position (HwHttpRequest *request, HwSubscribeRequest *reading, GError **err
 }
 
 static void
-append_bus_headers (GString *head, const HwLog *log)
+append_bus_headers (SoupMessageHeaders *headers, const HwLog *log)
 {
-  g_string_append_printf (head,
-                          "Headway-Epoch: %s\r\n"
-                          "Headway-Last-Id: %" G_GUINT64_FORMAT "\r\n",
-                          log->epoch, log->last_id);
+  g_autofree char *last_id = g_strdup_printf ("%" G_GUINT64_FORMAT, log->last_id);
+
+  soup_message_headers_append (headers, "Headway-Epoch", log->epoch);
+  soup_message_headers_append (headers, "Headway-Last-Id", last_id);
 }
 
 /* --- `/session/` ---------------------------------------------------------------------------- */
@@ -112,14 +112,12 @@ read_session_cursor (HwHttpRequest *request, HwSubscribeRequest *reading, GError
 }
 
 static void
-append_session_headers (GString *head, const HwLog *log)
+append_session_headers (SoupMessageHeaders *headers, const HwLog *log)
 {
   g_autofree char *stream_id = g_uuid_string_random ();
 
-  g_string_append_printf (head,
-                          "X-Qwen-Event-Epoch: %s\r\n"
-                          "X-Qwen-SSE-Stream-Id: %s\r\n",
-                          log->epoch, stream_id);
+  soup_message_headers_append (headers, "X-Qwen-Event-Epoch", log->epoch);
+  soup_message_headers_append (headers, "X-Qwen-SSE-Stream-Id", stream_id);
 }
 
 /* --- Both ----------------------------------------------------------------------------------- */

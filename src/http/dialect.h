@@ -46,7 +46,7 @@ struct _HwHttpDialect
                               HwSubscribeRequest *reading,
                               GError **error);
   gboolean (*read_resumption) (HwHttpRequest *request, HwSubscribeRequest *reading, GError **error);
-  void (*append_headers) (GString *head, const HwLog *log);
+  void (*append_headers) (SoupMessageHeaders *headers, const HwLog *log);
 };
 
 /* The dialect of a path whose first segment is @root. Any other path has that of `/session/`. */

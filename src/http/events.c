@@ -10,6 +10,9 @@
 #include "http/dialect.h"
 #include "http/publish.h"
 #include "http/reading.h"
+#include "http/soup.h"
+
+#include <string.h>
 
 #define ALLOWED_METHODS "GET, HEAD, POST, OPTIONS"
 
@@ -29,29 +32,23 @@ is_chunked (const HwHttpRequest *request)
 }
 
 /* `answer_headers` are those for browsers, which the entrance has added. */
-static GString *
-build_head (HwHttpRequest *request)
+static void
+add_headers (HwHttpRequest *request, SoupMessageHeaders *response)
 {
   HwBus *bus = hw_engine_lookup (request->context->engine, NULL, request->bus_name->str, NULL);
-  GString *head = g_string_sized_new (512);
-  gboolean has_chunks = is_chunked (request);
+  /* The parser skips the first line. */
+  g_autofree char *lines = g_strconcat ("\n", request->answer_headers->str, NULL);
 
-  g_string_append_printf (head,
-                          "HTTP/1.%d 200 OK\r\n"
-                          "Content-Type: text/event-stream\r\n"
-                          "Cache-Control: no-cache, no-transform\r\n"
-                          "Connection: %s\r\n"
-                          "X-Accel-Buffering: no\r\n",
-                          request->header.is_old ? 0 : 1, has_chunks ? "keep-alive" : "close");
+  soup_headers_parse (lines, (int) strlen (lines), response);
+  soup_message_headers_append (response, "Content-Type", "text/event-stream");
+  soup_message_headers_append (response, "Cache-Control", "no-cache, no-transform");
+  soup_message_headers_append (response, "Connection",
+                               is_chunked (request) ? "keep-alive" : "close");
+  soup_message_headers_append (response, "X-Accel-Buffering", "no");
   if (bus != NULL)
-    request->dialect->append_headers (head, bus->log);
-  g_string_append_printf (head,
-                          "%s"
-                          "Date: %s\r\n"
-                          "%s\r\n",
-                          request->answer_headers->str, hw_http_context_get_date (request->context),
-                          has_chunks ? "Transfer-Encoding: chunked\r\n" : "");
-  return head;
+    request->dialect->append_headers (response, bus->log);
+  soup_message_headers_set_encoding (response, is_chunked (request) ? SOUP_ENCODING_CHUNKED
+                                                                    : SOUP_ENCODING_EOF);
 }
 
 /* A word of headwayd to this reader alone. Returns: (transfer full). */
@@ -77,10 +74,12 @@ build_position (HwHttpRequest *request, const HwLog *log)
 
 /* @subscription: (transfer full). */
 static void
-start_stream (HwHttpRequest *request, HwSubscription *subscription, gboolean has_cursor)
+start_stream (HwHttpRequest *request,
+              const GString *head,
+              HwSubscription *subscription,
+              gboolean has_cursor)
 {
   HwHttpConnection *connection = request->connection;
-  g_autoptr (GString) head = build_head (request);
   HwTls *tls = NULL;
   int fd = hw_http_connection_steal (connection, &tls);
   HwStreamWriter *writer;
@@ -171,39 +170,56 @@ find_bus (HwHttpRequest *request)
   return bus;
 }
 
+/* What a GET has got, until its response header is written. */
+typedef struct
+{
+  HwSubscription *subscription; /* owned, nullable */
+  gboolean has_cursor;
+} Stream;
+
+static gboolean
+subscribe (HwHttpRequest *request, SoupMessageHeaders *response)
+{
+  HwEngine *engine = request->context->engine;
+  Stream *stream = request->data;
+  g_auto (HwSubscribeRequest) query = { 0 };
+  g_autoptr (GError) error = NULL;
+  HwBus *bus;
+
+  if (!hw_http_reading_parse (request, HW_READ_EVENTS, NULL, &query) ||
+      (bus = find_bus (request)) == NULL)
+    return FALSE;
+  stream->has_cursor = query.options.cursor.is_set || query.options.cursor.wants_values;
+  if (!hw_http_request_is_method (request, "HEAD"))
+    {
+      stream->subscription = hw_engine_subscribe (engine, &request->caller, bus, &query.options,
+                                                  hw_clock_now (), &error);
+      if (stream->subscription == NULL)
+        refuse_stream (request, error);
+    }
+  else if (!hw_engine_check_right (engine, &request->caller, bus->log->name, HW_RIGHT_SUBSCRIBE,
+                                   hw_clock_now (), &error))
+    hw_http_request_answer_error (request, error);
+  if (error == NULL)
+    add_headers (request, response);
+  return error == NULL;
+}
+
 static void
 handle_stream (HwHttpRequest *request)
 {
-  g_auto (HwSubscribeRequest) query = { 0 };
-  g_autoptr (GError) error = NULL;
-  HwSubscription *subscription;
-  HwBus *bus;
+  Stream *stream = g_new0 (Stream, 1);
+  g_autoptr (GString) head = NULL;
 
-  if (!hw_http_reading_parse (request, HW_READ_EVENTS, NULL, &query))
-    return;
-  bus = find_bus (request);
-  if (bus == NULL)
-    return;
-  if (hw_http_request_is_method (request, "HEAD"))
+  hw_http_request_set_data (request, stream, g_free);
+  head = hw_soup_serve (request, subscribe);
+  if (stream->subscription != NULL)
+    start_stream (request, head, stream->subscription, stream->has_cursor);
+  else if (head != NULL)
     {
-      if (!hw_engine_check_right (request->context->engine, &request->caller, bus->log->name,
-                                  HW_RIGHT_SUBSCRIBE, hw_clock_now (), &error))
-        {
-          hw_http_request_answer_error (request, error);
-          return;
-        }
       request->is_last = !is_chunked (request);
-      hw_http_request_answer_raw (request, build_head (request));
-      return;
+      hw_http_request_answer_raw (request, g_steal_pointer (&head));
     }
-
-  subscription = hw_engine_subscribe (request->context->engine, &request->caller, bus,
-                                      &query.options, hw_clock_now (), &error);
-  if (subscription == NULL)
-    refuse_stream (request, error);
-  else
-    start_stream (request, subscription,
-                  query.options.cursor.is_set || query.options.cursor.wants_values);
 }
 
 void

@@ -122,8 +122,8 @@ enum
   FIELD_LENGTH,
 };
 
-/* The fields that headwayd reads. libsoup sees no other, so a fault of its parsers there is out of
- * reach. */
+/* The fields that headwayd reads. Before authentication libsoup sees no other, so a fault of its
+ * parsers there is out of reach. */
 static const char *const known_fields[] = {
   [FIELD_HOST] = "Host:",
   [FIELD_LENGTH] = "Content-Length:",
@@ -247,7 +247,7 @@ hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length)
   /* HTTP/1.1 demands a Host. */
   if (self->is_old || soup_message_headers_get_one (self->fields, "Host") != NULL)
     read_target (self, target);
-  if (self->query != NULL)
+  if (self->query != NULL || !g_str_equal (self->method, "POST"))
     self->block = g_strndup (block, length);
   self->has_several_hosts = (repeated & 1U << FIELD_HOST) != 0;
   return read_framing (self);

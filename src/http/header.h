@@ -21,7 +21,7 @@ typedef struct
   char *authority;            /* owned, nullable: host and port, where the target names them */
   char *path;                 /* owned, nullable: still escaped; NULL if the target has none */
   char *query;                /* owned, nullable: still escaped */
-  char *block;                /* owned, nullable: all lines, kept only if there is a query */
+  char *block;                /* owned, nullable: all lines, except for a POST without a query */
   gboolean has_several_hosts; /* `fields` has the first of them */
   gboolean is_old;            /* HTTP/1.0 */
   gboolean is_chunked;

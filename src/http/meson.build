@@ -27,6 +27,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'request.c',
     'routes.c',
     'server.c',
+    'soup.c',
     'tickets.c',
     'topics.c',
     'unpacker.c',

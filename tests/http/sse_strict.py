@@ -152,11 +152,9 @@ class StrictStream:
         return True
 
     def _check_headers(self, pairs):
-        names = [name for name, _ in pairs]
-        for i, (name, pattern) in enumerate(self.head):
-            check(names[i] == name, "order of headers", names)
-            check(re.fullmatch(pattern, pairs[i][1]), "value of " + name, pairs[i][1])
-        rest = [name for name in names[len(self.head):] if name not in CORS_HEADERS]
+        for name, pattern in self.head:
+            check(name in self.headers and re.fullmatch(pattern, self.headers[name]), "value of " + name, pairs)
+        rest = sorted(name for name, _ in pairs if name not in CORS_HEADERS and name not in dict(self.head))
         check(rest == ["Date"] + (["Transfer-Encoding"] if self.is_chunked else []), "further headers", rest)
         check(re.fullmatch(r"[A-Z][a-z]{2}, \d\d [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d GMT", self.headers["Date"]),
               "Date", self.headers["Date"])

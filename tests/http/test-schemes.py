@@ -93,5 +93,39 @@ def both_schemes_give_the_same_answers():
         assert not faults, "\n".join(faults)
 
 
+def stream_requests(path):
+    yield from (request(f"GET {target}") for target in (
+        path, f"{path}/", f"{path}?", f"{path}#a", f"HTTP://localhost:PORT{path}", f"https://localhost:PORT{path}", path.replace("/b/",
+                                                                                                                                 "/%62/"),
+        f"{path}?{'topic=é&topic=[|^{}]%25' if path.startswith('/bus') else 'a=%&b=%zz&c=é&d=/../&e=%00'}"))
+    yield from (request(f"GET {path}", header) for header in (
+        "Range: bytes=0-0", "Expect: 100-continue", "Content-Length: 5", "Transfer-Encoding: chunked", "X-Text: é\rb",
+        "no colon", ": empty",
+        "X-Long: " + "x" * 15000, "Connection: Upgrade\r\nUpgrade: websocket", "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c"))
+    yield request(f"GET {path}").replace(b"\r\n", b"\n")
+    yield request(f"GET {path} HTTP/1.0", host=None)
+    yield request(f"HEAD {path}")
+
+
+@test
+def soup_server_gives_a_stream_to_every_unusual_subscriber():
+    with Server() as server:
+        server.create("b")
+        port = next(uri for uri in server.uris if uri.startswith("http:")).split(":")[2]
+        unix = next(uri for uri in server.uris if uri.startswith("http+unix:") or uri.startswith("unix:")).partition(":")[2]
+        for path in "/bus/b/events", "/session/b/events":
+            hosts = [request(f"GET {path}", host=f"Host:{host}") for host in (
+                "", " /run/http.sock", " localhost:None", " %2Frun%2Fhttp.sock", " a?b", " [::1", " a b", " :80", " localhost:99999")]
+            for data in *stream_requests(path), *hosts:
+                with socket.socket(socket.AF_UNIX if data in hosts else socket.AF_INET) as peer, peer.makefile("rb") as reader:
+                    peer.settimeout(PATIENCE)
+                    peer.connect(unix if data in hosts else ("127.0.0.1", int(port)))
+                    peer.sendall(data.replace(b"PORT", port.encode()))
+                    head = b"".join(iter(reader.readline, b"\r\n"))
+                is_chunked = b"HTTP/1.0" not in data
+                assert head.startswith(b"HTTP/1.%d 200 OK" % is_chunked) and b"text/event-stream" in head, (data[:99], head)
+                assert (b"Transfer-Encoding: chunked" in head, b"Content-Length" in head) == (is_chunked, False), head
+
+
 if __name__ == "__main__":
     sys.exit(main())

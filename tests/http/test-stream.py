@@ -29,7 +29,7 @@ def case_66_headers_and_first_bytes():
                 seen += data
             head, body = seen.split(b"\r\n\r\n", 1)
             assert body == b"d\r\nretry: 3000\n\n\r\n", body
-            assert head.startswith(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n"), head
+            assert head.startswith(b"HTTP/1.1 200 OK\r\n") and b"\r\nContent-Type: text/event-stream\r\n" in head, head
         # The parser of the other tests checks each header.
         with server.stream("b") as one, server.stream("b") as two:
             assert one.strict.headers["X-Qwen-Event-Epoch"] == server.info("b")["epoch"]

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "http/soup.h"
+
+#include <string.h>
+
+/* The request that SoupServer is reading. Its streams never block, so there is one at a time. */
+typedef struct
+{
+  HwHttpRequest *request; /* borrowed */
+  HwSoupHandler handler;
+  gboolean is_accepted;
+} Exchange;
+
+#define EXCHANGE_KEY "headway-exchange"
+
+/* --- The request ----------------------------------------------------------------------------- */
+
+/* libsoup 3.2 refuses an absolute `https://` target, and GUri a stray percent sign. */
+static void
+append_target (GString *block, const HwHttpHeader *header)
+{
+  g_autofree char *target = g_strjoin ("?", header->path, header->query, NULL);
+
+  for (const char *at = target; *at != '\0'; at++)
+    if (g_ascii_isgraph (*at) &&
+        (*at != '%' || (g_ascii_isxdigit (at[1]) && g_ascii_isxdigit (at[2]))))
+      g_string_append_c (block, *at);
+    else
+      g_string_append_printf (block, "%%%02X", (guchar) *at);
+}
+
+/* SoupServer makes a URI of the host and the target. Clients of a Unix socket send hosts such as
+ * `/run/http.sock` and `localhost:None`. */
+static gboolean
+is_uri_host (const char *host)
+{
+  g_autofree char *uri = g_strconcat ("http://", host, "/", NULL);
+
+  return *host != '\0' && strpbrk (host, "/?#@%") == NULL &&
+         g_uri_is_valid (uri, G_URI_FLAGS_NONE, NULL);
+}
+
+static gboolean
+is_field (const char *line, const char *name)
+{
+  return g_ascii_strncasecmp (line, name, strlen (name)) == 0 && line[strlen (name)] == ':';
+}
+
+/* A subscription has no use for a body, and SoupServer would wait for it. Returns: (transfer full).
+ */
+static GBytes *
+build_block (const HwHttpHeader *header)
+{
+  const char *host = soup_message_headers_get_one (header->fields, "Host");
+  GString *block = g_string_new (header->method);
+  const char *line = strchr (header->block, '\n') + 1;
+
+  append_target (g_string_append_c (block, ' '), header);
+  g_string_append_printf (block, " HTTP/1.%d\r\nHost: %s\r\n", header->is_old ? 0 : 1,
+                          host != NULL && is_uri_host (host) ? host : "localhost");
+  for (const char *end; (end = strchr (line, '\n')) != NULL; line = end + 1)
+    if (!is_field (line, "Host") && !is_field (line, "Content-Length") &&
+        !is_field (line, "Transfer-Encoding") && !is_field (line, "Expect") &&
+        strcspn (line, "\r\n") > 0)
+      g_string_append_len (block, line, end + 1 - line);
+  return g_string_free_to_bytes (g_string_append (block, "\r\n"));
+}
+
+/* --- The response ---------------------------------------------------------------------------- */
+
+/* A subscriber whose events SoupServer wrote would take ten times the memory. */
+static void
+steal (SoupServerMessage *message)
+{
+  g_object_unref (soup_server_message_steal_connection (message));
+}
+
+static void
+on_request (SoupServer *server,
+            SoupServerMessage *message,
+            const char *path,
+            GHashTable *query,
+            gpointer user_data)
+{
+  Exchange *self = g_object_get_data (G_OBJECT (server), EXCHANGE_KEY);
+
+  self->is_accepted =
+    self->handler (self->request, soup_server_message_get_response_headers (message));
+  soup_server_message_set_status (message, SOUP_STATUS_OK, NULL);
+  /* Any later, SoupServer would have begun the body, which on HTTP/1.0 ends with the connection. */
+  g_signal_connect (message, "wrote-headers", G_CALLBACK (steal), NULL);
+}
+
+static SoupServer *
+create_server (void)
+{
+  SoupServer *server = soup_server_new ("raw-paths", TRUE, NULL);
+
+  soup_server_add_handler (server, "/bus", on_request, NULL, NULL);
+  soup_server_add_handler (server, "/session", on_request, NULL, NULL);
+  return server;
+}
+
+GString *
+hw_soup_serve (HwHttpRequest *request, HwSoupHandler handler)
+{
+  HwHttpContext *context = request->context;
+  g_autoptr (GBytes) block = build_block (&request->header);
+  g_autoptr (GInputStream) input = g_memory_input_stream_new_from_bytes (block);
+  g_autoptr (GOutputStream) output = g_memory_output_stream_new_resizable ();
+  g_autoptr (GIOStream) stream = g_simple_io_stream_new (input, output);
+  g_autoptr (GSocketAddress) address = g_inet_socket_address_new_from_string ("127.0.0.1", 0);
+  GMemoryOutputStream *head = G_MEMORY_OUTPUT_STREAM (output);
+  Exchange exchange = { request, handler };
+
+  if (context->soup == NULL)
+    context->soup = create_server ();
+  g_object_set_data (G_OBJECT (context->soup), EXCHANGE_KEY, &exchange);
+  soup_server_accept_iostream (context->soup, stream, address, address, NULL);
+  g_object_set_data (G_OBJECT (context->soup), EXCHANGE_KEY, NULL);
+  if (exchange.is_accepted)
+    return g_string_new_len (g_memory_output_stream_get_data (head),
+                             (gssize) g_memory_output_stream_get_data_size (head));
+  if (hw_http_request_is_open (request))
+    hw_http_request_answer_text (request, 400, "invalid_request", "the request is malformed");
+  return NULL;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Serves the subscribe routes with a SoupServer. It has no timeouts and no limit on connections, so
+ * it reads only requests that have passed the checks of the connection and the entrance, and works
+ * on memory instead of the socket. */
+#pragma once
+
+#include "http/request.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwSoupHandler:
+ * @response: the header fields to fill in
+ *
+ * Returns: TRUE for a response with the status 200; FALSE if it has answered @request itself.
+ */
+typedef gboolean (*HwSoupHandler) (HwHttpRequest *request, SoupMessageHeaders *response);
+
+/* Has the SoupServer of the context read @request, call @handler and write the response header, and
+ * then takes the connection from it. Returns: (transfer full) (nullable): that header; NULL if
+ * @request is answered. */
+GString *hw_soup_serve (HwHttpRequest *request, HwSoupHandler handler);
+
+G_END_DECLS
