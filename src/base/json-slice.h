@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include <glib.h>
+#include "base/json.h"
+
 #include <string.h>
 
 G_BEGIN_DECLS
@@ -10,8 +11,7 @@ G_BEGIN_DECLS
  * HwJsonSlice:
  *
  * A piece of a JSON text that a person or another program wrote. A client only finds whole
- * values in the text, and passes them on byte for byte. The daemon validates them. Borrowed from
- * the text.
+ * values in the text, and passes them on byte for byte. Borrowed from the text.
  */
 typedef struct
 {
@@ -20,22 +20,12 @@ typedef struct
 } HwJsonSlice;
 
 /* Walks the members of one object, or the elements of one array. */
-typedef struct
-{
-  const char *cursor; /* borrowed, the text outlives the iterator */
-  const char *end;
-  char close;      /* '}' or ']' */
-  gboolean first;  /* nothing read yet */
-  gboolean closed; /* the closing bracket was read */
-} HwJsonSliceIter;
+typedef HwJsonIter HwJsonSliceIter;
 
-/* FALSE if @json is neither an object nor an array. */
+/* FALSE, with an iterator that is at its end, unless @json is a valid object or array. */
 gboolean hw_json_slice_iter_init (HwJsonSliceIter *iter, HwJsonSlice json);
-/* @name: (out): with its quotes; empty in an array. FALSE at the end, and where the text is broken.
- */
+/* @name: (out): with its quotes; empty in an array. FALSE at the end. */
 gboolean hw_json_slice_iter_next (HwJsonSliceIter *iter, HwJsonSlice *name, HwJsonSlice *value);
-/* TRUE if the text ends with the closing bracket. Precondition: no member is left. */
-gboolean hw_json_slice_iter_is_complete (HwJsonSliceIter *iter);
 
 /* FALSE if @object is no object, or has no such member. */
 gboolean hw_json_slice_get_member (HwJsonSlice object, const char *name, HwJsonSlice *value);

@@ -52,7 +52,7 @@ read_tokens (const char *body)
   HwJsonSliceIter iter;
   HwJsonSlice key, token;
 
-  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (body)) || iter.close != ']')
+  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (body)) || iter.is_object)
     return NULL;
   while (hw_json_slice_iter_next (&iter, &key, &token))
     g_variant_builder_add (&tokens, "(@s@s@sx)", hw_answer_get_text (token, "name"),

@@ -5,6 +5,7 @@
 
 #include "lib/event.h"
 
+#include "base/error.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/names.h"
@@ -1120,16 +1121,18 @@ read_draft (HeadwayEvent *self, const char *json, GError **error)
 {
   HwJsonSliceIter iter;
   HwJsonSlice name, value;
+  g_autoptr (GError) cause = NULL;
 
-  if (!g_utf8_validate (json, -1, NULL) ||
-      !hw_json_slice_iter_init (&iter, hw_json_slice_of (json)) || iter.close != '}')
+  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (json)) &&
+      json[strspn (json, " \t\r\n")] == '{' &&
+      !hw_json_validate (json, strlen (json), HW_JSON_DEPTH_MAX + 1, NULL, &cause))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("invalid JSON at byte %u"),
+                              (guint) hw_error_get_details (cause)->position);
+  if (!iter.is_object)
     return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("expected a JSON object"));
   while (hw_json_slice_iter_next (&iter, &name, &value))
     if (!read_member (self, name, value, error))
       return FALSE;
-  if (!hw_json_slice_iter_is_complete (&iter))
-    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("invalid JSON at byte %u"),
-                              (guint) (iter.cursor - json));
   return self->data != NULL || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
                                                   _ ("the member \"data\" is missing"));
 }

@@ -477,7 +477,8 @@ read_json_values (const char *body)
   HwJsonSliceIter iter;
   HwJsonSlice key, envelope;
 
-  hw_json_slice_iter_init (&iter, hw_json_slice_of (body));
+  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (body)) || iter.is_object)
+    return NULL;
   while (hw_json_slice_iter_next (&iter, &key, &envelope))
     {
       g_autoptr (HeadwayEvent) received = hw_received_from_envelope (envelope);
@@ -488,7 +489,7 @@ read_json_values (const char *body)
       event->retain = TRUE;
       add_value (values, event);
     }
-  return iter.close == ']' ? g_variant_ref_sink (g_variant_dict_end (values)) : NULL;
+  return g_variant_ref_sink (g_variant_dict_end (values));
 }
 
 HwCall *

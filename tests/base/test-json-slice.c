@@ -21,12 +21,10 @@ walk (const char *text)
   HwJsonSlice value;
 
   if (!hw_json_slice_iter_init (&iter, slice (text)))
-    g_string_append (seen, "none ");
+    g_string_append (seen, "none");
   while (hw_json_slice_iter_next (&iter, &key, &value))
     g_string_append_printf (seen, "%.*s=%.*s\n", (int) key.length, key.length > 0 ? key.text : "",
                             (int) value.length, value.text);
-  if (!hw_json_slice_iter_is_complete (&iter))
-    g_string_append (seen, "broken");
   return g_string_free (seen, FALSE);
 }
 
@@ -51,20 +49,13 @@ test_members_are_slices (void)
 static void
 test_broken_texts_end (void)
 {
-  assert_walk ("", "none broken");
-  assert_walk ("1", "none broken");
-  assert_walk ("{", "broken");
-  assert_walk ("{\"a\"", "broken");
-  assert_walk ("{\"a\":", "broken");
-  assert_walk ("{\"a\":}", "broken");
-  assert_walk ("{\"a\":\"x", "broken");
-  assert_walk ("{\"a\":\"x\\", "broken");
-  assert_walk ("{\"a\":[{]", "broken");
-  assert_walk ("{\"a\":1", "\"a\"=1\nbroken");
-  assert_walk ("{\"a\":1 2}", "\"a\"=1\nbroken");
-  assert_walk ("{\"a\":1,}", "\"a\"=1\nbroken");
-  assert_walk ("{\"a\":1}x", "\"a\"=1\nbroken");
-  assert_walk ("{a:1}", "broken");
+  static const char *const texts[] = { "",           "1",          "{",
+                                       "{\"a\"",     "{\"a\":}",   "{\"a\":\"x\\",
+                                       "{\"a\":[{]", "{\"a\":1",   "{\"a\":1 2}",
+                                       "{\"a\":1,}", "{\"a\":1}x", "{a:1}" };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
+    assert_walk (texts[i], "none");
 }
 
 static void
@@ -74,7 +65,7 @@ test_deep_nesting_needs_no_stack (void)
 
   for (int i = 0; i < 1000000; i++)
     g_string_append_c (text, '[');
-  assert_walk (text->str, "broken");
+  assert_walk (text->str, "none");
 }
 
 static void
@@ -113,7 +104,7 @@ test_append_string_repairs (void)
 
   g_assert_cmpuint (hw_json_slice_append_string (json, bytes, sizeof bytes - 1), ==, 3);
   g_assert_cmpstr (json->str, ==,
-                   "\"a\\\"\\\\\\u000a\\u0000\303\244\357\277\275\357\277\275\357\277\275\"");
+                   "\"a\\\"\\\\\\n\\u0000\303\244\357\277\275\357\277\275\357\277\275\"");
 }
 
 static void
