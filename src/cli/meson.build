@@ -46,12 +46,12 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [base_dep, lib_dep],
+  dependencies: [base_dep, lib_dep, json_dep],
 )
 cli_dep = declare_dependency(
   link_with: cli_lib,
   include_directories: [root_inc, src_inc],
-  dependencies: [base_dep, lib_dep],
+  dependencies: [base_dep, lib_dep, json_dep],
 )
 headway_exe = executable('headway', 'main.c',
   implicit_include_directories: false,

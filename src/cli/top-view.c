@@ -11,6 +11,7 @@
 #include "cli/info.h"
 
 #include <glib/gi18n.h>
+#include <json-glib/json-glib.h>
 #include <string.h>
 
 #define BUS_CELLS         20 /* of the name of a bus, before that of a reader */
@@ -226,42 +227,32 @@ static const Column job_columns[] = {
 };
 static const Column stalled_columns[] = { { N_ ("STALLED"), FALSE }, { N_ ("WHY"), FALSE } };
 
-/* A member that is missing, or of another type, reads as 0, FALSE or "". */
-static HwJson
-get_member (const HwJson *object, const char *name)
+/* A member that is missing, or of another type, reads as 0, FALSE, "" or NULL. @object: (nullable).
+ */
+static JsonNode *
+get_member (JsonObject *object, const char *name, JsonNodeType type)
 {
-  HwJson value;
+  JsonNode *node = object != NULL ? json_object_get_member (object, name) : NULL;
 
-  if (object->type == HW_JSON_OBJECT && hw_json_get_member (object, name, &value))
-    return value;
-  return (HwJson){ "null", strlen ("null"), HW_JSON_NULL };
+  return node != NULL && JSON_NODE_TYPE (node) == type ? node : NULL;
 }
 
+/* json-glib takes TRUE for 1. */
 static guint64
-get_number (const HwJson *object, const char *name)
+get_number (JsonObject *object, const char *name)
 {
-  HwJson value = get_member (object, name);
-  guint64 number;
+  JsonNode *node = get_member (object, name, JSON_NODE_VALUE);
 
-  return hw_json_get_uint (&value, G_MAXUINT64, &number) ? number : 0;
-}
-
-static gboolean
-get_flag (const HwJson *object, const char *name)
-{
-  HwJson value = get_member (object, name);
-  gboolean flag;
-
-  return hw_json_get_boolean (&value, &flag) && flag;
+  return node != NULL ? (guint64) MAX (json_node_get_int (node), 0) : 0;
 }
 
 static char *
-dup_text (const HwJson *object, const char *name)
+dup_text (JsonObject *object, const char *name)
 {
-  HwJson value = get_member (object, name);
-  char *text = hw_json_dup_string (&value, NULL);
+  JsonNode *node = get_member (object, name, JSON_NODE_VALUE);
 
-  return text != NULL ? text : g_strdup ("");
+  return g_strdup (node != NULL && json_node_get_string (node) != NULL ? json_node_get_string (node)
+                                                                       : "");
 }
 
 static char *
@@ -281,19 +272,19 @@ format_short (double value, double step)
 }
 
 static char *
-format_count (const HwJson *object, const char *name)
+format_count (JsonObject *object, const char *name)
 {
   return format_short ((double) get_number (object, name), 1000);
 }
 
 static char *
-format_bytes (const HwJson *object, const char *name)
+format_bytes (JsonObject *object, const char *name)
 {
   return format_short ((double) get_number (object, name), 1024);
 }
 
 static char *
-dup_principal (const HwJson *row)
+dup_principal (JsonObject *row)
 {
   g_autofree char *name = dup_text (row, "principal");
 
@@ -302,7 +293,7 @@ dup_principal (const HwJson *row)
 
 /* Cuts the name of the bus, because number and @name tell the rows apart. */
 static char *
-name_row (const char *bus, const HwJson *row, const char *name)
+name_row (const char *bus, JsonObject *row, const char *name)
 {
   gboolean is_long = strlen (bus) > BUS_CELLS;
   guint64 number = get_number (row, "number");
@@ -313,11 +304,11 @@ name_row (const char *bus, const HwJson *row, const char *name)
 }
 
 static void
-add_principal (Table *table, const char *bus, const HwJson *row)
+add_principal (Table *table, const char *bus, JsonObject *row)
 {
   g_autofree char *name = dup_principal (row);
-  gboolean floods = get_flag (row, "floods");
-  const char *state = get_flag (row, "limited") ? _ ("flooding, limited") : _ ("flooding");
+  gboolean floods = get_number (row, "floods") > 0;
+  const char *state = get_number (row, "limited") > 0 ? _ ("flooding, limited") : _ ("flooding");
   char *cells[] = { name_row (bus, row, name), format_count (row, "events"),
                     format_bytes (row, "bytes"), format_count (row, "queued"),
                     g_strdup (floods ? state : "") };
@@ -338,7 +329,7 @@ describe_reader (const char *state)
 }
 
 static void
-add_reader (Table *table, const char *bus, const HwJson *row)
+add_reader (Table *table, const char *bus, JsonObject *row)
 {
   g_autofree char *name = dup_principal (row);
   g_autofree char *state = dup_text (row, "state");
@@ -351,7 +342,7 @@ add_reader (Table *table, const char *bus, const HwJson *row)
 }
 
 static void
-add_handler (Table *table, const char *bus, const HwJson *row)
+add_handler (Table *table, const char *bus, JsonObject *row)
 {
   g_autofree char *name = dup_text (row, "name");
   g_autofree char *state = dup_text (row, "state");
@@ -365,7 +356,7 @@ add_handler (Table *table, const char *bus, const HwJson *row)
 }
 
 static void
-add_jobs (Table *table, const HwJson *report, const HwJson *jobs)
+add_jobs (Table *table, JsonObject *report, JsonObject *jobs)
 {
   guint64 n_waiting = get_number (jobs, "waiting");
   guint64 n_troubled =
@@ -383,7 +374,7 @@ add_jobs (Table *table, const HwJson *report, const HwJson *jobs)
 }
 
 static void
-add_stalled (Table *table, const HwJson *report, const HwJson *jobs)
+add_stalled (Table *table, JsonObject *report, JsonObject *jobs)
 {
   guint64 n_jobs = get_number (jobs, "withoutWorker");
   guint64 n_paused = get_number (jobs, "pausedGroups");
@@ -412,27 +403,26 @@ add_stalled (Table *table, const HwJson *report, const HwJson *jobs)
 
 static void
 add_list (Table *table,
-          const HwJson *report,
+          JsonObject *report,
           const char *name,
-          void (*add) (Table *table, const char *bus, const HwJson *row))
+          void (*add) (Table *table, const char *bus, JsonObject *row))
 {
   g_autofree char *bus = dup_text (report, "bus");
-  HwJson list = get_member (report, name);
-  HwJsonIter iter;
-  HwJson row;
+  JsonNode *list = get_member (report, name, JSON_NODE_ARRAY);
 
-  if (list.type != HW_JSON_ARRAY)
-    return;
-  hw_json_iter_init (&iter, &list);
-  while (hw_json_iter_next (&iter, NULL, &row))
-    if (get_number (&row, "more") > 0)
-      table->n_unlisted += (guint) get_number (&row, "more");
-    else
-      add (table, bus, &row);
+  for (guint i = 0; list != NULL && i < json_array_get_length (json_node_get_array (list)); i++)
+    {
+      JsonNode *node = json_array_get_element (json_node_get_array (list), i);
+      JsonObject *row = JSON_NODE_HOLDS_OBJECT (node) ? json_node_get_object (node) : NULL;
+
+      table->n_unlisted += (guint) get_number (row, "more");
+      if (get_number (row, "more") == 0)
+        add (table, bus, row);
+    }
 }
 
 static void
-add_report (Table *tables, const HwJson *report)
+add_report (Table *tables, JsonObject *report)
 {
   char *cells[] = { dup_text (report, "bus"),
                     format_count (report, "events"),
@@ -440,11 +430,12 @@ add_report (Table *tables, const HwJson *report)
                     format_bytes (report, "ringBytes"),
                     format_count (report, "subscribers"),
                     format_count (report, "lost") };
-  HwJson jobs = get_member (report, "jobs");
+  JsonNode *node = get_member (report, "jobs", JSON_NODE_OBJECT);
+  JsonObject *jobs = node != NULL ? json_node_get_object (node) : NULL;
 
-  if (jobs.type == HW_JSON_OBJECT)
-    add_jobs (&tables[JOBS], report, &jobs);
-  add_stalled (&tables[STALLED], report, &jobs);
+  if (jobs != NULL)
+    add_jobs (&tables[JOBS], report, jobs);
+  add_stalled (&tables[STALLED], report, jobs);
   table_add_row (&tables[BUSES], FALSE, get_number (report, "events"), cells);
   add_list (&tables[PRINCIPALS], report, "principals", add_principal);
   add_list (&tables[READERS], report, "readers", add_reader);
@@ -485,7 +476,7 @@ hw_cli_top_view_add_note (GPtrArray *lines, const char *note, guint width)
 }
 
 static void
-add_title (GPtrArray *lines, const HwJson *totals, guint width)
+add_title (GPtrArray *lines, JsonObject *totals, guint width)
 {
   g_autofree char *events = format_count (totals, "events");
   g_autofree char *bytes = format_bytes (totals, "bytes");
@@ -555,15 +546,17 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
   for (guint i = 0; i < reports->len; i++)
     {
       const char *text = g_ptr_array_index (reports, i);
-      HwJson report;
+      g_autoptr (JsonNode) report =
+                   hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, NULL, NULL)
+                     ? json_from_string (text, NULL)
+                     : NULL;
 
-      if (!hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, &report, NULL) ||
-          report.type != HW_JSON_OBJECT)
+      if (report == NULL || !JSON_NODE_HOLDS_OBJECT (report))
         continue;
       if (i + 1 < reports->len)
-        add_report (tables, &report);
+        add_report (tables, json_node_get_object (report));
       else
-        add_title (lines, &report, width);
+        add_title (lines, json_node_get_object (report), width);
     }
   add_tables (lines, tables, width, height, colour);
   for (guint i = 0; i < N_TABLES; i++)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/base.
-foreach name : ['error', 'fields', 'json', 'json-slice', 'json-value', 'limits', 'line-buffer', 'poller', 'position',
+foreach name : ['error', 'fields', 'json', 'json-glib', 'json-slice', 'json-value', 'limits', 'line-buffer', 'poller', 'position',
   'text', 'timestamp', 'units']
   test('base-' + name,
-    executable('test-base-' + name, ['test-' + name + '.c', name == 'json' ? 'json-reference.c' : []], dependencies: base_dep),
+    executable('test-base-' + name, ['test-' + name + '.c', name == 'json' ? 'json-reference.c' : []],
+      dependencies: [base_dep, name == 'json-glib' ? json_dep : []]),
     protocol: 'tap',
     suite: 'unit',
     env: test_env,
