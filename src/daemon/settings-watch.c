@@ -104,6 +104,7 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
 {
   HwSettingsWatch *self = user_data;
 
+  g_source_set_ready_time (g_main_current_source (), -1);
   read_events (self);
   if (self->is_due && !self->is_writing)
     {
@@ -170,10 +171,13 @@ hw_settings_watch_confirm (HwSettingsWatch *self)
 {
   struct pollfd poll_fd = { .fd = self->fd, .events = POLLIN };
 
-  /* Events of other files may wait too; then the settings are read once more than needed. */
-  if (!self->is_writing && poll (&poll_fd, 1, 0) <= 0)
+  /* Other files of the directory do not count. One may be the log, to which each reading adds. */
+  if (self->fd >= 0)
+    read_events (self);
+  if (!self->is_writing && !self->is_due && poll (&poll_fd, 1, 0) <= 0)
     return TRUE;
   self->is_due = TRUE;
+  g_source_set_ready_time (g_main_context_find_source_by_id (NULL, self->source_id), 0);
   return FALSE;
 }
 
