@@ -484,6 +484,20 @@ hw_request_changes_selection (const HwRequest *self)
                                self->operation == HW_OPERATION_RETRY_JOBS);
 }
 
+/* A snapshot is "XMIN:XMAX:XIP,…": all from XMAX on, and those in the list, had not ended. */
+gboolean
+hw_request_follows (const HwRequest *self, guint64 transaction)
+{
+  char *at = self->snapshot != NULL ? strchr (self->snapshot, ':') : NULL;
+
+  if (at != NULL && transaction >= g_ascii_strtoull (at + 1, &at, 10))
+    return FALSE;
+  while (at != NULL && *at != '\0' && at[1] != '\0')
+    if (transaction == g_ascii_strtoull (at + 1, &at, 10))
+      return FALSE;
+  return TRUE;
+}
+
 /* --- Arguments on D-Bus ---------------------------------------------------------------------- */
 
 static gboolean

@@ -157,6 +157,9 @@ typedef struct
   guint64 delivery;       /* not 0: names a take whose reply may get lost, see hw_group_recall() */
   guint64 end_id;         /* not 0: the events from this id on are newer than the request */
   guint64 last_row;       /* with that: so are the rows of an inbox after this one */
+  const char
+    *snapshot; /* and those of transactions that this snapshot of PostgreSQL does not show */
+  gboolean selects_rows; /* of scheduled events, it selects only those that were rows */
 
   const char *const *receipts;
   const char *worker;
@@ -345,6 +348,8 @@ void hw_request_init (HwRequest *self, HwOperationId operation, const char *grou
 void hw_request_clear (HwRequest *self);
 /* Whether it cancels or retries whatever matches, rather than what it names. */
 gboolean hw_request_changes_selection (const HwRequest *self);
+/* Whether @transaction had committed when @self arrived. TRUE if that is not known. */
+gboolean hw_request_follows (const HwRequest *self, guint64 transaction);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRequest, hw_request_clear)
 

@@ -63,6 +63,9 @@ collect_options (const Options *options, gboolean exists, GError **error)
 
       if (text == NULL)
         continue;
+      /* `create` moves no bus out of the cluster that it may just have joined. */
+      if (exists && g_str_equal (text, "durable"))
+        text = "persistent";
       if (spec->words != NULL)
         g_variant_dict_insert (dict, spec->key, "s", text);
       else if (!parse_number (spec, text, &value, error))

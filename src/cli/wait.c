@@ -509,17 +509,45 @@ report_unclaimed (Wait *self, guint64 id, GVariant *start)
     }
 }
 
+/* Like list(), but waits for the database and the leader of a cluster bus. A daemon that is
+ * unreachable at the start is an error, because it may be the wrong one. Returns NULL after a
+ * message. */
+static GVariant *
+list_at_start (Wait *self, const guint64 *ids, gsize n_ids, const char *states)
+{
+  for (;; g_usleep (REDRAW_MS * 1000))
+    {
+      g_autoptr (GVariant) bus = describe_bus (self);
+      g_autofree char *state = bus != NULL ? hw_cli_dbus_dup_text (bus, "store-state") : NULL;
+      g_autoptr (GError) error = NULL;
+      GVariant *jobs =
+        g_strcmp0 (state, "cluster_away") != 0 ? list (self, ids, n_ids, states, &error) : NULL;
+
+      if (jobs != NULL)
+        return jobs;
+      if (error != NULL && g_strcmp0 (headway_error_get_name (error), "Unavailable") != 0)
+        self->status = hw_cli_fail (error);
+      else
+        say_once (self, error != NULL ? error->message
+                                      : _ ("the database is unavailable; waiting for it"));
+      if (self->status == HW_CLI_EXIT_OK && self->deadline_us > 0 &&
+          g_get_monotonic_time () >= self->deadline_us)
+        self->status = HW_CLI_EXIT_TIMEOUT;
+      if (self->status != HW_CLI_EXIT_OK)
+        return NULL;
+    }
+}
+
 /* A dead letter is new if it is younger than all earlier ones, which needs no common clock. For a
- * caller that may not read the counters, the outcomes of its unfinished jobs take their place. */
+ * caller that may not read the counters, the outcomes of its unfinished jobs take their place.
+ * @before: the dead letters at the start. */
 static int
-await_groups (Wait *self)
+await_groups (Wait *self, GVariant *before)
 {
   g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
   g_autoptr (GVariant) start = describe_bus (self);
   g_autoptr (GVariant) groups = list_groups (self);
   g_autoptr (GVariant) visible = find_named (groups, "name", self->group);
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) before = list (self, NULL, 0, "failed", &error);
   g_autoptr (GVariant) first =
                visible == NULL
                  ? headway_client_list_jobs (self->client, self->bus,
@@ -529,8 +557,6 @@ await_groups (Wait *self)
   guint64 unclaimed_id, n_older = 0;
   gint64 last_failure_us = 0;
 
-  if (before == NULL)
-    return hw_cli_fail (error);
   hw_cli_jobs_add (jobs, before);
   for (guint i = 0; i < jobs->len; i++)
     last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
@@ -591,17 +617,18 @@ run (HwCli *cli, gpointer user_data)
   g_autoptr (GString) obstacles = g_string_new (NULL);
   Wait self = { hw_cli_get_client (cli), options->words[0], options->group,
                 .obstacles = obstacles };
-  g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) first = NULL;
 
   if (options->timeout_text != NULL)
     self.deadline_us = g_get_monotonic_time () + (gint64) options->timeout_ms * 1000;
+  first = options->ids->len > 0 ? list_at_start (&self, ids, 1, NULL)
+                                : list_at_start (&self, NULL, 0, "failed");
+  if (first == NULL)
+    return self.status;
   if (options->ids->len == 0)
-    return await_groups (&self);
-  /* A daemon that is unreachable at the start is an error, because it may be the wrong one. */
-  first = list (&self, ids, 1, NULL, &error);
+    return await_groups (&self, first);
   find_unclaimed (&self, first);
-  return first != NULL ? await_ids (&self, ids, options->ids->len) : hw_cli_fail (error);
+  return await_ids (&self, ids, options->ids->len);
 }
 
 int

@@ -398,7 +398,7 @@ on_awaited (Work *self)
 }
 
 /* An unreachable daemon at the start is an error, because the user may have named the wrong one.
- * One without a free connection has been reached. */
+ * One that refuses the request has been reached. */
 static void
 on_waiting (Work *self, const GError *reason)
 {
@@ -408,7 +408,8 @@ on_waiting (Work *self, const GError *reason)
     return;
   self->is_waiting = TRUE;
   if (self->was_open || headway_worker_get_awaited (self->worker) ||
-      g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED))
+      g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED) ||
+      g_strcmp0 (headway_error_get_name (reason), "Unavailable") == 0)
     hw_cli_say (_ ("%s; waiting to reconnect"), text);
   else
     fail (self, reason);

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "engine/timed/timed.h"
 
 /* A request that changes nothing waits at most this long for rows that are on their way. */
 #define READ_US    G_USEC_PER_SEC
@@ -16,6 +17,9 @@
 /* A cancellation ends before its caller gives up, or when it has made no room for this long. */
 #define CANCEL_US (15 * G_USEC_PER_SEC)
 #define STUCK_US  (2 * G_USEC_PER_SEC)
+
+/* Rows take the room that a cancellation has made within this time. */
+#define REFILL_US (500 * G_TIME_SPAN_MILLISECOND)
 
 #define STEP_IDS 4096
 
@@ -89,7 +93,7 @@ fail (HwBarrier *self, GError *error)
 static void
 serve_now (HwBarrier *self)
 {
-  if (has_term (self))
+  if (has_term (self) && !get_bus (self)->is_stopping)
     ask_engine (self, self->request, self->reply_to);
   else
     fail (self, hw_leader_new_lost_error (self->leader));
@@ -168,6 +172,15 @@ count_jobs (HwBarrier *self)
   return tally;
 }
 
+/* A row with a time waits in the schedule. */
+static gboolean
+has_blocked_rows (HwBarrier *self)
+{
+  return get_pass (self)->oldest_blocked <= self->last_row ||
+         hw_schedule_find_due (hw_timed_get_schedule (get_bus (self)), NULL, hw_clock_now ()) !=
+           NULL;
+}
+
 /* The last job may have committed a row, or published through another machine, before it ended. */
 static gboolean
 resume_confirmation (HwBarrier *self)
@@ -176,8 +189,7 @@ resume_confirmation (HwBarrier *self)
                       hw_member_has_caught_up (self->leader->member, self->refresh);
   Tally tally = is_known ? count_jobs (self) : (Tally){ .n_jobs = self->n_jobs };
   gboolean has_new_jobs = tally.n_unfinished > 0 || tally.n_jobs != self->n_jobs;
-  gboolean is_empty = is_known && !has_new_jobs &&
-                      (self->n_jobs == 0 || get_pass (self)->oldest_blocked > self->last_row);
+  gboolean is_empty = is_known && !has_new_jobs && (self->n_jobs == 0 || !has_blocked_rows (self));
 
   if (!is_empty && !has_new_jobs && !is_over (self, is_known ? REPEAT_US : CONFIRM_US))
     return FALSE;
@@ -237,17 +249,34 @@ static GVariant *
 collect_ids (HwBarrier *self)
 {
   const GArray *events = self->leader->ingester.published;
+  guint64 first = self->leader->ingester.n_forgotten;
   g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
 
-  for (; self->next_event < events->len && ids->len < STEP_IDS; self->next_event++)
+  for (; self->next_event - first < events->len && ids->len < STEP_IDS; self->next_event++)
     {
-      const HwInboxEvent *event = &g_array_index (events, HwInboxEvent, self->next_event);
+      const HwInboxEvent *event = &g_array_index (events, HwInboxEvent, self->next_event - first);
 
-      if (event->id >= self->request->end_id && event->row <= self->last_row)
+      if (event->id >= self->request->end_id && event->row <= self->last_row &&
+          hw_request_follows (self->request, event->transaction))
         g_array_append_val (ids, event->id);
     }
   return g_variant_ref_sink (
     g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids->data, ids->len, sizeof (guint64)));
+}
+
+/* Whether rows that wait for room may concern the request. Unless it selects them all, that shows
+ * only when they take the room that it has made. */
+static gboolean
+awaits_room (const HwBarrier *self)
+{
+  const char *owner = self->request->owner;
+
+  if (self->seen.oldest_blocked > self->last_row)
+    return FALSE;
+  if (!selects_all (self))
+    return self->total.count > 0 && g_get_monotonic_time () - self->progress_us < REFILL_US;
+  return owner == NULL ||
+         (self->seen.blocked_roles & hw_inbox_hash_role (owner + strlen ("sql:"))) != 0;
 }
 
 static gboolean resume_cancellation (HwBarrier *self);
@@ -259,7 +288,9 @@ continue_cancellation (HwBarrier *self)
   static const char *const unfinished[] = { "waiting", "running", "retrying", NULL };
   g_autoptr (GVariant) ids = collect_ids (self);
   gboolean is_moving = self->seen.oldest_moving <= self->last_row;
-  gboolean is_blocked = self->seen.oldest_blocked <= self->last_row && selects_all (self);
+  gboolean is_blocked = awaits_room (self);
+  gboolean has_missed =
+    self->kind == HW_ROWS_READY && self->next_event < self->leader->ingester.n_forgotten;
   HwRequest step = *self->request;
 
   if (!has_term (self))
@@ -270,19 +301,21 @@ continue_cancellation (HwBarrier *self)
       step.end_id = 0;
       step.ids = ids;
       step.states = step.states != NULL ? step.states : unfinished;
-      self->progress_us = g_get_monotonic_time ();
+      if (selects_all (self))
+        self->progress_us = g_get_monotonic_time ();
       ask_engine (self, &step, &self->step);
     }
-  else if (!is_moving && !is_blocked)
+  else if (!is_moving && !is_blocked && !has_missed)
     end_cancellation (self, NULL);
-  else if (is_over (self, CANCEL_US) ||
+  else if (has_missed || is_over (self, CANCEL_US) ||
            (!is_moving && g_get_monotonic_time () - self->progress_us >= STUCK_US))
     end_cancellation (self, g_error_new (HW_ERROR, HW_ERROR_BUSY,
                                          "bus \"%s\" still has rows in its inbox%s",
                                          get_bus (self)->log->name,
-                                         is_moving ? ""
-                                                   : ", which wait for room that other groups or "
-                                                     "dead letters take"));
+                                         is_moving || has_missed
+                                           ? ""
+                                           : ", which wait for room that other groups or "
+                                             "dead letters take"));
   else
     await_pass (self, resume_cancellation);
 }
@@ -308,12 +341,14 @@ static gboolean
 resume_cancellation (HwBarrier *self)
 {
   const HwInboxPass *pass = get_pass (self);
+  HwRequest step = *self->request;
 
   if (pass == NULL && !is_over (self, CANCEL_US))
     return FALSE;
   self->seen = pass != NULL ? *pass : (HwInboxPass){ 0 };
-  if (has_term (self) && (self->n_steps++ == 0 || self->kind == HW_ROWS_FUTURE))
-    ask_engine (self, self->request, &self->step);
+  step.selects_rows = self->kind == HW_ROWS_FUTURE;
+  if (has_term (self) && (self->n_steps++ == 0 || step.selects_rows))
+    ask_engine (self, &step, &self->step);
   else
     continue_cancellation (self);
   return TRUE;
@@ -325,12 +360,16 @@ begin_cancellation (HwBarrier *self)
   HwIngester *ingester = &self->leader->ingester;
 
   ingester->n_readers++;
+  self->next_event = ingester->n_forgotten;
   self->progress_us = self->start_us;
   self->step = (HwReplyTo){ on_step, self };
   if (self->kind == HW_ROWS_READY && self->request->end_id <= ingester->forgotten_id)
     end_cancellation (self, g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
                                                  "the request has reached the leader too late, "
                                                  "and has changed nothing; try again"));
+  /* A scheduled event has no id that would tell whether it is newer than the request. */
+  else if (self->kind == HW_ROWS_FUTURE)
+    ask_engine (self, self->request, &self->step);
   else
     await_pass (self, resume_cancellation);
 }
@@ -349,6 +388,15 @@ on_probed (const GError *error, gpointer user_data)
     fail (self, refusal);
   else
     serve_now (self);
+}
+
+static gboolean
+lists_unfinished (const HwRequest *request)
+{
+  const char *const *states = request->states;
+
+  return request->ids == NULL && (states == NULL || g_strv_length ((char **) states) != 1 ||
+                                  !g_str_equal (*states, "failed"));
 }
 
 void
@@ -371,7 +419,7 @@ hw_barrier_serve (HwBarrier *self)
     begin_cancellation (self);
   else if (operation == HW_OPERATION_GET_GROUP || operation == HW_OPERATION_LIST_GROUPS ||
            operation == HW_OPERATION_FIND_SCHEDULED || operation == HW_OPERATION_LIST_SCHEDULED ||
-           (operation == HW_OPERATION_LIST_JOBS && request->ids == NULL))
+           (operation == HW_OPERATION_LIST_JOBS && lists_unfinished (request)))
     await_pass (self, resume_read);
   else
     serve_now (self);

@@ -40,7 +40,7 @@ struct _HwBarrier
   HwReplyTo step;
   HwInboxPass seen;
   guint n_steps;
-  guint next_event; /* in `published` of the ingester */
+  guint64 next_event; /* in `published` of the ingester, counting the forgotten ones */
   gint64 progress_us;
   HwReply total;
 };

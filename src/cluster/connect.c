@@ -16,9 +16,10 @@
 
 /* A commit that is cancelled while it waits for the second server stays on the first one alone.
  * So the session turns all time limits off. It also forces the use of indexes, because plans are
- * made once, while the tables may still be empty. */
+ * made once, while the tables may still be empty. Only the set-up waits for no lock for long,
+ * because nothing ends the thread of an attempt that was given up. */
 static const char session_settings[] =
-  "SET statement_timeout = 0; SET lock_timeout = 0;"
+  "SET statement_timeout = 0; SET lock_timeout = 3000;"
   "SET idle_session_timeout = 0; SET client_min_messages = warning;"
   "SET default_transaction_isolation = 'read committed';"
   "SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off;"
@@ -47,7 +48,7 @@ void
 hw_cluster_settings_copy (HwClusterSettings *to, const HwClusterSettings *from)
 {
   *to = (HwClusterSettings){ g_strdup (from->address), g_strdup (from->password_file), from->copies,
-                             from->is_heartbeat };
+                             from->is_heartbeat, from->may_migrate };
 }
 
 void
@@ -163,7 +164,7 @@ static gboolean
 check_connected (PGconn *connection, GError **error)
 {
   const char *message = PQerrorMessage (connection);
-  const char *advice = "check the setting cluster";
+  const char *advice = "check the setting cluster, and that its server is running";
 
   if (PQstatus (connection) == CONNECTION_OK)
     return TRUE;
@@ -310,18 +311,18 @@ ask_timeline (HwSession *session)
 }
 
 static gboolean
-set_up (HwSession *session, gboolean is_heartbeat, GError **error)
+set_up (HwSession *session, const HwClusterSettings *settings, GError **error)
 {
   PGconn *connection = session->connection;
 
   if (!run_checked (session, session_settings, error) ||
       !run_checked (session, session->copies == 1 ? one_copy : two_copies, error) ||
-      !hw_migration_run (session, error) ||
-      (!is_heartbeat && !run_checked (session, "LISTEN headway", error)))
+      !hw_migration_run (session, settings->may_migrate && !settings->is_heartbeat, error) ||
+      (!settings->is_heartbeat && !run_checked (session, "LISTEN headway", error)))
     return FALSE;
   session->timeline = ask_timeline (session);
-  return (hw_query_prepare (session) && PQsetnonblocking (connection, TRUE) == 0 &&
-          PQenterPipelineMode (connection)) ||
+  return (hw_query_prepare (session) && run_checked (session, "SET lock_timeout = 0", NULL) &&
+          PQsetnonblocking (connection, TRUE) == 0 && PQenterPipelineMode (connection)) ||
          hw_cluster_fail (error, "check the setting cluster", PQerrorMessage (connection));
 }
 
@@ -340,7 +341,7 @@ hw_cluster_connect (const HwClusterSettings *settings,
   *is_primary = session->connection != NULL;
   if (!*is_primary ||
       (!settings->is_heartbeat && !check_pooler (session, settings, server, error)) ||
-      !set_up (session, settings->is_heartbeat, error))
+      !set_up (session, settings, error))
     return NULL;
   return g_steal_pointer (&session);
 }

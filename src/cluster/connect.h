@@ -12,6 +12,7 @@ typedef struct
   char *password_file; /* owned */
   guint copies;
   gboolean is_heartbeat; /* so the connection needs no notifications */
+  gboolean may_migrate;
 } HwClusterSettings;
 
 void hw_cluster_settings_copy (HwClusterSettings *to, const HwClusterSettings *from);

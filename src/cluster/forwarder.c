@@ -144,15 +144,21 @@ send_cancellation (Call *self)
                              self->mail.term });
 }
 
-/* Outcomes of jobs are worth having late, and a take can carry them too. Returns: whether the call
- * has ended. */
+/* Outcomes of jobs are worth having late, and a take can carry them too. */
+static gboolean
+is_abandoned (const Call *self)
+{
+  return self->has_left && g_get_monotonic_time () - self->since_us >= LEFT_US && !is_take (self) &&
+         (hw_operations[self->operation].flags & HW_OPERATION_SETTLES) == 0;
+}
+
+/* Returns: whether the call has ended. */
 static gboolean
 drop_if_abandoned (Call *self)
 {
   g_autoptr (GError) error = NULL;
 
-  if (!self->has_left || g_get_monotonic_time () - self->since_us < LEFT_US || is_take (self) ||
-      (hw_operations[self->operation].flags & HW_OPERATION_SETTLES) != 0)
+  if (!is_abandoned (self))
     return FALSE;
   error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
                                "the caller has left before its request could be sent");
@@ -402,7 +408,8 @@ set_mark (Call *self, const HwAnswer *mark)
   g_autoptr (GVariant) body = self->mail.body;
   g_autoptr (GVariant) caller = NULL;
   g_autoptr (GVariant) fields = NULL;
-  g_autofree char *text = g_strdup_printf (HW_MAIL_MARK_FORMAT, mark->id + 1, mark->number);
+  g_autofree char *text =
+    g_strdup_printf (HW_MAIL_MARK_FORMAT "%s", mark->id + 1, mark->number, mark->text);
   const char *operation, *group;
 
   g_variant_get (body, "(*(&sm&sm&s*))", &caller, &operation, &group, NULL, &fields);
@@ -570,11 +577,35 @@ is_lost (const Call *self, const GError *trouble)
          (trouble != NULL && is_overdue (self, trouble));
 }
 
+/* Mail stays on this machine while the database is slow. */
+static void
+withdraw_abandoned (HwForwarder *self)
+{
+  GQueue *outgoing = &self->mailbox->outgoing;
+
+  for (GList *at = outgoing->head, *next; at != NULL; at = next)
+    {
+      HwMail *mail = at->data;
+      Call *call =
+        mail->kind == HW_MAIL_REQUEST ? g_hash_table_lookup (self->sent, &mail->number) : NULL;
+
+      next = at->next;
+      if (call == NULL || !is_abandoned (call))
+        continue;
+      g_hash_table_remove (self->sent, &mail->number);
+      g_queue_delete_link (outgoing, at);
+      hw_mail_free (mail);
+      drop_if_abandoned (call);
+    }
+}
+
 void
 hw_forwarder_review (HwForwarder *self, const GError *trouble)
 {
-  g_autoptr (GList) sent = g_hash_table_get_values (self->sent);
+  g_autoptr (GList) sent = NULL;
 
+  withdraw_abandoned (self);
+  sent = g_hash_table_get_values (self->sent);
   for (GList *at = sent; at != NULL; at = at->next)
     {
       Call *call = at->data;

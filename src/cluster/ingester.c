@@ -17,7 +17,8 @@
 #define SKIP_US     (200 * G_TIME_SPAN_MILLISECOND)
 #define SKIPPED_MAX 1024
 
-#define PUBLISHED_MAX 8192
+#define PUBLISHED_MAX      8192
+#define PUBLISHED_READ_MAX (32 * PUBLISHED_MAX)
 
 /* The rows of one principal from one answer. No further ones are taken until all have ended. */
 typedef struct
@@ -233,13 +234,14 @@ is_wanted (HwBatch *batch, HwLog *log)
 static void
 remember (HwIngester *self, HwInboxEvent event)
 {
-  if (self->published->len >= PUBLISHED_MAX && self->n_readers == 0)
+  if (self->published->len >= (self->n_readers > 0 ? PUBLISHED_READ_MAX : PUBLISHED_MAX))
     {
       guint n = self->published->len - PUBLISHED_MAX / 2;
 
       self->forgotten_id =
         MAX (self->forgotten_id, g_array_index (self->published, HwInboxEvent, n - 1).id);
       g_array_remove_range (self->published, 0, n);
+      self->n_forgotten += n;
     }
   g_array_append_val (self->published, event);
 }
@@ -259,7 +261,8 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
   Row *self = user_data;
 
   if (error == NULL && batch->first_id > 0 && self->lane->kind == HW_ROWS_READY)
-    remember (&self->leader->ingester, (HwInboxEvent){ batch->first_id, self->number });
+    remember (&self->leader->ingester,
+              (HwInboxEvent){ batch->first_id, self->number, batch->transaction });
   if (error != NULL && !must_wait (self, error) && self->n_terms == self->leader->n_terms)
     set_aside (self, error);
   else
@@ -307,17 +310,43 @@ import_role (HwCaller *caller, HwEngine *engine, const char *role, const HwEvent
   hw_caller_import (caller, value, engine->principals);
 }
 
+static gboolean
+is_shared_by_topic (HwBus *bus)
+{
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (bus, &n);
+
+  while (n > 0 && hw_group_get_options (groups[n - 1])->by != HW_BY_TOPIC)
+    n--;
+  return n > 0;
+}
+
+/* Whether @event would take the room for which a scheduled event waits. */
+static gboolean
+must_yield (HwBus *bus, const HwEvent *event)
+{
+  const HwEvent *due =
+    hw_schedule_find_due (hw_timed_get_schedule (bus), event->principal, hw_clock_now ());
+
+  return due != NULL && bus->log->options.when_full == HW_WHEN_FULL_REFUSE &&
+         (!is_shared_by_topic (bus) ||
+          g_str_equal (hw_event_get_topic (due), hw_event_get_topic (event)));
+}
+
+static const char *
+get_role (const HwAnswer *answer, HwRowKind kind)
+{
+  return kind == HW_ROWS_FUTURE ? strchr (answer->facts, ' ') + 1 : answer->facts;
+}
+
 /* Lets other topics pass that of @key, if a group gives each a share of the queue. */
 static gboolean
 skip_topic (HwLeader *leader, const Lane *lane, const char *key, guint64 number)
 {
   HwIngester *self = &leader->ingester;
-  guint n, n_skipped = g_hash_table_size (self->skipped);
-  HwGroup *const *groups = hw_bus_get_groups (leader->member->log->bus, &n);
+  guint n_skipped = g_hash_table_size (self->skipped);
 
-  while (n > 0 && hw_group_get_options (groups[n - 1])->by != HW_BY_TOPIC)
-    n--;
-  if (n == 0 || n_skipped >= SKIPPED_MAX)
+  if (!is_shared_by_topic (leader->member->log->bus) || n_skipped >= SKIPPED_MAX)
     return FALSE;
   self->oldest_skipped = n_skipped > 0 ? MIN (self->oldest_skipped, number) : number;
   if (n_skipped == 0)
@@ -367,8 +396,7 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
     g_strconcat (lane->name, strchr (strchr (answer->text, ' ') + 1, ' ') + 1, NULL);
   g_autoptr (HwBatch) batch = hw_batch_new (1, on_published, NULL);
   g_autoptr (GError) error = NULL;
-  const char *role = answer->facts;
-  gboolean is_moving = TRUE;
+  gboolean is_moving = TRUE, yields;
   HwCaller caller = { 0 };
   HwEvent *event;
   gint64 wait_us;
@@ -383,15 +411,15 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
     }
   hw_batch_add (batch, event);
   if (lane->kind == HW_ROWS_FUTURE)
-    {
-      batch->at_ms = g_ascii_strtoll (role, NULL, 10);
-      role = strchr (role, ' ') + 1;
-    }
-  import_role (&caller, engine, role, event);
+    batch->at_ms = g_ascii_strtoll (answer->facts, NULL, 10);
+  if (strlen (answer->facts) < answer->facts_length)
+    batch->transaction = g_ascii_strtoull (strchr (answer->facts, '\0') + 1, NULL, 10);
+  import_role (&caller, engine, get_role (answer, lane->kind), event);
+  yields = lane->kind == HW_ROWS_READY && must_yield (bus, event);
   wait_us = hw_engine_get_wait_us (engine, &caller, bus, batch, hw_clock_now ());
-  if (wait_us != 0 && wait_us != HW_RATE_NEVER)
+  if (yields || (wait_us != 0 && wait_us != HW_RATE_NEVER))
     {
-      is_moving = lane->kind == HW_ROWS_FUTURE || !hw_bus_is_full (bus, batch, NULL);
+      is_moving = lane->kind == HW_ROWS_FUTURE || !(yields || hw_bus_is_full (bus, batch, NULL));
       if (is_moving || !skip_topic (leader, lane, key, answer->id))
         lane->blocked_from = (guint) answer->next;
       lane->lacks_room = !is_moving;
@@ -445,6 +473,8 @@ take_rows (HwLeader *leader, HwInboxPass *pass, HwAnswer *at)
       guint64 *oldest = is_moving ? &pass->oldest_moving : &pass->oldest_blocked;
 
       *oldest = MIN (*oldest, at->id);
+      if (!is_moving)
+        pass->blocked_roles |= hw_inbox_hash_role (get_role (at, leader->ingester.asked));
       pass->newest = MAX (pass->newest, at->id);
     }
   if (lane == NULL)

@@ -14,13 +14,14 @@ typedef enum
   HW_N_ROW_KINDS
 } HwRowKind;
 
-/* What a pass over all principals has found. The last three are numbers of rows. */
+/* What a pass over all principals has found. Rows are named by their numbers. */
 typedef struct
 {
   guint64 number;         /* of the pass */
   guint64 newest;         /* 0: it has found none */
   guint64 oldest_moving;  /* on its way out of the inbox; G_MAXUINT64: none, as for the next */
   guint64 oldest_blocked; /* waits for room */
+  guint64 blocked_roles;  /* of such rows: a set of hw_inbox_hash_role() */
 } HwInboxPass;
 
 typedef struct
@@ -36,6 +37,7 @@ typedef struct
 {
   guint64 id;
   guint64 row;
+  guint64 transaction;
 } HwInboxEvent;
 
 /* A leader embeds it. */
@@ -50,10 +52,17 @@ typedef struct
   guint n_handing;   /* rows that the schedule has, and the next commit deletes */
   GArray *published; /* owned: HwInboxEvent, for all such events after `forgotten_id` */
   guint64 forgotten_id;
-  guint n_readers; /* of `published`, which only grows meanwhile */
+  guint64 n_forgotten; /* elements that were removed from the start of `published` */
+  guint n_readers;     /* of `published`, which may grow longer meanwhile */
   gint64 next_future_us;
   gint64 next_log_us;
 } HwIngester;
+
+static inline guint64
+hw_inbox_hash_role (const char *role)
+{
+  return (guint64) 1 << g_str_hash (role) % 64;
+}
 
 void hw_ingester_init (HwIngester *self);
 void hw_ingester_clear (HwIngester *self);

@@ -46,14 +46,16 @@ check_protocol (HwSession *session, GError **error)
  * a user who may only use the schema need not wait for the administrator. @revision: 0 if it is
  * missing. */
 static gboolean
-run_script (HwSession *session, guint revision, GError **error)
+run_script (HwSession *session, gboolean may_change, guint revision, GError **error)
 {
   g_autoptr (GError) cause = NULL;
-  g_autofree char *done = hw_session_ask (session, SCHEMA_TEXT, &cause);
+  g_autofree char *done = may_change ? hw_session_ask (session, SCHEMA_TEXT, &cause) : NULL;
 
   if (done != NULL)
     return TRUE;
-  if (revision == 0 || !g_error_matches (cause, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
+  if (revision == 0 && !may_change)
+    return hw_cluster_fail (error, "the database has no schema headway", NULL);
+  if (revision == 0 || g_error_matches (cause, HW_ERROR, HW_ERROR_UNAVAILABLE))
     {
       g_propagate_error (error, g_steal_pointer (&cause));
       return FALSE;
@@ -61,13 +63,15 @@ run_script (HwSession *session, guint revision, GError **error)
   if (session->copies == 1 && revision == 5)
     return hw_cluster_fail (error, "cluster-copies=1 needs a newer schema; " HW_MIGRATION_ADVICE,
                             NULL);
+  if (g_error_matches (cause, HW_ERROR, HW_ERROR_BUSY))
+    g_message ("the migration has given way, because %s", cause->message);
   session->revision = revision;
   done = hw_session_ask (session, "ROLLBACK", error);
   return done != NULL;
 }
 
 gboolean
-hw_migration_run (HwSession *session, GError **error)
+hw_migration_run (HwSession *session, gboolean may_change, GError **error)
 {
   g_autofree char *state = hw_session_ask (session, find_schema, error);
   g_autofree char *behind = NULL;
@@ -76,16 +80,16 @@ hw_migration_run (HwSession *session, GError **error)
   if (state == NULL)
     return FALSE;
   if (g_str_equal (state, "missing"))
-    return run_script (session, 0, error);
+    return run_script (session, may_change, 0, error);
   if (g_str_equal (state, "foreign"))
     return hw_cluster_fail (
       error, "the schema headway was not created by Headway; rename it" OTHER_DATABASE, NULL);
   if (!check_protocol (session, error))
     return FALSE;
   if (g_str_equal (state, "unnumbered"))
-    return run_script (session, 5, error);
+    return run_script (session, may_change, 5, error);
   behind = hw_session_ask (session, find_old_revision, error);
   return behind != NULL &&
          (*behind == '0' ||
-          run_script (session, (guint) g_ascii_strtoull (behind, NULL, 10), error));
+          run_script (session, may_change, (guint) g_ascii_strtoull (behind, NULL, 10), error));
 }

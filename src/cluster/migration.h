@@ -8,7 +8,8 @@ G_BEGIN_DECLS
 #define HW_MIGRATION_ADVICE "run schema.sql of this version as the owner of the schema headway"
 
 /* Creates the schema `headway`, or brings it up to date, in one transaction. A schema that is
- * foreign, or too new for this version, is refused and left as it is. Blocks. */
-gboolean hw_migration_run (HwSession *session, GError **error);
+ * foreign, or too new for this version, is refused and left as it is. Without @may_change, it only
+ * finds the revision. Blocks. */
+gboolean hw_migration_run (HwSession *session, gboolean may_change, GError **error);
 
 G_END_DECLS

@@ -3,11 +3,13 @@
 
 #include "cluster/postgresql.h"
 
+#include "base/clock.h"
 #include "base/error.h"
 #include "cluster/coordinator.h"
 #include "store/reads.h"
 
 #include <string.h>
+#include <unistd.h>
 
 /* The cluster looks after deadlines at this interval. */
 #define TICK_MS 200
@@ -37,6 +39,10 @@
 
 /* While expired rows are left, the next batch of them is deleted after this pause. */
 #define SWEEP_US (200 * G_TIME_SPAN_MILLISECOND)
+
+/* A look for the buses that clients have missed comes this long after the first request. */
+#define SEEK_US    (250 * G_TIME_SPAN_MILLISECOND)
+#define SOUGHT_MAX 1024
 
 /* Members save their last ids at this interval. */
 #define SAVE_US G_USEC_PER_SEC
@@ -82,6 +88,8 @@ struct _HwCluster
   guint tick_id;
   guint check_id;
   gboolean must_check; /* whether a local bus has the name of a cluster bus */
+  GHashTable *sought;  /* owned: the set of the names for hw_engine_seek() */
+  char *node;          /* owned, nullable: the setting cluster-node */
 };
 
 static void store_iface_init (HwStoreInterface *iface);
@@ -123,6 +131,7 @@ set_trouble (HwCluster *self, const char *cause)
   if (cause != NULL && self->machine.members.length == 0)
     {
       self->must_check = FALSE;
+      g_hash_table_remove_all (self->sought);
       return;
     }
   if (cause != NULL && self->machine.trouble == NULL)
@@ -363,11 +372,32 @@ check_local_buses (HwCluster *self, const PGresult *result)
 }
 
 static void
+on_joined (HwBus *bus, const GError *error, gpointer user_data)
+{
+  if (error != NULL)
+    g_debug ("cannot join a bus that a client has asked for: %s", error->message);
+}
+
+static void
+join_sought (HwCluster *self, const PGresult *result)
+{
+  HwEngine *engine = self->machine.engine;
+  const HwCaller owner = { getuid (), engine->principals->system, .may_all = TRUE };
+
+  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
+    if (g_hash_table_contains (self->sought, at.text) &&
+        !g_hash_table_contains (self->machine.by_name, at.text))
+      hw_engine_ensure (engine, &owner, at.text, hw_clock_now (), on_joined, NULL);
+  g_hash_table_remove_all (self->sought);
+}
+
+static void
 take_look (HwCluster *self, const PGresult *result)
 {
   HwAnswer schema = { result, "leads" };
 
   check_local_buses (self, result);
+  join_sought (self, result);
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     {
       const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
@@ -524,6 +554,7 @@ on_tick (gpointer user_data)
     {
       disconnect (self);
       set_trouble (self, NULL);
+      self->settings.may_migrate = FALSE;
       self->tick_id = 0;
       return G_SOURCE_REMOVE;
     }
@@ -552,7 +583,8 @@ on_tick (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* A machine without a bus of the cluster connects only to check its local buses. */
+/* A machine without a bus of the cluster connects only to look at the names of those, and leaves
+ * the schema alone. */
 static void
 activate (HwCluster *self)
 {
@@ -593,6 +625,13 @@ add_member (HwCluster *self, HwLog *log, HwMemberStep step)
 {
   HwMember *member = hw_member_new (&self->machine, log, step);
 
+  if (!self->settings.may_migrate &&
+      (!hw_link_is_connected (self->link) || self->machine.revision < HW_SCHEMA_REVISION))
+    {
+      disconnect (self);
+      self->backoff_us = 0;
+    }
+  self->settings.may_migrate = TRUE;
   hw_leader_new (member, &self->coordinator.mailbox);
   g_queue_push_tail (&self->machine.members, member);
   g_hash_table_replace (self->machine.by_name, log->name, member);
@@ -778,6 +817,20 @@ store_forget (HwStore *store, HwLog *log)
 }
 
 static void
+store_seek (HwStore *store, const char *name)
+{
+  HwCluster *self = HW_CLUSTER (store);
+
+  if (self->check_id == 0 || self->machine.engine == NULL ||
+      g_hash_table_size (self->sought) >= SOUGHT_MAX)
+    return;
+  g_hash_table_add (self->sought, g_strdup (name));
+  self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SEEK_US);
+  self->must_check = TRUE;
+  activate (self);
+}
+
+static void
 store_iface_init (HwStoreInterface *iface)
 {
   iface->check = store_check;
@@ -795,26 +848,31 @@ store_iface_init (HwStoreInterface *iface)
   iface->commit = store_commit;
   iface->back_up = store_back_up;
   iface->forget = store_forget;
+  iface->seek = store_seek;
 }
 
 /* --- Start and end --------------------------------------------------------------------------- */
 
 void
-hw_cluster_configure (HwCluster *self, const char *address, const char *password_file, guint copies)
+hw_cluster_configure (
+  HwCluster *self, const char *address, const char *password_file, guint copies, const char *node)
 {
-  if (g_strcmp0 (address, self->settings.address) == 0 &&
+  if (g_strcmp0 (node, self->node) == 0 && g_strcmp0 (address, self->settings.address) == 0 &&
       g_strcmp0 (password_file, self->settings.password_file) == 0 &&
       copies == self->settings.copies)
     return;
   hw_cluster_settings_clear (&self->settings);
-  self->settings = (HwClusterSettings){ g_strdup (address), g_strdup (password_file), copies };
+  self->settings = (HwClusterSettings){ g_strdup (address), g_strdup (password_file), copies,
+                                        .may_migrate = self->machine.members.length > 0 };
+  g_free (self->node);
+  self->node = g_strdup (node);
   self->backoff_us = 0;
   g_clear_handle_id (&self->check_id, g_source_remove);
   if (*address != '\0')
     self->check_id = g_timeout_add_seconds (LOOK_US / G_USEC_PER_SEC, on_check, self);
   disconnect (self);
   if (self->machine.members.length > 0)
-    interrupt (self, "the setting cluster has changed");
+    interrupt (self, "the setting cluster or cluster-node has changed");
 }
 
 void
@@ -890,6 +948,8 @@ hw_cluster_finalize (GObject *object)
   hw_polled_clear (&self->machine.work);
   g_object_unref (self->machine.local);
   g_hash_table_unref (self->machine.by_name);
+  g_hash_table_unref (self->sought);
+  g_free (self->node);
   g_clear_error (&self->machine.trouble);
   hw_cluster_settings_clear (&self->settings);
   G_OBJECT_CLASS (hw_cluster_parent_class)->finalize (object);
@@ -906,6 +966,7 @@ hw_cluster_init (HwCluster *self)
 {
   self->link = hw_link_new (&link_class, self);
   self->machine.by_name = g_hash_table_new (g_str_hash, g_str_equal);
+  self->sought = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   hw_coordinator_init (&self->coordinator, &self->machine);
   hw_turns_init (&self->machine.turns);
   hw_polled_init (&self->machine.work, on_work, self);

@@ -17,12 +17,10 @@ G_DECLARE_FINAL_TYPE (HwCluster, hw_cluster, HW, CLUSTER, GObject)
 
 HwCluster *hw_cluster_new (HwStore *local);
 
-/* Takes the settings `cluster` and `cluster-password-file`, which may be "", and `cluster-copies`.
- */
-void hw_cluster_configure (HwCluster *self,
-                           const char *address,
-                           const char *password_file,
-                           guint copies);
+/* Takes the settings `cluster` and `cluster-password-file`, which may be "", `cluster-copies` and
+ * `cluster-node`. */
+void hw_cluster_configure (
+  HwCluster *self, const char *address, const char *password_file, guint copies, const char *node);
 
 /* Takes over the buses of the cluster that @engine has restored. Runs the main loop until they are
  * up to date, for a few seconds at most; during start only. @engine: borrowed until the close. */

@@ -53,10 +53,11 @@ static const char read_rows[] =
   "SELECT * FROM headway.read (headway.find ($1, $2), $3, $4, $5) UNION ALL"
   " SELECT a.* FROM headway.bus b, headway.describe (b) a WHERE b.number = headway.find ($1, $2)";
 
-/* The last id of a bus, and the number of the last row of any inbox, at the same moment. */
+/* The last id of a bus, the number of the last row of any inbox, and the snapshot that shows these.
+ */
 static const char mark[] =
   "SELECT a.* FROM headway.bus b, headway.say ('mark', b.last, (SELECT max (number) FROM"
-  " headway.inbox)) a WHERE b.number = headway.find ($1, $2)";
+  " headway.inbox), pg_current_snapshot ()::text) a WHERE b.number = headway.find ($1, $2)";
 
 /* Revision 7 skips no topics, and keeps the rows that are not due. */
 static const char fetch_ready_rows[] =
@@ -329,6 +330,7 @@ hw_answer_next (HwAnswer *self)
       self->data = PQgetvalue (self->result, row, COLUMN_ENVELOPES);
       self->length = (gsize) PQgetlength (self->result, row, COLUMN_ENVELOPES);
       self->facts = PQgetvalue (self->result, row, COLUMN_FACTS);
+      self->facts_length = (gsize) PQgetlength (self->result, row, COLUMN_FACTS);
       return TRUE;
     }
   return FALSE;

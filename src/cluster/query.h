@@ -100,7 +100,8 @@ typedef struct
   const char *text;
   const char *data; /* the column `envelopes`, followed by a NUL */
   gsize length;
-  const char *facts;
+  const char *facts; /* likewise */
+  gsize facts_length;
   int next;
 } HwAnswer;
 

@@ -329,8 +329,14 @@ parse (Request *self)
     hw_request_deserialize (&self->request, request, &self->error);
   self->request.delivery = mail->number;
   if (self->request.connection != NULL && hw_request_changes_selection (&self->request))
-    sscanf (g_steal_pointer (&self->request.connection), HW_MAIL_MARK_FORMAT, &self->request.end_id,
-            &self->request.last_row);
+    {
+      const char *mark = g_steal_pointer (&self->request.connection);
+      int length = 0;
+
+      sscanf (mark, HW_MAIL_MARK_FORMAT "%n", &self->request.end_id, &self->request.last_row,
+              &length);
+      self->request.snapshot = length > 0 ? mark + length : NULL;
+    }
 }
 
 /* A leader that stops still takes back the jobs that it could not deliver. */

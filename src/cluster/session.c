@@ -6,6 +6,8 @@
 #include "base/error.h"
 
 #define STATE_NO_PRIVILEGE "42501"
+#define STATE_LOCKED       "55P03"
+#define STATE_IN_USE       "HW004" /* schema.sql raises it */
 
 void
 hw_session_free (HwSession *self)
@@ -18,10 +20,11 @@ GError *
 hw_cluster_error_new (const char *message)
 {
   g_autofree char *valid = g_utf8_make_valid (message, -1);
-  g_auto (GStrv) words = g_regex_split_simple ("\\s+", g_strstrip (valid), 0, 0);
+  /* libpq indents its guesses about the cause. */
+  g_auto (GStrv) words = g_regex_split_simple ("(?:\\n\\tIs the server.*|\\s)+", valid, 0, 0);
   g_autofree char *line = g_strjoinv (" ", words);
 
-  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, line);
+  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, g_strstrip (line));
 }
 
 gboolean
@@ -38,10 +41,15 @@ hw_session_ask (HwSession *self, const char *sql, GError **error)
 {
   g_autoptr (PGresult) result = PQexec (self->connection, sql);
   const char *message = PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY);
+  const char *state = PQresultErrorField (result, PG_DIAG_SQLSTATE);
 
   if (PQresultStatus (result) == PGRES_COMMAND_OK || PQresultStatus (result) == PGRES_TUPLES_OK)
     return g_strdup (PQntuples (result) > 0 ? PQgetvalue (result, 0, 0) : "");
-  if (g_strcmp0 (PQresultErrorField (result, PG_DIAG_SQLSTATE), STATE_NO_PRIVILEGE) == 0)
+  if (g_strcmp0 (state, STATE_IN_USE) == 0)
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_BUSY, message);
+  else if (g_strcmp0 (state, STATE_LOCKED) == 0)
+    hw_cluster_fail (error, "the schema headway is locked, for example by its migration", NULL);
+  else if (g_strcmp0 (state, STATE_NO_PRIVILEGE) == 0)
     g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
                  "the user in the setting cluster needs CREATE on the database, or must own the "
                  "schema headway: %s",

@@ -16,13 +16,14 @@ typedef struct
   guint copies;       /* the setting cluster-copies */
   int pid;            /* of the server process; libpq knows only the one that a pooler makes up */
   guint64 timeline;   /* grows with each promotion; 0: unknown */
-  guint revision;     /* of the schema; below HW_SCHEMA_REVISION if this user cannot migrate it */
+  guint revision;     /* of the schema; below HW_SCHEMA_REVISION if it could not be migrated */
 } HwSession;
 
 void hw_session_free (HwSession *self);
 
 /* Runs @sql and blocks. Returns: (transfer full) (nullable): the first value that it selects, or
- * "". An error is NOT_AUTHORIZED if the user lacks a privilege, else UNAVAILABLE. */
+ * "". An error is NOT_AUTHORIZED if the user lacks a privilege, BUSY if the migration has given
+ * way, else UNAVAILABLE. */
 char *hw_session_ask (HwSession *self, const char *sql, GError **error);
 
 /* Makes one line of a message of libpq. (transfer full) */

@@ -181,7 +181,8 @@ apply_settings (HwDaemon *self)
   if (HAVE_POSTGRESQL)
     hw_cluster_configure (self->cluster, hw_settings_get_string (self->settings, "cluster"),
                           hw_settings_get_string (self->settings, "cluster-password-file"),
-                          hw_settings_get_uint (self->settings, "cluster-copies"));
+                          hw_settings_get_uint (self->settings, "cluster-copies"),
+                          self->engine->limits.node);
   apply_descriptor_limit (self);
   g_strfreev (http->host_names);
   http->host_names = hw_settings_get_strv (self->settings, "http-host-names");

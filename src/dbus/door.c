@@ -601,6 +601,8 @@ hw_dbus_call_reject_path (HwDBusCall *self)
   g_autofree char *group = hw_dbus_path_find_group (path);
   g_autofree char *name = group != NULL ? hw_dbus_path_find_bus (path) : hw_dbus_path_to_bus (path);
 
+  if (name != NULL)
+    hw_engine_seek (self->door->engine, name);
   if (!g_str_has_prefix (path, HW_DBUS_BUS_PREFIX))
     hw_dbus_call_reject (self, HW_DBUS_UNKNOWN_METHOD, "Object does not exist at path \"%s\"",
                          path);

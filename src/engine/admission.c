@@ -297,7 +297,11 @@ hw_admission_complete_options (HwEngine *self, const HwBus *bus, const HwBusOpti
   complete.may_join =
     bus == NULL && prefers_cluster &&
     (options->storage == HW_STORAGE_DURABLE || options->storage == HW_STORAGE_PERSISTENT);
-  if (options->storage == HW_STORAGE_PERSISTENT && present != HW_STORAGE_MEMORY)
+  complete.asks_for_queue = FALSE;
+  /* The second case is `create --queue --if-missing` of a client before 0.4. */
+  if ((options->storage == HW_STORAGE_PERSISTENT && present != HW_STORAGE_MEMORY) ||
+      (options->storage == HW_STORAGE_DURABLE && options->asks_for_queue && prefers_cluster &&
+       present == HW_STORAGE_CLUSTER))
     complete.storage = present;
   else if (options->storage == HW_STORAGE_PERSISTENT && prefers_cluster)
     complete.storage = HW_STORAGE_CLUSTER;

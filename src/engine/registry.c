@@ -178,6 +178,14 @@ check_not_reserved (const char *name, GError **error)
   return FALSE;
 }
 
+void
+hw_engine_seek (HwEngine *self, const char *name)
+{
+  if (self->limits.bus.storage == HW_STORAGE_CLUSTER && self->store != NULL &&
+      !self->is_shut_down && HW_STORE_GET_IFACE (self->store)->seek != NULL && !is_reserved (name))
+    HW_STORE_GET_IFACE (self->store)->seek (self->store, name);
+}
+
 /* Precondition: @name has passed its check. */
 static HwBus *
 lookup (HwEngine *self, const char *name, GError **error)
@@ -206,6 +214,9 @@ hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *name, GErr
   if (!hw_bus_name_check (name, strlen (name), error) ||
       (caller != NULL && !hw_engine_check_right (self, caller, name, HW_RIGHT_USE, now, error)))
     return NULL;
+  if (caller != NULL && self->limits.bus.storage == HW_STORAGE_CLUSTER &&
+      lookup (self, name, NULL) == NULL)
+    hw_engine_seek (self, name);
   return lookup (self, name, error);
 }
 
@@ -313,6 +324,7 @@ hw_engine_await (
     return NULL;
   if (entry != NULL && entry->state >= HW_BUS_ENTRY_OPEN)
     return lookup (self, name, error);
+  hw_engine_seek (self, name);
   if (entry == NULL)
     {
       if (!check_running (self, error))

@@ -12,6 +12,9 @@ G_BEGIN_DECLS
  * while it drains. @caller: (nullable): NULL for headwayd itself. Without any right there a caller
  * gets NOT_AUTHORIZED, whether the bus exists or not. */
 HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *name, GError **error);
+/* A client has asked for the missing bus @name. Under the setting storage=cluster, the store joins
+ * it soon if the cluster has it. */
+void hw_engine_seek (HwEngine *self, const char *name);
 
 /**
  * hw_engine_await:

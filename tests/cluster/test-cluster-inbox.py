@@ -246,7 +246,59 @@ class RowsAreJobsTest(JobsCase):
         self.assertGreater(self.count_rows(), 300)
         self.publish(1, "'soon'", 1100, at="now() + '1 s'")
         self.assertEqual(take(a, waitMs=20_000)[0]["event"]["topic"], "soon")
+        self.assertEqual(a.shell("headway scheduled jobs --cancel-all --owner=sql:shop"), "0\n")
         self.assertEqual((a.shell("headway scheduled jobs --cancel-all"), self.count_rows()), ("501\n", 0))
+        self.assertNotIn("security", a.daemon.errors())
+
+    def test_a_cancellation_by_topic_follows_the_rows_that_take_its_room(self):
+        a, b = self.queue(keepBytes=MIB)
+        self.flood(a)
+        self.assertEqual(b.shell("headway cancel jobs --topic=flood"), "690\n")
+
+    def test_smaller_rows_do_not_take_the_room_of_a_scheduled_one(self):
+        a, _ = self.queue(keepBytes=MIB)
+        self.flood(a)
+        self.publish(1, "'due'", 5000, at="now() + '1.5 s'")
+        self.assertEqual(len(a.call("GET", "/scheduled")["events"]), 1)
+        time.sleep(1.5)
+        for _ in range(10):
+            settle(a, "ack", take(a))
+            time.sleep(0.3)
+        self.assertTrue(a.call("GET", "/jobs?topic=due")["jobs"])
+
+    def test_wait_includes_a_due_row_that_waits_in_the_schedule(self):
+        a, _ = self.queue(keepBytes=MIB)
+        for _ in range(3):
+            self.publish(450, size=1000)
+            self.publish(1, "'due'", 120_000, at="now() + '0.7 s'")
+            a.call("GET", "/scheduled")
+            time.sleep(0.75)
+            jobs = take(a, 1024)
+            self.assertEqual(len(jobs), 450)
+            settle(a, "ack", jobs)
+            answer = a.call("POST", "/groups/g/take", {"untilEmpty": True, "waitMs": 0})
+            self.assertNotIn("empty", answer)
+            settle(a, "ack", answer["jobs"] or take(a, waitMs=5000))
+
+    def test_wait_sees_a_row_whose_job_fails_at_once(self):
+        a, b = self.queue()
+        with ThreadPoolExecutor() as pool:
+            a.daemon.kill(signal.SIGSTOP)
+            waiter = pool.submit(b.shell, "headway wait jobs", 1)
+            wait_until(lambda: self.sql("SELECT 1 FROM headway.mail"), "the request")
+            self.publish()
+            a.daemon.kill(signal.SIGCONT)
+            settle(a, "nack", take(a, waitMs=5000), retry=False)
+            self.assertIn('job 1 of group "g" failed', waiter.result())
+
+    def test_rows_from_before_the_migration_and_of_a_removed_bus_are_no_exception(self):
+        a = self.machine("a").join()
+        self.sql("BEGIN; SELECT headway.publish('jobs', topic, '1') FROM unnest('{first,second,lost}'::text[]) topic;"
+                 "UPDATE headway.inbox SET due = '-infinity' WHERE topic = 'second';"
+                 "UPDATE headway.inbox SET bus = 99 WHERE topic = 'lost'; COMMIT")
+        a.wait_for(2)
+        self.assertEqual([event["topic"] for event in a.call("GET", "/log")["events"]], ["first", "second"])
+        self.assertEqual(self.sql("SELECT headway.sweep_inbox(); SELECT left(reason, 6) FROM headway.inbox").split()[-1], "closed")
 
     def test_a_due_row_goes_before_the_rows_that_wait_for_room(self):
         a, _ = self.queue(keepBytes=MIB)

@@ -335,6 +335,55 @@ class LateRequestTest(JobsCase):
             self.assertEqual(answer.result()["count"], 1)
         self.assert_counts(b, cancelled=1, waiting=2)
 
+    def test_a_cancellation_spares_the_rows_that_are_committed_later(self):
+        a, b = self.queue()
+        late = self.open_session()
+        publish = "SELECT headway.publish('jobs', '{0}', '1'), headway.publish('jobs', '{0}', '1', at => now() + '1 day')".format
+        a.daemon.kill(signal.SIGSTOP)
+        late(f"BEGIN; {publish('late')}")
+        self.sql(publish("older"))
+        with ThreadPoolExecutor() as pool:
+            answers = [pool.submit(b.shell, f"headway {command}") for command in ("cancel jobs --all", "scheduled jobs --cancel-all")]
+            wait_until(lambda: self.sql("SELECT sum(regexp_count(encode(body, 'escape'), '[0-9]:[0-9]+:')) FROM headway.mail") == "2",
+                       "the requests")
+            late("COMMIT")
+            self.sql(publish("newer"))
+            a.daemon.kill(signal.SIGCONT)
+            self.assertEqual([answer.result() for answer in answers], ["1\n", "1\n"])
+        self.assertEqual([each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]], ["late", "newer"])
+        self.assertEqual([event["topic"] for event in work_off(b)], ["late", "newer"])
+
+    def test_a_request_that_waits_for_a_stalled_database_is_withdrawn(self):
+        a, b = self.queue()
+        b.call("GET", "/groups/g")
+        self.servers.first.signal_all(signal.SIGSTOP)
+        try:
+            time.sleep(0.6)
+            with contextlib.closing(b.daemon.http()) as connection:
+                connection.request("DELETE", "/bus/jobs/groups/g")
+            time.sleep(2)
+        finally:
+            self.servers.first.signal_all(signal.SIGCONT)
+        wait_until(lambda: b.ask("GET", "/groups")[0] == 200, "the database")
+        a.call("GET", "/groups/g")
+
+    def test_the_commands_wait_for_a_database_that_is_away(self):
+        a = self.machine("a").join(whenFull="refuse")
+        self.sql("CREATE USER away SUPERUSER")
+        self.addCleanup(self.sql, "DROP USER away")
+        b = self.machine("b", self.servers.address(user="away")).join()
+        a.post({})
+        self.sql("ALTER USER away NOLOGIN")
+        self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'away'")
+        b.wait_for_state("cluster_away")
+        self.assertIn("database is unavailable", b.shell("timeout 10 headway wait jobs --timeout=1", 4))
+        with ThreadPoolExecutor() as pool:
+            waiter = pool.submit(b.shell, "headway wait jobs 1")
+            worker = pool.submit(b.shell, "headway work jobs g --until-empty -- true 2>&1")
+            time.sleep(17 if IS_LONG else 1)
+            self.sql("ALTER USER away LOGIN")
+            self.assertEqual((waiter.result(), "waiting to reconnect" in worker.result()), ("", IS_LONG))
+
     def test_what_a_caller_has_given_up_is_not_sent_later(self):
         a = self.machine("a").join(whenFull="refuse")
         a.call("PUT", "/groups/g", {}, 201)

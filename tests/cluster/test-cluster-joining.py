@@ -42,6 +42,27 @@ class JoiningTest(ClusterCase):
         b.shell("headway set jobs --storage=durable")
         self.assertEqual(storage(b), "durable")
 
+    def test_whoever_asks_for_a_bus_of_the_cluster_makes_the_machine_join(self):
+        a, b = self.preferring("a"), self.preferring("b")
+        a.shell("headway create jobs --queue; headway group create jobs g; headway pub jobs t 1; headway pub news t 2; headway pub x t 3")
+        b.shell(f"headway token create worker --allow='work jobs' > {b.folder}/token")
+        self.assertEqual(b.shell(f"headway --http=unix:{b.daemon.socket} --token-file={b.folder}/token work jobs g --until-empty -- "
+                                 "sh -c 'cat >&2' 2>&1 | tail -1").strip(), "1")
+        self.assertIn('"data":2', b.shell("headway sub news --after=0 --count=1 --json"))
+        wait_until(lambda: b.shell("headway info x 2>&1 || true").count("cluster"), "the bus")
+        self.assertEqual([b.request("GET", "/bus/missing")[0] for _ in range(2)], [404, 404])
+
+    def test_create_moves_no_bus_out_of_the_cluster(self):
+        a, b = self.preferring("a").join(whenFull="refuse"), self.preferring("b")
+        b.shell("headway create jobs --storage=durable --keep-bytes=8M --if-missing")
+        # A released command sends this for `create --queue --if-missing`.
+        b.call("PATCH", "", {"storage": "durable", "whenFull": "refuse"})
+        self.assertEqual((storage(a), storage(b), b.call("GET")["keepBytes"]), ("cluster", "cluster", 8 << 20))
+
+    def test_a_machine_with_only_local_buses_leaves_the_database_alone(self):
+        self.machine("a").shell("headway create other; sleep 1")
+        self.assertEqual(self.sql("SELECT to_regnamespace('headway')"), "")
+
     def test_a_worker_joins_a_bus_that_is_no_queue(self):
         a, b = self.preferring("a").join(), self.preferring("b")
         a.post({})
@@ -79,6 +100,11 @@ class JoiningTest(ClusterCase):
             self.assertIn('is named "a" too', machine.daemon.errors())
         twin.stop()
         wait_until(lambda: "conflict" not in a.call("GET"), "the end of the conflict")
+        c = self.machine("c").join()
+        # The warning about the repeated key goes to a file in the same directory.
+        with open(f"{c.folder}/conf", "a") as settings:
+            settings.write("cluster-node='a'\n")
+        wait_until(lambda: "conflict" in a.call("GET"), "the conflict")
 
     def test_a_machine_that_has_missed_the_removal_of_its_bus_does_not_revive_it(self):
         a, b = self.pair()

@@ -21,12 +21,17 @@ from cluster_harness import NO_RATES, Machine, get_servers, main, read_text, wai
 IS_LONG = "HEADWAY_LONG" in os.environ
 
 LEFT_OUT = {
-    "they make the local disk fail": "a_failed_commit_says_that_the_outcome_is_unknown an_outcome_that_is_not_stored_is_not_reported",
+    "they make the local disk fail": "a_failed_commit_says_that_the_outcome_is_unknown an_outcome_that_is_not_stored_is_not_reported "
+                                     "reports_are_accepted_although_they_fill_the_quota",
+    "reports wait in the inbox of their target": "a_close_counts_the_reports_that_a_full_target_refuses "
+                                                 "a_close_goes_on_waiting_when_another_group_is_deleted "
+                                                 "reports_have_arrived_when_the_end_of_their_group_is_confirmed",
+    "only the leader has the state of groups": "results_give_way_to_the_state_of_other_buses status_0_mentions_failed_jobs",
     "permissions are checked only once": "a_revoked_token_publishes_nothing "
                                          "the_permissions_of_whoever_set_the_option_apply_to_each_report",
     "they need a local bus": "values_expire_across_a_restart a_schedule_moves_with_its_bus a_cycle_is_refused ttl "
                              "groups_move_with_their_bus waiting_events_and_values_do_not_wake_the_daemon "
-                             "wait_fails_after_each_crash_of_a_bus_in_memory",
+                             "wait_fails_after_each_crash_of_a_bus_in_memory the_replaced_jobs_of_one_topic_do_not_hold_up_another",
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
                                                      "from_now_includes_the_event_that_creates_the_bus",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",

@@ -11,7 +11,8 @@ import sys
 from unittest import mock
 
 sys.dont_write_bytecode = True
-from cluster_harness import HERE, SCRIPT, ClusterCase, main, wait_until  # noqa: E402
+from cluster_harness import HERE, SCRIPT, main, wait_until  # noqa: E402
+from leader_case import JobsCase  # noqa: E402
 from release_case import ReleaseChecks  # noqa: E402
 
 
@@ -23,7 +24,7 @@ def as_0_3():
         yield
 
 
-class UpgradeTest(ReleaseChecks, ClusterCase):
+class UpgradeTest(ReleaseChecks, JobsCase):
     def setUp(self):
         super().setUp()
         self.assertEqual(self.run_file(HERE / "schema-7.sql").stderr, b"")
@@ -59,12 +60,35 @@ class UpgradeTest(ReleaseChecks, ClusterCase):
 
     def test_a_user_who_cannot_migrate_keeps_its_jobs(self):
         machine = self.machine("a", self.add_user("typist"))
+        application = self.open_session()
+        application("BEGIN; SELECT FROM headway.inbox")
         self.join(machine)
+        application("COMMIT")
+        self.assertNotIn("given way", machine.daemon.errors())
         self.assert_jobs_go_on()
         self.assertEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
         self.assertEqual(self.run_file(SCRIPT).stderr, b"")
         self.sql("SELECT headway.publish('inbox', 'third', '3')")
         wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 3, "the row")
+
+    def test_the_migration_gives_way_to_an_open_transaction(self):
+        application = self.open_session()
+        application("BEGIN; SELECT headway.publish('inbox', 'third', '3')")
+        machine = self.machine("a")
+        wait_until(lambda: machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[0] < 300, "the bus")
+        self.assertIn("given way", machine.daemon.errors())
+        self.assertEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
+        application("COMMIT")
+        machine.stop()
+        machine.start()
+        wait_until(lambda: self.sql("SELECT tables FROM headway.revision") == "8", "the migration")
+
+    def test_attempts_to_connect_do_not_pile_up_behind_a_migration(self):
+        self.open_session()("BEGIN; SELECT pg_advisory_xact_lock(hashtext('headway schema'))")
+        machine = self.machine("a")
+        for _ in range(2):
+            self.assertIn("is locked", machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[1]["error"])
+        wait_until(lambda: self.sql("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'headwayd'") == "0", "no connection")
 
     if "HEADWAYD_0_3" in os.environ:
         def test_a_machine_of_0_3_goes_on_beside_a_new_one(self):

@@ -279,6 +279,7 @@ END $$;
 -- skipped. `skipped` has the keys "PRINCIPAL TOPIC" of rows that wait for room, and "PRINCIPAL " too.
 --   kind     id       number         text                          envelopes                  facts
 --   row      number   bytes of data  PRINCIPAL TYPE TOPIC          data, unless it is larger  role; unless ready, "AT ROLE"
+--                                                                                        then a NUL, and its transaction
 --   more                             the principal to go on with
 --   newest   the highest number of any row, if the answer has rows
 CREATE OR REPLACE FUNCTION headway.fetch_inbox(bus_name text, epoch text, start text, data_max int, ready boolean, skipped jsonb)
@@ -307,6 +308,10 @@ BEGIN
     IF room <= 0 THEN
       RETURN NEXT headway.say('more', 0, 0, who);
       EXIT;
+    ELSIF ready AND r.due = '-infinity' THEN
+      -- A call of publish() that has waited for the migration to 0.4 marks a row without a time like this.
+      UPDATE headway.inbox SET due = 'infinity' WHERE number = r.number;
+      CONTINUE;
     ELSIF ready THEN
       IF skipped ? (who || ' ') THEN
         r := headway.find_passing_row(log, who, skipped);
@@ -324,7 +329,7 @@ BEGIN
       RETURN NEXT ('row', r.number, octet_length(r.data), concat_ws(' ', r.principal, r.type, r.topic),
                    CASE WHEN octet_length(r.data) <= data_max THEN convert_to(r.data, 'UTF8') END,
                    convert_to(concat(CASE WHEN NOT ready THEN ceil(extract(epoch FROM r.due) * 1000) || ' ' END, r.role),
-                              'UTF8'))::headway.answer;
+                              'UTF8') || '\x00'::bytea || coalesce(r.xact, '3')::text::bytea)::headway.answer;
       room := room - 2048 - octet_length(r.data);
       EXIT WHEN room <= 0;
     END LOOP;
@@ -354,7 +359,7 @@ BEGIN
   UPDATE headway.inbox SET refused = now(), reason = 'closed: the bus was closed, or has left the cluster'
   WHERE number = ANY (ARRAY(
     SELECT i.number FROM headway.list_inboxes() l,
-    LATERAL (SELECT state FROM headway.bus WHERE number = l.log ORDER BY era DESC LIMIT 1) b,
+    LATERAL (SELECT coalesce((SELECT state FROM headway.bus WHERE number = l.log ORDER BY era DESC LIMIT 1), 'closed') AS state OFFSET 0) b,
     LATERAL (SELECT number FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND is_ready UNION ALL
              SELECT number FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND NOT is_ready) i
     LIMIT 1024));

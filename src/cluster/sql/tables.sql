@@ -177,14 +177,21 @@ BEGIN
   END IF;
 
   IF step < 8 THEN
-    -- Giving way soon keeps others from waiting behind this script, or from a deadlock with it.
-    SET LOCAL lock_timeout = '200 ms';
-    LOOP
+    IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = 'headway.bus'::regclass), 'USAGE') THEN
+      RAISE insufficient_privilege USING MESSAGE = 'must be owner of table bus';
+    END IF;
+    -- Giving way keeps others from waiting behind this script, or from a deadlock with it. Each try
+    -- waits longer, to outlast transactions that overlap. A headwayd goes on with the old schema instead.
+    FOR try IN 1 .. 2147483647 LOOP
       BEGIN
+        PERFORM set_config('lock_timeout', (200 * least(try, 6) ^ 2)::text, true);
         LOCK headway.session, headway.mail, headway.bus, headway.inbox, headway.sender, headway.record;
         EXIT;
       EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
-        PERFORM pg_sleep(0.5);
+        IF try = 3 AND current_setting('headway.leads', true) = 'on' THEN
+          RAISE SQLSTATE 'HW004' USING MESSAGE = 'open transactions have used the schema headway';
+        END IF;
+        PERFORM pg_sleep(0.25 * try);
       END;
     END LOOP;
     SET LOCAL lock_timeout = 0;
@@ -212,7 +219,8 @@ BEGIN
 
     -- A row without a time comes after those that are due.
     DROP INDEX headway.inbox_bus_due_number_idx;
-    ALTER TABLE headway.inbox ALTER due SET DEFAULT 'infinity';
+    ALTER TABLE headway.inbox ADD xact xid8; -- tells whether the row was committed before a request
+    ALTER TABLE headway.inbox ALTER due SET DEFAULT 'infinity', ALTER xact SET DEFAULT pg_current_xact_id();
     UPDATE headway.inbox SET due = 'infinity' WHERE due = '-infinity' AND refused IS NULL;
     CREATE INDEX ON headway.inbox (bus, principal, topic COLLATE "C", due, number) WHERE refused IS NULL AND is_ready;
     CREATE INDEX ON headway.inbox (bus, principal, due, number) WHERE refused IS NULL AND NOT is_ready;

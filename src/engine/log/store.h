@@ -94,6 +94,7 @@ struct _HwStoreInterface
   void (*commit) (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data);
   gboolean (*back_up) (HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
   void (*forget) (HwStore *self, HwLog *log);
+  void (*seek) (HwStore *self, const char *name); /* nullable: see hw_engine_seek() */
 };
 
 /* @self: (nullable). */

@@ -22,6 +22,8 @@ typedef struct
   gint64 refused_ms; /* when it was set aside; 0: it still waits */
   char *reason;      /* owned GRefString, nullable: why it was set aside */
 
+  guint64 transaction; /* as in HwBatch; not stored */
+
   /* The caller, whose permission is checked again when the event is due. */
   HwOwner owner;
   guint32 uid;

@@ -280,6 +280,7 @@ hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwIns
   const HwScheduleItem *old;
 
   self->tasks->now = now;
+  entry.transaction = batch->transaction;
   hw_schedule_entry_set_caller (&entry, caller);
   /* An event that is being published was due before it could be replaced. */
   found = find (self, batch->key, &entry.owner, FALSE,
@@ -292,8 +293,10 @@ hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwIns
       (!batch->is_repetition &&
        (!check_size (self, batch, &error) || !check_capacity (self, &entry, old, &error))))
     {
-      hw_security_monitor_add_refusal (self->bus->security, caller, self->bus->log->name, error,
-                                       now);
+      /* A row is not refused, but waits in its inbox. */
+      if (batch->transaction == 0)
+        hw_security_monitor_add_refusal (self->bus->security, caller, self->bus->log->name, error,
+                                         now);
       hw_batch_finish (batch, error);
       return;
     }
@@ -354,6 +357,7 @@ typedef struct
   char *named;          /* owned, nullable: narrows that */
   gboolean is_refused;
   guint64 last_number;      /* of the events that existed when it began */
+  char *snapshot;           /* owned, nullable: decides instead for those that were rows */
   HwSchedulePosition after; /* the next slice */
   gboolean has_more;
   guint count;
@@ -376,6 +380,7 @@ end_cancellation (Cancellation *self, const GError *error)
               self->user_data);
   hw_owner_clear (&self->owner);
   g_free (self->named);
+  g_free (self->snapshot);
   g_free (self);
 }
 
@@ -395,6 +400,14 @@ on_cancelled (const GError *error, gpointer user_data)
   g_queue_push_tail (&schedule->cancellations, self);
   hw_tasks_add (schedule->tasks, &self->task, schedule->tasks->now.monotonic_us + 1, cancel_slice,
                 self);
+}
+
+static gboolean
+is_older (const HwScheduleEntry *entry, const Cancellation *than)
+{
+  if (entry->transaction == 0 || than->snapshot == NULL)
+    return entry->number <= than->last_number;
+  return hw_request_follows (&(HwRequest){ .snapshot = than->snapshot }, entry->transaction);
 }
 
 static void
@@ -417,7 +430,7 @@ cancel_slice (gpointer owner, HwInstant now)
       HwScheduleItem *item = g_tree_node_value (node);
 
       self->after = hw_timetable_get_position (item);
-      if (item->entry.number <= self->last_number &&
+      if (is_older (&item->entry, self) &&
           (self->named == NULL || hw_owner_has_name (&item->entry.owner, self->named)) &&
           is_selected (item, self->owner.name != NULL ? &self->owner : NULL,
                        HW_ITEM_REMOVING | HW_ITEM_PUBLISHING))
@@ -444,7 +457,8 @@ hw_schedule_cancel (HwSchedule *self,
     .owner = owner != NULL ? hw_owner_copy (owner) : (HwOwner){ 0 },
     .named = g_strdup (request->owner),
     .is_refused = request->state == HW_SCHEDULED_REFUSED,
-    .last_number = self->timetable.last_number,
+    .last_number = request->selects_rows ? 0 : self->timetable.last_number,
+    .snapshot = g_strdup (request->snapshot),
     .done = done,
     .user_data = user_data,
   };
@@ -463,6 +477,19 @@ guint
 hw_schedule_count (const HwSchedule *self, gboolean is_refused)
 {
   return self != NULL ? (guint) g_tree_nnodes (self->timetable.items[is_refused]) : 0;
+}
+
+const HwEvent *
+hw_schedule_find_due (const HwSchedule *self, const HwPrincipal *principal, HwInstant now)
+{
+  const HwTimetableLane *lane =
+    self != NULL ? g_hash_table_lookup (self->timetable.lanes, principal) : NULL;
+  const HwScheduleItem *first = lane != NULL ? hw_tree_peek (lane->shared.waiting)
+                                : self != NULL && principal == NULL
+                                  ? hw_tree_peek (self->timetable.items[FALSE])
+                                  : NULL;
+
+  return first != NULL && first->entry.at_ms * 1000 <= now.real_us ? first->entry.event : NULL;
 }
 
 /* @standings: `names` → HwStanding, for those that have been restored. */

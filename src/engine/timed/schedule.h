@@ -63,6 +63,11 @@ void hw_schedule_cancel (HwSchedule *self,
 /* For both, @self is (nullable). The second counts the events that still wait. */
 guint hw_schedule_count (const HwSchedule *self, gboolean is_refused);
 guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);
+/* Returns: (nullable): the first event of @principal, or with NULL of any, if its time has come.
+ * @self: (nullable). */
+const HwEvent *hw_schedule_find_due (const HwSchedule *self,
+                                     const HwPrincipal *principal,
+                                     HwInstant now);
 /* Whether all events may move into the cluster, which checks no permission when they are due. */
 gboolean hw_schedule_check_move (HwSchedule *self, const HwRights *rights, GError **error);
 

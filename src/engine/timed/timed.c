@@ -58,10 +58,16 @@ hw_timed_has_events (const HwBusEntry *entry)
   return hw_schedule_count (entry->schedule, FALSE) + hw_schedule_count (entry->schedule, TRUE) > 0;
 }
 
+const HwSchedule *
+hw_timed_get_schedule (const HwBus *bus)
+{
+  return ((const HwBusEntry *) bus->hooks.data)->schedule;
+}
+
 guint
 hw_timed_count_waiting (const HwBus *bus)
 {
-  return hw_schedule_count (((const HwBusEntry *) bus->hooks.data)->schedule, FALSE);
+  return hw_schedule_count (hw_timed_get_schedule (bus), FALSE);
 }
 
 gboolean

@@ -17,6 +17,8 @@ gboolean hw_timed_is_restore_wanted (HwBatch *batch, HwLog *log);
 gboolean hw_timed_has_events (const HwBusEntry *entry);
 /* The scheduled events of @bus that wait. In a cluster, only the leader has them. */
 guint hw_timed_count_waiting (const HwBus *bus);
+/* Returns: (nullable). In a cluster, only the leader has one. */
+const HwSchedule *hw_timed_get_schedule (const HwBus *bus);
 /* FALSE with NOT_SUPPORTED if the bus of @entry has something that the storage of @options lacks.
  */
 gboolean hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error);
