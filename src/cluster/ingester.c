@@ -43,36 +43,7 @@ typedef struct
   guint64 number;
 } Row;
 
-void
-hw_ingester_init (HwIngester *self)
-{
-  *self = (HwIngester){
-    .lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
-    .skipped = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL),
-    .published = g_array_new (FALSE, FALSE, sizeof (HwInboxEvent)),
-  };
-}
-
-void
-hw_ingester_clear (HwIngester *self)
-{
-  for (guint i = 0; i < HW_N_ROW_KINDS; i++)
-    g_free (self->scans[i].next);
-  g_hash_table_unref (self->lanes);
-  g_hash_table_unref (self->skipped);
-  g_array_unref (self->published);
-}
-
 /* --- Passes ---------------------------------------------------------------------------------- */
-
-void
-hw_ingester_start (HwLeader *leader)
-{
-  leader->ingester.forgotten_id = leader->member->log->last_id;
-  for (guint i = 0; i < HW_N_ROW_KINDS; i++)
-    g_clear_pointer (&leader->ingester.scans[i].next, g_free);
-  hw_ingester_wake (leader, HW_ROWS_READY);
-}
 
 void
 hw_ingester_wake (HwLeader *leader, HwRowKind kind)

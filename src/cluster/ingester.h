@@ -64,10 +64,35 @@ hw_inbox_hash_role (const char *role)
   return (guint64) 1 << g_str_hash (role) % 64;
 }
 
-void hw_ingester_init (HwIngester *self);
-void hw_ingester_clear (HwIngester *self);
-/* The leader has loaded its records. */
-void hw_ingester_start (HwLeader *leader);
+static inline void
+hw_ingester_init (HwIngester *self)
+{
+  *self = (HwIngester){
+    .lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
+    .skipped = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL),
+    .published = g_array_new (FALSE, FALSE, sizeof (HwInboxEvent)),
+  };
+}
+
+static inline void
+hw_ingester_clear (HwIngester *self)
+{
+  for (guint i = 0; i < HW_N_ROW_KINDS; i++)
+    g_free (self->scans[i].next);
+  g_hash_table_unref (self->lanes);
+  g_hash_table_unref (self->skipped);
+  g_array_unref (self->published);
+}
+
+/* A term begins at the event @last_id. */
+static inline void
+hw_ingester_reset (HwIngester *self, guint64 last_id)
+{
+  self->forgotten_id = last_id;
+  for (guint i = 0; i < HW_N_ROW_KINDS; i++)
+    g_clear_pointer (&self->scans[i].next, g_free);
+  self->scans[HW_ROWS_READY].is_wanted = TRUE;
+}
 
 /* The inbox may have rows of @kind. */
 void hw_ingester_wake (HwLeader *leader, HwRowKind kind);

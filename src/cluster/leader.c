@@ -290,7 +290,8 @@ take_records (HwLeader *self, const PGresult *result)
   if (at.text != NULL)
     return;
   self->step = HW_LEADER_LEADING;
-  hw_ingester_start (self);
+  hw_ingester_reset (&self->ingester, self->member->log->last_id);
+  hw_member_wake (self->member);
   hw_bus_resume (get_bus (self), hw_clock_now ());
   hw_member_wake (self->member);
 }

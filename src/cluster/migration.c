@@ -63,7 +63,7 @@ run_script (HwSession *session, gboolean may_change, guint revision, GError **er
   if (session->copies == 1 && revision == 5)
     return hw_cluster_fail (error, "cluster-copies=1 needs a newer schema; " HW_MIGRATION_ADVICE,
                             NULL);
-  if (g_error_matches (cause, HW_ERROR, HW_ERROR_BUSY))
+  if (cause != NULL && cause->code == HW_ERROR_BUSY)
     g_message ("the migration has given way, because %s", cause->message);
   session->revision = revision;
   done = hw_session_ask (session, "ROLLBACK", error);

@@ -167,7 +167,7 @@ on_reply (const HwReply *result, const GError *error, gpointer user_data)
       result = NULL;
     }
   g_hash_table_remove (self->responder->long_polls, self);
-  if (hw_barrier_must_confirm (&self->barrier, result))
+  if (result != NULL && hw_barrier_must_confirm (&self->barrier, result))
     confirm (self, *result);
   else
     reply (self, HW_MAIL_REPLY, hw_reply_serialize (result, self->request.operation, error));
@@ -330,12 +330,11 @@ parse (Request *self)
   self->request.delivery = mail->number;
   if (self->request.connection != NULL && hw_request_changes_selection (&self->request))
     {
-      const char *mark = g_steal_pointer (&self->request.connection);
-      int length = 0;
+      char *at = (char *) g_steal_pointer (&self->request.connection);
 
-      sscanf (mark, HW_MAIL_MARK_FORMAT "%n", &self->request.end_id, &self->request.last_row,
-              &length);
-      self->request.snapshot = length > 0 ? mark + length : NULL;
+      self->request.end_id = g_ascii_strtoull (at, &at, 10);
+      self->request.last_row = g_ascii_strtoull (at, &at, 10);
+      self->request.snapshot = at;
     }
 }
 

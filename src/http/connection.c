@@ -51,14 +51,14 @@ struct _HwHttpConnection
   const HwHttpConnectionClass *klass; /* nullable: once abandoned */
   gpointer server;                    /* borrowed */
 
-  HwHttpRequest *request;   /* owned, nullable */
-  HwHttpChunks chunks;      /* of its body */
-  GInputStream *file;       /* owned, nullable: follows the output */
-  GByteArray *input;        /* owned, nullable */
-  gsize taken;              /* bytes of `input` */
-  GString *output;          /* owned, nullable */
-  gsize written;            /* bytes of `output` */
-  HwClaim unread;           /* likewise */
+  HwHttpRequest *request; /* owned, nullable */
+  HwHttpChunks chunks;    /* of its body */
+  GInputStream *file;     /* owned, nullable: follows the output */
+  GByteArray *input;      /* owned, nullable */
+  gsize taken;            /* bytes of `input` */
+  GString *output;        /* owned, nullable */
+  gsize written;          /* bytes of `output` */
+  HwClaim unread;         /* likewise */
 
   gint64 began_us;         /* of the request */
   gint64 deadline_us;      /* 0: none */

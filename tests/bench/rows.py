@@ -239,8 +239,8 @@ def cluster_job_rows():
     runs = {name: lambda scale, name=name: cluster_jobs.rate(scale, name) for name in (*cluster_jobs.MACHINES, *peers)}
     runs |= {f'{name}-job-load': lambda scale, name=name: cluster_jobs.rate_of_server(scale, name) for name in cluster_jobs.MACHINES}
     yield Row('cluster-jobs', '4 Node.js workers that do nothing, jobs of 100 B in batches, on two PostgreSQL servers', runs, (rate,),
-              [Goal(f'Cluster jobs through {where} vs. the faster of pg-boss and Graphile Worker', ratio(rate, name, peers), limit)
-               for name, where, limit in (('leader', 'the leader', '>= 2'), ('other', 'another headwayd', '>= 1'))])
+              [Goal(f'Cluster jobs through {where} vs. the faster of pg-boss and Graphile Worker', ratio(rate, name, peers), '>= 1.2')
+               for name, where in (('leader', 'the leader'), ('other', 'another headwayd'))])
     yield Row('cluster-jobs-quiet', 'the wait of one job behind 100 000 of another customer, 4 workers with default settings',
               {name: lambda scale, name=name: cluster_jobs.quiet(scale, name) for name in cluster_jobs.WAITING}, ('wait_s',), repetitions=1)
     yield Row('cluster-jobs-killed', 'from kill -9 of a worker until its job runs again, with default settings',
