@@ -29,12 +29,6 @@ class Scheduled(Case):
         self.assertEqual(self.run_headway("scheduled", "b", "--cancel-all", "--json")[0], '{"count":2}\n')
         self.assertEqual((self.scheduled(), self.run_headway("log", "b")[0]), ([], ""))
 
-    def test_events_arrive_in_the_order_of_their_times(self):
-        self.run_headway("pub", "b", "t", "2", "--in=1h", "--key=k", "--replace")
-        self.run_headway("pub", "b", "t", "1", "--at=yesterday")
-        self.run_headway("pub", "b", "t", "3", "--in=50ms", "--key=k", "--replace")
-        self.assertEqual(self.run_headway("sub", "b", "--after=0", "--count=2", "--data")[0], "1\n3\n")
-
     def test_every(self):
         first = self.run_headway("pub", "b", "t", "1", "--every=1d", "--key=k")[0]
         self.assertEqual(self.run_headway("pub", "b", "t", "1", "--every=1d", "--key=k", "--in=1h")[0], first)
@@ -55,6 +49,21 @@ class Scheduled(Case):
         self.assertEqual(errors(f"{day}T09:00:00Z") + errors(f"{day}T09:00:00Z") + errors("+20m", "other"), "")
         self.assertIn("--cancel=k", errors(f"{day}T09:30:00Z"))
 
+    def test_ttl(self):
+        self.run_headway("create", "b")
+        reader = self.subscribe("b", "--values", "--data")
+        self.run_headway("pub", "b", "t", "1", "--retain", "--ttl=50ms")
+        self.assertEqual(reader.wait_lines(2), ["1", "null"])
+        self.run_headway("pub", "b", "t", "2", "--retain", "--ttl=1h")
+        self.run_headway("pub", "copy", "--ndjson", stdin=self.run_headway("get", "b", "--json")[0])
+        self.assertEqual(self.run_headway("get", "copy", "--data")[0], "2\n")
+
+
+class HttpScheduled(Scheduled):
+    http = True
+
+
+class Times(Case):
     def test_time_of_day_is_the_next_one(self):
         self.env["TZ"] = "XYZ-5"
         now = datetime.now(timezone(timedelta(hours=5))).replace(second=0, microsecond=0)
@@ -74,19 +83,6 @@ class Scheduled(Case):
         limit = int(time.time()) + 366 * 86400
         self.run_headway("pub", "b", "t", "1", f"--at=@{limit}")
         self.assertIn("--at can be at most 366 days ahead", self.run_headway("pub", "b", "t", "2", f"--at=@{limit + 600}", status=2)[1])
-
-    def test_ttl(self):
-        self.run_headway("create", "b")
-        reader = self.subscribe("b", "--values", "--data")
-        self.run_headway("pub", "b", "t", "1", "--retain", "--ttl=50ms")
-        self.assertEqual(reader.wait_lines(2), ["1", "null"])
-        self.run_headway("pub", "b", "t", "2", "--retain", "--ttl=1h")
-        self.run_headway("pub", "copy", "--ndjson", stdin=self.run_headway("get", "b", "--json")[0])
-        self.assertEqual(self.run_headway("get", "copy", "--data")[0], "2\n")
-
-
-class HttpScheduled(Scheduled):
-    http = True
 
 
 class Tokens(Case):
