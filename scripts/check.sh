@@ -87,22 +87,25 @@ export WERROR=true
 scripts/build.sh build
 wait "$npm_install"
 
-# The sanitized build and the linters use the processor time that the tests leave.
+# The other builds and the linters use the processor time that the tests leave.
 (
     nice -n 19 scripts/build.sh build-asan
-    $is_long || HEADWAY_SHORT=1 run_sanitized --suite unit --suite fuzz
+    if $is_long; then
+        # -O3 has warnings of its own.
+        nice -n 19 scripts/build.sh build-release
+        nice -n 19 scripts/build.sh build-clang
+    else
+        HEADWAY_SHORT=1 run_sanitized --suite unit --suite fuzz
+    fi
 ) > build/asan.log 2>&1 &
 sanitizers=$!
 status=0
 if $is_long; then
     build_release 901c2b2 HEADWAYD_PREVIOUS
     build_release 0c05ad47 HEADWAYD_0_3
-    run_tests build --suite long --num-processes $(($(nproc) + 1)) || status=1
+    run_tests build --suite long --num-processes $(($(nproc) + 2)) || status=1
     wait "$sanitizers" || { cat build/asan.log; exit 1; }
     scripts/build.sh build bench-tools
-    # -O3 has warnings of its own.
-    scripts/build.sh build-release
-    scripts/build.sh build-clang
     run_tests build-clang --suite unit || status=1
     run_sanitized --suite unit --suite fuzz --suite integration --suite cluster || status=1
 else

@@ -30,9 +30,16 @@ endforeach
 
 long_cli_env = test_env
 long_cli_env.set('HEADWAY_LONG', '1')
-foreach script : ['fair', 'handle', 'sub']
+bursts = []
+foreach way : ['Stream', 'Signals', 'Receive', 'Http']
+  foreach case : ['a_closed_bus_ends_a_fair_reader_behind_all_that_waits', 'eviction', 'burst']
+    bursts += '@0@Way.test_@1@'.format(way, case)
+  endforeach
+endforeach
+# name: the cases that are larger there
+foreach script, cases : {'fair': ['Fair.test_a_flood_does_not_hide_a_chat'], 'handle': ['Handle.test_many_lines'], 'sub': bursts}
   test('cli-@0@-long'.format(script), python,
-    args: files('test-cli-@0@.py'.format(script)),
+    args: [files('test-cli-@0@.py'.format(script)), cases],
     env: long_cli_env,
     depends: [headway_exe, headwayd_exe, http_module],
     suite: 'long',
@@ -44,7 +51,7 @@ endforeach
 # name: its classes, suite
 foreach name, parts : {
   'run': [['Command', 'CommandOverHttp', 'Files', 'Batch', 'Crashes'], 'integration'],
-  'run-long': [['Files', 'Crashes', 'Memory'], 'long'],
+  'run-long': [['Files.test_binary_and_large_output', 'Crashes.test_random_kills', 'Memory'], 'long'],
 }
   test('cli-' + name, python,
     args: [files('test-cli-run.py'), parts[0]],
@@ -53,5 +60,6 @@ foreach name, parts : {
     suite: parts[1],
     protocol: 'tap',
     timeout: parts[1] == 'long' ? 3600 : 300,
+    priority: parts[1] == 'long' ? 1 : 0,
   )
 endforeach

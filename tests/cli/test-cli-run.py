@@ -21,6 +21,7 @@ import zlib
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, LONG, PATIENCE, main  # noqa: E402
 from run_case import HOLD, RECORD, RunCase  # noqa: E402
+from timing import SOAK  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 ODD_NAMES = [b"a b", b"it's", b'"q"', b"$(touch owned)", b"{}", b"{.}", b"new\nline", b"-n", b"caf\xe9", b"\x1b[31m", b" "]
@@ -545,7 +546,7 @@ class Memory(RunCase):
 
     def test_ten_times_the_items_take_less_than_twice_the_memory(self):
         """With HEADWAY_ITEMS=1000000, this takes an hour."""
-        count = int(os.environ.get("HEADWAY_ITEMS", 100000))
+        count = int(os.environ.get("HEADWAY_ITEMS", 20000 * SOAK))
         self.assertLess(self.measure(count), 2 * self.measure(count // 10))
 
 

@@ -19,14 +19,25 @@ endforeach
 
 long_cluster_env = test_env
 long_cluster_env.set('HEADWAY_LONG', '1')
-foreach name : ['cluster-faults', 'cluster-guarantees', 'cluster-inbox', 'cluster-jobs', 'cluster-suites', 'cluster-setups', 'cluster-upgrade']
+# name: the cases that `make check` leaves out or runs smaller; none for all
+foreach name, cases : {
+    'cluster-faults': [],
+    'cluster-guarantees': [],
+    'cluster-inbox': ['InboxTest', 'RowsAreJobsTest.test_other_topics_pass_a_flood_in_their_order'],
+    'cluster-jobs': ['LeaderTest.test_jobs_that_share_a_row_survive_their_leader', 'LateRequestTest', 'MoveTest', 'BoundsTest', 'LoadBalancerTest'],
+    'cluster-setups': [],
+    'cluster-suites': [],
+    'cluster-upgrade': [],
+  }
   test(name + '-long', python,
-    args: files('test-' + name + '.py'),
+    args: [files('test-' + name + '.py'), cases],
     env: long_cluster_env,
     depends: [headwayd_exe, headway_exe],
     suite: 'long',
     protocol: 'tap',
-    is_parallel: false,
+    # These two judge how long a failover takes.
+    is_parallel: name not in ['cluster-faults', 'cluster-guarantees'],
+    priority: 1,
     timeout: 3600,
   )
 endforeach

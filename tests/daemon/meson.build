@@ -16,7 +16,7 @@ endforeach
 crash_env = test_env
 crash_env.set('HEADWAY_CRASHES', get_option('b_sanitize') == 'none' ? '30' : '15')
 long_crash_env = test_env
-long_crash_env.set('HEADWAY_CRASHES', '5000')
+long_crash_env.set('HEADWAY_CRASHES', '500')
 
 programs = {'daemon-start': test_env, 'daemon-watch': test_env, 'daemon-stream': test_env, 'daemon-crash': crash_env,
   'daemon-page': test_env,
@@ -78,9 +78,13 @@ endif
 durable_env = test_env
 durable_env.set('HEADWAY_CRASHES', '200')
 durable_env.set('HEADWAY_LONG', '1')
-foreach name : ['daemon-durable', 'daemon-storage']
+# name: the cases that are larger there
+foreach name, cases : {
+    'daemon-durable': ['DurableTest.test_a_bus_keeps_as_much_as_it_was_told', 'DurableTest.test_a_backup_is_whole_while_others_publish', 'EndsTest'],
+    'daemon-storage': ['ValuesTest', 'RetentionTest', 'ErasingTest'],
+  }
   test(name + '-long', python,
-    args: files('test-' + name + '.py'),
+    args: [files('test-' + name + '.py'), cases],
     env: durable_env,
     depends: [headwayd_exe, headway_exe],
     suite: 'long',
@@ -91,14 +95,20 @@ endforeach
 
 long_access_env = test_env
 long_access_env.set('HEADWAY_LONG', '1')
-foreach name : ['daemon-start', 'daemon-tokens', 'daemon-shares']
+# name: program, the cases that are larger there, whether they judge no time
+foreach name, parts : {
+    'daemon-start': ['daemon-start', ['RaceTest', 'ReplaceTest.test_old_one_that_hangs', 'SettingsTest.test_many_saves_in_place'], true],
+    'daemon-tokens': ['daemon-tokens', ['EndTest'], false],
+    'daemon-shares': ['daemon-shares', ['ShareTest'], false],
+    'daemon-wear': ['daemon-shares', ['MemoryTest', 'WearTest'], true],
+  }
   test(name + '-long', python,
-    args: files('test-' + name + '.py'),
+    args: [files('test-' + parts[0] + '.py'), parts[1]],
     env: long_access_env,
     depends: [headwayd_exe, headway_exe],
     suite: 'long',
     protocol: 'tap',
-    is_parallel: false,
+    is_parallel: parts[2],
     timeout: 1800,
   )
 endforeach

@@ -19,8 +19,9 @@ from collections.abc import Iterator
 sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     ID_MAX, NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, UnixConnection, ask, diagnose, main, start_thread, summary)
+from timing import SOAK  # noqa: E402
 
-CRASHES = int(os.environ.get("HEADWAY_CRASHES", "200"))
+CRASHES = int(os.environ.get("HEADWAY_CRASHES", "200")) * SOAK
 SEED = int(os.environ.get("HEADWAY_SEED", str(time.time_ns())))
 LIFE_MAX = 0.030  # seconds from the ready line to the end
 LINES = 50        # of one NDJSON body

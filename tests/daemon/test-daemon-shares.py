@@ -22,6 +22,7 @@ from typing import Any
 sys.dont_write_bytecode = True
 from access_case import IS_LONG, SECOND, AccessCase, as_user, bearer, next_event  # noqa: E402
 from daemon_harness import NO_RATES, PATIENCE, SUBSCRIPTION, BUS, NAME, Client, GLib, Refused, ask, diagnose, main, path_of_bus, read_text, wait_until  # noqa: E402
+from timing import SOAK  # noqa: E402
 
 MIB = 1024 * 1024
 OPEN = "everyone publish,subscribe,manage u*"
@@ -45,9 +46,9 @@ class SharesCase(AccessCase):
 
     @contextlib.contextmanager
     def owner_at_work(self) -> Iterator[Callable[[], bool]]:
-        """The owner publishes over TCP and D-Bus meanwhile. Yields whether his time, 60 s in the suite `long`, still runs."""
+        """The owner publishes over TCP and D-Bus meanwhile. Yields whether his time still runs."""
         token, client, is_over = self.own_token(), self.client(), threading.Event()
-        end = time.monotonic() + (60 if IS_LONG else 0.2)
+        end = time.monotonic() + (6 * SOAK if IS_LONG else 0.2)
         client.create("own")
 
         def work() -> list[float]:
@@ -321,7 +322,7 @@ class WearTest(SharesCase):
 
         before, resident = count(), []
         # The first minute brings the allocator to its working size.
-        for seconds in (60, 600) if IS_LONG else (0.2,):
+        for seconds in (60, 60 * SOAK) if IS_LONG else (0.2,):
             end, clients = time.monotonic() + seconds, collections.deque()
             for number in itertools.takewhile(lambda number: number < present or time.monotonic() < end, itertools.count()):  # noqa: B023
                 clients.append(self.visit(number, token))

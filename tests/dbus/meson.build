@@ -47,7 +47,8 @@ foreach name : ['dbus-bridge', 'dbus-flood', 'dbus-subscription', 'dbus-system-b
     depends: [dbus_test_server, headwayd_exe, headway_exe],
     protocol: 'tap',
     suite: 'long',
-    is_parallel: false,
+    # The bridge has a second to publish each change.
+    is_parallel: name != 'dbus-bridge',
     env: long_dbus_env,
     timeout: 600,
   )

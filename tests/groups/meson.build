@@ -18,11 +18,10 @@ if has_bindings and get_option('b_sanitize') == 'none'
   long_env = test_env
   long_env.set('HEADWAY_LONG', '1')
   foreach name, arguments : {
-      'groups-workers': {'env': test_env, 'suite': 'integration'},
-      'groups-workers-long': {'env': long_env, 'suite': 'long'},
+      'groups-workers': {'env': test_env, 'suite': 'integration', 'args': files('test-workers.py')},
+      'groups-workers-long': {'env': long_env, 'suite': 'long', 'args': [files('test-workers.py'), 'CrashTest', 'FairnessTest']},
     }
     test(name, python,
-      args: files('test-workers.py'),
       depends: [headway_exe, headwayd_exe],
       protocol: 'tap',
       timeout: 900,
@@ -35,7 +34,7 @@ long_limits_env = test_env
 long_limits_env.set('HEADWAY_LONG', '1')
 foreach name, arguments : {
     'groups-limits': {'env': test_env, 'suite': 'integration'},
-    'groups-limits-long': {'env': long_limits_env, 'suite': 'long'},
+    'groups-limits-long': {'env': long_limits_env, 'suite': 'long', 'priority': 1},
   }
   test(name, python,
     args: files('test-limits.py'),
