@@ -90,7 +90,7 @@ class Results(Case):
         self.worker('-Psolo')
         task_id = self.client("result = steps.delay(); open('step1', 'w').close(); show(result.id)")
         wait_for(lambda: len(self.daemon.ask('GET', '/bus/celery.results/log')[1].get('events', ())) == 2, 'the second step')
-        self.daemon.stop()
+        self.daemon.end()
         self.touch('step2')
         time.sleep(0.5)
         self.daemon.start()
@@ -110,7 +110,7 @@ class Publishing(Case):
         self.daemon.call('PUT', '/bus/celery', {**rig.QUEUE, 'keepBytes': 1 << 20})
         self.assertRegex(self.client("show(refusal(lambda: [note.delay('x' * 100000) for _ in range(10)]))"),
                          r"'OperationalError'.*is full")
-        self.daemon.stop()
+        self.daemon.end()
         for error, seconds in self.client("""
                 for retry in True, False:
                     began = time.monotonic()
@@ -146,7 +146,7 @@ class Publishing(Case):
                 while not os.path.exists(step):
                     time.sleep(0.01)
                 show(refusal(lambda: note.apply_async([step], producer=producer)) is None)""")
-        for number, (step, then) in enumerate(zip('abc', [self.daemon.stop, self.daemon.start, list]), 1):
+        for number, (step, then) in enumerate(zip('abc', [self.daemon.end, self.daemon.start, list]), 1):
             self.touch(step)
             client.wait_lines(number)
             then()

@@ -16,6 +16,7 @@ import time
 import unittest
 
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from headwayd import wait_until  # noqa: E402
 from program import Program  # noqa: E402
 from unittest_tap import main  # noqa: E402, F401
 
@@ -29,6 +30,7 @@ class Case(unittest.TestCase):
     http = False
     flags = ()  # of headwayd
     via = None  # of `sub`, where it is not the default
+    wait = staticmethod(wait_until)
 
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="headway-cli-")

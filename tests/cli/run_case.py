@@ -91,12 +91,6 @@ class RunCase(Case):
     def job(self, number, bus="run"):
         return self.jobs(bus, number)[0]
 
-    def wait(self, condition):
-        deadline = time.monotonic() + PATIENCE
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.02)
-
     def starts(self):
         return (self.home / "starts").read_text().split() if (self.home / "starts").exists() else []
 

@@ -43,12 +43,6 @@ class JobCase(Case):
     def jobs(self, *arguments):
         return [json.loads(line) for line in self.run_headway("jobs", "b", "--json", *arguments)[0].splitlines()]
 
-    def wait(self, condition):
-        deadline = time.monotonic() + PATIENCE
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.02)
-
     @contextlib.contextmanager
     def terminal(self, *arguments, status=None, columns=0):
         """Yields a function that reads the screen of the command until it has some text."""

@@ -56,12 +56,6 @@ class ProcessCase(Case):
         group, = json.loads(self.run_headway("group", "list", "jobs", "--json")[0])
         return {key: group[key] for key in ("waiting", "inFlight", "retrying", "done", "failed") if group[key]}
 
-    def wait_for(self, condition):
-        deadline = time.monotonic() + PATIENCE
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.01)
-
 
 class Signals(ProcessCase):
     def test_hangups_let_the_job_finish(self):
@@ -112,7 +106,7 @@ class Signals(ProcessCase):
         command = int(worker.wait_lines(2)[0])
         worker.process.terminate()
         os.killpg(command, signal.SIGTERM)
-        self.wait_for(lambda: not is_alive(command))
+        self.wait(lambda: not is_alive(command))
         time.sleep(0.2)
         self.assertEqual(self.counts(), {"inFlight": 1})
         self.let_go()
@@ -158,9 +152,9 @@ class Session(ProcessCase):
     def test_captured_output_ends_with_the_worker_and_the_background_program_lives_on(self):
         for options, redirection in ((), "> log"), (("--keep-output",), ""):
             worker = self.work(f"({UNTIL_GO}; seq 99999; seq 99999 >&2 && rm go) {redirection} &", "--until-empty", *options)
-            self.wait_for(lambda: not any(collector.is_alive() for collector in worker.collectors))
+            self.wait(lambda: not any(collector.is_alive() for collector in worker.collectors))
             self.let_go()
-            self.wait_for(lambda: not os.path.exists(f"{self.folder}/go"))
+            self.wait(lambda: not os.path.exists(f"{self.folder}/go"))
 
     def test_captured_output_has_the_last_lines_of_a_filter(self):
         worker = self.work("(sleep 0.03; echo last line >&2) &", "--until-empty")
@@ -173,11 +167,11 @@ class Session(ProcessCase):
 
         worker = self.work("seq -s, 9999; seq -s, 9999 >&2; sleep 0.01 & exit 65", "--keep-output")
         worker.wait_error("job 1 is now a dead letter")
-        self.wait_for(lambda: len(resources()[1].split()) == 1)
+        self.wait(lambda: len(resources()[1].split()) == 1)
         before = resources()
         self.run_headway("pub", "jobs", "t", "--lines", stdin="x\n" * 10)
         worker.wait_error("job 11 is now a dead letter")
-        self.wait_for(lambda: resources()[1] == before[1] and resources()[0] <= before[0])
+        self.wait(lambda: resources()[1] == before[1] and resources()[0] <= before[0])
 
     def test_jobs_that_cannot_be_killed_are_abandoned_and_end_the_worker(self):
         if os.geteuid() != 0:
@@ -203,12 +197,12 @@ class Death(ProcessCase):
 
         first, = watchdogs()
         os.kill(first, signal.SIGKILL)
-        self.wait_for(lambda: watchdogs() - {first})
+        self.wait(lambda: watchdogs() - {first})
         # The worker answers only after it has sent the list.
         worker.process.terminate()
         worker.wait_error("waiting for 1 running job")
         worker.kill()
-        self.wait_for(lambda: not is_alive(program))
+        self.wait(lambda: not is_alive(program))
 
     def test_the_relay_does_not_depend_on_the_path(self):
         self.env["PATH"] = self.folder
@@ -216,7 +210,7 @@ class Death(ProcessCase):
         self.run_headway("pub", "jobs", "t", "1")
         worker = self.start("work", "jobs", "g", "--", "/bin/sh", "-c",
                             f"PATH=/usr/bin:/bin; cd {self.folder}; ({UNTIL_GO}; echo late >&2) &")
-        self.wait_for(lambda: self.counts() == {"done": 1})
+        self.wait(lambda: self.counts() == {"done": 1})
         self.let_go()
         worker.wait_error("late")
 
@@ -224,7 +218,7 @@ class Death(ProcessCase):
         handler = self.handle(f"sh -c 'echo $$; {UNTIL_GO}'; true")
         pid = int(handler.wait_lines(1)[0])
         handler.kill()
-        self.wait_for(lambda: not is_alive(pid))
+        self.wait(lambda: not is_alive(pid))
 
     def test_a_command_that_changes_its_user_ends_too(self):
         if os.geteuid() != 0:
@@ -232,15 +226,15 @@ class Death(ProcessCase):
         worker = self.work("exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c 'echo $$; exec sleep 60'")
         pid = int(worker.wait_lines(1)[0])
         worker.kill()
-        self.wait_for(lambda: not is_alive(pid))
+        self.wait(lambda: not is_alive(pid))
 
     def test_the_background_program_of_a_finished_job_lives_on(self):
         worker = self.work(f"({UNTIL_GO}; echo first >&2; echo second >&2) &", launcher=("sh", "-c", 'exec "$@" 2> log', "sh"))
-        self.wait_for(lambda: '"done":1' in self.run_headway("group", "list", "jobs", "--json")[0])
+        self.wait(lambda: '"done":1' in self.run_headway("group", "list", "jobs", "--json")[0])
         worker.kill()
         worker.process.wait()
         self.let_go()
-        self.wait_for(lambda: pathlib.Path(self.folder, "log").read_text() == "first\nsecond\n")
+        self.wait(lambda: pathlib.Path(self.folder, "log").read_text() == "first\nsecond\n")
 
     def test_the_background_program_of_a_handler_can_write_to_both_streams(self):
         handler = self.handle(f"({UNTIL_GO}; echo first; echo second >&2) &", "--phase=pre")
@@ -255,7 +249,7 @@ class Cancelling(ProcessCase):
         worker = self.work(f"""echo $$; sh -c 'trap "" TERM; echo $$; {UNTIL_GO}; echo finished >&2'; true""")
         command, program = map(int, worker.wait_lines(2))
         self.run_headway("cancel", "jobs", "1")
-        self.wait_for(lambda: not is_alive(command))
+        self.wait(lambda: not is_alive(command))
         return worker, program
 
     def test_the_job_lasts_until_its_programs_have_finished(self):
@@ -267,7 +261,7 @@ class Cancelling(ProcessCase):
 
     def test_a_program_that_ignores_sigterm_is_killed(self):
         _, program = self.cancel()
-        self.wait_for(lambda: not is_alive(program))
+        self.wait(lambda: not is_alive(program))
 
 
 class Unit(ProcessCase):
@@ -422,7 +416,7 @@ class Terminal(ProcessCase):
                                          f"stty size <&1; read -r word <&1; seq 9999; ({UNTIL_GO}; echo late) &")
         expected = "31 97\r\n" + "".join(f"{n}\r\n" for n in range(1, 10000))
         self.assertEqual(self.read_until(terminal, b"\n9999\r\n").decode(), expected)
-        self.wait_for(lambda: self.counts() == {"done": 1})
+        self.wait(lambda: self.counts() == {"done": 1})
         self.assertNotIn("9998\\n", self.run_headway("jobs", "jobs", "1", "--json")[0])
         self.let_go()
         self.assertEqual(self.read_until(terminal, b"\n"), b"late\r\n")
@@ -451,7 +445,7 @@ class Starting(ProcessCase):
     def test_a_queue_keeps_old_events_for_its_first_group(self):
         self.run_headway("create", "held", "--queue", "--keep-seconds=1")
         self.run_headway("pub", "held", "t", "7")
-        self.wait_for(lambda: self.run_headway("log", "held", "--last=1")[0] == "")
+        self.wait(lambda: self.run_headway("log", "held", "--last=1")[0] == "")
         self.assertEqual(self.run_headway("work", "held", "g", "--until-empty", "--", "cat"), ("7\n", ""))
 
 

@@ -15,7 +15,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 import gi
@@ -26,27 +25,15 @@ from gi.repository import Gio, GLib  # noqa: E402
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(1, os.path.dirname(HERE))
 import program  # noqa: E402
+from headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: E402
 from unittest_tap import main  # noqa: E402, F401
 
 NAME = 'org.headway.Headway1'
 ROOT = '/org/headway/Headway1'
 NODE_MAJOR = 20
-PATIENCE = 30  # seconds until something that must happen counts as missing
 
 OPTION_TYPES = {'type': 's', 'principal': 's', 'meta': 's', 'seed': 'b', 'ring-size': 'u', 'ring-max-bytes': 't',
                 'max-subscribers': 'u', 'max-queued-bytes': 't', 'replay-budget-bytes': 't'}
-
-
-def wait_for(condition, what):
-    """Waits for what only asking can tell; returns what @condition found."""
-    deadline = time.monotonic() + PATIENCE
-    while True:
-        found = condition()
-        if found:
-            return found
-        if time.monotonic() > deadline:
-            raise AssertionError(f'{what} did not happen')
-        time.sleep(0.01)
 
 
 def free_port():
@@ -95,13 +82,13 @@ class Answer:
         return json.loads(self.body)
 
 
-class Daemon:
+class Daemon(Headwayd):
     """A headwayd with its state on a message bus of its own. It can be stopped, killed and started again."""
 
     def __init__(self, settings='', arguments=(), is_activated=False, has_tcp=True, log=subprocess.DEVNULL):
         """@is_activated: the listening socket is ours and stays when the daemon goes, as systemd does it. @log: gets its messages."""
         self.has_tcp = has_tcp
-        self.log = log
+        self.journal = log
         self.folder = tempfile.mkdtemp(prefix='headway-clients-')
         self.arguments = list(arguments)
         self.process = None
@@ -140,17 +127,14 @@ class Daemon:
             descriptors = (inherited,)
             environment = dict(environment, LISTEN_FDS='1', LISTEN_FDNAMES='http')
             command = ['bash', '-c', f'export LISTEN_PID=$$; exec "$@" 3<&{inherited} {inherited}<&-', 'bash', *command]
-        errors = None if os.environ.get('HEADWAY_TEST_VERBOSE') else self.log
-        self.process = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=errors, text=True, pass_fds=descriptors)
+        self.launch(command, environment, descriptors, None if os.environ.get('HEADWAY_TEST_VERBOSE') else self.journal)
         for descriptor in descriptors:
             os.close(descriptor)
-        line = self.process.stdout.readline()
-        if not line:
-            status = self.process.wait(PATIENCE)
-            self.process.stdout.close()
-            self.process = None
-            raise AssertionError(f'headwayd did not start: exit status {status}')
-        self.ready = json.loads(line)
+        try:
+            self.wait_ready()
+        except AssertionError:
+            self.close()
+            raise
         self.token = 'unused'
         if self.ready.get('tokenFile'):
             with open(self.ready['tokenFile'], encoding='ascii') as file:
@@ -160,24 +144,8 @@ class Daemon:
             self.connection = Gio.DBusConnection.new_for_address_sync(self.address, flags, None, None)
             self.connection.set_exit_on_close(False)
 
-    def stop(self, number=signal.SIGTERM):
-        if self.process is None:
-            return
-        process, self.process = self.process, None
-        process.send_signal(number)
-        try:
-            status = process.wait(PATIENCE)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
-            raise AssertionError('headwayd did not end') from None
-        finally:
-            process.stdout.close()
-        if number == signal.SIGTERM and status != 0:
-            raise AssertionError(f'headwayd ended with {status}')
-
     def restart(self, number=signal.SIGTERM):
-        self.stop(number)
+        self.end(number)
         self.start()
 
     def replace(self):
@@ -195,8 +163,8 @@ class Daemon:
         """Ends everything; the daemon must leave without a complaint, sanitizers say theirs by its status."""
         try:
             if self.process is not None:
-                self.process.send_signal(signal.SIGCONT)
-            self.stop()
+                self.kill(signal.SIGCONT)
+                self.end()
         finally:
             if self.connection is not None and not self.connection.is_closed():
                 self.connection.close_sync(None)
@@ -212,7 +180,7 @@ class Daemon:
     def call(self, path, interface, method, signature='()', *values):
         try:
             return self.connection.call_sync(NAME, path, interface, method, GLib.Variant(signature, values), None,
-                                             Gio.DBusCallFlags.NO_AUTO_START, PATIENCE * 1000, None).unpack()
+                                             Gio.DBusCallFlags.NO_AUTO_START, int(PATIENCE * 1000), None).unpack()
         except GLib.Error as error:
             raise Refused(error) from None
 

@@ -191,7 +191,7 @@ class Readers(ClientCase):
     def judge_late_daemon(self, name):
         """It is there before headwayd, which no file of the message bus starts here."""
         daemon = self.prepare(name)
-        daemon.stop()
+        daemon.end()
         reader = self.run_program(daemon, name)
         reader.wait(lambda: reader.errors, 'a word about it')
         self.assertIsNone(reader.process.poll(), reader.errors)

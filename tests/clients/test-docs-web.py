@@ -69,7 +69,7 @@ class WebCase(BrowserCase):
 
     def assert_outlives_an_absence(self):
         self.publish('before')
-        self.headwayd.stop()
+        self.headwayd.end()
         time.sleep(AWAY_SECONDS)
         harness.wait_for(lambda: self.page.run('errors') >= 2, 'a try in vain')
         self.headwayd.start()

@@ -101,7 +101,7 @@ class EntranceTest(PageCase):
 
     def test_a_stranger_at_the_port_gets_no_ticket_even_with_the_help_of_headwayd(self):
         self.open_page()
-        self.headwayd.stop()
+        self.headwayd.end()
         stranger = self.enterContext(socket.create_server(('127.0.0.1', int(self.page.run('location.port')))))
         stranger.settimeout(harness.PATIENCE)
         self.headwayd.start()
@@ -267,7 +267,7 @@ class BoardTest(PageCase):
         self.publish_three()
         self.open_page()
         self.wait_ids(3, 2, 1)
-        self.headwayd.stop()
+        self.headwayd.end()
         self.page.wait_text('#connection', 'headwayd is unreachable')
         self.headwayd.start()
         self.headwayd.publish('news')

@@ -361,7 +361,7 @@ class Daemons(harness.Case):
         probe.wait_ids(1)
         probe.pause()
         self.publish_more_than_buffers(daemon)
-        daemon.stop(signal.SIGKILL)
+        daemon.end(signal.SIGKILL)
         probe.resume()
         self.check_torn(probe)
 
@@ -391,7 +391,7 @@ class Daemons(harness.Case):
         probe.wait_ids(1)
         probe.pause()
         self.publish_more_than_buffers(daemon)
-        daemon.stop()
+        daemon.end()
         probe.resume()
         self.check_torn(probe)
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 import http.client
 import json
 import os
-import select
 import shutil
 import signal
 import socket
@@ -29,6 +28,7 @@ gi.require_version("Gio", "2.0")
 from gi.repository import Gio, GLib  # noqa: E402
 
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from headwayd import PATIENCE, Headwayd, UnixConnection, read_text, wait_until  # noqa: E402, F401
 from unittest_tap import diagnose, main  # noqa: E402, F401
 
 # PyGObject fills an enumeration in when it is first asked for, and a second thread sees it half filled: so ask here.
@@ -51,7 +51,6 @@ HANDLER_XML = f"""<node><interface name="{HANDLER}"><method name="HandleEvent">
 <arg name="details" type="a{{sv}}" direction="out"/></method></interface></node>"""
 ID_MAX = 2**53 - 1
 NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
-PATIENCE = 30.0  # seconds until something that must happen counts as missing
 # Of the message bus, where nobody owns the name or its owner has gone with the call.
 NOBODY_THERE = {
     "org.freedesktop.DBus.Error.ServiceUnknown",
@@ -68,21 +67,6 @@ CONFIG = """<busconfig>
 <limit name="max_connections_per_user">4096</limit>
 </busconfig>
 """
-
-
-def wait_until(condition: Callable[[], Any], what: str, patience: float = PATIENCE) -> Any:
-    """For what has no event to wait on: asks until it is so."""
-    deadline = time.monotonic() + patience
-    while not (value := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"{what}: not within {patience} s")
-        time.sleep(0.005)
-    return value
-
-
-def read_text(path: str) -> str:
-    with open(path, encoding="utf-8", errors="replace") as file:
-        return file.read()
 
 
 def path_of_bus(name: str) -> str:
@@ -200,94 +184,16 @@ class Client:
         self.connection.close_sync(None)
 
 
-class Daemon:
-    """One headwayd."""
+class Daemon(Headwayd):
+    """A headwayd on a message bus."""
 
     def __init__(self, folder: str, address: str, *options: str, state: str = "state", runtime: str = "run",
                  env: Mapping[str, str] | None = None, wrapper: Iterable[str] = (), pass_fds: Iterable[int] = (), log: str = "log"):
         self.socket = os.path.join(folder, runtime, "http.sock")
         self.log = os.path.join(folder, log)
         folders = [f"--state-dir={os.path.join(folder, state)}", f"--runtime-dir={os.path.join(folder, runtime)}"]
-        with open(self.log, "ab") as errors:
-            self.process = subprocess.Popen(
-                [*wrapper, HEADWAYD, f"--bus-address={address}", *folders, *options],
-                env={**os.environ, "LC_ALL": "C.UTF-8", **(env or {})}, pass_fds=tuple(pass_fds),
-                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors)
-        self.ready: dict[str, Any] = {}
-        self.output = b""
-
-    @property
-    def pid(self) -> int:
-        return self.process.pid
-
-    def read_line(self) -> bytes:
-        """The next line of its output, empty if it ended without one."""
-        assert self.process.stdout is not None
-        deadline = time.monotonic() + PATIENCE
-        while b"\n" not in self.output:
-            readable, _, _ = select.select([self.process.stdout], [], [], max(0.0, deadline - time.monotonic()))
-            if not readable:
-                raise AssertionError(f"headwayd said nothing within {PATIENCE} s: {self.errors()[-2000:]}")
-            data = os.read(self.process.stdout.fileno(), 65536)
-            if not data:
-                return b""
-            self.output += data
-        line, _, self.output = self.output.partition(b"\n")
-        return line
-
-    def wait_ready(self) -> Daemon:
-        line = self.read_line()
-        if not line:
-            raise AssertionError(f"headwayd ended with {self.wait()}: {self.errors()[-2000:]}")
-        self.ready = json.loads(line)
-        return self
-
-    def errors(self) -> str:
-        return read_text(self.log)
-
-    def wait(self, patience: float = PATIENCE) -> int:
-        """Its exit status."""
-        return self.process.wait(patience)
-
-    def is_running(self) -> bool:
-        return self.process.poll() is None
-
-    def kill(self, number: int = signal.SIGKILL) -> None:
-        self.process.send_signal(number)
-
-    def stop(self, number: int = signal.SIGTERM, patience: float = PATIENCE) -> int:
-        self.kill(number)
-        status = self.wait(patience)
-        self.close()
-        return status
-
-    def close(self) -> None:
-        """Whatever state it is in: it is gone afterwards."""
-        if self.is_running():
-            self.kill()
-        self.process.wait()
-        if self.process.stdout is not None:
-            self.process.stdout.close()
-
-    def http(self) -> UnixConnection:
-        return UnixConnection(self.socket)
-
-    def tcp_address(self) -> tuple[str, int]:
-        host, _, port = next(uri for uri in self.ready["http"] if uri.startswith("http://")).removeprefix("http://").rpartition(":")
-        return host.strip("[]"), int(port)
-
-
-class UnixConnection(http.client.HTTPConnection):
-    """HTTP over a Unix socket."""
-
-    def __init__(self, path: str):
-        super().__init__("localhost", timeout=PATIENCE)
-        self.path = path
-
-    def connect(self) -> None:
-        self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self.sock.settimeout(PATIENCE)
-        self.sock.connect(self.path)
+        self.launch([*wrapper, HEADWAYD, f"--bus-address={address}", *folders, *options],
+                    {**os.environ, "LC_ALL": "C.UTF-8", **(env or {})}, pass_fds)
 
 
 def ask(connection: http.client.HTTPConnection, method: str, path: str, body: Any = None, **headers: str) -> tuple[int, Any]:

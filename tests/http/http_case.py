@@ -17,8 +17,9 @@ import traceback
 
 from sse_strict import BusStream, StrictStream
 
-# For timing.py.
+# For timing.py too.
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from headwayd import wait_until  # noqa: E402
 
 SERVER = os.environ.get("HTTP_TEST_SERVER", "http-test-server")
 
@@ -156,10 +157,7 @@ class Server:
         return Stream(self, bus, query, headers, **rest)
 
     def wait_for(self, condition, what="a condition", patience=None):
-        end = time.monotonic() + (patience or PATIENCE)
-        while not condition():
-            assert time.monotonic() < end, "waited in vain for " + what
-            time.sleep(0.01)
+        wait_until(condition, what, patience or PATIENCE)
 
     def wait_streams(self, n, patience=None):
         self.wait_for(lambda: self.counts()["streams"] == n, "%d streams" % n, patience)

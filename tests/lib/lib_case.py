@@ -57,12 +57,6 @@ class Case(cli_case.Case):
         self.settings = settings
         self.restart_daemon()
 
-    def wait(self, condition):
-        deadline = time.monotonic() + PATIENCE
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.02)
-
     def open_line(self):
         listener = socket.create_server(("127.0.0.1", 0))
         line = Line(listener, f"http://127.0.0.1:{listener.getsockname()[1]}", self.unix_url.removeprefix("unix:"))

@@ -2,7 +2,6 @@
 """What the tests of the packages share: a headwayd without D-Bus, and an HTTP proxy that records requests and cuts them."""
 import contextlib
 import dataclasses
-import http.client
 import json
 import os
 import re
@@ -12,30 +11,20 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 PYTHON_PACKAGE = os.path.join(ROOT, 'src/clients/python')
 sys.path.insert(1, os.path.dirname(HERE))
+from headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: F401
 from program import Program
 from unittest_tap import main  # noqa: F401
 
-PATIENCE = 30  # seconds until something that must happen counts as missing
 QUEUE = {'storage': 'durable', 'whenFull': 'refuse', 'keepBytes': 16 << 20}
 
 
-def wait_for(condition, what):
-    deadline = time.monotonic() + PATIENCE
-    while not (found := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f'{what} did not happen')
-        time.sleep(0.02)
-    return found
-
-
-class Daemon:
+class Daemon(Headwayd):
     """Its socket is where a client with `environment` looks by default. `addresses` has its listeners by scheme."""
 
     def __init__(self, folder, *arguments):
@@ -44,30 +33,15 @@ class Daemon:
         self.environment = {name: value for name, value in os.environ.items()
                             if not re.fullmatch(r'XDG_.*|HEADWAY_(ADDRESS|TOKEN)|.*_proxy', name, re.IGNORECASE)}
         self.environment.update(HOME=folder, XDG_RUNTIME_DIR=folder, LC_ALL='C.UTF-8', PYTHONDONTWRITEBYTECODE='1')
-        self.process = None
+        self.log = f'{folder}/headwayd.log'
 
     def start(self):
-        with open(f'{self.folder}/headwayd.log', 'a') as log:
-            self.process = subprocess.Popen([os.environ['HEADWAYD'], '--no-dbus', *self.arguments], env=self.environment,
-                                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log, text=True)
-        with self.process.stdout:
-            line = self.process.stdout.readline()
-        if not line:
-            with open(f'{self.folder}/headwayd.log') as log:
-                raise AssertionError(f'headwayd did not start: {log.read()}')
-        self.addresses = {address.partition(':')[0]: address for address in json.loads(line)['http']}
+        self.launch([os.environ['HEADWAYD'], '--no-dbus', *self.arguments], self.environment)
+        self.addresses = {address.partition(':')[0]: address for address in self.wait_ready().ready['http']}
         self.socket = self.addresses['unix'].removeprefix('unix:')
 
-    def stop(self, number=signal.SIGTERM):
-        if self.process is not None:
-            process, self.process = self.process, None
-            process.send_signal(number)
-            status = process.wait(PATIENCE)
-            if number == signal.SIGTERM and status != 0:
-                raise AssertionError(f'headwayd ended with {status}')
-
     def restart(self, number=signal.SIGTERM):
-        self.stop(number)
+        self.end(number)
         self.start()
 
     def connect(self):
@@ -81,9 +55,7 @@ class Daemon:
 
     def ask(self, method, path, body=None):
         """Returns the status and the parsed answer."""
-        with contextlib.closing(http.client.HTTPConnection('localhost')) as connection:
-            connection.sock = self.connect()
-            connection.sock.settimeout(PATIENCE)
+        with contextlib.closing(self.http()) as connection:
             connection.request(method, path, None if body is None else json.dumps(body), {'Content-Type': 'application/json'})
             response = connection.getresponse()
             return response.status, json.loads(response.read() or 'null')
@@ -286,7 +258,7 @@ class Case(unittest.TestCase):
 
     def start_daemon(self, *arguments):
         self.daemon = Daemon(self.folder, *arguments)
-        self.addCleanup(self.daemon.stop)
+        self.addCleanup(self.daemon.end)
         self.daemon.start()
         return self.daemon
 

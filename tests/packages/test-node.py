@@ -58,12 +58,12 @@ class Installed(rig.Case):
     def test_the_examples_without_a_runtime_directory(self):
         for variables in {}, {'XDG_CACHE_HOME': f'{self.folder}/cache'}:
             self.daemon = rig.Daemon(self.folder, f'--state-dir={self.folder}/state{len(variables)}')
-            self.addCleanup(self.daemon.stop)
+            self.addCleanup(self.daemon.end)
             del self.daemon.environment['XDG_RUNTIME_DIR']
             self.daemon.environment.update(variables)
             self.daemon.start()
             self.run_examples()
-            self.daemon.stop()
+            self.daemon.end()
 
     def test_the_examples_over_http(self):
         token = self.start_with_tcp()
@@ -203,7 +203,7 @@ class Cases(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.daemon = rig.Daemon(cls.enterClassContext(tempfile.TemporaryDirectory(prefix='headway-npm-')))
-        cls.addClassCleanup(cls.daemon.stop)
+        cls.addClassCleanup(cls.daemon.end)
         cls.daemon.start()
 
     def run_case(self, name):

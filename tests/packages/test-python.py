@@ -450,7 +450,7 @@ ended = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(ended.set()))
 headway.Client(retry_for=0.2).work('q', 'g', lambda job: print('started') or ended.wait())""")
         program.wait_lines(1)
-        self.daemon.stop()
+        self.daemon.end()
         program.process.terminate()
         self.assertEqual(program.wait_exit(), 1)
 
@@ -732,7 +732,7 @@ class Addresses(Case):
 
     def test_the_default_socket_without_a_runtime_directory(self):
         for variables in {}, {'XDG_RUNTIME_DIR': '', 'XDG_CACHE_HOME': f'{self.folder}/cache'}:
-            self.daemon.stop()
+            self.daemon.end()
             self.daemon.environment.pop('XDG_RUNTIME_DIR', None)
             self.daemon.environment.update(variables)
             self.daemon.start()

@@ -210,7 +210,7 @@ class Scenarios(rig.Case):
             self.proxy.spoil('/events', 'answer', 1000)
             tag = driver.publish(count)
             wait_for(lambda: len(self.stored()) == count, 'the first attempt')
-            self.daemon.stop(number)
+            self.daemon.end(number)
             self.proxy.heal()
             self.daemon.start()
             self.assertEqual(driver.value(tag), self.daemon.call('GET', '/bus/q/log')['events'][-1]['id'])
@@ -220,7 +220,7 @@ class Scenarios(rig.Case):
     def test_2_a_publish_waits_for_a_socket_that_is_missing(self):
         driver = self.drive(address=f'http+unix:{self.daemon.socket}')
         driver.value(driver.publish(bus='other'))
-        self.daemon.stop()
+        self.daemon.end()
         tag = driver.publish()
         time.sleep(0.3)
         self.daemon.start()
@@ -510,7 +510,7 @@ class Scenarios(rig.Case):
             # A crash before the start of a job is committed voids its receipt. Cancelling another job waits for a commit.
             self.post({})
             self.daemon.call('POST', '/bus/q/jobs/cancel', {'states': ['waiting']})
-            self.daemon.stop(number)
+            self.daemon.end(number)
             n_requests = len(self.proxy.requests)
             driver.send('finish', id=job)
             wait_for(lambda: any(set(request.body or ()) & {'results', 'result'} for request in self.proxy.requests[n_requests:]),
@@ -551,7 +551,7 @@ class Scenarios(rig.Case):
         self.queue({'hold': True})
         tag = driver.work(ownStop=True)
         driver.expect('started')
-        self.daemon.stop()
+        self.daemon.end()
         driver.value(driver.send('stop'))
         driver.send('finish', id=1)
         wait_for(lambda: self.proxy.seen('/ack'), 'an attempt to acknowledge')
