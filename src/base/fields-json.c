@@ -557,11 +557,8 @@ hw_dict_append_json (GString *json, const HwField *fields, GVariant *dict, gbool
       if (field == NULL && !is_request)
         continue;
       append_name (json, field != NULL ? hw_field_get_json_name (field) : name);
-      if (field != NULL && field->type == HW_FIELD_TIME &&
-          g_variant_is_of_type (value, G_VARIANT_TYPE_INT64))
-        g_string_append_printf (json, "%" G_GINT64_FORMAT, g_variant_get_int64 (value) / 1000);
-      else if (field != NULL && (field->type == HW_FIELD_JSON || field->type == HW_FIELD_EVENT) &&
-               g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+      if (field != NULL && field->type == HW_FIELD_JSON &&
+          g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
         g_string_append (json, g_variant_get_string (value, NULL));
       else if (field != NULL && field->type == HW_FIELD_JSON_MAP &&
                g_variant_is_of_type (value, G_VARIANT_TYPE ("a{ss}")))

@@ -3,7 +3,6 @@
 
 #include "cli/job-view.h"
 
-#include "base/fields-json.h"
 #include "base/json-slice.h"
 #include "base/operations.h"
 #include "cli/dbus.h"
@@ -31,14 +30,31 @@ hw_cli_jobs_add (GPtrArray *jobs, GVariant *list)
 void
 hw_cli_job_append_json (GString *out, GVariant *job)
 {
-  g_autoptr (GVariant) group = g_variant_lookup_value (job, "group", NULL);
-  g_autoptr (GVariant) whole = g_variant_ref_sink (
-    group != NULL ? job : hw_dict_add (job, "group", g_variant_new ("ms", NULL)));
-  gsize start = out->len;
+  const char *bus;
 
-  hw_dict_append_json (out, hw_job_fields, whole, TRUE);
-  g_strdelimit (out->str + start, "\r\n", ' ');
-  g_string_append_c (out, '\n');
+  for (const HwField *at = hw_job_fields; at->key != NULL; at++)
+    {
+      g_autoptr (GVariant) value = g_variant_lookup_value (job, at->key, NULL);
+      g_autofree char *text = hw_cli_dbus_dup_text (job, at->key);
+
+      if (value == NULL && (at->flags & HW_FIELD_NULLABLE) == 0)
+        continue;
+      g_string_append_printf (out, "%c\"%s\":", at == hw_job_fields ? '{' : ',',
+                              hw_field_get_json_name (at));
+      if (value == NULL)
+        g_string_append (out, "null");
+      else if (at->type == HW_FIELD_TIME)
+        g_string_append (out, HW_CLI_NUMBER ((guint64) g_variant_get_int64 (value) / 1000));
+      else if (at->type == HW_FIELD_JSON || at->type == HW_FIELD_EVENT)
+        g_string_append (out, g_strdelimit (text, "\r\n", ' '));
+      else if (at->type == HW_FIELD_STRING || at->type == HW_FIELD_WORD)
+        hw_json_slice_append_string (out, text, strlen (text));
+      else
+        g_variant_print_string (value, out, FALSE);
+    }
+  if (g_variant_lookup (job, "bus", "&s", &bus))
+    hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), bus, strlen (bus));
+  g_string_append (out, "}\n");
 }
 
 /* --- Facts ----------------------------------------------------------------------------------- */
