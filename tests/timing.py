@@ -9,7 +9,7 @@ import unittest
 
 IS_TIMED = 'HEADWAY_TIMING' in os.environ
 # The soak tests of the suite `long` run a tenth of their length without it.
-SOAK = 10 if 'HEADWAY_SOAK' in os.environ else 1
+SOAK = 10 if os.environ.get('HEADWAY_SOAK') == '1' else 1
 
 
 def limit(seconds, guard=None):

@@ -7,8 +7,6 @@
 #include "base/error.h"
 #include "cluster/barrier.h"
 
-#include <stdio.h>
-
 /* Requests that one bus serves in a turn of the main loop. */
 #define TURN_REQUESTS 64
 

@@ -182,7 +182,8 @@ void
 hw_engine_seek (HwEngine *self, const char *name)
 {
   if (self->limits.bus.storage == HW_STORAGE_CLUSTER && self->store != NULL &&
-      !self->is_shut_down && HW_STORE_GET_IFACE (self->store)->seek != NULL && !is_reserved (name))
+      !self->is_shut_down && HW_STORE_GET_IFACE (self->store)->seek != NULL &&
+      !is_reserved (name) && hw_bus_name_check (name, strlen (name), NULL))
     HW_STORE_GET_IFACE (self->store)->seek (self->store, name);
 }
 

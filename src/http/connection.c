@@ -498,13 +498,14 @@ wants_input (const HwHttpConnection *self)
 static void
 run (HwHttpConnection *self)
 {
-  guint steps = 0;
+  guint steps = 0, n_soup_requests = self->context->n_soup_requests;
   gboolean has_more;
 
   self->was_full = self->has_unpacked = FALSE;
   do
     has_more = step (self);
-  while (has_more && !self->has_unpacked && ++steps < TURN_STEPS);
+  while (has_more && !self->has_unpacked && n_soup_requests == self->context->n_soup_requests &&
+         ++steps < TURN_STEPS);
 
   if (self->is_late && self->fd >= 0)
     hang_up (self);

@@ -50,6 +50,7 @@ typedef struct
   HwStreamHub *hub;      /* owned */
   HwCodes *codes;        /* owned: of links to the live page */
   SoupServer *soup;      /* owned, nullable: until the first subscriber; see soup.h */
+  guint n_soup_requests; /* each takes long enough to end the turn of its connection */
   char *socket_path;     /* owned, nullable: of the first Unix socket */
   GHashTable *presences; /* owned: account → its table of presences (owned); see presences.c */
   HwLedger *unread;      /* owned: bytes of large answers that the sockets have not taken yet */

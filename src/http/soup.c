@@ -15,12 +15,16 @@ typedef struct
 
 #define EXCHANGE_KEY "headway-exchange"
 
+/* Each line costs SoupServer a microsecond, and headwayd has read those that matter. */
+#define LINES_MAX 128
+
 /* --- The request ----------------------------------------------------------------------------- */
 
 /* libsoup 3.2 refuses an absolute `https://` target, and GUri a stray percent sign. */
 static void
 append_target (GString *block, const HwHttpHeader *header)
 {
+  static const char digits[] = "0123456789ABCDEF";
   g_autofree char *target = g_strjoin ("?", header->path, header->query, NULL);
 
   for (const char *at = target; *at != '\0'; at++)
@@ -28,7 +32,7 @@ append_target (GString *block, const HwHttpHeader *header)
         (*at != '%' || (g_ascii_isxdigit (at[1]) && g_ascii_isxdigit (at[2]))))
       g_string_append_c (block, *at);
     else
-      g_string_append_printf (block, "%%%02X", (guchar) *at);
+      g_string_append_len (block, (char[]){ '%', digits[(guchar) *at / 16], digits[*at & 15] }, 3);
 }
 
 /* SoupServer makes a URI of the host and the target. Clients of a Unix socket send hosts such as
@@ -56,11 +60,13 @@ build_block (const HwHttpHeader *header)
   const char *host = soup_message_headers_get_one (header->fields, "Host");
   GString *block = g_string_new (header->method);
   const char *line = strchr (header->block, '\n') + 1;
+  guint n_lines = 0;
 
   append_target (g_string_append_c (block, ' '), header);
   g_string_append_printf (block, " HTTP/1.%d\r\nHost: %s\r\n", header->is_old ? 0 : 1,
                           host != NULL && is_uri_host (host) ? host : "localhost");
-  for (const char *end; (end = strchr (line, '\n')) != NULL; line = end + 1)
+  for (const char *end; (end = strchr (line, '\n')) != NULL && n_lines++ < LINES_MAX;
+       line = end + 1)
     if (!is_field (line, "Host") && !is_field (line, "Content-Length") &&
         !is_field (line, "Transfer-Encoding") && !is_field (line, "Expect") &&
         strcspn (line, "\r\n") > 0)
@@ -115,6 +121,7 @@ hw_soup_serve (HwHttpRequest *request, HwSoupHandler handler)
   GMemoryOutputStream *head = G_MEMORY_OUTPUT_STREAM (output);
   Exchange exchange = { request, handler };
 
+  context->n_soup_requests++;
   if (context->soup == NULL)
     context->soup = create_server ();
   g_object_set_data (G_OBJECT (context->soup), EXCHANGE_KEY, &exchange);

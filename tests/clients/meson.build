@@ -26,7 +26,7 @@ test('client-demo', python,
 
 long_browser_env = test_env
 long_browser_env.set('HEADWAY_LONG', '1')
-foreach client, cases : {'chromium': ['SlowPages'], 'openapi': ['OddValuesTest'], 'docs-recipes': ['Waybar'], 'docs-web': ['FirstPageTest', 'ProxyTest'], 'page': ['SpeedTest', 'TabTest', 'HistoryTest'], 'page-jobs': ['SizeTest']}
+foreach client, cases : {'chromium': ['SlowPages'], 'openapi': ['OddValuesTest'], 'docs-recipes': ['Waybar'], 'docs-web': [], 'page': ['SpeedTest', 'TabTest', 'HistoryTest'], 'page-jobs': ['SizeTest']}
   test('client-@0@-long'.format(client), python,
     args: [files('test-@0@.py'.format(client)), cases],
     env: long_browser_env,

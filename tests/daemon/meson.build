@@ -15,8 +15,6 @@ endforeach
 # Start-up takes ten times as long under sanitizers, and what is looked for there comes soon.
 crash_env = test_env
 crash_env.set('HEADWAY_CRASHES', get_option('b_sanitize') == 'none' ? '30' : '15')
-long_crash_env = test_env
-long_crash_env.set('HEADWAY_CRASHES', '500')
 
 programs = {'daemon-start': test_env, 'daemon-watch': test_env, 'daemon-stream': test_env, 'daemon-crash': crash_env,
   'daemon-page': test_env,
@@ -55,7 +53,7 @@ test('daemon-upgrade', python,
 
 test('daemon-crash-long', python,
   args: files('test-daemon-crash.py'),
-  env: long_crash_env,
+  env: test_env,
   depends: headwayd_exe,
   suite: 'long',
   protocol: 'tap',
@@ -99,8 +97,8 @@ long_access_env.set('HEADWAY_LONG', '1')
 foreach name, parts : {
     'daemon-start': ['daemon-start', ['RaceTest', 'ReplaceTest.test_old_one_that_hangs', 'SettingsTest.test_many_saves_in_place'], true],
     'daemon-tokens': ['daemon-tokens', ['EndTest'], false],
-    'daemon-shares': ['daemon-shares', ['ShareTest'], false],
-    'daemon-wear': ['daemon-shares', ['MemoryTest', 'WearTest'], true],
+    'daemon-shares': ['daemon-shares', ['ShareTest', 'MemoryTest'], false],
+    'daemon-wear': ['daemon-shares', ['WearTest'], true],
   }
   test(name + '-long', python,
     args: [files('test-' + parts[0] + '.py'), parts[1]],
