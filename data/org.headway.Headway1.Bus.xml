@@ -391,7 +391,7 @@
         @count: The number of jobs.
         @since: 0.3
 
-        Cancels the selected unfinished jobs, and dead letters that are selected by id or state. A running job ends with its attempt. On a ``durable`` bus, it returns when the change is on disk. It works in slices, so repeat it after an error.
+        Cancels the selected unfinished jobs, and failed jobs that are selected by id or state. A running job ends with its attempt. On a ``durable`` bus, it returns when the change is on disk. It works in slices, so repeat it after an error.
 
         - ``ids`` (at): these jobs, at most 4096
         - ``group`` (s): this group; without it, all that the caller may see
@@ -414,7 +414,7 @@
         @count: The number of jobs.
         @since: 0.3
 
-        Makes the selected retrying jobs due now, and gives dead letters a new set of attempts. On a ``durable`` bus, it returns when the change is on disk. It works in slices, so repeat it after an error.
+        Makes the selected retrying jobs due now, and gives failed jobs a new set of attempts. On a ``durable`` bus, it returns when the change is on disk. It works in slices, so repeat it after an error.
 
         - ``ids`` (at): these jobs, at most 4096
         - ``group`` (s): this group; without it, all that the caller may see

@@ -11,7 +11,7 @@
 
       A job is identified by its receipt, an opaque string. Receipts do not belong to a connection and remain valid when headwayd restarts, so a shell script can take a job with one ``gdbus call`` and acknowledge it with another.
 
-      Taking and settling jobs and reading dead letters require the ``work`` permission for the topics of the group. The other methods require ``manage``, or ``work`` if the caller created the group on a bus with ``when-full`` set to ``drop``.
+      Taking and settling jobs and reading failed jobs require the ``work`` permission for the topics of the group. The other methods require ``manage``, or ``work`` if the caller created the group on a bus with ``when-full`` set to ``drop``.
 
       Events have the signature ``(tsssxsa{sv})``, which is described in org.headway.Headway1.Bus. Every method can fail with ``NoSuchBus``, ``NoSuchGroup``, ``NotAuthorized`` and ``Closed``.
   -->
@@ -31,14 +31,14 @@
         - ``ack`` (as): receipts to acknowledge first, as with Ack()
         - ``results`` (a{ss}), since 0.3: receipts to acknowledge first, each with its result as in AckWithResults()
         - ``isolated`` (b), since 0.4: no job can kill this worker, for example because each runs in a process of its own. If it dies, each of its jobs pays an attempt and none becomes suspect
-        - ``until-empty`` (b): return as soon as no job of the group is waiting, in flight or retrying
+        - ``until-empty`` (b): return as soon as no job of the group is waiting, running or retrying
         - ``worker`` (s): any name of 1 to 96 bytes. It declares that the calling connection stays open while the jobs run: if the connection closes, its jobs are delivered again without waiting for their leases to expire. All workers on one connection count as one, because they die together. Omit it with programs such as ``gdbus`` that open a connection for each call
 
         @info has the following keys. Ignore unknown keys.
 
         - ``lost`` (t): the number of jobs lost since the previous reply to any worker
         - ``lost-unknown`` (b): an unknown number of jobs was lost since then
-        - ``empty`` (b): no job of the group is waiting, in flight or retrying
+        - ``empty`` (b): no job of the group is waiting, running or retrying
 
         Errors: ``InvalidName``, ``InvalidOption``, ``QuotaExceeded`` (too many groups, 64 calls of this connection are already waiting, or it does not read its replies), ``NotSupported`` (a ``cluster`` bus with an outdated schema), ``Unavailable``.
     -->
@@ -64,7 +64,7 @@
         @receipts: At most 4096 receipts from Take().
         @since: 0.2
 
-        Marks jobs as done. An acknowledgment that arrives after the lease has expired still counts, and removes the dead letter if the job has become one.
+        Marks jobs as done. An acknowledgment that arrives after the lease has expired still counts, and also makes a failed job done.
 
         Errors: ``InvalidOption``, ``InvalidData`` (a malformed receipt).
     -->
@@ -97,11 +97,11 @@
         @options: See below.
         @since: 0.2
 
-        Reports that an attempt failed. The job is delivered again after the retry delay of the group, or becomes a dead letter if it has no attempts left. The receipt of an earlier attempt has no effect.
+        Reports that an attempt failed. The job is delivered again after the retry delay of the group, or fails for good if it has no attempts left. The receipt of an earlier attempt has no effect.
 
-        - ``reason`` (s): why the attempt failed; stored with the dead letter
+        - ``reason`` (s): why the attempt failed; stored with the failed job
         - ``delay-ms`` (u): the delay before the next attempt, instead of the delay of the group
-        - ``retry`` (b): if false, the job becomes a dead letter immediately; default true
+        - ``retry`` (b): if false, the job fails for good immediately; default true
         - ``release`` (b): return the job to the group immediately, without counting the attempt; default false
 
         Errors: ``InvalidOption``.
@@ -159,9 +159,9 @@
 
     <!--
         ListFailed:
-        @after_id: List the dead letters whose event id is greater than this; 0 starts at the first.
+        @after_id: List the failed jobs whose event id is greater than this; 0 starts at the first.
         @max_jobs: The maximum number of entries, at least 1. Values above 1024 are treated as 1024.
-        @jobs: For each dead letter, in id order: the number of attempts, the last reason, the time of the failure in microseconds since 1970, and the event.
+        @jobs: For each failed job, in id order: the number of attempts, the last reason, the time of the failure in microseconds since 1970, and the event.
         @since: 0.2
 
         Lists the jobs that have failed permanently, at most 1 MiB at a time. Call it again with the last event id until @jobs is empty.
@@ -177,12 +177,12 @@
 
     <!--
         RetryFailed:
-        @ids: The event ids of dead letters. An empty list selects none.
-        @options: ``all`` (b) selects every dead letter; @ids must then be empty.
-        @count: The number of dead letters that were found.
+        @ids: The event ids of failed jobs. An empty list selects none.
+        @options: ``all`` (b) selects every failed job; @ids must then be empty.
+        @count: The number of failed jobs that were found.
         @since: 0.2
 
-        Turns dead letters back into jobs, with a full set of attempts.
+        Lets failed jobs wait again, with a full set of attempts.
 
         Errors: ``InvalidOption``.
     -->
@@ -196,12 +196,12 @@
 
     <!--
         DiscardFailed:
-        @ids: The event ids of dead letters. An empty list selects none.
-        @options: ``all`` (b) selects every dead letter; @ids must then be empty.
-        @count: The number of dead letters that were found.
+        @ids: The event ids of failed jobs. An empty list selects none.
+        @options: ``all`` (b) selects every failed job; @ids must then be empty.
+        @count: The number of failed jobs that were found.
         @since: 0.2
 
-        Deletes dead letters. They then count as done.
+        Deletes failed jobs. They then count as done.
 
         Errors: ``InvalidOption``.
     -->
@@ -217,7 +217,7 @@
         Delete:
         @since: 0.2
 
-        Deletes the group with its progress and its dead letters. Waiting Take() calls fail. On a ``durable`` bus, it returns when that is on disk, and after an error the group is unchanged.
+        Deletes the group with its progress and its failed jobs. Waiting Take() calls fail. On a ``durable`` bus, it returns when that is on disk, and after an error the group is unchanged.
     -->
     <method name="Delete"/>
 
@@ -265,7 +265,7 @@
         By:
         @since: 0.2
 
-        What has its own queue: ``principal`` or ``topic``.
+        What has its own lane: ``principal`` or ``topic``.
     -->
     <property name="By" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -275,7 +275,7 @@
         Ordered:
         @since: 0.2
 
-        Whether each queue has at most one job in flight.
+        Whether each lane has at most one running job.
     -->
     <property name="Ordered" type="b" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -285,7 +285,7 @@
         Attempts:
         @since: 0.2
 
-        How many attempts a job gets before it becomes a dead letter. Changes are not signaled.
+        How many attempts a job gets before it fails for good. Changes are not signaled.
     -->
     <property name="Attempts" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -325,7 +325,7 @@
         MaxRunningPerQueue:
         @since: 0.3
 
-        How many jobs of one queue may run at once; 0 for no limit. Changes are not signaled.
+        How many jobs of one lane may run at once; 0 for no limit. Changes are not signaled.
     -->
     <property name="MaxRunningPerQueue" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -415,7 +415,7 @@
         SharedQueues:
         @since: 0.4
 
-        The number of queues that several principals or topics share, because the group has too many or its quota is short. Changes are not signaled.
+        The number of lanes that several principals or topics share, because the group has too many or its quota is short. Changes are not signaled.
     -->
     <property name="SharedQueues" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -475,7 +475,7 @@
         Failed:
         @since: 0.2
 
-        The number of dead letters. Changes are not signaled.
+        The number of failed jobs. Changes are not signaled.
     -->
     <property name="Failed" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

@@ -44,7 +44,7 @@
       <range min="1" max="9007199254740991"/>
       <default>536870912</default>
       <summary>Memory limit for all buses</summary>
-      <description>Total memory for the events, retained values, jobs, scheduled events, keys, queues and request bodies of all buses. Above this limit, the oldest events of the user who uses the most memory are dropped. Takes effect immediately.</description>
+      <description>Total memory for the events, retained values, jobs, scheduled events, keys, buffers and request bodies of all buses. Above this limit, the oldest events of the user who uses the most memory are dropped. Takes effect immediately.</description>
     </key>
 
     <key name="values-max" type="u">
@@ -185,8 +185,8 @@
     <key name="max-queued-bytes" type="t">
       <range min="1" max="9007199254740991"/>
       <default>2097152</default>
-      <summary>Queue size of a stream subscription</summary>
-      <description>Total size of the events (JSON envelopes) that can wait in the queue of one subscription before its subscriber is evicted. Only subscriptions with max-queued and those under /session/ have a queue. Applies to new buses.</description>
+      <summary>Buffer size of a stream subscription</summary>
+      <description>Total size of the events (JSON envelopes) that can wait in the buffer of one subscription before its subscriber is evicted. Only subscriptions with max-queued and those under /session/ have such a buffer. Applies to new buses.</description>
     </key>
 
     <key name="channel-capacity" type="u">
@@ -206,7 +206,7 @@
     <key name="route-budget-bytes" type="t">
       <range min="1" max="9007199254740991"/>
       <default>1048576</default>
-      <summary>Queue size of a routed subscription</summary>
+      <summary>Buffer size of a routed subscription</summary>
       <description>Total size of the events (data, topic and meta) that can wait in a subscription in mode “routed”, unless it sets its own budget. If event-max-bytes is larger, that value is used. Applies to new subscriptions.</description>
     </key>
 
@@ -235,7 +235,7 @@
       <range min="1"/>
       <default>10000</default>
       <summary>Principals in a routed subscription</summary>
-      <description>Maximum number of principals that can have events waiting in a routed subscription. Applies to new subscriptions.</description>
+      <description>Number of principals that get turns of their own in a fair or routed subscription. Further principals share turns. Applies to new subscriptions.</description>
     </key>
 
     <key name="heartbeat-ms" type="u">
@@ -264,7 +264,7 @@
     <key name="handler-queue" type="u">
       <range min="1"/>
       <default>64</default>
-      <summary>Queue length of a handler</summary>
+      <summary>Buffer length of a handler</summary>
       <description>Maximum number of events of one principal that can wait for one handler. Further events are dropped, and the handler is notified of the loss. Applies to new handlers.</description>
     </key>
 
@@ -272,14 +272,14 @@
       <range min="1"/>
       <default>10000</default>
       <summary>Principals per handler</summary>
-      <description>Number of principals that get their own queue for one handler. Further principals share one queue. Applies to new handlers.</description>
+      <description>Number of principals that get their own buffer for one handler. Further principals share one. Applies to new handlers.</description>
     </key>
 
     <key name="handler-idle-grace-ms" type="u">
       <range min="0"/>
       <default>60000</default>
-      <summary>Lifetime of an empty handler queue</summary>
-      <description>How long the empty queue of a principal is kept for a handler before it is freed. Takes effect immediately.</description>
+      <summary>Lifetime of an empty handler buffer</summary>
+      <description>How long the empty buffer of a principal is kept for a handler before it is freed. Takes effect immediately.</description>
     </key>
 
     <!-- Access and HTTP -->

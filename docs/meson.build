@@ -4,7 +4,20 @@ install_data(
   'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
+  'README.md', 'limits.md',
   install_dir: docdir,
+)
+install_data(
+  'examples/busctl-fetch.sh',
+  'examples/busctl-publish.sh',
+  'examples/c-handler.c',
+  'examples/gdbus-fetch.sh',
+  'examples/gdbus-publish.sh',
+  'examples/http-worker.sh',
+  'examples/job-page.html',
+  'examples/node-publish.mjs',
+  'examples/node-receive.mjs',
+  install_dir: docdir / 'examples',
 )
 
 rst2man = find_program('rst2man', 'rst2man.py', required: get_option('docs'))

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-PATIENCE = 30.0  # seconds until something that must happen counts as missing
+PATIENCE = 30  # seconds until something that must happen counts as missing
 
 
 def wait_until(condition: Callable[[], Any], what: str = "a condition", patience: float = PATIENCE) -> Any:

@@ -151,7 +151,7 @@ export const GERMAN = {
   'cluster': 'Cluster',
   'Consumer groups': 'Consumer-Gruppen',
   '% waiting': '% wartend',
-  '% in flight': '% in Arbeit',
+  '% running': '% in Arbeit',
   '% retrying': '% in Wiederholung',
   '% done': '% erledigt',
   '% failed': '% gescheitert',
@@ -584,7 +584,7 @@ async function showGroups({bus, jobs}) {
   showRows($('groups'), (groups ?? []).map(group => ({
     key: `group ${bus} ${group.name}`,
     name: group.name,
-    detail: join(t('% waiting', group.waiting), t('% in flight', group.inFlight),
+    detail: join(t('% waiting', group.waiting), t('% running', group.inFlight),
       group.retrying && t('% retrying', group.retrying), t('% done', group.done),
       (group.lost || group.lostUnknown) && t('% lost', group.lostUnknown ? `${number(group.lost)}+` : group.lost),
       group.waiting && t('oldest waiting for % s', Math.round(group.oldestWaitingMs / 1000))),

@@ -54,7 +54,7 @@ groups:
         annotations:
           summary: Jobs are waiting in group {{ $labels.group }} on bus {{ $labels.bus }}, which has no worker.
 
-      # The second half is for a group that has dead letters when it is first scraped.
+      # The second half is for a group that has failed jobs when it is first scraped.
       - alert: HeadwayNewDeadLetters
         expr: |
           headway_group_jobs{state="failed"} > min_over_time(headway_group_jobs{state="failed"}[15m])
@@ -63,7 +63,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Group {{ $labels.group }} on bus {{ $labels.bus }} has new dead letters.
+          summary: Group {{ $labels.group }} on bus {{ $labels.bus }} has new failed jobs.
 
       - alert: HeadwayGroupsUnlabeled
         expr: headway_groups_unlabeled > 0

@@ -13,9 +13,10 @@ start_page = custom_target('start.md',
   capture: true,
 )
 custom_target('library-reference',
-  input: [lib_gir[0], start_page],
+  input: [lib_gir[0], start_page, 'behavior.md'],
   output: 'libheadway-1',
-  command: [gi_docgen, 'generate', docgen_options, '--no-namespace-dir', '--content-dir=@OUTDIR@', '--output-dir=@OUTPUT@', '@INPUT0@'],
+  command: [gi_docgen, 'generate', docgen_options, '--no-namespace-dir', '--content-dir=@OUTDIR@',
+    '--content-dir=' + meson.current_source_dir(), '--output-dir=@OUTPUT@', '@INPUT0@'],
   install: true,
   install_dir: datadir / 'doc',
 )

@@ -14,7 +14,7 @@ static const char *const descriptions[] = {
   N_ ("Number of events to keep in memory for replay"),
   N_ ("Total size of the events to keep in memory for replay"),
   N_ ("Maximum number of subscribers"),
-  N_ ("Maximum size of one subscriber's queue"),
+  N_ ("Maximum size of one subscriber's buffer"),
   N_ ("Number of events that a broadcast subscriber may fall behind"),
   N_ ("Maximum size of one replay (0: no limit)"),
   N_ ("Where to store events: memory, durable (on disk) or cluster (in PostgreSQL)"),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway group`: shows, creates and changes consumer groups, and retries or discards their dead
- * letters. */
+/* `headway group`: shows, creates and changes consumer groups, and retries or discards their failed
+ * jobs. */
 #include "config.h"
 
 #include "cli/group.h"
@@ -103,7 +103,7 @@ get_obstacle (GVariant *group)
     { "max-running", N_ ("jobs are waiting for --max-running") },
     { "max-running-per-queue", N_ ("jobs are waiting for --max-running-per-queue") },
     { "rate", N_ ("jobs are waiting for --rate") },
-    { "quota", N_ ("the quota of its creator is spent; retry or discard dead letters") },
+    { "quota", N_ ("the quota of its creator is spent; retry or discard failed jobs") },
     { "reports", N_ ("jobs are waiting until the bus of --report-to accepts more reports") },
   };
   g_autofree char *blocked = hw_cli_dbus_dup_text (group, "blocked");
@@ -248,8 +248,8 @@ hw_cli_groups_append_summary (GVariant *groups, GString *text)
 
       g_string_append_c (text, '\n');
       g_string_append_printf (
-        text, _ ("group        %s: %s waiting, %s in flight, %s retrying, %s failed, %s lost"),
-        name, COUNT ("waiting"), COUNT ("in-flight"), COUNT ("retrying"), COUNT ("failed"), lost);
+        text, _ ("group        %s: %s waiting, %s running, %s retrying, %s failed, %s lost"), name,
+        COUNT ("waiting"), COUNT ("in-flight"), COUNT ("retrying"), COUNT ("failed"), lost);
       append_rare_counts (text, group);
       if (hw_cli_dbus_get_number (group, "waiting") > 0)
         g_string_append_printf (text, _ ("; the oldest job has waited %s"), oldest);
@@ -330,8 +330,8 @@ static void
 append_table (GVariant *groups, gboolean has_bus, GString *table)
 {
   const char *const headings[N_COLUMNS] = {
-    _ ("BUS"),  _ ("GROUP"),  _ ("WAITING"), _ ("IN FLIGHT"), _ ("RETRYING"),
-    _ ("DONE"), _ ("FAILED"), _ ("LOST"),    _ ("OLDEST"),    ""
+    _ ("BUS"),  _ ("GROUP"),  _ ("WAITING"), _ ("RUNNING"), _ ("RETRYING"),
+    _ ("DONE"), _ ("FAILED"), _ ("LOST"),    _ ("OLDEST"),  ""
   };
   g_autoptr (GPtrArray) cells = g_ptr_array_new_with_free_func (g_free);
   glong widths[N_COLUMNS] = { 0 };
@@ -527,7 +527,7 @@ check_all_found (const Request *request, guint64 n_found)
 {
   if (n_found >= request->ids->len)
     return HW_CLI_EXIT_OK;
-  hw_cli_say (_ ("not every ID is a dead letter of group \"%s\" (found %s of %u)"), request->group,
+  hw_cli_say (_ ("not every ID is a failed job of group \"%s\" (found %s of %u)"), request->group,
               HW_CLI_NUMBER (n_found), request->ids->len);
   return HW_CLI_EXIT_FAILED;
 }
@@ -687,7 +687,7 @@ hw_cli_group (HwCli *cli, char **argv)
     WORDS,
     _ ("List, create, change, pause or delete consumer groups, and show, retry or discard failed "
        "jobs."),
-    _ ("Without an ID, failed, retry and discard apply to all dead letters of the group."),
+    _ ("Without an ID, failed, retry and discard apply to all failed jobs of the group."),
     1,
     G_MAXUINT,
     .options = &request,

@@ -210,7 +210,7 @@ int
 hw_cli_cancel (HwCli *cli, char **argv)
 {
   return run (cli, argv, "cancel", _ ("Cancel jobs, and print their number."),
-              _ ("A running job is told to stop. Dead letters are cancelled only if an ID or "
+              _ ("A running job is told to stop. Failed jobs are cancelled only if an ID or "
                  "--state selects them."),
               cancel);
 }

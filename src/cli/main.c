@@ -14,36 +14,39 @@ typedef struct
   const char *name;
   const char *summary; /* marked for translation */
   int (*run) (HwCli *cli, char **argv);
+  const char *heading; /* nullable, marked for translation: of the group that it begins */
 } Command;
 
 static int show_help (HwCli *cli, char **argv);
 
 static const Command commands[] = {
-  { "pub", N_ ("Publish events"), hw_cli_pub },
-  { "sub", N_ ("Print events as they are published"), hw_cli_sub },
-  { "log", N_ ("Print stored events"), hw_cli_log },
-  { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
-  { "run", N_ ("Queue a command, or run one for each line of input"), hw_cli_queue_command },
+  { "run", N_ ("Queue a command, or run one for each line of input"), hw_cli_queue_command,
+    N_ ("Commands for jobs:") },
   { "output", N_ ("Print the output of a queued command"), hw_cli_print_output },
-  { "work", N_ ("Run a command for each job of a queue"), hw_cli_work },
   { "jobs", N_ ("List jobs, or show one in detail"), hw_cli_jobs },
   { "wait", N_ ("Wait until jobs are finished"), hw_cli_wait },
   { "cancel", N_ ("Cancel jobs"), hw_cli_cancel },
   { "retry", N_ ("Run failed jobs again"), hw_cli_retry },
+  { "work", N_ ("Run a command for each job of a queue"), hw_cli_work },
   { "group", N_ ("List, create, set, pause, resume or delete consumer groups"), hw_cli_group },
-  { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
+  { "pub", N_ ("Publish events"), hw_cli_pub, N_ ("Commands for events:") },
+  { "sub", N_ ("Print events as they are published"), hw_cli_sub },
+  { "log", N_ ("Print stored events"), hw_cli_log },
+  { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
   { "scheduled", N_ ("List or cancel scheduled events"), hw_cli_scheduled },
+  { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
   { "bridge", N_ ("Publish desktop events and D-Bus services"), hw_cli_bridge },
-  { "buses", N_ ("List the buses"), hw_cli_buses },
+  { "open", N_ ("Open the live page in a browser"), hw_cli_open, N_ ("Commands for monitoring:") },
+  { "top", N_ ("Monitor buses, publishers and subscribers"), hw_cli_top },
+  { "metrics", N_ ("Print metrics in Prometheus format"), hw_cli_metrics },
+  { "buses", N_ ("List the buses"), hw_cli_buses, N_ ("Commands for buses:") },
   { "create", N_ ("Create a bus"), hw_cli_create },
   { "set", N_ ("Change the storage and limits of a bus"), hw_cli_set },
   { "info", N_ ("Show the state of a bus"), hw_cli_info },
   { "close", N_ ("Close a bus and delete its events"), hw_cli_close },
   { "backup", N_ ("Copy all durable buses into a file"), hw_cli_backup },
-  { "top", N_ ("Monitor buses, publishers and subscribers"), hw_cli_top },
-  { "open", N_ ("Open the live page in a browser"), hw_cli_open },
-  { "metrics", N_ ("Print metrics in Prometheus format"), hw_cli_metrics },
-  { "access", N_ ("Show and explain permissions"), hw_cli_access },
+  { "access", N_ ("Show and explain permissions"), hw_cli_access,
+    N_ ("Commands for access and help:") },
   { "token", N_ ("Create, list and revoke tokens for HTTP clients"), hw_cli_token },
   { "ticket", N_ ("Create a ticket that lets a web page read a bus"), hw_cli_ticket },
   { "help", N_ ("Show the help of a command"), show_help },
@@ -63,10 +66,14 @@ find_command (const char *name)
 static char *
 describe_commands (void)
 {
-  GString *text = g_string_new (_ ("Commands:"));
+  GString *text = g_string_new (NULL);
 
   for (gsize i = 0; i < G_N_ELEMENTS (commands); i++)
-    g_string_append_printf (text, "\n  %-10s %s", commands[i].name, _ (commands[i].summary));
+    {
+      if (commands[i].heading != NULL)
+        g_string_append_printf (text, "%s%s\n", i > 0 ? "\n" : "", _ (commands[i].heading));
+      g_string_append_printf (text, "  %-10s %s\n", commands[i].name, _ (commands[i].summary));
+    }
   g_string_append_c (text, '\n');
   g_string_append (text, _ ("\"headway COMMAND --help\" shows the options of a command."));
   return g_string_free (text, FALSE);

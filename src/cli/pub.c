@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway pub`: publishes one event, or each line of standard input. */
+/* `headway pub`: publishes one event, or each line of standard input.
+ *
+ * A partial line is not an event. Interrupting a pipeline ends its programs one after another,
+ * so `headway pub --lines` may see the end of its input before its own signal. It therefore
+ * waits 100 ms before publishing a last line that has no newline, and discards the line if a
+ * signal arrives. */
 #include "config.h"
 
 #include "base/json-slice.h"
@@ -775,8 +780,8 @@ run (HwCli *cli, gpointer user_data)
     hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   status = by_line ? publish_lines (cli, options) : publish_one (cli, options);
   if (is_volatile && status == HW_CLI_EXIT_OK)
-    hw_cli_say (_ ("bus \"%s\" is in memory, so a reboot loses its scheduled events; to keep them, "
-                   "run: headway set %s --storage=durable"),
+    hw_cli_say (_ ("bus \"%s\" is in memory, so a logout or a reboot loses its scheduled events; "
+                   "to keep them, run: headway set %s --storage=durable"),
                 bus, bus);
   warn_about_expiry (cli);
   return status;
@@ -807,7 +812,7 @@ hw_cli_pub (HwCli *cli, char **argv)
     { "client", 0, 0, G_OPTION_ARG_STRING, &options.client, N_ ("Client name that subscribers see"),
       N_ ("CLIENT") },
     { "final", 0, 0, G_OPTION_ARG_NONE, &options.is_final,
-      N_ ("Drop this event last when a routed subscriber's queue is full"), NULL },
+      N_ ("Drop this event last when a routed subscriber's buffer is full"), NULL },
     { "retain", 0, 0, G_OPTION_ARG_NONE, &options.retain,
       N_ ("Keep the event as the retained value of its topic (the data null removes it)"), NULL },
     { "key", 0, 0, G_OPTION_ARG_STRING, &options.key,

@@ -221,7 +221,7 @@ static const Column handler_columns[] = {
   { N_ ("QUEUED"), TRUE },   { N_ ("LOST"), TRUE },     { "", FALSE },
 };
 static const Column job_columns[] = {
-  { N_ ("JOBS"), FALSE },    { N_ ("WAITING"), TRUE }, { N_ ("IN FLIGHT"), TRUE },
+  { N_ ("JOBS"), FALSE },    { N_ ("WAITING"), TRUE }, { N_ ("RUNNING"), TRUE },
   { N_ ("RETRYING"), TRUE }, { N_ ("FAILED"), TRUE },  { N_ ("LOST"), TRUE },
   { N_ ("OLDEST"), TRUE },
 };

@@ -113,7 +113,7 @@ on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
   inquiry->work->n_inquiries--;
   if (group != NULL && g_variant_lookup (group, "attempts", "u", &attempts) &&
       (inquiry->is_permanent || inquiry->attempt >= attempts))
-    hw_cli_say (_ ("job %s is now a dead letter; to see it, run: headway jobs %s %s"), id,
+    hw_cli_say (_ ("job %s has failed for good; to see it, run: headway jobs %s %s"), id,
                 inquiry->work->options->words[0], id);
 }
 
@@ -699,7 +699,7 @@ hw_cli_work (HwCli *cli, char **argv)
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
       N_ ("Kill the command after DURATION (default: no limit)"), N_ ("DURATION") },
     { "until-empty", 0, 0, G_OPTION_ARG_NONE, &options.until_empty,
-      N_ ("Exit when no job is waiting, in flight or retrying") },
+      N_ ("Exit when no job is waiting, running or retrying") },
     { NULL },
   };
   g_auto (GStrv) ours = hw_cli_child_split_command (argv, &options.command);

@@ -315,7 +315,7 @@ continue_cancellation (HwBarrier *self)
                                          is_moving || has_missed
                                            ? ""
                                            : ", which wait for room that other groups or "
-                                             "dead letters take"));
+                                             "failed jobs take"));
   else
     await_pass (self, resume_cancellation);
 }

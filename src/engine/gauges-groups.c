@@ -32,7 +32,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_GAUGE,
     0,
     { &by_bus, &by_group, &by_state },
-    "Unfinished jobs and dead letters of a consumer group.",
+    "Unfinished and failed jobs of a consumer group.",
   },
   {
     "headway_group_jobs_finished_total",

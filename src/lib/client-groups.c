@@ -389,7 +389,7 @@ headway_client_list_groups_finish (HeadwayClient *self, GAsyncResult *result, GE
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Deletes a consumer group with its progress and its dead letters.
+ * Deletes a consumer group with its progress and its failed jobs.
  *
  * Returns: `TRUE` if the group was deleted
  *
@@ -461,14 +461,14 @@ headway_client_delete_group_finish (HeadwayClient *self, GAsyncResult *result, G
  * @self: a client
  * @bus: the name of a bus
  * @group: the name of a consumer group
- * @after_id: list only dead letters whose event id is greater than this
+ * @after_id: list only failed jobs whose event id is greater than this
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Gets one page of the dead letters of a group, in id order. Start with 0, and call it again with
+ * Gets one page of the failed jobs of a group, in id order. Start with 0, and call it again with
  * the id of the last event until the result is empty.
  *
- * Returns: (transfer container) (element-type HeadwayJob): the dead letters
+ * Returns: (transfer container) (element-type HeadwayJob): the failed jobs
  *
  * Since: 0.2
  */
@@ -491,7 +491,7 @@ headway_client_list_failed (HeadwayClient *self,
  * @self: a client
  * @bus: the name of a bus
  * @group: the name of a consumer group
- * @after_id: list only dead letters whose event id is greater than this
+ * @after_id: list only failed jobs whose event id is greater than this
  * @cancellable: (nullable): a cancellable
  * @callback: (scope async) (nullable): called when the operation is complete
  * @user_data: data to pass to @callback
@@ -523,7 +523,7 @@ headway_client_list_failed_async (HeadwayClient *self,
  *
  * Finishes [method@Headway.Client.list_failed_async].
  *
- * Returns: (transfer container) (element-type HeadwayJob): the dead letters
+ * Returns: (transfer container) (element-type HeadwayJob): the failed jobs
  *
  * Since: 0.2
  */
@@ -538,15 +538,15 @@ headway_client_list_failed_finish (HeadwayClient *self, GAsyncResult *result, GE
  * @self: a client
  * @bus: the name of a bus
  * @group: the name of a consumer group
- * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @ids: (array length=n_ids) (nullable): the event ids of failed jobs
  * @n_ids: the number of ids
- * @all: whether to select every dead letter; @ids must then be empty
+ * @all: whether to select every failed job; @ids must then be empty
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Turns dead letters back into jobs, with a full set of attempts.
+ * Lets failed jobs wait again, with a full set of attempts.
  *
- * Returns: the number of dead letters that were found, or 0 on error
+ * Returns: the number of failed jobs that were found, or 0 on error
  *
  * Since: 0.2
  */
@@ -573,9 +573,9 @@ headway_client_retry_failed (HeadwayClient *self,
  * @self: a client
  * @bus: the name of a bus
  * @group: the name of a consumer group
- * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @ids: (array length=n_ids) (nullable): the event ids of failed jobs
  * @n_ids: the number of ids
- * @all: whether to select every dead letter; @ids must then be empty
+ * @all: whether to select every failed job; @ids must then be empty
  * @cancellable: (nullable): a cancellable
  * @callback: (scope async) (nullable): called when the operation is complete
  * @user_data: data to pass to @callback
@@ -610,7 +610,7 @@ headway_client_retry_failed_async (HeadwayClient *self,
  *
  * Finishes [method@Headway.Client.retry_failed_async].
  *
- * Returns: the number of dead letters that were found, or 0 on error
+ * Returns: the number of failed jobs that were found, or 0 on error
  *
  * Since: 0.2
  */
@@ -625,15 +625,15 @@ headway_client_retry_failed_finish (HeadwayClient *self, GAsyncResult *result, G
  * @self: a client
  * @bus: the name of a bus
  * @group: the name of a consumer group
- * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @ids: (array length=n_ids) (nullable): the event ids of failed jobs
  * @n_ids: the number of ids
- * @all: whether to select every dead letter; @ids must then be empty
+ * @all: whether to select every failed job; @ids must then be empty
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Deletes dead letters.
+ * Deletes failed jobs.
  *
- * Returns: the number of dead letters that were found, or 0 on error
+ * Returns: the number of failed jobs that were found, or 0 on error
  *
  * Since: 0.2
  */
@@ -660,9 +660,9 @@ headway_client_discard_failed (HeadwayClient *self,
  * @self: a client
  * @bus: the name of a bus
  * @group: the name of a consumer group
- * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @ids: (array length=n_ids) (nullable): the event ids of failed jobs
  * @n_ids: the number of ids
- * @all: whether to select every dead letter; @ids must then be empty
+ * @all: whether to select every failed job; @ids must then be empty
  * @cancellable: (nullable): a cancellable
  * @callback: (scope async) (nullable): called when the operation is complete
  * @user_data: data to pass to @callback
@@ -697,7 +697,7 @@ headway_client_discard_failed_async (HeadwayClient *self,
  *
  * Finishes [method@Headway.Client.discard_failed_async].
  *
- * Returns: the number of dead letters that were found, or 0 on error
+ * Returns: the number of failed jobs that were found, or 0 on error
  *
  * Since: 0.2
  */

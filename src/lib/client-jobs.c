@@ -280,7 +280,7 @@ headway_client_list_jobs_finish (HeadwayClient *self, GAsyncResult *result, GErr
  *
  * Waits until the jobs with the given `ids` are finished, and then lists them like
  * [method@Headway.Client.list_jobs]. Without `ids`, it waits until the `group`, or every group, has
- * no unfinished job, and lists the dead letters.
+ * no unfinished job, and lists the failed jobs.
  *
  * The call continues across restarts of headwayd. Unlike other calls, it neither waits for the
  * earlier calls of its thread nor delays the later ones. Beyond 32 asynchronous waits of one
@@ -359,7 +359,7 @@ headway_client_wait_for_jobs_finish (HeadwayClient *self, GAsyncResult *result, 
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Cancels unfinished jobs, and dead letters that are selected by id or state. The selector is that
+ * Cancels unfinished jobs, and failed jobs that are selected by id or state. The selector is that
  * of [method@Headway.Client.list_jobs], with at most 4096 ids. If it has nothing but a `group`, it
  * needs `all` (`b`). After an error some jobs may have been cancelled, so repeat the call.
  *
@@ -434,7 +434,7 @@ headway_client_cancel_jobs_finish (HeadwayClient *self, GAsyncResult *result, GE
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Makes retrying jobs due now, and gives dead letters a new set of attempts. The selector is that
+ * Makes retrying jobs due now, and gives failed jobs a new set of attempts. The selector is that
  * of [method@Headway.Client.cancel_jobs].
  *
  * Returns: the number of jobs, or 0 on error

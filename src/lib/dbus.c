@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The library starts headwayd, but does not keep it running. Each client call, and the first
+ * connection attempt of a subscription, handler or publisher, may activate headwayd. Later
+ * attempts only wait for it, or an operator could never stop it. */
 #include "config.h"
 
 #include "lib/dbus.h"

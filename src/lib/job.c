@@ -28,7 +28,7 @@
  * A long job should watch [property@Headway.Job:cancellable], and can report
  * [method@Headway.Job.set_progress].
  *
- * [method@Headway.Client.list_failed] also returns jobs. Those are dead letters, and settling them
+ * [method@Headway.Client.list_failed] also returns jobs. Those are failed jobs, and settling them
  * has no effect.
  *
  * Since: 0.2
@@ -67,7 +67,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayJob:attempt:
      *
-     * The number of this attempt, starting at 1. For a dead letter, the number of attempts that
+     * The number of this attempt, starting at 1. For a failed job, the number of attempts that
      * were made.
      *
      * Since: 0.2
@@ -76,7 +76,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayJob:reason:
      *
-     * Why the last attempt of a dead letter failed, or `NULL` for any other job.
+     * The reason of the last attempt of a failed job, or `NULL` for any other job.
      *
      * Since: 0.2
      */
@@ -84,7 +84,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayJob:failed-at:
      *
-     * When a dead letter failed, in microseconds since 1970, or 0 for any other job.
+     * When the job failed for good, in microseconds since 1970, or 0 for any other job.
      *
      * Since: 0.2
      */
@@ -347,10 +347,10 @@ headway_job_ack_with_result (HeadwayJob *self, const char *result, GError **erro
 /**
  * headway_job_nack:
  * @self: a job
- * @reason: (nullable): why the attempt failed; it is kept with the dead letter
+ * @reason: (nullable): why the attempt failed; it is kept with the failed job
  *
  * Reports that this attempt failed. The job is delivered again after the retry delay of its group,
- * or becomes a dead letter if it has no attempts left.
+ * or fails for good if it has no attempts left.
  *
  * Since: 0.2
  */
@@ -363,7 +363,7 @@ headway_job_nack (HeadwayJob *self, const char *reason)
 /**
  * headway_job_nack_with_delay:
  * @self: a job
- * @reason: (nullable): why the attempt failed; it is kept with the dead letter
+ * @reason: (nullable): why the attempt failed; it is kept with the failed job
  * @delay_ms: the delay before the next attempt; values above one hour count as one hour
  *
  * Like [method@Headway.Job.nack], but with a delay of your own.
@@ -379,9 +379,9 @@ headway_job_nack_with_delay (HeadwayJob *self, const char *reason, guint delay_m
 /**
  * headway_job_fail:
  * @self: a job
- * @reason: (nullable): why the attempt failed; it is kept with the dead letter
+ * @reason: (nullable): why the attempt failed; it is kept with the failed job
  *
- * Makes the job a dead letter immediately, because another attempt would not help.
+ * Fails the job for good, because another attempt would not help.
  *
  * Since: 0.2
  */

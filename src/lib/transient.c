@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Transient values end with a presence, because libsoup cannot read responses while it is still
+ * sending a request body. After a failed poll the library publishes its values again whatever
+ * the next response is, because the 201 that announced a new presence may have been lost. */
 #include "config.h"
 
 #include "lib/transient.h"

@@ -107,7 +107,7 @@ install_option_properties (GObjectClass *object_class)
     /**
      * HeadwayWorker:until-empty:
      *
-     * Whether the worker ends once no job of the group is waiting, in flight or retrying.
+     * Whether the worker ends once no job of the group is waiting, running or retrying.
      *
      * Since: 0.2
      */
@@ -224,7 +224,7 @@ install_group_options (GObjectClass *object_class)
     /**
      * HeadwayWorker:ordered:
      *
-     * Whether each queue has only one job in flight at a time, so that its jobs finish in order.
+     * Whether each lane has only one running job at a time, so that its jobs finish in order.
      *
      * Since: 0.2
      */
@@ -240,7 +240,7 @@ install_group_options (GObjectClass *object_class)
     /**
      * HeadwayWorker:attempts:
      *
-     * How many attempts a job gets before it becomes a dead letter, from 1 to 1000. 0 keeps the
+     * How many attempts a job gets before it fails for good, from 1 to 1000. 0 keeps the
      * stored value, which is 8 for a new group.
      *
      * Since: 0.2

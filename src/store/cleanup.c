@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Retention first advances the first id of a log, which hides the earlier events at once. The
+ * store deletes and overwrites the rows later, a few per transaction, so that publishers do not
+ * wait for it. */
 #include "config.h"
 
 #include "store/store-private.h"

@@ -4,6 +4,7 @@ import dataclasses
 import math
 import os
 import re
+import statistics
 import textwrap
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -12,7 +13,7 @@ import library_jobs
 import node_jobs
 import python_jobs
 from contenders import REDIS_KINDS
-from report import all_goals, bound_text, fastest, is_met
+from report import bound_text, fastest, is_met
 from rows import Row, redis_names
 from timed import ROUNDS, SECONDS
 from versions import label
@@ -29,7 +30,6 @@ class Figure:
     unit: str
     ours: str
     peers: list[str | tuple[str, ...]] = dataclasses.field(default_factory=list)  # of a tuple, only the fastest is shown
-    is_headline: bool = False
     rounds: int = ROUNDS
 
 
@@ -38,12 +38,10 @@ EVENTS = ('events_per_s', 'events/s')
 JOBS = ('jobs_per_s', 'jobs/s')
 PACKAGES = (('Python', 'python', python_jobs.CELERY), ('Node.js', 'node', node_jobs.PEERS))
 SUMMARY = [
-    Figure('NDJSON to 100 SSE subscribers, 256 in flight', 'publish-streamed', *DELIVERIES, 'headway-lines', [REDIS_KINDS, 'nats'],
-           is_headline=True),
+    Figure('NDJSON to 100 SSE subscribers, 256 in flight', 'publish-streamed', *DELIVERIES, 'headway-lines', [REDIS_KINDS, 'nats']),
     Figure('SSE to 1000 subscribers, one event at a time', 'sse-1000-100-w1', *DELIVERIES, 'headway', ['nchan', 'raw-each']),
     Figure('The same, median latency', 'sse-1000-100-w1', 'p50_us', 'µs', 'headway', ['nchan', 'raw-each']),
-    Figure('SSE to 1000 subscribers, 16 events in flight', 'sse-1000-100-w16', *DELIVERIES, 'headway', ['nchan', 'raw-batch'],
-           is_headline=True),
+    Figure('SSE to 1000 subscribers, 16 events in flight', 'sse-1000-100-w16', *DELIVERIES, 'headway', ['nchan', 'raw-batch']),
     Figure('The same over HTTPS, to 200 subscribers', 'server-https-w16', *DELIVERIES, 'headway', ['nchan']),
     Figure('Memory per idle SSE subscriber', 'memory-readers', 'idle_bytes_per_reader', 'bytes', 'headway', ['nchan']),
     Figure('One HTTP POST per event, one at a time', 'publish-http', *EVENTS, 'post-1'),
@@ -52,14 +50,12 @@ SUMMARY = [
     Figure('One D-Bus call per event, one at a time', 'dbus-publish', *EVENTS, 'call-1'),
     Figure('The same with 64 calls in flight', 'dbus-publish', *EVENTS, 'headway', ['bare']),
     Figure('D-Bus publisher socket', 'dbus-publish', *EVENTS, 'publisher'),
-    Figure('D-Bus calls to 100 subscriber sockets, 64 in flight', 'dbus-stream-100', *DELIVERIES, 'stream', ['signals'],
-           is_headline=True),
+    Figure('D-Bus calls to 100 subscriber sockets, 64 in flight', 'dbus-stream-100', *DELIVERIES, 'stream', ['signals']),
     Figure('Median delay of a quiet publisher during a flood, with `--fair`', 'fairness-flood', 'p50_us', 'µs', 'flooded'),
     Figure('The same without the flood', 'fairness-flood', 'p50_us', 'µs', 'alone'),
-    *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', [redis_names(n)], is_headline=n == 16)
+    *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', [redis_names(n)])
       for n, who in ((1, '1 publisher socket waiting'), (16, '16 publisher sockets waiting'), (256, '256 publisher sockets waiting'))),
-    Figure('Durable bus, 16 HTTP publishers waiting for each sync', 'durable-waiting', *EVENTS, 'posting-16', [redis_names(16)],
-           is_headline=True),
+    Figure('Durable bus, 16 HTTP publishers waiting for each sync', 'durable-waiting', *EVENTS, 'posting-16', [redis_names(16)]),
     Figure('Durable bus, streamed publishing', 'durable-streamed', *EVENTS, 'durable'),
     Figure('Durable bus, replay over SSE', 'history-replay', *EVENTS, 'headway'),
     Figure('Replay of the 30 events of one topic among 3000', 'history-topic', 'replay_ms', 'ms', '3000'),
@@ -68,13 +64,13 @@ SUMMARY = [
     Figure('500 SSE pages at once load their own topic, of 5000', 'history-pages', 'load_s', 's', 'headway'),
     Figure('`headway log -n 20` on a million events', 'history-log', 'last_ms', 'ms', '1000000'),
     Figure('`headway log --json` of a million events', 'history-log', *EVENTS, '1000000'),
-    *(Figure(f'Jobs, 4 workers in C, {how}', f'jobs-{n}', *JOBS, 'headway', [REDIS_KINDS, 'jetstream'], is_headline=True)
+    *(Figure(f'Jobs, 4 workers in C, {how}', f'jobs-{n}', *JOBS, 'headway', [REDIS_KINDS, 'jetstream'])
       for n, how in ((1, 'one at a time'), (64, 'batches of 64'))),
     Figure('The same with a million jobs of 1000 principals', 'jobs-backlog', *JOBS, '1000'),
     Figure('Looking up one of a million jobs', 'jobs-lookup', 'lookup_ms', 'ms', '1000000'),
-    *(Figure(f'Jobs, a Python worker on libheadway, over {name}', f'library-jobs-{transport}', *JOBS, 'library', ['plain'],
-             is_headline=True) for transport, name in library_jobs.TRANSPORTS.items()),
-    *(Figure(f'Jobs, a worker of the {language} package, concurrency {n}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
+    *(Figure(f'Jobs, a Python worker on libheadway, over {name}', f'library-jobs-{transport}', *JOBS, 'library', ['plain']) for transport,
+      name in library_jobs.TRANSPORTS.items()),
+    *(Figure(f'Jobs, a worker of the {language} package, concurrency {n}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers])
       for language, row, peers in PACKAGES for n in (1, 32)),
     Figure('`publish()` of the Python package, one at a time', 'python-publish', *EVENTS, 'headway', ['plain']),
     *(Figure(f'From publish to handler in {language}, median; only Headway waits for the disk', f'{row}-jobs-delay', 'p50_us', 'µs',
@@ -95,6 +91,13 @@ SUMMARY = [
     *(Figure(work, row, 'wait_s', 's', 'other', ['pg-boss', 'graphile-worker'], rounds=1)
       for work, row in (('Cluster jobs with default settings: the wait of a quiet customer behind 100 000 jobs', 'cluster-jobs-quiet'),
                         ('The same: the wait until the job of a killed worker runs again', 'cluster-jobs-killed'))),
+]
+# The ratios of the README: what, row, number, Headway, its peers.
+HEADLINES = [
+    ('Celery tasks', 'celery-tasks', 'jobs_per_s', 'headway', 'celery'),
+    ('Jobs of a Node.js worker', 'node-jobs-1', 'jobs_per_s', 'headway', node_jobs.PEERS),
+    ('Jobs in a cluster', 'cluster-jobs', 'jobs_per_s', 'leader', ('pg-boss', 'graphile-worker')),
+    ("Celery's `delay()`, synced to disk", 'celery-delay', 'events_per_s', 'headway', 'celery'),
 ]
 # These have no place beside a figure, because they affect Headway too.
 PLATFORM = ('GLib', 'libsoup', 'dbus-daemon', 'PostgreSQL', 'Python', 'Node.js')
@@ -145,20 +148,17 @@ def summary(results: Results, figures: list[Figure], has_ranges: bool, before: s
         if figure.row in results['rows'] else kept[figure.work] for figure in figures])
 
 
-def missed_goals(results: Results, goals: list[str], before: str) -> str:
-    """Of @goals, one that is not in @results stays as it is in @before."""
-    def cells(goal: dict[str, Any]) -> list[str]:
-        value, lowest, highest = (two_digits(goal[key], goal['limit']) for key in ('value', 'lowest', 'highest'))
-        peers = filter(None, (label(name, results['versions']) for name in goal['contenders']))
-        return [goal['work'], f'{goal["limit"]} {goal["unit"]}'.strip(), f'{value} {goal["unit"]}'.strip(), f'{lowest} to {highest}',
-                '; '.join(peers)]
+def headlines(results: Results, before: str) -> str:
+    """A figure that is not in @results stays as it is in @before."""
+    def cells(work: str, row: str, number: str, ours: str, peers: str | tuple[str, ...]) -> list[str]:
+        contenders = results['rows'][row]['contenders']
+        peer = fastest(contenders, peers, number)
+        ratios = [own[number] / other[number] for own, other in zip(contenders[ours]['all'], contenders[peer]['all'])]
+        return [work, label(peer, results['versions']), two_digits(statistics.median(ratios), '>= 1')]
 
-    lines = read_tables(before) | {goal['work']: cells(goal) if goal['verdict'] == 'missed' else [] for goal in all_goals(results)}
-    missed = [lines[work] for work in goals if lines.get(work)]
-    if not missed:
-        return f'Headway meets all {len(goals)} goals.'
-    return (f'Headway meets {len(goals) - len(missed)} of {len(goals)} goals, and misses these:\n\n'
-            + table(['measurement', 'goal', 'result', 'range', 'compared with'], missed))
+    kept = read_tables(before)
+    return table(['workload', 'compared with', 'ratio'],
+                 [cells(*line) if line[1] in results['rows'] else kept[line[0]] for line in HEADLINES])
 
 
 def machine(results: Results) -> str:
@@ -201,12 +201,8 @@ def publish(root: str, parts: list[Results], rows: list[Row], is_update: bool = 
         return f'{machine(results)}\n\n{summary(results, SUMMARY, True, before)}'
 
     write(root, {
-        'docs/performance.md': {
-            'summary': summarize,
-            'goals': lambda before: missed_goals(results, [goal.work for row in rows for goal in row.goals], before)},
-        'README.md': {
-            'headlines': lambda before: f'With server and load generator on one machine with {results["machine"]["cores"]} cores:\n\n'
-                                        + summary(results, [figure for figure in SUMMARY if figure.is_headline], False, before)},
+        'docs/performance.md': {'summary': summarize},
+        'README.md': {'headlines': lambda before: headlines(results, before)},
     })
 
 

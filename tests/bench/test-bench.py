@@ -155,12 +155,10 @@ def the_page(_build):
     results = invented_results()
     text, readme = published(results)
     line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} |'
-    goal = '| Durable, 16 publishers, vs. Redis or Valkey | >= 1.4 | 0.88 | 0.88 to 0.88 | Valkey 1.2 |'
+    ratio = '| Jobs of a Node.js worker | BullMQ 1.2 on Valkey 1.2 | 0.88 |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
     delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
-    return ([f'{goal["work"]} is {goal["verdict"]}' for goal in report.all_goals(results)
-             if (f'| {goal["work"]} | {goal["limit"]}' in text) != (goal['verdict'] == 'missed')] +
-            same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)') in text, goal in text, line.format('', '') in readme), (True, True, True)) +
+    return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)') in text, ratio in readme), (True, True)) +
             same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
             same(max(n_prose, 100), 100))
 
@@ -185,14 +183,13 @@ def only_sound_results_are_published(_build: str) -> list[str]:
 
 def an_update_changes_only_its_rows(_build: str) -> list[str]:
     old, new = invented_results(), invented_results()
-    changed = new['rows']['python-jobs-1']
-    changed['contenders']['headway']['median']['jobs_per_s'] = 70
-    changed['goals'][0]['verdict'] = 'met'
+    changed = new['rows']['node-jobs-1']['contenders']['headway']
+    changed.update(median={**changed['median'], 'jobs_per_s': 70}, all=[{**each, 'jobs_per_s': 70} for each in changed['all']])
     new['rows']['cluster-jobs-killed']['contenders']['pg-boss']['median']['gave_up'] = 1
-    update = {**new, 'commit': 'b', 'rows': {name: new['rows'][name] for name in ('python-jobs-1', 'cluster-jobs-killed')}}
+    update = {**new, 'commit': 'b', 'rows': {name: new['rows'][name] for name in ('node-jobs-1', 'cluster-jobs-killed')}}
     text, readme = published(old, update=update)
     refusal, _ = published(old, update={**update, 'machine': {**old['machine'], 'cores': 99}})
-    return (same((text, readme), published(new)) + same(('| 70 jobs/s' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
+    return (same((text, readme), published(new)) + same(('| 8.8 |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
             same('another machine' in refusal, True))
 
 

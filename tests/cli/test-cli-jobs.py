@@ -19,7 +19,6 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, PATIENCE, Case, main  # noqa: E402
-from program import Program  # noqa: E402
 
 ROOT = pathlib.Path(__file__).parent.parent.parent
 # Runs until the file $0 exists.
@@ -195,20 +194,6 @@ class JobsOverHttp(Jobs):
 
 
 class Commands(JobCase):
-    def test_the_commands_of_the_readme_need_no_setup(self):
-        script = re.search(r"(?ms)^```sh\n(headway work photos.*?)^```$", (ROOT / "README.md").read_text("utf-8"))[1]
-        resize = pathlib.Path(self.folder, "resize.sh")
-        resize.write_text('#!/bin/sh\necho "small-$(cat)"\n', "utf-8")
-        resize.chmod(0o755)
-        self.env["PATH"] = os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]
-        shell = Program(["bash", "-ec", "trap 'kill $!' EXIT\n" + script], self.env, cwd=self.folder)
-        self.programs.append(shell)
-        self.assertEqual((shell.wait_exit(), shell.err), (0, []))
-        self.assertEqual(shell.out.count("small-cat.jpg"), 2)
-        self.assertIn("result     small-cat.jpg", shell.out)
-        self.assertNotIn("paused", self.run_headway("group", "list", "photos")[0])
-        self.assertEqual(json.loads(self.run_headway("jobs", "photos", "2", "--json")[0])["state"], "cancelled")
-
     def test_the_table_has_running_jobs_first_and_fits(self):
         self.queue(1)
         self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false")

@@ -92,8 +92,8 @@ class Work(Case):
         self.drain("--attempts=2", "--retry-delay=1ms")
         self.publish(3)
         err = self.drain(script="read n; case $n in 1) exit 65;; 2) exit 3;; esac; [ $HEADWAY_ATTEMPT = 2 ]")[1]
-        self.assertEqual(sorted(line for line in err.splitlines() if "dead letter" in line),
-                         [f"headway: job {n} is now a dead letter; to see it, run: headway jobs jobs {n}" for n in (1, 2)])
+        self.assertEqual(sorted(line for line in err.splitlines() if "for good" in line),
+                         [f"headway: job {n} has failed for good; to see it, run: headway jobs jobs {n}" for n in (1, 2)])
 
     def test_deleted_group_is_the_last_line(self):
         self.publish(1)
@@ -247,7 +247,7 @@ class Work(Case):
         self.publish(3)
         self.assertRegex(self.run_headway("group", "list", "jobs")[0],
                          r"\AGROUP +WAITING .*\ng +3( +0){5} +\d+s( +jobs are waiting, but there is no worker)?\nother +3 ")
-        self.assertRegex(self.run_headway("info", "jobs")[0], r"(?m)^group +g: 3 waiting, 0 in flight.*oldest job has waited \d+s$")
+        self.assertRegex(self.run_headway("info", "jobs")[0], r"(?m)^group +g: 3 waiting, 0 running.*oldest job has waited \d+s$")
         self.assertEqual([group["waiting"] for group in json.loads(self.run_headway("info", "jobs", "--json")[0])["groups"]], [3, 3])
         self.assertRegex(self.run_headway("top", "--once")[0], r"\nJOBS +WAITING.*\njobs +6( +0){4} +\d+s\n")
         self.assertIn("3 unfinished jobs were deleted", self.run_headway("group", "delete", "jobs", "other")[1])

@@ -180,7 +180,7 @@ class Daemon(Headwayd):
     def call(self, path, interface, method, signature='()', *values):
         try:
             return self.connection.call_sync(NAME, path, interface, method, GLib.Variant(signature, values), None,
-                                             Gio.DBusCallFlags.NO_AUTO_START, int(PATIENCE * 1000), None).unpack()
+                                             Gio.DBusCallFlags.NO_AUTO_START, PATIENCE * 1000, None).unpack()
         except GLib.Error as error:
             raise Refused(error) from None
 

@@ -2,7 +2,7 @@
 # Published clients against a real headwayd, and the programs of docs/clients.md and docs/handlers.md. scripts/install-npm.sh brings the clients;
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
 # Of these programs only some classes run in every check; the suite `long` has the others.
-short_cases = {'chromium': ['Pages'], 'openapi': ['OpenApiTest'], 'docs-web': ['FirstPageTest', 'ExportTest', 'SiteTest'], 'docs-recipes': ['Recipes', 'Triggers', 'Readme'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest'], 'page-jobs': ['JobsTest', 'SourceTest']}
+short_cases = {'chromium': ['Pages'], 'openapi': ['OpenApiTest'], 'docs-web': ['FirstPageTest', 'ExportTest', 'SiteTest'], 'docs-recipes': ['Recipes', 'Triggers'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest'], 'page-jobs': ['JobsTest', 'SourceTest']}
 foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: [files('test-@0@.py'.format(client)), short_cases.get(client, [])],

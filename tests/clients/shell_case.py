@@ -12,7 +12,7 @@ ROOT = os.path.join(harness.HERE, '..', '..')
 def blocks(page, heading):
     """The code blocks of the section with this heading."""
     with open(os.path.join(ROOT, page), encoding='utf-8') as file:
-        section = re.search(rf'^## {re.escape(heading)}\n(.*?)^## ', file.read(), re.M | re.S)[1]
+        section = re.search(rf'^## {re.escape(heading)}\n(.*?)(?:^## |\Z)', file.read(), re.M | re.S)[1]
     return re.findall(r'^```\w+\n(.*?)^```$', section, re.M | re.S)
 
 

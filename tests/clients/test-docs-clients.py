@@ -6,6 +6,7 @@ Each block of code in that page has a marker in front, `<!-- run NAME INTERPRETE
 """
 import json
 import os
+import pathlib
 import re
 import shutil
 import sys
@@ -14,21 +15,16 @@ import tempfile
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
 
-PAGE = os.path.join(harness.HERE, '..', '..', 'docs', 'clients.md')
+EXAMPLES = pathlib.Path(harness.HERE, '..', '..', 'docs', 'examples')
 INTERPRETERS = {'sh': (['sh'], ''), 'node': (['node'], '.mjs')}
-PROGRAM = re.compile(r'^<!-- run (\S+) (\S+) -->\n```\w+\n(.*?)^```$', re.MULTILINE | re.DOTALL)
 EVENTS = f'{harness.NAME}.Bus'
 FLOOD = 2000  # events at once; a bounded queue would hold 256
 
 
-def read_page():
-    with open(PAGE, encoding='utf-8') as file:
-        return file.read().partition('## Without the library')[2]
-
-
 def programs():
-    """Interpreter and text of each program of the page."""
-    return {name: (interpreter, text) for name, interpreter, text in PROGRAM.findall(read_page())}
+    """Interpreter and text of each example that publishes or subscribes."""
+    return {path.stem: (name, path.read_text('utf-8')) for name, pattern in (('sh', '*-fetch.sh'), ('sh', '*-publish.sh'), ('node', '*.mjs'))
+            for path in EXAMPLES.glob(pattern)}
 
 
 def principal(name):
@@ -88,11 +84,9 @@ class ClientCase(harness.Case):
 
 
 class Page(ClientCase):
-    def test_every_block_of_code_is_run(self):
-        text = read_page()
+    def test_every_example_is_run(self):
         self.assertEqual(sorted(programs()), sorted([*READERS, *PUBLISHERS]))
-        self.assertEqual(text.count('\n```') // 2, len(programs()))
-        self.assertNotRegex(text, r'\n    \$ ')
+        self.assertEqual({path.stem for path in EXAMPLES.iterdir()} - set(programs()), {'c-handler', 'http-worker', 'job-page'})
 
 
 class Publishers(ClientCase):

@@ -12,20 +12,21 @@ import tempfile
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
 
-PAGE = os.path.join(harness.HERE, '..', '..', 'docs', 'handlers.md')
+DOCS = os.path.join(harness.HERE, '..', '..', 'docs')
 PROGRAM = re.compile(r'^<!-- run (\S+) (\S+) -->\n```\w+\n(.*?)^```$', re.MULTILINE | re.DOTALL)
 SUFFIXES = {'sh': '.sh', 'cc': '.c'}
 
 
-def read_page():
-    with open(PAGE, encoding='utf-8') as file:
+def read_page(name='handlers.md'):
+    with open(os.path.join(DOCS, name), encoding='utf-8') as file:
         return file.read()
 
 
 class Handlers(harness.Case):
     def command(self, name):
         """Writes the program into a folder of its own, and returns how to run it there."""
-        interpreter, text = {word: program for word, *program in PROGRAM.findall(read_page())}[name]
+        interpreter, text = {'c-handler': ('cc', read_page('examples/c-handler.c')),
+                             **{word: program for word, *program in PROGRAM.findall(read_page())}}[name]
         self.folder = tempfile.mkdtemp(prefix='headway-docs-')
         self.addCleanup(shutil.rmtree, self.folder)
         source = name + SUFFIXES[interpreter]
@@ -123,7 +124,7 @@ class Handlers(harness.Case):
         with self.assertRaises(harness.Refused) as refused:
             daemon.publish('news', 'weather.wind', {'knots': 1})
         self.assertIn('handler_gone', str(refused.exception))
-        command = re.search(r'^    (gdbus call .*?[^\\])$', read_page(), re.MULTILINE | re.DOTALL).group(1)
+        command = re.search(r'^    (gdbus call .*?[^\\])$', read_page('limits.md'), re.MULTILINE | re.DOTALL).group(1)
         subprocess.run(['sh', '-c', command], env=daemon.environment, stdout=subprocess.DEVNULL, check=True)
         self.assertEqual(daemon.publish('news', 'weather.wind', {'knots': 1}), 1)
 
@@ -140,8 +141,8 @@ class Handlers(harness.Case):
         self.assertEqual(program.lines[:4], ['registered'] + [f'{knots + 1} weather.wind {{"knots": {knots}}}' for knots in range(3)])
 
     def test_every_program_is_run(self):
-        self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['c-handler', 'shell-handler'])
-        self.assertEqual(read_page().partition('<!-- end -->')[2].count('\n```') // 2, 2)
+        self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['shell-handler'])
+        self.assertEqual(read_page().count('\n```') // 2, 2)
 
 
 if __name__ == '__main__':

@@ -20,7 +20,8 @@ class Jobs(ShellCase):
         return shell
 
     def test_the_first_commands_and_their_routes(self):
-        commands, routes = re.findall(r'(?ms)^```sh\n(.*?)^```$', pathlib.Path(ROOT, 'docs', 'jobs.md').read_text('utf-8'))[:2]
+        commands = re.search(r'(?ms)^```sh\n(.*?)^```$', pathlib.Path(ROOT, 'docs', 'jobs.md').read_text('utf-8'))[1]
+        routes, = blocks('docs/http-api.md', 'Jobs')
         self.script('resize.sh', 'echo "small-$(cat)"')
         shell = self.start(f'set -e\n{commands}echo end; wait')
         shell.wait(lambda: 'end' in shell.lines, 'the last command')

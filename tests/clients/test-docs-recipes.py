@@ -17,7 +17,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 import harness
-from shell_case import ROOT, ShellCase, blocks
+from shell_case import ShellCase, blocks
 
 JOURNAL_REMOTE = '/lib/systemd/systemd-journal-remote'
 MPV_PLUGIN = '/usr/lib/mpv-mpris/mpris.so'
@@ -284,33 +284,6 @@ class Waybar(RecipeCase):
         self.expect('track', '')
         bridge.kill()
         self.expect('battery', '')
-
-
-class Readme(RecipeCase):
-    def job(self, number):
-        """The lines of one of the jobs, which blank lines separate."""
-        with open(os.path.join(ROOT, 'README.md'), encoding='utf-8') as file:
-            text = re.search(r'^```sh\n(.*?)^```$', file.read(), re.M | re.S)[1]
-        return [line for line in text.split('\n\n')[number].splitlines() if not line.startswith('#')]
-
-    def test_live_state(self):
-        unit, bar = self.job(1)
-        self.assertIn(' headway-bridge ', unit)
-        self.start_bridge_with_battery(41)
-        module = self.start(bar)
-        module.wait(lambda: '{"percent":41,"state":"discharging"}' in module.lines, 'the battery')
-
-    def test_a_script_when_something_happens(self):
-        self.check_wake(self.job(2)[0])
-
-    def test_jobs(self):
-        create, work, publish = self.job(3)
-        self.script('resize.sh', 'echo "resizing $(cat)"')
-        self.run_shell(create)
-        worker = self.start(work)
-        self.run_shell(publish)
-        self.assertEqual(worker.wait_lines(1), ['resizing cat.jpg'])
-        harness.wait_for(lambda: self.server.http('GET', '/bus/jobs/groups/thumbnails').json()['done'] == 1, 'the acknowledgment')
 
 
 harness.main()

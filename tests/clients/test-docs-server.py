@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """docs/server.md from top to bottom, with Chromium and Prometheus. tests/system runs its container."""
-import json
 import os
 import pathlib
 import re
@@ -59,18 +58,14 @@ class ServerTest(BrowserCase):
         self.page.wait_text('#state', r'^Ready: /files/1\.csv$')
 
     def test_prometheus_loads_the_alerts_and_gets_the_jobs(self):
-        self.shell(self.block('token create worker') + self.block('token create prometheus') + 'headway pub exports t 1')
-        self.save('prometheus.yml', self.block('scrape_configs'))
+        self.shell(self.block('token create worker') + self.block('token create prometheus',
+                                                                  'docs/monitoring.md') + 'headway pub exports t 1')
+        self.save('prometheus.yml', self.block('scrape_configs', 'docs/monitoring.md'))
         self.assertRegex(self.shell('promtool check config prometheus.yml'), r'[1-9]\d* rules found')
         token = self.shell('cat prometheus.token')
         request = urllib.request.Request(f'http://127.0.0.1:{self.port}/metrics', headers={'Authorization': f'Bearer {token}'})
         with urllib.request.urlopen(request) as answer:
             self.assertRegex(answer.read().decode(), r'headway_group_jobs\{.*"render".*"waiting"\} 1')
-
-    def test_the_worker_of_the_readme(self):
-        self.start('python3', '-c', self.block('def resize', 'README.md'))
-        result = self.shell('''headway pub photos image.new '{"file":"cat.jpg"}' --wait''')
-        self.assertEqual(json.loads(result), {'width': 128, 'file': 'cat.jpg'})
 
 
 if __name__ == '__main__':

@@ -21,9 +21,9 @@ CLOSED = 2  # the state of an EventSource that has given up
 os.environ['PATH'] += ':/usr/sbin'
 
 
-def example(language, part='', changes=None):
+def example(language, part='', changes=None, page='web.md'):
     """The block of the document in @language that has @part, with the @changes that this machine needs."""
-    blocks = re.findall(rf'(?ms)^```{language}\n(.*?)^```', pathlib.Path(DOCS, 'web.md').read_text(encoding='utf-8'))
+    blocks = re.findall(rf'(?ms)^```{language}\n(.*?)^```', pathlib.Path(DOCS, page).read_text(encoding='utf-8'))
     text, = (block for block in blocks if part in block)
     return re.sub('|'.join(map(re.escape, changes)), lambda match: str(changes[match[0]]), text) if changes else text
 
@@ -154,17 +154,18 @@ class FirstPageTest(WebCase):
                 continue  # the tab of an earlier test
 
     def test_the_command_reads_the_totals(self):
-        self.assertIn('"buses":0', self.shell(example('sh', 'totals')))
+        self.assertIn('"buses":0', self.shell(example('sh', 'totals', page='http-api.md')))
 
 
 class ExportTest(WebCase):
     def setUp(self):
         super().setUp()
         port = harness.free_port()
-        self.shell(example('sh', 'reportTo'))
-        ticket = self.shell(example('sh', 'export.7f3a', {'https://app.example.org': f'http://localhost:{port}'})).split()[-1]
+        self.shell('headway create exports --queue; headway create export-reports --storage=durable; '
+                   'headway group create exports render --report-to=export-reports --attempts=2; headway pub exports export.7f3a 1')
+        ticket = self.shell(f'headway ticket --origin=http://localhost:{port} export-reports export.7f3a').strip()
         address = self.shell('headway open --print').partition('/#')[0]
-        self.write('index.html', example('html', 'job_done', {'TICKET': ticket, '/bus/': f'{address}/bus/'}))
+        self.write('index.html', pathlib.Path(DOCS, 'examples/job-page.html').read_text().replace('=TICKET', f'={ticket}').replace('/bus/', f'{address}/bus/'))
         self.serve(port, sys.executable, '-m', 'http.server', '--bind=127.0.0.1', str(port))
         self.open(f'http://localhost:{port}')
         self.page.wait_text('#state', '^Waiting$')
@@ -224,7 +225,7 @@ class SiteTest(WebCase):
     def test_both_pages_work_over_https(self):
         port = harness.free_port()
         self.shell('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -keyout privkey.pem -out fullchain.pem')
-        self.restart_with(example('ini', changes={'0.0.0.0:8443': f'127.0.0.1:{port}', '/etc/headway': self.folder}))
+        self.restart_with(example('ini', changes={'0.0.0.0:8443': f'127.0.0.1:{port}', '/etc/headway': self.folder}, page='administration.md'))
         self.open_first_page({'{address}': f'https://localhost:{port}'})
         self.publish('encrypted')
         self.open(f'https://localhost:{port}/#{self.shell("headway open --print").partition("#")[2]}')

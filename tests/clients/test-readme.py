@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The first lines of README.md and docs/http-api.md, run as they stand there in the shell that `make shell` opens."""
+"""The examples of README.md and the first one of docs/http-api.md, run as they stand there in the shell that `make shell` opens."""
 import os
 import re
 import subprocess
 import sys
+import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
@@ -13,12 +14,6 @@ import harness  # noqa: E402
 ROOT = os.path.join(harness.HERE, '..', '..')
 SHELL = os.path.join(ROOT, 'scripts', 'shell.sh')
 BUILD = os.path.join(os.path.dirname(os.environ['HEADWAYD']), '..', '..')
-
-
-def block(language, start=''):
-    """The first block of code in that language that begins with @start."""
-    with open(os.path.join(ROOT, 'README.md'), encoding='utf-8') as file:
-        return re.search(rf'^```{language}\n({start}.*?)^```$', file.read(), re.MULTILINE | re.DOTALL)[1]
 
 
 class ReadmeTest(unittest.TestCase):
@@ -34,10 +29,17 @@ class ReadmeTest(unittest.TestCase):
             os.killpg(shell.pid, 15)
             return lines
 
-    def test_the_shell_lines_publish_and_read(self):
-        lines = self.read_until(['sh', '-c'], block('sh', 'headway pub'), 'weather.wind')
-        self.assertEqual(lines[0], '1')
-        self.assertRegex(lines[1], r'^1  .*  weather\.wind  prog:headway  \{"knots": 17\}$')
+    def test_the_examples_work_in_their_order(self):
+        """tests/packages/test-wheel.py installs the package, so this uses it from its source, with the Celery of Debian."""
+        with open(os.path.join(ROOT, 'README.md'), encoding='utf-8') as file:
+            examples = [text for text in re.findall(r'(?ms)^```sh\n(.*?)^```$', file.read()) if not text.startswith('make ')]
+        with tempfile.TemporaryDirectory() as folder:
+            setup = f'export TMPDIR={folder} PYTHONPATH=$PWD/src/clients/python PYTHONDONTWRITEBYTECODE=1\n'
+            setup += 'celery() { exec python3 -m celery "$@"; }\n'
+            done = subprocess.run([SHELL, 'bash', '-ec', setup + ''.join(examples) + 'wait'], capture_output=True, text=True, timeout=120,
+                                  env={**os.environ, 'BUILD': BUILD, 'PATH': '/usr/bin:/bin'})
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r'(?ms)\A1$.*^hello$.*^\d+ README.md$.*^3$.*"file": ?"cat.jpg".*^Blue in Green$')
 
     def test_the_lines_for_http_publish_and_read(self):
         with open(os.path.join(ROOT, 'docs', 'http-api.md'), encoding='utf-8') as file:
@@ -46,10 +48,6 @@ class ReadmeTest(unittest.TestCase):
         self.assertRegex(lines[0], r'^{"id":1}retry: 3000$')
         self.assertRegex(lines[1], r'^id: 1@[0-9a-f]{8}$')
         self.assertRegex(lines[2], r'^data: {"id":1,.*"data":{"seconds":812},"topic":"build.done"')
-
-    def test_the_python_lines_publish_and_read(self):
-        lines = self.read_until(['/usr/bin/python3', '-c'], block('python', 'import gi'), 'weather.rain')
-        self.assertEqual(lines[-1], 'weather.rain {"mm": 3}')
 
     def test_the_shell_ends_well_after_its_headwayd_was_killed(self):
         done = subprocess.run([SHELL, 'sh', '-c', 'kill -KILL $(pgrep -P $PPID -x headwayd)'], env={**os.environ, 'BUILD': BUILD},

@@ -21,7 +21,8 @@ long_cluster_env = test_env
 long_cluster_env.set('HEADWAY_LONG', '1')
 # name: the cases that `make check` leaves out or runs smaller; none for all
 foreach name, cases : {
-    'cluster-faults': [],
+    'cluster-faults': ['AheadTest', 'CutTest', 'MissedMoveTest', 'OrderTest'],
+    'cluster-failover': ['AwayTest', 'FailoverTest'],
     'cluster-guarantees': [],
     'cluster-inbox': ['InboxTest', 'RowsAreJobsTest.test_other_topics_pass_a_flood_in_their_order'],
     'cluster-jobs': ['LeaderTest.test_jobs_that_share_a_row_survive_their_leader', 'LateRequestTest', 'MoveTest', 'BoundsTest', 'LoadBalancerTest'],
@@ -30,13 +31,13 @@ foreach name, cases : {
     'cluster-upgrade': [],
   }
   test(name + '-long', python,
-    args: [files('test-' + name + '.py'), cases],
+    args: [files('test-' + name.replace('failover', 'faults') + '.py'), cases],
     env: long_cluster_env,
     depends: [headwayd_exe, headway_exe],
     suite: 'long',
     protocol: 'tap',
     # These two judge how long a failover takes.
-    is_parallel: name not in ['cluster-faults', 'cluster-guarantees'],
+    is_parallel: name not in ['cluster-failover', 'cluster-guarantees'],
     priority: 1,
     timeout: 3600,
   )

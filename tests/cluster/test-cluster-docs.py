@@ -24,7 +24,8 @@ class DocsTest(Case):
     def setUpClass(cls) -> None:
         cls.files = make_folder()
         cls.addClassCleanup(shutil.rmtree, cls.files)
-        page = read_text(f"{SOURCE}/docs/cluster.md").replace("192.0.2.", NETWORK).replace("/etc/headway", cls.files)
+        page = read_text(f"{SOURCE}/docs/cluster.md") + read_text(f"{SOURCE}/docs/limits.md")
+        page = page.replace("192.0.2.", NETWORK).replace("/etc/headway", cls.files)
         cls.queue, single, *cls.commands, first, second, moving = re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
         cls.commands.append(moving)
         cls.single, cls.settings = re.findall(r"^\[headway\]\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)

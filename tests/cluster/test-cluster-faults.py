@@ -27,6 +27,7 @@ from gi.repository import Gio, GLib
 
 sys.dont_write_bytecode = True
 from cluster_harness import BUS, HERE, NAME, Client, ClusterCase, Machine, Stream, diagnose, enter_own_network, main, path_of_bus, read_text, tell, wait_until  # noqa: E402
+from timing import SOAK  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 EVENT = re.compile(rb'^data: (\{"id":(\d+),.*"data":"([^"]*)".*)$', re.MULTILINE)
@@ -103,7 +104,7 @@ class FailoverTest(LoadCase):
     def test_the_death_of_the_first_server_loses_nothing(self) -> None:
         waits = []
         with self.load(3) as load:
-            for _ in range(100 if IS_LONG else 1):
+            for _ in range(10 * SOAK if IS_LONG else 1):
                 load.wait_for_answers()
                 time.sleep(random.uniform(0, 0.3))
                 self.servers.first.kill()
@@ -129,6 +130,8 @@ class FailoverTest(LoadCase):
 class CutTest(LoadCase):
     def cut_by_nftables(self) -> None:
         """Drops questions or answers of some machines. Then their connections break, or time out."""
+        # The connection of psql could get a port that the last rule rejects.
+        subprocess.run(["nft", "flush ruleset"], check=True)
         ports = self.sql(f"SELECT string_agg(client_port::text, ',') FROM (SELECT * {OURS} ORDER BY random() LIMIT 2) chosen")
         for rule, seconds in ((f"tcp {random.choice(('sport', 'dport'))} {{ {ports} }} drop", random.choice([0.05] * 19 + [5])),
                               (f"tcp sport {{ {ports} }} reject with tcp reset", 0)):
@@ -146,7 +149,7 @@ class CutTest(LoadCase):
 
     def cut_under_load(self, publishing_machines: int, n_publishers: int = 16) -> None:
         with self.load(3, publishing_machines, n_publishers) as load:
-            for _ in range(100 if IS_LONG else 5):
+            for _ in range(10 * SOAK if IS_LONG else 5):
                 load.wait_for_answers()
                 if IS_LONG:
                     self.cut_by_nftables()

@@ -93,7 +93,7 @@ tests:
             exp_annotations: {summary: 'Jobs are waiting in group alone on bus b, which has no worker.'}
       - {eval_time: 10m, alertname: HeadwayNoWorker}
 
-  - name: new dead letters, but not old ones, not after a restart and not after a retry
+  - name: new failed jobs, but not old ones, not after a restart and not after a retry
     interval: 1m
     input_series:
       - {series: 'headway_group_jobs{bus="b",group="more",state="failed"}', values: 2x29 3x30}
@@ -106,9 +106,9 @@ tests:
         alertname: HeadwayNewDeadLetters
         exp_alerts:
           - exp_labels: {bus: b, group: more, state: failed, severity: warning}
-            exp_annotations: {summary: Group more on bus b has new dead letters.}
+            exp_annotations: {summary: Group more on bus b has new failed jobs.}
           - exp_labels: {bus: b, group: new, state: failed, severity: warning}
-            exp_annotations: {summary: Group new on bus b has new dead letters.}
+            exp_annotations: {summary: Group new on bus b has new failed jobs.}
       - {eval_time: 46m, alertname: HeadwayNewDeadLetters}
 
   - name: groups without series

@@ -257,16 +257,14 @@ class ExamplesTest(GroupsCase):
             self.assertEqual(file.read(), "text")
 
     def test_pausing_and_limiting(self):
-        self.assertEqual(self.shell(self.block("sh", "headway group create")).wait(), 0)
+        self.assertEqual(self.shell(self.block("sh", "headway group create photos")).wait(), 0)
         group, = json.loads(self.run_headway("group", "list", "photos", "--json")[0])
         self.assertEqual((group["maxRunning"], group["rate"], group["paused"]), (2, "5/s", False))
 
-    def test_existing_files(self):
-        os.mkdir(f"{self.folder}/incoming")
-        with open(f"{self.folder}/incoming/a\n$(b)", "w", encoding="utf-8") as file:
-            file.write("text")
-        self.assertEqual(self.shell(self.block("sh", "headway create backlog"), stdout=subprocess.DEVNULL).wait(), 0)
-        self.assertEqual(os.listdir(f"{self.folder}/incoming"), ["a\n$(b).gz"])
+    def test_the_groups_of_an_application(self):
+        self.assertEqual(self.shell(self.block("sh", "headway create shop"), stdout=subprocess.DEVNULL).wait(), 0)
+        self.assertEqual([self.run_headway("work", "shop", group, "--until-empty", "--", "cat")[0] for group in ("urgent", "mail")],
+                         ["password reset\n", "newsletter\n"])
 
     def test_the_worker_over_http(self):
         self.run_headway("create", "jobs", "--queue")
@@ -277,7 +275,7 @@ class ExamplesTest(GroupsCase):
                        "case $data in 2) exit 1 ;; 3 | 5) sleep 600 & echo $! > pid$data; wait ;; esac\n")
         os.chmod(file.name, 0o755)
         self.env.update(HEADWAY_ADDRESS=self.tcp_url, HEADWAY_TOKEN=token)
-        worker = self.shell(self.block("sh", "post()"))
+        worker = self.shell(read_text(os.path.join(HERE, "..", "..", "docs", "examples", "http-worker.sh")))
         self.env.update(HEADWAY_ADDRESS="")
         for data in "123":
             self.run_headway("pub", "jobs", "mail", data)

@@ -20,14 +20,13 @@ from daemon_case import DOCS, DaemonCase, example, harness, main, wait_for
 
 class HttpsCase(DaemonCase):
     has_tcp = False
-    page = "web.md"
 
     def setUp(self):
         self.keys = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.port = harness.free_port()
         self.url = f"https://localhost:{self.port}"
         self.issue()
-        text = example(self.page, "tls-certificate").removeprefix("[headway]\n")
+        text = example("administration.md", "tls-certificate").removeprefix("[headway]\n")
         self.settings = text.replace("0.0.0.0:8443", f"127.0.0.1:{self.port}").replace("/etc/headway", str(self.keys))
         super().setUp()
         self.headers = {"Authorization": f"Bearer {self.headwayd.token}"}
@@ -167,8 +166,6 @@ class CertificateTest(HttpsCase):
 
 class SenderTest(HttpsCase):
     """The table of docs/webhooks.md. A sender with a key delivers its request twice."""
-
-    page = "webhooks.md"
 
     def send(self, url, body, headers):
         """Gives the password only after a challenge."""

@@ -18,7 +18,7 @@ import unittest
 sys.dont_write_bytecode = True
 from lib_case import TESTS, Case, look, main, topic_lines  # noqa: E402
 
-PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for name in ("clients.md", "handlers.md"))
+PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for name in ("clients.md", "handlers.md", "library/behavior.md"))
 PROGRAMS = dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", PAGES))
 FOLDER = tempfile.TemporaryDirectory(prefix="headway-programs-")
 WIND = 'weather.wind {"knots": 17}'

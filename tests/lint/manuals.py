@@ -27,9 +27,8 @@ def options_of(text):
 
 
 def commands_of(text):
-    """Commands are lines of two blanks and a word under a heading with "ommands" in it."""
-    section = re.search(r'(?ms)^\S*[Cc]ommands:?$(.*?)(?:^\S|\Z)', text)
-    return re.findall(r'(?m)^  ([a-z]+)\b', section.group(1)) if section else []
+    """Commands are lines of two blanks and a word under a heading that starts with "Commands"."""
+    return re.findall(r'(?m)^  ([a-z]+)\b', ''.join(re.findall(r'(?m)^Commands.*:\n((?:  .*\n)+)', text)))
 
 
 def not_named(root, manual, options):

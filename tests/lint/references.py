@@ -16,6 +16,7 @@ WITH_HASHES = ('.build', '.sh', '.conf', '.txt', '.supp')
 DECISIONS = re.compile(r'\bdecisions? (\d+(?:(?:, | and | to |, and )\d+)*)')
 PATH = re.compile(r'(?<![\w./<>$*-])(?:data|docs|po|scripts|src|tests)/[\w.*/-]*[\w*]')
 PAGE = re.compile(r'(?<![\w/.-])[\w-]+\.md\b')
+LINK = re.compile(r'\]\(([\w./-]*)(?:#([\w-]+))?\)')
 # Functions, types and constants of ours; `hw_engine_…` and `HW_RIGHT_*` stand for several.
 NAME = re.compile(r'\b(?:hw|Hw|HW)(?:_\w*[^\W_]\b|[A-Z]\w+)(?!\*)')
 # Numbers that only mean something beside another page, and paths that leave the repository.
@@ -106,6 +107,16 @@ def dead_pages(root, texts):
             yield f'{where}: there is no page {match[0]}'
 
 
+def dead_links(root, texts):
+    for path, where, match in found([(path, text) for path, text in texts if path.endswith('.md')], LINK):
+        target = os.path.normpath(os.path.join(os.path.dirname(path), match[1])) if match[1] else path
+        if not os.path.exists(os.path.join(root, target)):
+            yield f'{where}: there is no {target}'
+        elif match[2] and match[2] not in (re.sub(r'[^\w -]', '', title).lower().replace(' ', '-')
+                                           for title in re.findall(r'(?m)^#+ (.*)', tap.read(root, target))):
+            yield f'{where}: {target} has no section {match[2]}'
+
+
 def dead_names(root, texts):
     code = set()
     for path in tap.files_under(root, 'src', 'tests'):
@@ -122,6 +133,7 @@ def main(root):
     out.check('each decision that is cited is in docs/decisions.md', dead_decisions(root, texts))
     out.check('each file that is named is there', dead_paths(root, texts))
     out.check('each page that is named is there', dead_pages(root, texts))
+    out.check('each link leads to a page and a section', dead_links(root, texts))
     out.check('each function and type that is named is there', dead_names(root, texts))
     out.check('nothing refers to a page outside of the repository',
               (f'{where}: {match[0]}' for _, where, match in found(texts, ELSEWHERE)))

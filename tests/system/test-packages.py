@@ -41,12 +41,6 @@ def copy_packages(names, folder):
         shutil.copy(package, folder)
 
 
-def readme_jobs():
-    """The commands of each job in the first code block of README.md."""
-    block = re.search(r"(?ms)^```sh\n(.*?)^```$", (SOURCE / "README.md").read_text())[1]
-    return [[line for line in job.splitlines() if not line.startswith("#")] for job in block.split("\n\n")]
-
-
 def run_in_root(root, script):
     """Runs a script in a root that is not booted. All that it starts ends with it."""
     env = {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}
@@ -121,7 +115,7 @@ class Packages(unittest.TestCase):
 
 
 class Desktop(unittest.TestCase):
-    """README's jobs, typed by an ordinary user on a booted system. The tests run in the order of their names.
+    """Jobs of the manual, typed by an ordinary user on a booted system. The tests run in the order of their names.
 
     A container has no battery and cannot sleep, so mocks replace UPower and logind, under the bus policies of the real ones.
     """
@@ -140,7 +134,9 @@ class Desktop(unittest.TestCase):
             systemctl mask --runtime --now upower systemd-logind
             for name in upower logind; do systemd-run /usr/bin/python3 -m dbusmock --system --template $name; done
             for name in UPower login1; do gdbus wait --system --timeout 50 org.freedesktop.$name; done""")
-        _, cls.live_state, cls.on_wake, cls.queue = readme_jobs()
+        cls.live_state = ["systemctl --user enable --now headway-bridge", "headway sub desktop power.battery --values --data"]
+        cls.on_wake = ["headway work desktop on-wake system.wake --from=now --newest-only -- ./sync.sh"]
+        cls.queue = re.search(r"(?ms)^```sh\n(.*?)^```$", (SOURCE / "docs/groups.md").read_text())[1].splitlines()
 
     def shell(self, script):
         return self.machine.run(f"cd; export XDG_RUNTIME_DIR=/run/user/$(id -u)\n{script}", "alice")

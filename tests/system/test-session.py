@@ -170,6 +170,12 @@ class SessionTest(container.Case):
         self.wait_for("test -e /home/alice/system.wake")
         self.assert_desktop_lost_nothing()
 
+    def test_8_the_timer_of_the_recipes_publishes_its_job(self):
+        with open(os.path.join(SOURCE, "docs", "recipes.md"), encoding="utf-8") as file:
+            recipe = re.search(r"(?m)^systemd-run .*", file.read())[0]
+        self.log_in()
+        self.user(f"{recipe}; systemctl --user start standup.service; headway sub chores standup --after=0 --count=1 --timeout=20")
+
     def test_9_a_logout_releases_a_job_that_takes_too_long(self):
         self.user("headway work long g --attempts=1 --install -- sh -c 'echo $HEADWAY_ATTEMPT >> attempts; [ -e short ] || sleep 600'\n"
                   "headway pub long t 1")

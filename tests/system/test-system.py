@@ -22,8 +22,8 @@ MODE = "stat --format='%U:%G %a' "
 
 
 def install_commands() -> list[str]:
-    """Those that README.md names for all users of a machine."""
-    with open(os.path.join(SOURCE, "README.md"), encoding="utf-8") as file:
+    """Those that the manual names for all users of a machine."""
+    with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
         found = re.search(r"all users of a machine.*?```sh\n(.*?)```", file.read(), re.DOTALL)
     assert found is not None
     return found[1].splitlines()
@@ -128,8 +128,8 @@ class SystemTest(container.Case):
 
     def test_9_the_commands_of_the_manual_work(self) -> None:
         with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
-            blocks = re.findall(r"^```sh\n(.*?)^```", file.read(), re.MULTILINE | re.DOTALL)
-        self.assertGreater(len(blocks), 5)
+            blocks = re.findall(r"^```sh\n(.*?)^```", file.read(), re.MULTILINE | re.DOTALL)[1:]
+        self.assertGreater(len(blocks), 4)
         for block in blocks:
             with self.subTest(block):
                 self.machine.run("systemctl reset-failed headwayd || true")

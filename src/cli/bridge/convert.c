@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The bridge converts D-Bus values to JSON itself. json-glib turns a uint64 of 2^63 or more into
+ * a negative number, and writes NaN, which is not JSON. */
 #include "config.h"
 
 #include "cli/bridge/convert.h"

@@ -69,7 +69,7 @@ explain (const HwGroups *groups)
   if (slowest == NULL)
     return g_strdup ("no group works on its events yet");
   return g_strdup_printf ("group \"%s\" has %" G_GUINT64_FORMAT " unfinished jobs, "
-                          "%" G_GUINT64_FORMAT " of them dead letters",
+                          "%" G_GUINT64_FORMAT " of them failed",
                           slowest->name, count_unfinished (slowest),
                           hw_group_count (slowest, HW_JOB_FAILED));
 }
@@ -157,7 +157,7 @@ check_budget (HwGroups *self, guint n, guint64 total, HwPriority priority, GErro
     if (refusal == NULL && group->throttle->is_over_budget &&
         !hw_group_afford (group, HW_COST_BACKLOG, n, 0, priority, &refusal))
       g_prefix_error (&refusal,
-                      "finish the jobs of group \"%s\" or discard its dead letters, which count "
+                      "finish the jobs of group \"%s\" or discard its failed jobs, which count "
                       "for its creator: ",
                       group->name);
   return refusal == NULL ||

@@ -188,7 +188,7 @@ hw_groups_check_move_into_memory (HwGroups *self, GError **error)
     if (group->costs->bytes[HW_COST_LEASES] > 0 &&
         !hw_group_afford (group, HW_COST_UNSTORED, 0, bytes, HW_PRIORITY_NORMAL, error))
       {
-        g_prefix_error (error, "the jobs in flight do not fit into memory: ");
+        g_prefix_error (error, "the running jobs do not fit into memory: ");
         return FALSE;
       }
   return TRUE;

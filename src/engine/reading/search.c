@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Starting by time or count. `since` and `until` are located by binary search with a margin of
+ * 250 ms, and then checked for each event, because timestamps are only roughly in id order.
+ * `last` scans backward in growing windows and counts matching events, because ids can jump. A
+ * subscription that ends with the stored events may drain for as long as it keeps reading, so a
+ * slow pipe never shortens it. */
 #include "config.h"
 
 #include "engine/reading/search.h"

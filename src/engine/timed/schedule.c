@@ -578,7 +578,7 @@ hw_schedule_resume (HwSchedule *self)
   hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_LOST, n_lost);
   if (n_lost > 0)
     g_warning ("bus \"%s\" has lost %u scheduled event%s because it is in memory; a durable bus "
-               "keeps them over a reboot",
+               "keeps them over a logout or a reboot",
                log->name, n_lost, n_lost > 1 ? "s" : "");
 }
 

@@ -495,7 +495,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_GAUGE,
     HW_METRIC_JOBS_WAITING,
     { &by_job_state },
-    "Unfinished jobs of all consumer groups; failed jobs are dead letters.",
+    "Unfinished and failed jobs of all consumer groups.",
   },
   {
     "headway_jobs_oldest_waiting_seconds",
@@ -516,7 +516,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_JOBS_FAILED_TOTAL,
     { NULL },
-    "Jobs that have become dead letters.",
+    "Jobs that have failed for good.",
   },
   {
     "headway_jobs_lost_total",

@@ -230,7 +230,7 @@ export class Client {
     return (await this.#json('POST', `${busPath(bus)}/jobs/cancel`, { body, signal })).count;
   }
 
-  /** Makes retrying jobs due now, gives dead letters new attempts, and returns their number. */
+  /** Makes retrying jobs due now, gives failed jobs new attempts, and returns their number. */
   async retryJobs(bus: string, options: JobSelection & { all?: boolean }): Promise<number> {
     const { signal, ...body } = checkOptions(options);
     return (await this.#json('POST', `${busPath(bus)}/jobs/retry`, { body, signal })).count;

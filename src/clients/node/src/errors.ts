@@ -47,7 +47,7 @@ export class JobFailed extends HeadwayError {
   }
 }
 
-/** Thrown by a handler to make its job a dead letter without further attempts. */
+/** Thrown by a handler to fail its job without further attempts. */
 export class PermanentFailure extends Error {
   override name = 'PermanentFailure';
 }

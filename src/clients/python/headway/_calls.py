@@ -189,7 +189,7 @@ def cancel_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: 
 
 def retry_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Names = None,
                topics: Names = None, principal: str | None = None, all: bool = False) -> Call[int]:
-    """Makes retrying jobs due now, gives dead letters new attempts, and returns their number."""
+    """Makes retrying jobs due now, gives failed jobs new attempts, and returns their number."""
     return _change_jobs(f'{bus_path(bus)}/jobs/retry', ids, states, topics, group=group, principal=principal, all=all or None)
 
 

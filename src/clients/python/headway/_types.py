@@ -49,7 +49,7 @@ class JobFailed(Error):
 
 
 class PermanentFailure(Exception):
-    """Raised by a handler to make its job a dead letter without further attempts."""
+    """Raised by a handler to fail its job without further attempts."""
 
 
 class Retry(Exception):

@@ -1,0 +1,18 @@
+#!/bin/sh
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# busctl-fetch [ID]: prints the events after that id, and waits for more
+# Needs jq. A loop over Fetch can miss session_closed, and then gets NoSuchBus.
+id=${1:-0}
+while :; do
+    if ! reply=$(busctl --user --json=short call org.headway.Headway1 /org/headway/Headway1/bus/news \
+        org.headway.Headway1.Bus Fetch 'tua{sv}' "$id" 100 2 timeout-ms u 20000 patterns as 1 'weather.*' 2>&1); then
+        printf '%s\n' "$reply" >&2
+        case $reply in *'no bus "news"'|*'bus "news" is closed') exit ;; esac
+        sleep 1
+        continue
+    fi
+    events='.data[0][] | select(.[2] != "session_closed")'
+    printf '%s\n' "$reply" | jq -r "$events | select(.[0] > 0) | \"\\(.[0]) \\(.[1]) \\(.[5])\""
+    printf '%s\n' "$reply" | jq -e 'any(.data[0][]; .[2] == "session_closed")' > /dev/null && exit
+    id=$(printf '%s\n' "$reply" | jq --argjson id "$id" '(.data[0][-1] | .[6]["resume-id"].data // .[0]) // $id')
+done

@@ -1,0 +1,27 @@
+#!/bin/sh
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# gdbus-fetch [ID]: prints the events after that id, and waits for more
+# Each call opens its own connection, with which a subscription would end, so this uses Fetch.
+# Numbers have their types, or gdbus would guess int32 once the object is gone.
+id=${1:-0}
+while :; do
+    if ! reply=$(gdbus call --session --dest org.headway.Headway1 --object-path /org/headway/Headway1/bus/news \
+        --method org.headway.Headway1.Bus.Fetch "uint64 $id" "uint32 1" \
+        "{'timeout-ms': <uint32 20000>, 'patterns': <['weather.*']>}" 2>&1); then
+        printf '%s\n' "$reply" >&2
+        case $reply in *Headway1.Error.NoSuchBus:*|*Headway1.Error.Closed:*) exit ;; esac
+        sleep 1
+        continue
+    fi
+    case $reply in
+        '([(uint64 0, '*)
+            # A notice: events are missing here, or nothing has matched for a while.
+            id=$(printf '%s\n' "$reply" | sed -n "s/.*'resume-id': <uint64 \([0-9]*\)>.*/\1/p")
+            id=${id:-0} ;;
+        '([(uint64 '*)
+            id=${reply#'([(uint64 '}
+            id=${id%%,*}
+            case $reply in "([(uint64 $id, 'session_closed', 'session_closed', ''"*) exit ;; esac
+            printf '%s\n' "$reply" ;;
+    esac
+done
