@@ -132,7 +132,7 @@
 
         Creates a subscription, which receives every matching event published after the call returns. You can subscribe to a bus before it exists, except with the ``gate`` option. The subscription belongs to the calling connection and ends when that connection closes; other connections get ``NotOwner`` from its object. A connection can have at most 256 subscriptions.
 
-        - ``mode`` (s): where events wait for the subscriber. ``stream`` (the default): the subscriber has a position in the ring of the bus and reads in id order; a gap replaces events that the ring has dropped. With ``max-queued`` it has its own queue instead, is warned when that is three quarters full, and is evicted when it is full. ``routed``: one queue per principal, served round-robin under a shared budget; gaps replace lost events. ``broadcast``: like ``stream``, but the position skips ahead when it falls ``channel-capacity`` events behind
+        - ``mode`` (s): where events wait for the subscriber. ``stream`` (the default): the subscriber has a position in the ring of the bus and reads in id order; a gap replaces events that the ring has dropped. With ``max-queued`` it has its own buffer instead, is warned when that is three quarters full, and is evicted when it is full. ``routed``: one buffer per principal, served round-robin under a shared budget; gaps replace lost events. ``broadcast``: like ``stream``, but the position skips ahead when it falls ``channel-capacity`` events behind
         - ``last-event-id`` (t): start after this id, at most 2^53-1. 0 starts at the oldest stored event. Without a start option, only new events are delivered
         - ``epoch`` (s): the epoch of that id, 1 to 64 characters from ``A-Z a-z 0-9 _ -``; the first 8 are enough. If the bus has a different epoch, a notice reports this and the replay starts at the oldest stored event
         - ``last`` (t): start with the last N stored events that match the patterns and types
@@ -141,7 +141,7 @@
         - ``follow`` (b): if false, deliver the stored events up to the one that is newest now, then ``replay_complete``, then ``closed`` with the reason ``end``. The replay starts at the oldest event unless another option says otherwise. Default true, or false with ``until`` or ``before``
         - ``values`` (b): start with the retained value of each topic, in id order, followed by ``replay_complete`` and live events. With ``last-event-id``, only the values after that id that are no longer part of the replay come first
         - ``types`` (as): deliver only events of these types, at most 64
-        - ``max-queued`` (u): give the subscription a queue of this many events, 1 to 65536; ``stream`` only
+        - ``max-queued`` (u): give the subscription a buffer of this many events, 1 to 65536; ``stream`` only
         - ``budget-bytes`` (t): how many bytes (cost) can wait, 1 to 2^53-1; default: the setting ``route-budget-bytes``. A larger event is lost, with a ``gap`` whose reason is ``oversize``; ``routed`` only
         - ``eviction`` (s): which events are dropped when the budget is used up: ``oldest`` (the default), or ``fair`` for those of principals that exceed their share; ``routed`` only
         - ``fair`` (b): for a slow subscriber with several publishers. Principals are served round-robin. Unless ``budget-bytes`` is given, that includes the replay, and an event is lost only if the bus has dropped it too. It selects ``routed`` with eviction ``fair``, and limits delivery to 16 events ahead in every way of reading. Default false
@@ -157,7 +157,7 @@
         - ``last-id`` (t): the current last id of the bus, or 0 if it has had no events
         - ``awaited`` (b): present and true if the bus does not exist yet
         - ``mode`` (s): the mode
-        - the limits in effect, named and typed like the options above, those of CreateBus() and the settings: always ``replay-budget-bytes`` (t); in ``stream`` mode ``ring-size`` (u) and ``ring-max-bytes`` (t), or ``max-queued`` (u) and ``max-queued-bytes`` (t) if there is a queue; in ``routed`` mode ``budget-bytes`` (t), ``eviction`` (s), ``route-quantum-bytes``, ``route-principal-messages``, ``route-messages`` and ``route-principals`` (u); in ``broadcast`` mode ``channel-capacity`` (u)
+        - the limits in effect, named and typed like the options above, those of CreateBus() and the settings: always ``replay-budget-bytes`` (t); in ``stream`` mode ``ring-size`` (u) and ``ring-max-bytes`` (t), or ``max-queued`` (u) and ``max-queued-bytes`` (t) if there is a buffer; in ``routed`` mode ``budget-bytes`` (t), ``eviction`` (s), ``route-quantum-bytes``, ``route-principal-messages``, ``route-messages`` and ``route-principals`` (u); in ``broadcast`` mode ``channel-capacity`` (u)
 
         Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``SubscriberLimit`` (the bus has too many subscribers), ``QuotaExceeded`` (the connection has 256 subscriptions), ``Closed``, ``NotAuthorized``.
     -->
@@ -443,16 +443,16 @@
 
         - ``topics`` (as), ``types`` (as): which events are jobs, at most 64 each; default: all
         - ``from`` (s): where a new group starts: ``oldest`` (the default) or ``now``
-        - ``by`` (s): what has its own queue: ``principal`` (the default) or ``topic``
-        - ``ordered`` (b): hand out only one job per queue at a time; default false
+        - ``by`` (s): what has its own lane: ``principal`` (the default) or ``topic``
+        - ``ordered`` (b): hand out only one job per lane at a time; default false
         - ``attempts`` (u): how many attempts a job gets, 1 to 1000; default 8
         - ``retry-ms`` (u): the delay before the first retry, at most an hour; default 1000
         - ``paused`` (b): start no job; since 0.3, as are the following, which 0 or an empty string switches off
         - ``max-running`` (u): how many jobs may run at once
-        - ``max-running-per-queue`` (u): the same for each queue
+        - ``max-running-per-queue`` (u): the same for each lane
         - ``rate`` (s): how many jobs may start in a period, such as ``5/s``, ``100/min`` or ``1/10s``
         - ``timeout-ms`` (u): after how long an attempt fails even if its lease is extended, at most 24 days
-        - ``newest-only`` (b): cancel a job that waits or would be retried if its topic has a newer one; implies a queue for each topic
+        - ``newest-only`` (b): cancel a job that waits or would be retried if its topic has a newer one; implies a lane for each topic
         - ``report-to`` (s): the bus on which to publish what happens to the jobs, as the caller
 
         Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus with an outdated schema), ``Closed``, ``Unavailable``.

@@ -89,7 +89,7 @@
         Dropped:
         @since: 0.1
 
-        The number of events lost because a queue was full or the handler could not be called in time. The next call reports the loss. Changes are not signaled.
+        The number of events lost because a buffer was full or the handler could not be called in time. The next call reports the loss. Changes are not signaled.
     -->
     <property name="Dropped" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

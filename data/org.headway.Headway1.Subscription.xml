@@ -14,14 +14,14 @@
       - ``gap``: events are missing here. Its data has ``firstId`` and ``lastId``, ``count`` if it is known (an upper bound if ``filtered`` is set), and a ``reason``: ``ring`` (the bus no longer has them), ``retention`` (removed by ``keep-bytes`` or ``keep-seconds``), ``restart`` (the bus started a new epoch; some ids in the range may never have been used), ``unknown_position`` (no ids: the position is not from this epoch, and the replay starts at the oldest stored event), ``damaged`` (they cannot be read from disk), ``budget`` (the replay exceeded ``replay-budget-bytes``) or ``lagged`` (in ``broadcast`` mode). In ``routed`` mode the reasons ``budget``, ``count_cap`` and ``oversize`` come with ``principal`` and ``bytes``. For a subscription with ``values``, a gap has ``valuesReset`` and no ``resume-id``, and all current retained values are sent again; a topic that is missing from them has been removed
       - ``replay_complete``: all further events are live. Its data has ``replayedCount`` and ``lastReplayedEventId``, and ``truncated`` if the replay started at the oldest stored event and the bus once had earlier ones
       - ``position``: a quarter of the ring has passed since the last matching event. With ``valuesComplete``, it instead marks the end of the retained values that follow a gap
-      - ``closed``: the final notice. Its ``reason`` is ``end`` (the replay is complete and ``follow`` is false), ``bus`` (the bus was closed), ``stop`` (headwayd is stopping), ``dead`` (the subscriber read nothing for too long), ``access`` (it lost its permission) or ``limit`` (its queue was dropped to free memory)
+      - ``closed``: the final notice. Its ``reason`` is ``end`` (the replay is complete and ``follow`` is false), ``bus`` (the bus was closed), ``stop`` (headwayd is stopping), ``dead`` (the subscriber read nothing for too long), ``access`` (it lost its permission) or ``limit`` (its buffer was dropped to free memory)
 
       A subscription with ``max-queued`` gets these instead, without ``resume-id``:
 
       - ``state_resync_required``: some of the requested events are no longer stored; ``reason``, ``lastDeliveredId``, ``earliestAvailableId``
       - ``replay_complete``, as above
-      - ``slow_client_warning``: the queue is three quarters full; ``queueSize``, ``maxQueued``, ``queuedBytes``, ``maxQueuedBytes``, ``lastEventId``, ``threshold``
-      - ``client_evicted``: the final notice if the queue was full or the subscriber read nothing for too long; ``reason``, ``droppedAfter``, ``lastDeliveredId``
+      - ``slow_client_warning``: the buffer is three quarters full; ``queueSize``, ``maxQueued``, ``queuedBytes``, ``maxQueuedBytes``, ``lastEventId``, ``threshold``
+      - ``client_evicted``: the final notice if the buffer was full or the subscriber read nothing for too long; ``reason``, ``droppedAfter``, ``lastDeliveredId``
 
       A subscription ends if events are waiting and none is read for ``writer-idle-timeout-ms`` (default 60 s).
 
@@ -216,7 +216,7 @@
         State:
         @since: 0.1
 
-        ``replaying``, ``live``, ``evicted`` (the subscriber read nothing for too long, or its queue was full) or ``ended`` (the bus was closed). Changes are not signaled.
+        ``replaying``, ``live``, ``evicted`` (the subscriber read nothing for too long, or its buffer was full) or ``ended`` (the bus was closed). Changes are not signaled.
     -->
     <property name="State" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -226,7 +226,7 @@
         Queued:
         @since: 0.1
 
-        The number of waiting live events; in ``routed`` mode, of all principals together. It is approximate if a subscription with a filter and without a queue has lost events. Changes are not signaled.
+        The number of waiting live events; in ``routed`` mode, of all principals together. It is approximate if a subscription with a filter and without a buffer has lost events. Changes are not signaled.
     -->
     <property name="Queued" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -256,7 +256,7 @@
         ActivePrincipals:
         @since: 0.1
 
-        The number of non-empty queues in ``routed`` mode, otherwise 0. Each principal has its own queue up to the setting ``route-principals``; further principals share one. Changes are not signaled.
+        The number of non-empty buffers in ``routed`` mode, otherwise 0. Each principal has its own buffer up to the setting ``route-principals``; further principals share one. Changes are not signaled.
     -->
     <property name="ActivePrincipals" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

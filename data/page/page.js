@@ -123,7 +123,7 @@ export const GERMAN = {
   'disconnected, denying all events': 'getrennt, lehnt alle Ereignisse ab',
   'finishing': 'wird beendet',
   'the ring buffer was too small': 'der Ringpuffer war zu klein',
-  'the queue was full': 'die Warteschlange war voll',
+  'the buffer was full': 'der Puffer war voll',
   'an event was too large': 'ein Ereignis war zu groß',
   'the subscriber fell too far behind': 'der Abonnent lag zu weit zurück',
   'the bus was reset': 'der Bus wurde zurückgesetzt',
@@ -245,9 +245,9 @@ const STORAGES = {memory: t('in memory'), durable: t('durable'), cluster: t('clu
 
 const REASONS = {
   ring: t('the ring buffer was too small'),
-  budget: t('the queue was full'),
-  count_cap: t('the queue was full'),
-  full: t('the queue was full'),
+  budget: t('the buffer was full'),
+  count_cap: t('the buffer was full'),
+  full: t('the buffer was full'),
   oversize: t('an event was too large'),
   lagged: t('the subscriber fell too far behind'),
   restart: t('the bus was reset'),

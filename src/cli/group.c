@@ -90,7 +90,7 @@ append_rare_counts (GString *text, GVariant *group)
   if (hw_cli_dbus_get_number (group, "reports-dropped") > 0)
     g_string_append_printf (text, _ (", reports dropped: %s"), COUNT ("reports-dropped"));
   if (hw_cli_dbus_get_number (group, "shared-queues") > 0)
-    g_string_append_printf (text, _ (", queues that several principals or topics share: %s"),
+    g_string_append_printf (text, _ (", lanes that several principals or topics share: %s"),
                             COUNT ("shared-queues"));
 }
 

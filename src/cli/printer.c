@@ -190,12 +190,12 @@ describe_reason (const char *reason)
     const char *reason;
     const char *meaning; /* marked for translation */
   } meanings[] = {
-    { "budget", N_ ("the queue exceeded its size limit") },
+    { "budget", N_ ("the buffer exceeded its size limit") },
     { "count_cap", N_ ("too many events were queued") },
     { "oversize", N_ ("too large for this subscriber") },
     { "lagged", N_ ("this subscriber was too slow") },
     { "ring", N_ ("the bus no longer keeps them") },
-    { "full", N_ ("the queue was full") },
+    { "full", N_ ("the buffer was full") },
     { "restart", N_ ("headwayd restarted or the bus was recreated") },
     { "retention", N_ ("keep-bytes or keep-seconds was exceeded") },
     { "damaged", N_ ("the stored events are damaged") },

@@ -150,6 +150,22 @@ explain (Wait *self, GVariant *groups)
     say_once (self, retrying);
 }
 
+/* Says so if the first of @jobs, (nullable), waits for the first group. Returns: its id, or else 0.
+ */
+static guint64
+find_unclaimed (Wait *self, GVariant *jobs)
+{
+  g_autoptr (GVariant) job = jobs != NULL && g_variant_n_children (jobs) > 0
+                               ? g_variant_get_child_value (jobs, 0)
+                               : NULL;
+  g_autofree char *text = hw_cli_groups_dup_missing (self->bus, job);
+
+  if (text == NULL)
+    return 0;
+  say_once (self, text);
+  return hw_cli_dbus_get_number (job, "id");
+}
+
 /* While headwayd is away, the bar stays as it is. @ids: (nullable): those that have not passed. */
 static void
 show_progress (Wait *self, const guint64 *ids)
@@ -167,6 +183,7 @@ show_progress (Wait *self, const guint64 *ids)
       count_job (&counts, job);
     }
   explain (self, groups);
+  find_unclaimed (self, jobs);
   if (jobs != NULL)
     draw_bar (self, counts);
   else if (groups != NULL && self->groups != NULL && g_variant_n_children (groups) > 0)
@@ -462,22 +479,6 @@ get_failed_at (GVariant *job)
 
   g_variant_lookup (job, "finished-at", "x", &time_us);
   return time_us;
-}
-
-/* Says so if the first of @jobs, (nullable), waits for the first group. Returns: its id, or else 0.
- */
-static guint64
-find_unclaimed (const Wait *self, GVariant *jobs)
-{
-  g_autoptr (GVariant) job = jobs != NULL && g_variant_n_children (jobs) > 0
-                               ? g_variant_get_child_value (jobs, 0)
-                               : NULL;
-  g_autofree char *text = hw_cli_groups_dup_missing (self->bus, job);
-
-  if (text == NULL)
-    return 0;
-  hw_cli_say ("%s", text);
-  return hw_cli_dbus_get_number (job, "id");
 }
 
 /* No group counts what the bus has lost before the first worker came. A caller that may not read

@@ -31,8 +31,8 @@ void hw_tally_clear (HwTally *self);
 /**
  * HwStats:
  *
- * HwStats writes the events of the bus `headway` (docs/web.md), in rounds: one report for each bus,
- * then the totals. The engine owns it while that bus has readers (decision 185).
+ * HwStats writes the events of the bus `headway` (docs/http-api.md), in rounds: one report for each
+ * bus, then the totals. The engine owns it while that bus has readers (decision 185).
  */
 typedef struct _HwStats HwStats;
 

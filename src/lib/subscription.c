@@ -269,7 +269,7 @@ install_tuning (GObjectClass *object_class)
      * HeadwaySubscription:max-queued:
      *
      * The number of events that may be queued before headwayd evicts the subscriber, or 0 for no
-     * queue. After an eviction, the library subscribes again.
+     * buffer. After an eviction, the library subscribes again.
      */
     { "max-queued", G_TYPE_UINT, offsetof (HeadwaySubscription, options.max_queued), HW_CONSTRUCT },
     /**

@@ -430,6 +430,11 @@ class Commands(JobCase):
             self.wait(lambda: self.run_headway("retry", "b", "--all") and not self.jobs())
         self.assertIn("\nlast error the command exited with status 1\n", self.run_headway("jobs", "b", "1")[0])
 
+    def test_pub_says_on_a_terminal_that_it_waits_for_the_first_worker(self):
+        with self.terminal("pub", "fresh", "t", "1", "--wait", status=0) as read_until:
+            read_until("no worker has come")
+            self.run_headway("work", "fresh", "g", "--until-empty", "--", "true")
+
     def test_status_0_mentions_failed_jobs(self):
         self.queue(2)
         self.assertIn("2 jobs have failed", self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")[1])

@@ -199,7 +199,7 @@ class Ways:
     def test_routed_gaps_are_readable(self):
         self.run_headway("create", "demo")
         reader = self.stopped_reader("--mode=routed", "--eviction=fair", *self.budget(), principals=("agent:a",))
-        reader.wait_error(r"^headway: \d+ events of agent:a lost between \d+ and \d+ \(budget: the queue exceeded its size limit\)$")
+        reader.wait_error(r"^headway: \d+ events of agent:a lost between \d+ and \d+ \(budget: the buffer exceeded its size limit\)$")
         self.assertEqual(sum(" agent:a " in line and " lost " in line for line in reader.out), 0)
 
     def test_broadcast_gaps(self):

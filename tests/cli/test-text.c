@@ -105,7 +105,7 @@ test_notices (void)
   assert_notice ("client_evicted", "{\"reason\":\"queue_overflow\"}",
                  "this subscriber was too slow (queue_overflow)");
   assert_notice ("gap", "{\"reason\":\"budget\",\"count\":2,\"firstId\":3,\"lastId\":7}",
-                 "2 events lost between 3 and 7 (budget: the queue exceeded its size limit)");
+                 "2 events lost between 3 and 7 (budget: the buffer exceeded its size limit)");
   assert_notice (
     "gap",
     "{\"reason\":\"oversize\",\"principal\":\"agent:a\",\"count\":1,\"firstId\":3,\"lastId\":3}",

@@ -35,7 +35,7 @@ class UpgradeTest(FixtureCase):
             self.assert_same_answers()
             self.assert_clean(self.daemon)
         for warning in (line for line in self.daemon.errors().splitlines() if "WARNING" in line):
-            self.assertIn("share queues", warning)
+            self.assertIn("share lanes", warning)
 
     def test_each_unfinished_job_runs_once(self):
         self.daemon = self.run_daemon()

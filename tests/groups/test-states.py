@@ -312,7 +312,7 @@ class SharingTest(JobsCase):
     def test_shared_queues_are_reported_and_end_with_their_unfinished_jobs(self):
         self.begin_jobs([f"t{number}" for number in range(20_000)], settings={"memory_max_bytes": 16 * MIB}, by="topic")
         self.assertGreater(self.call("GET", G)["sharedQueues"], 0)
-        wait_until(lambda: "topics share queues" in self.daemon.errors(), "the journal")
+        wait_until(lambda: "topics share lanes" in self.daemon.errors(), "the journal")
         self.assertEqual(self.work_off(G, "nack", retry=False), 20_000)
         wait_until(lambda: self.call("GET", G)["sharedQueues"] == 0, "queues of their own")
         self.assertEqual(self.call("POST", "b/jobs/retry", {"all": True})["count"], 20_000)

@@ -263,7 +263,7 @@ class ExamplesTest(GroupsCase):
 
     def test_the_groups_of_an_application(self):
         self.assertEqual(self.shell(self.block("sh", "headway create shop"), stdout=subprocess.DEVNULL).wait(), 0)
-        self.assertEqual([self.run_headway("work", "shop", group, "--until-empty", "--", "cat")[0] for group in ("urgent", "mail")],
+        self.assertEqual([self.run_headway("work", bus, "mail", "--until-empty", "--", "cat")[0] for bus in ("urgent", "shop")],
                          ["password reset\n", "newsletter\n"])
 
     def test_the_worker_over_http(self):

@@ -572,7 +572,7 @@ class Scenarios(rig.Case):
         driver = self.drive(retry_ms=500)
         driver.error(self.stop_without_daemon(driver))
 
-    # 7. Stopping. This section and the next are the rules for all workers in docs/groups.md.
+    # 7. Stopping. This section and the next are the rules for all workers in docs/limits.md.
 
     def start_job(self, data, **options):
         self.queue(data, attempts=1)

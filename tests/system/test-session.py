@@ -172,9 +172,12 @@ class SessionTest(container.Case):
 
     def test_8_the_timer_of_the_recipes_publishes_its_job(self):
         with open(os.path.join(SOURCE, "docs", "recipes.md"), encoding="utf-8") as file:
-            recipe = re.search(r"(?m)^systemd-run .*", file.read())[0]
+            recipe = re.search(r"(?m)^headway work chores .*\nsystemd-run .*", file.read())[0]
         self.log_in()
-        self.user(f"{recipe}; systemctl --user start standup.service; headway sub chores standup --after=0 --count=1 --timeout=20")
+        self.user("printf '#!/bin/sh\\ntouch stood\\n' > standup.sh; chmod +x standup.sh\n"
+                  f"{recipe}; systemctl --user start standup.service")
+        self.wait_for("test -e /home/alice/stood")
+        self.user("headway work chores standup --uninstall")
 
     def test_9_a_logout_releases_a_job_that_takes_too_long(self):
         self.user("headway work long g --attempts=1 --install -- sh -c 'echo $HEADWAY_ATTEMPT >> attempts; [ -e short ] || sleep 600'\n"

@@ -80,10 +80,9 @@ describe (const HwGroup *self, HwTroubleKind kind, guint64 n, const char *cause)
                               ? "the events were removed first"
                               : "the bus is in memory, and was full or went through a reboot");
   if (kind == HW_TROUBLE_SHARED_QUEUES)
-    return g_strdup (
-      "has too many queues for their limit or its quota, so further principals or "
-      "topics share queues, in which they do not take turns and newest-only does not "
-      "apply");
+    return g_strdup ("has too many lanes for their limit or its quota, so further principals or "
+                     "topics share lanes, in which they do not take turns and newest-only does not "
+                     "apply");
   if (kind == HW_TROUBLE_QUOTA)
     return g_strdup_printf ("starts no further job until others are finished or discarded: %s",
                             cause);

@@ -199,7 +199,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_RECEIVER_LAGGED,
     { &by_reader },
-    "Events missed by subscribers without a queue that fell behind.",
+    "Events missed by subscribers without a buffer that fell behind.",
   },
   {
     "headway_resyncs_total",
@@ -213,7 +213,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_STREAM_WARNINGS,
     { &by_reader },
-    "Warnings sent to subscribers whose queue was filling up.",
+    "Warnings sent to subscribers whose buffer was filling up.",
   },
   {
     "headway_stream_evictions_total",
@@ -255,14 +255,14 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_DISPATCH_DROPS,
     { &by_dispatch_drop },
-    "Events that a handler missed because its queue was full or it disconnected.",
+    "Events that a handler missed because its buffer was full or it disconnected.",
   },
   {
     "headway_dispatch_degraded_total",
     HW_METRIC_COUNTER,
     HW_METRIC_DISPATCH_DEGRADED,
     { NULL },
-    "Events for handlers that had to use the queue shared by all principals.",
+    "Events for handlers that had to use the buffer shared by all principals.",
   },
   {
     "headway_verdicts_total",
@@ -474,7 +474,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_MEMORY_SHED_BYTES,
     { NULL },
-    "Memory freed from rings and queues to stay within memory-max-bytes.",
+    "Memory freed from rings and buffers to stay within memory-max-bytes.",
   },
   {
     "headway_memory_bytes",
