@@ -69,7 +69,7 @@ class Headwayd:
     def wait_ready(self) -> Headwayd:
         line = self.read_line()
         if not line:
-            raise AssertionError(f"headwayd ended with {self.wait()}: {self.errors()[-2000:]}")
+            raise AssertionError(f"headwayd ended with exit status {self.wait()}: {self.errors()[-2000:]}")
         self.ready = json.loads(line)
         return self
 

@@ -8,7 +8,7 @@ import traceback
 import unittest
 
 IS_TIMED = 'HEADWAY_TIMING' in os.environ
-# The soak tests of the suite `long` run a tenth of their length without it.
+# The soak tests of the suite `long` have their full length only with it.
 SOAK = 10 if os.environ.get('HEADWAY_SOAK') == '1' else 1
 
 

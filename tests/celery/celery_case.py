@@ -105,8 +105,7 @@ class Case(rig.Case):
         """Much faster than delay(). Each copy has the id of the original."""
         event = self.daemon.call('GET', '/bus/celery/log?last=1')['events'][0]
         copy = {'topic': event['topic'], 'data': event['data'], **members}
-        with contextlib.closing(rig.http.client.HTTPConnection('localhost')) as connection:
-            connection.sock = self.daemon.connect()
+        with contextlib.closing(self.daemon.http()) as connection:
             connection.request('POST', '/bus/celery/events', f'{json.dumps(copy)}\n' * count, {'Content-Type': 'application/x-ndjson'})
             response = connection.getresponse()
             self.assertEqual(response.status, 200, response.read())

@@ -35,6 +35,6 @@ foreach client, cases : {'chromium': ['SlowPages'], 'openapi': ['OddValuesTest']
     suite: 'long',
     timeout: 600,
     # The frames of the page are counted on a quiet machine.
-    is_parallel: client != 'page',
+    kwargs: client == 'page' ? alone : {},
   )
 endforeach

@@ -37,8 +37,7 @@ foreach name, cases : {
     suite: 'long',
     protocol: 'tap',
     # These two judge how long a failover takes.
-    is_parallel: name not in ['cluster-failover', 'cluster-guarantees'],
-    priority: 1,
+    kwargs: name in ['cluster-failover', 'cluster-guarantees'] ? alone : {'priority': 1},
     timeout: 3600,
   )
 endforeach

@@ -84,6 +84,7 @@ foreach name, cases : {
   test(name + '-long', python,
     args: [files('test-' + name + '.py'), cases],
     env: durable_env,
+    priority: 1,
     depends: [headwayd_exe, headway_exe],
     suite: 'long',
     protocol: 'tap',
@@ -106,7 +107,7 @@ foreach name, parts : {
     depends: [headwayd_exe, headway_exe],
     suite: 'long',
     protocol: 'tap',
-    is_parallel: parts[2],
+    kwargs: parts[2] ? {} : alone,
     timeout: 1800,
   )
 endforeach

@@ -48,7 +48,7 @@ foreach name : ['dbus-bridge', 'dbus-flood', 'dbus-subscription', 'dbus-system-b
     protocol: 'tap',
     suite: 'long',
     # The bridge has a second to publish each change.
-    is_parallel: name != 'dbus-bridge',
+    kwargs: name == 'dbus-bridge' ? alone : {},
     env: long_dbus_env,
     timeout: 600,
   )

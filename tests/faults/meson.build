@@ -25,7 +25,7 @@ test('faults-long', python,
   depends: headwayd_exe,
   suite: 'long',
   protocol: 'tap',
-  is_parallel: false,
+  kwargs: alone,
   timeout: 1800,
 )
 

@@ -7,7 +7,7 @@ are well get everything in order, headwayd keeps what the subscriptions may hold
 not wait. Once they go on, the stopped ones have every event, or are told how many they lost.
 
 Environment: HEADWAYD: the program. HEADWAY_FAULTS: `short` or `long`, which judges rates and times as on a quiet machine;
-HEADWAY_FAULTS_SECONDS replaces its 60 s.
+HEADWAY_FAULTS_SECONDS replaces its 20 s, or 60 s with HEADWAY_SOAK.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ sys.path.insert(0, os.path.join(HERE, "..", "daemon"))
 from daemon_harness import BUS, NAME, PATIENCE, Case, Client, Daemon, Gio, GLib, diagnose, main, path_of_bus, start_thread, wait_until  # noqa: E402
 
 from message_broker import Broker, StockDaemon  # noqa: E402
-from timing import IS_TIMED  # noqa: E402
+from timing import IS_TIMED, SOAK  # noqa: E402
 
 IS_LONG = os.environ.get("HEADWAY_FAULTS", "short") == "long"
-SECONDS = float(os.environ.get("HEADWAY_FAULTS_SECONDS", "60")) if IS_LONG else 2.5
+SECONDS = float(os.environ.get("HEADWAY_FAULTS_SECONDS", 60 if SOAK > 1 else 20)) if IS_LONG else 2.5
 MIB = 1024 * 1024
 VOLUME = int(200e6 / 60 * SECONDS) if IS_LONG else 20_000_000
 WAYS = ("receive", "signals", "stream", "sse")

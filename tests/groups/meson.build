@@ -9,7 +9,7 @@ foreach name : ['jobs', 'model', 'model-options', 'retention', 'serialize', 'thr
   program = executable('test-groups-' + name, 'test-' + name + '.c', dependencies: machine_dep)
   test('groups-' + name, program, protocol: 'tap', suite: 'unit', env: unit_env, timeout: 120)
   if name.startswith('model')
-    test('groups-' + name + '-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900)
+    test('groups-' + name + '-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900, priority: 1)
   endif
 endforeach
 

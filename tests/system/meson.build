@@ -11,7 +11,7 @@ test('system', python,
   suite: 'long',
   protocol: 'tap',
   timeout: 1200,
-  is_parallel: false,
+  kwargs: alone,
 )
 
 test('session', python,
@@ -21,9 +21,9 @@ test('session', python,
   suite: 'long',
   protocol: 'tap',
   timeout: 1200,
-  is_parallel: false,
+  kwargs: alone,
 )
 
 # Alone, because building the packages takes every processor.
-test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800, is_parallel: false)
-test('image', python, args: files('test-image.py'), suite: 'long', protocol: 'tap', timeout: 1800, is_parallel: false)
+test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
+test('image', python, args: files('test-image.py'), suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
