@@ -135,7 +135,7 @@ class SessionTest(container.Case):
         self.log_out()
         self.wait_logged_out()
         self.log_in()
-        self.assertRegex(self.user("headway jobs run"), r"(?s)failed.*interrupted by a logout.*headway run --resume")
+        self.assertRegex(self.user("headway jobs run 2>&1"), r"(?s)failed.*interrupted by a logout.*headway run --resume")
         self.assertEqual(self.user("headway run --resume; headway wait run 3; cat queue/starts"), "first\nsecond\n")
         self.wait_for("test -z \"$(XDG_RUNTIME_DIR=/run/user/1000 systemctl --user list-units --all --quiet 'headway-run-*')\"", "alice")
         self.user("headway run -- sh -c 'echo third >> queue/starts; sleep 600'; headway run -- sh -c 'echo fourth >> queue/starts'")
