@@ -135,6 +135,8 @@ class SessionTest(container.Case):
         self.log_out()
         self.wait_logged_out()
         self.log_in()
+        # The hint waits for as long as a worker may need to start.
+        self.wait_for("XDG_RUNTIME_DIR=/run/user/1000 headway jobs run 2>&1 | grep -e --resume", "alice")
         self.assertRegex(self.user("headway jobs run 2>&1"), r"(?s)failed.*interrupted by a logout.*headway run --resume")
         self.assertEqual(self.user("headway run --resume; headway wait run 3; cat queue/starts"), "first\nsecond\n")
         self.wait_for("test -z \"$(XDG_RUNTIME_DIR=/run/user/1000 systemctl --user list-units --all --quiet 'headway-run-*')\"", "alice")
