@@ -19,6 +19,7 @@ const RUN_GROUP = 'headway-run' // of the queues of `headway run`
 Object.assign(GERMAN, {
   'No trouble': 'Keine Probleme',
   '% waiting with no worker': '% warten ohne Worker',
+  'other buses: %': 'weitere Busse: %',
   'Commands are waiting without a worker. To start them, run: headway run --resume':
     'Befehle warten ohne Worker. Zum Starten: headway run --resume',
   'waiting': 'wartet',

@@ -105,7 +105,6 @@ export const GERMAN = {
   '% lost at %': '% verloren um %',
   '% missed': '% verpasst',
   '% queued': '% wartend',
-  'other buses: %': 'weitere Busse: %',
   '% more': '% weitere',
   'on %': 'auf %',
   'handler of %': 'Handler von %',

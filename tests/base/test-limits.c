@@ -24,7 +24,7 @@ static const Expected expected_options[] = {
   { "max-queued-bytes", "maxQueuedBytes", TRUE, 1, HW_ID_MAX, 2097152 },
   { "channel-capacity", "channelCapacity", FALSE, 1, 1000000, 1024 },
   { "replay-budget-bytes", "replayBudgetBytes", TRUE, 0, HW_ID_MAX, 0 },
-  { "storage", "storage", FALSE, 0, HW_STORAGE_CLUSTER, HW_STORAGE_MEMORY },
+  { "storage", "storage", FALSE, 0, HW_STORAGE_LOCAL, HW_STORAGE_MEMORY },
   { "keep-bytes", "keepBytes", TRUE, 1048576, G_GUINT64_CONSTANT (1099511627776), 33554432 },
   { "keep-seconds", "keepSeconds", TRUE, 0, G_MAXUINT32, 0 },
   { "when-full", "whenFull", FALSE, 0, HW_WHEN_FULL_REFUSE, HW_WHEN_FULL_DROP },

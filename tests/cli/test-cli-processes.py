@@ -166,11 +166,11 @@ class Session(ProcessCase):
             return len(os.listdir(f"/proc/{pid}/fd")), pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text()
 
         worker = self.work("seq -s, 9999; seq -s, 9999 >&2; sleep 0.01 & exit 65", "--keep-output")
-        worker.wait_error("job 1 is now a dead letter")
+        worker.wait_error("job 1 has failed for good")
         self.wait(lambda: len(resources()[1].split()) == 1)
         before = resources()
         self.run_headway("pub", "jobs", "t", "--lines", stdin="x\n" * 10)
-        worker.wait_error("job 11 is now a dead letter")
+        worker.wait_error("job 11 has failed for good")
         self.wait(lambda: resources()[1] == before[1] and resources()[0] <= before[0])
 
     def test_jobs_that_cannot_be_killed_are_abandoned_and_end_the_worker(self):
