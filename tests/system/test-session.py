@@ -175,7 +175,6 @@ class SessionTest(container.Case):
     def test_8_the_timer_of_the_recipes_publishes_its_job(self):
         with open(os.path.join(SOURCE, "docs", "recipes.md"), encoding="utf-8") as file:
             recipe = re.search(r"(?m)^headway work chores .*\nsystemd-run .*", file.read())[0]
-        self.log_in()
         self.user("printf '#!/bin/sh\\ntouch stood\\n' > standup.sh; chmod +x standup.sh\n"
                   f"{recipe}; systemctl --user start standup.service")
         self.wait_for("test -e /home/alice/stood")
