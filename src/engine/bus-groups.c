@@ -109,16 +109,35 @@ hw_bus_load_record (HwBus *self, const char *name, const char *text)
     hw_groups_load (hw_bus_ensure_groups (self), name, text);
 }
 
+static void
+announce_values (HwBus *self)
+{
+  HwEvent *value;
+
+  for (guint64 id = 0; (value = hw_values_next (self->log->values, id)) != NULL; id = value->id)
+    self->hooks.retained (value, NULL, self->hooks.data);
+}
+
+void
+hw_bus_open (HwBus *self, HwInstant now)
+{
+  if (!hw_log_is_led_here (self->log))
+    {
+      hw_bus_resume (self, now);
+      return;
+    }
+  hw_usage_configure (&self->log->usage, &self->log->options);
+  announce_values (self);
+}
+
 void
 hw_bus_resume (HwBus *self, HwInstant now)
 {
   gboolean is_led_elsewhere = hw_log_is_in_cluster (self->log) && !hw_log_is_led_here (self->log);
-  HwEvent *value;
 
   hw_usage_configure (&self->log->usage, &self->log->options);
   self->hooks.resumed (self->hooks.data);
-  for (guint64 id = 0; (value = hw_values_next (self->log->values, id)) != NULL; id = value->id)
-    self->hooks.retained (value, NULL, self->hooks.data);
+  announce_values (self);
   if (self->groups != NULL ||
       (self->log->options.when_full == HW_WHEN_FULL_REFUSE && !is_led_elsewhere))
     hw_groups_resume (hw_bus_ensure_groups (self), now);

@@ -358,7 +358,7 @@ on_bus_granted (HwBusEntry *entry)
                                            "bus \"%s\" already exists", bus->log->name);
 
   set_state (entry, HW_BUS_ENTRY_OPEN);
-  hw_bus_resume (bus, entry->engine->tasks.now);
+  hw_bus_open (bus, entry->engine->tasks.now);
   hw_engine_emit (entry->engine, HW_ENGINE_BUS_ADDED, bus);
   for (guint i = 0; i < waiters->len; i++)
     {

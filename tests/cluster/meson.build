@@ -3,13 +3,14 @@
 # What takes minutes is left to the suite `long`.
 cluster_tests = {'cluster': [], 'cluster-jobs': [], 'cluster-suites': []}
 if get_option('b_sanitize') == 'none'
-  cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'LateRequestTest'], 'cluster-guarantees': [], 'cluster-docs': []}
+  cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'LateRequestTest', 'MoveTest.test_a_takeover_during_the_join_loses_no_held_job'],
+    'cluster-guarantees': [], 'cluster-docs': []}
 endif
 foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [], 'cluster-timed': [], 'cluster-upgrade': []}
   test(name, python,
     args: [files('test-' + name + '.py'), cases],
     env: test_env,
-    depends: [headwayd_exe, headway_exe],
+    depends: [headwayd_exe, headway_exe, get_variable('failing_disk', [])],
     suite: 'cluster',
     protocol: 'tap',
     timeout: 300,

@@ -24,6 +24,8 @@ from cluster_harness import HERE, ClusterCase, Machine, diagnose, main, read_tex
 from leader_case import DAY_MS, IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
 from program import Program  # noqa: E402
 
+SLOW_DISK = os.path.join(os.environ["G_TEST_BUILDDIR"], "daemon", "libfailing-disk.so")
+
 
 class LeaderTest(JobsCase):
     def test_a_bus_without_jobs_has_no_leader(self):
@@ -426,6 +428,31 @@ class MoveTest(JobsCase):
         self.assertEqual(machine.call("POST", "/jobs/retry", {"all": True})["count"], 2)
         self.assertEqual([event["data"] for event in work_off(machine)], ["failed", "retrying", *["waiting"] * 50])
         self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], 1500)
+
+    def test_a_takeover_during_the_join_loses_no_held_job(self):
+        a = self.machine("a")
+        b = Machine(self, "b", f"cluster='{self.servers.address()}'\n", ("env", f"LD_PRELOAD={SLOW_DISK}", f"HEADWAY_DISK={self.folder}"))
+        running = self.fill(a, "memory")
+        a.shell("headway set jobs --storage=cluster")
+        a.stop()
+        # The records come in two pages, and the disk confirms the join between the group's definition and its jobs.
+        self.sql("ALTER FUNCTION headway.load RENAME TO load_now;"
+                 "CREATE FUNCTION headway.load(text, text, text) RETURNS SETOF headway.answer LANGUAGE sql "
+                 "AS $$SELECT pg_sleep(1.5) WHERE $3 = 'g';"
+                 "SELECT * FROM headway.load_now($1, $2, $3) a WHERE $3 >= 'g' OR a.text <= 'g' COLLATE \"C\"$$")
+        mode = pathlib.Path(self.folder, "mode")
+        mode.write_text("slow")
+        with ThreadPoolExecutor() as pool:
+            joined = pool.submit(b.join)
+            try:
+                wait_until(lambda: self.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") != "0", "the load")
+            finally:
+                mode.unlink()
+        self.assert_whole(joined.result(), running)
+
+    # A build with a sanitizer cannot preload a library.
+    if not os.path.exists(SLOW_DISK):
+        del test_a_takeover_during_the_join_loses_no_held_job
 
     def test_all_jobs_move_in_and_none_moves_out(self):
         a, b = self.machine("a"), self.machine("b")
