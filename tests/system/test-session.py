@@ -126,6 +126,13 @@ class SessionTest(container.Case):
         self.wait_for("test -e /home/alice/found")
         self.user("headway work late g --uninstall")
 
+    def test_6_queued_commands_start_while_the_user_manager_is_slow(self):
+        manager = self.machine.run("systemctl show --value --property=MainPID user@1000").strip()
+        self.machine.run(f"taskset --pid 1 {manager}; chrt --idle --pid 0 {manager}")
+        self.addCleanup(self.machine.run, f"chrt --other --pid 0 {manager}")
+        self.user("for n in $(seq 10); do taskset 1 headway run --queue=slow --wait grep headway-run-slow /proc/self/cgroup\n"
+                  "while systemctl --user is-active 'headway-run-*'; do systemctl --user stop 'headway-run-*'; done; done")
+
     def test_6_queued_commands_run_in_a_unit_until_the_logout(self):
         self.user("""mkdir queue; cd queue
             test "$(headway run --wait sh -c 'echo $0; cat /proc/self/cgroup' '$HOME' | grep -c 'HOME\\|/headway-run-run-.*service')" -ge 2

@@ -7,12 +7,15 @@
 #include <fcntl.h>
 #include <gio/gunixfdlist.h>
 #include <glib/gi18n.h>
+#include <linux/sockios.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
-#define RESTARTS_MAX 10
-#define STOPPING_US  (20 * G_TIME_SPAN_MILLISECOND)
+#define RESTARTS_MAX       10
+#define STOPPING_US        (20 * G_TIME_SPAN_MILLISECOND)
+#define MANAGER_TIMEOUT_US (25 * G_TIME_SPAN_SECOND) /* as for a call */
 
 /* @environment: (transfer full). Returns: (transfer full): with the variables that make the worker
  * find the same headwayd and the same files. */
@@ -29,6 +32,25 @@ add_addresses (HwRunQueue *queue, char **environment)
 }
 
 /* --- As a transient unit --------------------------------------------------------------------- */
+
+/* systemd hangs up if a descriptor arrives in one read with the last line of the authentication,
+ * and that line has no reply to wait for. */
+static gboolean
+wait_until_read (GDBusConnection *manager)
+{
+  GSocketConnection *stream = G_SOCKET_CONNECTION (g_dbus_connection_get_stream (manager));
+  int fd = g_socket_get_fd (g_socket_connection_get_socket (stream));
+  gint64 deadline = g_get_monotonic_time () + MANAGER_TIMEOUT_US;
+  int unread = 0;
+
+  while (ioctl (fd, SIOCOUTQ, &unread) == 0 && unread > 0)
+    {
+      if (g_get_monotonic_time () > deadline)
+        return FALSE;
+      g_usleep (200);
+    }
+  return TRUE;
+}
 
 /* Unlike the session bus, this socket exists wherever there is a user manager. Returns: (transfer
  * full) (nullable). */
@@ -92,9 +114,10 @@ start_unit (HwRunQueue *queue, char **command, int lock, GError **error)
   g_autoptr (GUnixFDList) fds = g_unix_fd_list_new ();
   g_autoptr (GError) cause = NULL;
   g_autoptr (GVariant) reply = NULL;
-  GVariant *unit = manager != NULL && g_unix_fd_list_append (fds, lock, NULL) == 0
-                     ? describe_unit (queue, command)
-                     : NULL;
+  GVariant *unit =
+    manager != NULL && wait_until_read (manager) && g_unix_fd_list_append (fds, lock, NULL) == 0
+      ? describe_unit (queue, command)
+      : NULL;
 
   if (unit == NULL)
     return FALSE;
