@@ -54,7 +54,8 @@ is_running (const char *pid)
   return name_end != NULL && !g_str_has_prefix (name_end, ") Z");
 }
 
-/* A signal to a group, unlike one to each member, also reaches a process that is being forked. */
+/* A signal to a group, unlike one to each member, also reaches a process that is being forked.
+ * The command's group is first, or a script could see one of its programs end and go on. */
 gboolean
 hw_cli_session_signal (const HwCliSession *self, int number)
 {
@@ -65,7 +66,6 @@ hw_cli_session_signal (const HwCliSession *self, int number)
   const char *name;
   gpointer each;
 
-  g_hash_table_add (groups, GINT_TO_POINTER (self->command));
   while (processes != NULL && (name = g_dir_read_name (processes)) != NULL)
     {
       pid_t pid = (pid_t) strtol (name, NULL, 10);
@@ -76,8 +76,12 @@ hw_cli_session_signal (const HwCliSession *self, int number)
       g_hash_table_add (groups, GINT_TO_POINTER (group));
       is_alive = is_alive || is_running (name);
     }
+  if (number == 0)
+    return is_alive;
+  kill (-self->command, number);
+  g_hash_table_remove (groups, GINT_TO_POINTER (self->command));
   g_hash_table_iter_init (&iter, groups);
-  while (number != 0 && g_hash_table_iter_next (&iter, &each, NULL))
+  while (g_hash_table_iter_next (&iter, &each, NULL))
     kill (-GPOINTER_TO_INT (each), number);
   return is_alive;
 }

@@ -128,7 +128,7 @@ class Session(ProcessCase):
         pid = int(worker.wait_lines(1)[0])
         self.run_headway("cancel", "jobs", "1")
         worker.wait_error("job 1 was cancelled")
-        self.assertFalse(is_alive(pid))
+        self.assertEqual((is_alive(pid), worker.out), (False, [str(pid)]))
 
     def test_attempts_that_time_out_do_not_overlap(self):
         worker = self.work(self.SCRIPT, "--timeout=500ms", "--attempts=2", "--retry-delay=1ms", "--ordered", "--until-empty")
