@@ -193,7 +193,8 @@ class Death(ProcessCase):
         children = pathlib.Path("/proc/{0}/task/{0}/children".format(worker.process.pid))
 
         def watchdogs():
-            return set(map(int, children.read_text().split())) - {command}
+            # The process that has made the session of the command may not be reaped yet.
+            return {pid for pid in map(int, children.read_text().split()) if os.getsid(pid) != os.getsid(command)}
 
         first, = watchdogs()
         os.kill(first, signal.SIGKILL)
