@@ -157,9 +157,8 @@ typedef struct
   guint64 delivery;       /* not 0: names a take whose reply may get lost, see hw_group_recall() */
   guint64 end_id;         /* not 0: the events from this id on are newer than the request */
   guint64 last_row;       /* with that: so are the rows of an inbox after this one */
-  const char
-    *snapshot; /* and those of transactions that this snapshot of PostgreSQL does not show */
-  gboolean selects_rows; /* of scheduled events, it selects only those that were rows */
+  guint64 last_scheduled; /* the scheduled events after the one with this number, */
+  const char *snapshot;   /* and the rows that this snapshot of PostgreSQL does not show */
 
   const char *const *receipts;
   const char *worker;

@@ -341,14 +341,12 @@ static gboolean
 resume_cancellation (HwBarrier *self)
 {
   const HwInboxPass *pass = get_pass (self);
-  HwRequest step = *self->request;
 
   if (pass == NULL && !is_over (self, CANCEL_US))
     return FALSE;
   self->seen = pass != NULL ? *pass : (HwInboxPass){ 0 };
-  step.selects_rows = self->kind == HW_ROWS_FUTURE;
-  if (has_term (self) && (self->n_steps++ == 0 || step.selects_rows))
-    ask_engine (self, &step, &self->step);
+  if (has_term (self) && (self->n_steps++ == 0 || self->kind == HW_ROWS_FUTURE))
+    ask_engine (self, self->request, &self->step);
   else
     continue_cancellation (self);
   return TRUE;
@@ -367,7 +365,7 @@ begin_cancellation (HwBarrier *self)
     end_cancellation (self, g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
                                                  "the request has reached the leader too late, "
                                                  "and has changed nothing; try again"));
-  /* A scheduled event has no id that would tell whether it is newer than the request. */
+  /* Rows may wait for the room that this makes. */
   else if (self->kind == HW_ROWS_FUTURE)
     ask_engine (self, self->request, &self->step);
   else

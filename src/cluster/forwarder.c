@@ -395,11 +395,19 @@ hw_forwarder_abandon (HwForwarder *self, const char *connection)
 HwQuery *
 hw_forwarder_ask_mark (HwForwarder *self, HwLeader *leader)
 {
+  gboolean needs_schedule = FALSE;
+  HwQuery *query;
+
   if (!leader->wants_mark || leader->member->machine->session == NULL)
     return NULL;
   leader->wants_mark = FALSE;
   self->marked_number = self->last_number;
-  return hw_query_new (HW_QUERY_MARK, leader->member->log);
+  for (GList *at = self->unmarked.head; at != NULL && !needs_schedule; at = at->next)
+    needs_schedule = ((Call *) at->data)->leader == leader &&
+                     ((Call *) at->data)->operation == HW_OPERATION_CANCEL_SCHEDULED;
+  query = hw_query_new (HW_QUERY_MARK, leader->member->log);
+  hw_query_add_number (query, needs_schedule);
+  return query;
 }
 
 static void

@@ -5,6 +5,7 @@
 
 #include "base/digits.h"
 #include "cluster/compression.h"
+#include "engine/timed/entry.h"
 
 #include <string.h>
 
@@ -53,11 +54,13 @@ static const char read_rows[] =
   "SELECT * FROM headway.read (headway.find ($1, $2), $3, $4, $5) UNION ALL"
   " SELECT a.* FROM headway.bus b, headway.describe (b) a WHERE b.number = headway.find ($1, $2)";
 
-/* The last id of a bus, the number of the last row of any inbox, and the snapshot that shows these.
- */
+/* The last id of a bus, the number of the last row of any inbox, that of the last scheduled event
+ * of the bus, and the snapshot that shows these. The third takes a scan, so $3 asks for it. */
 static const char mark[] =
   "SELECT a.* FROM headway.bus b, headway.say ('mark', b.last, (SELECT max (number) FROM"
-  " headway.inbox), pg_current_snapshot ()::text) a WHERE b.number = headway.find ($1, $2)";
+  " headway.inbox), (SELECT coalesce (max (split_part (name, ' ', 3)::bigint), 0) FROM"
+  " headway.record WHERE $3 AND bus = b.number AND name ~ '^" HW_SCHEDULE_RECORD "[0-9]{1,18}$')"
+  " || ' ' || pg_current_snapshot ()) a WHERE b.number = headway.find ($1, $2)";
 
 /* Revision 7 skips no topics, and keeps the rows that are not due. */
 static const char fetch_ready_rows[] =

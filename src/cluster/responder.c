@@ -332,6 +332,7 @@ parse (Request *self)
 
       self->request.end_id = g_ascii_strtoull (at, &at, 10);
       self->request.last_row = g_ascii_strtoull (at, &at, 10);
+      self->request.last_scheduled = g_ascii_strtoull (at, &at, 10);
       self->request.snapshot = at;
     }
 }

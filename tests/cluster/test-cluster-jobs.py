@@ -355,6 +355,24 @@ class LateRequestTest(JobsCase):
         self.assertEqual([each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]], ["late", "newer"])
         self.assertEqual([event["topic"] for event in work_off(b)], ["late", "newer"])
 
+    def test_a_cancellation_spares_the_events_that_are_scheduled_later(self):
+        a, b = self.queue()
+        # The leader reads its mail sender by sender, so one of the two orders lets the newer event overtake.
+        for asking, scheduling in itertools.permutations([b, self.machine("c").join()]):
+            for _ in range(11):
+                asking.post({"delayMs": DAY_MS})
+            a.daemon.kill(signal.SIGSTOP)
+            with ThreadPoolExecutor() as pool:
+                answer = pool.submit(asking.shell, "headway scheduled jobs --cancel-all")
+                wait_until(lambda: self.sql("SELECT count(*) FROM headway.mail") == "1", "the request")
+                newer = pool.submit(scheduling.post, {"topic": "newer", "delayMs": DAY_MS})
+                wait_until(lambda: self.sql("SELECT count(*) FROM headway.mail") == "2", "the event")
+                a.daemon.kill(signal.SIGCONT)
+                self.assertEqual(answer.result(), "11\n")
+                newer.result()
+            self.assertEqual([each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]], ["newer"])
+            self.assertEqual(a.shell("headway scheduled jobs --cancel-all"), "1\n")
+
     def test_a_request_that_waits_for_a_stalled_database_is_withdrawn(self):
         a, b = self.queue()
         b.call("GET", "/groups/g")

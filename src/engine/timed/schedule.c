@@ -430,11 +430,20 @@ cancel_slice (gpointer owner, HwInstant now)
       HwScheduleItem *item = g_tree_node_value (node);
 
       self->after = hw_timetable_get_position (item);
-      if (is_older (&item->entry, self) &&
-          (self->named == NULL || hw_owner_has_name (&item->entry.owner, self->named)) &&
-          is_selected (item, self->owner.name != NULL ? &self->owner : NULL,
-                       HW_ITEM_REMOVING | HW_ITEM_PUBLISHING))
+      if ((self->named != NULL && !hw_owner_has_name (&item->entry.owner, self->named)) ||
+          !is_selected (item, self->owner.name != NULL ? &self->owner : NULL,
+                        HW_ITEM_REMOVING | HW_ITEM_PUBLISHING))
+        continue;
+      if (is_older (&item->entry, self))
         g_ptr_array_add (found, item);
+      else if (item->entry.number <= schedule->last_loaded)
+        {
+          /* An earlier leader has stored it since the request, but maybe from an older row. */
+          error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                                       "the request has reached the leader too late; try again");
+          end_cancellation (self, error);
+          return;
+        }
     }
   self->has_more = node != NULL;
   self->n_in_slice = found->len;
@@ -457,7 +466,8 @@ hw_schedule_cancel (HwSchedule *self,
     .owner = owner != NULL ? hw_owner_copy (owner) : (HwOwner){ 0 },
     .named = g_strdup (request->owner),
     .is_refused = request->state == HW_SCHEDULED_REFUSED,
-    .last_number = request->selects_rows ? 0 : self->timetable.last_number,
+    .last_number =
+      request->snapshot != NULL ? request->last_scheduled : self->timetable.last_number,
     .snapshot = g_strdup (request->snapshot),
     .done = done,
     .user_data = user_data,
@@ -572,6 +582,7 @@ hw_schedule_resume (HwSchedule *self)
   guint n_lost = self->n_at_stop - MIN (self->n_at_stop, hw_schedule_count (self, FALSE) +
                                                            hw_schedule_count (self, TRUE));
 
+  self->last_loaded = self->timetable.last_number;
   hw_schedule_wake (self);
   if (self->n_at_stop > 0)
     hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, STOP_RECORD, NULL);
