@@ -11,7 +11,8 @@ cd "$(dirname "$0")/.."
 sections=(build check packages)
 folders=(build build-asan)
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
-waiting='cluster-(guarantees|inbox|jobs)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
+waiting='cluster|cluster-(guarantees|inbox|jobs|docs|timed|upgrade)|daemon-(start|watch|disk)|dbus-(bridge|stream)'
+waiting+='|cli-(sub|integration|log|work|jobs|processes|run)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource|celery-workers'
 is_long=false
 if [[ ${1:-} == --long ]]; then
