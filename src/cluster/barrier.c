@@ -362,9 +362,7 @@ begin_cancellation (HwBarrier *self)
   self->progress_us = self->start_us;
   self->step = (HwReplyTo){ on_step, self };
   if (self->kind == HW_ROWS_READY && self->request->end_id <= ingester->forgotten_id)
-    end_cancellation (self, g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                                                 "the request has reached the leader too late, "
-                                                 "and has changed nothing; try again"));
+    end_cancellation (self, hw_leader_new_late_error ());
   /* Rows may wait for the room that this makes. */
   else if (self->kind == HW_ROWS_FUTURE)
     ask_engine (self, self->request, &self->step);

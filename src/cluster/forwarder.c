@@ -395,19 +395,11 @@ hw_forwarder_abandon (HwForwarder *self, const char *connection)
 HwQuery *
 hw_forwarder_ask_mark (HwForwarder *self, HwLeader *leader)
 {
-  gboolean needs_schedule = FALSE;
-  HwQuery *query;
-
   if (!leader->wants_mark || leader->member->machine->session == NULL)
     return NULL;
   leader->wants_mark = FALSE;
   self->marked_number = self->last_number;
-  for (GList *at = self->unmarked.head; at != NULL && !needs_schedule; at = at->next)
-    needs_schedule = ((Call *) at->data)->leader == leader &&
-                     ((Call *) at->data)->operation == HW_OPERATION_CANCEL_SCHEDULED;
-  query = hw_query_new (HW_QUERY_MARK, leader->member->log);
-  hw_query_add_number (query, needs_schedule);
-  return query;
+  return hw_query_new (HW_QUERY_MARK, leader->member->log);
 }
 
 static void
@@ -507,6 +499,14 @@ take_back (Call *self)
 
   if (g_strcmp0 (member->row.term, self->mail.term) == 0 && self->leader->term == NULL)
     hw_member_take_leader (member, NULL);
+  /* The next leader does not know which events the last one has stored since the mark. */
+  if (self->needs_mark && self->operation == HW_OPERATION_CANCEL_SCHEDULED && is_too_late (self))
+    {
+      g_autoptr (GError) error = hw_leader_new_late_error ();
+
+      finish (NULL, error, self);
+      return;
+    }
   g_clear_pointer (&self->mail.peer, g_free);
   g_clear_pointer (&self->mail.term, g_free);
   self->leader->n_unsent++;

@@ -45,6 +45,12 @@ get_bus (const HwLeader *self)
   return self->member->log->bus;
 }
 
+static guint64
+get_last_scheduled (const HwLeader *self)
+{
+  return hw_schedule_get_last_number (hw_timed_get_schedule (get_bus (self)));
+}
+
 static gboolean
 is_importing (const HwLeader *self)
 {
@@ -91,6 +97,7 @@ hw_leader_new (HwMember *member, HwMailbox *mailbox)
   };
   hw_ingester_init (&self->ingester);
   hw_bundler_init (&self->bundler);
+  hw_commit_history_init (&self->history);
   hw_log_cache_init (&self->cache, member->log, on_event_read, self);
   self->cache.reader.reads_held = TRUE;
   return member->leader = self;
@@ -110,6 +117,7 @@ leader_clear (gpointer data)
   g_array_unref (self->waiters);
   hw_ingester_clear (&self->ingester);
   hw_bundler_clear (&self->bundler);
+  hw_commit_history_clear (&self->history);
   g_free (self->claimed_term);
   g_free (self->loaded);
   g_free (self->backlogs);
@@ -291,6 +299,7 @@ take_records (HwLeader *self, const PGresult *result)
     return;
   self->step = HW_LEADER_LEADING;
   hw_ingester_reset (&self->ingester, self->member->log->last_id);
+  hw_commit_history_reset (&self->history, get_last_scheduled (self));
   hw_member_wake (self->member);
   hw_bus_resume (get_bus (self), hw_clock_now ());
   hw_member_wake (self->member);
@@ -497,6 +506,7 @@ build_commit (HwLeader *self, const char *term)
                  ? hw_bundler_pack (&self->bundler, self->changes)
                  : g_tree_ref (self->changes);
 
+  self->history.pending = get_last_scheduled (self);
   hw_query_add (query, term);
   hw_query_add_records (query, records);
   for (gsize i = 0; i < G_N_ELEMENTS (ids); i++)
@@ -606,6 +616,8 @@ take_commit (HwLeader *self, const PGresult *result)
       hw_leader_step_down (self);
       return;
     }
+  for (HwAnswer at = { result, "transaction" }; hw_answer_next (&at);)
+    hw_commit_history_add (&self->history, at.id);
   for (HwAnswer at = { result, "target" }; hw_answer_next (&at);)
     {
       Target *target = g_hash_table_lookup (self->targets, at.text);
@@ -650,4 +662,12 @@ hw_leader_take_answer (HwLeader *self, HwQueryKind kind, const PGresult *result)
     take_commit (self, result);
   else if (!get_bus (self)->is_closed)
     take_records (self, result);
+}
+
+GError *
+hw_leader_new_late_error (void)
+{
+  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                              "the request has reached the leader too late, and has changed "
+                              "nothing; try again");
 }

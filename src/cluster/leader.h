@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/bundler.h"
+#include "cluster/history.h"
 #include "cluster/ingester.h"
 #include "cluster/mailbox.h"
 #include "engine/log/cache.h"
@@ -57,6 +58,7 @@ struct _HwLeader
   guint64 hold_id;     /* the rows of the log in front of it may go; 0: all may */
   HwLogCache cache;
   HwBundler bundler;
+  HwCommitHistory history;
   char *backlogs; /* owned, nullable: as they were last shared */
   gint64 next_share_us;
   gboolean has_news;       /* for the other machines, after the commit */
@@ -102,6 +104,8 @@ void hw_leader_report (HwLeader *self, const char *target, HwBatch *batch);
 /* Returns: (transfer full): the error for a request whose outcome is unknown: UNAVAILABLE, or
  * CLOSED if nothing of the bus remains. */
 GError *hw_leader_new_lost_error (const HwLeader *self);
+/* Returns: (transfer full): for a request that the leader cannot tell from newer jobs. */
+GError *hw_leader_new_late_error (void);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLeader, hw_leader_unref)
 

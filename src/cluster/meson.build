@@ -18,6 +18,7 @@ cluster_lib = static_library('headway-cluster', files(
     'failover.c',
     'forwarder.c',
     'heartbeat.c',
+    'history.c',
     'ingester.c',
     'leader.c',
     'link.c',

@@ -5,7 +5,6 @@
 
 #include "base/digits.h"
 #include "cluster/compression.h"
-#include "engine/timed/entry.h"
 
 #include <string.h>
 
@@ -54,13 +53,15 @@ static const char read_rows[] =
   "SELECT * FROM headway.read (headway.find ($1, $2), $3, $4, $5) UNION ALL"
   " SELECT a.* FROM headway.bus b, headway.describe (b) a WHERE b.number = headway.find ($1, $2)";
 
-/* The last id of a bus, the number of the last row of any inbox, that of the last scheduled event
- * of the bus, and the snapshot that shows these. The third takes a scan, so $3 asks for it. */
+/* The last id of a bus, the number of the last row of any inbox, and the snapshot that shows these.
+ */
 static const char mark[] =
   "SELECT a.* FROM headway.bus b, headway.say ('mark', b.last, (SELECT max (number) FROM"
-  " headway.inbox), (SELECT coalesce (max (split_part (name, ' ', 3)::bigint), 0) FROM"
-  " headway.record WHERE $3 AND bus = b.number AND name ~ '^" HW_SCHEDULE_RECORD "[0-9]{1,18}$')"
-  " || ' ' || pg_current_snapshot ()) a WHERE b.number = headway.find ($1, $2)";
+  " headway.inbox), pg_current_snapshot ()::text) a WHERE b.number = headway.find ($1, $2)";
+
+static const char commit_jobs[] =
+  "SELECT * FROM headway.commit_jobs ($1, $2, $3, $4, $5, $6, $7, $8, $9) UNION ALL"
+  " SELECT 'transaction', pg_current_xact_id ()::text::bigint, 0, NULL, NULL, NULL";
 
 /* Revision 7 skips no topics, and keeps the rows that are not due. */
 static const char fetch_ready_rows[] =
@@ -89,7 +90,7 @@ static const struct
   [HW_QUERY_READ_HELD] = CALL ("read_held", "$1, $2, $3, $4, $5"),
   [HW_QUERY_CLAIM] = CALL ("claim", "$1, $2, $3, $4, $5"),
   [HW_QUERY_LOAD] = CALL ("load", "$1, $2, $3"),
-  [HW_QUERY_COMMIT] = CALL ("commit_jobs", "$1, $2, $3, $4, $5, $6, $7, $8, $9"),
+  [HW_QUERY_COMMIT] = { "commit_jobs", commit_jobs },
   [HW_QUERY_FETCH_INBOX] = CALL ("fetch_inbox", "$1, $2, $3, $4, $5, $6"),
   [HW_QUERY_MARK] = { "mark", mark },
 };

@@ -210,6 +210,7 @@ schedule (Request *self, HwEngine *engine, HwBus *bus)
   HwBatch *batch = hw_batch_new (1, on_scheduled, self);
   g_autoptr (GError) error = NULL;
 
+  batch->delivery = self->mail->number;
   if (hw_scheduled_batch_deserialize (batch, value, engine->principals, &error))
     hw_engine_schedule (engine, &self->caller, bus, batch, hw_clock_now ());
   else
@@ -266,6 +267,9 @@ serve (Request *self)
   HwEngine *engine = self->leader->member->machine->engine;
   HwBus *bus = self->leader->member->log->bus;
 
+  if (self->error == NULL && self->request.operation == HW_OPERATION_CANCEL_SCHEDULED &&
+      !hw_commit_history_locate (&self->leader->history, &self->request))
+    self->error = hw_leader_new_late_error ();
   if (is_notice (self->mail))
     take_notice (self, bus);
   else if (self->error != NULL)
@@ -332,7 +336,6 @@ parse (Request *self)
 
       self->request.end_id = g_ascii_strtoull (at, &at, 10);
       self->request.last_row = g_ascii_strtoull (at, &at, 10);
-      self->request.last_scheduled = g_ascii_strtoull (at, &at, 10);
       self->request.snapshot = at;
     }
 }

@@ -19,6 +19,8 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from gi.repository import Gio, GLib
+
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, ClusterCase, Machine, diagnose, main, read_text, wait_until  # noqa: E402
 from leader_case import DAY_MS, IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
@@ -357,8 +359,9 @@ class LateRequestTest(JobsCase):
 
     def test_a_cancellation_spares_the_events_that_are_scheduled_later(self):
         a, b = self.queue()
-        # The leader reads its mail sender by sender, so one of the two orders lets the newer event overtake.
-        for asking, scheduling in itertools.permutations([b, self.machine("c").join()]):
+        c = self.machine("c").join()
+        # The leader reads its mail sender by sender, so one of the first two orders lets the newer event overtake.
+        for asking, scheduling in (b, c), (c, b), (b, a):
             for _ in range(11):
                 asking.post({"delayMs": DAY_MS})
             a.daemon.kill(signal.SIGSTOP)
@@ -366,12 +369,69 @@ class LateRequestTest(JobsCase):
                 answer = pool.submit(asking.shell, "headway scheduled jobs --cancel-all")
                 wait_until(lambda: self.sql("SELECT count(*) FROM headway.mail") == "1", "the request")
                 newer = pool.submit(scheduling.post, {"topic": "newer", "delayMs": DAY_MS})
-                wait_until(lambda: self.sql("SELECT count(*) FROM headway.mail") == "2", "the event")
+                if scheduling is a:
+                    time.sleep(0.3)
+                else:
+                    wait_until(lambda: self.sql("SELECT count(*) FROM headway.mail") == "2", "the event")
                 a.daemon.kill(signal.SIGCONT)
                 self.assertEqual(answer.result(), "11\n")
                 newer.result()
             self.assertEqual([each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]], ["newer"])
             self.assertEqual(a.shell("headway scheduled jobs --cancel-all"), "1\n")
+
+    def test_a_cancellation_keeps_its_place_among_the_calls_of_a_connection(self):
+        calls = {"schedule": ("Publish", GLib.Variant("(ssa{sv})", ("t", "1", {"delay-ms": GLib.Variant("t", DAY_MS)}))),
+                 "cancel": ("CancelScheduled", GLib.Variant("(sa{sv})", ("", {"all": GLib.Variant("b", True)})))}
+        for machine in self.queue():
+            flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+            connection = Gio.DBusConnection.new_for_address_sync(machine.message_bus.address, flags, None, None)
+            self.addCleanup(connection.close_sync, None)
+            for order in 5 * list(itertools.permutations(calls)):
+                results = []
+                for name in order:
+                    connection.call("org.headway.Headway1", "/org/headway/Headway1/bus/jobs", "org.headway.Headway1.Bus",
+                                    *calls[name], None, 0, -1, None, lambda _, result, kept: kept.append(result), results)
+                while len(results) < 2:
+                    GLib.MainContext.default().iteration(True)
+                for result in results:
+                    connection.call_finish(result)
+                self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], order.index("schedule"), order)
+
+    @contextlib.contextmanager
+    def late_cancellation(self, machine):
+        """Keeps a request to cancel all scheduled events from the leader until the block ends, and expects its refusal."""
+        machine.call("GET", "/groups/g")
+        session = self.open_session()
+        session("SELECT pg_advisory_lock(1)")
+        self.sql("""CREATE FUNCTION headway.hold() RETURNS trigger LANGUAGE plpgsql
+                    AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN NEW; END';
+                    CREATE TRIGGER hold BEFORE INSERT ON headway.mail FOR EACH ROW EXECUTE FUNCTION headway.hold()""")
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(machine.ask, "DELETE", "/scheduled?all=1")
+            wait_until(lambda: self.sql("SELECT 1 FROM pg_locks WHERE NOT granted"), "the request")
+            yield
+            session("SELECT pg_advisory_unlock(1)")
+            self.assertEqual(answer.result()[0], 503)
+
+    def test_a_cancellation_spares_the_events_that_an_earlier_leader_has_stored_since(self):
+        a, b = self.queue()
+        with self.late_cancellation(b):
+            a.post({"delayMs": DAY_MS})
+            self.sql("UPDATE headway.bus SET term = NULL, leader = NULL")
+            a.ask("PUT", "/groups/g", {"retryMs": 1})
+            time.sleep(2)
+        self.assertEqual(a.call("DELETE", "/scheduled?all=1")["count"], 1)
+
+    def test_a_cancellation_that_is_older_than_what_the_leader_remembers_changes_nothing(self):
+        a, b = self.queue()
+        a.post({"delayMs": DAY_MS})
+        with self.late_cancellation(b):
+            for _ in range(1030):
+                a.post({"delayMs": DAY_MS})
+        self.assertEqual(a.call("DELETE", "/scheduled?all=1")["count"], 1031)
+
+    if not IS_LONG:
+        del test_a_cancellation_that_is_older_than_what_the_leader_remembers_changes_nothing
 
     def test_a_request_that_waits_for_a_stalled_database_is_withdrawn(self):
         a, b = self.queue()

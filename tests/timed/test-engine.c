@@ -416,47 +416,6 @@ test_keys (void)
 }
 
 static void
-on_late (const HwReply *reply, const GError *error, gpointer is_refused)
-{
-  *(gboolean *) is_refused = g_error_matches (error, HW_ERROR, HW_ERROR_UNAVAILABLE);
-}
-
-/* Returns whether the request was refused. */
-static gboolean
-cancel_up_to (TestMachine *m, guint64 number)
-{
-  const HwRequest request = { .operation = HW_OPERATION_CANCEL_SCHEDULED,
-                              .is_all = TRUE,
-                              .last_scheduled = number,
-                              .snapshot = "1:1:" };
-  HwReplyTo reply_to = { on_late, &(gboolean){ FALSE } };
-
-  hw_engine_request (m->engine, &m->caller, m->bus, &request, m->now, &reply_to);
-  test_settle (m);
-  return *(gboolean *) reply_to.user_data;
-}
-
-static void
-test_late_cancellation (void)
-{
-  g_auto (TestMachine) m = { 0 };
-
-  test_machine_init (&m, durable);
-  for (guint i = 0; i < 3; i++)
-    schedule (&m, "p", 1000, NULL, FALSE);
-  g_assert_false (cancel_up_to (&m, 1));
-  g_assert_cmpuint (count_listed (&m), ==, 2);
-
-  /* The store does not tell which events were rows. */
-  test_restart (&m, TEST_CRASH, 0);
-  schedule (&m, "p", 1000, NULL, FALSE);
-  g_assert_true (cancel_up_to (&m, 2));
-  g_assert_cmpuint (count_listed (&m), ==, 3);
-  g_assert_false (cancel_up_to (&m, 3));
-  g_assert_cmpuint (count_listed (&m), ==, 1);
-}
-
-static void
 test_permission_is_checked_again (void)
 {
   g_auto (TestMachine) m = { 0 };
@@ -1099,7 +1058,6 @@ main (int argc, char **argv)
                    test_recurrence_does_not_overtake_after_a_shortage);
   g_test_add_func ("/timed/shortage/value-that-can-never-fit-is-set-aside",
                    test_value_that_can_never_fit_is_set_aside);
-  g_test_add_func ("/timed/schedule/late-cancellation", test_late_cancellation);
   g_test_add_func ("/timed/schedule/time-in-seconds-is-refused", test_time_in_seconds_is_refused);
   g_test_add_data_func ("/timed/keys/expired-key-is-no-duplicate-in-memory", &memory,
                         test_key_that_expires_first_is_no_duplicate);

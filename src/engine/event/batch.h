@@ -74,6 +74,7 @@ struct _HwBatch
   char *ends_record;      /* owned, nullable: a record of the log that its commit deletes */
   char *next_record;      /* owned, nullable: the text that this record gets instead */
   guint64 transaction;    /* not 0: it was a row of an inbox, which this transaction has inserted */
+  guint64 delivery;       /* not 0: the number of the call that has brought it to the leader */
   gboolean has_reports;   /* it frees more of the budget than it takes */
   gboolean is_due;        /* it was scheduled, and keeps its order among all such batches */
   /* Borrowed, nullable: a scheduled event that this one takes the place of. Its account has already

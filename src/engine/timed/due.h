@@ -16,7 +16,6 @@ struct _HwSchedule
   HwBus *bus;           /* borrowed; NULL after hw_schedule_free() */
   HwTasks *tasks;       /* borrowed, as long as `bus` is set */
   guint n_at_stop;      /* events that a bus in memory had at the last stop */
-  guint64 last_loaded;  /* the events up to this number are from the store */
   GQueue cancellations; /* of the struct in schedule.c (owned): between two slices */
 
   /* How far hw_schedule_save() has come, and the `n_changes` of the bus when it began. */

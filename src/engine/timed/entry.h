@@ -22,7 +22,9 @@ typedef struct
   gint64 refused_ms; /* when it was set aside; 0: it still waits */
   char *reason;      /* owned GRefString, nullable: why it was set aside */
 
-  guint64 transaction; /* as in HwBatch; not stored */
+  /* As in HwBatch; not stored. */
+  guint64 transaction;
+  guint64 delivery;
 
   /* The caller, whose permission is checked again when the event is due. */
   HwOwner owner;

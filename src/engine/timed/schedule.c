@@ -281,6 +281,7 @@ hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwIns
 
   self->tasks->now = now;
   entry.transaction = batch->transaction;
+  entry.delivery = batch->delivery;
   hw_schedule_entry_set_caller (&entry, caller);
   /* An event that is being published was due before it could be replaced. */
   found = find (self, batch->key, &entry.owner, FALSE,
@@ -358,6 +359,7 @@ typedef struct
   gboolean is_refused;
   guint64 last_number;      /* of the events that existed when it began */
   char *snapshot;           /* owned, nullable: decides instead for those that were rows */
+  guint64 delivery;         /* with that: decides for those that the same machine has sent */
   HwSchedulePosition after; /* the next slice */
   gboolean has_more;
   guint count;
@@ -405,9 +407,15 @@ on_cancelled (const GError *error, gpointer user_data)
 static gboolean
 is_older (const HwScheduleEntry *entry, const Cancellation *than)
 {
-  if (entry->transaction == 0 || than->snapshot == NULL)
-    return entry->number <= than->last_number;
-  return hw_request_follows (&(HwRequest){ .snapshot = than->snapshot }, entry->transaction);
+  /* Each machine counts its calls from a random number, so only its own are this close. */
+  gboolean is_same_machine =
+    MAX (entry->delivery, than->delivery) - MIN (entry->delivery, than->delivery) < G_MAXUINT32;
+
+  if (than->snapshot != NULL && entry->transaction != 0)
+    return hw_request_follows (&(HwRequest){ .snapshot = than->snapshot }, entry->transaction);
+  if (than->snapshot != NULL && entry->delivery != 0 && is_same_machine)
+    return entry->delivery < than->delivery;
+  return entry->number <= than->last_number;
 }
 
 static void
@@ -430,20 +438,11 @@ cancel_slice (gpointer owner, HwInstant now)
       HwScheduleItem *item = g_tree_node_value (node);
 
       self->after = hw_timetable_get_position (item);
-      if ((self->named != NULL && !hw_owner_has_name (&item->entry.owner, self->named)) ||
-          !is_selected (item, self->owner.name != NULL ? &self->owner : NULL,
-                        HW_ITEM_REMOVING | HW_ITEM_PUBLISHING))
-        continue;
-      if (is_older (&item->entry, self))
+      if (is_older (&item->entry, self) &&
+          (self->named == NULL || hw_owner_has_name (&item->entry.owner, self->named)) &&
+          is_selected (item, self->owner.name != NULL ? &self->owner : NULL,
+                       HW_ITEM_REMOVING | HW_ITEM_PUBLISHING))
         g_ptr_array_add (found, item);
-      else if (item->entry.number <= schedule->last_loaded)
-        {
-          /* An earlier leader has stored it since the request, but maybe from an older row. */
-          error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                                       "the request has reached the leader too late; try again");
-          end_cancellation (self, error);
-          return;
-        }
     }
   self->has_more = node != NULL;
   self->n_in_slice = found->len;
@@ -469,6 +468,7 @@ hw_schedule_cancel (HwSchedule *self,
     .last_number =
       request->snapshot != NULL ? request->last_scheduled : self->timetable.last_number,
     .snapshot = g_strdup (request->snapshot),
+    .delivery = request->delivery,
     .done = done,
     .user_data = user_data,
   };
@@ -481,6 +481,12 @@ hw_schedule_cancel (HwSchedule *self,
     commit (self, NULL, found, on_cancelled, cancellation);
   else
     end_cancellation (cancellation, error);
+}
+
+guint64
+hw_schedule_get_last_number (const HwSchedule *self)
+{
+  return self != NULL ? self->timetable.last_number : 0;
 }
 
 guint
@@ -582,7 +588,6 @@ hw_schedule_resume (HwSchedule *self)
   guint n_lost = self->n_at_stop - MIN (self->n_at_stop, hw_schedule_count (self, FALSE) +
                                                            hw_schedule_count (self, TRUE));
 
-  self->last_loaded = self->timetable.last_number;
   hw_schedule_wake (self);
   if (self->n_at_stop > 0)
     hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, STOP_RECORD, NULL);

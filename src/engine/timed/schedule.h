@@ -60,6 +60,8 @@ void hw_schedule_cancel (HwSchedule *self,
                          HwReplyFunc done,
                          gpointer user_data);
 
+/* Each new event has a higher number. @self: (nullable). */
+guint64 hw_schedule_get_last_number (const HwSchedule *self);
 /* For both, @self is (nullable). The second counts the events that still wait. */
 guint hw_schedule_count (const HwSchedule *self, gboolean is_refused);
 guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);
