@@ -31,6 +31,7 @@ typedef struct
   gint64 since_us;
   gboolean has_left; /* its caller */
   gboolean needs_mark;
+  GQueue followers; /* Call (owned): must not overtake it while it waits for that */
   guint64 n_looks;  /* of the mailbox when it was sent; these may not have seen the leader yet */
   HwReplyFunc done; /* nullable: nobody waits for the reply */
   gpointer user_data;
@@ -93,6 +94,19 @@ is_passive (const Call *self)
 
   return self->mail.kind == HW_MAIL_REQUEST && g_str_equal (operation->http_method, "GET") &&
          (operation->flags & (HW_OPERATION_COMMITS | HW_OPERATION_LONG_POLL)) == 0;
+}
+
+static gboolean
+concerns_schedule (const Call *self)
+{
+  return self->mail.kind == HW_MAIL_SCHEDULE ||
+         (self->mail.kind == HW_MAIL_REQUEST && self->operation >= HW_OPERATION_FIND_SCHEDULED);
+}
+
+static gboolean
+is_too_late (const Call *self)
+{
+  return g_get_monotonic_time () - self->since_us >= MARK_US;
 }
 
 /* --- The end of a call ----------------------------------------------------------------------- */
@@ -166,6 +180,18 @@ drop_if_abandoned (Call *self)
   return TRUE;
 }
 
+/* A new leader does not know which events the last one has stored since the mark. */
+static gboolean
+drop_if_late (Call *self)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (!self->needs_mark || !concerns_schedule (self) || !is_too_late (self))
+    return FALSE;
+  finish (NULL, error = hw_leader_new_late_error (), self);
+  return TRUE;
+}
+
 static void
 send_call (Call *self)
 {
@@ -224,7 +250,7 @@ hw_forwarder_flush (HwForwarder *self, HwLeader *claimed)
       next = at->next;
       if (has_leader (call))
         {
-          if (!drop_if_abandoned (take_unsent (self, at)))
+          if (!drop_if_abandoned (take_unsent (self, at)) && !drop_if_late (call))
             send_call (call);
         }
       else if (call->leader == claimed && is_passive (call) && claimed->claim == HW_CLAIM_NONE)
@@ -280,8 +306,12 @@ start (Call *self)
     {
       g_queue_push_tail (&self->forwarder->unmarked, self);
       self->leader->wants_mark = TRUE;
+      if (concerns_schedule (self))
+        self->leader->cancellation = self;
       hw_member_wake (self->leader->member);
     }
+  else if (self->leader->cancellation != NULL && concerns_schedule (self))
+    g_queue_push_tail (&((Call *) self->leader->cancellation)->followers, self);
   else
     send_or_hold (self);
   return self;
@@ -392,6 +422,8 @@ hw_forwarder_abandon (HwForwarder *self, const char *connection)
 
 /* --- Marks ----------------------------------------------------------------------------------- */
 
+static GError *find_obstacle (Call *self, const GError *trouble);
+
 HwQuery *
 hw_forwarder_ask_mark (HwForwarder *self, HwLeader *leader)
 {
@@ -418,10 +450,37 @@ set_mark (Call *self, const HwAnswer *mark)
   g_variant_get_data (self->mail.body);
 }
 
-static gboolean
-is_too_late (const Call *self)
+/* @self has left `unmarked`. @error: (nullable): why it has no mark. */
+static void
+end_marking (Call *self, const GError *error)
 {
-  return g_get_monotonic_time () - self->since_us >= MARK_US;
+  GQueue followers = self->followers;
+  Call *call;
+
+  if (self->leader->cancellation == self)
+    self->leader->cancellation = NULL;
+  if (error != NULL)
+    finish (NULL, error, self);
+  else if (!drop_if_abandoned (self))
+    send_or_hold (self);
+  while ((call = g_queue_pop_head (&followers)) != NULL)
+    {
+      g_autoptr (GError) obstacle = find_obstacle (call, NULL);
+
+      if (obstacle != NULL)
+        finish (NULL, obstacle, call);
+      else if (!drop_if_abandoned (call))
+        send_or_hold (call);
+    }
+}
+
+static void
+miss_mark (Call *self)
+{
+  g_autoptr (GError) error = hw_error_new_unstored (
+    HW_STORE_AWAY, "the database has not said in time which jobs exist, so none was changed");
+
+  end_marking (self, error);
 }
 
 void
@@ -434,12 +493,14 @@ hw_forwarder_take_mark (HwForwarder *self, HwLeader *leader, const PGresult *res
     {
       Call *call = g_queue_pop_head (&self->unmarked);
 
-      if (call->leader != leader || call->mail.number > self->marked_number || is_too_late (call))
+      if (call->leader != leader || call->mail.number > self->marked_number)
         g_queue_push_tail (&self->unmarked, call);
-      else if (!drop_if_abandoned (call))
+      else if (is_too_late (call))
+        miss_mark (call);
+      else
         {
           set_mark (call, &mark);
-          send_or_hold (call);
+          end_marking (call, NULL);
         }
     }
 }
@@ -499,14 +560,6 @@ take_back (Call *self)
 
   if (g_strcmp0 (member->row.term, self->mail.term) == 0 && self->leader->term == NULL)
     hw_member_take_leader (member, NULL);
-  /* The next leader does not know which events the last one has stored since the mark. */
-  if (self->needs_mark && self->operation == HW_OPERATION_CANCEL_SCHEDULED && is_too_late (self))
-    {
-      g_autoptr (GError) error = hw_leader_new_late_error ();
-
-      finish (NULL, error, self);
-      return;
-    }
   g_clear_pointer (&self->mail.peer, g_free);
   g_clear_pointer (&self->mail.term, g_free);
   self->leader->n_unsent++;
@@ -628,11 +681,10 @@ hw_forwarder_review (HwForwarder *self, const GError *trouble)
       Call *call = g_queue_pop_head (&self->unmarked);
       g_autoptr (GError) error = find_obstacle (call, trouble);
 
-      if (error == NULL && is_too_late (call))
-        error = hw_error_new_unstored (
-          HW_STORE_AWAY, "the database has not said in time which jobs exist, so none was changed");
       if (error != NULL)
-        finish (NULL, error, call);
+        end_marking (call, error);
+      else if (is_too_late (call))
+        miss_mark (call);
       else
         g_queue_push_tail (&self->unmarked, call);
     }

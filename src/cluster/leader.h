@@ -67,8 +67,10 @@ struct _HwLeader
 
   HwIngester ingester;
   GQueue requests; /* for responder.c */
-  guint n_unsent;  /* for forwarder.c, as is the next */
+  guint n_unsent;  /* for forwarder.c, as are the next two */
   gboolean wants_mark;
+  gpointer
+    cancellation;   /* borrowed, nullable: the last call about the schedule that lacks its mark */
   gint64 survey_us; /* for survey.c, as is the next */
   gboolean is_surveyed;
 };

@@ -380,22 +380,23 @@ class LateRequestTest(JobsCase):
             self.assertEqual(a.shell("headway scheduled jobs --cancel-all"), "1\n")
 
     def test_a_cancellation_keeps_its_place_among_the_calls_of_a_connection(self):
-        calls = {"schedule": ("Publish", GLib.Variant("(ssa{sv})", ("t", "1", {"delay-ms": GLib.Variant("t", DAY_MS)}))),
+        options = {"delay-ms": GLib.Variant("t", DAY_MS), "key": GLib.Variant("s", "k")}
+        calls = {"schedule": ("Publish", GLib.Variant("(ssa{sv})", ("t", "1", options))),
                  "cancel": ("CancelScheduled", GLib.Variant("(sa{sv})", ("", {"all": GLib.Variant("b", True)})))}
         for machine in self.queue():
             flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
             connection = Gio.DBusConnection.new_for_address_sync(machine.message_bus.address, flags, None, None)
             self.addCleanup(connection.close_sync, None)
-            for order in 5 * list(itertools.permutations(calls)):
+            for order in 5 * [("schedule", "cancel"), ("cancel", "schedule"), ("schedule", "cancel", "schedule")]:
                 results = []
                 for name in order:
                     connection.call("org.headway.Headway1", "/org/headway/Headway1/bus/jobs", "org.headway.Headway1.Bus",
                                     *calls[name], None, 0, -1, None, lambda _, result, kept: kept.append(result), results)
-                while len(results) < 2:
+                while len(results) < len(order):
                     GLib.MainContext.default().iteration(True)
                 for result in results:
                     connection.call_finish(result)
-                self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], order.index("schedule"), order)
+                self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], int(order[-1] == "schedule"), order)
 
     @contextlib.contextmanager
     def late_cancellation(self, machine):
