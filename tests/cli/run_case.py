@@ -27,6 +27,8 @@ class Terminal:
     def __init__(self, command, env, cwd):
         self.fd, theirs = pty.openpty()
         self.screen = b""
+        # The tests may run under nohup, or in the background of a shell.
+        command = ["env", "--default-signal=HUP,INT", *command]
         self.process = subprocess.Popen(command, env={**env, "TERM": "xterm"}, cwd=cwd, stdin=theirs, stdout=theirs, stderr=theirs,
                                         start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
         os.close(theirs)
