@@ -194,7 +194,7 @@ class Death(ProcessCase):
 
         def watchdogs():
             # The process that has made the session of the command may not be reaped yet.
-            return {pid for pid in map(int, children.read_text().split()) if os.getsid(pid) != os.getsid(command)}
+            return set(map(int, children.read_text().split())) - {command, os.getsid(command)}
 
         first, = watchdogs()
         os.kill(first, signal.SIGKILL)
