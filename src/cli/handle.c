@@ -195,7 +195,7 @@ on_lost (HeadwayHandler *handler, gint64 n_lost, Handler *self)
                      HW_CLI_NUMBER ((guint64) n_lost));
 
   say_loss (n_lost >= 0 ? text
-                        : _ ("events that were queued or published while the handler was "
+                        : _ ("events that were buffered or published while the handler was "
                              "disconnected were not handled"));
 }
 
@@ -238,7 +238,7 @@ on_signal (gpointer user_data)
     }
   else if (g_hash_table_size (self->running) > 0)
     hw_cli_say (
-      _ ("waiting for the queued events to be handled; send the signal again to stop at once"));
+      _ ("waiting for the buffered events to be handled; send the signal again to stop at once"));
   self->is_signalled = TRUE;
   leave (self);
   return G_SOURCE_CONTINUE;

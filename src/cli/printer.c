@@ -191,7 +191,7 @@ describe_reason (const char *reason)
     const char *meaning; /* marked for translation */
   } meanings[] = {
     { "budget", N_ ("the buffer exceeded its size limit") },
-    { "count_cap", N_ ("too many events were queued") },
+    { "count_cap", N_ ("too many events were buffered") },
     { "oversize", N_ ("too large for this subscriber") },
     { "lagged", N_ ("this subscriber was too slow") },
     { "ring", N_ ("the bus no longer keeps them") },
@@ -298,7 +298,7 @@ hw_cli_printer_describe_notice (HeadwayEvent *event)
     return g_strdup_printf (_ ("replay complete (events: %s); live events follow"),
                             NUMBER (data, "replayedCount"));
   if (g_str_equal (type, "slow_client_warning"))
-    return g_strdup_printf (_ ("this subscriber is slow: %s of at most %s events are queued"),
+    return g_strdup_printf (_ ("this subscriber is slow: %s of at most %s events are buffered"),
                             NUMBER (data, "queueSize"), NUMBER (data, "maxQueued"));
   return g_strdup_printf ("%s: %s", type, data);
 }

@@ -158,10 +158,10 @@ hw_cli_sub (HwCli *cli, char **argv)
     { "via", 0, 0, G_OPTION_ARG_STRING, &options.via,
       N_ ("Transport on D-Bus: stream (default), signals or receive"), N_ ("TRANSPORT") },
     { "max-queued", 0, 0, G_OPTION_ARG_STRING, &options.max_queued_text,
-      N_ ("Have headwayd evict this subscriber when more than NUMBER events are queued"),
+      N_ ("Have headwayd evict this subscriber when more than NUMBER events are buffered"),
       N_ ("NUMBER") },
     { "budget", 0, 0, G_OPTION_ARG_STRING, &options.budget_text,
-      N_ ("Maximum size of the queued events in routed mode"), N_ ("SIZE") },
+      N_ ("Maximum size of the buffered events in routed mode"), N_ ("SIZE") },
     { "eviction", 0, 0, G_OPTION_ARG_STRING, &options.eviction,
       N_ ("Which events routed mode drops: oldest (default) or fair"), N_ ("RULE") },
     { NULL }
