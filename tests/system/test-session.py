@@ -187,6 +187,22 @@ class SessionTest(container.Case):
         self.wait_for("test -e /home/alice/stood")
         self.user("headway work chores standup --uninstall")
 
+    def test_9_the_steps_of_the_manual_give_http_clients_a_daemon(self):
+        with open(os.path.join(SOURCE, "docs", "clients.md"), encoding="utf-8") as file:
+            steps = "".join(re.findall(r"(?m)^    (systemctl --user .*\n)", file.read()))
+        request = "curl --silent --fail --unix-socket $XDG_RUNTIME_DIR/headway/http.sock http://localhost/health"
+        self.user(f"headway buses; systemctl --user stop headwayd; if {request}; then false; fi")
+        self.user(f"headway buses\n{steps}{request}; systemctl --user stop headwayd; {request}; headway buses")
+        self.machine.reboot()
+        self.log_in()
+        self.user(request)
+
+        with open(os.path.join(SOURCE, "docs", "server.md"), encoding="utf-8") as file:
+            start, stop = re.search(r"(?ms)^(/usr/local/libexec/headwayd .*?)$.*?`(systemctl --user stop .*?)`", file.read()).groups()
+        self.user(f"{stop}; systemd-run --user --unit=by-hand {start.replace(' --no-dbus', '')}")
+        self.wait_for("curl --silent --fail http://127.0.0.1:8787/health")
+        self.user(f"headway buses; {request}; if systemctl --user is-active headwayd; then false; fi; systemctl --user stop by-hand")
+
     def test_9_a_logout_releases_a_job_that_takes_too_long(self):
         self.user("headway work long g --attempts=1 --install -- sh -c 'echo $HEADWAY_ATTEMPT >> attempts; [ -e short ] || sleep 600'\n"
                   "headway pub long t 1")
