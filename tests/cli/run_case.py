@@ -66,8 +66,10 @@ class RunCase(Case):
         self.addCleanup(self.kill_workers)
 
     def headway(self, *arguments, status=0, stdin=b"", **options):
+        # Each line can be a job, whose forks are slow under the sanitizers on a busy machine.
+        timeout = 3 * PATIENCE + 0.3 * len(stdin.splitlines())
         done = subprocess.run(self.command(*arguments), **{"env": self.env, **options}, input=stdin, capture_output=True,
-                              timeout=3 * PATIENCE, check=False)
+                              timeout=timeout, check=False)
         self.assertEqual(done.returncode, status, done)
         self.errors = done.stderr.decode(errors="replace")
         return done.stdout
