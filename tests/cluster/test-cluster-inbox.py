@@ -150,7 +150,7 @@ class RowsAreJobsTest(JobsCase):
             machine = machines[turn % 2]
             session("SELECT headway.publish('jobs', 't', '1')")
             if turn % 3 == 0:
-                self.assertFalse(machine.call("GET", "/jobs?wait=1ms")["finished"])
+                self.assertFalse(machine.call("GET", "/jobs?wait=300ms")["finished"])
                 self.assertEqual(count(machine)["waiting"], 1)
                 work_off(machine)
             elif turn % 3 == 1:
@@ -203,7 +203,7 @@ class RowsAreJobsTest(JobsCase):
         a.call("PUT", "/groups/slow", {}, 201)
         self.flood(a)
         self.assertIn("still has rows in its inbox", a.shell("headway cancel jobs --all --group=g", 1))
-        self.assertFalse(a.call("GET", "/jobs?group=g&wait=1ms")["finished"])
+        self.assertFalse(a.call("GET", "/jobs?group=g&wait=300ms")["finished"])
         a.shell("headway cancel jobs --all; headway wait jobs")
         self.assertEqual((count(a), self.count_rows()), ({"cancelled": 690}, 0))
 
@@ -215,7 +215,7 @@ class RowsAreJobsTest(JobsCase):
         wait_until(lambda: self.sql("SELECT count(*) FROM headway.inbox WHERE topic <> 'flood'") == "0", "the quiet topics")
         self.assertGreater(self.count_rows(), 100)
         events = []
-        wait_until(lambda: events.extend(work_off(a)) or a.call("GET", "/jobs?wait=1ms")["finished"], "all jobs")
+        wait_until(lambda: events.extend(work_off(a)) or a.call("GET", "/jobs?wait=1s")["finished"], "all jobs")
         for is_flood in True, False:
             numbers = [each["data"][0] for each in sorted(events, key=lambda each: each["id"]) if (each["topic"] == "flood") == is_flood]
             self.assertEqual(numbers, list(range(1, 1 + (1400 if is_flood else 2100 if IS_LONG else 600))))
