@@ -160,7 +160,7 @@ class Publishing(Case):
             # The name is free once the old bus has stored its last event.
             while refusal(lambda: headway.Client().publish('celery', 'celery.shop.note', 1)):
                 time.sleep(0.01)
-            time.sleep(0.5)
+            time.sleep(headway.celery._buses.TRUST_MAX)
             note.delay(1)""")
         self.assertEqual((self.daemon.call('GET', '/bus/celery')['whenFull'], self.errors), ('refuse', ''))
         self.daemon.call('PATCH', '/bus/celery', {'whenFull': 'drop'})
