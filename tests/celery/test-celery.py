@@ -160,7 +160,8 @@ class Publishing(Case):
             # The name is free once the old bus has stored its last event.
             while refusal(lambda: headway.Client().publish('celery', 'celery.shop.note', 1)):
                 time.sleep(0.01)
-            time.sleep(headway.celery._buses.TRUST_MAX)
+            # The longest time between two looks at the group, as docs/limits.md gives it.
+            time.sleep(5)
             note.delay(1)""")
         self.assertEqual((self.daemon.call('GET', '/bus/celery')['whenFull'], self.errors), ('refuse', ''))
         self.daemon.call('PATCH', '/bus/celery', {'whenFull': 'drop'})

@@ -159,7 +159,7 @@ class WaitTest(JobsCase):
     def test_many_callers_each_get_their_own_job(self):
         self.begin_jobs("a" * 1000)
         answers = [self.start_waiting(f"id={number}") for number in range(1, 1001)]
-        self.assertFalse(self.call("GET", "b/jobs?id=1&wait=10ms")["finished"])
+        self.assertFalse(self.call("GET", "b/jobs?id=1&wait=300ms")["finished"])
         self.cancel(ids=[1000])
         self.work_off(G)
         for number, answer in enumerate(answers, 1):
@@ -263,7 +263,7 @@ class TrackTest(JobsCase):
         jobs = {job["event"]["id"]: job for job in self.take(G, 4)}
         answer = self.start_waiting("state=done", self.mine)
         self.settle(G, "ack", [jobs[1]], result=1)
-        self.assertFalse(self.call("GET", "b/jobs?wait=10ms", token=self.mine)["finished"])
+        self.assertFalse(self.call("GET", "b/jobs?wait=300ms", token=self.mine)["finished"])
         self.settle(G, "ack", [jobs[4]])
         page = answer()
         self.assertEqual((page["finished"], [job["id"] for job in page["jobs"]]), (True, [1, 4]))
