@@ -4,6 +4,7 @@ foreach name, parts : {
   'publishing': ['celery', ['Results', 'Publishing', 'Access'], 'clients'],
   'workers': ['celery', ['Workers', 'Control', 'Promises'], 'clients'],
   'manual': ['manual', ['Manual'], 'clients'],
+  'upgrade': ['upgrade', [], 'clients'],
   'long': ['celery', ['Long'], 'long'],
   'draining': ['manual', ['Draining'], 'long'],
 }

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Cluster buses on the databases that people have: one server, upgrades, poolers, proxies and other consumers.
 
-Environment: HEADWAYD, HEADWAY: the programs. HEADWAYD_PREVIOUS: if set, the headwayd of the previous release, which then
-shares a bus with this one. Its compiled schema must be in ../../data, as in a build directory.
+Environment: HEADWAYD, HEADWAY: the programs.
 """
 
 from __future__ import annotations
@@ -20,10 +19,10 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from unittest import mock
 
 sys.dont_write_bytecode = True
 from cluster_harness import SCRIPT, ClusterCase, Machine, main, start_thread, wait_until  # noqa: E402
+from releases import has_release, running_release  # noqa: E402
 from servers import AS_OWNER, HOST, PROGRAMS, Server, run  # noqa: E402
 
 HERE = Path(__file__).resolve().parent
@@ -236,7 +235,7 @@ class UpgradeTest(SetupCase):
                     ARRAY[1, 1, time, checksum, bytes, length(envelopes)], envelopes, facts, '{}', 1, 'open', 'open')""")
         wait_until(lambda: a.call("GET")["lastEventId"] == 2, "the notification", NOTIFIED_SECONDS)
 
-    if "HEADWAYD_PREVIOUS" in os.environ:
+    if has_release("0.2.0"):
         def assert_the_old_machine_keeps_off_jobs(self, new: Machine, old: Machine) -> None:
             for machine in new, old:
                 machine.shell("headway create work --storage=cluster")
@@ -250,9 +249,7 @@ class UpgradeTest(SetupCase):
             self.assertEqual(self.sql("SELECT last FROM headway.bus WHERE name = 'work'"), "1")
 
         def test_machines_are_upgraded_one_at_a_time(self) -> None:
-            program = os.environ["HEADWAYD_PREVIOUS"]
-            with mock.patch("daemon_harness.HEADWAYD", program), \
-                    mock.patch.dict(os.environ, GSETTINGS_SCHEMA_DIR=str(Path(program).parents[2] / "data")):
+            with running_release("0.2.0"):
                 a, b = self.pair()
             for upgraded in a, b:
                 upgraded.stop()

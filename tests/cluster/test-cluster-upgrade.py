@@ -1,42 +1,38 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The database of 0.3.0 opens whole, and its jobs and its inbox go on.
+"""The databases of 0.3.0 and 0.4.0 open whole, and their jobs and their inboxes go on.
 
-HEADWAYD_0_3 in the environment may name the headwayd of that release, in its build directory.
+With HEADWAY_LONG in the environment, those releases also run beside this one.
 """
 
-import contextlib
-import os
-import pathlib
+import re
 import sys
-from unittest import mock
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, SCRIPT, main, wait_until  # noqa: E402
-from leader_case import JobsCase  # noqa: E402
+from leader_case import IS_LONG, JobsCase  # noqa: E402
 from release_case import ReleaseChecks  # noqa: E402
+from releases import has_release, running_release  # noqa: E402
 
 
-@contextlib.contextmanager
-def as_0_3():
-    program = os.environ["HEADWAYD_0_3"]
-    with mock.patch("daemon_harness.HEADWAYD", program), \
-            mock.patch.dict(os.environ, GSETTINGS_SCHEMA_DIR=str(pathlib.Path(program).parents[2] / "data")):
-        yield
+class Checks(ReleaseChecks):
+    """For a JobsCase with the members `release` and `fixture`."""
 
-
-class UpgradeTest(ReleaseChecks, JobsCase):
     def setUp(self):
         super().setUp()
-        self.assertEqual(self.run_file(HERE / "schema-7.sql").stderr, b"")
+        self.assertEqual(self.run_file(HERE / f"{self.fixture}.sql").stderr, b"")
         # The clock of the server has set these times.
         self.sql("""UPDATE headway.key SET expires = now() + interval '1 h';
                     UPDATE headway.inbox SET due = now() + interval '1 h' WHERE topic = 'later';
                     UPDATE headway.inbox SET refused = now() WHERE refused IS NOT NULL""")
-        self.load_client(HERE / "schema-7.json")
+        self.load_client(HERE / f"{self.fixture}.json")
 
-    def join(self, machine):
+    def assert_migrated(self):
+        newest = re.search(r"SET tables = (\d+), functions = (\d+)", SCRIPT.read_text())
+        self.assertEqual(self.sql("SELECT * FROM headway.revision"), "|".join(newest.groups()))
+
+    def join(self, machine, buses=("states", "topics", "timed", "inbox")):
         self.daemon = machine.daemon
-        for bus in "states", "topics", "timed", "inbox":
+        for bus in buses:
             self.call("PUT", bus, {"storage": "cluster"})
             # This waits until the bus has a leader that has loaded it. A migration can make one reconnect.
             wait_until(lambda: machine.request("GET", f"/bus/{bus}/groups")[0] == 200, "the leader")
@@ -48,7 +44,7 @@ class UpgradeTest(ReleaseChecks, JobsCase):
 
     def test_everything_loads_and_goes_on(self):
         self.join(self.machine("a"))
-        self.assertNotEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
+        self.assert_migrated()
         self.assert_same_answers()
         self.assert_jobs_go_on()
         self.assert_keys_hold()
@@ -57,6 +53,29 @@ class UpgradeTest(ReleaseChecks, JobsCase):
         self.assertEqual([(each["event"]["topic"], each["event"]["data"]) for each in self.call("GET", "inbox/scheduled")["events"]],
                          [("later", 3)])
         self.assertEqual(self.sql("SELECT topic, split_part(reason, ':', 1) FROM headway.inbox"), "deep|invalid_json")
+
+    if IS_LONG and has_release("0.4.0"):
+        def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
+            with running_release(self.release):
+                old = self.machine("old")
+            self.join(old)
+            self.join(self.machine("new"))
+            self.assert_migrated()
+            self.assert_remaining_jobs("states/groups/late", [13])
+            # It connects to the migrated schema too, and then sends its requests to the new leader.
+            old.stop()
+            wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
+            with running_release(self.release):
+                old.start()
+            self.join(old)
+            self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
+            self.sql("SELECT headway.publish('topics', 't', '1')")
+            wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
+            self.assert_migrated()
+
+
+class UpgradeTest(Checks, JobsCase):
+    release, fixture = "0.3.0", "schema-7"
 
     def test_a_user_who_cannot_migrate_keeps_its_jobs(self):
         machine = self.machine("a", self.add_user("typist"))
@@ -81,7 +100,8 @@ class UpgradeTest(ReleaseChecks, JobsCase):
         application("COMMIT")
         machine.stop()
         machine.start()
-        wait_until(lambda: self.sql("SELECT tables FROM headway.revision") == "8", "the migration")
+        wait_until(lambda: self.sql("SELECT tables FROM headway.revision") != "7", "the migration")
+        self.assert_migrated()
 
     def test_attempts_to_connect_do_not_pile_up_behind_a_migration(self):
         self.open_session()("BEGIN; SELECT pg_advisory_xact_lock(hashtext('headway schema'))")
@@ -90,25 +110,14 @@ class UpgradeTest(ReleaseChecks, JobsCase):
             self.assertIn("is locked", machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[1]["error"])
         wait_until(lambda: self.sql("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'headwayd'") == "0", "no connection")
 
-    if "HEADWAYD_0_3" in os.environ:
-        def test_a_machine_of_0_3_goes_on_beside_a_new_one(self):
-            with as_0_3():
-                old = self.machine("old")
-            self.join(old)
-            self.join(self.machine("new"))
-            revision = self.sql("SELECT * FROM headway.revision")
-            self.assertNotEqual(revision, "7|2")
-            self.assert_remaining_jobs("states/groups/late", [13])
-            # It connects to the migrated schema too, and then sends its requests to the new leader.
-            old.stop()
-            wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
-            with as_0_3():
-                old.start()
-            self.join(old)
-            self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
-            self.sql("SELECT headway.publish('topics', 't', '1')")
-            wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
-            self.assertEqual(self.sql("SELECT * FROM headway.revision"), revision)
+
+class Upgrade04Test(Checks, JobsCase):
+    release, fixture = "0.4.0", "schema-8"
+
+    def test_jobs_that_share_a_row_go_on(self):
+        self.join(self.machine("a"), ["bundled"])
+        self.assert_remaining_jobs("bundled/groups/g", list(range(91, 101)))
+        self.assertEqual(self.call("GET", "bundled/groups/g")["done"], 100)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Checks of the data that 0.3.0 has stored, in SQLite or in PostgreSQL. state/README.md says what it holds."""
+"""Checks of the data that 0.3.0 and 0.4.0 have stored, in SQLite or in PostgreSQL. state/README.md says what it holds."""
 
 import contextlib
 import json

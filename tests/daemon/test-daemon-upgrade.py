@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The state directory of 0.3.0 opens whole, and its jobs and timers go on."""
+"""The state directories of 0.3.0 and 0.4.0 open whole, and their jobs and timers go on."""
 
 import glob
 import gzip
@@ -11,24 +11,29 @@ sys.dont_write_bytecode = True
 from daemon_harness import Case, main, wait_until  # noqa: E402
 from release_case import ReleaseChecks  # noqa: E402
 
-FIXTURE = pathlib.Path(__file__).parent / "state" / "format-5"
+STATES = pathlib.Path(__file__).parent / "state"
 
 
 class FixtureCase(ReleaseChecks, Case):
+    fixture = STATES / "format-5"
+
     def setUp(self):
         super().setUp()
         for folder, name in ("state", "headway.db"), ("run", "rings.db"):
             pathlib.Path(self.folder, folder).mkdir(0o700)
-            pathlib.Path(self.folder, folder, name).write_bytes(gzip.decompress((FIXTURE / f"{name}.gz").read_bytes()))
+            pathlib.Path(self.folder, folder, name).write_bytes(gzip.decompress((self.fixture / f"{name}.gz").read_bytes()))
         for name in "lock", "current":
-            shutil.copy(FIXTURE / name, f"{self.folder}/state")
-        self.load_client(FIXTURE / "client.json")
+            shutil.copy(self.fixture / name, f"{self.folder}/state")
+        self.load_client(self.fixture / "client.json")
 
     def read_log(self, bus, after):
         return self.call("GET", f"{bus}/log?after={after}")["events"]
 
 
 class UpgradeTest(FixtureCase):
+    remaining = {"options/groups/every": [4], "options/groups/newest": [8, 9], "shared/groups/g": [4, 6, 7, 8],
+                 "merged/groups/g": [5, 6, 7, 8], "lossy/groups/g": [1, 2, 3, 4, *range(14, 31)], "ungrouped/groups/new": [1, 2, 3]}
+
     def test_everything_loads_and_survives_a_restart(self):
         for _ in range(2):
             self.daemon = self.run_daemon()
@@ -45,18 +50,17 @@ class UpgradeTest(FixtureCase):
         self.daemon.close()
         self.daemon = self.run_daemon()
         self.assert_jobs_go_on()
-        for group, ids in {"options/groups/every": [4], "options/groups/newest": [8, 9], "shared/groups/g": [4, 6, 7, 8],
-                           "merged/groups/g": [5, 6, 7, 8], "lossy/groups/g": [1, 2, 3, 4, *range(14, 31)],
-                           "ungrouped/groups/new": [1, 2, 3]}.items():
+        for group, ids in self.remaining.items():
             self.assert_remaining_jobs(group, ids)
         self.assertEqual(sorted(self.work_off("suspects/groups/g")), [(1, "t", 2), (2, "t", 2), (3, "t", 1)])
 
     def test_waiting_reports_arrive(self):
         self.daemon = self.run_daemon()
+        last_id = self.saved["answers"]["/bus/reports"]["lastEventId"]
         self.call("PATCH", "reports", {"keepBytes": 2 << 20})
-        wait_until(lambda: len(self.read_log("reports", 18)) >= 3, "the reports")
+        wait_until(lambda: len(self.read_log("reports", last_id)) >= 3, "the reports")
         self.assertEqual([(each["type"], each["topic"], each["data"].get("result"), each["data"].get("reason"))
-                          for each in self.read_log("reports", 18)],
+                          for each in self.read_log("reports", last_id)],
                          [("job_done", "job.a", "ok", None), ("job_failed", "job.b", None, "bad"), ("job_cancelled", "job.c", None, None)])
 
     def test_keys_and_tokens_hold(self):
@@ -77,6 +81,15 @@ class ClockTest(FixtureCase):
         self.assertEqual([each["key"] for each in self.call("GET", "timed/scheduled")["events"]], ["daily"])
         self.assertEqual([each["topic"] for each in self.read_log("chat", 2)], ["later"])
         self.assertIn((4, "t", 2), self.work_off("states/groups/g"))
+
+
+class Upgrade04Test(UpgradeTest):
+    fixture = STATES / "release-0.4.0"
+    remaining = {group: ids for group, ids in UpgradeTest.remaining.items() if not group.startswith("merged/")}
+
+
+class Clock04Test(ClockTest):
+    fixture = STATES / "release-0.4.0"
 
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ def python_comments(source):
 
 def prose(root, path):
     """What @path says to people; lines keep their numbers."""
-    if path.endswith(('.png', '.db', '.db.gz', '/lock', '.gresource.xml')):
+    if path.endswith(('.png', '.db', '.gz', '/lock', '.gresource.xml')):
         return ''
     text = tap.read(root, path)
     if path.endswith(('.c', '.h')):
