@@ -43,6 +43,7 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'work-setup.c',
     'work.c',
   ),
+  c_pch: '../pch/pch-gio.h',
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,

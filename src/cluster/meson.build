@@ -31,6 +31,7 @@ cluster_lib = static_library('headway-cluster', files(
     'session.c',
     'survey.c',
   ),
+  c_pch: '../pch/pch-gio.h',
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,

@@ -40,6 +40,7 @@ dbus_lib = static_library('headway-dbus', dbus_info, files(
     'tokens.c',
     'variant.c',
   ),
+  c_pch: '../pch/pch-gio.h',
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,

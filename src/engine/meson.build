@@ -88,6 +88,7 @@ engine_lib = static_library('headway-engine', files(
     'watch/metrics.c',
     'watch/security.c',
   ),
+  c_pch: '../pch/pch-gobject.h',
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,

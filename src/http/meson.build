@@ -32,6 +32,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'topics.c',
     'unpacker.c',
   ),
+  c_pch: '../pch/pch-gio.h',
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,

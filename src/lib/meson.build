@@ -67,6 +67,7 @@ libheadway = shared_library('headway-1', lib_sources,
   version: '0.0.0',
   # tests/lib/abi reads the types from the debug information.
   c_args: ['-g', '-DHW_IN_LIBRARY', '-UG_LOG_DOMAIN', '-DG_LOG_DOMAIN="Headway"', '-fno-semantic-interposition'],
+  c_pch: '../pch/pch-gio.h',
   include_directories: lib_inc,
   # Our error.h and link.h must not hide those of the system.
   implicit_include_directories: false,

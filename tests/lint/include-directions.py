@@ -37,6 +37,7 @@ MAY_INCLUDE = {
     'lib': {'base', 'lib'},
     # The command sees the library as everybody does, through <headway.h>.
     'cli': {'base', 'cli'},
+    'pch': set(),
 }
 # Units, a .c and its .h, that may include each other in a circle.
 CIRCLE = 4
@@ -58,6 +59,7 @@ NOT_ALLOWED = {
     'daemon': re.compile(r'^$'),
     'lib': re.compile(r'json-glib/|systemd/'),
     'cli': re.compile(r'lib/|libsoup/|systemd/'),
+    'pch': re.compile(r'json-glib/|libsoup/|systemd/'),
 }
 # What stands for sockets, files, the clock and the main loop in calls.
 ENGINE_CALLS = re.compile(
