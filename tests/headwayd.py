@@ -20,11 +20,13 @@ PATIENCE = 30  # seconds until something that must happen counts as missing
 
 def wait_until(condition: Callable[[], Any], what: str = "a condition", patience: float = PATIENCE) -> Any:
     """For what has no event to wait on: asks until it is so."""
-    deadline = time.monotonic() + patience
+    began = time.monotonic()
     while not (value := condition()):
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - began
+        if waited > patience:
             raise AssertionError(f"{what}: not within {patience} s")
-        time.sleep(0.005)
+        # A question can cost a process, and would take the processor from the program that is awaited.
+        time.sleep(min(0.005 + waited / 8, 0.1))
     return value
 
 

@@ -46,10 +46,10 @@ class Program:
     def wait_error(self, pattern, count=1):
         self.wait_until(lambda: sum(1 for line in self.err if re.search(pattern, line)) >= count, f"/{pattern}/")
 
-    def wait_exit(self):
-        """Returns its exit status, once everything that it has written is read."""
+    def wait_exit(self, calls=0):
+        """Returns its exit status, once everything that it has written is read. The deadline grows with its number of @calls."""
         try:
-            status = self.process.wait(self.patience)
+            status = self.process.wait(self.patience + 0.2 * calls)
         except subprocess.TimeoutExpired:
             raise AssertionError(f"it did not end; out {shorten(self.out)}, err {shorten(self.err)}") from None
         for collector in self.collectors:

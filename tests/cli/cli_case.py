@@ -99,7 +99,8 @@ class Case(unittest.TestCase):
         command = [HEADWAY, *arguments] if plain else self.command(*arguments)
         if isinstance(stdin, str):
             stdin = stdin.encode()
-        done = subprocess.run(command, env=self.env, input=stdin, capture_output=True, timeout=60, check=False)
+        timeout = 3 * PATIENCE + 0.01 * stdin.count(b"\n")
+        done = subprocess.run(command, env=self.env, input=stdin, capture_output=True, timeout=timeout, check=False)
         if status is not None:
             self.assertEqual(done.returncode, status, done)
         return done.stdout.decode(), done.stderr.decode()

@@ -37,8 +37,8 @@ class Case(cli_case.Case):
             file.write(f"import Headway from 'gi://Headway?version=1';\nconst client = new Headway.Client({{uri: {self.uri!r}}});\n{text}")
         return self.launch("gjs", "-m", path)
 
-    def output(self, program):
-        self.assertEqual((program.wait_exit(), program.err), (0, []), f"\n{program.out}\n{program.err}")
+    def output(self, program, calls=0):
+        self.assertEqual((program.wait_exit(calls), program.err), (0, []), f"\n{program.out}\n{program.err}")
         return program.out
 
     def proceed(self, program):

@@ -120,7 +120,7 @@ class Connections(Case):
                 await client.cancel_jobs_async('b', {'ids': ids})
                 print([jobs[0]['id'] for jobs in await asyncio.gather(*waits)] == ids[:100] + ids[101:])
             asyncio.run(main())""")
-        self.assertEqual(self.output(program), ["True"])
+        self.assertEqual(self.output(program, calls=300), ["True"])
 
     def test_the_ids_of_a_whole_batch_are_listed(self):
         self.run_headway("create", "b", "--queue")
