@@ -24,7 +24,6 @@ foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'i
     suite: 'integration',
     protocol: 'tap',
     timeout: 300,
-    priority: 'cli-' + script in long_tests ? 1 : 0,
   )
 endforeach
 
@@ -37,7 +36,12 @@ foreach way : ['Stream', 'Signals', 'Receive', 'Http']
   endforeach
 endforeach
 # name: the cases that are larger there
-foreach script, cases : {'fair': ['Fair.test_a_flood_does_not_hide_a_chat'], 'handle': ['Handle.test_many_lines'], 'sub': bursts}
+foreach script, cases : {
+  'fair': ['Fair.test_a_flood_does_not_hide_a_chat'],
+  'handle': ['Handle.test_many_lines'],
+  'jobs': ['Commands.test_a_pipe_gets_each_job_of_a_busy_queue_once'],
+  'sub': bursts,
+}
   test('cli-@0@-long'.format(script), python,
     args: [files('test-cli-@0@.py'.format(script)), cases],
     env: long_cli_env,
@@ -51,7 +55,8 @@ endforeach
 # name: its classes, suite
 foreach name, parts : {
   'run': [['Command', 'CommandOverHttp', 'Files', 'Batch', 'Crashes'], 'integration'],
-  'run-long': [['Files.test_binary_and_large_output', 'Crashes.test_random_kills', 'Memory'], 'long'],
+  'run-long': [['Files.test_binary_and_large_output', 'Batch.test_a_full_queue_makes_it_wait_unless_it_is_full_of_dead_letters',
+    'Crashes.test_many_at_once_on_a_queue_whose_worker_keeps_exiting', 'Crashes.test_random_kills', 'Memory'], 'long'],
 }
   test('cli-' + name, python,
     args: [files('test-cli-run.py'), parts[0]],
@@ -60,6 +65,5 @@ foreach name, parts : {
     suite: parts[1],
     protocol: 'tap',
     timeout: parts[1] == 'long' ? 3600 : 300,
-    priority: parts[1] == 'long' ? 1 : 0,
   )
 endforeach

@@ -168,7 +168,7 @@ class Command(RunCase):
         self.headway("cancel", "run", number, waiting)
         self.assertEqual([self.headway("output", "run", each, "-f") for each in (number, waiting)], [b"begun\n", b""])
         self.assertEqual((self.job(number)["state"], self.starts()), ("cancelled", [pid]))
-        with contextlib.suppress(FileNotFoundError):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             self.assertIn(") Z", pathlib.Path(f"/proc/{pid}/stat").read_text())
 
     def test_a_job_cannot_wait_for_its_own_queue(self):
@@ -421,7 +421,8 @@ class Batch(RunCase):
     def test_a_full_queue_makes_it_wait_unless_it_is_full_of_dead_letters(self):
         self.headway("run", "--queue=batch", "-j2")
         self.headway("set", "batch", "--keep-bytes=1M")
-        items = b"".join(b"%d%s\n" % (n, b"x" * 1000) for n in range(1000))
+        count = 1000 if LONG else 100
+        items = b"".join(b"%d%s\n" % (n, b"x" * (1_000_000 // count)) for n in range(count))
         self.assertEqual(sorted(self.headway("run", "--each", "echo", stdin=items).splitlines()), sorted(items.splitlines()))
         self.headway("run", "--each", "false", stdin=items, status=1)
         self.headway(*re.search(r"run: headway (group discard .*)", self.errors)[1].split())
@@ -495,18 +496,20 @@ class Crashes(RunCase):
     def test_many_at_once_on_a_queue_whose_worker_keeps_exiting(self):
         self.headway("run", "-j2")
         script = 'echo "$0" >> starts; echo 1 >> trace; sleep 0.005; echo -1 >> trace'
-        for size in 200, 1, 1, 2, 3, 5, 1, 2, 3, 5, 1, 2, 3, 5:
+        sizes = [200, 1, *[1, 2, 3, 5] * 3] if LONG else [40, 1, 1, 2, 3, 5]
+        for size in sizes:
             with concurrent.futures.ThreadPoolExecutor(size) as pool:
                 ids = list(pool.map(lambda n: self.queue("sh", "-c", script, str(n)), range(size)))
             self.headway("wait", "run", *ids)
-        self.assertEqual(len(self.starts()), 234)
+        self.assertEqual(len(self.starts()), sum(sizes))
         self.assertLessEqual(max(itertools.accumulate(map(int, (self.home / "trace").read_text().split()))), 2)
 
     def test_random_kills(self):
         seed = int(os.environ.get("HEADWAY_SEED", 1))
         chance, printed, victims = random.Random(seed), {}, []
         self.headway("run", "-j3")
-        for number in range(1500 if LONG else 150):
+        count = 1500 if LONG else 60
+        for number in range(count):
             script = f'echo "$0" >> starts; sleep 0.0{chance.randrange(6)}; exit {int(chance.random() < 0.2)}'
             with subprocess.Popen([HEADWAY, "run", "sh", "-c", script, str(number)], env=self.env, stdout=subprocess.PIPE,
                                   stderr=subprocess.PIPE) as process:
@@ -519,7 +522,7 @@ class Crashes(RunCase):
         self.wait(lambda: self.headway("run", "--resume") == b"" and not self.jobs("run", "--state=waiting,running,retrying"))
         starts = self.starts()
         self.assertEqual(len(starts), len(set(starts)), f"seed {seed}")
-        self.assertGreater(len(printed), 75)
+        self.assertGreater(len(printed), count // 2)
         self.assertLessEqual(sum("interrupted" in job["reason"] for job in self.jobs("run")), 3 * victims.count("worker"))
         for job in self.jobs("run", *map(str, printed)):
             if "interrupted" not in job.get("reason", ""):

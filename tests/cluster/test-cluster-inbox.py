@@ -115,16 +115,17 @@ class InboxTest(JobsCase):
 
     def test_a_leader_that_is_killed_while_it_drains_publishes_each_row_once(self):
         machines = dict(zip("ab", self.pair(keepBytes=64 * MIB)))
-        total = 100_000 if IS_LONG else 20_000
-        self.sql(f"SELECT count(headway.publish('jobs', 't', to_jsonb(n))) FROM generate_series(1, {total}) n")
-        n_kills = 0
-        while self.sql("SELECT EXISTS (SELECT FROM headway.inbox)") == "t":
-            time.sleep(random.uniform(0.1, 0.4))
+        batch = 50_000 if IS_LONG else 3000
+        total = n_kills = 0
+        while (is_draining := self.sql("SELECT EXISTS (SELECT FROM headway.inbox)") == "t") or n_kills < 2 or total < 2 * batch:
+            if not is_draining:
+                self.sql(f"SELECT count(headway.publish('jobs', 't', to_jsonb(n))) FROM generate_series({total + 1}, {total + batch}) n")
+                total += batch
+            time.sleep(random.uniform(0.1, 0.4) if IS_LONG else random.uniform(0, 0.2))
             if leader := machines.get(self.sql("SELECT node FROM headway.bus JOIN headway.session ON id = leader")):
                 leader.daemon.stop(signal.SIGKILL)
                 leader.start()
                 n_kills += 1
-        self.assertGreater(n_kills, 1)
         self.assertEqual(self.data(machines["a"], total), list(range(1, total + 1)))
 
 

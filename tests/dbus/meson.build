@@ -23,7 +23,6 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
     suite: 'integration',
     env: dbus_test_env,
     timeout: 300,
-    priority: name in long_tests ? 1 : 0,
   )
 endforeach
 
@@ -40,7 +39,7 @@ endforeach
 
 long_dbus_env = dbus_test_env
 long_dbus_env.set('HEADWAY_LONG', '1')
-foreach name : ['dbus-bridge', 'dbus-flood', 'dbus-subscription', 'dbus-system-bus']
+foreach name : ['dbus-bridge', 'dbus-flood', 'dbus-stream', 'dbus-subscription', 'dbus-system-bus']
   test(name + '-long',
     python,
     args: files('test-' + name + '.py'),

@@ -246,7 +246,7 @@ def what_gdbus_would_answer_costs_little_too(server, name):
             client.bus(f'{name}-{number}-{other}')
         client.leave()
         # The message bus looks at all calls without an answer at each call: more take it minutes.
-        check_flood(own, f'{name}-{number}', call, 10000 if IS_LONG and not is_sanitized(own.process) else 2000)
+        check_flood(own, f'{name}-{number}', call, 10000 if IS_LONG and not is_sanitized(own.process) else 1000)
         same(own.stop(), 0)
 
 
