@@ -29,8 +29,9 @@ coverage:
 check:
 	@scripts/check.sh
 
+# PART is one or more of those that `scripts/list-tests.py --parts` prints. Without it, all run.
 check-long:
-	@scripts/check.sh --long
+	@scripts/check-long.sh $(PART)
 
 bench:
 	@scripts/bench.sh
@@ -38,8 +39,7 @@ bench:
 lint:
 	@scripts/install-packages.sh build check
 	@scripts/install-npm.sh
-	@scripts/build.sh build
-	@meson test -C build --no-rebuild --print-errorlogs --suite lint
+	@scripts/run-tests.py $$(scripts/list-tests.py --lint)
 
 format:
 	@scripts/format.sh

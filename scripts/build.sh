@@ -1,11 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# build.sh [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]
+# build.sh [--configure] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]
 #
-# Configures that folder once and compiles everything, or only these targets. PREFIX sets the
-# prefix. WERROR=true makes warnings errors and WERROR=false does not; without it, only CI changes the folder.
+# Configures that folder once and compiles everything, or only these targets, or with --configure nothing. PREFIX sets
+# the prefix. WERROR=true makes warnings errors and WERROR=false does not; without it, only CI changes the folder.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+is_configure_only=false
+if [[ ${1:-} == --configure ]]; then
+    is_configure_only=true
+    shift
+fi
 folder=${1:-build}
 
 options=(--buildtype=debugoptimized -Ddocs=enabled -Dsystemd=enabled)
@@ -18,7 +23,7 @@ case $folder in
     build-clang) export CC=clang ;;
     build-release) options=(--buildtype=release -Ddocs=disabled -Dsystemd=enabled) ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Dsystemd=enabled -Db_coverage=true) ;;
-    *) echo "usage: build.sh [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;
+    *) echo "usage: build.sh [--configure] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;
 esac
 [[ -n ${CI:-} ]] && WERROR=${WERROR:-true}
 settings=()
@@ -30,4 +35,8 @@ if [[ ! -f $folder/build.ninja ]]; then
 elif [[ ${#settings[@]} -gt 0 ]]; then
     meson configure "$folder" "${settings[@]}"
 fi
-meson compile -C "$folder" "${@:2}"
+if $is_configure_only; then
+    ninja -C "$folder" --quiet build.ninja
+else
+    meson compile -C "$folder" "${@:2}"
+fi

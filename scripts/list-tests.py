@@ -1,83 +1,62 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""list-tests.py BUILD-FOLDER [AREA... | --changed | --changed-files]
-
-Prints the names of the tests whose program is in one of these folders below tests/, or in any of them but lint.
-The suite `long` is left out.
-
---changed prints the unit tests, the quick checks of the whole tree, and the tests of the areas that the uncommitted
-change touches, or else the last commit. --changed-files prints the files of that change.
-"""
-import json
-import os
+"""Prints a selection of test programs, in the form that run-tests.py takes."""
+import argparse
 import subprocess
 import sys
 
-ROOT = os.path.dirname(os.path.dirname(os.path.realpath(__file__)))
+sys.dont_write_bytecode = True
+from testing import changes, plans
+from testing.programs import Program
+
 QUICK_LINTS = {'lint-include-directions', 'lint-source-rules', 'lint-references', 'lint-interfaces', 'lint-schema'}
-# A file touches the area that has the name of its folder in src/ or tests/. These files touch a second one.
-OTHER_AREAS = {
-    'src/engine/groups/': 'groups',
-    'src/engine/bus-groups.': 'groups',
-    'src/engine/requests.': 'groups',
-    'src/base/operations.': 'groups',
-    'src/engine/timed/': 'timed',
-    'src/cli/bridge/': 'dbus',
-    'src/clients/': 'packages',
-    'src/clients/python/': 'celery',
-    'data/org.headway.Headway1.': 'dbus',
-    'data/openapi.json': 'clients',
-    'data/page/': 'clients',
-}
 
 
-def area_of(command: list[str], build: str) -> str:
-    for word in command:
-        path = os.path.normpath(os.path.join(build, word))
-        for folder in (f'{build}/tests/', f'{ROOT}/tests/'):
-            if path.startswith(folder):
-                return path.removeprefix(folder).partition('/')[0]
-    # The other tests check the documentation.
-    return 'lint'
-
-
-def git(*arguments: str) -> list[str]:
-    done = subprocess.run(['git', '-C', ROOT, *arguments, '-z'], stdout=subprocess.PIPE, text=True)
-    if done.returncode != 0:
-        sys.exit('git cannot tell what has changed; name the tests with AREA')
-    return done.stdout.split('\0')[:-1]
-
-
-def changed_files() -> list[str]:
-    names = ['--name-only', '--no-renames']
-    uncommitted = git('diff', *names, 'HEAD') + git('ls-files', '--others', '--exclude-standard')
-    return uncommitted or git('show', *names, '--format=', '--first-parent')
-
-
-def touched_areas(paths: list[str]) -> set[str]:
-    areas = {path.split('/')[1] for path in paths if path.startswith(('src/', 'tests/'))}
-    return areas | {area for start, area in OTHER_AREAS.items() if any(path.startswith(start) for path in paths)}
-
-
-def select(build: str, wanted: list[str]) -> list[str]:
-    with open(f'{build}/meson-info/intro-tests.json', encoding='utf-8') as file:
-        tests = [test for test in json.load(file) if 'headway:long' not in test['suite']]
-    areas = {test['name']: area_of(test['cmd'], build) for test in tests}
-    if wanted == ['--changed']:
-        touched = touched_areas(changed_files())
-        always = QUICK_LINTS | {test['name'] for test in tests if 'headway:unit' in test['suite']}
-        return [name for name, area in areas.items() if area in touched or name in always]
-    known = set(areas.values())
-    for area in wanted:
+def in_areas(programs: list[Program], areas: list[str]) -> list[Program]:
+    known = {program.area for program in programs}
+    for area in areas:
         if area not in known:
             sys.exit(f'no tests in the area "{area}"; expected one of: {", ".join(sorted(known))}')
-    return [name for name, area in areas.items() if area in (wanted or known - {'lint'})]
+    return [program for program in programs if program.area in (areas or known - {'lint'})]
+
+
+def for_change(programs: list[Program]) -> list[Program]:
+    # test.sh runs the linters itself, on the changed files.
+    affected = changes.select([program for program in programs if program.name != 'lint-linters'], changes.changed_files())
+    return [program for program in programs if program in affected or program.name in QUICK_LINTS]
+
+
+def main() -> list[str]:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('--folder', default='build-test', help='the build folder for --areas and --changed')
+    choice = parser.add_mutually_exclusive_group(required=True)
+    choice.add_argument('--areas', nargs='*', metavar='AREA', help='those in these folders below tests/, or in any but lint')
+    choice.add_argument('--changed', action='store_true', help='those that the uncommitted change can break, or else the last commit')
+    choice.add_argument('--changed-files', action='store_true', help='print the files of that change instead')
+    choice.add_argument('--check', action='store_true', help='those of `make check`')
+    choice.add_argument('--lint', action='store_true', help='those of `make lint`')
+    choice.add_argument('--part', choices=plans.PARTS, help='those of this part of `make check-long`')
+    choice.add_argument('--parts', action='store_true', help='print the names of the parts instead')
+    arguments = parser.parse_args()
+    if arguments.parts:
+        return list(plans.PARTS)
+    if arguments.changed_files:
+        return changes.changed_files()
+    if arguments.check:
+        programs = plans.check()
+    elif arguments.lint:
+        programs = plans.in_suites('build', {'lint'})
+    elif arguments.part:
+        programs = plans.PARTS[arguments.part]()
+    elif arguments.changed:
+        programs = for_change(plans.usual(arguments.folder))
+    else:
+        programs = in_areas(plans.usual(arguments.folder), arguments.areas)
+    return [program.address for program in programs]
 
 
 if __name__ == '__main__':
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    if sys.argv[2:] == ['--changed-files']:
-        print('\n'.join(changed_files()))
-    else:
-        print('\n'.join(select(os.path.realpath(sys.argv[1]), sys.argv[2:])))
+    try:
+        print('\n'.join(main()))
+    except subprocess.CalledProcessError as error:
+        sys.exit(error.returncode)

@@ -28,10 +28,7 @@ endif
 # G_TEST_OPTION_ISOLATE_DIRS leaks, which scripts/lsan.supp knows by the whole stack only.
 isolated_env = test_env
 isolated_env.set('ASAN_OPTIONS', 'fast_unwind_on_malloc=0:detect_stack_use_after_return=1')
-# Meson lets all running tests end before one that runs alone. So those go first, beside the other builds of `make check-long`.
-alone = {'is_parallel': false, 'priority': 2}
-# Long ones start next, so that none is left alone at the end.
-long_tests = ['cli-sub', 'daemon-start', 'dbus-flood']
+alone = {'is_parallel': false}
 python = pymod.find_installation('/usr/bin/python3')
 
 # Test programs take as long to build as the product, unless their own code is optimised less and linked with mold.

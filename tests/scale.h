@@ -4,7 +4,7 @@
 #include <glib.h>
 
 /* Returns: @full, or a tenth of it but at least 1 if HEADWAY_SHORT is in the environment.
- * `make check` sets that for the run under the sanitizers, and `make check-long` does not. */
+ * `make check` sets that, and `make check-long` does not. */
 static inline guint
 test_scale (guint full)
 {

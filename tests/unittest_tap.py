@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import time
 import traceback
@@ -64,14 +65,14 @@ def diagnose(text: str) -> None:
 
 
 def main(lack: str = "") -> None:
-    """Runs the tests of the program, or those named in its arguments. @lack: why they must all be skipped."""
+    """Runs the tests of the program, or those named in HEADWAY_CASE or its arguments. @lack: why they must all be skipped."""
     module = sys.modules["__main__"]
     if lack:
         for value in list(vars(module).values()):
             if isinstance(value, type) and issubclass(value, unittest.TestCase):
                 unittest.skip(lack)(value)
-    if len(sys.argv) > 1:
-        suite = unittest.defaultTestLoader.loadTestsFromNames(sys.argv[1:], module)
+    if names := os.environ.pop("HEADWAY_CASE", "").split() or sys.argv[1:]:
+        suite = unittest.defaultTestLoader.loadTestsFromNames(names, module)
     else:
         suite = unittest.defaultTestLoader.loadTestsFromModule(module)
     print(f"1..{suite.countTestCases()}", flush=True)

@@ -11,7 +11,6 @@ foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 
     protocol: 'tap',
     suite: client == 'qwen-sdk' ? 'long' : 'clients',
     timeout: 400,
-    priority: client in short_cases ? 1 : 0,
   )
 endforeach
 

@@ -14,7 +14,6 @@ foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [
     suite: 'cluster',
     protocol: 'tap',
     timeout: 300,
-    priority: 1,
   )
 endforeach
 
@@ -38,7 +37,7 @@ foreach name, cases : {
     suite: 'long',
     protocol: 'tap',
     # These two judge how long a failover takes.
-    kwargs: name in ['cluster-failover', 'cluster-guarantees'] ? alone : {'priority': 1},
+    kwargs: name in ['cluster-failover', 'cluster-guarantees'] ? alone : {},
     timeout: 3600,
   )
 endforeach

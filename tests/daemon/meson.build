@@ -38,7 +38,6 @@ foreach name, env : programs
     suite: 'integration',
     protocol: 'tap',
     timeout: 180,
-    priority: name in long_tests ? 1 : 0,
   )
 endforeach
 
@@ -84,7 +83,6 @@ foreach name, cases : {
   test(name + '-long', python,
     args: [files('test-' + name + '.py'), cases],
     env: durable_env,
-    priority: 1,
     depends: [headwayd_exe, headway_exe],
     suite: 'long',
     protocol: 'tap',

@@ -333,7 +333,9 @@ class Suite:
 
     def main(self):
         server = Server(*self.arguments)
-        if sys.argv[1:]:
+        if 'HEADWAY_CASE' in os.environ:
+            self.tests = [test for test in self.tests if test.__name__.replace('_', '-') == os.environ['HEADWAY_CASE']]
+        elif sys.argv[1:]:
             self.tests = [test for test in self.tests if any(word in test.__name__ for word in sys.argv[1:])]
         print(f'1..{len(self.tests) + 1}')
         failed = 0

@@ -9,7 +9,7 @@ foreach name : ['jobs', 'model', 'model-options', 'retention', 'serialize', 'thr
   program = executable('test-groups-' + name, 'test-' + name + '.c', dependencies: machine_dep)
   test('groups-' + name, program, protocol: 'tap', suite: 'unit', env: unit_env, timeout: 120)
   if name.startswith('model')
-    test('groups-' + name + '-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900, priority: 1)
+    test('groups-' + name + '-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900)
   endif
 endforeach
 
@@ -34,7 +34,7 @@ long_limits_env = test_env
 long_limits_env.set('HEADWAY_LONG', '1')
 foreach name, arguments : {
     'groups-limits': {'env': test_env, 'suite': 'integration'},
-    'groups-limits-long': {'env': long_limits_env, 'suite': 'long', 'priority': 1},
+    'groups-limits-long': {'env': long_limits_env, 'suite': 'long'},
   }
   test(name, python,
     args: files('test-limits.py'),

@@ -322,7 +322,7 @@ def long_test(function):
 
 
 def main():
-    wanted = sys.argv[1:]
+    wanted = os.environ.get("HEADWAY_CASE", "").replace("-", "_").split() or sys.argv[1:]
     tests = [t for t in TESTS + LONG_TESTS if t.__name__ in wanted] if wanted else TESTS
     failed = 0
     print("1..%d" % len(tests), flush=True)

@@ -27,8 +27,8 @@ lint_tests = {
   'manuals': [lint_root] + lint_programs,
   'linters': ['--build', meson.project_build_root()],
   'test-linters': [],
+  'test-test-scripts': [],
 }
-test('list-tests', lint_python, args: files('test-list-tests.py'), protocol: 'tap', suite: 'unit')
 foreach name, arguments : lint_tests
   test('lint-' + name, lint_python,
     args: [files(name + '.py')] + arguments,

@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# check-long.sh [--renew] [PART...]
+#
+# Runs these parts of the long tests, or all of them, and goes on after a part that fails. It ends with the result of
+# each part and the commands that repeat what failed. --renew is that of run-tests.py.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+options=()
+if [[ ${1:-} == --renew ]]; then
+    options=(--renew)
+    shift
+fi
+mapfile -t known < <(scripts/list-tests.py --parts)
+[[ $# -gt 0 ]] || set -- "${known[@]}"
+for part; do
+    if [[ " ${known[*]} " != *" $part "* ]]; then
+        echo "check-long: there is no part \"$part\"; expected one of: ${known[*]}" >&2
+        exit 2
+    fi
+done
+
+scripts/install-packages.sh build check packages long
+scripts/install-packages.sh clients || echo "check-long: the tests with third-party clients may be skipped" >&2
+scripts/install-npm.sh || echo "check-long: the npm packages are missing, so the tests that need them cannot run" >&2
+export WERROR=true
+
+run_part()
+{
+    local list tests
+    if [[ $1 == units ]]; then
+        # -O3 has warnings of its own, and no test needs the benchmarks of the engine.
+        scripts/build.sh build-release && scripts/build.sh build bench-tools && scripts/build.sh build-clang || return
+    fi
+    list=$(scripts/list-tests.py --part "$1") || return
+    mapfile -t tests <<< "$list"
+    scripts/run-tests.py "${options[@]}" "${tests[@]}"
+}
+
+log=$(mktemp)
+unfinished=("$@")
+summary=()
+repeats=()
+
+finish()
+{
+    rm -f "$log"
+    printf '%s\n' "" "${summary[@]}"
+    [[ ${#unfinished[@]} -eq 0 ]] && return
+    echo "To go on with the parts that have not passed: make check-long PART=\"${unfinished[*]}\""
+    [[ ${#repeats[@]} -eq 0 ]] || echo "To repeat what failed: scripts/run-tests.py ${repeats[*]}"
+    exit 1
+}
+trap finish EXIT
+trap exit INT TERM
+
+for part; do
+    echo "check-long: part $part"
+    began=$SECONDS
+    if run_part "$part" | tee "$log"; then
+        mapfile -t unfinished < <(printf '%s\n' "${unfinished[@]}" | grep -vxF "$part")
+    fi
+    count=$(grep -E '^[0-9]+ passed, ' "$log" | tail -n 1) || count='the build failed'
+    summary+=("$part: $count, in $(((SECONDS - began + 30) / 60)) minutes")
+    mapfile -t -O "${#repeats[@]}" repeats < <(sed -n 's|^To repeat what failed: scripts/run-tests.py ||p' "$log")
+done
