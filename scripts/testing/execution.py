@@ -41,8 +41,12 @@ class Result:
     problem: str = ''  # what is wrong with the program as a whole, such as a crash or a leak
 
 
-def adopt_orphans() -> None:
-    """Makes the daemons that a test starts children of this process, which can then measure them and stop them."""
+def prepare_process() -> None:
+    # Tests send these signals, which a shell ignores for a command in the background, or under nohup.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    for number in signal.SIGHUP, signal.SIGQUIT:
+        signal.signal(number, signal.SIG_DFL)
+    # The daemons that a test starts become children of this process, which can then measure them and stop them.
     if ctypes.CDLL(None, use_errno=True).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
         raise OSError(ctypes.get_errno(), 'prctl')
 

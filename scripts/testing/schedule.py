@@ -5,7 +5,7 @@ import pathlib
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from .execution import Result, adopt_orphans, execute
+from .execution import Result, execute, prepare_process
 from .programs import ROOT, Program
 
 TABLE = pathlib.Path(ROOT, 'tests/processor-use.txt')
@@ -48,7 +48,7 @@ def run_all(programs: list[Program], capacity: float, patience: float) -> Iterat
     # Long programs go first, so that none is left alone at the end.
     waiting = sorted(programs, key=lambda program: (program.is_alone, table.get(key_of(program), Use()).seconds), reverse=True)
     running: dict[concurrent.futures.Future[Result], float] = {}
-    with concurrent.futures.ProcessPoolExecutor(int(capacity / LOAD_MIN) + 1, initializer=adopt_orphans) as pool:
+    with concurrent.futures.ProcessPoolExecutor(int(capacity / LOAD_MIN) + 1, initializer=prepare_process) as pool:
         while waiting or running:
             for program in list(waiting):
                 if not running or sum(running.values()) + load_of(program) <= capacity:

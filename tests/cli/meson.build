@@ -55,8 +55,8 @@ endforeach
 # name: its classes, suite
 foreach name, parts : {
   'run': [['Command', 'CommandOverHttp', 'Files', 'Batch', 'Crashes'], 'integration'],
-  'run-long': [['Files.test_binary_and_large_output', 'Batch.test_a_full_queue_makes_it_wait_unless_it_is_full_of_dead_letters',
-    'Crashes.test_many_at_once_on_a_queue_whose_worker_keeps_exiting', 'Crashes.test_random_kills', 'Memory'], 'long'],
+  'run-long': [['Files.test_binary_and_large_output', 'Crashes.test_many_at_once_on_a_queue_whose_worker_keeps_exiting',
+    'Crashes.test_random_kills', 'Memory'], 'long'],
 }
   test('cli-' + name, python,
     args: [files('test-cli-run.py'), parts[0]],

@@ -421,8 +421,7 @@ class Batch(RunCase):
     def test_a_full_queue_makes_it_wait_unless_it_is_full_of_dead_letters(self):
         self.headway("run", "--queue=batch", "-j2")
         self.headway("set", "batch", "--keep-bytes=1M")
-        count = 1000 if LONG else 100
-        items = b"".join(b"%d%s\n" % (n, b"x" * (1_000_000 // count)) for n in range(count))
+        items = b"".join(b"%d%s\n" % (n, b"x" * 1000) for n in range(1000))
         self.assertEqual(sorted(self.headway("run", "--each", "echo", stdin=items).splitlines()), sorted(items.splitlines()))
         self.headway("run", "--each", "false", stdin=items, status=1)
         self.headway(*re.search(r"run: headway (group discard .*)", self.errors)[1].split())

@@ -87,7 +87,8 @@ def without_spdx(root):
 
 def pragma_once(root):
     for path in sources(root):
-        if path.endswith('.h') and '#pragma once' not in tap.read(root, path):
+        # gcc warns of the pragma in a header that it precompiles.
+        if path.endswith('.h') and not path.startswith('src/pch/') and '#pragma once' not in tap.read(root, path):
             yield f'{path}: no #pragma once'
 
 

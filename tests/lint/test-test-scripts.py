@@ -173,6 +173,10 @@ class Running(Project):
         self.run_one(f'setsid sleep 600 & echo $! > pid; {PASSING}')
         self.assertRaises(ProcessLookupError, os.kill, int((self.root / 'build/pid').read_text()), 0)
 
+    def test_a_program_gets_the_signals_that_a_background_job_ignores(self):
+        self.write(self.script_of('ring'), f'kill -INT $$; {PASSING}')
+        self.assertIn('killed by SIGINT', self.call('sh', '-c', 'scripts/run-tests.py build/ring & wait').stdout)
+
     def test_a_skipped_case_fails_only_in_ci(self):
         script = 'echo 1..1; echo "ok 1 a # SKIP no browser"'
         self.assertIn('0 passed, 0 failed, 1 skipped', self.run_one(script))
