@@ -14,7 +14,17 @@
 
 #define LOCK_FILE    "lock"
 #define CURRENT_FILE "current"
+#define NEXT_FILE    "current.new"
 #define OLD_FILE     "buses"
+
+/* The contents of `lock`, as little-endian numbers. */
+enum
+{
+  WORD_SERIAL,
+  WORD_STAMP,
+  WORD_STOP_STAMP,
+  N_WORDS
+};
 
 static gboolean
 set_error (const HwFolder *self, GError **error)
@@ -68,18 +78,41 @@ take_lock (HwFolder *self, gint64 wait_us, GError **error)
 }
 
 static guint64
-make_stamp (const struct stat *lock, const struct stat *current)
+make_stamp (const struct stat *lock, gint64 seconds, gint64 nanoseconds)
 {
-  guint64 changed_ns =
-    (guint64) current->st_ctim.tv_sec * 1000000000 + (guint64) current->st_ctim.tv_nsec;
+  return (guint64) seconds * 1000000000 + (guint64) nanoseconds + ((guint64) lock->st_ino << 32);
+}
 
-  return changed_ns + ((guint64) lock->st_ino << 32);
+/* Returns: 0 if the file system does not tell when `current` was created. */
+static guint64
+make_stop_stamp (const HwFolder *self, const struct stat *lock)
+{
+  struct statx current;
+
+  if (statx (self->fd, CURRENT_FILE, 0, STATX_BTIME, &current) < 0 ||
+      (current.stx_mask & STATX_BTIME) == 0 || current.stx_btime.tv_sec == 0)
+    return 0;
+  return make_stamp (lock, current.stx_btime.tv_sec, current.stx_btime.tv_nsec);
+}
+
+/* @words: of `lock`. */
+static gboolean
+has_original_files (const HwFolder *self,
+                    const guint64 *words,
+                    const struct stat *lock,
+                    const struct stat *current)
+{
+  guint64 stop_stamp = GUINT64_FROM_LE (words[WORD_STOP_STAMP]);
+
+  return GUINT64_FROM_LE (words[WORD_STAMP]) ==
+           make_stamp (lock, current->st_ctim.tv_sec, current->st_ctim.tv_nsec) ||
+         (stop_stamp != 0 && stop_stamp == make_stop_stamp (self, lock));
 }
 
 static gboolean
 read_state (HwFolder *self, GError **error)
 {
-  guint64 words[2] = { 0 };
+  guint64 words[N_WORDS] = { 0 };
   gssize length = pread (self->lock_fd, words, sizeof words, 0);
   struct stat lock, current;
 
@@ -89,19 +122,19 @@ read_state (HwFolder *self, GError **error)
   if (!self->is_current && errno != ENOENT)
     return set_error (self, error);
   self->has_serial = length >= (gssize) sizeof words[0];
-  self->serial = self->has_serial ? GUINT64_FROM_LE (words[0]) : 0;
-  self->has_stamp = length == sizeof words && words[1] != 0;
+  self->serial = self->has_serial ? GUINT64_FROM_LE (words[WORD_SERIAL]) : 0;
+  self->has_stamp = length >= (gssize) (2 * sizeof words[0]) && words[WORD_STAMP] != 0;
   if (self->has_stamp && (!self->is_current || S_ISREG (current.st_mode)))
-    self->is_copy = !self->is_current || GUINT64_FROM_LE (words[1]) != make_stamp (&lock, &current);
+    self->is_copy = !self->is_current || !has_original_files (self, words, &lock, &current);
   return TRUE;
 }
 
 static gboolean
-write_stamp (HwFolder *self, guint64 stamp)
+write_stamps (HwFolder *self, guint64 stamp, guint64 stop_stamp)
 {
-  guint64 bytes = GUINT64_TO_LE (stamp);
+  const guint64 words[] = { GUINT64_TO_LE (stamp), GUINT64_TO_LE (stop_stamp) };
 
-  return pwrite (self->lock_fd, &bytes, sizeof bytes, sizeof bytes) == sizeof bytes;
+  return pwrite (self->lock_fd, words, sizeof words, WORD_STAMP * sizeof *words) == sizeof words;
 }
 
 /* Comes before each change of `current`, so that a crash leaves no stamp rather than a wrong one.
@@ -115,23 +148,44 @@ erase_stamp (HwFolder *self)
   return !self->has_stamp;
 }
 
-/* Creates or touches `current`. */
+/* Gives `current` a new birth time, without a moment in which it is missing. */
+static gboolean
+replace_current (HwFolder *self)
+{
+  int fd;
+
+  unlinkat (self->fd, NEXT_FILE, 0);
+  fd = openat (self->fd, NEXT_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (fd < 0)
+    return FALSE;
+  g_close (fd, NULL);
+  if (renameat (self->fd, NEXT_FILE, self->fd, CURRENT_FILE) == 0)
+    return TRUE;
+  unlinkat (self->fd, NEXT_FILE, 0);
+  return FALSE;
+}
+
+/* Creates `current` anew, or on a full disk touches it. */
 static void
-renew_stamp (HwFolder *self)
+renew_stamp (HwFolder *self, gboolean is_stop)
 {
   struct stat lock, current;
+  gboolean is_replaced;
   int fd;
 
   if (!erase_stamp (self))
     return;
+  is_replaced = replace_current (self);
   fd = openat (self->fd, CURRENT_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0)
     return;
   self->is_current = self->is_stamped = TRUE;
   self->is_copy = FALSE;
-  if (futimens (fd, NULL) == 0 && fsync (fd) == 0 && fstat (fd, &current) == 0 &&
-      fstat (self->lock_fd, &lock) == 0)
-    self->has_stamp = write_stamp (self, make_stamp (&lock, &current));
+  if (futimens (fd, NULL) == 0 && fsync (fd) == 0 && (!is_replaced || fsync (self->fd) == 0) &&
+      fstat (fd, &current) == 0 && fstat (self->lock_fd, &lock) == 0)
+    self->has_stamp =
+      write_stamps (self, make_stamp (&lock, current.st_ctim.tv_sec, current.st_ctim.tv_nsec),
+                    is_stop && is_replaced ? make_stop_stamp (self, &lock) : 0);
   g_close (fd, NULL);
 }
 
@@ -168,14 +222,14 @@ hw_folder_confirm (HwFolder *self, guint64 serial)
   else if (!self->has_serial)
     self->has_serial = fdatasync (self->lock_fd) == 0;
   if (!self->is_current || !self->is_stamped)
-    renew_stamp (self);
+    renew_stamp (self, FALSE);
 }
 
 void
 hw_folder_finish (HwFolder *self)
 {
   if (self->is_current && self->is_stamped)
-    renew_stamp (self);
+    renew_stamp (self, TRUE);
 }
 
 gboolean

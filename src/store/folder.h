@@ -19,6 +19,10 @@ G_BEGIN_DECLS
  * inode number and the change time of `current`, which no copy can reproduce. Each start and stop
  * renews the stamp, so that a tool that skips unchanged files has to touch `current` too.
  *
+ * A change of owner or mode alters the change time as well. So a stop adds a second stamp, with the
+ * birth time of `current`, and either stamp proves the files. Each start and stop creates that file
+ * anew, so the stamp in a backup fits only until headwayd runs again.
+ *
  * All functions block.
  */
 typedef struct

@@ -3,6 +3,9 @@
 
 #include "store/reads.h"
 
+/* After a restore, ids go on from the time in microseconds. */
+#define JUMP_ID_MIN G_GUINT64_CONSTANT (1000000000000000)
+
 static void
 read_free (gpointer data)
 {
@@ -114,8 +117,9 @@ warn_of_damage (const HwRead *read, const GPtrArray *events)
 
   if (log->first_id == 0 || first_id > last_id || last_id == log->start_id)
     return;
-  /* The start of an earlier epoch is not recorded, but only its jump skips this many ids. */
-  if (last_id < log->start_id && last_id - first_id > G_MAXUINT32)
+  /* The start of an earlier epoch is not recorded, so any hole that ends at such an id may be one.
+   */
+  if (last_id < log->start_id && last_id >= JUMP_ID_MIN)
     return;
   log->damaged_id = last_id;
   g_warning ("stored events %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT

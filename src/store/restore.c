@@ -61,8 +61,9 @@ hw_state_store_open (const char *path, gint64 wait_us, GError **error)
       g_warning ("%s/headway.db may lack the most recent event ids because %s. New ids start above "
                  "%" G_GUINT64_FORMAT " so that no id is reused",
                  path,
-                 self->lacks_heads ? "it was lost, damaged, copied or restored"
-                                   : "they could not be stored",
+                 !self->lacks_heads      ? "they could not be stored"
+                 : self->folder->is_copy ? "it may have been restored from a backup, or copied"
+                                         : "it was lost, damaged, copied or restored",
                  self->marks.floor);
     }
   return g_steal_pointer (&self);

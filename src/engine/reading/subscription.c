@@ -303,7 +303,10 @@ hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id)
   HwSubscription *subscription = self->subscription;
   HwGap told = *gap;
 
-  if (told.reason == HW_GAP_RING && told.last_id == subscription->log->start_id)
+  if (told.reason == HW_GAP_RING &&
+      (told.last_id == subscription->log->start_id ||
+       (told.last_id < subscription->log->start_id &&
+        explain_loss (subscription->log, told.place.id) == HW_GAP_DAMAGED)))
     {
       told.reason = HW_GAP_RESTART;
       told.count = 0;
