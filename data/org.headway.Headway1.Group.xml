@@ -432,6 +432,16 @@
     </property>
 
     <!--
+        Discarded:
+        @since: 0.5
+
+        The number of failed jobs that were discarded. Changes are not signaled.
+    -->
+    <property name="Discarded" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
         Waiting:
         @since: 0.2
 
@@ -465,7 +475,7 @@
         Done:
         @since: 0.2
 
-        The number of jobs that have been acknowledged. Changes are not signaled.
+        The number of jobs that have been acknowledged or discarded. Changes are not signaled.
     -->
     <property name="Done" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

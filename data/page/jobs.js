@@ -54,8 +54,6 @@ Object.assign(GERMAN, {
   'Retry all jobs of % that match, on every page?': 'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
   'Cancel all unfinished jobs of % that match, on every page?': 'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
   'Discard all failed jobs of % that match, on every page?': 'Alle passenden gescheiterten Aufträge von % verwerfen, auf allen Seiten?',
-  'Discarded jobs count as done, but are listed as cancelled':
-    'Verworfene Aufträge zählen als erledigt, stehen aber unter den abgebrochenen',
   'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
   'Jobs cancelled or discarded: %': 'Abgebrochene oder verworfene Aufträge: %',
   'Nothing matches up to #%; Next searches on': 'Bis #% passt nichts; „Weiter“ sucht danach',
@@ -150,7 +148,8 @@ function showCard(reports) {
 }
 
 function extendTrends(reports) {
-  trends = new Map(reports.filter(each => each.jobs).map(({bus, jobs: {waiting, retrying, done}}) => {
+  trends = new Map(reports.filter(each => each.jobs).map(({bus, jobs: {waiting, retrying, ...jobs}}) => {
+    const done = jobs.done - jobs.discarded
     const [rounds, time] = [trends.get(bus) ?? [], performance.now()]
     const last = rounds.at(-1) ?? {done, time}
     // The sum falls when a group is deleted, and rounds may arrive in a burst.
@@ -290,8 +289,7 @@ async function loadRows(shown) {
   drawRows(jobs)
   write($('no-jobs'), jobs.length > 0 ? '' : page.more ? t('Nothing matches up to #%; Next searches on', `${parseInt(page.next)}`)
     : report.jobs.groups === 0 ? t('Jobs are listed once a worker has created a group')
-      : join(t('No jobs to show'),
-        state === 'done' && report.jobs.done > 0 && t('Discarded jobs count as done, but are listed as cancelled')))
+      : t('No jobs to show'))
   $('next-jobs').disabled = !page.more
   $('next-jobs').onclick = () => {
     earlier.push(Number.parseInt(after))
@@ -304,7 +302,7 @@ async function refreshRows(counts) {
   // Progress changes no counter, and neither does a retry that fails again at once. Finished jobs need a scan of the log,
   // so they wait for their own counters.
   const key = rows().some(row => row.job.state === 'running') ? performance.now()
-    : {done: counts.done, cancelled: counts.done + counts.cancelled}[shown.state] ??
+    : {done: counts.done, cancelled: counts.cancelled}[shown.state] ??
       JSON.stringify([counts, report.jobs.groups, RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS)])
   if (shown.isLoading || shown.key === key) return
   Object.assign(shown, {isLoading: true, key})
@@ -340,6 +338,9 @@ function showJobs() {
   if (!isShown) return
   const source = groups.find(each => each.name === group) ?? report.jobs
   const counts = Object.fromEntries(tabs.map(({value}) => [value, source[counterOf(value)] ?? 0]))
+  // Discarded jobs are listed as cancelled, but the counter `done` includes them.
+  counts.done -= source.discarded ?? 0
+  counts.cancelled += source.discarded ?? 0
   counts.all = Object.values(counts).reduce((sum, count) => sum + count)
   if (!Object.hasOwn(counts, state))
     return navigate({state: ['failed', 'retrying', 'running', 'waiting', 'done'].find(each => counts[each]) ?? 'waiting'}, true)

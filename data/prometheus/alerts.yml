@@ -73,6 +73,14 @@ groups:
         annotations:
           summary: The other alerts do not cover {{ $value }} groups, because there are too many.
 
+      - alert: HeadwayClockWrong
+        expr: abs(headway_cluster_clock_offset_seconds) >= 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of {{ $labels.instance }} differs from that of the cluster's database by {{ $value }} s.
+
       # The metric is 0 without HTTPS.
       - alert: HeadwayCertificateExpiring
         expr: (headway_tls_certificate_expiry_time_seconds > 0) - time() < 14 * 86400

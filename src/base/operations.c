@@ -90,6 +90,7 @@ const HwField hw_group_count_fields[] = {
   { "failed", HW_FIELD_UINT64, AT (HwGroupCounts, failed) },
   { "lost", HW_FIELD_UINT64, AT (HwGroupCounts, lost) },
   { "cancelled", HW_FIELD_UINT64, AT (HwGroupCounts, cancelled) },
+  { "discarded", HW_FIELD_UINT64, AT (HwGroupCounts, discarded) },
   { "lost-unknown", HW_FIELD_BOOLEAN, AT (HwGroupCounts, lost_unknown),
     .json_name = "lostUnknown" },
   { "oldest-waiting-ms", HW_FIELD_UINT64, AT (HwGroupCounts, oldest_waiting_ms),

@@ -90,6 +90,7 @@ typedef struct
   guint64 failed;
   guint64 lost;
   guint64 cancelled;
+  guint64 discarded;         /* failed jobs that were given up; `done` includes them */
   gboolean lost_unknown;     /* an unknown number of jobs has been lost as well */
   guint64 oldest_waiting_ms; /* 0 if no job waits */
   gboolean is_scanning;      /* the log is still being read, so `waiting` may grow */

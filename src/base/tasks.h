@@ -20,6 +20,9 @@ typedef struct
   gpointer data;                   /* borrowed */
   gboolean is_running;
   gint64 stall_us; /* a task that runs this late shows that the process stood still; 0: none does */
+  /* The clock of the cluster's database minus the monotonic one; 0 while that is unknown. Unlike
+   * the wall clock, the monotonic one cannot jump between two measurements. */
+  gint64 cluster_base_us;
 } HwTasks;
 
 /* Embedded in its owner, who cancels it before freeing it. All zeros is not scheduled. */
@@ -51,6 +54,16 @@ void hw_tasks_add_real (HwTasks *self,
 /* Notices a jump of the wall clock, or a suspend. Call this about once a second. */
 void hw_tasks_check_clock (HwTasks *self, HwInstant now);
 void hw_tasks_cancel (HwTasks *self, HwTask *task);
+
+/* How far the clock of the cluster's database is ahead of the wall clock in @now. Clocks that
+ * differ by less than a second count as equal. */
+static inline gint64
+hw_tasks_get_skew_us (const HwTasks *self, HwInstant now)
+{
+  gint64 skew_us = self->cluster_base_us + now.monotonic_us - now.real_us;
+
+  return self->cluster_base_us != 0 && ABS (skew_us) >= G_USEC_PER_SEC ? skew_us : 0;
+}
 
 /* For tasks on the monotonic clock. */
 static inline gboolean

@@ -4,15 +4,13 @@
 #include "cluster/connect.h"
 
 #include "cluster/migration.h"
+#include "cluster/pooler.h"
 #include "cluster/query.h"
 
 #include <errno.h>
 #include <gio/gio.h>
 #include <glib/gstdio.h>
 #include <string.h>
-
-/* A notification from a second connection to the same server arrives within this time. */
-#define PROBE_US G_USEC_PER_SEC
 
 /* A commit that is cancelled while it waits for the second server stays on the first one alone.
  * So the session turns all time limits off. It also forces the use of indexes, because plans are
@@ -216,56 +214,12 @@ open_connection (const HwClusterSettings *settings, guint server, GError **error
   return check_connected (connection, error) ? g_steal_pointer (&connection) : NULL;
 }
 
-/* --- Poolers --------------------------------------------------------------------------------- */
-
-static gboolean
-has_succeeded (PGconn *connection)
-{
-  g_autoptr (PGresult) result = PQisBusy (connection) ? NULL : PQgetResult (connection);
-
-  return PQresultStatus (result) == PGRES_COMMAND_OK;
-}
-
-static gboolean
-has_notification (PGconn *connection)
-{
-  PGnotify *notification = PQnotifies (connection);
-  gboolean has_one = notification != NULL;
-
-  PQfreemem (notification);
-  return has_one;
-}
-
-static gboolean
-await (PGconn *connection, gboolean (*condition) (PGconn *connection))
-{
-  gint64 until_us = g_get_monotonic_time () + PROBE_US;
-  GPollFD fd = { .fd = PQsocket (connection), .events = G_IO_IN };
-
-  while (PQconsumeInput (connection))
-    {
-      gint64 left_us = until_us - g_get_monotonic_time ();
-
-      if (condition (connection))
-        return TRUE;
-      if (left_us <= 0)
-        break;
-      g_poll (&fd, 1, (int) (left_us / 1000) + 1);
-    }
-  return FALSE;
-}
-
-/* A pooler in transaction mode gives each transaction any server process, which lacks the settings
- * that make a commit safe. An idle client has no process there, so it gets no notifications. This
- * runs before the first SET, which would affect the other clients of the pool. */
+/* This runs before the first SET, which could otherwise reach the other clients of a pool. */
 static gboolean
 check_pooler (HwSession *session, const HwClusterSettings *settings, guint server, GError **error)
 {
   g_autofree char *pid = hw_session_ask (session, "SELECT pg_backend_pid ()", error);
-  g_autofree char *listening = NULL;
-  g_autofree char *done = NULL;
   g_autoptr (PGconn) other = NULL;
-  gboolean is_deaf;
 
   if (pid == NULL)
     return FALSE;
@@ -273,20 +227,7 @@ check_pooler (HwSession *session, const HwClusterSettings *settings, guint serve
   if (session->pid == PQbackendPID (session->connection))
     return TRUE;
   other = open_connection (settings, server, error);
-  listening = other != NULL ? hw_session_ask (session, "LISTEN headway_probe", error) : NULL;
-  if (listening == NULL)
-    return FALSE;
-  /* If the second client has to wait, the pool is full because the first keeps its process. */
-  is_deaf = PQsendQuery (other, "NOTIFY headway_probe") && await (other, has_succeeded) &&
-            !await (session->connection, has_notification);
-  done = hw_session_ask (session, "UNLISTEN headway_probe", error);
-  return done != NULL &&
-         (!is_deaf ||
-          hw_cluster_fail (error,
-                           "the setting cluster names a pooler in transaction mode, which loses "
-                           "notifications and session settings; connect to PostgreSQL directly, or "
-                           "use pool_mode=session",
-                           NULL));
+  return other != NULL && hw_pooler_check (session, other, error);
 }
 
 /* --- The database ---------------------------------------------------------------------------- */
@@ -339,8 +280,7 @@ hw_cluster_connect (const HwClusterSettings *settings,
       check_password_file (settings->password_file, error))
     session->connection = open_connection (settings, server, error);
   *is_primary = session->connection != NULL;
-  if (!*is_primary ||
-      (!settings->is_heartbeat && !check_pooler (session, settings, server, error)) ||
+  if (!*is_primary || !check_pooler (session, settings, server, error) ||
       !set_up (session, settings, error))
     return NULL;
   return g_steal_pointer (&session);

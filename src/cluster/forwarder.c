@@ -192,11 +192,32 @@ drop_if_late (Call *self)
   return TRUE;
 }
 
+/* A delay counts on the clock of the database, which is known only once there is a session. */
+static void
+correct_delay (Call *self)
+{
+  gint64 skew_us = hw_tasks_get_skew_us (&get_engine (self->forwarder)->tasks, hw_clock_now ());
+  g_autoptr (GVariant) body = NULL;
+  g_autoptr (GVariant) caller = NULL;
+
+  self->batch->is_delayed = FALSE;
+  if (skew_us == 0)
+    return;
+  self->batch->at_ms += skew_us / 1000;
+  body = self->mail.body;
+  caller = g_variant_get_child_value (body, 0);
+  self->mail.body =
+    g_variant_ref_sink (g_variant_new ("(**)", caller, hw_scheduled_batch_serialize (self->batch)));
+  g_variant_get_data (self->mail.body);
+}
+
 static void
 send_call (Call *self)
 {
   const HwLeaderRow *row = &self->leader->member->row;
 
+  if (self->batch != NULL && self->batch->is_delayed)
+    correct_delay (self);
   self->mail.peer = g_strdup (row->session);
   self->mail.term = g_strdup (row->term);
   self->n_looks = self->forwarder->mailbox->n_looks;

@@ -3,7 +3,12 @@
 
 #include "cluster/heartbeat.h"
 
+#include "base/clock.h"
+
 #define BEAT_US (2 * G_USEC_PER_SEC)
+
+/* The journal names a clock that differs by this much from that of the database. */
+#define SKEW_MAX_US (5 * G_TIME_SPAN_SECOND)
 
 static HwQuery *
 ask_beat (HwHeartbeat *self)
@@ -13,6 +18,7 @@ ask_beat (HwHeartbeat *self)
   if (self->is_beating || g_get_monotonic_time () < self->next_us)
     return NULL;
   self->is_beating = TRUE;
+  self->asked_us = g_get_monotonic_time ();
   query = hw_query_new (HW_QUERY_BEAT, NULL);
   hw_query_add (query, self->machine->session);
   return query;
@@ -30,6 +36,7 @@ hw_heartbeat_ask (HwHeartbeat *self)
     return hw_link_is_connected (self->link) ? NULL : ask_beat (self);
   former = self->asked;
   self->asked = g_uuid_string_random ();
+  self->asked_us = g_get_monotonic_time ();
   query = hw_query_new (HW_QUERY_BEGIN_SESSION, NULL);
   hw_query_add (query, self->asked);
   hw_query_add (query, self->machine->engine->limits.node);
@@ -70,9 +77,41 @@ note_twin (HwMachine *machine, gboolean has_twin)
       ((HwMember *) at->data)->log->conflict = has_twin ? "cluster-node" : NULL;
 }
 
+/* The database has read its clock between the question and the answer. The estimate changes only as
+ * far as that demands, so a slow answer does not spoil it. */
+static void
+take_clock (HwHeartbeat *self, const PGresult *result)
+{
+  HwEngine *engine = self->machine->engine;
+  HwAnswer clock = { result, "clock" };
+  HwInstant now = hw_clock_now ();
+  gint64 base_us = engine->tasks.cluster_base_us, skew_us;
+  gint64 low_us, high_us;
+
+  if (!hw_answer_next (&clock))
+    return;
+  low_us = (gint64) clock.id - now.monotonic_us;
+  high_us = (gint64) clock.id - self->asked_us;
+  engine->tasks.cluster_base_us =
+    CLAMP (base_us != 0 ? base_us : now.real_us - now.monotonic_us, low_us, high_us);
+  skew_us = hw_tasks_get_skew_us (&engine->tasks, now);
+  hw_metrics_set (engine->metrics, HW_METRIC_CLOCK_OFFSET, -skew_us / G_USEC_PER_SEC);
+  if (ABS (skew_us) >= SKEW_MAX_US && !self->has_wrong_clock)
+    g_warning ("the clock of machine \"%s\" is %" G_GINT64_FORMAT
+               " s %s that of the database, which "
+               "the scheduled events and retries of cluster buses follow; synchronize the clocks",
+               engine->limits.node, (ABS (skew_us) + G_USEC_PER_SEC / 2) / G_USEC_PER_SEC,
+               skew_us > 0 ? "behind" : "ahead of");
+  if (skew_us == 0 && self->has_wrong_clock)
+    g_message ("the clock of machine \"%s\" agrees with that of the database again",
+               engine->limits.node);
+  self->has_wrong_clock = ABS (skew_us) >= SKEW_MAX_US || (self->has_wrong_clock && skew_us != 0);
+}
+
 void
 hw_heartbeat_take_answer (HwHeartbeat *self, HwQueryKind kind, const PGresult *result)
 {
+  take_clock (self, result);
   self->is_beating = FALSE;
   self->next_us = g_get_monotonic_time () + BEAT_US;
   if (kind == HW_QUERY_BEGIN_SESSION)

@@ -21,6 +21,8 @@ typedef struct
   gboolean has_expired; /* so the other connection is no use any more */
   gint64 next_us;       /* of the next beat; later only once that has succeeded */
   gint64 next_open_us;
+  gint64 asked_us;          /* when the last query was made */
+  gboolean has_wrong_clock; /* the journal has been told */
 } HwHeartbeat;
 
 void hw_heartbeat_init (HwHeartbeat *self, HwMachine *machine);

@@ -116,6 +116,7 @@ leader_clear (gpointer data)
   g_hash_table_unref (self->targets);
   g_array_unref (self->waiters);
   hw_ingester_clear (&self->ingester);
+  hw_key_lookup_reset (&self->keys);
   hw_bundler_clear (&self->bundler);
   hw_commit_history_clear (&self->history);
   g_free (self->claimed_term);
@@ -187,6 +188,7 @@ hw_leader_step_down (HwLeader *self)
   g_string_truncate (self->released, 0);
   g_hash_table_remove_all (self->targets);
   hw_bundler_reset (&self->bundler);
+  hw_key_lookup_reset (&self->keys);
   hw_leader_fail_commits (self);
   /* A bus that closes frees its groups by itself. */
   if (get_bus (self) != NULL && !get_bus (self)->is_closed)
@@ -636,6 +638,18 @@ take_commit (HwLeader *self, const PGresult *result)
 
 /* --- Queries --------------------------------------------------------------------------------- */
 
+/* The two take turns. */
+static HwQuery *
+ask_keys_or_commit (HwLeader *self)
+{
+  HwQuery *query = self->has_asked_for_keys ? ask_commit (self) : NULL;
+
+  if (query == NULL)
+    query = hw_key_lookup_ask (&self->keys, self->member->log);
+  self->has_asked_for_keys = query != NULL && query->kind == HW_QUERY_FIND_KEYS;
+  return query != NULL ? query : ask_commit (self);
+}
+
 HwQuery *
 hw_leader_ask (HwLeader *self)
 {
@@ -648,7 +662,7 @@ hw_leader_ask (HwLeader *self)
     return NULL;
   if (self->step == HW_LEADER_NONE)
     return ask_claim (self);
-  return self->step == HW_LEADER_LEADING ? ask_commit (self) : ask_load (self);
+  return self->step == HW_LEADER_LEADING ? ask_keys_or_commit (self) : ask_load (self);
 }
 
 void
@@ -660,6 +674,8 @@ hw_leader_take_answer (HwLeader *self, HwQueryKind kind, const PGresult *result)
     take_claim (self, result);
   else if (kind == HW_QUERY_COMMIT)
     take_commit (self, result);
+  else if (kind == HW_QUERY_FIND_KEYS)
+    hw_key_lookup_take_answer (&self->keys, self->member->log, result);
   else if (!get_bus (self)->is_closed)
     take_records (self, result);
 }

@@ -4,6 +4,7 @@
 #include "cluster/bundler.h"
 #include "cluster/history.h"
 #include "cluster/ingester.h"
+#include "cluster/key-lookup.h"
 #include "cluster/mailbox.h"
 #include "engine/log/cache.h"
 
@@ -66,8 +67,10 @@ struct _HwLeader
   gboolean has_copied_all; /* of a bus that moves in */
 
   HwIngester ingester;
-  GQueue requests; /* for responder.c */
-  guint n_unsent;  /* for forwarder.c, as are the next two */
+  HwKeyLookup keys;
+  gboolean has_asked_for_keys; /* in its last query */
+  GQueue requests;             /* for responder.c */
+  guint n_unsent;              /* for forwarder.c, as are the next two */
   gboolean wants_mark;
   gpointer
     cancellation;   /* borrowed, nullable: the last call about the schedule that lacks its mark */

@@ -408,13 +408,29 @@ hw_member_refuse (HwMember *self, gint64 queued_us, const GError *error)
       }
 }
 
+static void
+stay_local (HwMember *self)
+{
+  self->step = HW_MEMBER_GONE;
+  self->log->is_reserving = self->log->options.may_join = FALSE;
+  hw_log_has_ids (self->log, 0, hw_clock_now ());
+}
+
 void
 hw_member_interrupt (HwMember *self, const GError *error)
 {
   self->must_enter = TRUE;
   /* The append is sent again, because the next server may not have it. */
   self->sent.first_id = 0;
-  if (self->step == HW_MEMBER_CREATING)
+  if (self->step == HW_MEMBER_CREATING && !hw_log_is_in_cluster (self->log))
+    {
+      g_warning ("the new bus \"%s\" is local to this machine, because the database could not be "
+                 "asked for a cluster bus of that name",
+                 self->log->name);
+      self->log->conflict = HW_CONFLICT_UNCHECKED;
+      stay_local (self);
+    }
+  else if (self->step == HW_MEMBER_CREATING)
     hw_engine_refuse_bus (self->machine->engine, self->log, error);
   else if (self->done != NULL && self->step != HW_MEMBER_SWITCHING && self->step != HW_MEMBER_GONE)
     end_change (self, self->step == HW_MEMBER_ANNOUNCING ? NULL : error);
@@ -1002,11 +1018,8 @@ take_bus_list (HwMember *self, const PGresult *result)
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     if (g_str_equal (at.text, self->log->name))
       self->log->options.storage = HW_STORAGE_CLUSTER;
-  if (hw_log_is_in_cluster (self->log))
-    return;
-  self->step = HW_MEMBER_GONE;
-  self->log->is_reserving = self->log->options.may_join = FALSE;
-  hw_log_has_ids (self->log, 0, hw_clock_now ());
+  if (!hw_log_is_in_cluster (self->log))
+    stay_local (self);
 }
 
 void

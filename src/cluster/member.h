@@ -60,6 +60,9 @@ typedef struct
   guint64 hold_id;
 } HwLeaderRow;
 
+/* The `conflict` of a local bus until the database has listed its buses. */
+#define HW_CONFLICT_UNCHECKED "cluster-unchecked"
+
 typedef struct _HwLeader HwLeader;
 
 /* Batches that go to the database together. They are sent again until it has answered. */

@@ -9,7 +9,7 @@
 /* The three numbers that the top of schema.sql explains. */
 #define PROTOCOL  5
 #define TABLES    G_STRINGIFY (HW_SCHEMA_REVISION)
-#define FUNCTIONS "4"
+#define FUNCTIONS "5"
 
 #define OTHER_DATABASE ", or name another database in the setting cluster"
 
@@ -66,6 +66,8 @@ run_script (HwSession *session, gboolean may_change, guint revision, GError **er
   if (cause != NULL && cause->code == HW_ERROR_BUSY)
     g_message ("the migration has given way, because %s", cause->message);
   session->revision = revision;
+  if (PQtransactionStatus (session->connection) == PQTRANS_IDLE)
+    return TRUE;
   done = hw_session_ask (session, "ROLLBACK", error);
   return done != NULL;
 }

@@ -362,7 +362,7 @@ check_local_buses (HwCluster *self, const PGresult *result)
 
       if (find_member (self, log) != NULL)
         continue;
-      if (is_split && log->conflict == NULL)
+      if (is_split && g_strcmp0 (log->conflict, "cluster-bus") != 0)
         g_warning (
           "bus \"%s\" is local to this machine, and shares nothing with the cluster bus of "
           "that name; to join that, close it and create it with --storage=cluster",

@@ -67,6 +67,18 @@ static const char commit_jobs[] =
 static const char fetch_ready_rows[] =
   "SELECT * FROM headway.fetch_inbox ($1, $2, $3, $4) WHERE $5 AND $6::jsonb IS NOT NULL";
 
+/* $3: a JSON object from `KEY PRINCIPAL` to the account. The text is that of hw_keys_load(). */
+static const char find_keys[] =
+  "SELECT a.* FROM json_each_text ($3) w, LATERAL (SELECT * FROM headway.key WHERE bus = (SELECT"
+  " headway.find ($1, $2)) AND name = w.key LIMIT 1) k, headway.say ('key', 0, 0, concat_ws (' ',"
+  " split_part (k.name, ' ', 1), k.id, k.time, k.contents, split_part (k.name, ' ', 2), w.value)) a"
+  " WHERE k.expires > now ()";
+
+/* Adds a row with the microseconds since 1970. */
+#define AND_CLOCK                                                                                  \
+  " UNION ALL SELECT 'clock', (extract (epoch FROM clock_timestamp ()) * 1000000)::bigint, 0,"     \
+  " NULL, NULL, NULL"
+
 #define CALL(function, arguments)                                                                  \
   {                                                                                                \
     function, "SELECT * FROM headway." function " (" arguments ")"                                 \
@@ -84,12 +96,14 @@ static const struct
   [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
   [HW_QUERY_READ] = { "read", read_rows },
   [HW_QUERY_LOOK] = CALL ("look", ""),
-  [HW_QUERY_BEGIN_SESSION] = CALL ("begin_session", "$1, $2, $3"),
-  [HW_QUERY_BEAT] = CALL ("beat", "$1"),
+  [HW_QUERY_BEGIN_SESSION] = { "begin_session",
+                               "SELECT * FROM headway.begin_session ($1, $2, $3)" AND_CLOCK },
+  [HW_QUERY_BEAT] = { "beat", "SELECT * FROM headway.beat ($1)" AND_CLOCK },
   [HW_QUERY_EXCHANGE] = CALL ("exchange", "$1, $2, $3, $4, $5, $6"),
   [HW_QUERY_READ_HELD] = CALL ("read_held", "$1, $2, $3, $4, $5"),
   [HW_QUERY_CLAIM] = CALL ("claim", "$1, $2, $3, $4, $5"),
   [HW_QUERY_LOAD] = CALL ("load", "$1, $2, $3"),
+  [HW_QUERY_FIND_KEYS] = { "find_keys", find_keys },
   [HW_QUERY_COMMIT] = { "commit_jobs", commit_jobs },
   [HW_QUERY_FETCH_INBOX] = CALL ("fetch_inbox", "$1, $2, $3, $4, $5, $6"),
   [HW_QUERY_MARK] = { "mark", mark },

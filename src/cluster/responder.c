@@ -22,6 +22,8 @@ typedef struct
   HwRequest request;
   GError *error;   /* owned, nullable: why the mail cannot be read */
   guint64 refresh; /* see hw_member_refresh(); 0: it need not wait for the log */
+  HwBatch *batch;  /* owned, nullable: to schedule */
+  guint64 lookup;  /* see hw_key_lookup_add(); 0: it need not wait for its key */
   HwReplyTo reply_to;
   HwBarrier barrier;
   GVariant *denial; /* owned, nullable: `reply` with jobs left, while that is being confirmed */
@@ -74,6 +76,7 @@ request_free (Request *self)
   g_clear_pointer (&self->caller.principal, hw_principal_unref);
   g_clear_pointer (&self->caller.standing, hw_standing_unref);
   hw_request_clear (&self->request);
+  g_clear_pointer (&self->batch, hw_batch_free);
   g_clear_pointer (&self->reply, g_variant_unref);
   g_clear_pointer (&self->denial, g_variant_unref);
   hw_claim_clear (&self->claim);
@@ -204,17 +207,21 @@ hw_responder_review (HwResponder *self)
 /* --- Requests -------------------------------------------------------------------------------- */
 
 static void
-schedule (Request *self, HwEngine *engine, HwBus *bus)
+parse_batch (Request *self, GVariant *value)
 {
-  g_autoptr (GVariant) value = g_variant_get_child_value (self->mail->body, 1);
-  HwBatch *batch = hw_batch_new (1, on_scheduled, self);
-  g_autoptr (GError) error = NULL;
+  HwMember *member = self->leader->member;
 
-  batch->delivery = self->mail->number;
-  if (hw_scheduled_batch_deserialize (batch, value, engine->principals, &error))
-    hw_engine_schedule (engine, &self->caller, bus, batch, hw_clock_now ());
-  else
-    hw_batch_finish (batch, error);
+  self->batch = hw_batch_new (1, on_scheduled, self);
+  self->batch->delivery = self->mail->number;
+  /* The event is a second copy of the mail. */
+  charge (self, self->mail->body);
+  if (!hw_scheduled_batch_deserialize (self->batch, value, member->machine->engine->principals,
+                                       &self->error) ||
+      self->batch->key == NULL || self->batch->replaces)
+    return;
+  self->lookup =
+    hw_key_lookup_add (&self->leader->keys, self->batch, hw_caller_get_account (&self->caller));
+  hw_member_wake (member);
 }
 
 /* For mail that has no reply. */
@@ -277,7 +284,8 @@ serve (Request *self)
   else if (self->mail->kind == HW_MAIL_RECALL)
     recall (self, bus);
   else if (self->mail->kind == HW_MAIL_SCHEDULE)
-    schedule (self, engine, bus);
+    hw_engine_schedule (engine, &self->caller, bus, g_steal_pointer (&self->batch),
+                        hw_clock_now ());
   else
     {
       if ((hw_operations[self->request.operation].flags & HW_OPERATION_LONG_POLL) != 0)
@@ -329,6 +337,8 @@ parse (Request *self)
   charge (self, mail->body);
   if (mail->kind == HW_MAIL_REQUEST)
     hw_request_deserialize (&self->request, request, &self->error);
+  else
+    parse_batch (self, request);
   self->request.delivery = mail->number;
   if (self->request.connection != NULL && hw_request_changes_selection (&self->request))
     {
@@ -380,8 +390,9 @@ serve_next (HwResponder *self, HwLeader *leader)
   Request *request = g_queue_peek_head (&leader->requests);
   gboolean is_current = has_term (leader, request->mail);
 
-  if (is_current && (leader->step != HW_LEADER_LEADING ||
-                     !hw_member_has_caught_up (leader->member, request->refresh)))
+  if (is_current &&
+      (leader->step != HW_LEADER_LEADING || leader->keys.n_answered < request->lookup ||
+       !hw_member_has_caught_up (leader->member, request->refresh)))
     return FALSE;
   g_queue_pop_head (&leader->requests);
   if (is_current)

@@ -83,6 +83,8 @@ new_unpublished (const HwBatch *batch)
     hw_dbus_add (&builder, "at", "t", (guint64) batch->at_ms);
   if (batch->is_repetition)
     hw_dbus_add (&builder, "duplicate", "b", TRUE);
+  if (batch->is_volatile)
+    hw_dbus_add (&builder, "in-memory", "b", TRUE);
   return g_variant_builder_end (&builder);
 }
 

@@ -175,12 +175,13 @@ add_answer (
 }
 
 static void
-add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition)
+add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition, gboolean is_volatile)
 {
   Publisher *self = user_data;
 
   if (!self->is_deaf)
-    g_string_append_printf (self->answers, "{\"at\":%" G_GINT64_FORMAT "%s}\n", at_ms,
+    g_string_append_printf (self->answers, "{\"at\":%" G_GINT64_FORMAT "%s%s}\n", at_ms,
+                            is_volatile ? ",\"inMemory\":true" : "",
                             is_repetition ? ",\"duplicate\":true" : "");
 }
 

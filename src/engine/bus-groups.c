@@ -56,6 +56,7 @@ hw_group_counts_add (HwGroupCounts *sums, HwGroupCounts counts)
   sums->failed += counts.failed;
   sums->lost += counts.lost;
   sums->cancelled += counts.cancelled;
+  sums->discarded += counts.discarded;
   sums->lost_unknown |= counts.lost_unknown;
   sums->is_scanning |= counts.is_scanning;
   sums->oldest_waiting_ms = MAX (sums->oldest_waiting_ms, counts.oldest_waiting_ms);

@@ -77,6 +77,7 @@ hw_engine_schedule (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
   hw_registry_spend_memory (self, batch->weight, now);
+  batch->is_volatile = bus->log->options.storage == HW_STORAGE_MEMORY;
   if (hw_router_is_needed (bus, caller))
     self->router->schedule (self->router_data, caller, bus, batch);
   else

@@ -62,6 +62,13 @@ static const HwMetricFamily families[] = {
     { &by_bus, &by_group },
     "1 if a consumer group is paused, otherwise 0.",
   },
+  {
+    "headway_group_jobs_discarded_total",
+    HW_METRIC_COUNTER,
+    10,
+    { &by_bus, &by_group },
+    "Failed jobs of a consumer group that were discarded. The outcome done includes them.",
+  },
 };
 
 static const HwMetricFamily unlabeled = {
@@ -75,11 +82,12 @@ get_value (const HwGroupInfo *info, guint index)
 {
   const HwGroupCounts *counts = &info->counts;
   const guint64 values[] = {
-    counts->waiting,  counts->in_flight,
-    counts->retrying, counts->failed,
-    counts->done,     counts->cancelled,
-    counts->lost,     counts->oldest_waiting_ms / 1000,
-    info->n_workers,  info->options.is_paused ? 1 : 0,
+    counts->waiting,   counts->in_flight,
+    counts->retrying,  counts->failed,
+    counts->done,      counts->cancelled,
+    counts->lost,      counts->oldest_waiting_ms / 1000,
+    info->n_workers,   info->options.is_paused ? 1 : 0,
+    counts->discarded,
   };
 
   return (gint64) values[index];

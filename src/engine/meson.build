@@ -25,6 +25,7 @@ engine_lib = static_library('headway-engine', files(
     'groups/definition.c',
     'groups/driver.c',
     'groups/finished.c',
+    'groups/forgotten.c',
     'groups/held.c',
     'groups/job.c',
     'groups/lifecycle.c',

@@ -22,6 +22,7 @@ typedef struct
   guint64 failed_line;
   GError *failure; /* owned, nullable */
   gboolean is_cut;
+  gboolean is_volatile; /* see HwBatch */
 } Lines;
 
 static void
@@ -42,6 +43,7 @@ static const HwField success_fields[] = {
   { "count", HW_FIELD_UINT64, AT (published) },
   { "scheduled", HW_FIELD_UINT64, AT (scheduled), .flags = HW_FIELD_OMIT_DEFAULT },
   { "tokenExpiresAt", HW_FIELD_UINT64, AT (token_expires_ms), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "inMemory", HW_FIELD_BOOLEAN, AT (is_volatile), .flags = HW_FIELD_OMIT_DEFAULT },
   { "duplicates", HW_FIELD_UINT64, AT (duplicates), .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
@@ -54,6 +56,7 @@ static const HwField failure_fields[] = {
   { "lastId", HW_FIELD_UINT64, AT (last_id), .flags = HW_FIELD_OMIT_DEFAULT },
   { "scheduled", HW_FIELD_UINT64, AT (scheduled), .flags = HW_FIELD_OMIT_DEFAULT },
   { "tokenExpiresAt", HW_FIELD_UINT64, AT (token_expires_ms), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "inMemory", HW_FIELD_BOOLEAN, AT (is_volatile), .flags = HW_FIELD_OMIT_DEFAULT },
   { "duplicates", HW_FIELD_UINT64, AT (duplicates), .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
@@ -98,7 +101,7 @@ add_answer (
 }
 
 static void
-add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition)
+add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition, gboolean is_volatile)
 {
   Lines *self = user_data;
   HwHttpRequest *request = self->request;
@@ -108,6 +111,7 @@ add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition)
       hw_tokens_get_expiry_before (request->context->settings.tokens, &request->caller, at_ms);
   self->published++;
   self->scheduled++;
+  self->is_volatile |= is_volatile;
   self->duplicates += is_repetition ? 1 : 0;
 }
 

@@ -109,6 +109,8 @@ batch_done (HwBatch *batch, const GError *error, gpointer user_data)
   else
     g_string_append (g_string_append (json, "{\"id\":"),
                      hw_digits_write_before (digits + HW_DIGITS_MAX, first_id));
+  if (batch->is_volatile)
+    g_string_append (json, ",\"inMemory\":true");
   g_string_append (json, batch->is_repetition ? ",\"duplicate\":true}" : "}");
   hw_http_request_answer (request, 200, json);
 }

@@ -60,6 +60,7 @@ hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant no
   if (self->every_ms > 0)
     {
       batch->every_ms = self->every_ms;
+      batch->is_delayed |= batch->at_ms == 0;
       batch->at_ms = batch->at_ms != 0 ? batch->at_ms : now.real_us / 1000 + self->every_ms;
       batch->replaces = TRUE;
     }
@@ -68,6 +69,7 @@ hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant no
   /* In a batch, 0 means that it is not scheduled. */
   if (self->at_ms >= 0)
     batch->at_ms = MAX (self->at_ms, 1);
+  batch->is_delayed = self->at_ms < 0 && (batch->is_delayed || self->delay_ms >= 0);
   batch->replaces = batch->replaces || self->replaces;
   batch->restores = batch->restores || self->restores;
 }

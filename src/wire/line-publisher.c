@@ -48,6 +48,7 @@ struct _Flight
   guint64 cost;
   gint64 at_ms;           /* not 0: its one event is scheduled */
   gboolean is_repetition; /* its one event has a key that was used before */
+  gboolean is_volatile;   /* see HwBatch */
   Line lines[];
 };
 
@@ -212,7 +213,8 @@ answer_line (HwLinePublisher *self, const Line *line)
         self->last_line = find_last_line (self, line);
     }
   if (line->error == NULL && line->flight->at_ms != 0 && self->klass->scheduled != NULL)
-    self->klass->scheduled (self->user_data, line->flight->at_ms, line->flight->is_repetition);
+    self->klass->scheduled (self->user_data, line->flight->at_ms, line->flight->is_repetition,
+                            line->flight->is_volatile);
   else
     self->klass->answer (self->user_data, line->number, line->id, line->flight->is_repetition,
                          line->error);
@@ -268,6 +270,7 @@ flight_done (HwBatch *batch, const GError *error, gpointer user_data)
 
   flight->is_repetition = batch->is_repetition;
   flight->at_ms = batch->at_ms;
+  flight->is_volatile = batch->is_volatile;
   if (error != NULL)
     flight_refuse (flight, 0, error, TRUE);
   for (guint i = 0; i < flight->n_lines; i++)

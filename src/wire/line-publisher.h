@@ -77,7 +77,10 @@ typedef struct
   void (*answer) (
     gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error);
   void (*turn_done) (gpointer user_data, HwLinesState state);
-  void (*scheduled) (gpointer user_data, gint64 at_ms, gboolean is_repetition);
+  void (*scheduled) (gpointer user_data,
+                     gint64 at_ms,
+                     gboolean is_repetition,
+                     gboolean is_volatile);
 } HwLinePublisherClass;
 
 HwLinePublisher *hw_line_publisher_new (const HwLinePublisherOptions *options,

@@ -4,7 +4,8 @@
 cluster_tests = {'cluster': [], 'cluster-jobs': [], 'cluster-suites': []}
 if get_option('b_sanitize') == 'none'
   cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'LateRequestTest', 'MoveTest.test_a_takeover_during_the_join_loses_no_held_job'],
-    'cluster-guarantees': [], 'cluster-docs': []}
+    'cluster-clocks': [], 'cluster-guarantees': [], 'cluster-docs': [],
+    'cluster-setups': ['PoolerTest', 'DumpTest']}
 endif
 foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [], 'cluster-timed': [], 'cluster-upgrade': []}
   test(name, python,

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Which buses are shared and which are local, and that nobody takes the one for the other."""
 import json
+import signal
+import socket
 import sys
 
 sys.dont_write_bytecode = True
@@ -30,6 +32,26 @@ class JoiningTest(ClusterCase):
                     client.create_bus("five", queue=True)
                 client.work("six", "g", print, until_empty=True)
             self.assertEqual({storage(machine, bus) for bus in "one two three four five six".split()}, {expected})
+
+    def test_a_durable_bus_is_local_while_the_database_is_away(self):
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        machine = Machine(self, "a", f"cluster='postgresql://postgres@127.0.0.1:{closed.getsockname()[1]}/postgres'\nstorage='cluster'\n")
+        self.assertIn('bus "spool" is local to this machine', machine.shell("headway create spool --storage=durable 2>&1"))
+        self.assertEqual((machine.shell("headway pub spool t 1"), storage(machine, "spool")), ("1\n", "durable"))
+        self.assertIn('the new bus "spool" is local', machine.daemon.errors())
+        machine.shell("headway create jobs --queue", 1)
+
+    def test_a_hint_does_not_wait_for_a_frozen_leader(self):
+        leader = self.preferring("a").join(whenFull="refuse")
+        leader.call("PUT", "/groups/g", {}, 201)
+        other = self.preferring("b").join()
+        other.call("GET", "/groups/g")
+        self.addCleanup(leader.daemon.process.send_signal, signal.SIGCONT)
+        leader.daemon.process.send_signal(signal.SIGSTOP)
+        self.assertEqual(other.shell("headway pub jobs t 1"), "1\n")
+        # The list of groups would have come only from the next leader.
+        self.assertEqual(other.call("GET")["leader"], "a")
 
     def test_a_released_client_joins_a_bus_that_exists(self):
         a, b = self.preferring("a"), self.preferring("b")

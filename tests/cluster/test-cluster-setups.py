@@ -15,6 +15,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -297,13 +298,14 @@ class ServerListTest(SetupCase):
         self.assertGreater(times[-1] - times[-2], 0.9)
 
 
-class ProxyTest(SetupCase):
-    def pooler(self, mode: str) -> str:
+class PoolerTest(SetupCase):
+    def pooler(self, mode: str, size: int = 20) -> str:
         program = shutil.which("pgbouncer", path="/usr/sbin:/usr/bin") or self.skipTest("PgBouncer is not installed")
-        port, users, settings = 6432 + len(mode), Path(self.servers.folder, "users"), Path(self.servers.folder, "pooler.ini")
+        port, users, settings = 6432 + len(mode) + 20 * size, Path(self.servers.folder, "users"), Path(self.servers.folder, "pooler.ini")
         users.write_text('"postgres" ""\n', encoding="ascii")
         settings.write_text(f"[databases]\npostgres = host={HOST} port={self.servers.first.port}\n[pgbouncer]\nlisten_addr={HOST}\n"
-                            f"listen_port={port}\nunix_socket_dir=\nauth_type=trust\nauth_file={users}\npool_mode={mode}\n")
+                            f"listen_port={port}\nunix_socket_dir=\nauth_type=trust\nauth_file={users}\npool_mode={mode}\n"
+                            f"default_pool_size={size}\n")
         self.spawn(program, str(settings))
         address = f"postgresql://postgres@{HOST}:{port}/postgres"
         wait_until(lambda: "accepting" in run("pg_isready", "-d", address, check=False), "the pooler")
@@ -320,6 +322,50 @@ class ProxyTest(SetupCase):
         a.post({})
         wait_until(lambda: b.call("GET")["lastEventId"] == 1, "the notification", NOTIFIED_SECONDS)
 
+    def test_a_busy_transaction_pooler_is_refused_too(self) -> None:
+        address, seen, is_over = self.pooler("transaction", 1), set(), threading.Event()
+
+        def keep_busy() -> None:
+            while not is_over.is_set():
+                seen.add(run("psql", "-XAtc", "SELECT current_setting('enable_seqscan'), current_setting('synchronous_commit'), "
+                             "(SELECT count(*) FROM pg_listening_channels()) FROM pg_sleep(1.1)", address))
+
+        with ThreadPoolExecutor() as pool:
+            clients = [pool.submit(keep_busy) for _ in range(2)]
+            try:
+                wait_until(lambda: seen, "the first transaction")
+                machine = self.single("a", address)
+                self.refusal(machine)
+                # That may have come before the check had its turn in the pool.
+                time.sleep(6)
+            finally:
+                is_over.set()
+        self.assertEqual(([client.result() for client in clients], seen), ([None] * 2, {"on|on|0"}))
+
+    def test_a_session_pooler_works_although_it_is_full(self) -> None:
+        for size in 1, 2:
+            machine = self.single(f"size{size}", self.pooler("session", size)).join()
+            machine.call("PUT", "/groups/g", {}, 201 if size == 1 else 200)
+            machine.post({})
+            if size == 2:
+                wait_until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE query LIKE '%headway.beat%' "
+                                            "AND application_name = 'headwayd heartbeat'"), "the heartbeat")
+            machine.stop()
+
+
+class DumpTest(SetupCase):
+    def test_rows_from_a_server_with_later_transactions_are_cancelled(self) -> None:
+        machine = self.machine("a").join(whenFull="refuse")
+        machine.call("PUT", "/groups/g", {}, 201)
+        machine.stop()
+        self.sql("""SELECT headway.publish('jobs', 't', '1'), headway.publish('jobs', 't', '2', at => now() + interval '1 h');
+                    UPDATE headway.inbox SET xact = (xact::text::bigint + 1000000)::text::xid8""")
+        machine.start()
+        wait_until(lambda: machine.call("GET", "/scheduled")["events"], "the scheduled event")
+        self.assertEqual(machine.shell("headway cancel jobs --all; headway scheduled jobs --cancel-all").split(), ["1", "1"])
+
+
+class ProxyTest(SetupCase):
     def relay(self, listener: socket.socket, context: ssl.SSLContext) -> None:
         """Ends TLS for each client. The pause fills the records to 16 KiB, which PostgreSQL itself never does."""
         with contextlib.suppress(OSError), listener.accept()[0] as plain:

@@ -2,6 +2,7 @@
 """Scheduled events and values that expire, where a cluster differs from one machine."""
 
 import pathlib
+import signal
 import subprocess
 import sys
 import time
@@ -26,6 +27,18 @@ class TimedTest(ClusterCase):
         a.call("DELETE", "/scheduled?key=none")
         return a, b
 
+    def test_a_new_leader_knows_the_keys_of_published_events(self):
+        a, b = self.led_pair()
+        schedule(a, 1, key="due", principal="shop")
+        b.wait_for(1)
+        a.post({"key": "plain", "principal": "shop"})
+        a.stop()
+        wait_until(lambda: b.ask("DELETE", "/scheduled?key=none")[0] == 200, "the new leader")
+        for key in "due", "plain":
+            self.assertEqual(schedule(b, 1, 422, key=key, principal="shop", data=2)["code"], "key_reused")
+            self.assertTrue(schedule(b, 1, key=key, principal="shop")["duplicate"])
+        self.assertNotIn("duplicate", schedule(b, 1, key="due", principal="other"))
+
     def test_a_time_in_seconds_is_refused(self):
         _, b = self.led_pair()
         self.assertIn("milliseconds", b.call("POST", "/events", {"topic": "t", "data": 1, "at": int(time.time())}, 400)["error"])
@@ -43,11 +56,16 @@ class TimedTest(ClusterCase):
             self.assertNotIn("duplicate", schedule(b, delay_ms, key="tick"))
             b.wait_for(run)
 
-    def test_a_key_that_another_machine_has_used_does_not_end_an_event(self):
+    def test_a_key_that_another_machine_uses_meanwhile_does_not_end_an_event(self):
         a, b = self.led_pair()
-        b.post({"data": 0, "key": "k", "principal": "p"})
-        schedule(b, 50, key="k", principal="p")
-        schedule(b, 50, data=2, principal="p")
+        schedule(b, 1000, key="k", principal="p")
+        schedule(b, 1000, data=2, principal="p")
+        # The leader would publish the event first if this machine were slow.
+        a.daemon.process.send_signal(signal.SIGSTOP)
+        try:
+            b.post({"data": 0, "key": "k", "principal": "p"})
+        finally:
+            a.daemon.process.send_signal(signal.SIGCONT)
         a.wait_for(3)
         self.assertEqual(read_data(a), [0, 1, 2])
         self.assertEqual(a.post({"data": 0, "key": "k", "principal": "p"})["lastId"], 1)

@@ -54,6 +54,19 @@ class Checks(ReleaseChecks):
                          [("later", 3)])
         self.assertEqual(self.sql("SELECT topic, split_part(reason, ':', 1) FROM headway.inbox"), "deep|invalid_json")
 
+    def test_it_migrates_with_backslashes_as_escapes_and_without_a_warning(self):
+        self.sql("ALTER DATABASE postgres SET standard_conforming_strings = off")
+        self.addCleanup(self.sql, "ALTER DATABASE postgres RESET standard_conforming_strings")
+        machine = self.machine("a")
+        self.join(machine, ["inbox"])
+        self.assert_migrated()
+        self.sql("SELECT headway.publish('inbox', 'u0001-x', '1')")
+        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 3, "the rows of the inbox")
+        self.assertIn("invalid topic", self.open_session()("SELECT headway.publish('inbox', chr(9), '1')"))
+        wait_until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE query LIKE '%headway.beat%' "
+                                    "AND application_name = 'headwayd heartbeat'"), "the heartbeat")
+        self.assertNotRegex(machine.daemon.errors(), "WARNING|HINT")
+
     if IS_LONG and has_release("0.4.0"):
         def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
             with running_release(self.release):

@@ -123,6 +123,19 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: 'The other alerts do not cover 16 groups, because there are too many.'}
 
+  - name: a clock that is an hour behind, and one that is nearly right
+    interval: 1m
+    input_series:
+      - {series: 'headway_cluster_clock_offset_seconds{instance="wrong"}', values: -3600x10}
+      - {series: 'headway_cluster_clock_offset_seconds{instance="right"}', values: 2x10}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HeadwayClockWrong}
+      - eval_time: 6m
+        alertname: HeadwayClockWrong
+        exp_alerts:
+          - exp_labels: {instance: wrong, severity: warning}
+            exp_annotations: {summary: "The clock of wrong differs from that of the cluster's database by -3600 s."}
+
   - name: a certificate that ends 14 days and 10 minutes from the start, and a server without one
     interval: 1m
     input_series:

@@ -45,7 +45,7 @@ foreach name, arguments : {
   )
 endforeach
 
-foreach name : ['results', 'states']
+foreach name : ['crashes', 'results', 'states']
   test('groups-' + name, python,
     args: files('test-' + name + '.py'),
     depends: [headwayd_exe],

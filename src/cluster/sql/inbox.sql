@@ -56,7 +56,7 @@ BEGIN
   IF NOT FOUND THEN
     RAISE undefined_object USING MESSAGE = format('there is no cluster bus "%s"', bus);
   END IF;
-  IF (octet_length(topic) <= 256 AND topic !~ '^headway[.]|[*\u0001-\u001f\u007f-\u009f]'
+  IF (octet_length(topic) <= 256 AND topic !~ E'^headway[.]|[*\\u0001-\\u001f\\u007f-\\u009f]'
       AND topic ~ '^[^.]+([.][^.]+){0,19}$') IS NOT TRUE THEN
     RAISE invalid_parameter_value USING MESSAGE = format('invalid topic "%s"', left(topic, 64)),
       HINT = 'A topic has 1 to 20 segments between dots and at most 256 bytes, has neither "*" nor control '
@@ -290,6 +290,7 @@ DECLARE
   room bigint := 2097152;
   r headway.inbox;
   rows refcursor;
+  horizon xid8;
 BEGIN
   PERFORM set_config('synchronous_commit', 'off', true);
   UPDATE headway.inbox SET is_ready = true WHERE ready AND number = ANY (ARRAY(
@@ -323,13 +324,16 @@ BEGIN
       OPEN rows FOR SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND NOT is_ready AND principal = who COLLATE "C"
         ORDER BY due, number LIMIT 256;
     END IF;
+    SELECT pg_snapshot_xmax(pg_current_snapshot()) INTO horizon;
     FOR n IN 1 .. 256 LOOP
       FETCH rows INTO r;
       EXIT WHEN NOT FOUND;
       RETURN NEXT ('row', r.number, octet_length(r.data), concat_ws(' ', r.principal, r.type, r.topic),
                    CASE WHEN octet_length(r.data) <= data_max THEN convert_to(r.data, 'UTF8') END,
                    convert_to(concat(CASE WHEN NOT ready THEN ceil(extract(epoch FROM r.due) * 1000) || ' ' END, r.role),
-                              'UTF8') || '\x00'::bytea || coalesce(r.xact, '3')::text::bytea)::headway.answer;
+                              'UTF8') || decode('00', 'hex')
+                   -- A row from a dump has the transaction of another server, which can seem to be yet to come.
+                   || CASE WHEN r.xact < horizon THEN r.xact ELSE '3' END::text::bytea)::headway.answer;
       room := room - 2048 - octet_length(r.data);
       EXIT WHEN room <= 0;
     END LOOP;

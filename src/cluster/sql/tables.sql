@@ -11,6 +11,8 @@
 --   version()           what headwayd must understand: the arguments and answers of the functions,
 --                       and the format of the rows. Every headwayd refuses a version that it does
 --                       not know, so raise it only for a change that running ones cannot survive.
+--
+-- A string with a backslash needs the form E'', because standard_conforming_strings may be off.
 
 BEGIN;
 
@@ -32,7 +34,7 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 8 OR functions_found > 4 THEN
+  IF step > 8 OR functions_found > 5 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
@@ -249,5 +251,5 @@ BEGIN
     EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
   END LOOP;
 
-  UPDATE headway.revision SET tables = 8, functions = 4;
+  UPDATE headway.revision SET tables = 8, functions = 5;
 END $steps$;

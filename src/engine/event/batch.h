@@ -67,6 +67,7 @@ struct _HwBatch
   /* Not 0: the one event is scheduled for this time, in milliseconds since 1970. `done` then finds
    * no ids, but the time here. */
   gint64 at_ms;
+  gboolean is_delayed;    /* `at_ms` was computed from the wall clock of this machine */
   gint64 every_ms;        /* not 0: it recurs with this period; requires `replaces` */
   gboolean replaces;      /* the key names a scheduled event, which this one replaces */
   gboolean restores;      /* the one transient value yields to a value that is not transient */
@@ -93,6 +94,7 @@ struct _HwBatch
   gint64 queued_us;
   gboolean is_stored;   /* the store has committed it */
   gboolean is_skipped;  /* it is answered without an error, but was not published */
+  gboolean is_volatile; /* it is scheduled on a bus in memory */
   gboolean is_reserved; /* it counts as backlog, see hw_backlogs_reserve() */
 
   /* Of the log's keys. */

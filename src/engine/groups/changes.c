@@ -124,6 +124,15 @@ hw_group_delete_named (HwGroup *self, char *name)
   g_free (name);
 }
 
+void
+hw_group_delete_head (HwGroup *self)
+{
+  hw_group_delete_named (self, g_strdup ("head"));
+  if (has_records (self))
+    g_ptr_array_add (self->groups->flushes->obsolete,
+                     g_strconcat (self->name, HW_MORE_RECORD, NULL));
+}
+
 /* The store may delete an event only with the records that say that its jobs are finished. */
 void
 hw_groups_release_range (HwGroups *self, HwIdRange range)

@@ -67,6 +67,7 @@ void hw_group_load_record (HwGroup *self, HwGroupRecord *record);
 void hw_group_delete_record (HwGroup *self, HwGroupRecord *record);
 /* @name: (transfer full): without that of the group. */
 void hw_group_delete_named (HwGroup *self, char *name);
+void hw_group_delete_head (HwGroup *self);
 /* No group needs these events, which retention has passed. */
 void hw_groups_release_range (HwGroups *self, HwIdRange range);
 

@@ -43,6 +43,12 @@ hw_group_add_count (HwGroup *self, HwJobState state, gint64 n)
 }
 
 void
+hw_group_count_discarded (HwGroup *self, guint64 n)
+{
+  self->counters->n_discarded += n;
+}
+
+void
 hw_group_report_losses (HwGroup *self, HwReply *reply)
 {
   reply->lost = self->counters->n_unreported;
@@ -71,7 +77,11 @@ static char *
 describe (const HwGroup *self, HwTroubleKind kind, guint64 n, const char *cause)
 {
   if (kind == HW_TROUBLE_UNKNOWN_LOSS)
-    return g_strdup ("may have lost jobs: the bus has lost events that the group had not finished");
+    return g_strdup (self->groups->is_durable
+                       ? "cannot tell whether it still has all its jobs: the state of headwayd may "
+                         "have been restored from a backup, or have a gap"
+                       : "may have lost jobs: the bus has lost events that the group had not "
+                         "finished");
   if (kind == HW_TROUBLE_LOST_JOBS)
     return g_strdup_printf ("has lost %" G_GUINT64_FORMAT " job%s because %s; a durable bus with "
                             "when-full \"refuse\" keeps them",

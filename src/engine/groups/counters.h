@@ -36,6 +36,7 @@ typedef enum
 typedef struct _HwCounters
 {
   guint64 n[HW_N_JOB_STATES];
+  guint64 n_discarded; /* of those that count as done */
   gboolean has_unknown_loss;
   guint64 n_unreported; /* losses that no worker has heard of */
   gboolean has_unreported_loss;
@@ -66,6 +67,7 @@ hw_group_count_unfinished (const HwGroup *self)
 }
 
 void hw_group_add_count (HwGroup *self, HwJobState state, gint64 n);
+void hw_group_count_discarded (HwGroup *self, guint64 n);
 /* @cause: (nullable). */
 void hw_group_add_trouble (HwGroup *self, HwTroubleKind kind, gint64 n, const GError *cause);
 /* @is_last: the group ends, so it does not wait for its minute. */

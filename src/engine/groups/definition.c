@@ -136,6 +136,7 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
 
   self->name = g_strdup (identity->name);
   self->filter = hw_filter_new (options->topics, options->types, NULL);
+  self->kept_acks = hw_id_tree_new (g_free);
   self->costs = g_new0 (HwCosts, 1);
   self->changes = HW_PART (HwChanges, .job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)));
   self->counters = g_new0 (HwCounters, 1);
@@ -228,6 +229,7 @@ hw_group_free (HwGroup *self)
     g_tree_unref (trees[i]);
   for (gsize i = 0; i < HW_N_TROUBLES; i++)
     g_free (self->counters->causes[i]);
+  g_tree_unref (self->kept_acks);
   g_array_unref (self->changes->job_ids);
   g_hash_table_unref (self->watches->by_id);
   g_hash_table_unref (self->workers->by_name);
@@ -273,6 +275,7 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
     .failed = hw_group_count (self, HW_JOB_FAILED),
     .lost = hw_group_count (self, HW_JOB_LOST),
     .cancelled = hw_group_count (self, HW_JOB_CANCELLED),
+    .discarded = MIN (self->counters->n_discarded, hw_group_count (self, HW_JOB_DONE)),
     .lost_unknown = self->counters->has_unknown_loss,
     .oldest_waiting_ms = (guint64) (now_ms - oldest_ms),
     .is_scanning = self->position->is_scanning,

@@ -5,6 +5,7 @@
 
 #include "engine/groups/costs.h"
 #include "engine/groups/finished.h"
+#include "engine/groups/forgotten.h"
 #include "engine/groups/held.h"
 #include "engine/groups/receipt.h"
 #include "engine/groups/reports.h"
@@ -115,6 +116,12 @@ enter (HwJob *self)
   hw_job_queue_schedule (self->queue);
 }
 
+static gint64
+get_time_ms (const HwJob *self)
+{
+  return hw_groups_get_time (self->queue->group->groups).real_us / 1000;
+}
+
 static void renew (HwJob *self);
 static void fail (HwJob *self, const char *cause, const HwRequest *nack);
 
@@ -186,7 +193,9 @@ arm_timer (HwJob *self)
 {
   HwTasks *tasks = self->queue->group->groups->tasks;
   /* The clock may have been set back since a stored pause began. */
-  gint64 pause_ms = CLAMP (self->time_ms - tasks->now.real_us / 1000, 0, HW_LEASE_MS_MAX);
+  gint64 pause_ms = self->state == HW_JOB_RETRYING
+                      ? CLAMP (self->time_ms - get_time_ms (self), 0, HW_LEASE_MS_MAX)
+                      : 0;
   gint64 timeout_us = (gint64) self->queue->group->options.timeout_ms * 1000;
   gint64 lease_us = (gint64) self->lease_ms * 1000;
   gint64 end_us = MAX (self->started_us + timeout_us,
@@ -228,7 +237,7 @@ start_clocks (HwJob *self)
 {
   HwGroups *groups = self->queue->group->groups;
 
-  self->time_ms = groups->tasks->now.real_us / 1000;
+  self->time_ms = get_time_ms (self);
   self->started_us = groups->tasks->now.monotonic_us;
   self->outage_ms = get_outage_ms (groups);
   self->is_unconfirmed = self->is_settling = FALSE;
@@ -295,7 +304,7 @@ hw_job_set_progress (HwJob *self, const char *given)
                                         HW_PRIORITY_JOB, NULL))
     return;
   self->progress = g_steal_pointer (&text);
-  self->progress_ms = group->groups->tasks->now.real_us / 1000;
+  self->progress_ms = get_time_ms (self);
   hw_costs_add (group->costs, HW_COST_UNSTORED, 0, measure_text (self->progress));
   report (self, HW_REPORT_PROGRESS, self->progress);
 }
@@ -454,7 +463,7 @@ hw_job_new (HwJobQueue *queue)
 HwJob *
 hw_job_load (HwGroup *group, const HwJob *stored)
 {
-  HwInstant now = group->groups->tasks->now;
+  HwInstant now = hw_groups_get_time (group->groups);
   HwJob job = *stored;
   HwJob *self;
 
@@ -554,6 +563,16 @@ end (HwJob *self, HwJobEnd how)
   hw_group_notify (queue->group, id, hw_job_end_get_status (how));
 }
 
+static void
+ack_without_job (HwGroup *group, const char *receipt, const char *result)
+{
+  HwReceipt parsed;
+
+  if (hw_receipt_parse (&parsed, receipt) && parsed.is_signed &&
+      parsed.proof == hw_receipt_sign (group->key, parsed.id, parsed.token))
+    hw_group_ack_forgotten (group, parsed.id, result);
+}
+
 void
 hw_job_ack (HwGroup *group, const char *receipt, const char *result)
 {
@@ -561,7 +580,10 @@ hw_job_ack (HwGroup *group, const char *receipt, const char *result)
   HwJob *self = find_by_receipt (group, receipt, &holds_lease);
 
   if (self == NULL)
-    return;
+    {
+      ack_without_job (group, receipt, result);
+      return;
+    }
   if (self->state != HW_JOB_ACKED_LATE)
     {
       hw_group_add_count (group, HW_JOB_DONE, 1);
@@ -587,10 +609,12 @@ hw_job_lose (HwJob *self)
   end (self, is_done ? HW_END_DONE : HW_END_LOST);
 }
 
-/* A discarded dead letter counts as done. */
+/* The counter `done` includes discarded dead letters. */
 static void
 end_cancelled (HwJob *self)
 {
+  if (self->state == HW_JOB_FAILED)
+    hw_group_count_discarded (self->queue->group, 1);
   hw_group_add_count (self->queue->group,
                       self->state == HW_JOB_FAILED ? HW_JOB_DONE : HW_JOB_CANCELLED, 1);
   report (self, HW_REPORT_CANCELLED, self->reason);
@@ -705,7 +729,7 @@ fail (HwJob *self, const char *cause, const HwRequest *nack)
   set_reason (self, NULL, 0);
   reason = shorten (group, cause != NULL ? cause : "");
   set_reason (self, reason, strlen (reason));
-  self->time_ms = group->groups->tasks->now.real_us / 1000;
+  self->time_ms = get_time_ms (self);
   if (!self->is_cancelled &&
       ((nack != NULL && !nack->may_retry) || self->facts.attempts >= group->options.attempts))
     {

@@ -68,7 +68,7 @@ hw_groups_collect (HwGroups *self)
     return;
   hw_group_log_trouble (group, TRUE);
   is_empty = hw_group_empty (group, HW_SLICE_JOBS);
-  hw_group_delete_named (group, g_strdup ("head"));
+  hw_group_delete_head (group);
   hw_group_charge (group);
   hw_groups_end_slice (self);
   if (!is_empty)

@@ -6,7 +6,7 @@
  *   receipt, ranking, unfinished, selection   know no group
  *   costs, changes, counters                  bookkeeping
  *   results, held, finished, watches, reports what remains of jobs
- *   workers, queue, job                       unfinished jobs
+ *   workers, queue, forgotten, job            unfinished jobs
  *   throttle, scan, take, settle              their way from the log to the workers
  *   walk, queries                             requests about selected jobs
  *   retention, capacity                       a full bus
@@ -23,6 +23,9 @@
 
 /* Work on many jobs handles this many at a time. */
 #define HW_SLICE_JOBS 2048
+
+/* Follows the name of a group in that of the record with its further counters. */
+#define HW_MORE_RECORD "+ head"
 
 /* The numbers in the head record of a group, from which its parts load theirs. */
 enum
@@ -88,7 +91,8 @@ struct _HwGroup
   gboolean is_deleted;  /* its jobs are being freed */
   HwGroupCall deletion; /* its `done` is called after that, unless it is NULL */
 
-  guint n_takes; /* of take.c: those that wait for a job */
+  guint n_takes;    /* of take.c: those that wait for a job */
+  GTree *kept_acks; /* owned, of forgotten.c: id → the struct there (owned) */
 
   /* The parts, all owned. */
   struct _HwCosts *costs;
@@ -165,7 +169,8 @@ hw_groups_release (HwGroups *self)
 static inline HwInstant
 hw_groups_get_time (const HwGroups *self)
 {
-  return self->is_stopped ? self->stop_time : self->tasks->now;
+  return self->is_stopped ? self->stop_time
+                          : hw_log_get_time (self->log, self->tasks, self->tasks->now);
 }
 
 /* Has @task, one of the three above, run by the monotonic time @at_us. */

@@ -361,7 +361,7 @@ hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
   hw_job_queue_schedule (self);
 }
 
-/* Pops the first entry of @backlog, which is or was that of @self, if its job is cancelled. */
+/* Pops the first entry of @backlog, which is or was that of @self, if its job has ended. */
 static gboolean
 skip_cancelled (HwJobQueue *self, HwBacklog *backlog)
 {
@@ -422,13 +422,11 @@ compact_backlog (HwJobQueue *self)
 
 /* A backlog cannot lose an entry in its middle, so such an entry is skipped later. */
 void
-hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic)
+hw_job_queue_end (HwJobQueue *self, guint64 id, HwJobEnd end)
 {
   HwGroup *group = self->group;
-  HwOrigin origin = { hw_unfinished_next (&group->groups->unfinished, id).principal, topic };
 
-  hw_group_report (group, &(HwJobFacts){ id, origin }, HW_REPORT_CANCELLED, NULL);
-  hw_job_queue_note_end (self, id, HW_END_CANCELLED);
+  hw_job_queue_note_end (self, id, end);
   if (id == self->backlog.first.id)
     hw_job_queue_drop (self, FALSE);
   else
@@ -440,6 +438,15 @@ hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic)
       if (self->n_skipped > self->backlog.length / 2)
         compact_backlog (self);
     }
-  hw_group_add_count (group, HW_JOB_CANCELLED, 1);
-  hw_group_notify (group, id, HW_STATUS_CANCELLED);
+  hw_group_add_count (group, end == HW_END_DONE ? HW_JOB_DONE : HW_JOB_CANCELLED, 1);
+  hw_group_notify (group, id, hw_job_end_get_status (end));
+}
+
+void
+hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic)
+{
+  HwOrigin origin = { hw_unfinished_next (&self->group->groups->unfinished, id).principal, topic };
+
+  hw_group_report (self->group, &(HwJobFacts){ id, origin }, HW_REPORT_CANCELLED, NULL);
+  hw_job_queue_end (self, id, HW_END_CANCELLED);
 }

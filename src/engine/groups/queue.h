@@ -17,7 +17,7 @@ typedef struct
   HwGroup *group; /* borrowed, owns self */
   char *name;     /* owned; NULL for `unassigned` */
   HwBacklog backlog;
-  guint64 n_skipped;     /* entries of `backlog` that are cancelled; the first never is */
+  guint64 n_skipped;     /* entries of `backlog` that have ended; the first never has */
   guint64 dispatched_id; /* the last id that has left `backlog` */
   guint64 unrecorded_id; /* the last one that a scan would take for a job without this queue */
   GTree *waiting[2];     /* owned, NULL if empty: id → HwJob (borrowed), all ahead of `backlog` */
@@ -82,7 +82,9 @@ void hw_job_queue_push (HwJobQueue *self, const HwEvent *event);
 void hw_job_queue_pop (HwJobQueue *self);
 /* Drops the first job of the backlog. @is_lost: counts it as lost. */
 void hw_job_queue_drop (HwJobQueue *self, gboolean is_lost);
-/* Precondition: the job @id waits in the backlog. @topic: (nullable) unless the group reports. */
+/* Precondition: the job @id waits in the backlog. @end: done or cancelled. */
+void hw_job_queue_end (HwJobQueue *self, guint64 id, HwJobEnd end);
+/* Likewise, with a report. @topic: (nullable) unless the group reports. */
 void hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic);
 
 /* Whether it has a single principal or topic. No name of those has an asterisk. */

@@ -23,6 +23,7 @@
  *   NAME stop        the head of a group in memory at a clean stop, with all jobs in its backlogs
  *   * floor          below this id, a queue has no jobs for a group that is yet to come
  *   NAME head        ack floor, counters and epoch
+ *   NAME+ head       further counters, under a name that a leader of version 0.4 just deletes
  *   NAME job ID      numbers, the origin and delivery of a job in flight, and the reason
  *   NAME marks ID    how the jobs from that id on have ended, see finished.c
  *   NAME queue KEY   the last dispatched id
@@ -38,6 +39,7 @@
 #define DEFINITION_TYPE_3 "(asasssbuuuut)"
 
 #define FLOOR_RECORD "* floor"
+#define MORE_AT_STOP "+ stop"
 
 /* Upgrading records moves events of up to this size in one commit. */
 #define UPGRADE_BYTES ((gsize) 1024 * 1024)
@@ -113,6 +115,14 @@ print_head (const HwGroup *self, gboolean is_stop)
   return g_string_free (g_string_append (text, self->groups->log->epoch), FALSE);
 }
 
+/* The key tells the group from an earlier one of its name. */
+static char *
+print_more (const HwGroup *self)
+{
+  return g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT, self->key[0],
+                          self->counters->n_discarded);
+}
+
 static char *
 print_job (const HwJob *job)
 {
@@ -164,6 +174,11 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
   hw_group_set_seen (self, self->position->next_id - 1);
   g_snprintf (name, sizeof name, "%s head", self->name);
   put (name, print_head (self, FALSE), user_data);
+  if (self->stored->n_discarded == self->counters->n_discarded)
+    return;
+  self->stored->n_discarded = self->counters->n_discarded;
+  g_snprintf (name, sizeof name, "%s" HW_MORE_RECORD, self->name);
+  put (name, print_more (self), user_data);
 }
 
 /* Marks the next slice of the records from `rewrite_id` on as changed. */
@@ -179,6 +194,7 @@ touch_slice (HwGroup *self)
       GHashTableIter iter;
       gpointer queue;
 
+      self->stored->n_discarded = 0;
       g_hash_table_iter_init (&iter, self->queues->by_name);
       while (g_hash_table_iter_next (&iter, NULL, &queue))
         hw_group_touch_record (self, queue);
@@ -331,6 +347,8 @@ void
 hw_group_put_stop (HwGroup *self)
 {
   put_with_bus (self, " stop", print_head (self, TRUE));
+  if (self->counters->n_discarded > 0)
+    put_with_bus (self, MORE_AT_STOP, print_more (self));
 }
 
 /* --- Loading --------------------------------------------------------------------------------- */
@@ -429,7 +447,7 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   hw_finished_doubt (self->finished,
                      numbers[n > HW_HEAD_UNKNOWN_ID ? HW_HEAD_UNKNOWN_ID : HW_HEAD_SEEN_ID]);
   hw_results_note_expiry (self->results, numbers[HW_HEAD_EXPIRED_RESULT_ID]);
-  hw_throttle_load (self->throttle, numbers, self->groups->tasks->now);
+  hw_throttle_load (self->throttle, numbers, hw_groups_get_time (self->groups));
   /* A new epoch means that the bus has lost events, by damage or by a restore. */
   self->stored->has_progress = is_stop || strcmp (lines[1], log->epoch) == 0;
   return TRUE;
@@ -532,6 +550,29 @@ load_progress (HwGroup *self, char **words, const char *text)
   return g_str_equal (words[1], "job") && load_job (self, id, text);
 }
 
+/* @suffix: of @name. */
+static void
+load_more (HwGroups *self, const char *name, const char *suffix, const char *text)
+{
+  g_autofree char *group_name = g_strndup (name, (gsize) (suffix - name));
+  HwGroup *group = hw_groups_find (self, group_name);
+  gboolean is_stop = g_str_equal (suffix, MORE_AT_STOP);
+  guint64 numbers[2];
+  gboolean is_valid = group != NULL && (!is_stop || !self->is_durable) &&
+                      parse_numbers (text, numbers, G_N_ELEMENTS (numbers)) &&
+                      numbers[0] == group->key[0];
+
+  if (is_valid && numbers[1] > group->counters->n_discarded)
+    {
+      hw_group_count_discarded (group, numbers[1] - group->counters->n_discarded);
+      group->stored->n_discarded = numbers[1];
+    }
+  if (is_stop)
+    hw_store_put_record (self->log->store, self->log, HW_RECORD_OF_BUS, name, NULL);
+  else if (!is_valid)
+    put_progress (name, NULL, self);
+}
+
 void
 hw_groups_load (HwGroups *self, const char *name, const char *text)
 {
@@ -540,6 +581,8 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
 
   if (g_str_equal (name, FLOOR_RECORD))
     parse_numbers (text, &self->stored_floor, 1);
+  else if (words[0] != NULL && g_str_has_suffix (words[0], "+"))
+    load_more (self, name, strchr (name, '+'), text);
   else if (g_strv_length (words) < 2)
     {
       if (group == NULL && !load_definition (self, name, text))

@@ -175,7 +175,8 @@ void
 hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text, const char *reason)
 {
   HwGroups *groups = self->groups;
-  guint64 time_us = MAX ((guint64) groups->tasks->now.real_us, groups->result_pool->last_us + 1);
+  guint64 time_us =
+    MAX ((guint64) hw_groups_get_time (groups).real_us, groups->result_pool->last_us + 1);
   guint64 before = groups->result_pool->bytes;
 
   text = text != NULL ? text : "";
@@ -209,7 +210,7 @@ hw_groups_expire_results (HwGroups *self)
   HwResult *oldest;
 
   for (; n > 0 && (oldest = hw_tree_peek (pool->by_time)) != NULL &&
-         oldest->record.number + KEEP_US <= (guint64) self->tasks->now.real_us;
+         oldest->record.number + KEEP_US <= (guint64) hw_groups_get_time (self).real_us;
        n--)
     hw_result_remove (oldest);
   for (; n > 0 && pool->bytes > get_capacity (self); n--)

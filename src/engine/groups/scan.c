@@ -4,6 +4,7 @@
 #include "engine/groups/scan.h"
 
 #include "engine/groups/finished.h"
+#include "engine/groups/forgotten.h"
 #include "engine/groups/held.h"
 #include "engine/groups/job.h"
 #include "engine/groups/throttle.h"
@@ -60,6 +61,8 @@ feed (HwGroup *self, HwEvent *event)
   hw_job_queue_push (queue, event);
   if (event->id <= self->position->seen_id && hw_group_count (self, HW_JOB_UNSCANNED) > 0)
     hw_group_add_count (self, HW_JOB_UNSCANNED, -1);
+  if (self->position->is_scanning && hw_job_queue_apply_ack (queue, event))
+    return;
   if (self->options.is_newest_only)
     supersede (queue);
   /* A bus that drops never holds up a publisher. So a group whose owner has spent the budget gives

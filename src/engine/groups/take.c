@@ -3,6 +3,7 @@
 
 #include "engine/groups/take.h"
 
+#include "engine/groups/forgotten.h"
 #include "engine/groups/job.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
@@ -338,6 +339,9 @@ add_job (HwJobTake *self)
   event =
     hw_log_cache_get (&group->takes->cache, job != NULL ? job->facts.id : queue->backlog.first.id,
                       (guint) g_tree_nnodes (group->queues->ready[FALSE]), &is_lost);
+  if (event != NULL && job == NULL && G_UNLIKELY (g_tree_nnodes (group->kept_acks) > 0) &&
+      hw_job_queue_apply_ack (queue, event))
+    return FILL_SKIPPED;
   if (event != NULL)
     start (self, job != NULL ? job : hw_job_new (queue), event);
   else if (!is_lost)

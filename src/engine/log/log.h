@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/tasks.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/position.h"
@@ -252,5 +253,14 @@ char *hw_event_to_record (const HwEvent *event, guint64 id);
 HwEvent *hw_event_from_record (const char *text, HwPrincipalTable *principals);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLog, hw_log_unref)
+
+/* Returns: @now on the clock that the due times and retries of @self follow. */
+static inline HwInstant
+hw_log_get_time (const HwLog *self, const HwTasks *tasks, HwInstant now)
+{
+  if (hw_log_is_in_cluster (self))
+    now.real_us += hw_tasks_get_skew_us (tasks, now);
+  return now;
+}
 
 G_END_DECLS

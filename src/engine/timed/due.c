@@ -74,7 +74,11 @@ hw_schedule_wake (HwSchedule *self)
   if (self->paused_until_us > self->tasks->now.monotonic_us)
     hw_tasks_add (self->tasks, &self->task, self->paused_until_us, on_due, self);
   else
-    hw_tasks_add_real (self->tasks, &self->task, first->entry.at_ms * 1000, on_due, self);
+    hw_tasks_add_real (self->tasks, &self->task,
+                       first->entry.at_ms * 1000 -
+                         (hw_schedule_get_time (self, self->tasks->now).real_us -
+                          self->tasks->now.real_us),
+                       on_due, self);
 }
 
 static void
@@ -143,7 +147,8 @@ set_aside (HwSchedule *self, HwScheduleItem *item, const GError *error)
   hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_REFUSED, 1);
   if (self->n_refused++ == 0)
     self->refusal = g_strdup_printf ("%s, for principal \"%s\"", word, item->lane->principal->name);
-  hw_timetable_refuse (&self->timetable, item, reason, self->tasks->now.real_us / 1000);
+  hw_timetable_refuse (&self->timetable, item, reason,
+                       hw_schedule_get_time (self, self->tasks->now).real_us / 1000);
   hw_timetable_put_record (&self->timetable, item);
   hw_log_commit (self->timetable.log, NULL, NULL);
 }
@@ -178,7 +183,9 @@ recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
 
   /* The commit may have taken several periods. */
   if (self->bus != NULL)
-    next_ms = MAX (next_ms, hw_schedule_entry_get_next_ms (&item->entry, self->tasks->now));
+    next_ms =
+      MAX (next_ms, hw_schedule_entry_get_next_ms (&item->entry,
+                                                   hw_schedule_get_time (self, self->tasks->now)));
   hw_timetable_set_time (&self->timetable, item, next_ms);
   hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
   /* In a cluster, the append of the next occurrence could overtake this record. */
@@ -341,7 +348,8 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
     {
       HwScheduleEntry next = *entry;
 
-      next.at_ms = attempt->next_ms = hw_schedule_entry_get_next_ms (entry, now);
+      next.at_ms = attempt->next_ms =
+        hw_schedule_entry_get_next_ms (entry, hw_schedule_get_time (self, now));
       batch->next_record = hw_schedule_entry_print (&next);
     }
   hw_timetable_set_flags (&self->timetable, item, HW_ITEM_PUBLISHING);
@@ -378,7 +386,8 @@ on_due (gpointer owner, HwInstant now)
         hold_back (self, NULL, RETRY_US);
       if (i == HW_DISPATCH_EVENTS)
         self->paused_until_us = MAX (self->paused_until_us, now.monotonic_us + 1);
-      if (item->entry.at_ms * 1000 > now.real_us || self->paused_until_us > now.monotonic_us)
+      if (item->entry.at_ms * 1000 > hw_schedule_get_time (self, now).real_us ||
+          self->paused_until_us > now.monotonic_us)
         break;
       if (!hw_timetable_divert (&self->timetable, item, FALSE))
         publish (self, item, now);
@@ -410,10 +419,14 @@ hw_schedule_tick (HwSchedule *self, HwInstant now)
       HwScheduleItem *item = hw_tree_peek (timetable->items[TRUE]);
 
       if (item == NULL || item->flags != 0 ||
-          now.real_us / 1000 - item->entry.refused_ms < REFUSED_KEEP_MS)
+          hw_schedule_get_time (self, now).real_us / 1000 - item->entry.refused_ms <
+            REFUSED_KEEP_MS)
         break;
       finish (self, item, TRUE);
     }
+  /* The clocks may have moved apart since the timer was set. */
+  if (hw_log_is_in_cluster (timetable->log) && hw_timer_is_set (&self->task.timer))
+    hw_schedule_wake (self);
   log_shortage (self, now);
   if (self->n_refused == 0 || now.monotonic_us < self->next_log_us)
     return;

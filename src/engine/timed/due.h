@@ -44,4 +44,10 @@ void hw_schedule_wake (HwSchedule *self);
 void hw_schedule_remove (HwSchedule *self, HwScheduleItem *item);
 void hw_schedule_keep (HwSchedule *self, HwScheduleItem *item);
 
+static inline HwInstant
+hw_schedule_get_time (const HwSchedule *self, HwInstant now)
+{
+  return hw_log_get_time (self->timetable.log, self->tasks, now);
+}
+
 G_END_DECLS

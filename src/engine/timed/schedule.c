@@ -256,7 +256,7 @@ static gboolean
 is_last_run (HwSchedule *self, const HwScheduleItem *old, const HwBatch *batch)
 {
   return has_any_flag (old, HW_ITEM_PUBLISHING) &&
-         batch->at_ms * 1000 - self->tasks->now.real_us >
+         batch->at_ms * 1000 - hw_schedule_get_time (self, self->tasks->now).real_us >
            self->bus->limits->key_seconds * G_TIME_SPAN_SECOND;
 }
 
@@ -505,7 +505,9 @@ hw_schedule_find_due (const HwSchedule *self, const HwPrincipal *principal, HwIn
                                   ? hw_tree_peek (self->timetable.items[FALSE])
                                   : NULL;
 
-  return first != NULL && first->entry.at_ms * 1000 <= now.real_us ? first->entry.event : NULL;
+  return first != NULL && first->entry.at_ms * 1000 <= hw_schedule_get_time (self, now).real_us
+           ? first->entry.event
+           : NULL;
 }
 
 /* @standings: `names` → HwStanding, for those that have been restored. */

@@ -530,7 +530,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_JOBS_LOST_UNKNOWN,
     { NULL },
-    "Times that a consumer group lost an unknown number of jobs.",
+    "Times that a consumer group may have lost an unknown number of jobs.",
   },
   {
     "headway_job_reports_dropped_total",
@@ -566,6 +566,13 @@ static const HwMetricFamily families[] = {
     HW_METRIC_INBOX_WAITING,
     { &by_inbox_state },
     "Rows in the inboxes of the cluster buses that this machine has joined.",
+  },
+  {
+    "headway_cluster_clock_offset_seconds",
+    HW_METRIC_GAUGE,
+    HW_METRIC_CLOCK_OFFSET,
+    { NULL },
+    "How far the clock of this machine is ahead of that of the cluster's database.",
   },
   {
     "headway_access_decisions_total",

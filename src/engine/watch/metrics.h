@@ -249,6 +249,7 @@ typedef enum
   HW_METRIC_SCHEDULED_LOST,
   HW_METRIC_INBOX_WAITING, /* these two are one family */
   HW_METRIC_INBOX_REFUSED,
+  HW_METRIC_CLOCK_OFFSET,
 
   /* Watching */
   HW_METRIC_DECISIONS, /* hw_metric_decisions() */

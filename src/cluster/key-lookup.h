@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cluster/query.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwKeyLookup:
+ *
+ * Fetches idempotency keys from the database into the log. A machine knows only the keys of the
+ * events that it has published itself, and a leader has to judge every scheduled event by its key.
+ * A leader embeds it.
+ */
+typedef struct
+{
+  GQueue wanted;   /* char * (owned): members of a JSON object, not asked for yet */
+  guint64 n_added; /* these three count lookups */
+  guint64 n_asked;
+  guint64 n_answered;
+} HwKeyLookup;
+
+/* Counts all lookups as answered. */
+void hw_key_lookup_reset (HwKeyLookup *self);
+
+/* @account: pays for the key of @batch. Returns: the `n_answered` at which the log knows it. */
+guint64 hw_key_lookup_add (HwKeyLookup *self, const HwBatch *batch, guint32 account);
+/* Returns: (transfer full) (nullable). */
+HwQuery *hw_key_lookup_ask (HwKeyLookup *self, const HwLog *log);
+void hw_key_lookup_take_answer (HwKeyLookup *self, HwLog *log, const PGresult *result);
+
+G_END_DECLS

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Acknowledgments of attempts whose start a crash has made the group forget. Such a job is back in
+ * a backlog, or the scan has yet to find it. If its queue cannot be told without its event, the
+ * acknowledgment is kept in memory until the scan or a take comes to the job. */
+#pragma once
+
+#include "engine/groups/queue.h"
+
+/* Precondition: the receipt for @id is genuine, and there is no HwJob. @result: (nullable). */
+void hw_group_ack_forgotten (HwGroup *self, guint64 id, const char *result);
+/* Ends the job of @event, which waits in the backlog of @self, if it was acknowledged. */
+gboolean hw_job_queue_apply_ack (HwJobQueue *self, const HwEvent *event);
+/* Drops the acknowledgments up to @last_id, whose jobs were finished already. */
+void hw_group_drop_acks (HwGroup *self, guint64 last_id);
