@@ -33,6 +33,16 @@ struct _HwCall
   gboolean needs_newer;    /* an older headwayd would not know its route or an option */
   GCancellable *gate;      /* owned, nullable: the call is not sent before this is cancelled */
 
+  /* A prelude is a call that runs first, and whose failure does not count. */
+  HwCall *prelude;                        /* owned, nullable */
+  gboolean needs_prelude;                 /* the first prelude has to reach headwayd */
+  HwCall *(*follow) (const HwCall *self); /* nullable, of a prelude: returns the next, or NULL */
+
+  /* Of a scheduled event, for advice.h. */
+  guint64 at_ms;
+  guint64 every_ms;
+  gboolean is_keyed_once;
+
   /* A wait outlasts a restart of headwayd, and holds up no other call. */
   gboolean is_wait;
   gint64 deadline_us;                              /* of a wait */

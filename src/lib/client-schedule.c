@@ -152,6 +152,10 @@ to_events (GVariant *result)
  * one. If the token expires before the event is due, the call succeeds and sets
  * [property@Headway.Client:token-expires-at].
  *
+ * A missing bus is created as a durable one. A recurring event that exists with the same topic,
+ * data and period keeps its time. The library logs a message if the bus is in memory, if the token
+ * expires first, or if the call has not changed the schedule as asked.
+ *
  * Returns: the time at which it is due, in microseconds since 1970, or 0 on error
  *
  * Since: 0.2

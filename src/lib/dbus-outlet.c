@@ -5,6 +5,7 @@
 
 #include "base/json-slice.h"
 #include "base/line-buffer.h"
+#include "lib/advice.h"
 #include "lib/error.h"
 #include "lib/outlet.h"
 #include "lib/retry.h"
@@ -287,6 +288,8 @@ take_answer (Outlet *self, const char *answer, gsize length)
   if (id > 0 ||
       (length > strlen (AT_PREFIX) && memcmp (answer, AT_PREFIX, strlen (AT_PREFIX)) == 0))
     {
+      if (id == 0 && g_strstr_len (answer, (gssize) length, "\"inMemory\":true") != NULL)
+        hw_advice_warn_in_memory (hw_pump_get_link (self->outlet.pump), self->outlet.bus);
       if (id != self->last_id + 1)
         self->gap_end = MAX (self->gap_end, hw_outlet_get_sent_end (&self->outlet));
       self->last_id = id > 0 ? id : self->last_id;

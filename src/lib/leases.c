@@ -7,6 +7,7 @@
 
 #include "lib/leases.h"
 
+#include "lib/advice.h"
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/operations.h"
@@ -86,6 +87,7 @@ struct _HwLeases
   gint64 take_drop_us;     /* when to give up on that take, once it is being ended; otherwise 0 */
   HwCall *cancel;          /* owned, nullable */
   HwCall *update;          /* owned, nullable */
+  HwCall *description;     /* owned, nullable: of the bus */
   gint64 extend_due_us;
   gboolean was_connected;
   gboolean has_called;
@@ -410,6 +412,26 @@ add_jobs (HwLeases *self, GVariant *taken)
 }
 
 static void
+on_described (HwCall *call, gpointer user_data)
+{
+  HwLeases *self = user_data;
+
+  if (call->error == NULL)
+    hw_advice_check_queue (get_link (self), self->options.bus, call->result);
+}
+
+/* With `newest-only`, the application does not want to keep every job. */
+static void
+check_bus (HwLeases *self)
+{
+  if (is_set (self->group_options, "newest-only"))
+    return;
+  self->description = hw_method_describe_bus (self->options.bus);
+  self->description->is_passive = TRUE;
+  hw_call_start (self->description, self->pump, on_described, self);
+}
+
+static void
 on_taken (HwCall *call, gpointer user_data)
 {
   HwLeases *self = user_data;
@@ -427,6 +449,8 @@ on_taken (HwCall *call, gpointer user_data)
       g_ptr_array_set_size (self->carried_acks, 0);
       if (self->group_options == NULL)
         add_jobs (self, call->result);
+      else
+        check_bus (self);
       g_clear_pointer (&self->group_options, g_variant_unref);
     }
   g_clear_pointer (&self->take, hw_call_free);
@@ -1003,6 +1027,7 @@ clear (gpointer data)
   g_clear_pointer (&self->take, hw_call_free);
   g_clear_pointer (&self->cancel, hw_call_free);
   g_clear_pointer (&self->update, hw_call_free);
+  g_clear_pointer (&self->description, hw_call_free);
   hw_retry_stop (&self->retry);
   hw_source_clear (&self->alarm);
   hw_pump_free (self->pump);

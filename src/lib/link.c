@@ -16,6 +16,7 @@ hw_link_init (HwLink *self)
 {
   g_mutex_init (&self->lock);
   self->closed = g_cancellable_new ();
+  self->advice = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   self->generation = hw_process_get_generation ();
 }
 
@@ -175,5 +176,6 @@ hw_link_clear (HwLink *self)
   g_free (self->ca_file);
   g_free (self->token);
   g_object_unref (self->closed);
+  g_hash_table_unref (self->advice);
   g_mutex_clear (&self->lock);
 }

@@ -23,6 +23,7 @@ typedef struct
   char *token;                 /* owned, nullable */
   guint scheduled_duplicates;  /* see HeadwayClient:scheduled-duplicates */
   gint64 token_expires_at;     /* see HeadwayClient:token-expires-at */
+  GHashTable *advice;          /* owned: the set of the warnings that advice.h has given */
   GDBusConnection *connection; /* owned, nullable */
   GMainContext *context;       /* owned: gets the signal `closed`; NULL for a given connection */
   int generation;              /* of the process that made the link or its connection */

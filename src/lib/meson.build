@@ -21,6 +21,7 @@ lib_public_sources = files(
   'worker.c',
 )
 lib_sources = lib_public_sources + files(
+  'advice.c',
   'call.c',
   'cursor.c',
   'dbus-feed.c',

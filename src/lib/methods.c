@@ -4,6 +4,7 @@
 #include "lib/methods.h"
 
 #include "base/fields-json.h"
+#include "lib/advice.h"
 #include "lib/error.h"
 #include "lib/event.h"
 #include "lib/metrics-text.h"
@@ -116,10 +117,13 @@ static gboolean
 read_time (HwCall *call, GVariant *reply)
 {
   g_autoptr (GVariant) info = g_variant_get_child_value (reply, 1);
-  gboolean is_duplicate = FALSE;
+  HwScheduleAnswer answer = { 0 };
 
-  g_variant_lookup (info, "duplicate", "b", &is_duplicate);
-  count_duplicate (call, is_duplicate);
+  g_variant_lookup (info, "at", "t", &answer.at_ms);
+  g_variant_lookup (info, "duplicate", "b", &answer.is_duplicate);
+  g_variant_lookup (info, "in-memory", "b", &answer.is_in_memory);
+  count_duplicate (call, answer.is_duplicate);
+  hw_advice_check_schedule (call, &answer);
   call->result = g_variant_lookup_value (info, "at", G_VARIANT_TYPE_UINT64);
   return FALSE;
 }
@@ -130,8 +134,11 @@ read_json_time (HwCall *call, const char *body)
   HwLink *link = hw_pump_get_link (call->pump);
   guint64 at_ms = hw_json_text_get_uint64 (body, "at");
   guint64 expires_ms = hw_json_text_get_uint64 (body, "tokenExpiresAt");
+  const HwScheduleAnswer answer = { at_ms, hw_json_text_is_true (body, "duplicate"),
+                                    hw_json_text_is_true (body, "inMemory"), expires_ms > 0 };
 
-  count_duplicate (call, hw_json_text_is_true (body, "duplicate"));
+  count_duplicate (call, answer.is_duplicate);
+  hw_advice_check_schedule (call, &answer);
   if (at_ms > 0)
     call->result = g_variant_ref_sink (g_variant_new_uint64 (at_ms));
   if (expires_ms > 0)
@@ -230,6 +237,46 @@ write_parameters (HwCall *call, HeadwayEvent **events, gsize n_events)
   return g_variant_get_size (call->dbus.parameters);
 }
 
+static HwCall *
+create_bus (const char *name, const char *storage)
+{
+  return hw_method_create_bus (name, g_variant_new_parsed ("{'storage': <%s>}", storage));
+}
+
+/* A headwayd before 0.4 does not know the storage `persistent`. */
+static HwCall *
+follow_creation (const HwCall *call)
+{
+  return hw_failure_is (call->error, HEADWAY_ERROR_INVALID_OPTION)
+           ? create_bus (call->bus, "durable")
+           : NULL;
+}
+
+static HwCall *
+follow_description (const HwCall *call)
+{
+  HwCall *creation;
+
+  if (!hw_failure_is (call->error, HEADWAY_ERROR_NO_SUCH_BUS))
+    return NULL;
+  creation = create_bus (call->bus, "persistent");
+  creation->follow = follow_creation;
+  return creation;
+}
+
+/* Makes @call, which schedules @event, create a missing bus as a durable one. */
+static void
+prepare_schedule (HwCall *call, const HeadwayEvent *event)
+{
+  call->at_ms = (guint64) MAX (event->at, 0) / 1000;
+  call->every_ms = event->every_ms;
+  call->is_keyed_once = event->key != NULL && !event->replace && event->every_ms == 0;
+  call->prelude = hw_method_describe_bus (call->bus);
+  call->prelude->is_retried = call->is_retried;
+  call->prelude->follow = follow_description;
+  call->needs_prelude = TRUE;
+}
+
 HwCall *
 hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, gsize n_events)
 {
@@ -241,6 +288,7 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
       call->needs_newer = events[0]->every_ms > 0;
       call->dbus.read_page = read_time;
       call->http.read_page = read_json_time;
+      prepare_schedule (call, events[0]);
     }
   /* With `replace` the key is a name, which only the application can choose. */
   if (n_events > 0 && (events[0]->replace || events[0]->every_ms > 0) && events[0]->key == NULL)

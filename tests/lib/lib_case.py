@@ -5,6 +5,7 @@ import collections
 import contextlib
 import json
 import os
+import re
 import socket
 import sys
 import textwrap
@@ -38,7 +39,10 @@ class Case(cli_case.Case):
         return self.launch("gjs", "-m", path)
 
     def output(self, program, calls=0):
-        self.assertEqual((program.wait_exit(calls), program.err), (0, []), f"\n{program.out}\n{program.err}")
+        """It must succeed without a word on standard error, except for the advice that a bus in memory may cause."""
+        status = program.wait_exit(calls)
+        complaints = [line for line in program.err if not re.search(r"Advice.*(is in memory|drops jobs)", line)]
+        self.assertEqual((status, complaints), (0, []), f"\n{program.out}\n{program.err}")
         return program.out
 
     def proceed(self, program):

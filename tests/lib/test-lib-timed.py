@@ -33,7 +33,34 @@ class Timed(Case):
                 event.set_at(int(time.time() + 3600) * factor)
                 try: client.schedule('b', event)
                 except Headway.Error as error: print('microseconds' in error.message)""")
-        self.assertEqual(self.output(program), ["True 0", "True 1", "True 2", "True", "True"])
+        self.assertEqual((program.wait_exit(), program.out), (0, ["True 0", "True 1", "True 2", "True", "True"]))
+        self.assertRegex("\n".join(program.err), r'\A.*nothing was scheduled, because key "k".*\Z')
+
+    def test_a_missing_bus_becomes_durable_also_if_headwayd_starts_later(self):
+        self.stop_daemon()
+        program = self.script("print(flush=True); client.schedule('b', 't', 1, delay_ms=60000)")
+        program.wait_lines(1)
+        self.start_daemon()
+        self.output(program)
+        self.assertEqual(json.loads(self.run_headway("info", "b", "--json")[0])["storage"], "durable")
+
+    def test_it_warns_once_of_what_may_be_lost(self):
+        program = self.script("""
+            at = int(time.time() + 3600) * 10**6
+            for bus in 'b', 'lines': client.create_bus(bus, None)
+            for each in at, at, at - 7200 * 10**6, at + 10**6:
+                print(client.schedule('b', 't', 1, at=each, every_ms=7200000, key='report') == at)
+            with Headway.Publisher(client=client, bus='lines') as publisher:
+                for _ in range(2): publisher.send('t', 1, delay_ms=60000)
+            client.publish('b', 't', 1)
+            with Headway.Worker(client=client, bus='b', group='g') as worker:
+                worker.next().ack()
+                input()""")
+        program.wait_error("drops jobs when it is full")
+        self.proceed(program)
+        self.assertEqual((program.wait_exit(), program.out), (0, ["True"] * 4))
+        self.assertRegex("\n".join(program.err),
+                         r'\A.*"b" is in memory.*\n.*"report" is unchanged.*\n.*"lines" is in memory.*\n.*drops.*\Z')
 
     def test_scheduled_events_are_replaced_listed_and_cancelled(self):
         program = self.script("""

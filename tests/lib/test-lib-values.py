@@ -30,11 +30,11 @@ class Python(Case):
             '{"v":["2030-01-02","2030-01-02T00:00:00","00000000-0000-0000-0000-000000000001","0.10","/a"]}',
             "Object of type set is not JSON serializable"])
 
-    def test_keys_that_become_the_same_are_refused(self):
-        kept, refused = self.evaluate("Headway.Event(topic='t', data={1: 'a', '2': 'b'}).data",
-                                      "Headway.Event(topic='t', data=[{1: 'a', '1': 'b'}]).data")
-        self.assertEqual(kept, '{"1":"a","2":"b"}')
-        self.assertIn("one of their values would be lost", refused)
+    def test_keys_that_become_the_same_cause_a_warning(self):
+        program = self.script("""
+            for data in {1: 'a', '2': 'b'}, [{1: 'a', '1': 'b'}], {3: 0, '3': 0}: print(Headway.Event(topic='t', data=data).data)""")
+        self.assertEqual((program.wait_exit(), program.out), (0, ['{"1":"a","2":"b"}', '[{"1":"a","1":"b"}]', '{"3":0,"3":0}']))
+        self.assertEqual("".join(program.err).count("only one of their values"), 1)
 
     def test_a_plausible_wrong_type_is_understood_or_refused(self):
         cases = {
@@ -58,8 +58,9 @@ class Gjs(Case):
     def test_data_does_not_change_in_silence(self):
         self.run_headway("create", "b", "--queue")
         program = self.gjs("""
-            for (const data of [new Error('e'), Promise.resolve(), /x/, new Date(NaN)])
-                try { client.publish('b', 't', {data}); } catch (error) { print(error.name); }
+            const error = Object.assign(new TypeError('e'), {code: 7});
+            for (const data of [error, Promise.resolve(), Promise.resolve(), new Date(NaN)])
+                client.publish('other', 't', {data});
             const at = new Date(Date.now() + 60000);
             print(client.schedule('b', 't', 1, {at}) === at.getTime() * 1000);
             try { client.schedule('b', 't', 1, {at: at.getTime()}); } catch (error) { print(error.name); }
@@ -68,10 +69,12 @@ class Gjs(Case):
                 print(job.event.data, job.event.bigIntJson.map(value => typeof value), job.event.json[0], job.event.json[0]);
                 job.ack_with_result({pattern: /x/});
             }""")
-        self.assertEqual((program.wait_exit(), program.out), (0, ["TypeError"] * 4 + [
+        self.assertEqual((program.wait_exit(), program.out), (0, [
             "true", "RangeError",
             '[9007199254740993,1000000000000000,"9007199254740993"] bigint,number,string 9007199254740992 9007199254740992']))
-        self.assertRegex("\n".join(program.err), r"\A.*event\.bigIntJson.*\n.*content of this RegExp\Z")
+        self.assertRegex("\n".join(program.err), r"\A.*this Promise\n.*this Date\n.*event\.bigIntJson.*\n.*content of this RegExp\Z")
+        self.assertEqual(self.run_headway("log", "other", "--data")[0].splitlines()[0],
+                         '{"data":{"name":"TypeError","message":"e","code":7}}')
 
 
 class Connections(Case):

@@ -327,7 +327,7 @@ export async function largeIntegersKeepTheirDigitsOrWarn(bus) {
   assert.match(warnings.join('\n'), /^[^\n]*rounded.*bigInt: true[^\n]*$/);
 }
 
-export async function dataThatWouldLoseItsContentIsRefused(bus) {
+export async function dataThatLosesItsContentCausesAWarning(bus) {
   class Money {
     #cents = 5;
     get cents() {
@@ -337,16 +337,50 @@ export async function dataThatWouldLoseItsContentIsRefused(bus) {
   class Point {
     x = 1;
   }
-  const lossy = [new Error('e'), /a/, new ArrayBuffer(4), new Blob(['a']), new Date(NaN), new URLSearchParams('a=1'), new Headers({ a: '1' }),
+  const lossy = [new Error('e', { cause: 1 }), /a/, new ArrayBuffer(4), new Blob(['a']), new Date(NaN), new URLSearchParams('a=1'), new Headers({ a: '1' }),
     new WeakMap(), [1].values(), new Money(), Symbol('s')].map((value) => ({ value }));
   const whole = [new Point(), new class {}(), new Date(0), new URL('http://localhost/'), Buffer.from('a'), { absent: undefined }, Object.create(null)];
-  for (const data of lossy)
-    await assert.rejects(client.publish(`${bus}-2`, 't', data), { code: 'invalid_json', message: /would be lost/ });
+  for (const data of [...lossy, ...lossy])
+    await client.publish(`${bus}-3`, 't', data);
   await client.publish(`${bus}-2`, 't', whole);
   assert.deepEqual((await client.history(`${bus}-2`)).map((event) => event.data), [JSON.parse(JSON.stringify(whole))]);
+  assert.equal(warnings.filter((warning) => /^the event contains .* lost/.test(warning)).length, lossy.length);
   const jobs = await outcomesOf(bus, [...lossy.map((value) => () => value), (job) => [1, 2].forEach(() => job.progress(lossy))]);
   assert.deepEqual(jobs.map((job) => job.state), Array(lossy.length + 1).fill('done'));
   assert.equal(warnings.filter((warning) => /(result|progress) of job \d+ contains .* lost/.test(warning)).length, lossy.length + 1);
+}
+
+export async function anErrorIsSentWithItsNameAndMessage(bus) {
+  const error = Object.assign(new RangeError('too far'), { code: 'E_FAR' });
+  await client.publish(bus, 't', { file: 'a.png', error, again: [error] });
+  const sent = { name: 'RangeError', message: 'too far', code: 'E_FAR' };
+  assert.deepEqual((await client.history(bus))[0].data, { file: 'a.png', error: sent, again: [sent] });
+  assert.deepEqual(warnings, []);
+  error.self = error;
+  await assert.rejects(client.publish(bus, 't', error), { code: 'invalid_json', message: /circular/ });
+}
+
+export async function theArgumentsOfVersion03AreUnderstood(bus) {
+  const other = new Client({ onWarning: console });
+  for (const options of [false, 0, '', [], new AbortController().signal])
+    await other.publish(bus, 't', 1, options);
+  await assert.rejects(other.publish(bus, 't', 1, AbortSignal.abort()), { name: 'AbortError' });
+  assert.equal((await other.history(bus, { topics: [{ toString: () => 't' }] })).length, 5);
+  assert.equal((await other.createBus(`${bus}-2`, { queue: 'enabled' })).whenFull, 'refuse');
+}
+
+export async function schedulingGuardsAgainstLosses(bus) {
+  const [at, everyMs] = [Date.now() + 3_600_000, 7_200_000];
+  for (const time of [at, at, at - everyMs])
+    await client.schedule(bus, 't', 1, { at: time, everyMs, key: 'report' });
+  await client.schedule(bus, 't', 1, { at, key: 'once' });
+  assert.deepEqual([(await client.request('GET', `/bus/${bus}`)).storage, warnings], ['durable', []]);
+  assert.equal((await client.schedule(bus, 't', 1, { at: at + 60_000, everyMs, key: 'report' })).at, at);
+  await client.schedule(bus, 't', 1, { at: at + 60_000, key: 'once' });
+  await client.createBus(`${bus}-2`);
+  for (const data of [1, 2])
+    await client.schedule(`${bus}-2`, 't', data, { at });
+  assert.match(warnings.join('\n'), /^.*"report" is unchanged and keeps its time.*\nnothing was scheduled.*\n.* is in memory.*$/);
 }
 
 export async function guessesNameTheRightWay(bus) {
@@ -359,7 +393,6 @@ export async function guessesNameTheRightWay(bus) {
     [/object with options/, () => client.publish(bus, 't', 1, 5000)],
     [/object with options/, () => client.createBus(bus, true)],
     [/object with options/, () => client.listJobs(bus, new Set([1]))],
-    [/object with options/, () => client.wait(bus, 1, AbortSignal.abort())],
     [/object with options/, () => new Retry('later', 5000)],
     [/must be an AbortSignal/, () => client.work(bus, 'g', () => {}, { signal: new AbortController() })],
     [/true or false/, () => client.work(bus, 'g', () => {}, { untilEmpty: 'false' })],

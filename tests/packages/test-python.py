@@ -116,6 +116,42 @@ class Calls(Case):
         self.client.schedule('b', 't', 3, delay=0.01)
         self.assertEqual(next(self.client.subscribe('b', after=0)).data, 3)
 
+    def test_scheduling_makes_a_missing_bus_durable(self):
+        with self.assertNoLogs('headway'):
+            self.client.schedule('b', 't', 1, delay=HOUR)
+        self.assertEqual(self.client.request('GET', '/bus/b')['storage'], 'durable')
+
+    def test_scheduling_warns_once_of_a_bus_in_memory_with_the_least_permission(self):
+        client = self.enterContext(headway.Client(token=self.daemon.token('web', 'publish volatile')))
+        self.client.create_bus('volatile')
+        with self.assertLogs('headway') as logs:
+            for _ in range(2):
+                client.schedule('volatile', 't', 1, delay=HOUR)
+        self.assertEqual(['bus "volatile" is in memory' in line for line in logs.output], [True])
+
+    def test_scheduling_warns_if_the_schedule_stays_as_it_was(self):
+        first = int(time.time()) + 3600
+        with self.assertNoLogs('headway'):
+            for at in first, first, first - 7200:
+                self.client.schedule('b', 't', 1, at=at, every=2 * HOUR, key='report')
+            self.client.schedule('b', 't', 1, delay=HOUR, key='once')
+        with self.assertLogs('headway') as logs:
+            self.assertEqual(self.client.schedule('b', 't', 1, at=first + 60, every=2 * HOUR, key='report').timestamp(), first)
+            self.client.schedule('b', 't', 1, delay=2 * HOUR, key='once')
+        self.assertRegex('\n'.join(logs.output), r'"report" is unchanged and keeps its time.*\n.*nothing was scheduled.*"once"')
+
+    def test_the_arguments_that_version_0_3_understood(self):
+        self.queue(1)
+        self.client.publish('q', '7')
+        self.assertEqual([job['id'] for job in self.client.list_jobs('q', [b'2'], topics=[7, b't'])], [2])
+        self.assertEqual(len(self.client.history('q', last=False, since=False)), 2)
+        self.assertEqual(self.client.create_bus('other', queue='enabled')['whenFull'], 'refuse')
+        self.client.schedule('q', 't', delay=HOUR, key='k')
+        self.assertEqual(self.client.cancel_scheduled('q', b'k'), 1)
+        for timing in {'delay': False}, {'at': 0}:
+            self.client.schedule('q', 't', **timing)
+        wait_for(lambda: len(self.client.history('q')) == 4)
+
     def test_operations_on_jobs(self):
         self.queue(1, 2, 3, attempts=1, topics='t')
         self.assertRaises(TimeoutError, self.client.wait_until_empty, 'q', timeout=0)
@@ -157,9 +193,11 @@ class Calls(Case):
         self.client.work('q', 'g', lambda job: Order(job.data['id'], parts), until_empty=True)
         self.assertEqual((self.client.history('q')[0].data, self.client.wait('q', 1)), (wanted, wanted))
 
-    def test_keys_that_collide_are_refused_in_data_and_logged_in_a_result(self):
+    def test_keys_that_collide_are_logged(self):
         data = [{1: 'a', '1': 'b'}]
-        self.assertRaisesRegex(ValueError, 'become "1"', self.client.publish, 'b', 't', data)
+        with self.assertLogs('headway') as logs:
+            self.assertEqual([self.client.publish('twice', 't', data) for _ in range(2)], [1, 2])
+        self.assertEqual(['only one of their values' in line for line in logs.output], [True])
         self.queue(0)
         with self.assertLogs('headway') as logs:
             self.client.work('q', 'g', lambda job: data, until_empty=True)
@@ -245,11 +283,10 @@ class Calls(Case):
             (TypeError, r'use schedule.*delay=', lambda: client.publish('b', 't', delay=5)),
             (TypeError, r'use schedule.*at=', lambda: client.publish_many('b', [{'topic': 't', 'data': 1, 'eta': 5}])),
             (TypeError, 'pass it to the client', lambda: client.publish('b', 't', timeout=5)),
-            (TypeError, 'an id is', lambda: client.cancel_jobs('b', b'12')),
             (TypeError, 'an id is', lambda: client.cancel_jobs('b', True)),
             (TypeError, 'an id is', lambda: client.list_jobs('b', '1,2')),
-            (TypeError, 'strings', lambda: client.list_jobs('b', topics=b't')),
-            (TypeError, 'a number', lambda: client.history('b', last=True)),
+            (TypeError, 'strings', lambda: client.list_jobs('b', topics=[['t']])),
+            (TypeError, 'a number', lambda: client.history('b', limit=False)),
             (TypeError, 'since 1970', lambda: client.history('b', since=60)),
             (TypeError, 'since 1970', lambda: client.schedule('b', 't', at=time.time() * 1000)),
             (TypeError, 'the key', lambda: client.cancel_scheduled('b', {'key': 'k'})),

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 
 import { busPath, checkList, completeEvent, formatTime, groupPath, joinList, toEpochMs, withQuery } from './encoding.js';
-import { checkOptions, checkRange, HeadwayError, JobFailed, PermanentFailure, refuseUnknown, Retry } from './errors.js';
+import { checkOptions, checkRange, hasCode, HeadwayError, JobFailed, PermanentFailure, refuseUnknown, Retry } from './errors.js';
 import { putBus, QUEUE } from './group-setup.js';
 import { Codec } from './json.js';
 import { Backoff, isTransient, retrying, type RetryPolicy, sleep } from './retry.js';
@@ -35,6 +35,13 @@ function checkData<E extends { topic: unknown, data: unknown }>(event: E): E {
   if (['undefined', 'function', 'symbol'].includes(typeof event?.data))
     throw new HeadwayError('invalid_json', `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`);
   return event;
+}
+
+/** A time that has passed is still in effect if its occurrences fall on the same times. */
+function hasKeptItsTime({ at, everyMs }: { at?: number, everyMs?: number }, dueMs: number): boolean {
+  if (at === undefined || !everyMs || Math.abs(dueMs - at) < 1 || dueMs <= Date.now())
+    return false;
+  return at > Date.now() || (dueMs - at) % everyMs !== 0;
 }
 
 function resultOf(id: number, jobs: JobInfo[]): Data {
@@ -68,12 +75,12 @@ export class Client {
   /** Long polls have connections of their own, so that they cannot hold up a publish. */
   readonly #polls = new Semaphore(POOL_SIZE);
   readonly #warn: Warn;
+  /** Those of which `schedule()` has warned. */
+  readonly #volatileBuses = new Set<string>();
 
   constructor(options: ClientOptions = {}) {
     const { address, token, caFile, retryMs = 30_000, onWarning, bigInt, ...rest } = checkOptions(options);
     refuseUnknown(rest);
-    if (onWarning && typeof onWarning !== 'function')
-      throw new HeadwayError('invalid_option', `onWarning must be a function, not ${typeof onWarning}`);
     this.#retryMs = checkRange('retryMs', retryMs, 0);
     this.#warn = (message, cause) => {
       try {
@@ -109,7 +116,10 @@ export class Client {
     return Array.from({ length: count }, (_, index) => firstId + index);
   }
 
-  /** Publishes an event later or periodically. Returns when it is due, and the key that cancels it. */
+  /**
+   * Publishes an event later or periodically. Returns when it is due, and the key that cancels it. A missing bus is created
+   * as a durable one. A recurring event that exists with the same topic, data and period keeps its time.
+   */
   async schedule<T = unknown>(bus: string, topic: string, data: T, scheduleOptions: ScheduleOptions = {}):
       Promise<{ at: number, key: string }> {
     const { key: givenKey, signal, at, ...options } = checkOptions(scheduleOptions);
@@ -119,7 +129,22 @@ export class Client {
       throw new HeadwayError('invalid_option', 'everyMs and replace need the option key, which names the event');
     const key = givenKey ?? randomUUID();
     const event = checkData({ ...options, topic, data, at: toEpochMs('at', at) });
-    const answer = await this.#publish(bus, event, key, signal);
+    const request = this.#createPublish(bus, event, key, signal);
+    await this.#ensureDurable(bus, signal);
+    let attempts = 0;
+    const answer = await retrying(() => {
+      attempts++;
+      return this.#send(this.#calls, request);
+    }, { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
+    if (answer.inMemory && this.#volatileBuses.size < this.#volatileBuses.add(bus).size) {
+      this.#warn(`bus "${bus}" is in memory, so a logout or a reboot loses its scheduled events; ` +
+        `to keep them, run: headway set ${bus} --storage=durable`);
+    }
+    if (hasKeptItsTime(event, answer.at))
+      this.#warn(`the recurring event "${key}" is unchanged and keeps its time; to move it, call cancelScheduled() first`);
+    // After a lost answer, the earlier event may be this one.
+    if (answer.duplicate && attempts === 1 && options.everyMs === undefined && !options.replace)
+      this.#warn(`nothing was scheduled, because key "${key}" was already used for this event; to schedule it anyway, pass replace: true`);
     if (answer.tokenExpiresAt !== undefined)
       this.#warn(`the token expires before the scheduled event "${key}" is due; renew it, or the event will be refused`);
     return { at: answer.at, key };
@@ -272,11 +297,30 @@ export class Client {
     return slots.run(() => this.#transport.send(request), request.signal);
   }
 
-  #publish(bus: string, events: object, key: string = randomUUID(), signal?: AbortSignal): Promise<Data> {
+  #createPublish(bus: string, events: object, key: string, signal?: AbortSignal): Request {
     if (typeof key !== 'string' || !/^[\w.:@/+=-]{1,128}$/.test(key))
       throw new HeadwayError('invalid_option', `invalid key ${JSON.stringify(key)}; expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -`);
     const body = this.#transport.codec.encode('the event', events);
-    const request = { method: 'POST', path: `${busPath(bus)}/events`, body, headers: ['Idempotency-Key', key], signal };
+    return { method: 'POST', path: `${busPath(bus)}/events`, body, headers: ['Idempotency-Key', key], signal };
+  }
+
+  /** A refusal is left to the publish, which needs less permission, and whose answer tells if the bus is in memory. */
+  async #ensureDurable(bus: string, signal?: AbortSignal): Promise<void> {
+    try {
+      await this.#json('GET', busPath(bus), { signal });
+    } catch (error) {
+      const isMissing = hasCode(error, 'session_not_found', 'closed');
+      if (!(error instanceof HeadwayError) || isTransient(error))
+        throw error;
+      if (isMissing) {
+        const put = (body: BusOptions) => this.#send(this.#calls, { method: 'PUT', path: busPath(bus), body: JSON.stringify(body), signal });
+        await putBus({ storage: 'persistent' }, put).catch(() => {});
+      }
+    }
+  }
+
+  #publish(bus: string, events: object, key: string = randomUUID(), signal?: AbortSignal): Promise<Data> {
+    const request = this.#createPublish(bus, events, key, signal);
     return retrying(() => this.#send(this.#calls, request), { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
   }
 

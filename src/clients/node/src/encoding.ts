@@ -31,10 +31,17 @@ export function joinList(name: string, list: readonly string[] | undefined): str
   return list?.join(',');
 }
 
+/** An object such as a URL or the id of a database has a text of its own. */
+function hasText(value: unknown): boolean {
+  if (typeof value === 'object')
+    return value !== null && !(value instanceof RegExp) && typeof value.toString === 'function' && value.toString !== Object.prototype.toString;
+  return ['string', 'number', 'bigint', 'boolean'].includes(typeof value);
+}
+
 export function withQuery(path: string, query: Query = {}): string {
   for (const [name, values] of Object.entries(query)) {
     for (const value of values === undefined ? [] : [values].flat()) {
-      if (!['string', 'number', 'bigint', 'boolean'].includes(typeof value))
+      if (!hasText(value))
         throw new HeadwayError('invalid_option', `${name} must be a string or a number, not ${value === null ? null : typeof value}`);
       const text = String(typeof value === 'boolean' ? Number(value) : value);
       if (/\p{Surrogate}/u.test(text))

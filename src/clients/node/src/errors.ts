@@ -106,15 +106,20 @@ export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
   // As the callback of map() or forEach(), a method gets an index and the array as the last of all its arguments.
   if (typeof options === 'number' && Array.isArray(all[all.length - 1]))
     return {} as O;
+  // Such as the result of `isUrgent && { key }`.
+  if ((!options && options !== null) || (Array.isArray(options) && options.length === 0))
+    return {} as O;
+  if (options instanceof AbortSignal)
+    return { signal: options } as O;
   const refuse = (message: string) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
     throw refuse(`expected an object with options, not ${options === null ? null : typeof options}`);
-  if (Symbol.iterator in options || options instanceof Date || options instanceof URL || options instanceof AbortSignal)
+  if (Symbol.iterator in options || options instanceof Date || options instanceof URL)
     throw refuse(`expected an object with options, not an instance of ${options.constructor.name}`);
   for (const [name, value] of Object.entries(options)) {
     if (GUESSES.has(name) && value !== undefined)
       throw refuse(`unknown option "${name}"; use ${GUESSES.get(name)}`);
-    if (FLAGS.includes(name) && typeof value === 'string' && !/^(|1|true|yes|on)$/i.test(value))
+    if (FLAGS.includes(name) && typeof value === 'string' && /^(0|false|f|no|n|off|null|undefined)$/i.test(value.trim()))
       throw refuse(`${name} must be true or false, not "${value}"`);
     if (name === 'signal' && value !== undefined && value !== null && typeof value.addEventListener !== 'function')
       throw refuse('signal must be an AbortSignal, such as the member signal of an AbortController');

@@ -30,8 +30,6 @@ function hidesContent(value: object): boolean {
   const prototype = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null || Array.isArray(value) || types.isTypedArray(value))
     return false;
-  if (value instanceof Error || types.isNativeError(value))
-    return !Object.keys(value).includes('message');
   if (types.isBoxedPrimitive(value))
     return types.isSymbolObject(value);
   if (Symbol.iterator in value || Symbol.asyncIterator in value)
@@ -39,8 +37,16 @@ function hidesContent(value: object): boolean {
   return Object.keys(value).length === 0 && (Symbol.toStringTag in value || hasGetters(prototype));
 }
 
+function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value);
+}
+
 /** `value` is what `toJSON()` has made of `original`. */
 function findLoss(original: unknown, value: unknown): string | undefined {
+  if (isError(value)) {
+    const hidden = ['cause', 'errors'].find((name) => Object.getOwnPropertyDescriptor(value, name)?.enumerable === false);
+    return hidden && `the member "${hidden}" of ${nameOf(value)}`;
+  }
   if (typeof value === 'object')
     return value === null ? original instanceof Date ? 'an invalid Date' : undefined : hidesContent(value) ? nameOf(value) : undefined;
   return typeof value === 'symbol' ? 'a symbol' : undefined;
@@ -55,6 +61,7 @@ function isDeeperThan(levels: number, value: unknown): boolean {
 export class Codec {
   readonly #hasBigInt: boolean;
   readonly #warn: Warn;
+  readonly #losses = new Set<string>();
   #hasWarned = false;
 
   constructor(hasBigInt: boolean, warn: Warn) {
@@ -62,11 +69,12 @@ export class Codec {
     this.#warn = warn;
   }
 
-  /** A part that would lose its content is refused, or else described to `onLoss`. */
-  encode(what: string, value: unknown, onLoss?: (message: string) => void): string {
+  /** An Error becomes its own members with its name and message. A part that loses its content is described to `onLoss`. */
+  encode(what: string, value: unknown, onLoss = (message: string) => this.#warnOnce(`${what} ${message}`)): string {
     const hasBigInt = this.#hasBigInt;
     let isMarked = false;
     let loss: string | undefined;
+    const copies = new Map<Error, object>();
     function replace(this: Record<string, unknown>, key: string, member: unknown): unknown {
       if (typeof member === 'string')
         return member;
@@ -81,16 +89,19 @@ export class Codec {
         return MARK + member;
       }
       loss ??= findLoss(member === null ? this[key] : member, member);
-      return member;
+      if (!isError(member))
+        return member;
+      // JSON.stringify() finds a cycle only if it gets the same object again.
+      if (!copies.has(member))
+        copies.set(member, { name: member.name, message: member.message, ...member as object });
+      return copies.get(member);
     }
     try {
       const text = JSON.stringify(value, replace) as string | undefined;
       if (text === undefined)
         throw new TypeError(`its type is ${typeof value}`);
-      if (loss !== undefined && onLoss === undefined)
-        throw new TypeError(`it contains ${loss}, whose content would be lost`);
       if (loss !== undefined)
-        onLoss?.(`contains ${loss}, whose content is lost in JSON`);
+        onLoss(`contains ${loss}, whose content is lost in JSON`);
       return isMarked ? text.replace(MARKED, '$1') : text;
     } catch (cause) {
       const reason = cause instanceof Error ? `: ${cause.message}` : '';
@@ -134,5 +145,10 @@ export class Codec {
     this.#hasWarned = true;
     this.#warn(`an integer of ${rounded.replace('-', '').length} digits was rounded; to get such integers as a BigInt, use new Client({ bigInt: true })`);
     return value;
+  }
+
+  #warnOnce(message: string): void {
+    if (this.#losses.size < this.#losses.add(message).size)
+      this.#warn(message);
   }
 }

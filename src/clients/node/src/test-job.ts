@@ -21,7 +21,7 @@ export const Job: new <T = Data>(options?: TestJobOptions<T>) => TestJob<T> = cl
   constructor(options: TestJobOptions<T> = {}) {
     const { data = null, topic = 'test', id = 1, attempt = 1, signal = new AbortController().signal, ...rest } = checkOptions(options);
     refuseUnknown(rest, 'write new Job({ data })');
-    const codec = new Codec(true, () => {});
+    const codec = new Codec(true, (message) => console.warn(`headway: ${message}`));
     this.id = id;
     this.topic = topic;
     this.data = codec.decode(codec.encode('the data', data));

@@ -169,7 +169,7 @@ export interface GroupOptions {
 }
 
 export interface GroupInfo extends Required<GroupOptions>,
-  Record<'waiting' | 'inFlight' | 'retrying' | 'done' | 'failed' | 'lost' | 'cancelled' | 'workers', number> {
+  Record<'waiting' | 'inFlight' | 'retrying' | 'done' | 'failed' | 'lost' | 'cancelled' | 'discarded' | 'workers', number> {
   name: string;
   blocked: string;
   [member: string]: unknown;

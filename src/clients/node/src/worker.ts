@@ -307,9 +307,11 @@ export class Worker {
     this.#fast.noteAnswer(answer.jobs.length === max);
     this.#outbox.confirm(acks);
     this.#backoffs.take.reset();
-    if (answer.lost > 0 || answer.lostUnknown) {
-      this.#setup.warn(`jobs of group "${this.#setup.group}" were lost before a worker finished them: ` +
-        `${answer.lostUnknown ? 'an unknown number' : answer.lost}`);
+    if (answer.lost > 0)
+      this.#setup.warn(`jobs of group "${this.#setup.group}" were lost before a worker finished them: ${answer.lost}`);
+    if (answer.lostUnknown) {
+      this.#setup.warn(`headwayd cannot tell whether group "${this.#setup.group}" still has all its jobs: ` +
+        'its state may have been restored from a backup, or a bus in memory has gone through a crash');
     }
     for (const job of answer.jobs)
       void this.#runJob(job);

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import datetime
-import decimal
 import math
 import operator
 import re
@@ -32,25 +31,30 @@ def refuse_timing(keywords: Iterable[str]) -> None:
 
 def check_flag(name: str, value: Any) -> bool:
     """A string such as "false" from the environment would count as true."""
-    if isinstance(value, str) and value.lower() not in ('', '1', 'true', 'yes', 'on'):
+    if isinstance(value, str) and value.strip().lower() in ('0', 'false', 'f', 'no', 'n', 'off', 'none'):
         raise TypeError(f'{name} is {value!r}; expected True or False')
     return bool(value)
 
 
 def check_count(name: str, value: Any) -> Any:
-    """In a URL, True would become 1 and False would vanish."""
+    """False would count as 0, and select nothing."""
     if isinstance(value, bool):
         raise TypeError(f'{name} is {value!r}; expected a number')
     return value
 
 
+def is_name(value: Any) -> bool:
+    """Whether it stands for one piece of text, as a number or a UUID does."""
+    return isinstance(value, (str, bytes)) or not (value is None or isinstance(value, (bool, Iterable)))
+
+
 def to_list(names: Names) -> list[str] | None:
     if names is None:
         return None
-    items = [names] if isinstance(names, (str, bytes)) else list(names)
-    if not all(isinstance(item, str) for item in items):
+    items: list[Any] = [names] if isinstance(names, (str, bytes)) else list(names)
+    if not all(map(is_name, items)):
         raise TypeError(f'expected a string or several strings, not {items!r:.80}')
-    return items
+    return [item if isinstance(item, str) else item.decode() if isinstance(item, bytes) else str(item) for item in items]
 
 
 def to_ids(ids: Ids) -> list[int] | None:
@@ -60,8 +64,8 @@ def to_ids(ids: Ids) -> list[int] | None:
     numbers = []
     given: Any = ids
     for item in given if isinstance(given, Iterable) and not isinstance(given, (str, bytes, bytearray)) else [given]:
-        if isinstance(item, (str, decimal.Decimal)) and re.fullmatch(r'[0-9]{1,20}', str(item)):
-            numbers.append(int(item))
+        if re.fullmatch(r'[0-9]{1,20}', item.decode(errors='replace') if isinstance(item, bytes) else str(item)):
+            numbers.append(int(item if isinstance(item, bytes) else str(item)))
         elif isinstance(item, bool) or not hasattr(item, '__index__'):
             raise TypeError(f'an id is {item!r:.80}; expected the number that publish() has returned')
         else:
@@ -75,14 +79,16 @@ def to_timestamp(name: str, moment: Any) -> float:
         return float(moment.timestamp())
     if isinstance(moment, datetime.date):
         return datetime.datetime.combine(moment, datetime.time()).timestamp()
-    # A smaller number is meant as a duration, and a larger one as milliseconds.
-    if isinstance(moment, (int, float)) and 1e9 <= moment < 1e11:
+    # Another small number is meant as a duration, and a larger one as milliseconds.
+    if isinstance(moment, (int, float)) and (moment == 0 or 1e9 <= moment < 1e11):
         return moment
     raise TypeError(f'{name} is {moment!r}; expected a datetime, or seconds since 1970')
 
 
 def _to_time_parameter(name: str, moment: Moment) -> str | None:
-    if moment is None or isinstance(moment, str):
+    if moment is None or moment is False:
+        return None
+    if isinstance(moment, str):
         return moment
     if isinstance(moment, datetime.timedelta):
         return f'{round(abs(moment.total_seconds()) * 1000)}ms'
@@ -98,8 +104,7 @@ def selection(topics: tuple[str, ...], types: Names, since: Moment = None, until
     if names is not None and (not names or any(not name or ',' in name for name in names)):
         raise ValueError(f'types is {names!r}; expected at least one name, and no commas')
     return {'topic': topics, 'types': names and ','.join(names), 'since': _to_time_parameter('since', since),
-            'until': _to_time_parameter('until', until), 'values': check_flag('values', values),
-            **{name: check_count(name, value) for name, value in counts.items()}}
+            'until': _to_time_parameter('until', until), 'values': check_flag('values', values), **counts}
 
 
 def to_options(keywords: Mapping[str, Any]) -> Json:

@@ -2,18 +2,19 @@
 """The methods that both clients have, as calls without I/O. Their docstrings are those of the methods."""
 from __future__ import annotations
 
+import contextlib
 import datetime
 import math
 import os
 import re
 import time
-import uuid
 from typing import Any, Iterable, Mapping
 
-from ._arguments import Ids, Moment, Names, check_count, check_flag, refuse_timing, selection, to_ids, to_list, to_options, to_timestamp
+from ._arguments import (Ids, Moment, Names, check_count, check_flag, is_name, refuse_timing, selection, to_ids, to_list, to_options,
+                         to_timestamp)
 from ._protocol import Backoff, Call, Request, bus_path, fetch, is_idempotent, is_temporary, to_members, with_query
 from ._stream import add_loss
-from ._types import Duration, Error, Event, JobFailed, Json, encode_whole, log, to_event, to_ms
+from ._types import Duration, Error, Event, JobFailed, Json, encode_and_warn, log, to_event, to_ms, warn_once
 
 QUEUE = {'storage': 'persistent', 'whenFull': 'refuse', 'keepBytes': 128 << 20}
 WAIT_MAX = 30  # seconds of one long poll, which is less than the usual timeout of a proxy
@@ -40,7 +41,7 @@ def _ms(name: str, duration: Duration | None) -> int | None:
 def _events_request(bus: str, body: Any, key: str | None) -> Request:
     if key is not None and not (isinstance(key, str) and re.fullmatch(r'[A-Za-z0-9._:@/+=-]{1,128}', key)):
         raise Error(f'{key!r} is not a valid key; expected 1 to 128 letters, digits and ._:@/+=-', 'invalid_option')
-    return Request('POST', f'{bus_path(bus)}/events', encode_whole(body), {'Idempotency-Key': key or os.urandom(16).hex()})
+    return Request('POST', f'{bus_path(bus)}/events', encode_and_warn(body), {'Idempotency-Key': key or os.urandom(16).hex()})
 
 
 def _pages(path: str, parameters: Json, member: str, limit: int | None) -> Call[list[Json]]:
@@ -75,16 +76,49 @@ def publish_many(bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]]
     return list(range(answer['firstId'], answer['lastId'] + 1)) if envelopes else []
 
 
+def _ensure_durable(bus: str) -> Call[None]:
+    """A refusal is left to the publish, which needs less permission, and whose answer tells if the bus is in memory."""
+    try:
+        yield from fetch('GET', bus_path(bus))
+    except Error as error:
+        if is_temporary(error):
+            raise
+        if error.status in (404, 410):
+            with contextlib.suppress(Error):
+                yield from put_bus(bus, {'storage': 'persistent'}, patience=0)
+
+
+def _has_kept_its_time(timing: Json, due_ms: int) -> bool:
+    """A time that has passed is still in effect if its occurrences fall on the same times."""
+    at_ms, now_ms = timing.get('at'), time.time() * 1000
+    if at_ms is None or not timing.get('everyMs') or due_ms == at_ms or due_ms <= now_ms:
+        return False
+    return bool(at_ms > now_ms or (due_ms - at_ms) % timing['everyMs'])
+
+
 def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None = None, at: datetime.date | float | None = None,
              every: Duration | None = None, key: str | None = None, replace: bool = False, **options: Any) -> Call[datetime.datetime]:
-    """Publishes an event later, or periodically, and returns when it is due. Also takes the keywords of publish()."""
+    """Publishes an event later, or periodically, and returns when it is due. Also takes the keywords of publish().
+
+    A missing bus is created as a durable one. A recurring event that exists with the same topic, data and period keeps its time.
+    """
     if delay is None and at is None and every is None:
         raise TypeError('schedule() needs delay, at or every')
     if key is None and (replace or every is not None):
         raise TypeError('every and replace need a key, which names the scheduled event')
     timing = to_members({'delayMs': _ms('delay', delay), 'at': None if at is None else round(to_timestamp('at', at) * 1000),
                          'everyMs': _ms('every', every), 'replace': replace or None})
-    answer = (yield _events_request(bus, {**_envelope(topic, data, **options), **timing}, key)).json()
+    request = _events_request(bus, {**_envelope(topic, data, **options), **timing}, key)
+    yield from _ensure_durable(bus)
+    answer = (yield request).json()
+    if answer.get('inMemory'):
+        warn_once(f'bus "{bus}" is in memory, so a logout or a reboot loses its scheduled events; '
+                  f'to keep them, run: headway set {bus} --storage=durable')
+    if _has_kept_its_time(timing, answer['at']):
+        log.warning('the recurring event "%s" is unchanged and keeps its time; to move it, call cancel_scheduled() first', key)
+    if answer.get('duplicate') and key is not None and every is None and not replace and not request.was_in_doubt:
+        log.warning('nothing was scheduled, because key "%s" was already used for this event; '
+                    'to schedule it anyway, pass replace=True', key)
     if 'tokenExpiresAt' in answer:
         log.warning('the token expires before the event on bus "%s" is due; renew it in time, or the event will be refused', bus)
     return datetime.datetime.fromtimestamp(answer['at'] / 1000, datetime.timezone.utc)
@@ -102,7 +136,7 @@ def list_scheduled(bus: str, *, refused: bool = False, limit: int | None = None)
 
 def cancel_scheduled(bus: str, key: str | None = None, *, all: bool = False, refused: bool = False) -> Call[int]:
     """Cancels the scheduled event with this key, or all of them, and returns their number."""
-    if key is not None and (isinstance(key, bool) or not isinstance(key, (str, int, uuid.UUID))):
+    if key is not None and not is_name(key):
         raise TypeError(f'key is {key!r:.80}; expected the key that was passed to schedule()')
     target = with_query(f'{bus_path(bus)}/scheduled', {'key': key, 'all': check_flag('all', all), 'state': _scheduled_state(refused)})
     return int((yield from fetch('DELETE', target))['count'])
@@ -259,7 +293,7 @@ def request(method: str, path: str, body: Any = None, *, params: Mapping[str, An
     if not re.fullmatch(r'[A-Z]+', method):
         raise ValueError(f'method is {method!r}; expected a word such as GET')
     target = with_query(path, params or {})
-    answer = yield Request(method, target, b'' if body is None else encode_whole(body), timeout=90,
+    answer = yield Request(method, target, b'' if body is None else encode_and_warn(body), timeout=90,
                            is_repeatable=is_idempotent(method, path), is_long_poll=bool(_LONG_POLL.search(target)))
     kind = answer.headers.get('content-type', '')
     if 'json' in kind or not answer.body:
@@ -291,6 +325,6 @@ def join_group(bus: str, group: str, options: Json, is_bus_awaited: bool) -> Cal
         # Either the group is missing, or it has just appeared, or the refusal stands.
         yield from fetch('GET', bus_path(bus, group))
         yield from create_group(bus, group, **options)
-    if description is not None and description.get('whenFull') != 'refuse':
+    if description is not None and description.get('whenFull') != 'refuse' and not options.get('newest_only'):
         log.warning('bus "%s" drops jobs when it is full; to keep them all, run: headway set %s --storage=%s --when-full=refuse',
                     bus, bus, 'cluster' if description.get('storage') == 'cluster' else 'durable')

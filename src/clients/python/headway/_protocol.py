@@ -17,7 +17,7 @@ import time
 import urllib.parse
 from typing import Any, Awaitable, Callable, Generator, Mapping, TypeVar, Union
 
-from ._types import Error, Json, decode, encode_whole
+from ._types import Error, Json, decode, encode_and_warn
 
 T = TypeVar('T')
 
@@ -39,6 +39,7 @@ class Request:
     deadline: float = math.inf  # by time.monotonic(), for all its attempts
     is_long_poll: bool = False
     fallback: Request | None = None  # the same without waiting, for a client that has too many long polls
+    was_in_doubt: bool = False  # an attempt that failed may have taken effect
 
     def time_left(self) -> float:
         """Seconds for the next step on the connection."""
@@ -92,7 +93,7 @@ def is_idempotent(method: str, target: str) -> bool:
 
 def fetch(method: str, target: str, body: Any = None, **options: Any) -> Call[Any]:
     options.setdefault('is_repeatable', is_idempotent(method, target))
-    answer = yield Request(method, target, b'' if body is None else encode_whole(body), **options)
+    answer = yield Request(method, target, b'' if body is None else encode_and_warn(body), **options)
     return answer.json()
 
 
@@ -139,13 +140,13 @@ class Backoff:
 
 def _deliver(request: Request, retry_for: float) -> Call[Answer]:
     patience = retry_for if request.patience is None else request.patience
-    backoff, in_doubt, deadline = Backoff(), False, request.deadline - ATTEMPT_MIN
+    backoff, deadline = Backoff(), request.deadline - ATTEMPT_MIN
     while True:
         try:
             return (yield request)
         except Error as error:
             # A refusal of a later attempt says nothing about an earlier one.
-            in_doubt = error.in_doubt = request.method != 'GET' and (in_doubt or error.in_doubt)
+            in_doubt = request.was_in_doubt = error.in_doubt = request.method != 'GET' and (request.was_in_doubt or error.in_doubt)
             deadline = min(deadline, time.monotonic() + patience)
             left = deadline - time.monotonic()
             if not is_temporary(error) or (in_doubt and not request.is_repeatable) or left <= (error.retry_after or 0):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import decimal
+import functools
 import json
 import logging
 import math
@@ -21,6 +22,11 @@ PROGRESS_MAX_BYTES = 1024
 RETRY_MAX_MS = 24 * 3600 * 1000
 
 log = logging.getLogger('headway')
+
+
+@functools.lru_cache(256)
+def warn_once(message: str) -> None:
+    log.warning('%s', message)
 
 
 class Error(Exception):
@@ -167,9 +173,9 @@ def find_loss(text: bytes) -> str | None:
     return f'two keys of a dictionary become "{repeated[0]}" in JSON' if repeated else None
 
 
-def encode_whole(value: Any) -> bytes:
-    if loss := find_loss(text := encode(value)):
-        raise ValueError(f'{loss}, so one of their values would be lost')
+def encode_and_warn(value: Any) -> bytes:
+    if find_loss(text := encode(value)):
+        warn_once("two keys of a dictionary, such as 1 and '1', become the same in JSON, so a reader gets only one of their values")
     return text
 
 
@@ -183,6 +189,6 @@ def decode(text: bytes) -> Any:
 
 def to_ms(name: str, duration: Duration) -> int:
     seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
-    if not isinstance(seconds, (int, float)) or isinstance(seconds, bool) or not 0 <= seconds < math.inf:
+    if not isinstance(seconds, (int, float)) or not 0 <= seconds < math.inf:
         raise ValueError(f'{name} is {duration!r}; expected a number of seconds that is not negative, or a timedelta')
     return math.ceil(round(seconds * 1000, 3))

@@ -440,9 +440,11 @@ class Worker:
                 self._accept(answer)
 
     def _accept(self, answer: Json) -> None:
-        if answer.get('lost') or answer.get('lostUnknown'):
-            log.warning('group "%s" of bus "%s" has lost %s jobs', self.group, self.bus,
-                        'an unknown number of' if answer.get('lostUnknown') else answer['lost'])
+        if answer.get('lost'):
+            log.warning('group "%s" of bus "%s" has lost %s jobs', self.group, self.bus, answer['lost'])
+        if answer.get('lostUnknown'):
+            log.warning('headwayd cannot tell whether group "%s" of bus "%s" still has all its jobs: its state may have been restored '
+                        'from a backup, or a bus in memory has gone through a crash', self.group, self.bus)
         jobs = [Job(to_event(job['event']), job['attempt'], job['receipt']) for job in answer['jobs']]
         with self.lock:
             self.is_taker_away = False

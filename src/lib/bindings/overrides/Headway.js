@@ -28,29 +28,37 @@ const MARK = `bigint:${Math.random().toString(36).slice(2)}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-// JSON.stringify() would turn these into {} or null.
+// JSON.stringify() would turn these into {} or null, or leave out a part.
 function losesContent(original, value) {
     if (value === null)
         return original instanceof Date;
     if (value instanceof Error)
-        return !Object.keys(value).includes('message');
+        return ['cause', 'errors'].some(name => Object.getOwnPropertyDescriptor(value, name)?.enumerable === false);
     return [Promise, RegExp, ArrayBuffer, DataView, WeakMap, WeakSet].some(cls => value instanceof cls) ||
         typeof value?.next === 'function' && Object.keys(value).length === 0;
 }
 
-// An infinite number would become null, which removes a retained value. With `mayLose`, a part
-// that loses its content only causes a warning.
-function toJson(data, mayLose = false) {
+const warnings = new Set();
+
+function warnOnce(message) {
+    if (warnings.size < warnings.add(message).size)
+        log(`Headway: ${message}`);
+}
+
+// An infinite number would become null, which removes a retained value. An Error becomes its own
+// members with its name and message.
+function toJson(data) {
+    // JSON.stringify() finds a cycle only if it gets the same object again.
+    const copies = new Map();
+
     function replace(key, value) {
         if ((typeof value === 'number' && !Number.isFinite(value)) || value instanceof Map || value instanceof Set)
             throw new TypeError(`JSON cannot express ${value}`);
-        if (losesContent(this[key], value)) {
-            const message = `JSON cannot express the content of this ${this[key].constructor?.name}`;
-            if (!mayLose)
-                throw new TypeError(message);
-            log(`Headway: ${message}`);
-        }
-        return typeof value === 'bigint' ? MARK + value : value;
+        if (losesContent(this[key], value))
+            warnOnce(`JSON cannot express the content of this ${this[key].constructor?.name}`);
+        if (value instanceof Error && !copies.has(value))
+            copies.set(value, {name: value.name, message: value.message, ...value});
+        return typeof value === 'bigint' ? MARK + value : copies.get(value) ?? value;
     }
     const text = typeof data === 'string' ? data : JSON.stringify(data, replace)?.replace(MARKED, '$1');
 
@@ -177,7 +185,7 @@ function wrapJob(job) {
     for (const name of ['set_progress', 'ack_with_result']) {
         const method = job[name];
         job[name] = function (value) {
-            return method.call(this, toJson(value, true));
+            return method.call(this, toJson(value));
         };
     }
     for (const name of ['ack', 'ack_with_result', 'nack', 'nack_with_delay', 'fail', 'release']) {

@@ -101,6 +101,9 @@ def _watch_losses(source: Any) -> Callable[[], None]:
         reported = count
         if not GObject.signal_has_handler_pending(source, GObject.signal_lookup('lost', source), 0, False):
             warning = LossWarning(f'{"an unknown number" if count < 0 else count} of the events on bus "{source.get_bus()}" were lost')
+            if count < 0 and isinstance(source, _module.Worker):
+                warning = LossWarning(f'headwayd cannot tell whether bus "{source.get_bus()}" still has all its jobs: its state may have '
+                                      'been restored from a backup, or a bus in memory has gone through a crash')
             warning.count = count
             # No registry, because Python would otherwise show a second loss of the same size only once.
             warnings.warn_explicit(warning, LossWarning, 'Headway', 0)
@@ -287,19 +290,15 @@ def _to_plain(value: Any) -> Any:
 
 def _check_keys(pairs: list[tuple[str, Any]]) -> None:
     if len(dict(pairs)) < len(pairs):
-        raise ValueError("two keys of a dictionary, such as 1 and '1', become the same in JSON, so one of their values would be lost")
+        warnings.warn("two keys of a dictionary, such as 1 and '1', become the same in JSON, so a reader gets only one of their values",
+                      RuntimeWarning, stacklevel=2)
 
 
-def _to_json(data: Any, is_published: bool = True) -> str:
+def _to_json(data: Any) -> str:
     if not isinstance(data, str):
         text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_plain)
-        try:
-            if _CONVERTED_KEY.search(text):
-                json.loads(text, object_pairs_hook=_check_keys, parse_int=str)
-        except ValueError as loss:
-            if is_published:
-                raise
-            warnings.warn(str(loss), RuntimeWarning, stacklevel=2)
+        if _CONVERTED_KEY.search(text):
+            json.loads(text, object_pairs_hook=_check_keys, parse_int=str)
         return text
     if '\0' in data:
         raise ValueError('JSON text cannot contain a NUL character; write it as \\u0000 inside a string')
@@ -329,7 +328,9 @@ def _convert(name: str, value: Any) -> Any:
     if isinstance(value, bytes):
         value = value.decode()
     if isinstance(value, str) and name in _FLAGS:
-        raise TypeError(f'{name} is a string; expected True or False')
+        if value.strip().lower() in ('0', 'false', 'f', 'no', 'n', 'off', 'none'):
+            raise TypeError(f'{name} is a string; expected True or False')
+        return bool(value)
     is_single = isinstance(value, str) and name in ('patterns', 'types', 'topics', 'states') or type(value) is int and name == 'ids'
     return [value] if is_single else value
 
@@ -527,7 +528,7 @@ def _taking_options(method: _Function) -> _Function:
 
 
 def _taking_json(method: _Function) -> _Function:
-    return _raising(lambda self, value: method(self, _to_json(value, is_published=False)))
+    return _raising(lambda self, value: method(self, _to_json(value)))
 
 
 # --- Loops ----------------------------------------------------------------------------------------------------------

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/advice.h"
+
+#include <glib/gi18n-lib.h>
+
+#define REMEMBERED_MAX 256
+
+/* A client does not repeat itself. */
+static void G_GNUC_PRINTF (2, 3) advise (HwLink *link, const char *format, ...)
+{
+  g_autofree char *text = NULL;
+  va_list arguments;
+  gboolean is_new;
+
+  va_start (arguments, format);
+  text = g_strdup_vprintf (format, arguments);
+  va_end (arguments);
+  g_mutex_lock (&link->lock);
+  if (g_hash_table_size (link->advice) > REMEMBERED_MAX)
+    g_hash_table_remove_all (link->advice);
+  is_new = g_hash_table_add (link->advice, g_strdup (text));
+  g_mutex_unlock (&link->lock);
+  if (is_new)
+    g_log ("Headway-Advice", G_LOG_LEVEL_MESSAGE, "%s", text);
+}
+
+/* A time that has passed is still in effect if its occurrences fall on the same times. */
+static gboolean
+has_kept_its_time (const HwCall *call, guint64 due_ms)
+{
+  guint64 now_ms = (guint64) g_get_real_time () / 1000;
+
+  if (call->at_ms == 0 || call->every_ms == 0 || due_ms <= now_ms ||
+      MAX (due_ms, call->at_ms) - MIN (due_ms, call->at_ms) <= 1)
+    return FALSE;
+  return call->at_ms > now_ms || (due_ms - call->at_ms) % call->every_ms > 1;
+}
+
+void
+hw_advice_warn_in_memory (HwLink *link, const char *bus)
+{
+  advise (link,
+          _ ("bus \"%s\" is in memory, so a logout or a reboot loses its scheduled events; "
+             "to keep them, run: headway set %s --storage=durable"),
+          bus, bus);
+}
+
+void
+hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer)
+{
+  HwLink *link = hw_pump_get_link (call->pump);
+
+  if (answer->is_in_memory)
+    hw_advice_warn_in_memory (link, call->bus);
+  if (answer->token_expires)
+    advise (link,
+            _ ("the token expires before the event on bus \"%s\" is due; renew it in time, or the "
+               "event will be refused"),
+            call->bus);
+  if (has_kept_its_time (call, answer->at_ms))
+    advise (link,
+            _ ("the recurring event \"%s\" is unchanged and keeps its time; to move it, cancel it "
+               "first"),
+            call->key);
+  /* After a lost answer, the first event with that key may be the call's own. */
+  if (answer->is_duplicate && call->is_keyed_once && !call->is_in_doubt)
+    advise (link,
+            _ ("nothing was scheduled, because key \"%s\" was already used for this event; to "
+               "schedule it anyway, set \"replace\""),
+            call->key);
+}
+
+void
+hw_advice_check_queue (HwLink *link, const char *bus, GVariant *description)
+{
+  const char *when_full = "drop", *storage = "";
+
+  g_variant_lookup (description, "when-full", "&s", &when_full);
+  g_variant_lookup (description, "storage", "&s", &storage);
+  if (g_str_equal (when_full, "drop"))
+    advise (link,
+            _ ("bus \"%s\" drops jobs when it is full; to keep them all, run: headway set %s "
+               "--storage=%s --when-full=refuse"),
+            bus, bus, g_str_equal (storage, "cluster") ? storage : "durable");
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Warnings about calls that succeed, but may lose what the program has handed over. They are
+ * messages of the log domain Headway-Advice, because a program may have made warnings fatal. */
+#pragma once
+
+#include "lib/call.h"
+
+G_BEGIN_DECLS
+
+/* What headwayd has answered to a call that schedules an event. */
+typedef struct
+{
+  guint64 at_ms;
+  gboolean is_duplicate;
+  gboolean is_in_memory;
+  gboolean token_expires;
+} HwScheduleAnswer;
+
+void hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer);
+void hw_advice_warn_in_memory (HwLink *link, const char *bus);
+/* @description: of the bus of a worker. */
+void hw_advice_check_queue (HwLink *link, const char *bus, GVariant *description);
+
+G_END_DECLS
