@@ -14,6 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define RANGE_IDS_MAX 1000000
+
 /* Hides a negative number from GOption. */
 #define NUMBER_MARK "\1"
 
@@ -477,13 +479,23 @@ hw_cli_parse_ids (char **words, GArray *ids, GError **error)
 
   for (; *words != NULL; words++)
     {
-      guint64 id;
+      g_auto (GStrv) ends = g_strsplit (*words, "-", 2);
+      guint64 first, last;
 
-      if (!g_ascii_string_to_unsigned (*words, 10, 1, HW_ID_MAX, &id, NULL))
+      if (ends[0] == NULL ||
+          !g_ascii_string_to_unsigned (ends[0], 10, 1, HW_ID_MAX, &first, NULL) ||
+          !g_ascii_string_to_unsigned (ends[ends[1] != NULL], 10, first, HW_ID_MAX, &last, NULL))
         return hw_cli_refuse (
-          error, _ ("\"%s\" is not a valid ID; expected the id of an event, such as 17"), *words);
-      if (g_hash_table_add (seen, g_memdup2 (&id, sizeof id)))
-        g_array_append_val (ids, id);
+          error,
+          _ ("\"%s\" is not a valid ID; expected the id of an event, such as 17, "
+             "or a range, such as 17-20"),
+          *words);
+      if (last > first && ids->len + (last - first) >= RANGE_IDS_MAX)
+        return hw_cli_refuse (error, _ ("\"%s\": ranges can have at most %d ids"), *words,
+                              RANGE_IDS_MAX);
+      for (guint64 id = first; id <= last; id++)
+        if (g_hash_table_add (seen, g_memdup2 (&id, sizeof id)))
+          g_array_append_val (ids, id);
     }
   return TRUE;
 }

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "base/limits.h"
+#include "cli/dbus.h"
 #include "cli/group-options.h"
 #include "cli/info.h"
 
@@ -100,6 +101,20 @@ apply (HwCli *cli, const Options *options, const char *name, GVariant *wanted, G
   return FALSE;
 }
 
+static void
+warn_if_unchecked (HwCli *cli, const char *name)
+{
+  g_autoptr (GVariant) info =
+               headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, NULL);
+  g_autofree char *conflict = info != NULL ? hw_cli_dbus_dup_text (info, "conflict") : NULL;
+
+  if (g_strcmp0 (conflict, "cluster-unchecked") == 0)
+    hw_cli_say (
+      _ ("the database is unavailable, so bus \"%s\" is local to this machine, even if the "
+         "cluster has one of that name"),
+      name);
+}
+
 static int
 send_options (HwCli *cli, const Options *options, const char *name)
 {
@@ -115,6 +130,8 @@ send_options (HwCli *cli, const Options *options, const char *name)
     }
   if (!apply (cli, options, name, wanted, &error))
     return hw_cli_fail (error);
+  if (!options->is_change)
+    warn_if_unchecked (cli, name);
   return options->json ? hw_cli_bus_info_show (cli, name, TRUE) : HW_CLI_EXIT_OK;
 }
 

@@ -7,6 +7,8 @@
 #include "cli/dbus.h"
 
 #include <glib/gi18n.h>
+
+#define HINT_MS 1000
 #include <string.h>
 
 /* --- The command line ------------------------------------------------------------------------ */
@@ -187,12 +189,44 @@ starts_now (GVariant *options)
   return g_str_equal (from, "now");
 }
 
+static void
+store_result (GObject *client, GAsyncResult *result, gpointer location)
+{
+  *(GAsyncResult **) location = g_object_ref (result);
+}
+
+static gboolean
+cancel (gpointer cancellable)
+{
+  g_cancellable_cancel (cancellable);
+  return G_SOURCE_REMOVE;
+}
+
+GVariant *
+hw_cli_peek_groups (HeadwayClient *client, const char *bus)
+{
+  g_autoptr (GMainContext) context = g_main_context_new ();
+  g_autoptr (GSource) timeout = g_timeout_source_new (HINT_MS);
+  g_autoptr (GCancellable) cancellable = g_cancellable_new ();
+  g_autoptr (GAsyncResult) result = NULL;
+
+  g_source_set_callback (timeout, cancel, cancellable, NULL);
+  g_source_attach (timeout, context);
+  g_main_context_push_thread_default (context);
+  headway_client_list_groups_async (client, bus, cancellable, store_result, &result);
+  while (result == NULL)
+    g_main_context_iteration (context, TRUE);
+  g_main_context_pop_thread_default (context);
+  g_source_destroy (timeout);
+  return headway_client_list_groups_finish (client, result, NULL);
+}
+
 /* Returns: (transfer full) (nullable): the groups of @bus as a list for people, or NULL unless
  * @group is known to be new. */
 static char *
 dup_other_groups (HeadwayClient *client, const char *bus, const char *group)
 {
-  g_autoptr (GVariant) groups = headway_client_list_groups (client, bus, NULL, NULL);
+  g_autoptr (GVariant) groups = hw_cli_peek_groups (client, bus);
   g_autoptr (GString) others = g_string_new (NULL);
 
   if (groups == NULL)

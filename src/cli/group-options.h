@@ -57,4 +57,8 @@ guint64 hw_cli_group_count_dropped (GVariant *info);
 /* Reports on standard error that a new group misses these events, if there are any. */
 void hw_cli_group_say_dropped (const char *bus, GVariant *info);
 
+/* Lists the groups for a hint, which must not wait for a leader that is away. Returns: (transfer
+ * full) (nullable): NULL after an error, or after a second. */
+GVariant *hw_cli_peek_groups (HeadwayClient *client, const char *bus);
+
 G_END_DECLS

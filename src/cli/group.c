@@ -85,6 +85,8 @@ append_rare_counts (GString *text, GVariant *group)
 {
   if (hw_cli_dbus_get_number (group, "cancelled") > 0)
     g_string_append_printf (text, _ (", %s cancelled"), COUNT ("cancelled"));
+  if (hw_cli_dbus_get_number (group, "discarded") > 0)
+    g_string_append_printf (text, _ (", %s discarded"), COUNT ("discarded"));
   if (hw_cli_dbus_get_number (group, "reports-waiting") > 0)
     g_string_append_printf (text, _ (", reports waiting: %s"), COUNT ("reports-waiting"));
   if (hw_cli_dbus_get_number (group, "reports-dropped") > 0)
@@ -166,7 +168,7 @@ hw_cli_groups_say_failed (const char *bus, guint64 n_jobs)
 void
 hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *name)
 {
-  g_autoptr (GVariant) groups = headway_client_list_groups (client, bus, NULL, NULL);
+  g_autoptr (GVariant) groups = hw_cli_peek_groups (client, bus);
   gboolean is_set = FALSE;
 
   for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups) && !is_set; i++)
@@ -346,7 +348,9 @@ append_table (GVariant *groups, gboolean has_bus, GString *table)
                                g_strdup (COUNT ("waiting")),
                                g_strdup (COUNT ("in-flight")),
                                g_strdup (COUNT ("retrying")),
-                               g_strdup (COUNT ("done")),
+                               g_strdup (
+                                 HW_CLI_NUMBER (hw_cli_dbus_get_number (group, "done") -
+                                                hw_cli_dbus_get_number (group, "discarded"))),
                                g_strdup (COUNT ("failed")),
                                format_lost (group),
                                format_oldest (group),

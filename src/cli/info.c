@@ -182,6 +182,9 @@ describe (GVariant *bus, GString *text)
   if (has_word (bus, "conflict", "cluster-bus"))
     g_string_append (text,
                      _ ("conflict     this bus is local, but the cluster has one of that name\n"));
+  if (has_word (bus, "conflict", "cluster-unchecked"))
+    g_string_append (
+      text, _ ("conflict     this bus is local, and the cluster may have one of that name\n"));
   if (has_word (bus, "conflict", "cluster-node"))
     g_string_append (text, _ ("conflict     another machine has the same setting cluster-node\n"));
   if (hw_cli_dbus_get_number (bus, "keep-seconds") > 0)

@@ -224,6 +224,11 @@ run (HwCli *cli, char ***argv)
   return status;
 }
 
+static void
+drop_message (const char *domain, GLogLevelFlags level, const char *message, gpointer user_data)
+{
+}
+
 int
 main (int argc, char **argv)
 {
@@ -231,6 +236,8 @@ main (int argc, char **argv)
   g_auto (GStrv) arguments = g_strdupv (argv);
 
   hw_program_begin ("headway");
+  /* The command gives the same advice in terms of its options. */
+  g_log_set_handler ("Headway-Advice", G_LOG_LEVEL_MESSAGE, drop_message, NULL);
   /* A reader that leaves is an error of the write, not the death of the program. */
   signal (SIGPIPE, SIG_IGN);
   return run (&cli, &arguments);

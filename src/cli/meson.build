@@ -37,6 +37,7 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'token.c',
     'top-view.c',
     'top.c',
+    'unclaimed.c',
     'unmatched.c',
     'user-unit.c',
     'wait.c',

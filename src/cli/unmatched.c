@@ -4,6 +4,7 @@
 #include "cli/unmatched.h"
 
 #include "cli/dbus.h"
+#include "cli/group-options.h"
 
 #include <glib/gi18n.h>
 
@@ -19,7 +20,7 @@ hw_cli_list_queue_groups (HwCli *cli, const char *bus)
   /* A cluster without a leader accepts events, but would keep this request waiting. */
   if (g_strcmp0 (when_full, "refuse") == 0 &&
       (g_strcmp0 (storage, "cluster") != 0 || g_variant_lookup (info, "leader", "&s", NULL)))
-    groups = headway_client_list_groups (hw_cli_get_client (cli), bus, NULL, NULL);
+    groups = hw_cli_peek_groups (hw_cli_get_client (cli), bus);
   return groups != NULL && g_variant_n_children (groups) > 0 ? g_steal_pointer (&groups) : NULL;
 }
 

@@ -10,6 +10,7 @@
 #include "cli/job-view.h"
 #include "cli/printer.h"
 #include "cli/progress-bar.h"
+#include "cli/unclaimed.h"
 
 #include <glib/gi18n.h>
 #include <unistd.h>
@@ -44,7 +45,9 @@ typedef struct
   gsize n_passed; /* ids of earlier steps */
   Counts passed;  /* their jobs */
   HwCliBar bar;
+  HwCliUnclaimed *unclaimed; /* borrowed, nullable: NULL once the bus has a group */
   gboolean has_given_up;
+  gboolean has_reservation; /* the user has been told of something that only --strict counts */
   int status;
 } Wait;
 
@@ -208,7 +211,8 @@ await (Wait *self, const guint64 *ids, gsize n_ids)
     {
       gint64 left_ms =
         self->deadline_us > 0 ? MAX (self->deadline_us - g_get_monotonic_time (), 0) / 1000 : -1;
-      gboolean is_last = !shows_bar || (left_ms >= 0 && left_ms <= REDRAW_MS);
+      gboolean is_last =
+        (!shows_bar && self->unclaimed == NULL) || (left_ms >= 0 && left_ms <= REDRAW_MS);
       g_autoptr (GError) error = NULL;
       GVariant *jobs =
         headway_client_wait_for_jobs (self->client, self->bus, selector,
@@ -217,7 +221,10 @@ await (Wait *self, const guint64 *ids, gsize n_ids)
 
       if (is_late && !is_last)
         {
-          show_progress (self, ids);
+          if (self->unclaimed != NULL && !hw_cli_unclaimed_update (self->unclaimed))
+            self->unclaimed = NULL;
+          if (shows_bar)
+            show_progress (self, ids);
           continue;
         }
       hw_cli_bar_clear (&self->bar);
@@ -420,9 +427,11 @@ report_counters (Wait *self, GVariant *start, gboolean was_unclaimed)
 
   if (groups == NULL)
     self->status = hw_cli_fail (error);
-  else if (had_events && g_strcmp0 (epoch, new_epoch) == 0 && report_unmatched (self, groups) &&
-           was_unclaimed)
-    self->status = HW_CLI_EXIT_FAILED;
+  else if (had_events && g_strcmp0 (epoch, new_epoch) == 0 && report_unmatched (self, groups))
+    {
+      self->has_reservation = TRUE;
+      self->status = was_unclaimed ? HW_CLI_EXIT_FAILED : self->status;
+    }
   for (gsize i = 0; groups != NULL && i < g_variant_n_children (self->groups); i++)
     {
       g_autoptr (GVariant) before = g_variant_get_child_value (self->groups, i);
@@ -433,10 +442,12 @@ report_counters (Wait *self, GVariant *start, gboolean was_unclaimed)
           (now != NULL && !has_gap (before, now) &&
            (epoch == NULL || g_strcmp0 (epoch, new_epoch) == 0)))
         continue;
-      hw_cli_say (now == NULL
-                    ? _ ("group \"%s\" was deleted, so its jobs may not be done")
-                    : _ ("group \"%s\" may have lost jobs, for example in a crash of headwayd"),
-                  name);
+      hw_cli_say (
+        now == NULL
+          ? _ ("group \"%s\" was deleted, so its jobs may not be done")
+          : _ ("the jobs of group \"%s\" may not all be done, because headwayd has crashed or its "
+               "state may have been restored"),
+        name);
       self->status = HW_CLI_EXIT_FAILED;
     }
   if (n_cancelled + n_lost == 0)
@@ -555,12 +566,15 @@ await_groups (Wait *self, GVariant *before)
                                              g_variant_new_parsed ("{'limit': <@u 1>}"), NULL, NULL)
                  : NULL;
   g_autoptr (GVariant) after = NULL;
+  g_autoptr (HwCliUnclaimed) unclaimed = hw_cli_unclaimed_new (self->client, self->bus);
   guint64 unclaimed_id, n_older = 0;
   gint64 last_failure_us = 0;
 
   hw_cli_jobs_add (jobs, before);
   for (guint i = 0; i < jobs->len; i++)
     last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
+  if (first != NULL && hw_cli_unclaimed_update (unclaimed))
+    self->unclaimed = unclaimed;
   unclaimed_id = find_unclaimed (self, first);
   /* Ids also begin above 1 on a bus that has replaced a closed one, so the ring must be full. */
   if (unclaimed_id > 0 && start != NULL &&
@@ -572,6 +586,7 @@ await_groups (Wait *self, GVariant *before)
   else
     await_listed (self);
   after = self->status == HW_CLI_EXIT_OK ? await (self, NULL, 0) : NULL;
+  self->unclaimed = NULL;
   if (after == NULL)
     return self->status;
   g_ptr_array_set_size (jobs, 0);
@@ -582,6 +597,7 @@ await_groups (Wait *self, GVariant *before)
     else
       n_older++;
   hw_cli_groups_say_failed (self->bus, n_older);
+  self->has_reservation = hw_cli_unclaimed_report (unclaimed) || n_older > 0;
   if (self->groups != NULL)
     report_counters (self, start, unclaimed_id > 0);
   if (self->groups != NULL && unclaimed_id > 0)
@@ -597,6 +613,7 @@ typedef struct
   char *group;  /* owned, nullable, as is the next */
   char *timeout_text;
   guint64 timeout_ms;
+  gboolean is_strict;
   GArray *ids; /* borrowed, outlives self */
 } Options;
 
@@ -611,6 +628,24 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 }
 
 static int
+await_given (Wait *self, GVariant *first, const Options *options)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) failed = NULL;
+
+  find_unclaimed (self, first);
+  await_ids (self, (guint64 *) (gpointer) options->ids->data, options->ids->len);
+  if (self->status != HW_CLI_EXIT_OK || !options->is_strict)
+    return self->status;
+  failed = list (self, NULL, 0, "failed", &error);
+  if (failed == NULL)
+    return hw_cli_fail (error);
+  hw_cli_groups_say_failed (self->bus, g_variant_n_children (failed));
+  self->has_reservation = g_variant_n_children (failed) > 0;
+  return HW_CLI_EXIT_OK;
+}
+
+static int
 run (HwCli *cli, gpointer user_data)
 {
   const Options *options = user_data;
@@ -619,6 +654,7 @@ run (HwCli *cli, gpointer user_data)
   Wait self = { hw_cli_get_client (cli), options->words[0], options->group,
                 .obstacles = obstacles };
   g_autoptr (GVariant) first = NULL;
+  int status;
 
   if (options->timeout_text != NULL)
     self.deadline_us = g_get_monotonic_time () + (gint64) options->timeout_ms * 1000;
@@ -626,10 +662,14 @@ run (HwCli *cli, gpointer user_data)
                                 : list_at_start (&self, NULL, 0, "failed");
   if (first == NULL)
     return self.status;
-  if (options->ids->len == 0)
-    return await_groups (&self, first);
-  find_unclaimed (&self, first);
-  return await_ids (&self, ids, options->ids->len);
+  status =
+    options->ids->len == 0 ? await_groups (&self, first) : await_given (&self, first, options);
+  if (status != HW_CLI_EXIT_OK || !self.has_reservation)
+    return status;
+  if (options->is_strict)
+    return HW_CLI_EXIT_FAILED;
+  hw_cli_say (_ ("the exit status is 0 all the same; with --strict it is 1"));
+  return HW_CLI_EXIT_OK;
 }
 
 int
@@ -642,7 +682,8 @@ hw_cli_wait (HwCli *cli, char **argv)
     "BUS [ID...]",
     _ ("Wait until these jobs are finished, or until a bus has no unfinished job."),
     _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout. "
-       "Without ID, jobs that had already failed or been cancelled do not count."),
+       "Without ID, jobs that had already failed or been cancelled do not count; see --strict.\n"
+       "An ID can also be a range, such as 409-410."),
     1,
     G_MAXUINT,
     check_options,
@@ -651,6 +692,8 @@ hw_cli_wait (HwCli *cli, char **argv)
   const GOptionEntry entries[] = {
     { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),
       N_ ("GROUP") },
+    { "strict", 0, 0, G_OPTION_ARG_NONE, &options.is_strict,
+      N_ ("Also fail while the bus has a failed job, or if no group took waiting events") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
       N_ ("Give up after DURATION (default: no limit)"), N_ ("DURATION") },
     { NULL },

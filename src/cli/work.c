@@ -38,6 +38,9 @@
 #define SHORT_LINE_MAX    128
 #define REASON_OUTPUT_MAX 1900
 
+#define START_SECONDS  60
+#define START_PAUSE_US (250 * G_TIME_SPAN_MILLISECOND)
+
 /* At a logout, systemd kills the user's service manager with all its units after 120 s. */
 #define LOGOUT_SECONDS 90
 
@@ -397,8 +400,8 @@ on_awaited (Work *self)
     on_state (self);
 }
 
-/* An unreachable daemon at the start is an error, because the user may have named the wrong one.
- * One that refuses the request has been reached. */
+/* Unless await_daemon() has reached headwayd, its absence at the start is an error. One that
+ * refuses the request has been reached. */
 static void
 on_waiting (Work *self, const GError *reason)
 {
@@ -407,7 +410,7 @@ on_waiting (Work *self, const GError *reason)
   if (self->is_waiting)
     return;
   self->is_waiting = TRUE;
-  if (self->was_open || headway_worker_get_awaited (self->worker) ||
+  if (self->was_open || !self->options->until_empty || headway_worker_get_awaited (self->worker) ||
       g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED) ||
       g_strcmp0 (headway_error_get_name (reason), "Unavailable") == 0)
     hw_cli_say (_ ("%s; waiting to reconnect"), text);
@@ -419,7 +422,9 @@ static void
 on_lost (Work *self, gint64 n_lost)
 {
   if (n_lost < 0)
-    hw_cli_say (_ ("an unknown number of jobs was lost"));
+    hw_cli_say (
+      _ ("headwayd cannot tell whether the group still has all its jobs: its state may have "
+         "been restored from a backup, or a bus in memory has gone through a crash"));
   else
     hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%s job was lost before a worker finished it",
                              "%s jobs were lost before a worker finished them", (gulong) n_lost),
@@ -556,8 +561,7 @@ report_deletion (const HwCliWorkOptions *options)
 static void
 say_failed (HwCli *cli, const HwCliWorkOptions *options)
 {
-  g_autoptr (GVariant) groups =
-               headway_client_list_groups (hw_cli_get_client (cli), options->words[0], NULL, NULL);
+  g_autoptr (GVariant) groups = hw_cli_peek_groups (hw_cli_get_client (cli), options->words[0]);
 
   if (groups != NULL)
     hw_cli_groups_say_failed (options->words[0],
@@ -608,6 +612,34 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   return report_deletion (options);
 }
 
+/* Containers and units start in any order. The wait ends, because the user may have named the wrong
+ * daemon. Any answer will do: the steps that follow report a refusal. */
+static gboolean
+await_daemon (HeadwayClient *client, const char *bus, GError **error)
+{
+  gint64 deadline_us = g_get_monotonic_time () + START_SECONDS * G_TIME_SPAN_SECOND;
+
+  for (gboolean is_first = TRUE;; is_first = FALSE, g_usleep (START_PAUSE_US))
+    {
+      g_autoptr (GError) cause = NULL;
+      G_GNUC_UNUSED g_autoptr (GVariant) info =
+                                 headway_client_describe_bus (client, bus, NULL, &cause);
+      g_autofree char *text = NULL;
+
+      if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) ||
+          g_strcmp0 (headway_error_get_name (cause), "Unavailable") == 0)
+        return TRUE;
+      if (g_get_monotonic_time () >= deadline_us)
+        {
+          g_propagate_error (error, g_steal_pointer (&cause));
+          return FALSE;
+        }
+      text = hw_cli_describe_error (cause);
+      if (is_first)
+        hw_cli_say (_ ("%s; waiting up to %d s for headwayd"), text, START_SECONDS);
+    }
+}
+
 static int
 run (HwCli *cli, gpointer user_data)
 {
@@ -617,6 +649,8 @@ run (HwCli *cli, gpointer user_data)
   cli->retry_ms = FLUSH_MS;
   if (options->install || options->uninstall || options->print_unit)
     return hw_cli_work_manage_unit (cli, options);
+  if (!options->until_empty && !await_daemon (hw_cli_get_client (cli), options->words[0], &error))
+    return hw_cli_fail (error);
   if (!options->is_unit || hw_cli_work_check_group (hw_cli_get_client (cli), options, &error))
     return work (cli, options);
   return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP)

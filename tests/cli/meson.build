@@ -16,7 +16,7 @@ test('cli-arguments', python,
   suite: 'unit',
   protocol: 'tap',
 )
-foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes', 'scheduled', 'sub', 'upgrade', 'work']
+foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes', 'scheduled', 'sub', 'upgrade', 'wait', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
@@ -41,6 +41,7 @@ foreach script, cases : {
   'handle': ['Handle.test_many_lines'],
   'jobs': ['Commands.test_a_pipe_gets_each_job_of_a_busy_queue_once'],
   'sub': bursts,
+  'wait': ['LateDaemon.check_that_a_worker_gives_up_after_a_minute'],
 }
   test('cli-@0@-long'.format(script), python,
     args: [files('test-cli-@0@.py'.format(script)), cases],

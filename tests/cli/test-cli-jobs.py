@@ -136,7 +136,7 @@ class Jobs(JobCase):
             with self.terminal("wait", "b", status=1) as read_until:
                 read_until("1 waiting")
                 self.restart_daemon(signal.SIGKILL)
-                read_until("may have lost")
+                read_until("may not all be done")
         self.run_headway("wait", "b")
 
 

@@ -1,0 +1,91 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the exit status of `headway wait` proves."""
+import json
+import sys
+
+sys.dont_write_bytecode = True
+from cli_case import Case, main  # noqa: E402
+
+HINT = "with --strict it is 1"
+
+
+class Wait(Case):
+    def setUp(self):
+        super().setUp()
+        self.run_headway("create", "q", "--queue")
+
+    def publish(self, *topics):
+        lines = "".join(json.dumps({"topic": topic, "data": 1}) + "\n" for topic in topics)
+        return self.run_headway("pub", "q", "--ndjson", stdin=lines)[0]
+
+    def start_waiting(self, *options):
+        waiter = self.start("wait", "q", *options)
+        waiter.wait_error("no worker has come")
+        return waiter
+
+    def test_it_names_the_topics_that_the_first_group_does_not_take(self):
+        self.publish("mail", *["export"] * 1500, "backup")
+        plain, strict = self.start_waiting(), self.start_waiting("--strict")
+        self.run_headway("work", "q", "mail", "mail", "--until-empty", "--", "true")
+        self.assertEqual((plain.wait_exit(), strict.wait_exit()), (0, 1))
+        self.assertRegex("\n".join(plain.err), rf"have not run: backup, export\n.*{HINT}$")
+        self.assertRegex(strict.err[-1], "have not run: backup, export$")
+
+    def test_it_says_nothing_more_if_all_events_have_run(self):
+        self.publish("mail", "export")
+        strict = self.start_waiting("--strict")
+        self.run_headway("work", "q", "g", "--until-empty", "--", "true")
+        self.assertEqual((strict.wait_exit(), len(strict.err)), (0, 1))
+
+    def test_strict_fails_until_the_failed_jobs_are_dealt_with(self):
+        self.publish("good", "bad")
+        self.run_headway("work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID = 1 ] || exit 65")
+        self.assertRegex(self.run_headway("wait", "q")[1], rf"1 job has failed.*\n.*{HINT}\n$")
+        self.assertEqual(self.run_headway("wait", "q", "1")[1], "")
+        for ids in [], ["1"]:
+            self.assertIn("1 job has failed", self.run_headway("wait", "q", *ids, "--strict", status=1)[1])
+        self.run_headway("group", "discard", "q", "g")
+        self.assertEqual(self.run_headway("wait", "q", "--strict")[1], "")
+        self.assertRegex(self.run_headway("group", "list", "q")[0], r"(?m)^g +0 +0 +0 +1 +0 +0 +- +1 discarded$")
+
+    def test_it_takes_the_range_that_pub_prints(self):
+        self.publish("bad")
+        ids = self.publish("good", "good").split()[0]
+        self.run_headway("work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 1 ] || exit 65")
+        self.assertEqual((ids, self.run_headway("wait", "q", ids, "3-3")), ("2-3", ("", "")))
+        self.assertIn('job 1 of group "g" failed', self.run_headway("wait", "q", "1-3", status=1)[1])
+        for word, message in ("3-2", "valid ID"), ("2-", "valid ID"), ("1-2-3", "valid ID"), ("1-2000000", "at most 1000000"):
+            self.assertIn(message, self.run_headway("wait", "q", word, status=2)[1])
+
+
+class WaitOverHttp(Wait):
+    http = True
+
+
+class LateDaemon(Case):
+    http = True
+
+    def test_a_worker_waits_for_headwayd_and_then_creates_its_queue(self):
+        self.stop_daemon()
+        self.assertIn("not connect", self.run_headway("work", "q", "g", "--until-empty", "--", "cat", status=1)[1])
+        worker = self.start("work", "q", "g", "--", "cat")
+        worker.wait_error("waiting up to 60 s")
+        self.start_daemon()
+        self.wait(lambda: '"refuse"' in self.run_headway("info", "q", "--json", status=None)[0])
+        self.run_headway("pub", "q", "t", "7")
+        self.assertEqual((worker.wait_lines(1), len(worker.err)), (["7"], 1))
+
+    def test_a_worker_does_not_wait_after_a_refused_token(self):
+        self.env["HEADWAY_TOKEN"] = "wrong"
+        self.assertNotIn("waiting", self.run_headway(f"--http={self.tcp_url}", "work", "q", "g", "--", "cat", plain=True, status=1)[1])
+
+    def check_that_a_worker_gives_up_after_a_minute(self):
+        self.stop_daemon()
+        worker = self.start("work", "q", "g", "--", "cat")
+        worker.patience += 60
+        self.assertEqual((worker.wait_exit(), len(worker.err)), (1, 2))
+
+
+if __name__ == "__main__":
+    main()
