@@ -12,7 +12,9 @@ if [[ ${1:-} == --renew ]]; then
     options=(--renew)
     shift
 fi
-mapfile -t known < <(scripts/list-tests.py --parts)
+scripts/install-packages.sh build check packages long
+list=$(scripts/list-tests.py --parts)
+mapfile -t known <<< "$list"
 [[ $# -gt 0 ]] || set -- "${known[@]}"
 for part; do
     if [[ " ${known[*]} " != *" $part "* ]]; then
@@ -21,7 +23,6 @@ for part; do
     fi
 done
 
-scripts/install-packages.sh build check packages long
 scripts/install-packages.sh clients || echo "check-long: the tests with third-party clients may be skipped" >&2
 scripts/install-npm.sh || echo "check-long: the npm packages are missing, so the tests that need them cannot run" >&2
 export WERROR=true
@@ -61,7 +62,7 @@ for part; do
     if run_part "$part" | tee "$log"; then
         mapfile -t unfinished < <(printf '%s\n' "${unfinished[@]}" | grep -vxF "$part")
     fi
-    count=$(grep -E '^[0-9]+ passed, ' "$log" | tail -n 1) || count='the build failed'
+    count=$(grep -E '^[0-9]+ passed, ' "$log" | tail -n 1) || count='no result; see above'
     summary+=("$part: $count, in $(((SECONDS - began + 30) / 60)) minutes")
-    mapfile -t -O "${#repeats[@]}" repeats < <(sed -n 's|^To repeat what failed: scripts/run-tests.py ||p' "$log")
+    mapfile -t -O "${#repeats[@]}" repeats < <(sed -n 's|^To repeat what failed: .*scripts/run-tests.py ||p' "$log")
 done

@@ -9,7 +9,8 @@ sys.dont_write_bytecode = True
 from testing import changes, plans
 from testing.programs import Program
 
-QUICK_LINTS = {'lint-include-directions', 'lint-source-rules', 'lint-references', 'lint-interfaces', 'lint-schema'}
+QUICK_LINTS = {'lint-call-cycles', 'lint-catalogue', 'lint-include-directions', 'lint-install', 'lint-interfaces', 'lint-references',
+               'lint-schema', 'lint-source-rules'}
 
 
 def in_areas(programs: list[Program], areas: list[str]) -> list[Program]:

@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Builds and runs test programs, and prints a line for each.
 
-A test is FOLDER/PROGRAM, such as build/cli-sub, or one of its cases, as in build/cli-run:Batch.test_halt. The output of
-each program is kept in FOLDER/test-logs. The summary "N passed, N failed" counts cases, and a program that fails as a
-whole, by a crash or a leak, as one more. With CI=true a skipped case is a failed one.
+A test is FOLDER/PROGRAM, such as build/cli-sub, or one of its cases, as in build/cli-run:Batch.test_halt. A GTest
+program takes a random seed as @SEED at the end. The output of each program is kept in FOLDER/test-logs. The summary
+"N passed, N failed" counts cases, and a program that fails as a whole, by a crash or a leak, as one more. With CI=true a
+skipped case is a failed one.
 """
 import argparse
 import dataclasses
@@ -34,8 +35,11 @@ def failures(result: Result) -> list[str]:
 
 def save_log(result: Result) -> None:
     path = pathlib.Path(programs.ROOT, result.program.folder, 'test-logs', result.program.name.replace('/', '-') + '.log')
-    path.parent.mkdir(exist_ok=True)
-    path.write_text(result.output)
+    try:
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(result.output)
+    except OSError as error:
+        print(f'cannot write {path}: {error.strerror}', file=sys.stderr)
 
 
 def explain(result: Result) -> None:
@@ -49,9 +53,10 @@ def explain(result: Result) -> None:
 
 def addresses_to_repeat(result: Result) -> list[str]:
     """The failed case if there is only one and it can be named, and otherwise its program."""
+    program = dataclasses.replace(result.program, seed=result.seed)
     if result.failed == failures(result) and len(result.failed) == 1 and re.fullmatch(r'[\w./-]+', result.failed[0]):
-        return [dataclasses.replace(result.program, case=result.failed[0]).address]
-    return [result.program.address]
+        return [dataclasses.replace(program, case=result.failed[0]).address]
+    return [program.address]
 
 
 def summarize(results: list[Result], options: list[str]) -> None:
@@ -69,8 +74,9 @@ def summarize(results: list[Result], options: list[str]) -> None:
     print(f'{sum(len(result.passed) for result in results)} passed, {sum(len(failures(result)) for result in bad)} failed'
           + (f', {len(skipped)} skipped' if skipped else ''))
     if bad:
+        needs_ci = any(result.skipped for result in bad) and os.environ.get('CI') == 'true'
         command = ['scripts/run-tests.py', *options, *(address for result in bad for address in addresses_to_repeat(result))]
-        print(f'To repeat what failed: {shlex.join(command)}')
+        print(f'To repeat what failed: {"CI=true " if needs_ci else ""}{shlex.join(command)}')
 
 
 def main() -> int:
@@ -102,7 +108,7 @@ def main() -> int:
               flush=True)
     if arguments.renew:
         schedule.renew_table(results)
-    summarize(results, ['--short'] if arguments.short else [])
+    summarize(results, ['--short'] * arguments.short + [f'--patience={arguments.patience:g}'] * (arguments.patience != 1))
     return 1 if any(map(failures, results)) else 0
 
 

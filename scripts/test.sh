@@ -32,7 +32,8 @@ mapfile -t tests <<< "$list"
 status=0
 if [[ $folder == build-test ]]; then
     if [[ $# -eq 0 ]]; then
-        mapfile -t files < <(scripts/list-tests.py --changed-files)
+        list=$(scripts/list-tests.py --changed-files)
+        mapfile -t files <<< "$list"
         # clang-tidy needs the generated headers.
         scripts/build.sh "$folder" test-subjects
         tests/lint/format.py . "${files[@]}" || status=1

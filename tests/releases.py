@@ -29,8 +29,9 @@ def build_release(version):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (folder / "built").exists():
             # The variables of a test would lead the compiler to the headers of this release.
+            env = {name: value for name, value in os.environ.items() if name in ("PATH", "HOME", "SUDO_UID")}
             done = subprocess.run(["bash", "-eo", "pipefail", "-c", BUILD, "bash", ROOT, COMMITS[version]], cwd=folder,
-                                  env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
+                                  env=env, capture_output=True, text=True, check=False)
             assert done.returncode == 0, (done.stdout + done.stderr)[-4000:]
     return folder
 

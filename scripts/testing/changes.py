@@ -14,8 +14,9 @@ COMMAND = 'src/cli/headway'
 AFFECTED = [
     ('src/cli/', {'cli'}, COMMAND),
     ('src/lib/', {'lib', 'cli', 'groups', 'packages', 'clients', 'portability'}, COMMAND),
-    ('src/clients/', {'packages', 'celery', 'clients', 'bench'}, None),
+    ('src/clients/', {'packages', 'celery', 'clients', 'cluster', 'bench'}, None),
     ('src/cluster/', {'cluster', 'daemon'}, None),
+    ('scripts/testing/', {'lint'}, None),
     ('data/page/', {'clients', 'daemon'}, None),
     ('docs/examples/', {'clients', 'lib'}, None),
 ]
@@ -45,7 +46,8 @@ def with_their_users(paths: list[str]) -> set[str]:
         patterns = []
         for name in [os.path.basename(path) for path in fresh]:
             stem = re.escape(name.removesuffix('.py'))
-            patterns.append(rf'(?:import|from) {stem}\b|["\'/]{stem}(?:\.py)?["\']' if name.endswith('.py') else rf'\b{stem}\b')
+            patterns.append(rf'(?:import|from) {stem}\b|["\'/]{stem}(?:\.py)?["\']' if name.endswith('.py')
+                            else rf'["\'/]{stem}["\']')
         pattern = re.compile('|'.join(patterns))
         fresh = [path for path, text in scripts.items() if path not in found and pattern.search(text)]
         found.update(fresh)

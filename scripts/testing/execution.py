@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Runs one test program, and reads its result. Each process of the pool runs one program at a time."""
+"""Runs one test program from a supervisor process of its own, and reads its result."""
 import concurrent.futures
 import contextlib
 import ctypes
@@ -13,10 +13,12 @@ import signal
 import subprocess
 import threading
 import time
+from multiprocessing.connection import Connection
 
 from .programs import ROOT, Program
 
-PR_SET_CHILD_SUBREAPER = 36
+PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+STOP_SIGNALS = {signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM}
 STATUS_SKIPPED = 77
 SANITIZER_ENV = {
     # Unwinding whole stacks through GLib would take ten times as long.
@@ -25,7 +27,9 @@ SANITIZER_ENV = {
     'LSAN_OPTIONS': f'suppressions={ROOT}/scripts/lsan.supp:print_suppressions=0',
 }
 SANITIZER_SLOWDOWN = 3
-TAP_CASE = re.compile(r'(?m)^(not )?ok \d+ (?:- )?(.*?)(?: \([\d.]+ s\))?( # SKIP\b.*)?$')
+TAP_CASE = re.compile(r'(?m)^(not )?ok\b ?(\d*)(?: (?!#)(?:- )?(.*?))??(?: \([\d.]+ s\))?( # (?i:skip)\b.*)?$')
+TAP_BAIL_OUT = re.compile(r'(?m)^Bail out!')
+GTEST_SEED = re.compile(r'(?m)^# random seed: (\w+)')
 TAP_PLAN = re.compile(r'(?m)^1\.\.(\d+)')
 
 
@@ -39,15 +43,11 @@ class Result:
     failed: list[str] = dataclasses.field(default_factory=list)
     skipped: list[str] = dataclasses.field(default_factory=list)
     problem: str = ''  # what is wrong with the program as a whole, such as a crash or a leak
+    seed: str = ''  # of a GTest program
 
 
-def prepare_process() -> None:
-    # Tests send these signals, which a shell ignores for a command in the background, or under nohup.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    for number in signal.SIGHUP, signal.SIGQUIT:
-        signal.signal(number, signal.SIG_DFL)
-    # The daemons that a test starts become children of this process, which can then measure them and stop them.
-    if ctypes.CDLL(None, use_errno=True).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
+def set_process_option(option: int, value: int) -> None:
+    if ctypes.CDLL(None, use_errno=True).prctl(option, value, 0, 0, 0) != 0:
         raise OSError(ctypes.get_errno(), 'prctl')
 
 
@@ -70,30 +70,46 @@ def processor_seconds() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
+def find_aborted_case(program: Program, index: int) -> str:
+    """A GTest program does not name the case whose assertion fails."""
+    if program.case:
+        return program.case
+    with launch(dataclasses.replace(program, command=(*program.command, '-l'))) as process:
+        paths = re.findall(r'(?m)^/.*', process.communicate()[0].decode(errors='replace'))
+    return str(paths[index]) if index < len(paths) else ''
+
+
 def read_cases(result: Result, text: str, status: int) -> None:
     cases = TAP_CASE.findall(text) if result.program.is_tap else []
-    for is_failed, name, skip in cases:
-        (result.failed if is_failed else result.skipped if skip else result.passed).append(name + skip)
-    plan = TAP_PLAN.search(text)
+    for is_failed, number, name, skip in cases:
+        (result.failed if is_failed else result.skipped if skip else result.passed).append((name or number) + skip)
+    plan, seed = TAP_PLAN.search(text), GTEST_SEED.search(text)
+    result.seed = seed[1] if seed else ''
     if status == STATUS_SKIPPED or (status == 0 and plan is not None and plan[1] == '0' and not result.program.case):
         result.skipped.append('all cases')
+    elif seed and status == -signal.SIGABRT and (case := find_aborted_case(result.program, len(cases))):
+        result.failed.append(case)
     elif status < 0:
-        result.problem = f'killed by {signal.Signals(-status).name}'
+        result.problem = f'killed by signal {-status} ({signal.strsignal(-status)})'
     elif status != 0 and not result.failed:
         result.problem = f'exit status {status}'
     elif not result.program.is_tap:
         result.passed.append(result.program.name)
+    elif TAP_BAIL_OUT.search(text):
+        result.problem = 'it has bailed out'
     elif not cases:
         result.problem = 'no case ran'
     elif plan is None or int(plan[1]) != len(cases):
         result.problem = f'{len(cases)} cases ran, but {plan[1] if plan else "none"} were planned'
+    elif not result.failed and any(case[1] not in ('', str(place)) for place, case in enumerate(cases, 1)):
+        result.problem = 'its cases are not numbered in order'
 
 
 def launch(program: Program) -> subprocess.Popen[bytes]:
     # As under `meson test`, the C library fills memory that is new or freed.
     env = {'MALLOC_PERTURB_': str(random.SystemRandom().randint(1, 255)), **(SANITIZER_ENV if program.is_sanitized else {}),
            **os.environ, **program.env}
-    command = list(program.command)
+    command = [*program.command, *([f'--seed={program.seed}'] if program.seed else [])]
     if program.case.startswith('/'):
         command += ['-p', program.case]
     elif program.case:
@@ -107,9 +123,12 @@ def execute(program: Program, patience: float) -> Result:
     timeout = program.timeout * patience * (SANITIZER_SLOWDOWN if program.is_sanitized else 1)
     began, used = time.monotonic(), processor_seconds()
     with launch(program) as process, concurrent.futures.ThreadPoolExecutor(2) as readers:
+        signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
         texts = [readers.submit(stream.read) for stream in (process.stdout, process.stderr) if stream is not None]
         timer = threading.Timer(timeout, os.kill, (process.pid, signal.SIGKILL))
         timer.start()
+        # Python runs a handler only in the main thread, which a signal to another one would not wake.
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
         try:
             while (ended := os.wait())[0] != process.pid:
                 pass
@@ -122,3 +141,20 @@ def execute(program: Program, patience: float) -> Result:
     if result.problem and result.seconds >= timeout:
         result.problem = f'not finished after {timeout:g} s'
     return result
+
+
+def abandon(*_: object) -> None:
+    kill_descendants()
+    os._exit(1)
+
+
+def supervise(program: Program, patience: float, results: Connection) -> None:
+    """The body of a new process, in which STOP_SIGNALS are blocked."""
+    # The test also gets the default actions that way, although a shell ignores some for a command in the background.
+    for number in STOP_SIGNALS:
+        signal.signal(number, abandon)
+    set_process_option(PR_SET_PDEATHSIG, signal.SIGTERM)
+    # The daemons that a test starts become children of this process, which can then measure them and stop them.
+    set_process_option(PR_SET_CHILD_SUBREAPER, 1)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
+    results.send(execute(program, patience))

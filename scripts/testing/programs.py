@@ -23,11 +23,12 @@ class Program:
     is_alone: bool
     is_sanitized: bool
     case: str = ''  # empty for all of its cases
+    seed: str = ''  # of a GTest program; empty for a random one
 
     @property
     def address(self) -> str:
         """Its name on the command line of run-tests.py."""
-        return f'{self.folder}/{self.name}' + (f':{self.case}' if self.case else '')
+        return f'{self.folder}/{self.name}' + (f':{self.case}' if self.case else '') + (f'@{self.seed}' if self.seed else '')
 
     @property
     def files(self) -> list[str]:
@@ -75,13 +76,14 @@ def programs_in(folder: str) -> dict[str, Program]:
 
 def find(address: str) -> Program:
     """Raises LookupError if there is no such program."""
-    path, _, case = address.partition(':')
+    unseeded, _, seed = address.partition('@')
+    path, _, case = unseeded.partition(':')
     folder, _, name = path.partition('/')
     if not name:
         raise LookupError(f'"{address}" is no test; expected FOLDER/PROGRAM, such as build/cli-sub')
     if name not in programs_in(folder):
         raise LookupError(f'{folder} has no test program "{name}"; `meson test -C {folder} --list` shows them')
-    return dataclasses.replace(programs_in(folder)[name], case=case)
+    return dataclasses.replace(programs_in(folder)[name], case=case, seed=seed)
 
 
 def build(programs: list[Program]) -> bool:

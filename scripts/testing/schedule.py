@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Runs as many test programs at once as keep the processors busy, by their measured use of the processor."""
-import concurrent.futures
+import multiprocessing
+import multiprocessing.connection
+import os
 import pathlib
+import signal
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from .execution import Result, execute, prepare_process
+from .execution import STOP_SIGNALS, Result, supervise
 from .programs import ROOT, Program
 
 TABLE = pathlib.Path(ROOT, 'tests/processor-use.txt')
@@ -20,7 +23,14 @@ class Use(NamedTuple):
 
 
 def key_of(program: Program) -> str:
-    return ('sanitized:' if program.is_sanitized else '') + program.name
+    is_full = 'HEADWAY_SHORT' not in os.environ and program.suites != {'long'}
+    return ('full:' if is_full else '') + ('sanitized:' if program.is_sanitized else '') + program.name
+
+
+def find_use(table: dict[str, Use], program: Program) -> Use:
+    """A program that has not been measured is like its smaller form."""
+    keys = key_of(program), key_of(program).removeprefix('full:'), program.name.removesuffix('-long')
+    return next((table[key] for key in keys if key in table), Use())
 
 
 def read_table() -> dict[str, Use]:
@@ -38,22 +48,39 @@ def renew_table(results: list[Result]) -> None:
     TABLE.write_text('\n'.join(lines) + '\n')
 
 
+def start(program: Program, patience: float) -> tuple[Any, multiprocessing.Process]:
+    """Returns the connection on which the result comes, and the supervisor."""
+    receiver, sender = multiprocessing.Pipe(duplex=False)
+    supervisor = multiprocessing.Process(target=supervise, args=(program, patience, sender), daemon=True)
+    signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
+    supervisor.start()
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
+    sender.close()
+    return receiver, supervisor
+
+
 def run_all(programs: list[Program], capacity: float, patience: float) -> Iterator[Result]:
     """Yields results as they come. The loads of the running programs add up to at most @capacity, unless only one runs."""
     table = read_table()
 
     def load_of(program: Program) -> float:
-        return capacity if program.is_alone else max(table.get(key_of(program), Use()).load, LOAD_MIN)
+        return capacity if program.is_alone else max(find_use(table, program).load, LOAD_MIN)
 
     # Long programs go first, so that none is left alone at the end.
-    waiting = sorted(programs, key=lambda program: (program.is_alone, table.get(key_of(program), Use()).seconds), reverse=True)
-    running: dict[concurrent.futures.Future[Result], float] = {}
-    with concurrent.futures.ProcessPoolExecutor(int(capacity / LOAD_MIN) + 1, initializer=prepare_process) as pool:
-        while waiting or running:
-            for program in list(waiting):
-                if not running or sum(running.values()) + load_of(program) <= capacity:
-                    waiting.remove(program)
-                    running[pool.submit(execute, program, patience)] = load_of(program)
-            for future in concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done:
-                del running[future]
-                yield future.result()
+    waiting = sorted(programs, key=lambda program: (program.is_alone, find_use(table, program).seconds), reverse=True)
+    running: dict[Any, tuple[Program, multiprocessing.Process]] = {}
+    while waiting or running:
+        for program in list(waiting):
+            if not running or sum(load_of(other) for other, _ in running.values()) + load_of(program) <= capacity:
+                waiting.remove(program)
+                receiver, supervisor = start(program, patience)
+                running[receiver] = program, supervisor
+        for receiver in multiprocessing.connection.wait(running):
+            program, supervisor = running.pop(receiver)
+            with receiver:
+                try:
+                    result = receiver.recv()
+                except EOFError:
+                    result = Result(program, 0, 0, '', problem='its supervisor has ended without a result')
+            supervisor.join()
+            yield result

@@ -2,7 +2,7 @@
 """A message bus, a state directory and a headwayd of its own for each test of `headway`.
 
 Environment: HEADWAY, HEADWAYD: the programs. HEADWAY_TEST_VERBOSE: pass the daemon's output through.
-HEADWAY_LONG: run the bursts at full size.
+HEADWAY_LONG: run the bursts at full size. HEADWAY_SHORT: run the costliest cases at a small one.
 """
 
 import json
@@ -23,6 +23,7 @@ from unittest_tap import main  # noqa: E402, F401
 HEADWAY = os.environ["HEADWAY"]
 HEADWAYD = os.environ["HEADWAYD"]
 LONG = bool(os.environ.get("HEADWAY_LONG"))
+SHORT = "HEADWAY_SHORT" in os.environ
 PATIENCE = 20  # seconds until something that must happen counts as missing
 
 

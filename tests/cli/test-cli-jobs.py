@@ -18,7 +18,7 @@ import termios
 import time
 
 sys.dont_write_bytecode = True
-from cli_case import HEADWAY, LONG, PATIENCE, Case, main  # noqa: E402
+from cli_case import HEADWAY, PATIENCE, SHORT, Case, main  # noqa: E402
 
 ROOT = pathlib.Path(__file__).parent.parent.parent
 # Runs until the file $0 exists.
@@ -258,7 +258,7 @@ class Commands(JobCase):
     def test_a_pipe_gets_each_job_of_a_busy_queue_once(self):
         self.queue(3000)
         self.work("true")
-        for _ in range(12 if LONG else 2):
+        for _ in range(2 if SHORT else 12):
             ids = sorted(map(int, re.findall(r"(?m)^\d+", self.run_headway("jobs", "b")[0])))
             self.assertEqual(ids[2:], list(range(3001 - len(ids[2:]), 3001)))
             self.assertEqual(len(set(ids)), len(ids))

@@ -19,7 +19,7 @@ import time
 import zlib
 
 sys.dont_write_bytecode = True
-from cli_case import HEADWAY, LONG, PATIENCE, main  # noqa: E402
+from cli_case import HEADWAY, LONG, PATIENCE, SHORT, main  # noqa: E402
 from run_case import HOLD, RECORD, RunCase  # noqa: E402
 from timing import SOAK  # noqa: E402
 
@@ -495,7 +495,7 @@ class Crashes(RunCase):
     def test_many_at_once_on_a_queue_whose_worker_keeps_exiting(self):
         self.headway("run", "-j2")
         script = 'echo "$0" >> starts; echo 1 >> trace; sleep 0.005; echo -1 >> trace'
-        sizes = [200, 1, *[1, 2, 3, 5] * 3] if LONG else [40, 1, 1, 2, 3, 5]
+        sizes = [40, 1, 1, 2, 3, 5] if SHORT else [200, 1, *[1, 2, 3, 5] * 3]
         for size in sizes:
             with concurrent.futures.ThreadPoolExecutor(size) as pool:
                 ids = list(pool.map(lambda n: self.queue("sh", "-c", script, str(n)), range(size)))
@@ -507,7 +507,7 @@ class Crashes(RunCase):
         seed = int(os.environ.get("HEADWAY_SEED", 1))
         chance, printed, victims = random.Random(seed), {}, []
         self.headway("run", "-j3")
-        count = 1500 if LONG else 60
+        count = 1500 if LONG else 60 if SHORT else 150
         for number in range(count):
             script = f'echo "$0" >> starts; sleep 0.0{chance.randrange(6)}; exit {int(chance.random() < 0.2)}'
             with subprocess.Popen([HEADWAY, "run", "sh", "-c", script, str(number)], env=self.env, stdout=subprocess.PIPE,

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, main, read_text, wait_until  # noqa: E402
-from leader_case import IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
+from leader_case import IS_LONG, IS_SHORT, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
 from servers import PROGRAMS  # noqa: E402
 
 
@@ -115,7 +115,7 @@ class InboxTest(JobsCase):
 
     def test_a_leader_that_is_killed_while_it_drains_publishes_each_row_once(self):
         machines = dict(zip("ab", self.pair(keepBytes=64 * MIB)))
-        batch = 50_000 if IS_LONG else 3000
+        batch = 50_000 if IS_LONG else 3000 if IS_SHORT else 10_000
         total = n_kills = 0
         while (is_draining := self.sql("SELECT EXISTS (SELECT FROM headway.inbox)") == "t") or n_kills < 2 or total < 2 * batch:
             if not is_draining:

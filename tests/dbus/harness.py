@@ -32,6 +32,7 @@ OBJECT_MANAGER = 'org.freedesktop.DBus.ObjectManager'
 MAX_ID = 2 ** 53 - 1
 DEADLINE = 90  # seconds; the only timeout of a test
 IS_LONG = 'HEADWAY_LONG' in os.environ  # full sizes and real waits
+IS_SHORT = 'HEADWAY_SHORT' in os.environ
 
 CONFIG = '''<busconfig>
 <listen>unix:path={socket}</listen>
@@ -332,11 +333,13 @@ class Suite:
         return self.test(function) if IS_LONG else function
 
     def main(self):
-        server = Server(*self.arguments)
         if 'HEADWAY_CASE' in os.environ:
-            self.tests = [test for test in self.tests if test.__name__.replace('_', '-') == os.environ['HEADWAY_CASE']]
+            self.tests = [test for test in self.tests if test.__name__ == os.environ['HEADWAY_CASE'].replace('-', '_')]
         elif sys.argv[1:]:
             self.tests = [test for test in self.tests if any(word in test.__name__ for word in sys.argv[1:])]
+        if not self.tests:
+            sys.exit('no such test')
+        server = Server(*self.arguments)
         print(f'1..{len(self.tests) + 1}')
         failed = 0
         for number, test in enumerate(self.tests, 1):

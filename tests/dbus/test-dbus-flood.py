@@ -5,8 +5,8 @@ import statistics
 import threading
 import time
 
-from harness import (BUS, IS_LONG, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Gio, GLib, Server, Suite, ids, same,
-                     settle, wait_until)
+from harness import (BUS, IS_LONG, IS_SHORT, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Gio, GLib, Server, Suite, ids,
+                     same, settle, wait_until)
 from raw import MIB, Raw, is_sanitized, memory
 from timing import IS_TIMED, limit
 
@@ -246,7 +246,7 @@ def what_gdbus_would_answer_costs_little_too(server, name):
             client.bus(f'{name}-{number}-{other}')
         client.leave()
         # The message bus looks at all calls without an answer at each call: more take it minutes.
-        check_flood(own, f'{name}-{number}', call, 10000 if IS_LONG and not is_sanitized(own.process) else 1000)
+        check_flood(own, f'{name}-{number}', call, 10000 if IS_LONG and not is_sanitized(own.process) else 1000 if IS_SHORT else 2000)
         same(own.stop(), 0)
 
 

@@ -10,7 +10,7 @@ import socket
 import termios
 import threading
 
-from harness import IS_LONG, GLib, Server, Suite, complete, expect, gap, over, same, wait_until
+from harness import IS_SHORT, GLib, Server, Suite, complete, expect, gap, over, same, wait_until
 
 suite = Suite()
 UNKNOWN = 'org.freedesktop.DBus.Error.UnknownMethod'
@@ -170,7 +170,7 @@ def routed_ids_are_to_resume_from(server, name):
 @suite.test
 def a_flood_is_byte_exact_in_both_formats(server, name):
     """Thousands of events, and the end of the bus behind them."""
-    count = 10000 if IS_LONG else 2000
+    count = 2000 if IS_SHORT else 10000
     client = server.client()
     for mode in MODES:
         # The reader has time: it is as slow as the machine is busy.

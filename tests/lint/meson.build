@@ -35,7 +35,7 @@ foreach name, arguments : lint_tests
     env: { 'PYTHONDONTWRITEBYTECODE': '1' },
     protocol: 'tap',
     suite: 'lint',
-    timeout: 400,
+    timeout: name == 'linters' ? 1200 : 400,
     # It reads the build folder, and configures another one.
     is_parallel: name != 'install',
   )

@@ -5,6 +5,7 @@ import os
 import pathlib
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,7 @@ sys.dont_write_bytecode = True
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TESTS))
 import unittest_tap  # noqa: E402
+from headwayd import wait_until  # noqa: E402
 
 # name: area, suite, whether it needs the command
 PROGRAMS = {
@@ -161,8 +163,10 @@ class Running(Project):
         self.assertIn('\n0 passed, 1 failed\n', self.call(*shlex.split(command)).stdout)
 
     def test_a_program_fails_as_a_whole_although_its_cases_pass(self):
-        for script, problem in ((PASSING + '; exit 23', 'exit status 23'), (PASSING + '; kill -KILL $$', 'killed by SIGKILL'),
-                                ('echo 1..2; echo ok 1 a', '1 cases ran, but 2 were planned'), ('true', 'no case ran')):
+        for script, problem in ((PASSING + '; exit 23', 'exit status 23'), (PASSING + '; kill -KILL $$', 'killed by signal 9 (Killed)'),
+                                ('echo 1..2; echo ok 1 a', '1 cases ran, but 2 were planned'), ('true', 'no case ran'),
+                                (PASSING + '; echo Bail out!', 'it has bailed out'),
+                                ('echo 1..2; echo ok 1 a; echo ok 1 a', 'its cases are not numbered in order')):
             with self.subTest(script):
                 self.assertIn(f'build/ring: the program as a whole: {problem}\n', self.run_one(script))
 
@@ -175,12 +179,33 @@ class Running(Project):
 
     def test_a_program_gets_the_signals_that_a_background_job_ignores(self):
         self.write(self.script_of('ring'), f'kill -INT $$; {PASSING}')
-        self.assertIn('killed by SIGINT', self.call('sh', '-c', 'scripts/run-tests.py build/ring & wait').stdout)
+        self.assertIn('killed by signal 2 ', self.call('sh', '-c', 'scripts/run-tests.py build/ring & wait').stdout)
 
     def test_a_skipped_case_fails_only_in_ci(self):
         script = 'echo 1..1; echo "ok 1 a # SKIP no browser"'
         self.assertIn('0 passed, 0 failed, 1 skipped', self.run_one(script))
-        self.assertIn('0 passed, 1 failed', self.run_one(script, CI='true'))
+        for line in 'ok 1 a # SKIP no browser', 'ok 1 # skip':
+            self.assertIn('0 passed, 1 failed\nTo repeat what failed: CI=true ', self.run_one(f'echo 1..1; echo "{line}"', CI='true'))
+
+    def test_a_failed_assertion_of_gtest_is_repeated_with_its_seed(self):
+        script = """echo '# random seed: R02Sab'; echo 1..3
+            case "$*" in -l) printf '/a\\n/b\\n/c\\n'; exit;; '') echo ok 1 /a;; *) echo "# $*";; esac
+            echo 'Bail out! assertion failed'; kill -ABRT $$"""
+        self.assertRegex(self.run_one(script), r'1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$')
+        self.assertIn('# --seed=R02Sab -p /b\n', self.call('scripts/run-tests.py', 'build/ring:/b@R02Sab').stdout)
+
+    def test_a_signal_to_the_runner_stops_its_programs(self):
+        self.write(self.script_of('ring'), 'setsid sleep 600 & echo $! > pid.new; mv pid.new pid; wait')
+        path = self.root / 'build/pid'
+        for send, number in (os.killpg, signal.SIGINT), (os.killpg, signal.SIGHUP), (os.kill, signal.SIGTERM), (os.kill, signal.SIGKILL):
+            path.unlink(missing_ok=True)
+            with subprocess.Popen(['scripts/run-tests.py', 'build/ring'], cwd=self.root, start_new_session=True, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as runner:
+                wait_until(path.exists)
+                send(runner.pid, number)
+                self.assertNotIn('Traceback', runner.stdout.read())
+            self.assertNotEqual(runner.returncode, 0)
+            self.assertRaises(ProcessLookupError, os.kill, int(path.read_text()), 0)
 
     def test_programs_that_need_all_processors_do_not_overlap(self):
         names = ['ring', 'cli-sub', 'http/log']
@@ -198,7 +223,7 @@ class Running(Project):
         self.assertIn('\n3 passed, 0 failed', done.stdout)
 
     def test_renewing_records_that_a_program_waits(self):
-        self.run_one(f'sleep 2; {PASSING}', '--renew')
+        self.run_one(f'sleep 2; {PASSING}', '--renew', '--short')
         self.assertRegex((self.root / 'tests/processor-use.txt').read_text(), r'^# The header.\nring +\d+ +0\.0\d\n$')
 
     def test_the_long_check_goes_on_after_a_failed_part(self):
@@ -209,6 +234,9 @@ class Running(Project):
                          r'daemon: 1 passed, 1 failed, in .*\ncluster: 1 passed, 0 failed, in .*\n'
                          r'.*: make check-long PART="daemon"\n.*: scripts/run-tests.py build/http/log-long:A.test_b$')
         self.assertEqual(self.call('scripts/check-long.sh', 'cluster').returncode, 0)
+        self.write('scripts/testing/plans.py', 'import missing')
+        self.assertEqual(self.call('scripts/check-long.sh').returncode, 1)
+        self.git('checkout', 'scripts')
         self.assertIn('expected one of: units', self.call('scripts/check-long.sh', 'nothing').stderr)
 
 
