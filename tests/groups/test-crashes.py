@@ -45,6 +45,28 @@ class ReceiptTest(JobsCase):
         self.assertCountEqual([each["id"] for each in self.work(G)], {1, 2, 3, 4} - {job["event"]["id"] for job in jobs[1:]})
         self.assert_counts(G, done=4)
 
+    def test_such_a_job_is_done_without_a_further_take(self):
+        self.begin_jobs("ab", by="topic")
+        self.settle(G, "ack", self.take_and_forget(2))
+        self.assert_counts(G, done=2)
+        self.restart()
+        self.assertEqual(self.states(1, 2), ["done", "done"])
+
+    def test_repeated_receipts_of_finished_jobs_keep_no_memory(self):
+        self.begin_jobs("pp" + "a" * 600, settings={"memory_max_bytes": 32 << 20}, by="topic", ordered=True)
+        self.call("PUT", "b/groups/behind", {})
+        done = []
+        while len(done) < 600:
+            jobs = [job for job in self.take(G, 2, waitMs=1000, leaseMs=600_000) if job["event"]["topic"] == "a"]
+            self.settle(G, "ack", jobs)
+            done += jobs
+        self.restart()
+        self.assertEqual(self.states(3), ["waiting", "done"])
+        for job in done:
+            self.settle(G, "ack", [job], result="x" * 60_000)
+        self.call("PUT", "b/groups/new", {})
+        self.assertEqual(self.call("GET", G)["done"], 600)
+
     def test_a_receipt_that_comes_during_the_scan_counts(self):
         self.begin_jobs("a" * 20_000)
         jobs = self.take_and_forget(3)

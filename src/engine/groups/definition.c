@@ -152,7 +152,8 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
              hw_id_tree_new (NULL), .unassigned.group = self, .ack_floor = self->start_id);
   /* A crash forgets the latest tokens, so a count from zero would repeat them. */
   self->jobs = HW_PART (HwJobs, hw_id_tree_new (NULL), hw_id_tree_new (NULL), hw_id_tree_new (NULL),
-                        .last_token = g_random_int ());
+                        .base_token = g_random_int ());
+  self->jobs->last_token = self->jobs->base_token;
   self->throttle = HW_PART (HwThrottle, LONG_AGO_US, LONG_AGO_US);
   self->position = HW_PART (HwScanPosition, .is_scanning = TRUE);
   self->takes = g_new0 (HwTakes, 1);

@@ -6,7 +6,6 @@
 #include "engine/groups/costs.h"
 #include "engine/groups/definition.h"
 #include "engine/groups/finished.h"
-#include "engine/groups/forgotten.h"
 #include "engine/groups/held.h"
 #include "engine/groups/job.h"
 #include "engine/groups/lifecycle.h"
@@ -104,7 +103,6 @@ hw_groups_tick (HwGroups *self, HwInstant now)
       hw_group_tick_takes (group);
       if (!group->position->is_scanning)
         hw_group_sweep_finished (group, group->queues->ack_floor);
-      hw_group_drop_acks (group, group->queues->ack_floor);
       hw_group_log_trouble (group, FALSE);
       if (group->position->next_id - 1 > group->position->seen_id)
         hw_group_touch (group);

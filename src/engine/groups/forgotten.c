@@ -7,11 +7,14 @@
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/scan.h"
+#include "engine/groups/take.h"
 
 #include <string.h>
 
 /* Bytes that an acknowledgment takes in its tree, beside its result. */
 #define ACK_OVERHEAD 96
+/* Beyond these bytes, a group keeps acknowledgments only while the budget has much room. */
+#define ASSURED_BYTES ((gsize) 1024 * 1024)
 
 typedef struct
 {
@@ -38,26 +41,50 @@ finish (HwJobQueue *queue, guint64 id, HwOrigin origin, const char *result)
   return TRUE;
 }
 
+/* Nothing happens if the job is finished already. @result: (nullable). */
+static void
+finish_if_waiting (HwGroup *self, guint64 id, HwOrigin origin, const char *result)
+{
+  HwJobQueue *queue = hw_job_queue_find (self, origin);
+
+  if (queue != NULL && queue->backlog.length > 0 && id >= queue->backlog.first.id &&
+      hw_finished_get (self->finished, id) == HW_END_NONE)
+    finish (queue, id, origin, result);
+}
+
 static void
 keep (HwGroup *self, guint64 id, const char *result)
 {
-  gsize length = strlen (result);
+  gsize length = strlen (result), size = length + ACK_OVERHEAD;
+  HwPriority priority =
+    self->kept_ack_bytes + size <= ASSURED_BYTES ? HW_PRIORITY_LEASE : HW_PRIORITY_OPTIONAL;
   Ack *ack;
 
   if (g_tree_lookup (self->kept_acks, &id) != NULL ||
-      !hw_group_afford (self, HW_COST_UNSTORED, 0, length + ACK_OVERHEAD, HW_PRIORITY_LEASE, NULL))
+      !hw_group_afford (self, HW_COST_UNSTORED, 0, size, priority, NULL))
     return;
   ack = g_malloc (sizeof *ack + length + 1);
   ack->id = id;
   memcpy (ack->result, result, length + 1);
   g_tree_insert (self->kept_acks, &ack->id, ack);
-  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, (gint64) length + ACK_OVERHEAD);
+  self->kept_ack_bytes += size;
+  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, (gint64) size);
+  hw_groups_wake (self->groups);
+}
+
+static const char *
+get_result (const Ack *ack)
+{
+  return *ack->result != '\0' ? ack->result : NULL;
 }
 
 static void
 drop (HwGroup *self, const Ack *ack)
 {
-  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, -(gint64) strlen (ack->result) - ACK_OVERHEAD);
+  gsize size = strlen (ack->result) + ACK_OVERHEAD;
+
+  self->kept_ack_bytes -= size;
+  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, -(gint64) size);
   g_tree_remove (self->kept_acks, &(guint64){ ack->id });
 }
 
@@ -70,19 +97,14 @@ hw_group_ack_forgotten (HwGroup *self, guint64 id, const char *result)
   HwOrigin origin = event != NULL ? hw_origin_of_event (event) : (HwOrigin){ unfinished.principal };
   /* A report needs the topic. */
   gboolean needs_event = self->options.by == HW_BY_TOPIC || hw_group_reports (self);
-  HwJobQueue *queue;
 
   if (id <= self->queues->ack_floor || id > self->groups->log->last_id ||
       hw_finished_get (self->finished, id) != HW_END_NONE || (is_scanned && unfinished.id != id))
     return;
   if (!is_scanned || (event == NULL && needs_event))
-    {
-      keep (self, id, result != NULL ? result : "");
-      return;
-    }
-  queue = hw_job_queue_find (self, origin);
-  if (queue != NULL && queue->backlog.length > 0 && id >= queue->backlog.first.id)
-    finish (queue, id, origin, result);
+    keep (self, id, result != NULL ? result : "");
+  else
+    finish_if_waiting (self, id, origin, result);
 }
 
 gboolean
@@ -94,17 +116,26 @@ hw_job_queue_apply_ack (HwJobQueue *self, const HwEvent *event)
 
   if (ack == NULL)
     return FALSE;
-  is_finished =
-    finish (self, ack->id, hw_origin_of_event (event), *ack->result != '\0' ? ack->result : NULL);
+  is_finished = finish (self, ack->id, hw_origin_of_event (event), get_result (ack));
   drop (group, ack);
   return is_finished;
 }
 
-void
-hw_group_drop_acks (HwGroup *self, guint64 last_id)
+gboolean
+hw_group_apply_acks (HwGroup *self, guint *n_applied)
 {
   const Ack *ack;
 
-  while ((ack = hw_tree_peek (self->kept_acks)) != NULL && ack->id <= last_id)
-    drop (self, ack);
+  for (; *n_applied < HW_SLICE_JOBS && (ack = hw_tree_peek (self->kept_acks)) != NULL; ++*n_applied)
+    {
+      gboolean is_lost;
+      const HwEvent *event = hw_log_cache_get (&self->takes->cache, ack->id, 1, &is_lost);
+
+      if (event == NULL && !is_lost)
+        return FALSE;
+      if (event != NULL)
+        finish_if_waiting (self, ack->id, hw_origin_of_event (event), get_result (ack));
+      drop (self, ack);
+    }
+  return TRUE;
 }

@@ -563,12 +563,20 @@ end (HwJob *self, HwJobEnd how)
   hw_group_notify (queue->group, id, hw_job_end_get_status (how));
 }
 
+/* The group has not forgotten such an attempt, so its job is finished. */
+static gboolean
+is_own_token (const HwJobs *jobs, guint64 token)
+{
+  return (guint32) (token - jobs->base_token - 1) < jobs->last_token - jobs->base_token;
+}
+
 static void
 ack_without_job (HwGroup *group, const char *receipt, const char *result)
 {
   HwReceipt parsed;
 
   if (hw_receipt_parse (&parsed, receipt) && parsed.is_signed &&
+      !is_own_token (group->jobs, parsed.token) &&
       parsed.proof == hw_receipt_sign (group->key, parsed.id, parsed.token))
     hw_group_ack_forgotten (group, parsed.id, result);
 }

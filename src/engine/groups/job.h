@@ -56,6 +56,7 @@ typedef struct _HwJobs
   GTree *failed;
   GQueue leased;        /* HwJob (borrowed) */
   guint64 n_unresolved; /* without a `size` */
+  guint32 base_token;   /* the tokens after it were given out since the group was loaded */
   guint32 last_token;
   char *last_topic;         /* owned GRefString, nullable: is shared by the jobs */
   guint64 n_suspects;       /* that wait */

@@ -93,6 +93,7 @@ struct _HwGroup
 
   guint n_takes;    /* of take.c: those that wait for a job */
   GTree *kept_acks; /* owned, of forgotten.c: id → the struct there (owned) */
+  gsize kept_ack_bytes;
 
   /* The parts, all owned. */
   struct _HwCosts *costs;

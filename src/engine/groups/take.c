@@ -339,9 +339,6 @@ add_job (HwJobTake *self)
   event =
     hw_log_cache_get (&group->takes->cache, job != NULL ? job->facts.id : queue->backlog.first.id,
                       (guint) g_tree_nnodes (group->queues->ready[FALSE]), &is_lost);
-  if (event != NULL && job == NULL && G_UNLIKELY (g_tree_nnodes (group->kept_acks) > 0) &&
-      hw_job_queue_apply_ack (queue, event))
-    return FILL_SKIPPED;
   if (event != NULL)
     start (self, job != NULL ? job : hw_job_new (queue), event);
   else if (!is_lost)
@@ -370,6 +367,10 @@ hw_group_dispatch (HwGroup *self)
   Fill fill = self->position->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
   guint n_skipped = 0;
 
+  /* A job that was acknowledged must not start again. */
+  if (fill == FILL_MORE && G_UNLIKELY (self->kept_ack_bytes > 0) &&
+      (!hw_group_apply_acks (self, &n_skipped) || self->kept_ack_bytes > 0))
+    fill = FILL_READING;
   /* Each has a job to cancel, so as many return as there is room for reports. */
   for (guint n = self->reports->n_cancelled; n <= HW_CANCEL_REPORTS_MAX && parked->length > 0; n++)
     hw_job_queue_schedule (g_queue_peek_head (parked));
