@@ -23,6 +23,7 @@ typedef struct
   /* The clock of the cluster's database minus the monotonic one; 0 while that is unknown. Unlike
    * the wall clock, the monotonic one cannot jump between two measurements. */
   gint64 cluster_base_us;
+  gint64 suspended_us; /* the time in suspend that `cluster_base_us` accounts for */
 } HwTasks;
 
 /* Embedded in its owner, who cancels it before freeing it. All zeros is not scheduled. */
@@ -63,6 +64,18 @@ hw_tasks_get_skew_us (const HwTasks *self, HwInstant now)
   gint64 skew_us = self->cluster_base_us + now.monotonic_us - now.real_us;
 
   return self->cluster_base_us != 0 && ABS (skew_us) >= G_USEC_PER_SEC ? skew_us : 0;
+}
+
+/* The clock of the database goes on while this machine is suspended. A smaller change than half a
+ * second is an error of measurement. */
+static inline void
+hw_tasks_note_suspend (HwTasks *self, gint64 suspended_us)
+{
+  if (ABS (suspended_us - self->suspended_us) < G_USEC_PER_SEC / 2)
+    return;
+  if (self->cluster_base_us != 0)
+    self->cluster_base_us += suspended_us - self->suspended_us;
+  self->suspended_us = suspended_us;
 }
 
 /* For tasks on the monotonic clock. */

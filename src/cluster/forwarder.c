@@ -196,10 +196,13 @@ drop_if_late (Call *self)
 static void
 correct_delay (Call *self)
 {
-  gint64 skew_us = hw_tasks_get_skew_us (&get_engine (self->forwarder)->tasks, hw_clock_now ());
+  HwTasks *tasks = &get_engine (self->forwarder)->tasks;
+  gint64 skew_us;
   g_autoptr (GVariant) body = NULL;
   g_autoptr (GVariant) caller = NULL;
 
+  hw_tasks_note_suspend (tasks, hw_clock_get_suspended_us ());
+  skew_us = hw_tasks_get_skew_us (tasks, hw_clock_now ());
   self->batch->is_delayed = FALSE;
   if (skew_us == 0)
     return;

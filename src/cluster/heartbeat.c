@@ -85,11 +85,12 @@ take_clock (HwHeartbeat *self, const PGresult *result)
   HwEngine *engine = self->machine->engine;
   HwAnswer clock = { result, "clock" };
   HwInstant now = hw_clock_now ();
-  gint64 base_us = engine->tasks.cluster_base_us, skew_us;
-  gint64 low_us, high_us;
+  gint64 base_us, skew_us, low_us, high_us;
 
   if (!hw_answer_next (&clock))
     return;
+  hw_tasks_note_suspend (&engine->tasks, hw_clock_get_suspended_us ());
+  base_us = engine->tasks.cluster_base_us;
   low_us = (gint64) clock.id - now.monotonic_us;
   high_us = (gint64) clock.id - self->asked_us;
   engine->tasks.cluster_base_us =
@@ -132,6 +133,7 @@ hw_heartbeat_tick (HwHeartbeat *self, const HwClusterSettings *settings)
   g_autoptr (HwQuery) query = NULL;
 
   own.is_heartbeat = TRUE;
+  hw_tasks_note_suspend (&self->machine->engine->tasks, hw_clock_get_suspended_us ());
   if (self->machine->session == NULL)
     return;
   if (hw_link_is_connected (self->link) && (query = ask_beat (self)) != NULL)

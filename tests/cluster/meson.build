@@ -11,7 +11,7 @@ foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [
   test(name, python,
     args: [files('test-' + name + '.py'), cases],
     env: test_env,
-    depends: [headwayd_exe, headway_exe, get_variable('failing_disk', [])],
+    depends: [headwayd_exe, headway_exe, get_variable('failing_disk', []), get_variable('suspend', [])],
     suite: 'cluster',
     protocol: 'tap',
     timeout: 300,

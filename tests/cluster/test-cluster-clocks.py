@@ -6,6 +6,7 @@ import glob
 import os
 import pathlib
 import re
+import signal
 import sys
 import time
 
@@ -14,6 +15,7 @@ from cluster_harness import Machine, main, wait_until  # noqa: E402
 from leader_case import JobsCase, count, settle, take  # noqa: E402
 
 HALF_HOUR_MS = 1_800_000
+SUSPEND = os.path.join(os.environ["G_TEST_BUILDDIR"], "daemon", "libsuspend.so")
 
 
 def get_offset(machine):
@@ -58,6 +60,22 @@ class ClockTest(JobsCase):
         self.assertRegex(wrong.daemon.errors(), r'the clock of machine "wrong" is 3\d\d\d s behind that of the database')
         self.assertAlmostEqual(get_offset(wrong), -3600, delta=5)
         self.assertEqual(get_offset(leader), 0)
+
+    def test_a_delay_through_a_machine_that_has_just_resumed(self):
+        if not os.path.exists(SUSPEND):
+            self.skipTest("nothing can be preloaded beside a sanitizer")
+        self.lead(self.machine("a"))
+        seconds = pathlib.Path(self.folder, "suspended")
+        wrapper = ["env", f"LD_PRELOAD={SUSPEND}", f"HEADWAY_SUSPENDED={seconds}"]
+        laptop = Machine(self, "laptop", f"cluster='{self.servers.address()}'\n", wrapper).join()
+        laptop.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": HALF_HOUR_MS})
+        os.kill(laptop.daemon.pid, signal.SIGSTOP)
+        time.sleep(3.1)
+        seconds.write_text("...")
+        os.kill(laptop.daemon.pid, signal.SIGCONT)
+        before = time.time()
+        due = laptop.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": HALF_HOUR_MS})["at"]
+        self.assertGreater((due - HALF_HOUR_MS) / 1000, before - 1)
 
     def test_a_local_bus_keeps_the_clock_of_its_machine(self):
         wrong = self.lead(self.wrong_machine("-1h"))

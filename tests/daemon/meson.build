@@ -23,6 +23,7 @@ programs += {'daemon-tokens': test_env, 'daemon-declared': test_env, 'daemon-sha
 # The library of a sanitizer must come first, so that no other one can be preloaded.
 if get_option('b_sanitize') == 'none'
   failing_disk = shared_module('failing-disk', 'disk.c', dependencies: cc.find_library('dl'))
+  suspend = shared_module('suspend', 'suspend.c')
   disk_env = test_env
   disk_env.set('HEADWAY_FAILING_DISK', failing_disk.full_path())
   programs += {'daemon-disk': disk_env}
