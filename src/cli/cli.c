@@ -191,8 +191,8 @@ apply_address_variable (HwCli *cli, const HwCliSyntax *syntax, GError **error)
 }
 
 /* cron and ssh start a command without the variables of the user's session. */
-static void
-find_session (HwCli *cli, const HwCliSyntax *syntax)
+void
+hw_cli_find_session (HwCli *cli, gboolean needs_dbus)
 {
   const char *variable = g_getenv ("XDG_RUNTIME_DIR");
   g_autofree char *folder = variable != NULL && *variable != '\0'
@@ -202,6 +202,7 @@ find_session (HwCli *cli, const HwCliSyntax *syntax)
   g_autofree char *http = g_build_filename (folder, "headway", "http.sock", NULL);
   g_autofree char *escaped = NULL;
 
+  g_clear_pointer (&cli->missing_bus, g_free);
   if (cli->use_system || cli->bus_address != NULL || cli->http_url != NULL ||
       g_getenv ("DBUS_SESSION_BUS_ADDRESS") != NULL)
     return;
@@ -217,7 +218,7 @@ find_session (HwCli *cli, const HwCliSyntax *syntax)
       g_free (http);
       http = g_build_filename (g_get_user_runtime_dir (), "headway", "http.sock", NULL);
     }
-  if (!cli->use_session && !syntax->needs_dbus && g_file_test (http, G_FILE_TEST_EXISTS))
+  if (!cli->use_session && !needs_dbus && g_file_test (http, G_FILE_TEST_EXISTS))
     {
       escaped = g_uri_escape_string (http, "/", FALSE);
       cli->http_url = g_strconcat ("unix:", escaped, NULL);
@@ -346,7 +347,7 @@ parse (HwCli *cli,
   if (syntax->needs_dbus && cli->http_url != NULL)
     return hw_cli_refuse (error, _ ("%s requires D-Bus and cannot be used with --http"),
                           syntax->command);
-  find_session (cli, syntax);
+  hw_cli_find_session (cli, syntax->needs_dbus);
   *words = g_steal_pointer (&remaining);
   return TRUE;
 }
@@ -476,10 +477,13 @@ gboolean
 hw_cli_parse_ids (char **words, GArray *ids, GError **error)
 {
   g_autoptr (GHashTable) seen = g_hash_table_new_full (g_int64_hash, g_int64_equal, g_free, NULL);
+  g_autofree char *line = g_strjoinv (" ", words);
+  /* What `pub --lines` prints may come as one argument. */
+  g_auto (GStrv) split = *line != '\0' ? g_strsplit_set (line, " \n", -1) : g_strdupv (words);
 
-  for (; *words != NULL; words++)
+  for (char **at = split; *at != NULL; at++)
     {
-      g_auto (GStrv) ends = g_strsplit (*words, "-", 2);
+      g_auto (GStrv) ends = g_strsplit (*at, "-", 2);
       guint64 first, last;
 
       if (ends[0] == NULL ||
@@ -489,9 +493,9 @@ hw_cli_parse_ids (char **words, GArray *ids, GError **error)
           error,
           _ ("\"%s\" is not a valid ID; expected the id of an event, such as 17, "
              "or a range, such as 17-20"),
-          *words);
+          *at);
       if (last > first && ids->len + (last - first) >= RANGE_IDS_MAX)
-        return hw_cli_refuse (error, _ ("\"%s\": ranges can have at most %d ids"), *words,
+        return hw_cli_refuse (error, _ ("\"%s\": ranges can have at most %d ids"), *at,
                               RANGE_IDS_MAX);
       for (guint64 id = first; id <= last; id++)
         if (g_hash_table_add (seen, g_memdup2 (&id, sizeof id)))

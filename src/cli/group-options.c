@@ -7,9 +7,9 @@
 #include "cli/dbus.h"
 
 #include <glib/gi18n.h>
+#include <string.h>
 
 #define HINT_MS 1000
-#include <string.h>
 
 /* --- The command line ------------------------------------------------------------------------ */
 

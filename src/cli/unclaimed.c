@@ -5,6 +5,7 @@
 
 #include "base/json-slice.h"
 #include "cli/dbus.h"
+#include "cli/unmatched.h"
 
 #include <glib/gi18n.h>
 
@@ -22,20 +23,22 @@ struct _HwCliUnclaimed
 {
   HeadwayClient *client; /* borrowed, outlives self, as does the next */
   const char *bus;
-  GHashTable *kinds; /* owned: the set of the strings "TYPE TOPIC" */
-  GArray *samples;   /* owned, of Sample: in the order of their ids */
-  guint64 last_id;
+  GHashTable *kinds;  /* owned: the set of the strings "TYPE TOPIC" */
+  GArray *samples;    /* owned, of Sample: in the order of their ids */
+  gint64 deadline_us; /* 0: none */
+  guint64 last_id;    /* of the events that were noted */
   gboolean has_group;
+  gboolean is_complete; /* no further event is noted */
 };
 
 HwCliUnclaimed *
-hw_cli_unclaimed_new (HeadwayClient *client, const char *bus)
+hw_cli_unclaimed_new (HeadwayClient *client, const char *bus, gint64 deadline_us)
 {
   HwCliUnclaimed *self = g_new (HwCliUnclaimed, 1);
 
   *self =
     (HwCliUnclaimed){ client, bus, g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL),
-                      g_array_new (FALSE, FALSE, sizeof (Sample)) };
+                      g_array_new (FALSE, FALSE, sizeof (Sample)), deadline_us };
   return self;
 }
 
@@ -47,40 +50,70 @@ hw_cli_unclaimed_free (HwCliUnclaimed *self)
   g_free (self);
 }
 
-/* An envelope leaves out a topic that equals the type. */
-static char *
-dup_kind (GVariant *job)
-{
-  g_autofree char *event = hw_cli_dbus_dup_text (job, "event");
-  g_autofree char *type = hw_json_text_dup_string (event, "type");
-  g_autofree char *topic = hw_json_text_dup_string (event, "topic");
-
-  return g_strjoin (" ", type != NULL ? type : "?",
-                    topic != NULL  ? topic
-                    : type != NULL ? type
-                                   : "?",
-                    NULL);
-}
-
+/* @type and @topic: (nullable). */
 static void
-note (HwCliUnclaimed *self, GVariant *job)
+note (HwCliUnclaimed *self, guint64 id, const char *type, const char *topic)
 {
-  g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
-  g_autofree char *kind = dup_kind (job);
-  const Sample sample = { hw_cli_dbus_get_number (job, "id"), kind };
+  const char *shown_type = type != NULL ? type : "?";
+  /* An envelope leaves out a topic that equals the type. */
+  g_autofree char *kind = g_strjoin (" ", shown_type, topic != NULL ? topic : shown_type, NULL);
+  const Sample sample = { id, kind };
 
-  self->last_id = sample.id;
-  self->has_group |= *group != '\0';
-  if (self->has_group || g_hash_table_contains (self->kinds, kind))
+  self->last_id = id;
+  if (g_hash_table_contains (self->kinds, kind))
     return;
   g_array_append_val (self->samples, sample);
   g_hash_table_add (self->kinds, g_steal_pointer (&kind));
 }
 
+static void
+note_job (HwCliUnclaimed *self, GVariant *job)
+{
+  g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
+  g_autofree char *event = hw_cli_dbus_dup_text (job, "event");
+  g_autofree char *type = hw_json_text_dup_string (event, "type");
+  g_autofree char *topic = hw_json_text_dup_string (event, "topic");
+
+  self->has_group |= *group != '\0';
+  if (!self->has_group)
+    note (self, hw_cli_dbus_get_number (job, "id"), type, topic);
+}
+
+static gboolean
+has_time (const HwCliUnclaimed *self)
+{
+  return self->deadline_us == 0 || g_get_monotonic_time () < self->deadline_us;
+}
+
+/* Events that came between the last look and the first group are in no list of jobs unless that
+ * group takes them. A caller that may not read the bus does without. */
+static void
+note_log (HwCliUnclaimed *self)
+{
+  g_autoptr (GVariant) bus = headway_client_describe_bus (self->client, self->bus, NULL, NULL);
+  guint64 end_id = bus != NULL ? hw_cli_dbus_get_number (bus, "last-event-id") : 0;
+  g_autoptr (HeadwaySubscription) log =
+               g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", self->client, "bus", self->bus,
+                             "position", HW_CLI_NUMBER (self->last_id), "follow", FALSE, NULL);
+
+  self->is_complete = TRUE;
+  while (self->samples->len > 0 && self->last_id < end_id && has_time (self))
+    {
+      g_autoptr (HeadwayEvent) event = headway_subscription_next (log, NULL, NULL);
+
+      if (event == NULL)
+        break;
+      note (self, headway_event_get_id (event), headway_event_get_event_type (event),
+            headway_event_get_topic (event));
+    }
+}
+
 gboolean
 hw_cli_unclaimed_update (HwCliUnclaimed *self)
 {
-  for (gsize n_jobs = PAGE_JOBS; n_jobs == PAGE_JOBS && !self->has_group;)
+  gsize n_jobs;
+
+  do
     {
       g_autoptr (GVariant) jobs =
           headway_client_list_jobs (self->client, self->bus,
@@ -93,20 +126,30 @@ hw_cli_unclaimed_update (HwCliUnclaimed *self)
         {
           g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
 
-          note (self, job);
+          note_job (self, job);
         }
     }
+  while (n_jobs == PAGE_JOBS && !self->has_group && has_time (self));
+  if (self->has_group)
+    note_log (self);
   return !self->has_group;
 }
 
+/* Once an event has left the bus, its state is `unknown` whether or not it was a job, so only the
+ * filters can tell. @groups: (nullable): those that the caller may see. */
 static gboolean
-has_job (GVariant *jobs, guint64 id)
+is_taken (const Sample *sample, GVariant *jobs, GVariant *groups)
 {
+  g_auto (GStrv) kind = g_strsplit (sample->kind, " ", 2);
+
   for (gsize i = 0; i < g_variant_n_children (jobs); i++)
     {
       g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+      g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
 
-      if (hw_cli_dbus_get_number (job, "id") == id)
+      if (hw_cli_dbus_get_number (job, "id") == sample->id &&
+          (!g_str_equal (state, "unknown") || groups == NULL ||
+           g_variant_n_children (groups) == 0 || hw_cli_groups_take (groups, kind[1], kind[0])))
         return TRUE;
     }
   return FALSE;
@@ -116,6 +159,7 @@ has_job (GVariant *jobs, guint64 id)
 static gboolean
 find_strays (HwCliUnclaimed *self, const Sample *samples, guint n, GTree *topics, GError **error)
 {
+  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);
   g_autoptr (GVariant) jobs = NULL;
   guint64 ids[STEP_IDS];
 
@@ -126,7 +170,7 @@ find_strays (HwCliUnclaimed *self, const Sample *samples, guint n, GTree *topics
                                                          hw_cli_ids_to_variant (ids, n)),
                                    NULL, error);
   for (guint i = 0; jobs != NULL && i < n; i++)
-    if (!has_job (jobs, ids[i]))
+    if (!is_taken (&samples[i], jobs, groups))
       g_tree_insert (topics, strchr (samples[i].kind, ' ') + 1, NULL);
   return jobs != NULL;
 }
@@ -139,6 +183,8 @@ hw_cli_unclaimed_report (HwCliUnclaimed *self)
   g_autoptr (GError) error = NULL;
   guint n_named = 0;
 
+  if (!self->is_complete && self->samples->len > 0)
+    note_log (self);
   for (guint i = 0; i < self->samples->len && error == NULL; i += STEP_IDS)
     find_strays (self, &g_array_index (self->samples, Sample, i),
                  MIN (STEP_IDS, self->samples->len - i), topics, &error);

@@ -13,7 +13,8 @@ G_BEGIN_DECLS
  */
 typedef struct _HwCliUnclaimed HwCliUnclaimed;
 
-HwCliUnclaimed *hw_cli_unclaimed_new (HeadwayClient *client, const char *bus);
+/* @deadline_us: when to stop reading events; 0: never. */
+HwCliUnclaimed *hw_cli_unclaimed_new (HeadwayClient *client, const char *bus, gint64 deadline_us);
 void hw_cli_unclaimed_free (HwCliUnclaimed *self);
 
 /* Notes the events that have come since the last call. Returns: FALSE once there is a group. */

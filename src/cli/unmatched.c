@@ -56,6 +56,19 @@ takes (GVariant *group, const char *topic, const char *type)
   return is_matched && (types == NULL || *types == NULL || g_strv_contains (types, type));
 }
 
+gboolean
+hw_cli_groups_take (GVariant *groups, const char *topic, const char *type)
+{
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+
+      if (takes (group, topic, type))
+        return TRUE;
+    }
+  return FALSE;
+}
+
 static gboolean
 sees_all_groups (HwCli *cli, const char *bus)
 {
@@ -77,14 +90,9 @@ hw_cli_warn_if_unmatched (HwCli *cli, const char *bus, GVariant **groups, Headwa
   const char *topic =
     headway_event_get_topic (event) != NULL ? headway_event_get_topic (event) : type;
 
-  for (gsize i = 0; *groups != NULL && i < g_variant_n_children (*groups); i++)
-    {
-      g_autoptr (GVariant) group = g_variant_get_child_value (*groups, i);
-
-      if (takes (group, topic, type))
-        return;
-    }
-  if (*groups != NULL && sees_all_groups (cli, bus))
+  if (*groups == NULL || hw_cli_groups_take (*groups, topic, type))
+    return;
+  if (sees_all_groups (cli, bus))
     hw_cli_say (_ ("no group of queue \"%s\" takes the topic \"%s\" with the type \"%s\", so such "
                    "an event is not a job; see \"headway group list %s --json\""),
                 bus, topic, type, bus);

@@ -10,7 +10,10 @@ G_BEGIN_DECLS
 /* Returns: (transfer full) (nullable): the groups of @bus, or NULL unless it is a queue with some.
  */
 GVariant *hw_cli_list_queue_groups (HwCli *cli, const char *bus);
-/* @groups: (inout) (nullable): of the above; becomes NULL once there is nothing more to say. */
+/* Whether such an event matches the filter of one of @groups. */
+gboolean hw_cli_groups_take (GVariant *groups, const char *topic, const char *type);
+/* @groups: (inout) (nullable): of hw_cli_list_queue_groups(); becomes NULL once there is nothing
+ * more to say. */
 void hw_cli_warn_if_unmatched (HwCli *cli, const char *bus, GVariant **groups, HeadwayEvent *event);
 
 G_END_DECLS

@@ -566,7 +566,8 @@ await_groups (Wait *self, GVariant *before)
                                              g_variant_new_parsed ("{'limit': <@u 1>}"), NULL, NULL)
                  : NULL;
   g_autoptr (GVariant) after = NULL;
-  g_autoptr (HwCliUnclaimed) unclaimed = hw_cli_unclaimed_new (self->client, self->bus);
+  g_autoptr (HwCliUnclaimed) unclaimed =
+               hw_cli_unclaimed_new (self->client, self->bus, self->deadline_us);
   guint64 unclaimed_id, n_older = 0;
   gint64 last_failure_us = 0;
 
@@ -693,7 +694,7 @@ hw_cli_wait (HwCli *cli, char **argv)
     { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),
       N_ ("GROUP") },
     { "strict", 0, 0, G_OPTION_ARG_NONE, &options.is_strict,
-      N_ ("Also fail while the bus has a failed job, or if no group took waiting events") },
+      N_ ("Also fail while the bus has a failed job, or if its first group skips events") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
       N_ ("Give up after DURATION (default: no limit)"), N_ ("DURATION") },
     { NULL },

@@ -612,22 +612,33 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   return report_deletion (options);
 }
 
+static gboolean
+is_unreachable (const GError *error)
+{
+  return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) &&
+         g_strcmp0 (headway_error_get_name (error), "Unavailable") != 0;
+}
+
 /* Containers and units start in any order. The wait ends, because the user may have named the wrong
  * daemon. Any answer will do: the steps that follow report a refusal. */
 static gboolean
-await_daemon (HeadwayClient *client, const char *bus, GError **error)
+await_daemon (HwCli *cli, const char *bus, GError **error)
 {
   gint64 deadline_us = g_get_monotonic_time () + START_SECONDS * G_TIME_SPAN_SECOND;
 
   for (gboolean is_first = TRUE;; is_first = FALSE, g_usleep (START_PAUSE_US))
     {
       g_autoptr (GError) cause = NULL;
-      G_GNUC_UNUSED g_autoptr (GVariant) info =
-                                 headway_client_describe_bus (client, bus, NULL, &cause);
+      G_GNUC_UNUSED g_autoptr (GVariant) info = NULL;
       g_autofree char *text = NULL;
 
-      if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) ||
-          g_strcmp0 (headway_error_get_name (cause), "Unavailable") == 0)
+      if (cli->missing_bus != NULL)
+        {
+          g_clear_object (&cli->client);
+          hw_cli_find_session (cli, FALSE);
+        }
+      info = headway_client_describe_bus (hw_cli_get_client (cli), bus, NULL, &cause);
+      if (cause == NULL || (cli->missing_bus == NULL && !is_unreachable (cause)))
         return TRUE;
       if (g_get_monotonic_time () >= deadline_us)
         {
@@ -649,7 +660,7 @@ run (HwCli *cli, gpointer user_data)
   cli->retry_ms = FLUSH_MS;
   if (options->install || options->uninstall || options->print_unit)
     return hw_cli_work_manage_unit (cli, options);
-  if (!options->until_empty && !await_daemon (hw_cli_get_client (cli), options->words[0], &error))
+  if (!options->until_empty && !await_daemon (cli, options->words[0], &error))
     return hw_cli_fail (error);
   if (!options->is_unit || hw_cli_work_check_group (hw_cli_get_client (cli), options, &error))
     return work (cli, options);

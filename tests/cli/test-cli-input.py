@@ -147,6 +147,17 @@ class Input(Case):
         self.assertEqual(self.data(), [1])
         self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("handle", "b", "--", "true", status=1)[1])
 
+    def test_a_worker_finds_a_socket_that_appears_later(self):
+        self.run_headway("pub", "b", "t", "7")
+        del self.env["DBUS_SESSION_BUS_ADDRESS"]
+        self.env.pop("DISPLAY", None)
+        self.env["XDG_RUNTIME_DIR"] = runtime = f"{self.folder}/user"
+        os.mkdir(runtime)
+        worker = self.start("work", "b", "g", "--", "cat")
+        worker.wait_error("waiting up to 60 s")
+        os.symlink(f"{self.folder}/run", f"{runtime}/headway")
+        self.assertEqual(worker.wait_lines(1), ["7"])
+
     def test_a_daemon_without_a_runtime_directory(self):
         for name in "DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "XDG_CACHE_HOME":
             self.env.pop(name, None)

@@ -378,15 +378,18 @@ class Commands(JobCase):
 
     def test_wait_tells_unmatched_events_from_lost_ones(self):
         unmatched = 'headway: no group of bus "b" has had a job for its events; check the patterns and --from'
+        strays = 'headway: no group of bus "b" has taken the waiting events of these topics, so they have not run: other'
+        some = 0, f"{strays}\nheadway: the exit status is 0 all the same; with --strict it is 1"
+        none = 1, f"{strays}, t\n{unmatched}"
         for storage in "--queue", "--storage=memory":
-            for option, outcome in ("t", (0, "")), ("typo", (1, unmatched)), ("--from=now", (1, unmatched)):
+            for option, outcome in ("t", some), ("typo", none), ("--from=now", none):
                 with self.subTest(storage=storage, option=option):
                     self.run_headway("create", "b", storage)
                     self.publish(1, "other")
                     self.publish(1)
                     try:
                         self.assertEqual(self.wait_for_first_worker(option), outcome)
-                        self.assertEqual(self.run_headway("wait", "b")[1].strip(), outcome[1])
+                        self.assertEqual(self.run_headway("wait", "b")[1].split("\n")[0], "" if outcome is some else unmatched)
                     finally:
                         self.run_headway("close", "b")
 

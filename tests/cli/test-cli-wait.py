@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the exit status of `headway wait` proves."""
 import json
+import os
+import signal
 import sys
 
 sys.dont_write_bytecode = True
@@ -32,6 +34,29 @@ class Wait(Case):
         self.assertRegex("\n".join(plain.err), rf"have not run: backup, export\n.*{HINT}$")
         self.assertRegex(strict.err[-1], "have not run: backup, export$")
 
+    def test_it_names_an_event_that_came_just_before_the_first_group(self):
+        self.publish("mail")
+        strict = self.start_waiting("--strict")
+        os.kill(strict.process.pid, signal.SIGSTOP)
+        self.publish("export")
+        self.run_headway("work", "q", "mail", "mail", "--until-empty", "--", "true")
+        os.kill(strict.process.pid, signal.SIGCONT)
+        self.assertEqual(strict.wait_exit(), 1)
+        self.assertRegex(strict.err[-1], "have not run: export$")
+
+    def test_it_names_an_event_that_has_left_the_bus(self):
+        self.run_headway("set", "q", "--storage=memory", "--when-full=drop", "--ring-size=10")
+        self.publish("export", "mail")
+        strict = self.start_waiting("--strict")
+        os.kill(strict.process.pid, signal.SIGSTOP)
+        self.run_headway("group", "create", "q", "mail", "mail")
+        for _ in range(2):
+            self.publish(*["mail"] * 8)
+            self.run_headway("work", "q", "mail", "--until-empty", "--", "true")
+        os.kill(strict.process.pid, signal.SIGCONT)
+        self.assertEqual(strict.wait_exit(), 1)
+        self.assertIn("have not run: export\n", "\n".join(strict.err) + "\n")
+
     def test_it_says_nothing_more_if_all_events_have_run(self):
         self.publish("mail", "export")
         strict = self.start_waiting("--strict")
@@ -54,8 +79,9 @@ class Wait(Case):
         ids = self.publish("good", "good").split()[0]
         self.run_headway("work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 1 ] || exit 65")
         self.assertEqual((ids, self.run_headway("wait", "q", ids, "3-3")), ("2-3", ("", "")))
+        self.assertEqual(self.run_headway("wait", "q", "2-3 2\n3"), ("", ""))
         self.assertIn('job 1 of group "g" failed', self.run_headway("wait", "q", "1-3", status=1)[1])
-        for word, message in ("3-2", "valid ID"), ("2-", "valid ID"), ("1-2-3", "valid ID"), ("1-2000000", "at most 1000000"):
+        for word, message in ("3-2", "valid ID"), ("2-", "valid ID"), ("1-2-3", "valid ID"), ("", "valid ID"), ("1-2000000", "1000000"):
             self.assertIn(message, self.run_headway("wait", "q", word, status=2)[1])
 
 
