@@ -257,7 +257,8 @@ follow_description (const HwCall *call)
 {
   HwCall *creation;
 
-  if (!hw_failure_is (call->error, HEADWAY_ERROR_NO_SUCH_BUS))
+  if (!hw_failure_is (call->error, HEADWAY_ERROR_NO_SUCH_BUS) &&
+      !hw_failure_is (call->error, HEADWAY_ERROR_CLOSED))
     return NULL;
   creation = create_bus (call->bus, "persistent");
   creation->follow = follow_creation;

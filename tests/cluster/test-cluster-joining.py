@@ -41,6 +41,9 @@ class JoiningTest(ClusterCase):
         self.assertEqual((machine.shell("headway pub spool t 1"), storage(machine, "spool")), ("1\n", "durable"))
         self.assertIn('the new bus "spool" is local', machine.daemon.errors())
         machine.shell("headway create jobs --queue", 1)
+        with headway.Client(f"http+unix:{machine.daemon.socket}") as client, self.assertLogs("headway") as logs:
+            client.create_bus("other", storage="durable")
+        self.assertIn('bus "other" is local to this machine', logs.output[0])
 
     def test_a_hint_does_not_wait_for_a_frozen_leader(self):
         leader = self.preferring("a").join(whenFull="refuse")

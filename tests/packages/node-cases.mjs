@@ -366,6 +366,11 @@ export async function theArgumentsOfVersion03AreUnderstood(bus) {
     await other.publish(bus, 't', 1, options);
   await assert.rejects(other.publish(bus, 't', 1, AbortSignal.abort()), { name: 'AbortError' });
   assert.equal((await other.history(bus, { topics: [{ toString: () => 't' }] })).length, 5);
+  const warned = new Promise((resolve) => process.once('warning', resolve));
+  for (const options of [5000, true, () => {}, new Map()])
+    await other.publish(bus, 't', 1, options);
+  assert.match((await warned).message, /this number has none and is ignored/);
+  assert.deepEqual(await other.publishMany(bus, ''), []);
   assert.equal((await other.createBus(`${bus}-2`, { queue: 'enabled' })).whenFull, 'refuse');
 }
 
@@ -390,8 +395,7 @@ export async function guessesNameTheRightWay(bus) {
     [/use timeoutMs/, () => client.work(bus, 'g', () => {}, { timeout: 30 })],
     [/AbortSignal.timeout/, () => new Client({ timeout: 30 })],
     [/use delayMs in schedule/, () => client.publish(bus, 't', 1, { delay: 5 })],
-    [/object with options/, () => client.publish(bus, 't', 1, 5000)],
-    [/object with options/, () => client.createBus(bus, true)],
+    [/object with options/, () => client.publish(bus, 't', 1, 'key')],
     [/object with options/, () => client.listJobs(bus, new Set([1]))],
     [/object with options/, () => new Retry('later', 5000)],
     [/must be an AbortSignal/, () => client.work(bus, 'g', () => {}, { signal: new AbortController() })],

@@ -121,6 +121,12 @@ class Calls(Case):
             self.client.schedule('b', 't', 1, delay=HOUR)
         self.assertEqual(self.client.request('GET', '/bus/b')['storage'], 'durable')
 
+    def test_scheduling_makes_a_bus_durable_that_has_just_been_closed(self):
+        for _ in range(5):
+            self.client.schedule('b', 't', 1, delay=HOUR)
+            self.assertEqual(self.client.request('GET', '/bus/b')['storage'], 'durable')
+            self.client.request('DELETE', '/bus/b')
+
     def test_scheduling_warns_once_of_a_bus_in_memory_with_the_least_permission(self):
         client = self.enterContext(headway.Client(token=self.daemon.token('web', 'publish volatile')))
         self.client.create_bus('volatile')
@@ -147,7 +153,9 @@ class Calls(Case):
         self.assertEqual(len(self.client.history('q', last=False, since=False)), 2)
         self.assertEqual(self.client.create_bus('other', queue='enabled')['whenFull'], 'refuse')
         self.client.schedule('q', 't', delay=HOUR, key='k')
-        self.assertEqual(self.client.cancel_scheduled('q', b'k'), 1)
+        self.assertEqual([self.client.cancel_scheduled('q', key) for key in (b'k', ['k'])], [1, 0])
+        self.assertEqual(self.client.cancel_scheduled('q', False, all=True), 0)
+        self.assertEqual(len(self.client.history('q', since=b'1h', limit=True)), 1)
         for timing in {'delay': False}, {'at': 0}:
             self.client.schedule('q', 't', **timing)
         wait_for(lambda: len(self.client.history('q')) == 4)
@@ -286,7 +294,6 @@ class Calls(Case):
             (TypeError, 'an id is', lambda: client.cancel_jobs('b', True)),
             (TypeError, 'an id is', lambda: client.list_jobs('b', '1,2')),
             (TypeError, 'strings', lambda: client.list_jobs('b', topics=[['t']])),
-            (TypeError, 'a number', lambda: client.history('b', limit=False)),
             (TypeError, 'since 1970', lambda: client.history('b', since=60)),
             (TypeError, 'since 1970', lambda: client.schedule('b', 't', at=time.time() * 1000)),
             (TypeError, 'the key', lambda: client.cancel_scheduled('b', {'key': 'k'})),

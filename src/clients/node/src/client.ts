@@ -19,6 +19,7 @@ import type {
 } from './types.js';
 import { Worker } from './worker.js';
 
+const CLOSING_ATTEMPTS = 25;
 /** Below the timeout of common proxies. */
 const POLL_MS = 20_000;
 const POLL_SLACK_MS = 5000;
@@ -110,7 +111,7 @@ export class Client {
   async publishMany(bus: string, events: Iterable<NewEvent>, options: KeyOptions = {}): Promise<number[]> {
     const { key, signal, ...rest } = checkOptions(options, arguments);
     refuseUnknown(rest);
-    if (typeof events !== 'object' || events === null || !(Symbol.iterator in events))
+    if (events as unknown !== '' && (typeof events !== 'object' || events === null || !(Symbol.iterator in events)))
       throw new HeadwayError('invalid_option', 'the events must be an array of objects with a topic and data');
     const { firstId, count } = await this.#publish(bus, [...events].map(checkData), key, signal);
     return Array.from({ length: count }, (_, index) => firstId + index);
@@ -207,7 +208,10 @@ export class Client {
   /** Creates a bus, unless it exists with these options. A `queue` is durable, and never drops a job. */
   async createBus(bus: string, busOptions: BusOptions & Abortable & { queue?: boolean } = {}): Promise<BusInfo> {
     const { queue, signal, ...options } = checkOptions(busOptions, arguments);
-    return putBus({ ...queue && QUEUE, ...options }, (body) => this.#json('PUT', busPath(bus), { body, signal }));
+    const info = await putBus({ ...queue && QUEUE, ...options }, (body) => this.#json('PUT', busPath(bus), { body, signal }));
+    if ('conflict' in info && info.conflict === 'cluster-unchecked')
+      this.#warn(`the database is unavailable, so bus "${bus}" is local to this machine, even if the cluster has one of that name`);
+    return info;
   }
 
   /** Creates a consumer group, or changes the options of an existing one. */
@@ -312,10 +316,18 @@ export class Client {
       const isMissing = hasCode(error, 'session_not_found', 'closed');
       if (!(error instanceof HeadwayError) || isTransient(error))
         throw error;
-      if (isMissing) {
-        const put = (body: BusOptions) => this.#send(this.#calls, { method: 'PUT', path: busPath(bus), body: JSON.stringify(body), signal });
-        await putBus({ storage: 'persistent' }, put).catch(() => {});
-      }
+      if (isMissing)
+        await this.#createDurable(bus, signal);
+    }
+  }
+
+  /** A bus that has just been closed keeps its name for a moment. */
+  async #createDurable(bus: string, signal?: AbortSignal): Promise<void> {
+    const put = (body: BusOptions) => this.#send(this.#calls, { method: 'PUT', path: busPath(bus), body: JSON.stringify(body), signal });
+    for (let attempts = 0; attempts < CLOSING_ATTEMPTS; attempts++) {
+      if (!await putBus({ storage: 'persistent' }, put).then(() => false, (error) => hasCode(error, 'closed')))
+        return;
+      await sleep(100, signal);
     }
   }
 

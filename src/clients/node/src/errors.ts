@@ -101,7 +101,16 @@ export function checkRange(name: string, value: number, least: number, most = In
   throw new HeadwayError('invalid_option', `${name} must be a number ${range}, not ${String(value)}`);
 }
 
-/** @internal Destructuring would accept a number or a string, and find no option in it. */
+let hasWarnedOfOptions = false;
+
+function holdsNoOption(value: unknown): boolean {
+  return ['number', 'boolean', 'function'].includes(typeof value) || ((value instanceof Map || value instanceof Set) && value.size === 0);
+}
+
+/**
+ * @internal Destructuring would accept a number or a string, and find no option in it. A method that is correct without its
+ * options passes `all` its arguments, and then only warns.
+ */
 export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
   // As the callback of map() or forEach(), a method gets an index and the array as the last of all its arguments.
   if (typeof options === 'number' && Array.isArray(all[all.length - 1]))
@@ -111,6 +120,12 @@ export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
     return {} as O;
   if (options instanceof AbortSignal)
     return { signal: options } as O;
+  if (all.length > 0 && holdsNoOption(options)) {
+    if (!hasWarnedOfOptions)
+      process.emitWarning(`headway: expected an object with options; this ${typeof options} has none and is ignored`);
+    hasWarnedOfOptions = true;
+    return {} as O;
+  }
   const refuse = (message: string) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
     throw refuse(`expected an object with options, not ${options === null ? null : typeof options}`);

@@ -36,13 +36,6 @@ def check_flag(name: str, value: Any) -> bool:
     return bool(value)
 
 
-def check_count(name: str, value: Any) -> Any:
-    """False would count as 0, and select nothing."""
-    if isinstance(value, bool):
-        raise TypeError(f'{name} is {value!r}; expected a number')
-    return value
-
-
 def is_name(value: Any) -> bool:
     """Whether it stands for one piece of text, as a number or a UUID does."""
     return isinstance(value, (str, bytes)) or not (value is None or isinstance(value, (bool, Iterable)))
@@ -85,11 +78,11 @@ def to_timestamp(name: str, moment: Any) -> float:
     raise TypeError(f'{name} is {moment!r}; expected a datetime, or seconds since 1970')
 
 
-def _to_time_parameter(name: str, moment: Moment) -> str | None:
+def _to_time_parameter(name: str, moment: Moment | bytes) -> str | None:
     if moment is None or moment is False:
         return None
-    if isinstance(moment, str):
-        return moment
+    if isinstance(moment, (str, bytes)):
+        return moment.decode() if isinstance(moment, bytes) else moment
     if isinstance(moment, datetime.timedelta):
         return f'{round(abs(moment.total_seconds()) * 1000)}ms'
     return f'@{to_timestamp(name, moment):.3f}'

@@ -2,7 +2,6 @@
 """The methods that both clients have, as calls without I/O. Their docstrings are those of the methods."""
 from __future__ import annotations
 
-import contextlib
 import datetime
 import math
 import os
@@ -10,13 +9,13 @@ import re
 import time
 from typing import Any, Iterable, Mapping
 
-from ._arguments import (Ids, Moment, Names, check_count, check_flag, is_name, refuse_timing, selection, to_ids, to_list, to_options,
-                         to_timestamp)
+from ._arguments import Ids, Moment, Names, check_flag, is_name, refuse_timing, selection, to_ids, to_list, to_options, to_timestamp
 from ._protocol import Backoff, Call, Request, bus_path, fetch, is_idempotent, is_temporary, to_members, with_query
 from ._stream import add_loss
 from ._types import Duration, Error, Event, JobFailed, Json, encode_and_warn, log, to_event, to_ms, warn_once
 
 QUEUE = {'storage': 'persistent', 'whenFull': 'refuse', 'keepBytes': 128 << 20}
+CLOSING_ATTEMPTS = 25
 WAIT_MAX = 30  # seconds of one long poll, which is less than the usual timeout of a proxy
 WAIT_SLACK = 5
 IDS_MAX = 300  # in one URL; proxies commonly accept 8 KiB
@@ -46,7 +45,7 @@ def _events_request(bus: str, body: Any, key: str | None) -> Request:
 
 def _pages(path: str, parameters: Json, member: str, limit: int | None) -> Call[list[Json]]:
     pages: list[Json] = []
-    left = math.inf if limit is None else check_count('limit', limit)
+    left = math.inf if limit is None else limit
     while left > 0 and (not pages or pages[-1]['more']):
         pages.append((yield from fetch('GET', with_query(path, {**parameters, 'limit': min(left, 1000)}))))
         left -= len(pages[-1][member])
@@ -76,6 +75,18 @@ def publish_many(bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]]
     return list(range(answer['firstId'], answer['lastId'] + 1)) if envelopes else []
 
 
+def _create_durable(bus: str) -> Call[None]:
+    """A bus that has just been closed keeps its name for a moment."""
+    for _ in range(CLOSING_ATTEMPTS):
+        try:
+            yield from put_bus(bus, {'storage': 'persistent'}, patience=0)
+            return
+        except Error as error:
+            if error.status != 410:
+                return
+        yield 0.1
+
+
 def _ensure_durable(bus: str) -> Call[None]:
     """A refusal is left to the publish, which needs less permission, and whose answer tells if the bus is in memory."""
     try:
@@ -84,8 +95,7 @@ def _ensure_durable(bus: str) -> Call[None]:
         if is_temporary(error):
             raise
         if error.status in (404, 410):
-            with contextlib.suppress(Error):
-                yield from put_bus(bus, {'storage': 'persistent'}, patience=0)
+            yield from _create_durable(bus)
 
 
 def _has_kept_its_time(timing: Json, due_ms: int) -> bool:
@@ -136,7 +146,10 @@ def list_scheduled(bus: str, *, refused: bool = False, limit: int | None = None)
 
 def cancel_scheduled(bus: str, key: str | None = None, *, all: bool = False, refused: bool = False) -> Call[int]:
     """Cancels the scheduled event with this key, or all of them, and returns their number."""
-    if key is not None and not is_name(key):
+    given: Any = key
+    if isinstance(given, (list, tuple)) and len(given) == 1:
+        key = given[0]
+    if key is not None and given is not False and not is_name(key):
         raise TypeError(f'key is {key!r:.80}; expected the key that was passed to schedule()')
     target = with_query(f'{bus_path(bus)}/scheduled', {'key': key, 'all': check_flag('all', all), 'state': _scheduled_state(refused)})
     return int((yield from fetch('DELETE', target))['count'])
@@ -186,7 +199,10 @@ def put_bus(bus: str, options: Json, method: str = 'PUT', **keywords: Any) -> Ca
 
 def create_bus(bus: str, *, queue: bool = False, **options: Any) -> Call[Json]:
     """Creates a bus unless it exists with these options, such as `keep_bytes`. A queue is durable and never drops a job."""
-    return put_bus(bus, {**(QUEUE if check_flag('queue', queue) else {}), **to_members(to_options(options))})
+    description: Json = yield from put_bus(bus, {**(QUEUE if check_flag('queue', queue) else {}), **to_members(to_options(options))})
+    if description.get('conflict') == 'cluster-unchecked':
+        log.warning('the database is unavailable, so bus "%s" is local to this machine, even if the cluster has one of that name', bus)
+    return description
 
 
 def create_group(bus: str, group: str, **options: Any) -> Call[Json]:
@@ -205,7 +221,7 @@ def list_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Na
     jobs: list[Json] = []
     for first in range(0, len(numbers) or 1, IDS_MAX):
         pages = yield from _pages(f'{bus_path(bus)}/jobs', {'id': numbers[first:first + IDS_MAX], **parameters}, 'jobs',
-                                  None if limit is None else check_count('limit', limit) - len(jobs))
+                                  None if limit is None else limit - len(jobs))
         jobs += [job for page in pages for job in page['jobs']]
     return jobs
 
