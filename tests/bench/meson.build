@@ -71,7 +71,6 @@ if systemd_dep.found()
   )
 endif
 bench_tools += failing_disk
-alias_target('bench-tools', bench_tools, engine_benches)
 
 # `make bench`, or `meson test --benchmark` after building `bench-tools`. A plain build makes whatever a benchmark
 # depends on, so the engine's benchmarks, whose links are slow, are not named here.
@@ -105,6 +104,7 @@ test('bench/burst', python,
 
 # libheadway against a bare socket, and under a window: `meson test -C build --benchmark library`.
 lib_load = executable('lib-load', 'lib-load.c', dependencies: optimised_lib_dep, build_by_default: false)
+alias_target('bench-tools', bench_tools, engine_benches, lib_load)
 lib_bench_env = test_env
 lib_bench_env.set('LIB_LOAD', lib_load.full_path())
 benchmark('library', python,
