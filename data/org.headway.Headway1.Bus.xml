@@ -471,7 +471,7 @@
         @groups: One dictionary per group, sorted by name.
         @since: 0.2
 
-        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``newest-only``, ``report-to``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``cancelled``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers``, ``blocked``, ``reports-waiting``, ``reports-dropped`` and ``shared-queues``. Ignore unknown keys.
+        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``newest-only``, ``report-to``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``cancelled``, ``discarded``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers``, ``blocked``, ``reports-waiting``, ``reports-dropped`` and ``shared-queues``. Ignore unknown keys.
     -->
     <method name="ListGroups">
       <arg name="groups" type="aa{sv}" direction="out"/>

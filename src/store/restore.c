@@ -62,7 +62,8 @@ hw_state_store_open (const char *path, gint64 wait_us, GError **error)
                  "%" G_GUINT64_FORMAT " so that no id is reused",
                  path,
                  !self->lacks_heads      ? "they could not be stored"
-                 : self->folder->is_copy ? "it may have been restored from a backup, or copied"
+                 : self->folder->is_copy ? "it may have been restored from a backup, copied, or "
+                                           "given another owner or mode after a crash"
                                          : "it was lost, damaged, copied or restored",
                  self->marks.floor);
     }

@@ -134,7 +134,7 @@ tests:
         alertname: HeadwayClockWrong
         exp_alerts:
           - exp_labels: {instance: wrong, severity: warning}
-            exp_annotations: {summary: "The clock of wrong differs from that of the cluster's database by -3600 s."}
+            exp_annotations: {summary: "The clock of wrong differs from that of the cluster's database by 3600 s."}
 
   - name: a certificate that ends 14 days and 10 minutes from the start, and a server without one
     interval: 1m

@@ -85,10 +85,10 @@ class TimedTest(Case):
         publish(self.own, "old", at=at, key="k", replace=True)
         publish(self.own, "new", at=at + 2, key="k", replace=True)
         self.assertEqual([publish(self.own, "once", at=at + 1, key="j")[1] for _ in range(2)],
-                         [{"at": at + 1}, {"at": at + 1, "duplicate": True}])
+                         [{"at": at + 1, "in-memory": True}, {"at": at + 1, "duplicate": True, "in-memory": True}])
         stream = self.open_publisher(self.own)
         stream.write(b'{"topic":"line","data":1,"at":%d}\n' % (at + 3))
-        self.assertEqual(json.loads(stream.readline()), {"at": at + 3})
+        self.assertEqual(json.loads(stream.readline()), {"at": at + 3, "inMemory": True})
         first, after = self.scheduled(limit=2)
         rest, end = self.scheduled(after)
         self.assertEqual(([(when - at, key, event[1]) for when, key, event in first + rest], end),

@@ -61,7 +61,7 @@ class TimedTest(DaemonCase):
 
     def test_events_are_scheduled_listed_replaced_and_cancelled(self):
         now = int(time.time() * 1000)
-        self.assertEqual(self.post(at=now + HOUR, data="first", key="k", replace=True), {"at": now + HOUR})
+        self.assertEqual(self.post(at=now + HOUR, data="first", key="k", replace=True), {"at": now + HOUR, "inMemory": True})
         self.ask("POST", f"/bus/b/topics/t?at={now + 3 * HOUR}&replace=1", "second", **{"Idempotency-Key": "k"})
         self.assertAlmostEqual(self.post(delayMs=2 * HOUR, data="keyless")["at"], now + 2 * HOUR, delta=30_000)
         first = self.ask("GET", "/bus/b/scheduled?limit=1")

@@ -79,6 +79,7 @@ class Programs(Case):
         self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["1 1000"], []))
 
     def work(self, name):
+        self.run_headway("create", "news", "--queue")
         self.wind()
         self.expect(self.launch(*build(name)), WIND)
 

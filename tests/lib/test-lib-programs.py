@@ -118,7 +118,7 @@ class Programs(Case):
         self.assertEqual((self.output(program), self.last_id("b")), (["refused"], 3017))
 
     def test_signal_handlers_interrupt_every_wait(self):
-        self.run_headway("create", "b")
+        self.run_headway("create", "b", "--queue")
         program = self.script(f"""
             def stop(*_): raise InterruptedError
             def interrupt(call):

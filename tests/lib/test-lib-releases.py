@@ -96,6 +96,8 @@ class Release:
             if name.startswith("tour.") or (name.endswith(".vala") and not VAPI.exists()):
                 continue
             with self.subTest(name):
+                if name.startswith("worker."):
+                    self.run_headway("create", "news", "--queue")
                 self.run_headway("pub", "news", "weather.wind", '{"knots": 17}')
                 program = self.launch(*self.build(name, text))
                 if name == "guard.py":
