@@ -556,7 +556,8 @@ async def handle_async(job):
         program = self.start("""
 async def handle(job):
     print('started')
-    time.sleep(1000)
+    while True:  # Python handles a signal that comes just before a sleep only after it
+        time.sleep(0.1)
 asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")
         program.wait_lines(1)
         program.process.terminate()
