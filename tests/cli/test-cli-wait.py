@@ -74,6 +74,12 @@ class Wait(Case):
         self.assertEqual(self.run_headway("wait", "q", "--strict")[1], "")
         self.assertRegex(self.run_headway("group", "list", "q")[0], r"(?m)^g +0 +0 +0 +1 +0 +0 +- +1 discarded$")
 
+    def test_strict_counts_an_earlier_failure_of_a_command(self):
+        self.env["XDG_STATE_HOME"] = self.folder
+        self.run_headway("run", "--wait", "--", "false", status=1)
+        self.assertIn(HINT, self.run_headway("wait", "run")[1])
+        self.assertIn("1 job has failed", self.run_headway("wait", "run", "--strict", status=1)[1])
+
     def test_it_takes_the_range_that_pub_prints(self):
         self.publish("bad")
         ids = self.publish("good", "good").split()[0]

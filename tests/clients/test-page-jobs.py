@@ -188,6 +188,7 @@ class JobsTest(JobsCase):
             self.page.click(f'#confirm {answer}')
         self.page.wait_text('#outcome', 'discarded: 3')
         self.assertEqual(self.states(), 'wcfcfccc')
+        self.page.wait_text('#tabs', r'Done 0\s+Cancelled 5')
 
     def test_a_retrying_job_shows_its_error_and_its_next_attempt(self):
         self.begin(1)

@@ -96,8 +96,6 @@ class Release:
             if name.startswith("tour.") or (name.endswith(".vala") and not VAPI.exists()):
                 continue
             with self.subTest(name):
-                if name.startswith("worker."):
-                    self.run_headway("create", "news", "--queue")
                 self.run_headway("pub", "news", "weather.wind", '{"knots": 17}')
                 program = self.launch(*self.build(name, text))
                 if name == "guard.py":
@@ -107,7 +105,9 @@ class Release:
                     self.assertEqual((program.out, self.last_id("news")), ([f"{last - 999} {last}"], last))
                 else:
                     self.assertRegex(program.wait_lines(1)[0], "weather.wind .*17")
-                self.assertEqual(program.err, [])
+                if name.startswith("worker."):
+                    program.wait_error('bus "news" drops jobs when it is full')
+                self.assertEqual(len(program.err), 1 if name.startswith("worker.") else 0, program.err)
                 program.stop()
                 self.run_headway("close", "news")
                 self.wait(lambda: "news" not in self.run_headway("buses")[0])

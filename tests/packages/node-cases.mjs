@@ -386,6 +386,9 @@ export async function schedulingGuardsAgainstLosses(bus) {
   for (const data of [1, 2])
     await client.schedule(`${bus}-2`, 't', data, { at });
   assert.match(warnings.join('\n'), /^.*"report" is unchanged and keeps its time.*\nnothing was scheduled.*\n.* is in memory.*$/);
+  await withServer((request, response) => response.writeHead(201, { 'Content-Type': 'application/json' }).end('{"conflict":"cluster-unchecked"}'),
+    ({ address }) => new Client({ address, onWarning: (warning) => warnings.push(warning) }).createBus(bus));
+  assert.match(warnings.at(-1), /is local to this machine/);
 }
 
 export async function guessesNameTheRightWay(bus) {
