@@ -31,7 +31,7 @@ class ReceiptTest(JobsCase):
         for _ in range(2):
             self.settle(G, "ack", [jobs[2]], result={"pages": 3})
             self.settle(G, "ack", [jobs[0], jobs[3]])
-        self.assertEqual(self.counts(G), {"waiting": 2, "done": 3})
+        self.assert_counts(G, waiting=2, done=3)
         self.assertEqual(self.jobs("id=3")[0]["result"], {"pages": 3})
         self.restart()
         self.assertEqual(self.states(1, 2, 3, 4, 5), ["done", "waiting", "done", "done", "waiting"])
@@ -73,11 +73,49 @@ class ReceiptTest(JobsCase):
         self.settle(G, "ack", jobs)
         self.assert_counts(G, waiting=19_997, done=3)
 
+    def test_a_nack_counts_once_with_its_reason_and_its_terms(self):
+        self.begin_jobs("aaaaa", retryMs=3_600_000)
+        jobs = self.take_and_forget(4)
+        for _ in range(2):
+            self.settle(G, "nack", [jobs[3]], retry=False, reason="no such customer")
+            self.settle(G, "nack", [jobs[1]], reason="later")
+            self.settle(G, "nack", [jobs[2]], release=True)
+            self.assert_counts(G, waiting=3, retrying=1, failed=1)
+            self.assertEqual([(job["state"], job["attempts"], job["reason"]) for job in self.jobs("id=2&id=4")],
+                             [("retrying", 1, "later"), ("failed", 1, "no such customer")])
+            self.restart()
+        self.assertEqual([each["id"] for each in self.work(G)], [1, 3, 5])
+        self.assert_counts(G, retrying=1, failed=1, done=3)
+
+    def test_the_jobs_ahead_of_a_failed_one_still_get_their_outcomes(self):
+        self.begin_jobs("aaa")
+        jobs = self.take_and_forget(3)
+        self.settle(G, "nack", [jobs[2]], retry=False)
+        self.assert_counts(G, waiting=2, failed=1)
+        self.settle(G, "ack", [jobs[0]], result=7)
+        self.settle(G, "nack", [jobs[1]], retry=False)
+        self.assert_counts(G, done=1, failed=2)
+        self.assertEqual([(job["attempts"], job["result"]) for job in self.jobs("id=1")], [(1, 7)])
+
+    def test_the_nack_of_a_forgotten_retry_counts_but_not_that_of_the_attempt_before(self):
+        self.begin_jobs("a")
+        first = self.take(G)
+        self.settle(G, "nack", first, delayMs=0, reason="first")
+        second = self.take_and_forget(1)
+        self.settle(G, "nack", first, retry=False, reason="first again")
+        self.settle(G, "nack", second, retry=False, reason="second")
+        self.assert_counts(G, failed=1)
+        self.assertEqual([(job["attempts"], job["reason"]) for job in self.jobs("id=1")], [(2, "second")])
+        self.call("POST", f"{G}/failed/retry", {"all": True})
+        self.settle(G, "nack", second, retry=False)
+        self.assertEqual(self.work_off(G), 1)
+
     def test_a_receipt_for_another_id_is_ignored(self):
         self.begin_jobs("aa")
         job, = self.take_and_forget(1)
         self.settle(G, "ack", [{"receipt": job["receipt"].replace("-1-", "-2-")}])
-        self.assert_counts(G, waiting=2)
+        self.settle(G, "nack", [{"receipt": job["receipt"].replace("-1-", "-2-")}], retry=False)
+        self.assertEqual(self.work_off(G), 2)
 
 
 class DiscardTest(JobsCase):

@@ -223,7 +223,13 @@ ack (Model *self, Lease *lease)
                                g_variant_new_parsed ("{'results': <{%s: %s}>}", lease->job.receipt,
                                                      result)),
                      ==, -1);
-  /* The job of an old receipt may be done or lost, or a crash may have forgotten its start. */
+  /* If a crash has forgotten the start, the ack may have to wait for the scan or for its event. */
+  while (hw_groups_find (self->m.bus->groups, group_names[group])->outcome_bytes > 0)
+    {
+      test_pass (&self->m, 1);
+      test_read (&self->m);
+    }
+  /* The job of an old receipt may be done or lost. */
   if (test_count (&self->m, group_names[group]).done > done)
     {
       g_assert_cmpint (item->progress[group], <, ACKED);
@@ -611,7 +617,8 @@ drain (Model *self, guint group)
   check_counters (self, group);
 }
 
-/* Marks go with their events, so only the chunks from the first kept event on are left. */
+/* Marks go with their events, so only the chunks from the first kept event on are left. A group
+ * that has discarded a job also has the record of that counter. */
 static guint
 count_marks (Model *self)
 {
@@ -620,12 +627,13 @@ count_marks (Model *self)
 
   for (guint i = 0; i < N_GROUPS; i++)
     {
-      GTree *marks = hw_groups_find (groups, group_names[i])->finished->chunks;
+      const HwGroup *group = hw_groups_find (groups, group_names[i]);
+      GTree *marks = group->finished->chunks;
       const HwGroupRecord *first = hw_tree_peek (marks);
 
       g_assert_true (first == NULL ||
                      first->number + HW_FINISHED_CHUNK_IDS > hw_groups_get_first_kept (groups));
-      n += (guint) g_tree_nnodes (marks);
+      n += (guint) g_tree_nnodes (marks) + (group->counters->n_discarded > 0);
     }
   return n;
 }

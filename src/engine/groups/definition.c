@@ -136,7 +136,7 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
 
   self->name = g_strdup (identity->name);
   self->filter = hw_filter_new (options->topics, options->types, NULL);
-  self->kept_acks = hw_id_tree_new (g_free);
+  self->outcomes = hw_id_tree_new (g_free);
   self->costs = g_new0 (HwCosts, 1);
   self->changes = HW_PART (HwChanges, .job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)));
   self->counters = g_new0 (HwCounters, 1);
@@ -230,7 +230,7 @@ hw_group_free (HwGroup *self)
     g_tree_unref (trees[i]);
   for (gsize i = 0; i < HW_N_TROUBLES; i++)
     g_free (self->counters->causes[i]);
-  g_tree_unref (self->kept_acks);
+  g_tree_unref (self->outcomes);
   g_array_unref (self->changes->job_ids);
   g_hash_table_unref (self->watches->by_id);
   g_hash_table_unref (self->workers->by_name);

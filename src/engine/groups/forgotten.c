@@ -4,6 +4,8 @@
 #include "engine/groups/forgotten.h"
 
 #include "engine/groups/costs.h"
+#include "engine/groups/job.h"
+#include "engine/groups/receipt.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/scan.h"
@@ -11,131 +13,215 @@
 
 #include <string.h>
 
-/* Bytes that an acknowledgment takes in its tree, beside its result. */
-#define ACK_OVERHEAD 96
-/* Beyond these bytes, a group keeps acknowledgments only while the budget has much room. */
+/* Bytes that an outcome takes in its tree, beside its text. */
+#define OUTCOME_OVERHEAD 112
+/* Beyond these bytes, a group keeps outcomes only while the budget has much room. */
 #define ASSURED_BYTES ((gsize) 1024 * 1024)
 
 typedef struct
 {
   guint64 id;
-  char result[]; /* empty if there is none */
-} Ack;
+  guint32 token;
+  gboolean is_nack;
+  gboolean may_retry;
+  guint delay_ms;
+  char text[]; /* the result or the reason; empty if there is none */
+} Outcome;
+
+/* A receipt of this run belongs to an attempt that the group has not forgotten. */
+static gboolean
+parse_earlier_receipt (const HwGroup *self, const char *text, HwReceipt *receipt)
+{
+  return hw_receipt_parse (receipt, text) && receipt->is_signed &&
+         !hw_jobs_have_issued (self->jobs, (guint32) receipt->token) &&
+         receipt->proof == hw_receipt_sign (self->key, receipt->id, receipt->token);
+}
+
+static gboolean
+may_be_unfinished (const HwGroup *self, guint64 id)
+{
+  return hw_job_find (self, id) != NULL ||
+         (id > self->queues->ack_floor && id <= self->groups->log->last_id &&
+          hw_finished_get (self->finished, id) == HW_END_NONE &&
+          (id >= self->position->next_id ||
+           hw_unfinished_next (&self->groups->unfinished, id).id == id));
+}
 
 /* In an ordered queue the job has to run again if an earlier one does, or it would overtake that.
  */
 static gboolean
-finish (HwJobQueue *queue, guint64 id, HwOrigin origin, const char *result)
+may_end (const HwJobQueue *queue, guint64 id)
 {
-  HwGroup *group = queue->group;
-  const HwJobFacts facts = { id, origin, 1 };
-
-  if (group->options.is_ordered &&
-      (id != queue->backlog.first.id || queue->n_leases + queue->n_retrying > 0 ||
-       queue->waiting[FALSE] != NULL || queue->waiting[TRUE] != NULL))
-    return FALSE;
-  if (result != NULL)
-    hw_group_add_result (group, &facts, result, NULL);
-  hw_group_report (group, &facts, HW_REPORT_DONE, result);
-  hw_job_queue_end (queue, id, HW_END_DONE);
-  return TRUE;
+  return !queue->group->options.is_ordered ||
+         (id == queue->backlog.first.id && queue->n_leases + queue->n_retrying == 0 &&
+          queue->waiting[FALSE] == NULL && queue->waiting[TRUE] == NULL);
 }
 
-/* Nothing happens if the job is finished already. @result: (nullable). */
-static void
-finish_if_waiting (HwGroup *self, guint64 id, HwOrigin origin, const char *result)
+/* Returns: (nullable): the queue in whose backlog the job waits, if it may end there. */
+static HwJobQueue *
+find_queue (HwGroup *self, guint64 id, HwOrigin origin)
 {
   HwJobQueue *queue = hw_job_queue_find (self, origin);
 
-  if (queue != NULL && queue->backlog.length > 0 && id >= queue->backlog.first.id &&
-      hw_finished_get (self->finished, id) == HW_END_NONE)
-    finish (queue, id, origin, result);
+  return queue != NULL && queue->backlog.length > 0 && id >= queue->backlog.first.id &&
+             hw_finished_get (self->finished, id) == HW_END_NONE && may_end (queue, id)
+           ? queue
+           : NULL;
+}
+
+/* @result: (nullable). */
+static void
+finish (HwJobQueue *queue, guint64 id, HwOrigin origin, const char *result)
+{
+  const HwJobFacts facts = { id, origin, 1 };
+
+  if (result != NULL)
+    hw_group_add_result (queue->group, &facts, result, NULL);
+  hw_group_report (queue->group, &facts, HW_REPORT_DONE, result);
+  hw_job_queue_end (queue, id, HW_END_DONE);
+}
+
+/* --- Kept outcomes ---------------------------------------------------------------------------- */
+
+static const char *
+get_text (const Outcome *outcome)
+{
+  return *outcome->text != '\0' ? outcome->text : NULL;
 }
 
 static void
-keep (HwGroup *self, guint64 id, const char *result)
+drop (HwGroup *self, const Outcome *outcome)
 {
-  gsize length = strlen (result), size = length + ACK_OVERHEAD;
-  HwPriority priority =
-    self->kept_ack_bytes + size <= ASSURED_BYTES ? HW_PRIORITY_LEASE : HW_PRIORITY_OPTIONAL;
-  Ack *ack;
+  gsize size = strlen (outcome->text) + OUTCOME_OVERHEAD;
 
-  if (g_tree_lookup (self->kept_acks, &id) != NULL ||
+  self->outcome_bytes -= size;
+  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, -(gint64) size);
+  g_tree_remove (self->outcomes, &(guint64){ outcome->id });
+}
+
+static void
+keep (HwGroup *self, const Outcome *outcome, const char *text)
+{
+  gsize length = strlen (text), size = length + OUTCOME_OVERHEAD;
+  HwPriority priority =
+    self->outcome_bytes + size <= ASSURED_BYTES ? HW_PRIORITY_LEASE : HW_PRIORITY_OPTIONAL;
+  Outcome *kept = g_tree_lookup (self->outcomes, &outcome->id);
+
+  /* An acknowledgment counts also after a failure. */
+  if ((kept != NULL && (outcome->is_nack || !kept->is_nack)) ||
       !hw_group_afford (self, HW_COST_UNSTORED, 0, size, priority, NULL))
     return;
-  ack = g_malloc (sizeof *ack + length + 1);
-  ack->id = id;
-  memcpy (ack->result, result, length + 1);
-  g_tree_insert (self->kept_acks, &ack->id, ack);
-  self->kept_ack_bytes += size;
+  if (kept != NULL)
+    drop (self, kept);
+  kept = g_malloc (sizeof *kept + length + 1);
+  *kept = *outcome;
+  memcpy (kept->text, text, length + 1);
+  g_tree_insert (self->outcomes, &kept->id, kept);
+  self->outcome_bytes += size;
   hw_costs_add (self->costs, HW_COST_UNSTORED, 0, (gint64) size);
   hw_groups_wake (self->groups);
 }
 
-static const char *
-get_result (const Ack *ack)
+/* Only the first entry of a backlog can become an HwJob, so those ahead of a failed job do too.
+ * They are few, because their starts were forgotten with its own. Returns: whether it is applied.
+ */
+static gboolean
+apply_step (HwGroup *self, const Outcome *outcome, HwOrigin origin)
 {
-  return *ack->result != '\0' ? ack->result : NULL;
+  HwJob *job = hw_job_find (self, outcome->id);
+  HwJobQueue *queue = job == NULL ? find_queue (self, outcome->id, origin) : NULL;
+  const HwRequest nack = { .reason = get_text (outcome),
+                           .may_retry = outcome->may_retry,
+                           .delay_ms = outcome->delay_ms };
+
+  if (job != NULL && outcome->is_nack)
+    hw_job_nack_forgotten (job, origin, outcome->token, &nack);
+  else if (job != NULL)
+    hw_job_ack_forgotten (job, origin, get_text (outcome));
+  else if (queue != NULL && !outcome->is_nack)
+    finish (queue, outcome->id, origin, get_text (outcome));
+  else if (queue != NULL && hw_group_afford (self, HW_COST_JOBS, 1, 0, HW_PRIORITY_JOB, NULL))
+    {
+      hw_job_touch (hw_job_new (queue));
+      return FALSE;
+    }
+  return TRUE;
 }
 
-static void
-drop (HwGroup *self, const Ack *ack)
+gboolean
+hw_group_apply_outcomes (HwGroup *self, guint *n_steps)
 {
-  gsize size = strlen (ack->result) + ACK_OVERHEAD;
+  const Outcome *next;
 
-  self->kept_ack_bytes -= size;
-  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, -(gint64) size);
-  g_tree_remove (self->kept_acks, &(guint64){ ack->id });
-}
+  for (; *n_steps < HW_SLICE_JOBS && (next = hw_tree_peek (self->outcomes)) != NULL; ++*n_steps)
+    {
+      gboolean is_lost;
+      const HwEvent *event = hw_log_cache_get (&self->takes->cache, next->id, 1, &is_lost);
 
-void
-hw_group_ack_forgotten (HwGroup *self, guint64 id, const char *result)
-{
-  HwUnfinishedEvent unfinished = hw_unfinished_next (&self->groups->unfinished, id);
-  const HwEvent *event = hw_log_lookup (self->groups->log, id);
-  gboolean is_scanned = id < self->position->next_id;
-  HwOrigin origin = event != NULL ? hw_origin_of_event (event) : (HwOrigin){ unfinished.principal };
-  /* A report needs the topic. */
-  gboolean needs_event = self->options.by == HW_BY_TOPIC || hw_group_reports (self);
-
-  if (id <= self->queues->ack_floor || id > self->groups->log->last_id ||
-      hw_finished_get (self->finished, id) != HW_END_NONE || (is_scanned && unfinished.id != id))
-    return;
-  if (!is_scanned || (event == NULL && needs_event))
-    keep (self, id, result != NULL ? result : "");
-  else
-    finish_if_waiting (self, id, origin, result);
+      if (event == NULL && !is_lost)
+        return FALSE;
+      if (event == NULL || apply_step (self, next, hw_origin_of_event (event)))
+        drop (self, next);
+    }
+  return TRUE;
 }
 
 gboolean
 hw_job_queue_apply_ack (HwJobQueue *self, const HwEvent *event)
 {
-  HwGroup *group = self->group;
-  const Ack *ack = g_tree_lookup (group->kept_acks, &event->id);
-  gboolean is_finished;
+  const Outcome *outcome = g_tree_lookup (self->group->outcomes, &event->id);
 
-  if (ack == NULL)
+  if (outcome == NULL || outcome->is_nack || !may_end (self, event->id))
     return FALSE;
-  is_finished = finish (self, ack->id, hw_origin_of_event (event), get_result (ack));
-  drop (group, ack);
-  return is_finished;
+  finish (self, event->id, hw_origin_of_event (event), get_text (outcome));
+  drop (self->group, outcome);
+  return TRUE;
 }
 
-gboolean
-hw_group_apply_acks (HwGroup *self, guint *n_applied)
+/* --- Requests --------------------------------------------------------------------------------- */
+
+void
+hw_group_ack_forgotten (HwGroup *self, const char *text, const char *result)
 {
-  const Ack *ack;
+  /* A report needs the topic. */
+  gboolean needs_event = self->options.by == HW_BY_TOPIC || hw_group_reports (self);
+  const HwEvent *event;
+  HwJobQueue *queue;
+  HwReceipt receipt;
+  HwOrigin origin;
 
-  for (; *n_applied < HW_SLICE_JOBS && (ack = hw_tree_peek (self->kept_acks)) != NULL; ++*n_applied)
+  if (!parse_earlier_receipt (self, text, &receipt) || !may_be_unfinished (self, receipt.id))
+    return;
+  event = hw_log_lookup (self->groups->log, receipt.id);
+  if (receipt.id >= self->position->next_id || (event == NULL && needs_event) ||
+      hw_job_find (self, receipt.id) != NULL)
     {
-      gboolean is_lost;
-      const HwEvent *event = hw_log_cache_get (&self->takes->cache, ack->id, 1, &is_lost);
-
-      if (event == NULL && !is_lost)
-        return FALSE;
-      if (event != NULL)
-        finish_if_waiting (self, ack->id, hw_origin_of_event (event), get_result (ack));
-      drop (self, ack);
+      keep (self, &(Outcome){ receipt.id }, result != NULL ? result : "");
+      return;
     }
-  return TRUE;
+  origin = event != NULL
+             ? hw_origin_of_event (event)
+             : (HwOrigin){ hw_unfinished_next (&self->groups->unfinished, receipt.id).principal };
+  queue = find_queue (self, receipt.id, origin);
+  if (queue != NULL)
+    finish (queue, receipt.id, origin, result);
+}
+
+void
+hw_group_nack_forgotten (HwGroup *self, const char *text, const HwRequest *request)
+{
+  g_autofree char *reason = NULL;
+  const HwJob *job;
+  HwReceipt receipt;
+
+  if (!parse_earlier_receipt (self, text, &receipt) || !may_be_unfinished (self, receipt.id))
+    return;
+  job = hw_job_find (self, receipt.id);
+  if (job != NULL && !hw_job_has_forgotten (job, (guint32) receipt.token))
+    return;
+  reason = hw_group_shorten_reason (self, request->reason != NULL ? request->reason : "");
+  keep (self,
+        &(Outcome){ receipt.id, (guint32) receipt.token, TRUE, request->may_retry,
+                    request->delay_ms },
+        reason);
 }

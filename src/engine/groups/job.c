@@ -5,7 +5,6 @@
 
 #include "engine/groups/costs.h"
 #include "engine/groups/finished.h"
-#include "engine/groups/forgotten.h"
 #include "engine/groups/held.h"
 #include "engine/groups/receipt.h"
 #include "engine/groups/reports.h"
@@ -29,6 +28,9 @@
  * lease instead, or if headwayd has stalled, the acknowledgment may still be on its way. */
 #define RETURN_US (30 * G_TIME_SPAN_SECOND)
 #define SETTLE_US (2 * G_TIME_SPAN_SECOND)
+
+/* So many tokens before that of a job count as those of its earlier attempts in the same run. */
+#define EARLIER_TOKENS (1u << 20)
 
 #define CUT_MARK " […] "
 
@@ -563,35 +565,11 @@ end (HwJob *self, HwJobEnd how)
   hw_group_notify (queue->group, id, hw_job_end_get_status (how));
 }
 
-/* The group has not forgotten such an attempt, so its job is finished. */
-static gboolean
-is_own_token (const HwJobs *jobs, guint64 token)
-{
-  return (guint32) (token - jobs->base_token - 1) < jobs->last_token - jobs->base_token;
-}
-
 static void
-ack_without_job (HwGroup *group, const char *receipt, const char *result)
+ack (HwJob *self, gboolean holds_lease, const char *result)
 {
-  HwReceipt parsed;
+  HwGroup *group = self->queue->group;
 
-  if (hw_receipt_parse (&parsed, receipt) && parsed.is_signed &&
-      !is_own_token (group->jobs, parsed.token) &&
-      parsed.proof == hw_receipt_sign (group->key, parsed.id, parsed.token))
-    hw_group_ack_forgotten (group, parsed.id, result);
-}
-
-void
-hw_job_ack (HwGroup *group, const char *receipt, const char *result)
-{
-  gboolean holds_lease;
-  HwJob *self = find_by_receipt (group, receipt, &holds_lease);
-
-  if (self == NULL)
-    {
-      ack_without_job (group, receipt, result);
-      return;
-    }
   if (self->state != HW_JOB_ACKED_LATE)
     {
       hw_group_add_count (group, HW_JOB_DONE, 1);
@@ -606,6 +584,27 @@ hw_job_ack (HwGroup *group, const char *receipt, const char *result)
       set_state (self, HW_JOB_ACKED_LATE);
       hw_group_notify (group, self->facts.id, HW_STATUS_DONE);
     }
+}
+
+gboolean
+hw_job_ack (HwGroup *group, const char *receipt, const char *result)
+{
+  gboolean holds_lease;
+  HwJob *self = find_by_receipt (group, receipt, &holds_lease);
+
+  /* A job that has never started here lacks the origin for its result and its report. */
+  if (self == NULL || (self->size > 0 && self->facts.origin.topic == NULL))
+    return FALSE;
+  ack (self, holds_lease, result);
+  return TRUE;
+}
+
+void
+hw_job_ack_forgotten (HwJob *self, HwOrigin origin, const char *result)
+{
+  set_origin (self, origin.principal, origin.topic);
+  self->facts.attempts = MAX (self->facts.attempts, 1);
+  ack (self, FALSE, result);
 }
 
 void
@@ -700,10 +699,9 @@ get_pause_ms (const HwJob *self)
   return MIN (pause_ms, HW_GROUP_RETRY_MS_MAX);
 }
 
-/* Returns: (transfer full): what the group can keep of @reason. A traceback names its exception
- * last, so it is the middle that goes. */
-static char *
-shorten (HwGroup *group, const char *reason)
+/* A traceback names its exception last, so it is the middle that goes. */
+char *
+hw_group_shorten_reason (HwGroup *group, const char *reason)
 {
   const HwGroups *groups = group->groups;
   gsize length = strlen (reason);
@@ -735,7 +733,7 @@ fail (HwJob *self, const char *cause, const HwRequest *nack)
       return;
     }
   set_reason (self, NULL, 0);
-  reason = shorten (group, cause != NULL ? cause : "");
+  reason = hw_group_shorten_reason (group, cause != NULL ? cause : "");
   set_reason (self, reason, strlen (reason));
   self->time_ms = get_time_ms (self);
   if (!self->is_cancelled &&
@@ -758,6 +756,32 @@ hw_job_nack (HwJob *self, const HwRequest *request)
 {
   /* The worker has survived this job. */
   self->is_suspect = FALSE;
+  fail (self, request->reason, request);
+}
+
+/* Tokens count up from a random one in each run. Records before version 0.5 have a token only with
+ * a lease, so a job without one may have counted the attempt already. */
+gboolean
+hw_job_has_forgotten (const HwJob *self, guint32 token)
+{
+  return (self->state == HW_JOB_WAITING || self->state == HW_JOB_RETRYING) &&
+         !hw_jobs_have_issued (self->queue->group->jobs, self->token) &&
+         (self->token != 0 ? self->token - token >= EARLIER_TOKENS
+                           : self->facts.attempts == 0 && self->reason == NULL);
+}
+
+void
+hw_job_nack_forgotten (HwJob *self, HwOrigin origin, guint32 token, const HwRequest *request)
+{
+  if (!hw_job_has_forgotten (self, token))
+    return;
+  set_origin (self, origin.principal, origin.topic);
+  count (self, -1);
+  self->facts.attempts++;
+  self->token = token;
+  self->signature = 0;
+  self->is_suspect = FALSE;
+  enter (self);
   fail (self, request->reason, request);
 }
 

@@ -69,6 +69,12 @@ hw_job_has_lease (const HwJob *self)
   return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_ACKED_LATE;
 }
 
+static inline gboolean
+hw_jobs_have_issued (const HwJobs *self, guint32 token)
+{
+  return token - self->base_token - 1 < self->last_token - self->base_token;
+}
+
 /* Returns: (nullable). */
 static inline HwJob *
 hw_job_find (const HwGroup *group, guint64 id)
@@ -78,6 +84,10 @@ hw_job_find (const HwGroup *group, guint64 id)
 
 /* Returns: (nullable): the job whose lease @receipt holds. */
 HwJob *hw_job_find_lease (const HwGroup *group, const char *receipt);
+/* Whether it waits, and has not counted the attempt with @token, which is from an earlier run. */
+gboolean hw_job_has_forgotten (const HwJob *self, guint32 token);
+/* Returns: (transfer full): what the group can keep of @reason. */
+char *hw_group_shorten_reason (HwGroup *group, const char *reason);
 
 /* Makes a waiting job of the first entry in the backlog of @queue. */
 HwJob *hw_job_new (HwJobQueue *queue);
@@ -105,9 +115,13 @@ void hw_job_set_progress (HwJob *self, const char *given);
 
 /* All of the following may free the job. */
 
-/* The receipt of an earlier attempt counts too. @result: (nullable): JSON. */
-void hw_job_ack (HwGroup *group, const char *receipt, const char *result);
+/* The receipt of an earlier attempt counts too. @result: (nullable): JSON.
+ * Returns: FALSE if the group knows no start of that job. */
+gboolean hw_job_ack (HwGroup *group, const char *receipt, const char *result);
 void hw_job_nack (HwJob *self, const HwRequest *request);
+/* The same for an attempt whose start the group has forgotten. */
+void hw_job_ack_forgotten (HwJob *self, HwOrigin origin, const char *result);
+void hw_job_nack_forgotten (HwJob *self, HwOrigin origin, guint32 token, const HwRequest *request);
 void hw_job_release (HwJob *self);
 /* Its worker has died. */
 void hw_job_abandon (HwJob *self, gboolean held_several);

@@ -6,7 +6,7 @@
  *   receipt, ranking, unfinished, selection   know no group
  *   costs, changes, counters                  bookkeeping
  *   results, held, finished, watches, reports what remains of jobs
- *   workers, queue, forgotten, job            unfinished jobs
+ *   workers, queue, job, forgotten            unfinished jobs
  *   throttle, scan, take, settle              their way from the log to the workers
  *   walk, queries                             requests about selected jobs
  *   retention, capacity                       a full bus
@@ -91,9 +91,9 @@ struct _HwGroup
   gboolean is_deleted;  /* its jobs are being freed */
   HwGroupCall deletion; /* its `done` is called after that, unless it is NULL */
 
-  guint n_takes;    /* of take.c: those that wait for a job */
-  GTree *kept_acks; /* owned, of forgotten.c: id → the struct there (owned) */
-  gsize kept_ack_bytes;
+  guint n_takes;   /* of take.c: those that wait for a job */
+  GTree *outcomes; /* owned, of forgotten.c: id → the struct there (owned) */
+  gsize outcome_bytes;
 
   /* The parts, all owned. */
   struct _HwCosts *costs;

@@ -132,7 +132,7 @@ print_job (const HwJob *job)
                   (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0) |
                   (job->is_cancelled ? FLAG_CANCELLED : 0) | (job->is_isolated ? FLAG_ISOLATED : 0),
     [JOB_ATTEMPTS] = job->facts.attempts,
-    [JOB_TOKEN] = hw_job_has_lease (job) ? job->token : 0,
+    [JOB_TOKEN] = job->token,
     [JOB_LEASE_MS] = hw_job_has_lease (job) ? job->lease_ms : 0,
     [JOB_TIME_MS] = (guint64) job->time_ms,
   };

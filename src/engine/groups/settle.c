@@ -2,6 +2,7 @@
 /* What workers do with jobs that have been handed out. */
 #include "config.h"
 
+#include "engine/groups/forgotten.h"
 #include "engine/groups/job.h"
 #include "engine/groups/receipt.h"
 
@@ -38,6 +39,13 @@ check_receipts (const char *const *receipts, GVariant *map, GError **error)
   return receipts == NULL || hw_receipts_check (receipts, error);
 }
 
+static void
+ack (HwGroup *self, const char *receipt, const char *result)
+{
+  if (!hw_job_ack (self, receipt, result))
+    hw_group_ack_forgotten (self, receipt, result);
+}
+
 gboolean
 hw_group_ack (HwGroup *self, const HwRequest *request, GError **error)
 {
@@ -49,10 +57,10 @@ hw_group_ack (HwGroup *self, const HwRequest *request, GError **error)
       const char *receipt, *result;
 
       g_variant_get_child (request->results, i, "{&s&s}", &receipt, &result);
-      hw_job_ack (self, receipt, result);
+      ack (self, receipt, result);
     }
   for (guint i = 0; request->receipts != NULL && request->receipts[i] != NULL; i++)
-    hw_job_ack (self, request->receipts[i], request->result);
+    ack (self, request->receipts[i], request->result);
   return TRUE;
 }
 
@@ -73,6 +81,8 @@ hw_group_nack (HwGroup *self, const HwRequest *request, GError **error)
         hw_job_release (job);
       else if (job != NULL)
         hw_job_nack (job, request);
+      else if (!request->is_release)
+        hw_group_nack_forgotten (self, request->receipts[i], request);
     }
   return TRUE;
 }

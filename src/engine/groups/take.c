@@ -367,9 +367,9 @@ hw_group_dispatch (HwGroup *self)
   Fill fill = self->position->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
   guint n_skipped = 0;
 
-  /* A job that was acknowledged must not start again. */
-  if (fill == FILL_MORE && G_UNLIKELY (self->kept_ack_bytes > 0) &&
-      (!hw_group_apply_acks (self, &n_skipped) || self->kept_ack_bytes > 0))
+  /* A job that was acknowledged or has failed must not start again. */
+  if (fill == FILL_MORE && G_UNLIKELY (self->outcome_bytes > 0) &&
+      (!hw_group_apply_outcomes (self, &n_skipped) || self->outcome_bytes > 0))
     fill = FILL_READING;
   /* Each has a job to cancel, so as many return as there is room for reports. */
   for (guint n = self->reports->n_cancelled; n <= HW_CANCEL_REPORTS_MAX && parked->length > 0; n++)
