@@ -106,9 +106,8 @@ warn_if_unchecked (HwCli *cli, const char *name)
 {
   g_autoptr (GVariant) info =
                headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, NULL);
-  g_autofree char *conflict = info != NULL ? hw_cli_dbus_dup_text (info, "conflict") : NULL;
 
-  if (g_strcmp0 (conflict, "cluster-unchecked") == 0)
+  if (info != NULL && hw_cli_dbus_has_text (info, "conflict", "cluster-unchecked"))
     hw_cli_say (
       _ ("the database is unavailable, so bus \"%s\" is local to this machine, even if the "
          "cluster has one of that name"),

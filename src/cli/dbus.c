@@ -51,6 +51,14 @@ hw_cli_dbus_dup_text (GVariant *dict, const char *key)
   return g_strdup (text);
 }
 
+gboolean
+hw_cli_dbus_has_text (GVariant *dict, const char *key, const char *text)
+{
+  const char *found;
+
+  return g_variant_lookup (dict, key, "&s", &found) && g_str_equal (found, text);
+}
+
 GVariant *
 hw_cli_dict_add_bus (GVariant *dict, const char *bus)
 {

@@ -30,6 +30,8 @@ GVariant *hw_cli_dbus_call (HwCli *cli,
 
 /* Returns: (transfer full): the string @key of @dict, an `a{sv}`; "" if there is none. */
 char *hw_cli_dbus_dup_text (GVariant *dict, const char *key);
+/* Whether the string @key of @dict, an `a{sv}`, is there and equals @text. */
+gboolean hw_cli_dbus_has_text (GVariant *dict, const char *key, const char *text);
 /* Returns: the `u` or `t` of @key in the `a{sv}` @dict; 0 if there is none. */
 guint64 hw_cli_dbus_get_number (GVariant *dict, const char *key);
 /* Returns: (transfer full): the `a{sv}` @dict with the further key `bus`. */

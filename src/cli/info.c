@@ -78,14 +78,6 @@ describe_handlers (GVariant *handlers, GString *text)
 
 /* --- The bus -------------------------------------------------------------------------------- */
 
-static gboolean
-has_word (GVariant *bus, const char *key, const char *word)
-{
-  const char *value;
-
-  return g_variant_lookup (bus, key, "&s", &value) && g_str_equal (value, word);
-}
-
 void
 hw_cli_bus_append_json (GVariant *bus, GString *json)
 {
@@ -104,8 +96,9 @@ hw_cli_bus_append_json (GVariant *bus, GString *json)
   g_variant_iter_init (&iter, bus);
   while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
     if (!(g_strv_contains (omitted_if_zero, key) && hw_cli_dbus_get_number (bus, key) == 0) &&
-        !(g_strv_contains (omitted_in_memory, key) && has_word (bus, "storage", "memory")) &&
-        !has_word (bus, key, ""))
+        !(g_strv_contains (omitted_in_memory, key) &&
+          hw_cli_dbus_has_text (bus, "storage", "memory")) &&
+        !hw_cli_dbus_has_text (bus, key, ""))
       g_variant_builder_add (&members, "{sv}", key, value);
   shown = g_variant_ref_sink (g_variant_builder_end (&members));
   hw_dict_append_json (json, hw_bus_fields, shown, FALSE);
@@ -131,7 +124,7 @@ describe_store (GVariant *bus, GString *text)
                g_date_time_new_from_unix_local ((gint64) (first_us / G_USEC_PER_SEC));
   g_autofree char *time = first != NULL ? g_date_time_format (first, "%F %T") : NULL;
 
-  if (has_word (bus, "storage", "memory") || *state == '\0')
+  if (hw_cli_dbus_has_text (bus, "storage", "memory") || *state == '\0')
     return;
   if (first_us > 0 && time != NULL)
     g_string_append_printf (text, _ ("oldest event %s\n"), time);
@@ -179,17 +172,17 @@ describe (GVariant *bus, GString *text)
   g_string_append_printf (text, _ ("last event   %s\n"), NUMBER ("last-event-id"));
   g_string_append_printf (text, _ ("first kept   %s\n"), NUMBER ("first-event-id"));
   describe_store (bus, text);
-  if (has_word (bus, "conflict", "cluster-bus"))
+  if (hw_cli_dbus_has_text (bus, "conflict", "cluster-bus"))
     g_string_append (text,
                      _ ("conflict     this bus is local, but the cluster has one of that name\n"));
-  if (has_word (bus, "conflict", "cluster-unchecked"))
+  if (hw_cli_dbus_has_text (bus, "conflict", "cluster-unchecked"))
     g_string_append (
       text, _ ("conflict     this bus is local, and the cluster may have one of that name\n"));
-  if (has_word (bus, "conflict", "cluster-node"))
+  if (hw_cli_dbus_has_text (bus, "conflict", "cluster-node"))
     g_string_append (text, _ ("conflict     another machine has the same setting cluster-node\n"));
   if (hw_cli_dbus_get_number (bus, "keep-seconds") > 0)
     g_string_append_printf (text, _ ("kept for     %s s\n"), NUMBER ("keep-seconds"));
-  if (has_word (bus, "when-full", "refuse"))
+  if (hw_cli_dbus_has_text (bus, "when-full", "refuse"))
     g_string_append_printf (text, _ ("when full    %s\n"), "refuse");
   g_string_append_printf (text, _ ("ring size    %s events\n"), NUMBER ("ring-size"));
   g_string_append_printf (text, _ ("ring holds   %s\n"), bytes);

@@ -27,8 +27,7 @@ struct _HwCliUnclaimed
   GArray *samples;    /* owned, of Sample: in the order of their ids */
   gint64 deadline_us; /* 0: none */
   guint64 last_id;    /* of the events that were noted */
-  gboolean has_group;
-  gboolean is_complete; /* no further event is noted */
+  gboolean has_group; /* and then no further event is noted */
 };
 
 HwCliUnclaimed *
@@ -96,8 +95,7 @@ note_log (HwCliUnclaimed *self)
                g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", self->client, "bus", self->bus,
                              "position", HW_CLI_NUMBER (self->last_id), "follow", FALSE, NULL);
 
-  self->is_complete = TRUE;
-  while (self->samples->len > 0 && self->last_id < end_id && has_time (self))
+  while (self->last_id < end_id && has_time (self))
     {
       g_autoptr (HeadwayEvent) event = headway_subscription_next (log, NULL, NULL);
 
@@ -130,7 +128,7 @@ hw_cli_unclaimed_update (HwCliUnclaimed *self)
         }
     }
   while (n_jobs == PAGE_JOBS && !self->has_group && has_time (self));
-  if (self->has_group)
+  if (self->has_group && self->samples->len > 0)
     note_log (self);
   return !self->has_group;
 }
@@ -145,21 +143,21 @@ is_taken (const Sample *sample, GVariant *jobs, GVariant *groups)
   for (gsize i = 0; i < g_variant_n_children (jobs); i++)
     {
       g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
-      g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
 
       if (hw_cli_dbus_get_number (job, "id") == sample->id &&
-          (!g_str_equal (state, "unknown") || groups == NULL ||
+          (!hw_cli_dbus_has_text (job, "state", "unknown") || groups == NULL ||
            g_variant_n_children (groups) == 0 || hw_cli_groups_take (groups, kind[1], kind[0])))
         return TRUE;
     }
   return FALSE;
 }
 
-/* Adds the topics of those of @samples that are no job to the set @topics. */
+/* Adds the topics of those of the next samples that are no job to the set @topics. */
 static gboolean
-find_strays (HwCliUnclaimed *self, const Sample *samples, guint n, GTree *topics, GError **error)
+find_strays (HwCliUnclaimed *self, guint first, GVariant *groups, GTree *topics, GError **error)
 {
-  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);
+  const Sample *samples = &g_array_index (self->samples, Sample, first);
+  guint n = MIN (STEP_IDS, self->samples->len - first);
   g_autoptr (GVariant) jobs = NULL;
   guint64 ids[STEP_IDS];
 
@@ -181,13 +179,16 @@ hw_cli_unclaimed_report (HwCliUnclaimed *self)
   g_autoptr (GTree) topics = g_tree_new ((GCompareFunc) strcmp);
   g_autoptr (GString) names = g_string_new (NULL);
   g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) groups = NULL;
   guint n_named = 0;
 
-  if (!self->is_complete && self->samples->len > 0)
+  if (self->samples->len == 0)
+    return FALSE;
+  if (!self->has_group)
     note_log (self);
+  groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);
   for (guint i = 0; i < self->samples->len && error == NULL; i += STEP_IDS)
-    find_strays (self, &g_array_index (self->samples, Sample, i),
-                 MIN (STEP_IDS, self->samples->len - i), topics, &error);
+    find_strays (self, i, groups, topics, &error);
   for (GTreeNode *at = g_tree_node_first (topics); at != NULL && n_named <= NAMED_MAX;
        at = g_tree_node_next (at), n_named++)
     g_string_append_printf (names, "%s%s", n_named > 0 ? ", " : "",

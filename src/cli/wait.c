@@ -85,9 +85,7 @@ list_groups (const Wait *self)
 static gboolean
 has_state (GVariant *job, const char *state)
 {
-  g_autofree char *found = hw_cli_dbus_dup_text (job, "state");
-
-  return g_str_equal (found, state);
+  return hw_cli_dbus_has_text (job, "state", state);
 }
 
 /* --- The progress bar ------------------------------------------------------------------------ */
