@@ -73,6 +73,19 @@ hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer)
 }
 
 void
+hw_advice_check_new_bus (HwCall *call)
+{
+  const char *conflict = "";
+
+  g_variant_lookup (call->result, "conflict", "&s", &conflict);
+  if (g_str_equal (conflict, "cluster-unchecked"))
+    advise (hw_pump_get_link (call->pump),
+            _ ("the database is unavailable, so bus \"%s\" is local to this machine, even if the "
+               "cluster has one of that name"),
+            call->bus);
+}
+
+void
 hw_advice_check_queue (HwLink *link, const char *bus, GVariant *description)
 {
   const char *when_full = "drop", *storage = "";

@@ -14,6 +14,8 @@ hw_call_stop (HwCall *self)
 {
   if (self->prelude != NULL)
     hw_call_stop (self->prelude);
+  if (self->epilogue != NULL)
+    hw_call_stop (self->epilogue);
   hw_remote_close (&self->remote);
   hw_cancellable_clear (&self->cancellable);
   hw_source_clear (&self->timer);
@@ -25,6 +27,7 @@ hw_call_free (HwCall *self)
 {
   hw_call_stop (self);
   g_clear_pointer (&self->prelude, hw_call_free);
+  g_clear_pointer (&self->epilogue, hw_call_free);
   g_free (self->bus);
   g_free (self->group);
   g_clear_pointer (&self->dbus.parameters, g_variant_unref);
@@ -49,12 +52,25 @@ set_timer (HwCall *self, guint delay_ms, GSourceFunc func)
 /* --- Outcome -------------------------------------------------------------------------------- */
 
 static void
+on_epilogue_done (HwCall *epilogue, gpointer user_data)
+{
+  HwCall *self = user_data;
+
+  if (epilogue->error == NULL)
+    epilogue->review (epilogue);
+  self->func (self, self->user_data);
+}
+
+static void
 finish (HwCall *self)
 {
   hw_call_stop (self);
   if (self->result == NULL && self->error == NULL)
     self->error = hw_failure_new_bad_answer ();
-  self->func (self, self->user_data);
+  if (self->error == NULL && self->epilogue != NULL)
+    hw_call_start (self->epilogue, self->pump, on_epilogue_done, self);
+  else
+    self->func (self, self->user_data);
 }
 
 /* Whether headwayd knows nothing of an option or a route. */

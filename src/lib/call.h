@@ -38,6 +38,10 @@ struct _HwCall
   gboolean needs_prelude;                 /* the first prelude has to reach headwayd */
   HwCall *(*follow) (const HwCall *self); /* nullable, of a prelude: returns the next, or NULL */
 
+  /* An epilogue is a call that runs after a success, and whose failure does not count either. */
+  HwCall *epilogue;              /* owned, nullable */
+  void (*review) (HwCall *self); /* of an epilogue: runs if that has succeeded */
+
   /* Of a scheduled event, for advice.h. */
   guint64 at_ms;
   guint64 every_ms;

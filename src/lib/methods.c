@@ -369,6 +369,9 @@ hw_method_create_bus (const char *name, GVariant *options)
   HwCall *call = hw_call_new (name, "PUT", "");
   g_autoptr (GVariant) dict = take_options (call, options);
 
+  call->epilogue = hw_method_describe_bus (name);
+  call->epilogue->is_passive = TRUE;
+  call->epilogue->review = hw_advice_check_new_bus;
   return hw_call_set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
                              g_variant_new ("(s@a{sv})", call->bus, dict), "o");
 }

@@ -38,10 +38,10 @@ class Case(cli_case.Case):
             file.write(f"import Headway from 'gi://Headway?version=1';\nconst client = new Headway.Client({{uri: {self.uri!r}}});\n{text}")
         return self.launch("gjs", "-m", path)
 
-    def output(self, program, calls=0):
-        """It must succeed without a word on standard error, except for the advice that a bus in memory may cause."""
+    def output(self, program, calls=0, advice=None):
+        """It must succeed without a word on standard error, except for advice that matches this pattern."""
         status = program.wait_exit(calls)
-        complaints = [line for line in program.err if not re.search(r"Advice.*(is in memory|drops jobs)", line)]
+        complaints = [line for line in program.err if advice is None or not re.search(f"Advice.*({advice})", line)]
         self.assertEqual((status, complaints), (0, []), f"\n{program.out}\n{program.err}")
         return program.out
 

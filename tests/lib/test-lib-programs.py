@@ -92,7 +92,7 @@ class Programs(Case):
             publisher.flush(); job.ack(); worker.flush()
             print(events.next().id, client.describe_bus('b')['last-event-id'], client.describe_group('b', 'g')['done'])""")
         expected = ["works" if self.http else "told"] * 3 + ["told", "told", "0", f"2 {102 if self.http else 101} 1"]
-        self.assertEqual(self.output(program), expected)
+        self.assertEqual(self.output(program, advice="drops jobs"), expected)
 
     def test_a_client_that_was_not_used_before_the_fork_works_in_a_pool(self):
         program = self.script("""
@@ -503,7 +503,7 @@ class FullServer(Case):
         self.proceed(program)
         self.wait(lambda: line.pauses)
         self.make_room()
-        self.assertEqual(self.output(program), ["taken", "1"])
+        self.assertEqual(self.output(program, advice="drops jobs"), ["taken", "1"])
 
     def test_a_publish_gives_up_after_retry_ms_and_other_calls_at_once(self):
         self.fill()

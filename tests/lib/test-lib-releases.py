@@ -61,7 +61,8 @@ class Release:
         return dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", self.read("programs.md")))
 
     def take_tour(self, name):
-        self.assertEqual(self.output(self.launch(*self.build(name, self.sources()[name]))), self.tour_output)
+        self.assertEqual(self.output(self.launch(*self.build(name, self.sources()[name])), advice="is in memory|drops jobs"),
+                         self.tour_output)
 
     def test_the_tour_in_c_with_the_header_of_the_release(self):
         pathlib.Path(self.folder, "headway.h").write_text(self.read("headway.h.txt"), "utf-8")

@@ -4,6 +4,7 @@
 
 import json
 import signal
+import socket
 import sys
 
 sys.dont_write_bytecode = True
@@ -22,8 +23,8 @@ class Timed(Case):
             print(publisher.n_published, publisher.last_id)
             events = Headway.Subscription(client=client, bus='b', position='0')
             print(sorted((event.topic, event.data) for event in (events.next() for _ in range(5))))""")
-        self.assertEqual(self.output(program), ["True", "2 0", "[('later', '2'), ('line', '3'), ('line', '4'), ('value', '1'), "
-                                                               "('value', 'null')]"])
+        self.assertEqual(self.output(program, advice="is in memory"),
+                         ["True", "2 0", "[('later', '2'), ('line', '3'), ('line', '4'), ('value', '1'), ('value', 'null')]"])
 
     def test_a_duplicate_is_counted_and_a_time_in_another_unit_is_refused(self):
         program = self.script("""
@@ -61,6 +62,14 @@ class Timed(Case):
         self.assertEqual((program.wait_exit(), program.out), (0, ["True"] * 4))
         self.assertRegex("\n".join(program.err),
                          r'\A.*"b" is in memory.*\n.*"report" is unchanged.*\n.*"lines" is in memory.*\n.*drops.*\Z')
+
+    def test_it_says_that_a_bus_is_local_while_the_database_is_away(self):
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        self.configure(f"cluster='postgresql://postgres@127.0.0.1:{closed.getsockname()[1]}/postgres'\nstorage='cluster'\n")
+        program = self.script("print(client.create_bus('spool', GLib.Variant('a{sv}', {'storage': GLib.Variant('s', 'durable')})))")
+        self.assertEqual(self.output(program, advice="is local"), ["True"])
+        self.assertRegex("\n".join(program.err), r'\A.*bus "spool" is local to this machine.*\Z')
 
     def test_scheduled_events_are_replaced_listed_and_cancelled(self):
         program = self.script("""

@@ -15,6 +15,9 @@ PRELUDE = """
 
 
 class Workers(Case):
+    def output(self, program, calls=0):
+        return super().output(program, calls, advice="drops jobs")
+
     def setUp(self):
         super().setUp()
         self.run_headway("create", "b", "--storage=durable")
@@ -255,7 +258,8 @@ class WorkersOverDBus(Case):
         self.wait(lambda: line.extensions > 0)
         self.proceed(program)
         self.assertEqual(program.wait_exit(), -signal.SIGKILL)
-        self.assertEqual(self.output(self.script(PRELUDE + "\n            with worker().next() as job: print(job.attempt)")), ["2"])
+        self.assertEqual(self.output(self.script(PRELUDE + "\n            with worker().next() as job: print(job.attempt)"),
+                                     advice="drops jobs"), ["2"])
 
 
 if __name__ == "__main__":
