@@ -73,12 +73,9 @@ hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer)
 }
 
 void
-hw_advice_check_new_bus (HwCall *call)
+hw_advice_check_new_bus (HwCall *call, const char *conflict)
 {
-  const char *conflict = "";
-
-  g_variant_lookup (call->result, "conflict", "&s", &conflict);
-  if (g_str_equal (conflict, "cluster-unchecked"))
+  if (g_strcmp0 (conflict, "cluster-unchecked") == 0)
     advise (hw_pump_get_link (call->pump),
             _ ("the database is unavailable, so bus \"%s\" is local to this machine, even if the "
                "cluster has one of that name"),

@@ -18,8 +18,8 @@ typedef struct
 
 void hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer);
 void hw_advice_warn_in_memory (HwLink *link, const char *bus);
-/* @call: has described a bus that the program has just created. */
-void hw_advice_check_new_bus (HwCall *call);
+/* @conflict: (nullable): from the description of the bus of @call, which has just been created. */
+void hw_advice_check_new_bus (HwCall *call, const char *conflict);
 /* @description: of the bus of a worker. */
 void hw_advice_check_queue (HwLink *link, const char *bus, GVariant *description);
 

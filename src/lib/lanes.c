@@ -114,8 +114,10 @@ on_cancelled (gpointer user_data)
       if (!g_cancellable_is_cancelled (job->cancellable))
         continue;
       g_clear_error (&job->call->error);
-      g_set_error_literal (&job->call->error, G_IO_ERROR, G_IO_ERROR_CANCELLED,
-                           g_strerror (ECANCELED));
+      /* A call that waits only for its epilogue has succeeded. */
+      if (job->call->epilogue == NULL || job->call->result == NULL)
+        g_set_error_literal (&job->call->error, G_IO_ERROR, G_IO_ERROR_CANCELLED,
+                             g_strerror (ECANCELED));
       end_job (job->call, job);
     }
   return G_SOURCE_CONTINUE;

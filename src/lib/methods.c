@@ -363,15 +363,44 @@ take_options (HwCall *call, GVariant *options)
   return dict;
 }
 
+static gboolean
+read_new_bus (HwCall *call, const char *body)
+{
+  g_autofree char *conflict = hw_json_text_dup_string (body, "conflict");
+
+  hw_advice_check_new_bus (call, conflict);
+  call->result = g_variant_ref_sink (g_variant_new_string (body));
+  return FALSE;
+}
+
+static void
+review_new_bus (HwCall *call)
+{
+  const char *conflict = NULL;
+
+  g_variant_lookup (call->result, "conflict", "&s", &conflict);
+  hw_advice_check_new_bus (call, conflict);
+}
+
+/* Only over HTTP does the answer describe the bus. */
+static void
+ask_for_conflict (HwCall *call, gboolean is_http)
+{
+  if (is_http)
+    return;
+  call->epilogue = hw_method_describe_bus (call->bus);
+  call->epilogue->is_passive = TRUE;
+  call->epilogue->review = review_new_bus;
+}
+
 HwCall *
 hw_method_create_bus (const char *name, GVariant *options)
 {
   HwCall *call = hw_call_new (name, "PUT", "");
   g_autoptr (GVariant) dict = take_options (call, options);
 
-  call->epilogue = hw_method_describe_bus (name);
-  call->epilogue->is_passive = TRUE;
-  call->epilogue->review = hw_advice_check_new_bus;
+  call->write = ask_for_conflict;
+  call->http.read_page = read_new_bus;
   return hw_call_set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
                              g_variant_new ("(s@a{sv})", call->bus, dict), "o");
 }
