@@ -97,18 +97,50 @@ class ReceiptTest(JobsCase):
         self.assert_counts(G, done=1, failed=2)
         self.assertEqual([(job["attempts"], job["result"]) for job in self.jobs("id=1")], [(1, 7)])
 
-    def test_the_nack_of_a_forgotten_retry_counts_but_not_that_of_the_attempt_before(self):
+    def forget_second_attempt(self, is_nack_stored):
         self.begin_jobs("a")
         first = self.take(G)
-        self.settle(G, "nack", first, delayMs=0, reason="first")
-        second = self.take_and_forget(1)
-        self.settle(G, "nack", first, retry=False, reason="first again")
+        if is_nack_stored:
+            self.settle(G, "nack", first, delayMs=0)
+        # The answer waits for the disk.
+        self.call("POST", f"{G}/failed/retry", {"all": True})
+        with self.failing_disk():
+            self.settle(G, "nack", first, delayMs=0)
+            second = self.take(G, waitMs=20_000)
+            self.daemon.stop(signal.SIGKILL)
+        self.start_daemon()
+        return first, second
+
+    def test_the_nack_of_a_forgotten_retry_counts_but_not_that_of_the_attempt_before(self):
+        first, second = self.forget_second_attempt(is_nack_stored=True)
+        self.settle(G, "nack", first, retry=False, reason="first")
         self.settle(G, "nack", second, retry=False, reason="second")
         self.assert_counts(G, failed=1)
         self.assertEqual([(job["attempts"], job["reason"]) for job in self.jobs("id=1")], [(2, "second")])
         self.call("POST", f"{G}/failed/retry", {"all": True})
+        self.settle(G, "nack", self.take(G), delayMs=0)
+        self.restart()
+        self.settle(G, "nack", first + second, retry=False)
+        self.assertEqual([job["attempt"] for job in self.take(G, waitMs=20_000)], [2])
+
+    def test_it_counts_too_while_the_attempt_before_seems_to_run(self):
+        _, second = self.forget_second_attempt(is_nack_stored=False)
+        self.assert_counts(G, inFlight=1)
         self.settle(G, "nack", second, retry=False)
-        self.assertEqual(self.work_off(G), 1)
+        self.assert_counts(G, failed=1)
+
+    def test_a_nack_reaches_only_the_first_1024_jobs_of_a_lane(self):
+        self.begin_jobs("a" * 1100)
+        self.restart()
+        with self.failing_disk():
+            jobs = self.take(G, 1024) + self.take(G, 76)
+            self.daemon.stop(signal.SIGKILL)
+        self.start_daemon()
+        self.settle(G, "nack", [jobs[1024]], retry=False)
+        self.assertEqual(len(self.take(G)), 1)
+        self.assertEqual(self.counts(G), {"waiting": 1099, "inFlight": 1})
+        self.settle(G, "nack", [jobs[1024]], retry=False)
+        self.assert_counts(G, waiting=1098, inFlight=1, failed=1)
 
     def test_a_receipt_for_another_id_is_ignored(self):
         self.begin_jobs("aa")

@@ -31,6 +31,14 @@ read_number (HwBacklog *self)
     }
 }
 
+static void
+advance (HwBacklog *self)
+{
+  self->first.id += read_number (self);
+  self->first.size = read_number (self);
+  self->first.time_ms = (gint64) ((guint64) self->first.time_ms + read_number (self));
+}
+
 /* Drops the bytes that have been read, and leaves room for half as many again as remain. */
 static void
 resize (HwBacklog *self)
@@ -69,6 +77,16 @@ hw_backlog_push (HwBacklog *self, HwBacklogEntry entry)
   self->last = entry;
 }
 
+gboolean
+hw_backlog_has_within (const HwBacklog *self, guint64 id, guint64 n)
+{
+  HwBacklog rest = *self;
+
+  for (n = MIN (n, self->length); n > 1 && rest.first.id < id; n--)
+    advance (&rest);
+  return n > 0 && rest.first.id == id;
+}
+
 void
 hw_backlog_pop (HwBacklog *self)
 {
@@ -79,9 +97,7 @@ hw_backlog_pop (HwBacklog *self)
       hw_backlog_clear (self);
       return;
     }
-  self->first.id += read_number (self);
-  self->first.size = read_number (self);
-  self->first.time_ms = (gint64) ((guint64) self->first.time_ms + read_number (self));
+  advance (self);
   if (self->start > self->capacity / 4 * 3)
     resize (self);
 }

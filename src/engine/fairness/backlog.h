@@ -33,6 +33,8 @@ typedef struct
 void hw_backlog_clear (HwBacklog *self);
 /* Precondition: the id is above all earlier ones. */
 void hw_backlog_push (HwBacklog *self, HwBacklogEntry entry);
+/* Whether @id is among the first @n entries. */
+gboolean hw_backlog_has_within (const HwBacklog *self, guint64 id, guint64 n);
 /* Removes `first`. */
 void hw_backlog_pop (HwBacklog *self);
 

@@ -17,6 +17,8 @@
 #define OUTCOME_OVERHEAD 112
 /* Beyond these bytes, a group keeps outcomes only while the budget has much room. */
 #define ASSURED_BYTES ((gsize) 1024 * 1024)
+/* A nack reaches this far into a backlog. A job lies deeper only after a restore. */
+#define NACK_DEPTH 1024
 
 typedef struct
 {
@@ -32,8 +34,10 @@ typedef struct
 static gboolean
 parse_earlier_receipt (const HwGroup *self, const char *text, HwReceipt *receipt)
 {
+  const HwJobs *jobs = self->jobs;
+
   return hw_receipt_parse (receipt, text) && receipt->is_signed &&
-         !hw_jobs_have_issued (self->jobs, (guint32) receipt->token) &&
+         (guint32) (receipt->token - jobs->base_token - 1) >= jobs->last_token - jobs->base_token &&
          receipt->proof == hw_receipt_sign (self->key, receipt->id, receipt->token);
 }
 
@@ -107,8 +111,8 @@ keep (HwGroup *self, const Outcome *outcome, const char *text)
     self->outcome_bytes + size <= ASSURED_BYTES ? HW_PRIORITY_LEASE : HW_PRIORITY_OPTIONAL;
   Outcome *kept = g_tree_lookup (self->outcomes, &outcome->id);
 
-  /* An acknowledgment counts also after a failure. */
-  if ((kept != NULL && (outcome->is_nack || !kept->is_nack)) ||
+  /* Only a failure that can be retried gives way to another one, and any to an acknowledgment. */
+  if ((kept != NULL && (!kept->is_nack || (outcome->is_nack && !kept->may_retry))) ||
       !hw_group_afford (self, HW_COST_UNSTORED, 0, size, priority, NULL))
     return;
   if (kept != NULL)
@@ -123,8 +127,7 @@ keep (HwGroup *self, const Outcome *outcome, const char *text)
 }
 
 /* Only the first entry of a backlog can become an HwJob, so those ahead of a failed job do too.
- * They are few, because their starts were forgotten with its own. Returns: whether it is applied.
- */
+ * Returns: whether the outcome is settled. */
 static gboolean
 apply_step (HwGroup *self, const Outcome *outcome, HwOrigin origin)
 {
@@ -140,7 +143,11 @@ apply_step (HwGroup *self, const Outcome *outcome, HwOrigin origin)
     hw_job_ack_forgotten (job, origin, get_text (outcome));
   else if (queue != NULL && !outcome->is_nack)
     finish (queue, outcome->id, origin, get_text (outcome));
-  else if (queue != NULL && hw_group_afford (self, HW_COST_JOBS, 1, 0, HW_PRIORITY_JOB, NULL))
+  else if (queue != NULL && hw_backlog_has_within (&queue->backlog, outcome->id, NACK_DEPTH) &&
+           hw_group_afford (self, HW_COST_JOBS, 1, 0,
+                            queue->backlog.first.id == outcome->id ? HW_PRIORITY_JOB
+                                                                   : HW_PRIORITY_OPTIONAL,
+                            NULL))
     {
       hw_job_touch (hw_job_new (queue));
       return FALSE;

@@ -29,8 +29,8 @@
 #define RETURN_US (30 * G_TIME_SPAN_SECOND)
 #define SETTLE_US (2 * G_TIME_SPAN_SECOND)
 
-/* So many tokens before that of a job count as those of its earlier attempts in the same run. */
-#define EARLIER_TOKENS (1u << 20)
+/* So many tokens after that of a job count as those of later attempts in the same run. */
+#define LATER_TOKENS (1u << 22)
 
 #define CUT_MARK " […] "
 
@@ -593,7 +593,7 @@ hw_job_ack (HwGroup *group, const char *receipt, const char *result)
   HwJob *self = find_by_receipt (group, receipt, &holds_lease);
 
   /* A job that has never started here lacks the origin for its result and its report. */
-  if (self == NULL || (self->size > 0 && self->facts.origin.topic == NULL))
+  if (self == NULL || (self->facts.attempts == 0 && self->facts.origin.topic == NULL))
     return FALSE;
   ack (self, holds_lease, result);
   return TRUE;
@@ -759,15 +759,15 @@ hw_job_nack (HwJob *self, const HwRequest *request)
   fail (self, request->reason, request);
 }
 
-/* Tokens count up from a random one in each run. Records before version 0.5 have a token only with
- * a lease, so a job without one may have counted the attempt already. */
+/* Tokens count up from a random one in each run, so only those of one run can be compared. Records
+ * before version 0.5 have a token only with a lease. */
 gboolean
 hw_job_has_forgotten (const HwJob *self, guint32 token)
 {
-  return (self->state == HW_JOB_WAITING || self->state == HW_JOB_RETRYING) &&
-         !hw_jobs_have_issued (self->queue->group->jobs, self->token) &&
-         (self->token != 0 ? self->token - token >= EARLIER_TOKENS
-                           : self->facts.attempts == 0 && self->reason == NULL);
+  if (self->state == HW_JOB_FAILED || self->state == HW_JOB_ACKED_LATE)
+    return FALSE;
+  return self->token != 0 ? token - self->token - 1 < LATER_TOKENS
+                          : self->facts.attempts == 0 && self->reason == NULL;
 }
 
 void

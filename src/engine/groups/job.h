@@ -69,12 +69,6 @@ hw_job_has_lease (const HwJob *self)
   return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_ACKED_LATE;
 }
 
-static inline gboolean
-hw_jobs_have_issued (const HwJobs *self, guint32 token)
-{
-  return token - self->base_token - 1 < self->last_token - self->base_token;
-}
-
 /* Returns: (nullable). */
 static inline HwJob *
 hw_job_find (const HwGroup *group, guint64 id)
@@ -84,7 +78,7 @@ hw_job_find (const HwGroup *group, guint64 id)
 
 /* Returns: (nullable): the job whose lease @receipt holds. */
 HwJob *hw_job_find_lease (const HwGroup *group, const char *receipt);
-/* Whether it waits, and has not counted the attempt with @token, which is from an earlier run. */
+/* Whether @token, which is from an earlier run, belongs to a later attempt than any it knows. */
 gboolean hw_job_has_forgotten (const HwJob *self, guint32 token);
 /* Returns: (transfer full): what the group can keep of @reason. */
 char *hw_group_shorten_reason (HwGroup *group, const char *reason);
