@@ -159,7 +159,7 @@ find_strays (HwCliUnclaimed *self, guint first, GVariant *groups, GTree *topics,
   const Sample *samples = &g_array_index (self->samples, Sample, first);
   guint n = MIN (STEP_IDS, self->samples->len - first);
   g_autoptr (GVariant) jobs = NULL;
-  guint64 ids[STEP_IDS];
+  guint64 ids[STEP_IDS] = { 0 };
 
   for (guint i = 0; i < n; i++)
     ids[i] = samples[i].id;
