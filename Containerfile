@@ -16,7 +16,7 @@ FROM $BASE
 COPY --from=build /staged/usr /usr
 # libsoup indirectly depends on some session bus, and the default choice would bring systemd along.
 RUN apt-get update && apt-get install -y --no-install-recommends \
-        ca-certificates dbus-x11 libdeflate0 libjson-glib-1.0-0 libpq5 libsoup-3.0-0 libsqlite3-0 libzstd1 \
+        ca-certificates dbus-x11 libdeflate0 libjson-glib-1.0-0 libpq5 libsoup-3.0-0 libsqlite3-0 libzstd1 tzdata \
     && apt-get clean && rm -r /var/lib/apt/lists/* \
     && useradd --uid 1000 --home-dir /var/lib/headway --no-create-home headway \
     && install -d -o headway -g headway -m 700 /var/lib/headway /run/headway \

@@ -43,6 +43,9 @@
         - ``restore`` (b): with ``transient``, publish nothing if the topic has a value that is not transient. The call then returns the id of that value and sets ``duplicate``. Use this when you publish a value again after a restart of headwayd
         - ``delay-ms`` (t), ``at`` (t): schedule the event for this many milliseconds from now, or for this time in milliseconds since 1970, at most a year ahead. An ``at`` from 10^9 up to 10^10 is refused as a time in seconds. @id is then 0, and @outcome has the time as ``at`` (t). Since 0.5 it also has ``in-memory`` (b) if the bus is in memory, and so loses the event at a logout or a reboot
         - ``every-ms`` (t), since 0.3: schedule the event again and again with this period, from one second to a year. Without ``delay-ms`` or ``at``, it is first due after one period. This requires ``key`` and implies ``replace``. If topic, type, data and period are those of the waiting event, its time stays
+        - ``cron`` (s), since 0.5: schedule the event again and again at the times of this cron expression, such as ``30 7 * * mon-fri``. This requires ``key``, implies ``replace``, and excludes ``delay-ms``, ``at`` and ``every-ms``. Each published event has its due time in ``scheduledAt`` of its metadata
+        - ``time-zone`` (s), since 0.5: the IANA name of the time zone of ``cron``; default ``UTC``
+        - ``priority`` (i), since 0.5: from -9 to 9; default 0. In a consumer group, the job with the higher one starts first. Unless it is 0, it appears as ``jobPriority`` in the metadata
         - ``replace`` (b): for a scheduled event, treat ``key`` as its name, and replace the waiting event that has this name
 
         @outcome has the following keys. Ignore unknown keys.
@@ -79,7 +82,7 @@
 
         - ``seed`` (b): the events only use up ids and empty the ring; they are neither delivered nor stored. Requires the ``manage`` permission. Default false
         - ``key`` (s): an idempotency key for the whole call, as for Publish()
-        - ``delay-ms`` (t), ``at`` (t), ``every-ms`` (t), ``replace`` (b): as for Publish(); @events must then have exactly one event
+        - ``delay-ms`` (t), ``at`` (t), ``every-ms`` (t), ``cron`` (s), ``time-zone`` (s), ``replace`` (b): as for Publish(); @events must then have exactly one event
 
         Rate limits apply to the call as a whole. A call that needs more than one second's worth of a rate can never succeed, and fails with ``QuotaExceeded``, naming the setting and its value. With the defaults this happens above 10 MiB (``principal-bytes-per-second``), although a call may carry 16 MiB. Split the call or raise the rate. The other rates are ``principal-events-per-second``, ``uid-bytes-per-second`` and ``uid-events-per-second``.
 
@@ -339,6 +342,25 @@
     </method>
 
     <!--
+        DescribeScheduled:
+        @options: As for FindScheduled().
+        @events: One dictionary per event, with the keys ``at`` (t), ``key`` (s), ``event``, ``reason`` (s), ``refused-at`` (t), ``every-ms`` (t), ``cron`` (s) and ``time-zone`` (s). A member that does not apply is 0 or the empty string. A waiting calendar event has a ``reason`` while its time zone is missing. Ignore unknown keys.
+        @next: The value of ``after`` for the next page, or the empty string if this is the last.
+        @since: 0.5
+
+        Like FindScheduled(), but also has the expressions and time zones of calendar events.
+
+        Errors: ``InvalidOption``, ``NotAuthorized``.
+    -->
+    <method name="DescribeScheduled">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="events" type="aa{sv}" direction="out"/>
+      <arg name="next" type="s" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QVariantMap"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="QList&lt;QVariantMap&gt;"/>
+    </method>
+
+    <!--
         CancelScheduled:
         @key: The key of the events to cancel.
         @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s), since 0.3, is ``waiting``, the default, or ``refused`` to remove the refused events that FindScheduled() shows. ``owner`` (s), since 0.3, narrows ``all`` to one owner, such as ``token:web``.
@@ -359,7 +381,7 @@
     <!--
         ListJobs:
         @options: Which jobs; see below.
-        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the number ``attempts``, the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
+        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the numbers ``attempts`` and ``priority`` (i), the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling``, ``postponed`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
         @info: ``more`` (b) is true if there may be further jobs, and ``next`` (s) then continues the list. ``finished`` (b) is true if none of the given ids, or no job of the groups, is unfinished.
         @since: 0.3
 
@@ -471,7 +493,7 @@
         @groups: One dictionary per group, sorted by name.
         @since: 0.2
 
-        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``newest-only``, ``report-to``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``cancelled``, ``discarded``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers``, ``blocked``, ``reports-waiting``, ``reports-dropped`` and ``shared-queues``. Ignore unknown keys.
+        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``newest-only``, ``report-to``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``cancelled``, ``discarded``, ``postponed``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers``, ``blocked``, ``reports-waiting``, ``reports-dropped`` and ``shared-queues``. Ignore unknown keys.
     -->
     <method name="ListGroups">
       <arg name="groups" type="aa{sv}" direction="out"/>

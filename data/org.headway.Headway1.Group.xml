@@ -102,7 +102,7 @@
         - ``reason`` (s): why the attempt failed; stored with the failed job
         - ``delay-ms`` (u): the delay before the next attempt, instead of the delay of the group
         - ``retry`` (b): if false, the job fails for good immediately; default true
-        - ``release`` (b): return the job to the group immediately, without counting the attempt; default false
+        - ``release`` (b): return the job to the group without counting the attempt; default false. It can start again immediately or, since 0.5, after ``delay-ms``, which postpones it
 
         Errors: ``InvalidOption``.
     -->
@@ -428,6 +428,16 @@
         The number of jobs that were cancelled. Changes are not signaled.
     -->
     <property name="Cancelled" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Postponed:
+        @since: 0.5
+
+        The number of jobs that a worker has postponed and that are not due yet. They also count as retrying. Changes are not signaled.
+    -->
+    <property name="Postponed" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 

@@ -42,6 +42,17 @@ read_number (const HwField *field, const HwJson *json)
                                         : g_variant_new_uint64 (number);
 }
 
+static GVariant *
+read_integer (const char *text, gsize length)
+{
+  g_autofree char *copy = g_strndup (text, MIN (length, HW_DIGITS_MAX));
+  gint64 number;
+
+  return g_ascii_string_to_signed (copy, 10, G_MININT32, G_MAXINT32, &number, NULL)
+           ? g_variant_new_int32 ((gint32) number)
+           : NULL;
+}
+
 /* @is_tuple: the values follow each other without their keys, so none may be missing. */
 static gboolean
 read_members (const HwField *fields, const HwJson *json, gboolean is_tuple, GVariantBuilder *to)
@@ -167,6 +178,8 @@ read_value (const HwField *field, const HwJson *json)
     case HW_FIELD_UINT64:
     case HW_FIELD_TIME:
       return read_number (field, json);
+    case HW_FIELD_INT32:
+      return read_integer (json->text, json->length);
     case HW_FIELD_WORD:
     case HW_FIELD_STRING:
       text = hw_json_dup_string (json, NULL);
@@ -357,6 +370,15 @@ hw_field_parse_text (const HwField *self, const char *name, const char *text, GE
 
   if (self->type == HW_FIELD_STRING || self->type == HW_FIELD_WORD)
     return g_variant_new_string (text);
+  if (self->type == HW_FIELD_INT32)
+    {
+      /* In a URL, a plus sign arrives as a blank. */
+      GVariant *value = read_integer (text + (*text == ' ' ? 1 : 0), HW_DIGITS_MAX);
+
+      if (value == NULL)
+        hw_field_refuse_integer (self, name, text, error);
+      return value;
+    }
   if (is_boolean && (g_str_equal (text, "0") || g_str_equal (text, "1")))
     return g_variant_new_boolean (*text == '1');
   if (!is_boolean && hw_unit_parse (text, HW_UNIT_COUNT, 0, type_max, &number, NULL))
@@ -422,6 +444,9 @@ append_value (GString *json, const HwField *field, gconstpointer values, const H
     {
     case HW_FIELD_BOOLEAN:
       g_string_append (json, hw_field_get_number (field, values) != 0 ? "true" : "false");
+      break;
+    case HW_FIELD_INT32:
+      g_string_append_printf (json, "%d", G_STRUCT_MEMBER (int, values, field->offset));
       break;
     case HW_FIELD_UINT32:
     case HW_FIELD_UINT64:

@@ -17,7 +17,7 @@ static const char *const signatures[] = {
   [HW_FIELD_BOOLEAN] = "b", [HW_FIELD_UINT32] = "u",       [HW_FIELD_UINT64] = "t",
   [HW_FIELD_WORD] = "s",    [HW_FIELD_STRING] = "s",       [HW_FIELD_STRV] = "as",
   [HW_FIELD_IDS] = "at",    [HW_FIELD_TIME] = "x",         [HW_FIELD_DICTS] = "aa{sv}",
-  [HW_FIELD_JSON] = "s",    [HW_FIELD_JSON_MAP] = "a{ss}",
+  [HW_FIELD_JSON] = "s",    [HW_FIELD_JSON_MAP] = "a{ss}", [HW_FIELD_INT32] = "i",
 };
 
 /* --- Members of a struct --------------------------------------------------------------------- */
@@ -139,6 +139,33 @@ hw_field_check_range (const HwField *self, const char *name, guint64 n, GError *
   return FALSE;
 }
 
+gboolean
+hw_field_refuse_integer (const HwField *self, const char *name, const char *text, GError **error)
+{
+  g_autofree char *quoted = hw_field_quote (text + (*text == '"' ? 1 : 0));
+  gsize length = strlen (quoted);
+
+  /* A JSON string has brought its own closing quote. */
+  if (*text == '"' && g_str_has_suffix (quoted, "\"\""))
+    quoted[--length] = '\0';
+  hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) self->maximum,
+                           "option \"%s\" is %.*s; expected a whole number from -%u to %u", name,
+                           (int) length - (*text == '"' ? 0 : 2), quoted + (*text == '"' ? 0 : 1),
+                           (guint) self->maximum, (guint) self->maximum);
+  return FALSE;
+}
+
+static gboolean
+set_integer (const HwField *self, const char *name, int number, gpointer values, GError **error)
+{
+  g_autofree char *text = NULL;
+
+  if (ABS ((gint64) number) > (gint64) self->maximum)
+    return hw_field_refuse_integer (self, name, text = g_strdup_printf ("%d", number), error);
+  MEMBER (int, values, self) = number;
+  return TRUE;
+}
+
 /* @characters is a list of single characters and of ranges such as `a-z`, divided by blanks. */
 static gboolean
 is_among (char character, const char *characters)
@@ -239,6 +266,8 @@ hw_field_set (
                    signatures[self->type]);
       return FALSE;
     }
+  if (self->type == HW_FIELD_INT32)
+    return set_integer (self, name, g_variant_get_int32 (value), values, error);
   if (self->type == HW_FIELD_WORD)
     return set_word (self, name, g_variant_get_string (value, NULL), values, error);
   if (self->type == HW_FIELD_STRING || self->type == HW_FIELD_JSON)
@@ -375,6 +404,8 @@ hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *ev
       return g_variant_new_boolean (MEMBER (gboolean, values, self));
     case HW_FIELD_UINT32:
       return g_variant_new_uint32 (MEMBER (guint, values, self));
+    case HW_FIELD_INT32:
+      return g_variant_new_int32 (MEMBER (int, values, self));
     case HW_FIELD_UINT64:
       return g_variant_new_uint64 (MEMBER (guint64, values, self));
     case HW_FIELD_TIME:

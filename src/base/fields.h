@@ -15,6 +15,7 @@ typedef enum
   HW_FIELD_BOOLEAN, /* `b`, gboolean */
   HW_FIELD_UINT32,  /* `u`, guint */
   HW_FIELD_UINT64,  /* `t`, guint64 */
+  HW_FIELD_INT32,   /* `i`, int: from the negative of `maximum` to that */
   HW_FIELD_WORD,    /* `s`, guint: the index in `words`, so that an enumeration can hold it */
   HW_FIELD_STRING,  /* `s`, const char * (borrowed, nullable), or char[`size`] */
   HW_FIELD_JSON, /* `s`, const char * (borrowed, nullable): the text of any JSON value, unchecked */
@@ -124,6 +125,11 @@ const char *hw_field_get_string (const HwField *self, gconstpointer values);
  * what the caller has called the field. Strings are borrowed from the variant. */
 
 gboolean hw_field_check_range (const HwField *self, const char *name, guint64 n, GError **error);
+/* Refuses the JSON or other text @text for a field of the type HW_FIELD_INT32. */
+gboolean hw_field_refuse_integer (const HwField *self,
+                                  const char *name,
+                                  const char *text,
+                                  GError **error);
 /* Precondition: @self is not of a type that only replies have. */
 gboolean hw_field_set (
   const HwField *self, const char *name, GVariant *value, gpointer values, GError **error);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # JSON, errors, limits and names, for all folders.
 base_lib = static_library('headway-base', files(
+    'cron.c',
     'error.c',
     'fields-json.c',
     'fields.c',
@@ -20,6 +21,7 @@ base_lib = static_library('headway-base', files(
     'timers.c',
     'timestamp.c',
     'units.c',
+    'zone.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

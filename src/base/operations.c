@@ -91,6 +91,7 @@ const HwField hw_group_count_fields[] = {
   { "lost", HW_FIELD_UINT64, AT (HwGroupCounts, lost) },
   { "cancelled", HW_FIELD_UINT64, AT (HwGroupCounts, cancelled) },
   { "discarded", HW_FIELD_UINT64, AT (HwGroupCounts, discarded) },
+  { "postponed", HW_FIELD_UINT64, AT (HwGroupCounts, postponed) },
   { "lost-unknown", HW_FIELD_BOOLEAN, AT (HwGroupCounts, lost_unknown),
     .json_name = "lostUnknown" },
   { "oldest-waiting-ms", HW_FIELD_UINT64, AT (HwGroupCounts, oldest_waiting_ms),
@@ -278,20 +279,36 @@ static const HwField find_request[] = {
   { NULL },
 };
 
-static const HwField found_event[] = {
-  { "at", HW_FIELD_UINT64, AT (HwScheduled, at_ms) },
-  { "key", HW_FIELD_STRING, AT (HwScheduled, key), .flags = HW_FIELD_OMIT_DEFAULT },
-  { "event", HW_FIELD_EVENT, AT (HwScheduled, event) },
-  { "reason", HW_FIELD_STRING, AT (HwScheduled, reason), .flags = HW_FIELD_OMIT_DEFAULT },
-  { "refused-at", HW_FIELD_UINT64, AT (HwScheduled, refused_ms), .json_name = "refusedAt",
-    .flags = HW_FIELD_OMIT_DEFAULT },
-  { "every-ms", HW_FIELD_UINT64, AT (HwScheduled, every_ms), .json_name = "everyMs",
+#define FOUND_EVENT \
+  { "at", HW_FIELD_UINT64, AT (HwScheduled, at_ms) }, \
+  { "key", HW_FIELD_STRING, AT (HwScheduled, key), .flags = HW_FIELD_OMIT_DEFAULT }, \
+  { "event", HW_FIELD_EVENT, AT (HwScheduled, event) }, \
+  { "reason", HW_FIELD_STRING, AT (HwScheduled, reason), .flags = HW_FIELD_OMIT_DEFAULT }, \
+  { "refused-at", HW_FIELD_UINT64, AT (HwScheduled, refused_ms), .json_name = "refusedAt", \
+    .flags = HW_FIELD_OMIT_DEFAULT }, \
+  { "every-ms", HW_FIELD_UINT64, AT (HwScheduled, every_ms), .json_name = "everyMs", \
+    .flags = HW_FIELD_OMIT_DEFAULT }
+
+static const HwField found_event[] = { FOUND_EVENT, { NULL } };
+
+static const HwField find_reply[] = {
+  { "events", HW_FIELD_TUPLES, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = found_event,
+    .size = sizeof (HwScheduled) },
+  { "next", HW_FIELD_STRING, OUT (next) },
+  MORE,
+  { NULL },
+};
+
+static const HwField described_event[] = {
+  FOUND_EVENT,
+  { "cron", HW_FIELD_STRING, AT (HwScheduled, cron), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "time-zone", HW_FIELD_STRING, AT (HwScheduled, time_zone), .json_name = "timeZone",
     .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
 
-static const HwField find_reply[] = {
-  { "events", HW_FIELD_TUPLES, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = found_event,
+static const HwField describe_reply[] = {
+  { "events", HW_FIELD_DICTS, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = described_event,
     .size = sizeof (HwScheduled) },
   { "next", HW_FIELD_STRING, OUT (next) },
   MORE,
@@ -348,6 +365,8 @@ const HwField hw_job_fields[] = {
   { "retry-at", HW_FIELD_TIME, JOB (retry_ms), .json_name = "retryAt" },
   { "finished-at", HW_FIELD_TIME, JOB (finished_ms), .json_name = "finishedAt" },
   { "cancelling", HW_FIELD_BOOLEAN, JOB (is_cancelling) },
+  { "postponed", HW_FIELD_BOOLEAN, JOB (is_postponed) },
+  { "priority", HW_FIELD_INT32, JOB (priority), .maximum = HW_JOB_PRIORITY_MAX },
   { "reason", HW_FIELD_STRING, JOB (reason) },
   { "progress", HW_FIELD_JSON, JOB (progress) },
   { "progress-at", HW_FIELD_TIME, JOB (progress_ms), .json_name = "progressAt" },
@@ -419,6 +438,9 @@ const HwOperation hw_operations[HW_N_OPERATIONS] = {
   [HW_OPERATION_RETRY_JOBS] = {
     "RetryJobs", { REST }, { "count" },
     "POST", "jobs/retry", change_request, count_reply, HW_OPERATION_COMMITS },
+  [HW_OPERATION_DESCRIBE_SCHEDULED] = {
+    "DescribeScheduled", { REST }, { "events", "next" },
+    "GET", "scheduled", find_request, describe_reply },
   [HW_OPERATION_FIND_SCHEDULED] = {
     "FindScheduled", { REST }, { "events", "next" },
     "GET", "scheduled", find_request, find_reply },

@@ -21,6 +21,7 @@ G_BEGIN_DECLS
 #define HW_LEASE_MS_MAX           (G_GINT64_CONSTANT (24) * 60 * 60 * 1000)
 #define HW_TAKE_WAIT_MS_MAX       20000
 #define HW_RECEIPT_SIZE           40
+#define HW_JOB_PRIORITY_MAX       9 /* the lowest is its negative */
 
 /* The default of a number whose absence has a meaning of its own. */
 #define HW_UNSET G_MAXUINT
@@ -91,6 +92,7 @@ typedef struct
   guint64 lost;
   guint64 cancelled;
   guint64 discarded;         /* failed jobs that were given up; `done` includes them */
+  guint64 postponed;         /* `retrying` includes them */
   gboolean lost_unknown;     /* an unknown number of jobs has been lost as well */
   guint64 oldest_waiting_ms; /* 0 if no job waits */
   gboolean is_scanning;      /* the log is still being read, so `waiting` may grow */
@@ -132,7 +134,8 @@ typedef enum
   HW_OPERATION_LIST_JOBS,
   HW_OPERATION_CANCEL_JOBS,
   HW_OPERATION_RETRY_JOBS,
-  HW_OPERATION_FIND_SCHEDULED, /* serves the HTTP route of the next one too */
+  HW_OPERATION_DESCRIBE_SCHEDULED, /* serves the HTTP route of the next two too */
+  HW_OPERATION_FIND_SCHEDULED,
   HW_OPERATION_LIST_SCHEDULED,
   HW_OPERATION_CANCEL_SCHEDULED,
   HW_N_PUBLIC_OPERATIONS,
@@ -232,6 +235,8 @@ typedef struct
   gint64 retry_ms;
   gint64 finished_ms;
   gboolean is_cancelling;
+  gboolean is_postponed;
+  int priority;
   const char *progress; /* JSON, as is the next */
   const char *result;
   gboolean is_result_expired;
@@ -251,9 +256,11 @@ typedef struct
   gint64 at_ms;
   const char *key;    /* nullable */
   HwEvent *event;     /* has no id */
-  const char *reason; /* nullable: why it was refused */
+  const char *reason; /* nullable: why it was refused, or cannot be published */
   gint64 refused_ms;
-  gint64 every_ms; /* 0: it does not recur */
+  gint64 every_ms;  /* 0: it has no period */
+  const char *cron; /* nullable, as is the next */
+  const char *time_zone;
 } HwScheduled;
 
 /* Each operation uses the members that its table names. Everything is borrowed. */

@@ -408,12 +408,13 @@ hw_barrier_serve (HwBarrier *self)
   self->n_terms = self->leader->n_terms;
   self->start_us = g_get_monotonic_time ();
   self->last_row = request->last_row;
-  self->kind = operation >= HW_OPERATION_FIND_SCHEDULED ? HW_ROWS_FUTURE : HW_ROWS_READY;
+  self->kind = operation >= HW_OPERATION_DESCRIBE_SCHEDULED ? HW_ROWS_FUTURE : HW_ROWS_READY;
   if (operation == HW_OPERATION_PUT_GROUP && target != NULL && *target != '\0')
     hw_leader_probe (self->leader, target, on_probed, self);
   else if (cancels && request->last_row > 0)
     begin_cancellation (self);
   else if (operation == HW_OPERATION_GET_GROUP || operation == HW_OPERATION_LIST_GROUPS ||
+           operation == HW_OPERATION_DESCRIBE_SCHEDULED ||
            operation == HW_OPERATION_FIND_SCHEDULED || operation == HW_OPERATION_LIST_SCHEDULED ||
            (operation == HW_OPERATION_LIST_JOBS && lists_unfinished (request)))
     await_pass (self, resume_read);

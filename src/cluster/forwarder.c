@@ -100,7 +100,7 @@ static gboolean
 concerns_schedule (const Call *self)
 {
   return self->mail.kind == HW_MAIL_SCHEDULE ||
-         (self->mail.kind == HW_MAIL_REQUEST && self->operation >= HW_OPERATION_FIND_SCHEDULED);
+         (self->mail.kind == HW_MAIL_REQUEST && self->operation >= HW_OPERATION_DESCRIBE_SCHEDULED);
 }
 
 static gboolean
@@ -553,6 +553,24 @@ send_recall (const Call *self)
   start (recall);
 }
 
+/* A leader before version 0.5 has no calendar events, so its older list is complete. */
+static void
+ask_older_leader (Call *self)
+{
+  g_autoptr (GVariant) body = self->mail.body;
+  g_autoptr (GVariant) caller = g_variant_get_child_value (body, 0);
+  g_autoptr (GVariant) fields = NULL;
+
+  g_variant_get_child (body, 1, "(smsms@a{sv})", NULL, NULL, NULL, &fields);
+  self->operation = HW_OPERATION_FIND_SCHEDULED;
+  self->mail.body = g_variant_ref_sink (
+    g_variant_new ("(*(smsms*))", caller, hw_operations[self->operation].name, NULL, NULL, fields));
+  g_variant_get_data (self->mail.body);
+  g_clear_pointer (&self->mail.peer, g_free);
+  g_clear_pointer (&self->mail.term, g_free);
+  send_or_hold (self);
+}
+
 /* Ends a call that was sent. A take whose outcome is unknown is recalled until a leader confirms
  * that. */
 static void
@@ -561,6 +579,12 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
   Call *self = user_data;
   gboolean has_jobs = reply != NULL && reply->items != NULL && reply->items->len > 0;
 
+  if (self->operation == HW_OPERATION_DESCRIBE_SCHEDULED &&
+      g_error_matches (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED))
+    {
+      ask_older_leader (self);
+      return;
+    }
   if (g_error_matches (error, HW_ERROR, HW_ERROR_UNAVAILABLE)
         ? is_take (self) || self->mail.kind == HW_MAIL_RECALL
         : is_take (self) && self->done == NULL && has_jobs)

@@ -242,6 +242,17 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
 
 /* --- Publishing ------------------------------------------------------------------------------ */
 
+/* Before revision 9, the facts of a row end with its role or its transaction. */
+static int
+get_priority (const HwAnswer *answer)
+{
+  const char *blank = strlen (answer->facts) < answer->facts_length
+                        ? strchr (strchr (answer->facts, '\0') + 1, ' ')
+                        : NULL;
+
+  return blank != NULL ? (int) g_ascii_strtoll (blank, NULL, 10) : 0;
+}
+
 /* Returns: (transfer full) (nullable). */
 static HwEvent *
 make_event (HwEngine *engine, const HwAnswer *answer, GError **error)
@@ -259,6 +270,7 @@ make_event (HwEngine *engine, const HwAnswer *answer, GError **error)
                                answer->number, engine->limits.event_max_bytes);
       return NULL;
     }
+  publication.priority = get_priority (answer);
   publication.topic = words[2];
   publication.type = words[1];
   publication.principal = principal =

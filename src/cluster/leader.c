@@ -504,7 +504,7 @@ build_commit (HwLeader *self, const char *term)
     g_strdup_printf ("{%s}", self->released->str + MIN (self->released->len, 1));
   const guint64 ids[] = { self->term != NULL ? log->hold_id : 0, self->hold_id };
   g_autoptr (HwRecords) records =
-               self->term != NULL && self->member->machine->revision == HW_SCHEMA_REVISION
+               self->term != NULL && self->member->machine->revision >= HW_SCHEMA_REVISION_BUNDLES
                  ? hw_bundler_pack (&self->bundler, self->changes)
                  : g_tree_ref (self->changes);
 

@@ -22,6 +22,7 @@ typedef enum
 
 #define HW_MAIL_REQUEST_TYPE  "(" HW_CALLER_TYPE HW_REQUEST_TYPE ")"
 #define HW_MAIL_SCHEDULE_TYPE "(" HW_CALLER_TYPE HW_SCHEDULED_BATCH_TYPE ")"
+#define HW_MAIL_CALENDAR_TYPE "(" HW_CALLER_TYPE HW_CALENDAR_BATCH_TYPE ")"
 
 /* A request that changes selected jobs has its `end_id`, `last_row` and `snapshot` in the place of
  * the connection, where a leader of version 0.3 ignores them. */

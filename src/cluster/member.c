@@ -123,6 +123,14 @@ hw_machine_new_outdated_error (void)
                               "schema; " HW_MIGRATION_ADVICE);
 }
 
+gboolean
+hw_machine_check_calendars (const HwMachine *self, GError **error)
+{
+  return self->revision >= HW_SCHEMA_REVISION_CALENDARS ||
+         HW_REFUSE (error, HW_ERROR_NOT_SUPPORTED,
+                    "calendar events on a cluster bus need a newer schema; " HW_MIGRATION_ADVICE);
+}
+
 void
 hw_member_take_leader (HwMember *self, const PGresult *result)
 {
@@ -674,11 +682,15 @@ static HwQuery *
 choose_query (HwMember *self)
 {
   guint64 first_id = hw_log_get_first_id (self->log);
+  g_autoptr (GError) error = NULL;
 
   if (self->machine->is_outdated && needs_leader (self))
+    error = hw_machine_new_outdated_error ();
+  else if (self->step == HW_MEMBER_ARRIVING && needs_leader (self) &&
+           hw_schedule_has_calendars (hw_timed_get_schedule (self->log->bus)))
+    hw_machine_check_calendars (self->machine, &error);
+  if (error != NULL)
     {
-      g_autoptr (GError) error = hw_machine_new_outdated_error ();
-
       hw_member_interrupt (self, error);
       return NULL;
     }

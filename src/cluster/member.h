@@ -206,6 +206,8 @@ hw_machine_get_leader (const HwMachine *self, const HwLog *log)
   return member != NULL && member->log == log ? member->leader : NULL;
 }
 
+/* FALSE with NOT_SUPPORTED if the schema cannot keep older leaders from calendar events. */
+gboolean hw_machine_check_calendars (const HwMachine *self, GError **error);
 /* Returns: (transfer full): NOT_SUPPORTED, for a machine that `is_outdated`. */
 GError *hw_machine_new_outdated_error (void);
 

@@ -67,6 +67,9 @@ static const char commit_jobs[] =
 static const char fetch_ready_rows[] =
   "SELECT * FROM headway.fetch_inbox ($1, $2, $3, $4) WHERE $5 AND $6::jsonb IS NOT NULL";
 
+/* Before revision 9, no bus has calendar events. */
+static const char claim_any_bus[] = "SELECT * FROM headway.claim ($1, $2, $3, $4, $5)";
+
 /* $3: a JSON object from `KEY PRINCIPAL` to the account. The text is that of hw_keys_load(). */
 static const char find_keys[] =
   "SELECT a.* FROM json_each_text ($3) w, LATERAL (SELECT * FROM headway.key WHERE bus = (SELECT"
@@ -101,7 +104,7 @@ static const struct
   [HW_QUERY_BEAT] = { "beat", "SELECT * FROM headway.beat ($1)" AND_CLOCK },
   [HW_QUERY_EXCHANGE] = CALL ("exchange", "$1, $2, $3, $4, $5, $6"),
   [HW_QUERY_READ_HELD] = CALL ("read_held", "$1, $2, $3, $4, $5"),
-  [HW_QUERY_CLAIM] = CALL ("claim", "$1, $2, $3, $4, $5"),
+  [HW_QUERY_CLAIM] = CALL ("claim", "$1, $2, $3, $4, $5, true"),
   [HW_QUERY_LOAD] = CALL ("load", "$1, $2, $3"),
   [HW_QUERY_FIND_KEYS] = { "find_keys", find_keys },
   [HW_QUERY_COMMIT] = { "commit_jobs", commit_jobs },
@@ -146,7 +149,7 @@ hw_query_prepare (const HwSession *session)
     { EXTEND ("", ""), EXTEND ("", " AND " HAS_STANDBY_NAMES) },
     { EXTEND (NEW_ERA, IS_RECENT), EXTEND (NEW_ERA, IS_RECENT " AND " HAS_STANDBY_NAMES) },
   };
-  gboolean is_current = session->revision == HW_SCHEMA_REVISION;
+  gboolean has_eras = session->revision >= HW_SCHEMA_REVISION_BUNDLES;
   const char *condition = session->copies == 1    ? "true"
                           : session->revision < 6 ? IS_REPLICATED
                                                   : IS_REPLICATED " OR headway.await_standby ()";
@@ -155,9 +158,11 @@ hw_query_prepare (const HwSession *session)
 
   for (guint i = 0; i < n_calls; i++)
     if (!prepare (session->connection, calls[i].name,
-                  i == HW_QUERY_EXTEND ? extensions[is_current][session->copies > 1]
-                  : i == HW_QUERY_FETCH_INBOX && !is_current ? fetch_ready_rows
-                                                             : calls[i].sql,
+                  i == HW_QUERY_EXTEND ? extensions[has_eras][session->copies > 1]
+                  : i == HW_QUERY_FETCH_INBOX && !has_eras ? fetch_ready_rows
+                  : i == HW_QUERY_CLAIM && session->revision < HW_SCHEMA_REVISION_CALENDARS
+                    ? claim_any_bus
+                    : calls[i].sql,
                   ""))
       return FALSE;
   for (guint i = 0; i < G_N_ELEMENTS (statements); i++)

@@ -217,6 +217,10 @@ parse_batch (Request *self, GVariant *value)
   charge (self, self->mail->body);
   if (!hw_scheduled_batch_deserialize (self->batch, value, member->machine->engine->principals,
                                        &self->error) ||
+      /* The sender may be of a later version, which knows further expressions. */
+      (self->batch->cron != NULL &&
+       (!hw_schedule_check (self->batch, hw_clock_now (), &self->error) ||
+        !hw_machine_check_calendars (member->machine, &self->error))) ||
       self->batch->key == NULL || self->batch->replaces)
     return;
   self->lookup =
@@ -323,7 +327,8 @@ parse (Request *self)
   if (mail->kind == HW_MAIL_RECALL && hw_mail_has_type (mail, "(st)"))
     return;
   if (!(mail->kind == HW_MAIL_REQUEST && hw_mail_has_type (mail, HW_MAIL_REQUEST_TYPE)) &&
-      !(mail->kind == HW_MAIL_SCHEDULE && hw_mail_has_type (mail, HW_MAIL_SCHEDULE_TYPE)))
+      !(mail->kind == HW_MAIL_SCHEDULE && (hw_mail_has_type (mail, HW_MAIL_SCHEDULE_TYPE) ||
+                                           hw_mail_has_type (mail, HW_MAIL_CALENDAR_TYPE))))
     {
       self->error = g_error_new_literal (HW_ERROR, HW_ERROR_NOT_SUPPORTED,
                                          "the leader of the bus does not know this request");

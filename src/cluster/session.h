@@ -6,8 +6,10 @@
 
 G_BEGIN_DECLS
 
-#define HW_SCHEMA_REVISION      8
-#define HW_SCHEMA_REVISION_JOBS 7
+#define HW_SCHEMA_REVISION           9
+#define HW_SCHEMA_REVISION_CALENDARS 9
+#define HW_SCHEMA_REVISION_BUNDLES   8
+#define HW_SCHEMA_REVISION_JOBS      7
 
 /* A connection to one PostgreSQL server that is ready for the queries of query.h. */
 typedef struct

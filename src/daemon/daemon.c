@@ -19,6 +19,7 @@
 #include "daemon/state-directory.h"
 #include "daemon/systemd.h"
 #include "daemon/takeover.h"
+#include "daemon/zone-loader.h"
 #include "dbus/service.h"
 #include "http/listener.h"
 #include "http/page.h"
@@ -453,6 +454,7 @@ open_state (HwDaemon *self, GError **error)
   self->engine =
     hw_engine_new (HAVE_POSTGRESQL ? HW_STORE (self->cluster) : HW_STORE (self->store));
   self->engine->budget->own_uid = (guint32) getuid ();
+  self->engine->load_zone = hw_zone_loader_start;
   restore_tokens (self);
   self->journal = hw_journal_new (self->engine);
   self->engine_loop = hw_loop_new (self->engine);

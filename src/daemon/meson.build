@@ -19,6 +19,7 @@ daemon_lib = static_library('headway-daemon', files(
     'systemd.c',
     'takeover.c',
     'user.c',
+    'zone-loader.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

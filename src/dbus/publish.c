@@ -114,13 +114,15 @@ static gboolean
 set_batch_options (
   HwBatch *batch, const HwBatchOptions *options, gboolean is_alone, HwInstant now, GError **error)
 {
-  const char *given = options->key != NULL     ? "key"
-                      : options->delay_ms >= 0 ? "delay-ms"
-                      : options->at_ms >= 0    ? "at"
-                      : options->every_ms > 0  ? "every-ms"
-                      : options->replaces      ? "replace"
-                      : options->restores      ? "restore"
-                                               : NULL;
+  const char *given = options->key != NULL         ? "key"
+                      : options->delay_ms >= 0     ? "delay-ms"
+                      : options->at_ms >= 0        ? "at"
+                      : options->every_ms > 0      ? "every-ms"
+                      : options->cron != NULL      ? "cron"
+                      : options->time_zone != NULL ? "time-zone"
+                      : options->replaces          ? "replace"
+                      : options->restores          ? "restore"
+                                                   : NULL;
 
   if (given == NULL)
     return TRUE;
@@ -131,7 +133,7 @@ set_batch_options (
   else if (options->delay_ms >= 0 && options->at_ms >= 0)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                          "options \"delay-ms\" and \"at\" cannot be used together");
-  else
+  else if (hw_batch_options_check (options, error))
     {
       hw_batch_options_apply (options, batch, now);
       return TRUE;

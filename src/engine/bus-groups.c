@@ -57,6 +57,7 @@ hw_group_counts_add (HwGroupCounts *sums, HwGroupCounts counts)
   sums->lost += counts.lost;
   sums->cancelled += counts.cancelled;
   sums->discarded += counts.discarded;
+  sums->postponed += counts.postponed;
   sums->lost_unknown |= counts.lost_unknown;
   sums->is_scanning |= counts.is_scanning;
   sums->oldest_waiting_ms = MAX (sums->oldest_waiting_ms, counts.oldest_waiting_ms);

@@ -53,6 +53,7 @@ struct _HwEngine
   /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
   HwStanding *(*find_token) (gpointer tokens, const char *name, gboolean is_declared);
   gpointer tokens;        /* borrowed */
+  HwZoneLoader load_zone; /* nullable: calendar events can use only UTC */
   const HwRouter *router; /* nullable: there are no cluster buses */
   gpointer router_data;   /* borrowed */
   HwLedger *sockets;      /* owned: descriptors that headwayd has open for its clients */

@@ -69,6 +69,13 @@ static const HwMetricFamily families[] = {
     { &by_bus, &by_group },
     "Failed jobs of a consumer group that were discarded. The outcome done includes them.",
   },
+  {
+    "headway_group_jobs_postponed",
+    HW_METRIC_GAUGE,
+    11,
+    { &by_bus, &by_group },
+    "Jobs of a consumer group that a worker has postponed. The state retrying includes them.",
+  },
 };
 
 static const HwMetricFamily unlabeled = {
@@ -87,7 +94,7 @@ get_value (const HwGroupInfo *info, guint index)
     counts->done,      counts->cancelled,
     counts->lost,      counts->oldest_waiting_ms / 1000,
     info->n_workers,   info->options.is_paused ? 1 : 0,
-    counts->discarded,
+    counts->discarded, counts->postponed,
   };
 
   return (gint64) values[index];

@@ -656,7 +656,7 @@ route (Call *self, GError **error)
 {
   HwEngine *engine = self->engine;
   HwOperationId operation = self->request->operation;
-  HwRight right = operation >= HW_OPERATION_FIND_SCHEDULED ? HW_RIGHT_PUBLISH : HW_RIGHT_WORK;
+  HwRight right = operation >= HW_OPERATION_DESCRIBE_SCHEDULED ? HW_RIGHT_PUBLISH : HW_RIGHT_WORK;
   gpointer routed;
 
   if ((operation != HW_OPERATION_LIST_GROUPS && !may_track (self) && !has_right (self, right) &&
@@ -691,6 +691,7 @@ static const Handler handlers[HW_N_OPERATIONS] = {
   [HW_OPERATION_RETRY_JOBS] = query,
   [HW_OPERATION_RETRY_FAILED] = resolve_failed,
   [HW_OPERATION_DISCARD_FAILED] = resolve_failed,
+  [HW_OPERATION_DESCRIBE_SCHEDULED] = list_scheduled,
   [HW_OPERATION_FIND_SCHEDULED] = list_scheduled,
   [HW_OPERATION_LIST_SCHEDULED] = list_scheduled,
   [HW_OPERATION_CANCEL_SCHEDULED] = cancel_scheduled,

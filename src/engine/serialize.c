@@ -41,6 +41,9 @@ hw_scheduled_batch_serialize (const HwBatch *self)
 {
   g_autofree char *event = hw_event_to_record (self->events->pdata[0], 0);
 
+  if (self->cron != NULL)
+    return g_variant_new (HW_CALENDAR_BATCH_TYPE, self->at_ms, self->every_ms, self->replaces,
+                          self->key, event, self->cron, self->time_zone);
   return g_variant_new (HW_SCHEDULED_BATCH_TYPE, self->at_ms, self->every_ms, self->replaces,
                         self->key, event);
 }
@@ -54,8 +57,12 @@ hw_scheduled_batch_deserialize (HwBatch *self,
   const char *record;
   HwEvent *event;
 
-  g_variant_get (value, "(xxbms&s)", &self->at_ms, &self->every_ms, &self->replaces, &self->key,
-                 &record);
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE (HW_CALENDAR_BATCH_TYPE)))
+    g_variant_get (value, "(xxbms&sss)", &self->at_ms, &self->every_ms, &self->replaces, &self->key,
+                   &record, &self->cron, &self->time_zone);
+  else
+    g_variant_get (value, "(xxbms&s)", &self->at_ms, &self->every_ms, &self->replaces, &self->key,
+                   &record);
   event = hw_event_from_record (record, principals);
   if (event != NULL)
     hw_batch_add (self, event);

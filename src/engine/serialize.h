@@ -46,6 +46,8 @@ void hw_caller_import (HwCaller *self, GVariant *value, HwPrincipalTable *princi
 
 /* The time, the period, `replaces`, the key and the event. */
 #define HW_SCHEDULED_BATCH_TYPE "(xxbmss)"
+/* With the expression and the zone besides. An older leader refuses this type. */
+#define HW_CALENDAR_BATCH_TYPE "(xxbmssss)"
 
 /* Returns: (transfer floating). */
 GVariant *hw_scheduled_batch_serialize (const HwBatch *self);

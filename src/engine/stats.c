@@ -624,6 +624,7 @@ add_jobs (const HwStats *self, GString *json, HwBus *bus, const GArray *groups)
   add_number (json, "oldestWaitingMs", counts.oldest_waiting_ms);
   add_number (json, "cancelled", counts.cancelled);
   add_number (json, "discarded", counts.discarded);
+  add_number (json, "postponed", counts.postponed);
   add_boolean (json, "queue", is_queue);
   add_number (json, "workers", n_workers);
   add_number (json, "pausedGroups", n_paused);

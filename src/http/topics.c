@@ -279,7 +279,7 @@ read_key (HwHttpRequest *request, Draft *draft, GError **error)
   id = hw_key_check (value, NULL) ? g_steal_pointer (&value)
                                   : g_compute_checksum_for_string (G_CHECKSUM_SHA256, value, -1);
   /* For an event that replaces another, the key is a name and nothing is compared. */
-  options->key = draft->key = options->replaces || options->every_ms > 0
+  options->key = draft->key = options->replaces || options->every_ms > 0 || options->cron != NULL
                                 ? g_strdup (id)
                                 : hw_key_new_for_delivery (id, draft->topic);
   g_string_append_printf (draft->meta, ",\"deliveryId\":\"%s\"", id);
@@ -291,7 +291,7 @@ read_query (HwHttpRequest *request, Draft *draft)
 {
   g_autofree char *token = hw_http_request_dup_token (request);
   g_autofree char *query =
-    hw_http_dup_unknown_parameters (request->header.query, hw_publish_topic_fields, parameters,
+    hw_http_dup_unknown_parameters (request->header.query, hw_publish_raw_fields, parameters,
                                     token);
 
   if (query != NULL)
@@ -316,13 +316,14 @@ read_topic (HwHttpRequest *request, Draft *draft, GError **error)
 }
 
 static gboolean
-read_draft (HwHttpRequest *request, Draft *draft, GError **error)
+read_draft (HwHttpRequest *request, gboolean is_raw, Draft *draft, GError **error)
 {
   draft->meta = g_string_new (NULL);
   draft->options = HW_PUBLISH_OPTIONS_INIT;
   if (!read_topic (request, draft, error) || !read_headers (request, draft, error) ||
-      !hw_http_query_parse (request->query, hw_publish_topic_fields, &draft->options, NULL,
-                            error) ||
+      !hw_http_query_parse (request->query,
+                            is_raw ? hw_publish_raw_fields : hw_publish_topic_fields,
+                            &draft->options, NULL, error) ||
       !hw_batch_options_check (&draft->options.batch, error) ||
       (draft->options.key_header != NULL && !read_key (request, draft, error)))
     return FALSE;
@@ -371,7 +372,7 @@ hw_http_topics_handle (HwHttpRequest *request)
   hw_http_request_set_data (request, draft, draft_free);
   if (is_probe)
     hw_http_request_add_header (request, "Cache-Control", "no-store");
-  if (!read_draft (request, draft, &error) || !check_draft (request, draft, &error))
+  if (!read_draft (request, is_raw, draft, &error) || !check_draft (request, draft, &error))
     {
       if (!is_probe)
         hw_http_request_count_refusal (request, error);

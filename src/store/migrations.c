@@ -33,6 +33,9 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
     "CREATE TABLE IF NOT EXISTS segments (bus INTEGER, last INTEGER, part INTEGER, first INTEGER,"
     " checksum INTEGER, postings BLOB);"
     "CREATE UNIQUE INDEX IF NOT EXISTS segments_by_id ON segments (bus, last, part);",
+  [6] = "",
+  /* The tables stay. An older version would take the record of a calendar event for damaged. */
+  [7] = "",
 };
 
 gboolean

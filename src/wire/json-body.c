@@ -4,7 +4,9 @@
 #include "wire/json-body.h"
 
 #include "base/error.h"
+#include "base/operations.h"
 #include "base/text.h"
+#include "base/zone.h"
 
 #include <string.h>
 
@@ -42,11 +44,18 @@ refuse (GError **error, const char *format, ...)
 gboolean
 hw_batch_options_check (const HwBatchOptions *self, GError **error)
 {
-  if (self->delay_ms < 0 || self->at_ms < 0)
-    return TRUE;
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                       "an event cannot have both \"delayMs\" and \"at\"");
-  return FALSE;
+  const char *problem = NULL;
+
+  if (self->delay_ms >= 0 && self->at_ms >= 0)
+    problem = "an event cannot have both \"delayMs\" and \"at\"";
+  else if (self->cron != NULL && (self->delay_ms >= 0 || self->at_ms >= 0 || self->every_ms > 0))
+    problem =
+      "\"cron\" gives all times of an event, so it cannot have a delay, a time or a period too";
+  else if (self->time_zone != NULL && self->cron == NULL)
+    problem = "a time zone requires \"cron\"";
+  if (problem != NULL)
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, problem);
+  return problem == NULL;
 }
 
 void
@@ -62,6 +71,13 @@ hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant no
       batch->every_ms = self->every_ms;
       batch->is_delayed |= batch->at_ms == 0;
       batch->at_ms = batch->at_ms != 0 ? batch->at_ms : now.real_us / 1000 + self->every_ms;
+      batch->replaces = TRUE;
+    }
+  if (self->cron != NULL && batch->cron == NULL)
+    {
+      batch->cron = g_strdup (self->cron);
+      batch->time_zone = g_strdup (self->time_zone != NULL ? self->time_zone : HW_ZONE_UTC);
+      batch->at_ms = 1;
       batch->replaces = TRUE;
     }
   if (self->delay_ms >= 0)
@@ -99,6 +115,9 @@ typedef enum
   MEMBER_REPLACE,
   MEMBER_RESTORE,
   MEMBER_EVERY,
+  MEMBER_PRIORITY,
+  MEMBER_CRON,
+  MEMBER_ZONE,
   N_MEMBERS,
 } Member;
 
@@ -119,6 +138,9 @@ static const char *const member_names[N_MEMBERS] = {
   [MEMBER_REPLACE] = "replace",
   [MEMBER_RESTORE] = "restore",
   [MEMBER_EVERY] = "everyMs",
+  [MEMBER_PRIORITY] = "priority",
+  [MEMBER_CRON] = "cron",
+  [MEMBER_ZONE] = "timeZone",
 };
 
 static const gsize member_lengths[N_MEMBERS] = {
@@ -138,6 +160,9 @@ static const gsize member_lengths[N_MEMBERS] = {
   [MEMBER_REPLACE] = sizeof "replace" - 1,
   [MEMBER_RESTORE] = sizeof "restore" - 1,
   [MEMBER_EVERY] = sizeof "everyMs" - 1,
+  [MEMBER_PRIORITY] = sizeof "priority" - 1,
+  [MEMBER_CRON] = sizeof "cron" - 1,
+  [MEMBER_ZONE] = sizeof "timeZone" - 1,
 };
 
 static Member
@@ -211,6 +236,22 @@ take_milliseconds (const HwJson *value, Member member, guint minimum, gint64 *ms
 }
 
 static gboolean
+take_priority (const HwJson *value, int *priority, GError **error)
+{
+  static const HwField field = { "priority", HW_FIELD_INT32, .maximum = HW_JOB_PRIORITY_MAX };
+  const char *digit = value->text + (*value->text == '-' ? 1 : 0);
+  g_autofree char *text = NULL;
+
+  if (digit + 1 == value->text + value->length)
+    {
+      *priority = (digit > value->text ? -1 : 1) * g_ascii_digit_value (*digit);
+      return TRUE;
+    }
+  text = g_strndup (value->text, MIN (value->length, 2 * SHOWN_MAX));
+  return hw_field_refuse_integer (&field, field.key, text, error);
+}
+
+static gboolean
 take_member (HwPublishBody *self, Member member, const HwJson *value, GError **error)
 {
   HwPublication *publication = &self->publication;
@@ -247,13 +288,17 @@ take_member (HwPublishBody *self, Member member, const HwJson *value, GError **e
     case MEMBER_TRANSIENT:
       return take_boolean (value, member, &publication->is_transient, error);
     case MEMBER_DELAY:
-      return take_milliseconds (value, member, 0, &self->options.delay_ms, error) &&
-             hw_batch_options_check (&self->options, error);
+      return take_milliseconds (value, member, 0, &self->options.delay_ms, error);
     case MEMBER_AT:
-      return take_milliseconds (value, member, 0, &self->options.at_ms, error) &&
-             hw_batch_options_check (&self->options, error);
+      return take_milliseconds (value, member, 0, &self->options.at_ms, error);
     case MEMBER_EVERY:
       return take_milliseconds (value, member, 1, &self->options.every_ms, error);
+    case MEMBER_PRIORITY:
+      return take_priority (value, &publication->priority, error);
+    case MEMBER_CRON:
+      return take_string (self, value, member, &self->options.cron, error);
+    case MEMBER_ZONE:
+      return take_string (self, value, member, &self->options.time_zone, error);
     case MEMBER_REPLACE:
       return take_boolean (value, member, &self->options.replaces, error);
     case MEMBER_RESTORE:
@@ -299,7 +344,7 @@ hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
     return refuse (error, "the member \"data\" is missing");
   if ((seen & (1u << MEMBER_TOPIC | 1u << MEMBER_TYPE)) == 0)
     return refuse (error, "the member \"topic\" or \"type\" is missing");
-  return TRUE;
+  return seen < 1u << MEMBER_DELAY || hw_batch_options_check (&self->options, error);
 }
 
 /* @is_named, @name: see hw_engine_choose_principal(). */

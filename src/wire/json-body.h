@@ -25,10 +25,12 @@ GQuark hw_json_body_error_quark (void);
 /* The options of a publish that concern its batch rather than its event. Everything is borrowed. */
 typedef struct
 {
-  const char *key; /* nullable */
-  gint64 delay_ms; /* -1: not given */
-  gint64 at_ms;    /* likewise */
-  gint64 every_ms; /* 0: not given */
+  const char *key;  /* nullable */
+  gint64 delay_ms;  /* -1: not given */
+  gint64 at_ms;     /* likewise */
+  gint64 every_ms;  /* 0: not given */
+  const char *cron; /* nullable, as is the next */
+  const char *time_zone;
   gboolean replaces;
   gboolean restores;
 } HwBatchOptions;
@@ -41,7 +43,7 @@ typedef struct
 static inline gboolean
 hw_batch_options_have_time (const HwBatchOptions *self)
 {
-  return self->delay_ms >= 0 || self->at_ms >= 0 || self->every_ms > 0;
+  return self->delay_ms >= 0 || self->at_ms >= 0 || self->every_ms > 0 || self->cron != NULL;
 }
 
 /* Whether an event with these options needs a batch of its own. */
@@ -72,7 +74,7 @@ typedef struct
   gboolean names_principal;
   const char *principal;
   HwBatchOptions options;
-  char *owned[5]; /* strings that @room does not hold */
+  char *owned[7]; /* strings that @room does not hold */
   guint n_owned;
   guint used; /* bytes of `room` */
   char room[HW_TOPIC_MAX + HW_TYPE_MAX + HW_PRINCIPAL_MAX + HW_CLIENT_MAX + 8];

@@ -3,6 +3,8 @@
 
 #include "wire/publish-options.h"
 
+#include "base/operations.h"
+
 #define AT(member) G_STRUCT_OFFSET (HwPublishOptions, member)
 
 /* clang-format off */
@@ -18,6 +20,14 @@
   { "at", HW_FIELD_UINT64, AT (batch.at_ms), 0, HW_ID_MAX }, \
   { "every-ms", HW_FIELD_UINT64, AT (batch.every_ms), 1, HW_ID_MAX, .json_name = "everyMs" }, \
   { "replace", HW_FIELD_BOOLEAN, AT (batch.replaces) }
+#define PRIORITY \
+  { "priority", HW_FIELD_INT32, AT (publication.priority), .maximum = HW_JOB_PRIORITY_MAX }
+#define CALENDAR \
+  { "cron", HW_FIELD_STRING, AT (batch.cron) }, \
+  { "time-zone", HW_FIELD_STRING, AT (batch.time_zone), .json_name = "timeZone" }
+#define WEBHOOK \
+  { "raw", HW_FIELD_BOOLEAN, AT (is_raw) }, \
+  { "key-header", HW_FIELD_STRING, AT (key_header), .json_name = "keyHeader" }
 #define KEY \
   { "key", HW_FIELD_STRING, AT (batch.key), 1, HW_KEY_MAX, "A-Z a-z 0-9 . _ : @ / + = -" }
 #define SEED { "seed", HW_FIELD_BOOLEAN, AT (is_seed) }
@@ -31,19 +41,17 @@ const HwField hw_publish_fields[] = {
   KEY,
   SCHEDULE,
   { "restore", HW_FIELD_BOOLEAN, AT (batch.restores) },
+  PRIORITY,
+  CALENDAR,
   { NULL },
 };
 
-const HwField hw_publish_many_fields[] = { SEED, KEY, SCHEDULE, { NULL } };
+const HwField hw_publish_many_fields[] = { SEED, KEY, SCHEDULE, CALENDAR, { NULL } };
 
 const HwField hw_publish_events_fields[] = { SEED, { NULL } };
 
-const HwField hw_publish_topic_fields[] = {
-  EVENT,
-  SCHEDULE,
-  { "raw", HW_FIELD_BOOLEAN, AT (is_raw) },
-  { "key-header", HW_FIELD_STRING, AT (key_header), .json_name = "keyHeader" },
-  { NULL },
-};
+const HwField hw_publish_topic_fields[] = { EVENT, SCHEDULE, WEBHOOK, PRIORITY, CALENDAR, { NULL } };
+
+const HwField hw_publish_raw_fields[] = { EVENT, SCHEDULE, WEBHOOK, { NULL } };
 
 /* clang-format on */

@@ -25,5 +25,7 @@ extern const HwField hw_publish_fields[];
 extern const HwField hw_publish_many_fields[];
 extern const HwField hw_publish_events_fields[];
 extern const HwField hw_publish_topic_fields[];
+/* Of the last with `raw=1`, where the other parameters belong to the sender of the webhook. */
+extern const HwField hw_publish_raw_fields[];
 
 G_END_DECLS

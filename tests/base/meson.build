@@ -18,3 +18,11 @@ test('base-contract', python,
   suite: 'unit',
   env: test_env,
 )
+
+test('base-cron', python,
+  args: [files('test-cron.py'), executable('print-times', 'print-times.c', dependencies: base_dep)],
+  protocol: 'tap',
+  suite: 'unit',
+  env: test_env,
+  timeout: 300,
+)

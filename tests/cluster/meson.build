@@ -7,7 +7,8 @@ if get_option('b_sanitize') == 'none'
     'cluster-clocks': [], 'cluster-guarantees': [], 'cluster-docs': [],
     'cluster-setups': ['PoolerTest', 'DumpTest']}
 endif
-foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [], 'cluster-timed': [], 'cluster-upgrade': []}
+foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [], 'cluster-timed': [], 'cluster-upgrade': [],
+  'cluster-when': []}
   test(name, python,
     args: [files('test-' + name + '.py'), cases],
     env: test_env,
@@ -30,6 +31,7 @@ foreach name, cases : {
     'cluster-setups': [],
     'cluster-suites': [],
     'cluster-upgrade': [],
+    'cluster-when': ['ReleaseTest'],
   }
   test(name + '-long', python,
     args: [files('test-' + name.replace('failover', 'faults') + '.py'), cases],

@@ -396,7 +396,7 @@ class FilesTest(StorageCase):
     def test_a_later_format_ends_the_start_and_stays_untouched(self) -> None:
         self.begin()
         self.assert_clean(self.daemon)
-        for number in (6, 7):
+        for number in (8, 9):
             with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
                 file.executescript(f"PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version = {number}")
                 after_crash = self.files()
@@ -414,7 +414,7 @@ class FilesTest(StorageCase):
         self.assertGreaterEqual(self.post({})["lastId"], first_new_id)
         self.assertNotIn(b"private-text", self.back_up())
         self.assertFalse(any(b"private-text" in data for data in self.files().values()))
-        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(5,)])
+        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(7,)])
 
     def copy_full_fixture(self, fixture: str = "format-2-full", **targets: str) -> None:
         for name in ("state", "run"):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # name: sources. Each target has LLVMFuzzerTestOneInput; fuzz-main.c runs it as an ordinary test.
 fuzz_targets = {
+  'cron': ['fuzz-cron.c'],
   'http': ['fuzz-http.c', '../http/fixture-connection.c'],
   'json': ['fuzz-json.c', '../base/json-reference.c'],
   'lines': ['fuzz-lines.c'],
@@ -20,7 +21,7 @@ access_targets = {
   'unit': ['fuzz-unit.c', 'fixture-process.c'],
 }
 
-fewer_runs = {'http': '15000', 'quantities': '10000', 'settings': '10000'}
+fewer_runs = {'cron': '20000', 'http': '15000', 'quantities': '10000', 'settings': '10000'}
 
 foreach name, sources : fuzz_targets + access_targets
   target = executable('fuzz-' + name, sources, 'fuzz-main.c',

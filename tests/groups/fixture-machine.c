@@ -604,7 +604,9 @@ test_batch (TestMachine *self, const char *principal, const char *topic, guint n
   g_autoptr (HwPrincipal) who =
                hw_principal_table_intern (self->engine->principals, principal, NULL);
   g_autofree char *data = g_strnfill (size, '1');
-  const HwPublication publication = { topic, NULL, who, NULL, data, size };
+  const HwPublication publication = {
+    topic, NULL, who, NULL, data, size, .priority = self->priority
+  };
   HwBatch *batch = test_empty_batch (self);
 
   for (guint i = 0; i < n; i++)

@@ -15,6 +15,7 @@ typedef struct
   TestDisk *disk;   /* owned */
   HwInstant now;
   HwCaller caller;
+  int priority;    /* of the events of test_batch() */
   gint64 at_ms;    /* of the last publish that was answered */
   GError *refusal; /* owned, nullable: of the last publish that was answered */
   guint n_warnings;

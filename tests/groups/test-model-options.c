@@ -20,6 +20,10 @@
 /* docs/limits.md: how long a timeout waits for a worker that extends its lease after a restart. */
 #define SETTLE_MS 2000
 
+/* In a group by topic, the start after this many that have passed a job ignores priorities. */
+#define PASSING_MAX 8
+#define UNKNOWN     G_MAXUINT
+
 /* The model does not look at a job this close to the end of its time. */
 #define BLUR_MS 10
 
@@ -33,7 +37,8 @@ enum
   RATE = 1 << 5,
   TIMEOUT = 1 << 6,
   REPORTS = 1 << 7,
-  N_COMBINATIONS = 1 << 8,
+  PRIORITIES = 1 << 8,
+  N_COMBINATIONS = 1 << 9,
 };
 
 /* The first two look like the names under which shared queues are stored. */
@@ -53,6 +58,7 @@ typedef struct
 {
   guint64 newest_id;
   guint n_running;
+  gboolean took_postponed; /* in its last start, as far as the model knows */
 } Queue;
 
 typedef struct
@@ -61,10 +67,13 @@ typedef struct
   guint customer;
   HwJobStatus status;
   gboolean is_cancelling;
-  gboolean has_failed;
+  gboolean has_reason;
   gboolean is_unconfirmed;
   gint64 started_ms;
   gint64 renewed_ms;
+  int priority;
+  gboolean is_postponed; /* until its next start */
+  gint64 due_ms;         /* on the wall clock; 0 once that has come */
 } Item;
 
 typedef struct
@@ -79,6 +88,8 @@ typedef struct
   GArray *starts; /* gint64: when workers got jobs under the present rate */
   guint64 counts[HW_STATUS_UNKNOWN];
   guint64 n_discarded;
+  gboolean has_postponed;
+  guint n_passing; /* starts in a row that have passed a less urgent job, or UNKNOWN */
   guint64 expected_reports[HW_STATUS_UNKNOWN];
   guint64 reports[HW_STATUS_UNKNOWN];
   HwBus *other; /* borrowed: gets the reports, and has results of its own */
@@ -161,7 +172,7 @@ end_attempt (Model *self, Item *item, gboolean is_final)
 static void
 fail_attempt (Model *self, Item *item, gboolean is_final)
 {
-  item->has_failed = TRUE;
+  item->has_reason = TRUE;
   end_attempt (self, item, is_final || item->job.attempt >= ATTEMPTS);
 }
 
@@ -181,16 +192,29 @@ expire (Model *self)
 {
   test_pass (&self->m, 1);
   for (guint i = 0; i < self->live->len; i++)
-    if (live_at (self, i)->status == HW_STATUS_RUNNING &&
-        ABS (get_end_ms (self, live_at (self, i)) - get_now_ms (self)) < BLUR_MS)
+    if (live_at (self, i)->status == HW_STATUS_RUNNING
+          ? ABS (get_end_ms (self, live_at (self, i)) - get_now_ms (self)) < BLUR_MS
+          : ABS (live_at (self, i)->due_ms - self->m.now.real_us / 1000) < BLUR_MS)
       {
         test_pass (&self->m, BLUR_MS);
         i = G_MAXUINT;
       }
+  for (guint i = 0; i < self->live->len; i++)
+    if (live_at (self, i)->due_ms < self->m.now.real_us / 1000)
+      live_at (self, i)->due_ms = 0;
   for (guint i = self->live->len; i-- > 0;)
     if (live_at (self, i)->status == HW_STATUS_RUNNING &&
         get_end_ms (self, live_at (self, i)) < get_now_ms (self))
       fail_attempt (self, live_at (self, i), FALSE);
+}
+
+static gboolean
+is_held_up (Model *self, const Item *item)
+{
+  for (guint i = 0; i < self->live->len && has (self, ORDERED) && self->has_postponed; i++)
+    if (live_at (self, i)->customer == item->customer && live_at (self, i)->due_ms > 0)
+      return TRUE;
+  return item->due_ms > 0;
 }
 
 static gboolean
@@ -199,7 +223,7 @@ may_start (Model *self, const Item *item)
   const Limits *limits = &self->limits;
   guint n_running = queue_of (self, item)->n_running;
 
-  return item->status == HW_STATUS_WAITING && !limits->is_paused &&
+  return item->status == HW_STATUS_WAITING && !limits->is_paused && !is_held_up (self, item) &&
          (limits->max_running == 0 || self->counts[HW_STATUS_RUNNING] < limits->max_running) &&
          (limits->max_per_queue == 0 || n_running < limits->max_per_queue) &&
          (!has (self, ORDERED) || n_running == 0);
@@ -214,6 +238,64 @@ get_age_of_start_ms (const Model *self, guint n)
            : get_now_ms (self) - g_array_index (self->starts, gint64, self->starts->len - n);
 }
 
+static int
+get_priority (const Model *self, const Item *item)
+{
+  return has (self, ORDERED | NEWEST_ONLY) ? 0 : item->priority;
+}
+
+static gboolean
+is_due_postponed (const Model *self, const Item *item)
+{
+  return item->is_postponed && item->due_ms == 0 && !has (self, ORDERED);
+}
+
+/* Whether @item may start before @other, which could start too. Postponed jobs have an order of
+ * their own, and a lane that has one may offer it or another job. */
+static gboolean
+may_precede (Model *self, const Item *item, const Item *other, gboolean ignores_priorities)
+{
+  int order = ignores_priorities ? 0 : get_priority (self, item) - get_priority (self, other);
+
+  if (other->customer == item->customer &&
+      is_due_postponed (self, item) != is_due_postponed (self, other))
+    return !is_due_postponed (self, item) || (order >= 0 && !queue_of (self, item)->took_postponed);
+  if (other->customer == item->customer)
+    return order != 0 ? order > 0 : item->job.id <= other->job.id;
+  if (has (self, BY_TOPIC) &&
+      (order != 0 || (is_due_postponed (self, other) && !ignores_priorities)))
+    return order > 0 || is_due_postponed (self, other);
+  return queue_of (self, item)->n_running <= queue_of (self, other)->n_running;
+}
+
+static gboolean
+may_be_next (Model *self, const Item *item, gboolean ignores_priorities)
+{
+  for (guint i = 0; i < self->live->len; i++)
+    if (may_start (self, live_at (self, i)) &&
+        !may_precede (self, item, live_at (self, i), ignores_priorities))
+      return FALSE;
+  return TRUE;
+}
+
+static void
+check_order (Model *self, const Item *item)
+{
+  gboolean passes = FALSE;
+
+  if (self->n_passing == UNKNOWN)
+    g_assert_true (may_be_next (self, item, FALSE) || may_be_next (self, item, TRUE));
+  else
+    g_assert_true (may_be_next (self, item, self->n_passing == PASSING_MAX));
+  for (guint i = 0; i < self->live->len && has (self, BY_TOPIC) && has (self, PRIORITIES); i++)
+    passes |= live_at (self, i)->status == HW_STATUS_WAITING && live_at (self, i)->due_ms == 0 &&
+              get_priority (self, live_at (self, i)) < get_priority (self, item);
+  if (!passes || self->n_passing == PASSING_MAX)
+    self->n_passing = 0;
+  else if (self->n_passing != UNKNOWN)
+    self->n_passing++;
+}
+
 /* @is_fresh: the answer has not waited, so it shows the state as it is now. */
 static void
 check_delivery (Model *self, const TestTake *taken, gboolean is_fresh)
@@ -225,14 +307,12 @@ check_delivery (Model *self, const TestTake *taken, gboolean is_fresh)
   g_assert_true (may_start (self, item));
   g_assert_cmpuint (job->attempt, ==, item->job.attempt + 1);
   g_assert_cmpint (get_age_of_start_ms (self, self->limits.per_second), >=, 1000);
-  for (guint i = 0; i < self->live->len && is_fresh; i++)
-    if (may_start (self, live_at (self, i)))
-      {
-        const Item *other = live_at (self, i);
-
-        g_assert_cmpuint (queue_of (self, item)->n_running, <=, queue_of (self, other)->n_running);
-        g_assert_true (other->customer != item->customer || other->job.id >= job->id);
-      }
+  if (is_fresh)
+    check_order (self, item);
+  else if (has (self, BY_TOPIC) && has (self, PRIORITIES))
+    self->n_passing = UNKNOWN;
+  queue_of (self, item)->took_postponed = is_fresh && item->is_postponed;
+  item->is_postponed = FALSE;
   set_status (self, item, HW_STATUS_RUNNING);
   item->job = *job;
   item->started_ms = item->renewed_ms = taken->answered_ms;
@@ -287,11 +367,12 @@ publish (Model *self, guint customer, guint n)
   g_autofree char *principal =
     g_strdup_printf ("p%u", has (self, BY_TOPIC) ? roll (self, 2) : customer);
 
+  self->m.priority = has (self, PRIORITIES) ? (int[]){ -9, 0, 0, 1, 9, 9 }[roll (self, 6)] : 0;
   g_assert_true (test_publish (&self->m, principal, topic, n));
   g_array_set_size (self->queues, MAX (self->queues->len, customer + 1));
   for (; n > 0; n--)
     {
-      Item item = { { self->items->len }, customer };
+      Item item = { { self->items->len }, customer, .priority = self->m.priority };
       Item *previous = item_at (self, queue_of (self, &item)->newest_id);
 
       if (has (self, NEWEST_ONLY) && previous->job.id > 0 && previous->status == HW_STATUS_WAITING)
@@ -412,10 +493,23 @@ extend (Model *self, Item *item)
 }
 
 static void
+postpone (Model *self, Item *item)
+{
+  guint delay_ms = roll (self, 2) == 0 ? 0 : 700;
+
+  test_nack (&self->m, "g", &item->job, (TestNack){ "not yet", delay_ms, FALSE, TRUE });
+  item->job.attempt--;
+  item->has_reason = FALSE;
+  item->is_postponed = self->has_postponed = TRUE;
+  item->due_ms = self->m.now.real_us / 1000 + delay_ms;
+  end_attempt (self, item, FALSE);
+}
+
+static void
 settle (Model *self)
 {
   Item *item = choose (self, HW_STATUS_RUNNING);
-  guint choice = roll (self, 10);
+  guint choice = roll (self, 12);
 
   if (item == NULL)
     return;
@@ -425,6 +519,8 @@ settle (Model *self)
     nack (self, item, choice == 6);
   else if (choice < 9)
     extend (self, item);
+  else if (choice < 11)
+    postpone (self, item);
   else
     {
       test_nack (&self->m, "g", &item->job, (TestNack){ NULL, HW_UNSET, FALSE, TRUE });
@@ -541,19 +637,23 @@ check_listed (const HwReply *reply, const GError *error, gpointer user_data)
     {
       const HwJobInfo *job = &g_array_index (reply->items, HwJobInfo, i);
       const Item *item = item_at (self, job->id);
+      gboolean has_record = item->has_reason || item->job.attempt > 1;
 
       g_assert_cmpint (job->status == HW_STATUS_RETRYING ? HW_STATUS_WAITING : job->status, ==,
                        item->status);
       g_assert_null (job->result);
+      g_assert_true (job->event == NULL || job->priority == item->priority);
+      g_assert_cmpint (job->is_postponed, ==,
+                       item->status == HW_STATUS_WAITING && item->due_ms > 0);
       if (job->status != HW_STATUS_DONE)
         continue;
-      g_assert_cmpint (job->reason != NULL, ==, item->has_failed);
+      g_assert_cmpint (job->reason != NULL, ==, item->has_reason);
       g_assert_true (
         job->reason == NULL ||
         g_strv_contains ((const char *[]){ "two\nlines", "timeout", "lease_expired", NULL },
                          job->reason));
-      g_assert_cmpuint (job->attempts, ==, item->has_failed ? item->job.attempt : 0);
-      g_assert_cmpint (job->finished_ms > 0, ==, item->has_failed);
+      g_assert_cmpuint (job->attempts, ==, has_record ? item->job.attempt : 0);
+      g_assert_cmpint (job->finished_ms > 0, ==, has_record);
     }
   self->m.at_ms = reply->items->len;
 }
@@ -603,6 +703,9 @@ restart (Model *self, gboolean may_crash)
   self->m.downtime_ms = 1000 * roll (self, 6);
   test_restart (&self->m, is_crash ? TEST_CRASH : TEST_STOP, G_MAXUINT);
   open_other_bus (self);
+  self->n_passing = 0;
+  for (guint i = 0; i < self->queues->len; i++)
+    g_array_index (self->queues, Queue, i).took_postponed = FALSE;
   for (guint i = 0; i < self->live->len; i++)
     {
       live_at (self, i)->renewed_ms = get_now_ms (self);
@@ -820,6 +923,8 @@ run_model (guint combination, gboolean is_queue, void (*large_step) (Model *self
   change_limits (self);
   for (guint i = 0; i < N_STEPS; i++)
     step (self);
+  pass (self, 1000);
+  self->has_postponed = FALSE;
   check_states (self);
   g_assert_cmpuint (describe (self).n_shared_queues, ==, 0);
   if (large_step != NULL)
@@ -842,9 +947,9 @@ is_valid (guint combination)
 static void
 test_combinations (gconstpointer is_queue)
 {
-  for (guint32 seed = 1; seed <= (g_test_slow () ? 20 : 1); seed++)
+  for (guint32 seed = 1; seed <= (g_test_slow () ? 10 : 1); seed++)
     for (guint combination = 0; combination < N_COMBINATIONS;
-         combination += test_scale (10) < 10 ? 11 : 1)
+         combination += test_scale (10) < 10 ? 23 : 1)
       if (is_valid (combination))
         run_model (combination, GPOINTER_TO_INT (is_queue), NULL, seed);
 }
@@ -855,7 +960,7 @@ typedef void (*LargeStep) (Model *self);
 static void
 test_large_step (gconstpointer large_step)
 {
-  static const guint usual[] = { BY_TOPIC | ORDERED | NEWEST_ONLY, BY_TOPIC | REPORTS,
+  static const guint usual[] = { BY_TOPIC | ORDERED | NEWEST_ONLY, BY_TOPIC | REPORTS | PRIORITIES,
                                  ORDERED | REPORTS };
   guint n = g_test_slow () ? 16 : test_scale (G_N_ELEMENTS (usual));
 

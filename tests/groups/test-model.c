@@ -16,6 +16,7 @@
 #define N_STEPS      3000
 #define N_GROUPS     2
 #define N_PRINCIPALS 3
+#define N_PRIORITIES 3
 #define KEEP_BYTES   60000
 
 /* Small enough for the greedy user to reach, in one run the first and in another the second. */
@@ -64,7 +65,7 @@ typedef struct
   GRand *random;
   GArray *items;  /* Item, by id */
   GArray *leases; /* Lease, also ended ones */
-  guint64 last_started[N_GROUPS][N_PRINCIPALS];
+  guint64 last_started[N_GROUPS][N_PRINCIPALS][N_PRIORITIES];
   gboolean can_lose;
   HwCaller greedy;
   gboolean has_group[N_GREEDY_GROUPS];
@@ -134,6 +135,7 @@ publish (Model *self)
   for (guint group = 0; group < N_GROUPS && principal > 0; group++)
     if (count_jobs (self, group, principal, ACKED) >= QUIET_JOBS)
       return;
+  self->m.priority = (int) roll (self, N_PRIORITIES);
   if (!test_publish (&self->m, principals[principal], topics[topic], n))
     {
       /* Only the flood is ever held back. */
@@ -178,8 +180,11 @@ check_delivery (Model *self, guint group, const TestJob *job)
                     lease_at (self, i)->job.id == job->id);
   if (item->progress[group] == NEW)
     {
-      g_assert_cmpuint (job->id, >, self->last_started[group][item->principal]);
-      self->last_started[group][item->principal] = job->id;
+      guint64 *last_id = &self->last_started[group][item->principal]
+                                            [group == 0 ? hw_event_get_priority (item->event) : 0];
+
+      g_assert_cmpuint (job->id, >, *last_id);
+      *last_id = job->id;
     }
   if (group == 1)
     g_assert_cmpuint (own, ==, 0);
@@ -259,7 +264,8 @@ settle_one (Model *self)
     ack (self, lease);
   else
     test_nack (&self->m, group_names[lease->group], &lease->job,
-               (TestNack){ "no", HW_UNSET, choice == 7, choice == 8 });
+               (TestNack){ "no", choice == 8 && roll (self, 2) == 0 ? 50 : HW_UNSET, choice == 7,
+                           choice == 8 });
   lease->until_us = 0;
   /* Some receipts stay, to be used again when they no longer apply. */
   if (roll (self, 8) > 0)
@@ -298,7 +304,7 @@ restart (Model *self, TestEnd end)
   test_pass (&self->m, HW_LEASE_MS_DEFAULT + 1);
   /* It may also undo a loss, so that an older job of the flood is back. */
   if (self->can_lose)
-    self->last_started[0][0] = 0;
+    memset (self->last_started[0][0], 0, sizeof self->last_started[0][0]);
 }
 
 static void

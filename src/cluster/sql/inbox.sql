@@ -34,8 +34,8 @@ END $$;
 CREATE OR REPLACE FUNCTION headway.measure_row(topic text, data text) RETURNS bigint IMMUTABLE
 RETURN 256 + octet_length(topic) + octet_length(data);
 
-CREATE OR REPLACE FUNCTION headway.publish(bus text, topic text, data jsonb, type text DEFAULT 'message',
-                                           principal text DEFAULT NULL, at timestamptz DEFAULT NULL)
+CREATE OR REPLACE FUNCTION headway.publish_with_priority(bus text, topic text, data jsonb, priority numeric, type text DEFAULT 'message',
+                                                         principal text DEFAULT NULL, at timestamptz DEFAULT NULL)
 RETURNS void SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off LANGUAGE plpgsql AS $$
 DECLARE
   own text := 'sql:' || session_user;
@@ -46,13 +46,13 @@ DECLARE
 BEGIN
   IF NOT pg_has_role(session_user, (SELECT relowner FROM pg_class WHERE oid = 'headway.inbox'::regclass), 'MEMBER') THEN
     SELECT may_name_principal INTO may_name FROM headway.permission p
-    WHERE p.role = to_regrole(quote_ident(session_user)) AND p.bus = publish.bus;
+    WHERE p.role = to_regrole(quote_ident(session_user)) AND p.bus = publish_with_priority.bus;
     IF NOT FOUND THEN
       RAISE insufficient_privilege USING MESSAGE = format('role "%s" may not publish to bus "%s"', session_user, bus),
         HINT = 'The owner of the schema headway grants that with headway.allow().';
     END IF;
   END IF;
-  SELECT * INTO b FROM headway.bus WHERE name = publish.bus AND state = 'open' ORDER BY era DESC LIMIT 1;
+  SELECT * INTO b FROM headway.bus WHERE name = publish_with_priority.bus AND state = 'open' ORDER BY era DESC LIMIT 1;
   IF NOT FOUND THEN
     RAISE undefined_object USING MESSAGE = format('there is no cluster bus "%s"', bus);
   END IF;
@@ -76,6 +76,9 @@ BEGIN
     RAISE invalid_parameter_value USING MESSAGE = format('invalid principal "%s"', left(principal, 64)),
       HINT = 'A principal has 1 to 128 characters from A-Z a-z 0-9 . _ : @ / -.';
   END IF;
+  IF priority NOT BETWEEN -9 AND 9 OR priority <> trunc(priority) THEN
+    RAISE invalid_parameter_value USING MESSAGE = format('the priority is %s; expected a whole number from -9 to 9', left(priority::text, 64));
+  END IF;
   IF at > now() + interval '366 days' THEN
     RAISE invalid_parameter_value USING MESSAGE = 'an event can be scheduled at most a year (366 days) ahead';
   END IF;
@@ -90,12 +93,20 @@ BEGIN
       MESSAGE = format('the inbox of bus "%s" is full for role "%s"; the limit is about %s bytes (keep-bytes)',
                        bus, session_user, headway.option(b.options, 'keep-bytes'));
   END IF;
-  INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, is_ready, used)
+  INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, is_ready, used, priority)
   VALUES (b.number, session_user, principal, topic, type, json, CASE WHEN at > now() THEN at ELSE 'infinity' END,
-          (at > now()) IS NOT TRUE, bytes);
+          (at > now()) IS NOT TRUE, bytes, coalesce(priority, 0));
   IF lower(current_setting('headway.notify', true)) IN ('on', 'true', 'yes', '1') THEN
     PERFORM pg_notify('headway', '@');
   END IF;
+END $$;
+
+-- A further parameter with a default would make the calls of this function ambiguous.
+CREATE OR REPLACE FUNCTION headway.publish(bus text, topic text, data jsonb, type text DEFAULT 'message',
+                                           principal text DEFAULT NULL, at timestamptz DEFAULT NULL)
+RETURNS void SECURITY DEFINER SET search_path = pg_catalog, pg_temp LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM headway.publish_with_priority(bus, topic, data, 0, type, principal, at);
 END $$;
 
 CREATE OR REPLACE FUNCTION headway.allow(role name, bus text, may_name_principal boolean DEFAULT false)
@@ -103,19 +114,30 @@ RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO headway.permission VALUES (quote_ident(role)::regrole, bus, may_name_principal)
   ON CONFLICT ON CONSTRAINT permission_pkey DO UPDATE SET may_name_principal = excluded.may_name_principal;
-  EXECUTE format('GRANT USAGE ON SCHEMA headway TO %1$I; GRANT EXECUTE ON FUNCTION headway.publish TO %1$I', role);
+  EXECUTE format('GRANT USAGE ON SCHEMA headway TO %I', role);
+  EXECUTE format('GRANT EXECUTE ON FUNCTION headway.publish, headway.publish_with_priority TO %I', role);
 END $$;
 
--- A role without any bus loses the function too. It keeps USAGE on the schema, which it may need otherwise.
+-- A role without any bus loses the functions too. It keeps USAGE on the schema, which it may need otherwise.
 CREATE OR REPLACE FUNCTION headway.disallow(role name, bus text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   DELETE FROM headway.permission p WHERE p.role = quote_ident(disallow.role)::regrole AND p.bus = disallow.bus;
   IF FOUND AND NOT EXISTS (SELECT FROM headway.permission p WHERE p.role = quote_ident(disallow.role)::regrole) THEN
-    EXECUTE format('REVOKE EXECUTE ON FUNCTION headway.publish FROM %I', role);
+    EXECUTE format('REVOKE EXECUTE ON FUNCTION headway.publish, headway.publish_with_priority FROM %I', role);
   END IF;
 END $$;
 
-REVOKE ALL ON FUNCTION headway.publish, headway.allow, headway.disallow FROM PUBLIC;
+REVOKE ALL ON FUNCTION headway.publish, headway.publish_with_priority, headway.allow, headway.disallow FROM PUBLIC;
+
+-- Whoever may call one of the two functions may call the other.
+DO $$
+DECLARE
+  role regrole;
+BEGIN
+  FOR role IN SELECT grantee FROM pg_proc, aclexplode(proacl) WHERE oid = 'headway.publish'::regproc AND grantee <> proowner LOOP
+    EXECUTE format('GRANT EXECUTE ON FUNCTION headway.publish_with_priority TO %s', role);
+  END LOOP;
+END $$;
 
 -- Whether the reports of the groups of `target` lead to `source`, directly or through other buses.
 CREATE OR REPLACE FUNCTION headway.reports_to(target text, source text) RETURNS boolean STABLE LANGUAGE plpgsql AS $$
@@ -279,7 +301,7 @@ END $$;
 -- skipped. `skipped` has the keys "PRINCIPAL TOPIC" of rows that wait for room, and "PRINCIPAL " too.
 --   kind     id       number         text                          envelopes                  facts
 --   row      number   bytes of data  PRINCIPAL TYPE TOPIC          data, unless it is larger  role; unless ready, "AT ROLE"
---                                                                                        then a NUL, and its transaction
+--                                                                                        then a NUL, and "TRANSACTION PRIORITY"
 --   more                             the principal to go on with
 --   newest   the highest number of any row, if the answer has rows
 CREATE OR REPLACE FUNCTION headway.fetch_inbox(bus_name text, epoch text, start text, data_max int, ready boolean, skipped jsonb)
@@ -333,7 +355,7 @@ BEGIN
                    convert_to(concat(CASE WHEN NOT ready THEN ceil(extract(epoch FROM r.due) * 1000) || ' ' END, r.role),
                               'UTF8') || decode('00', 'hex')
                    -- A row from a dump has the transaction of another server, which can seem to be yet to come.
-                   || CASE WHEN r.xact < horizon THEN r.xact ELSE '3' END::text::bytea)::headway.answer;
+                   || concat(CASE WHEN r.xact < horizon THEN r.xact ELSE '3' END, ' ', r.priority)::bytea)::headway.answer;
       room := room - 2048 - octet_length(r.data);
       EXIT WHEN room <= 0;
     END LOOP;

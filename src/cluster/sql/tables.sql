@@ -34,7 +34,7 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 8 OR functions_found > 5 THEN
+  IF step > 9 OR functions_found > 6 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
@@ -178,7 +178,7 @@ BEGIN
     added := ARRAY['session', 'mail', 'record', 'held', 'inbox', 'full_inbox', 'permission'];
   END IF;
 
-  IF step < 8 THEN
+  IF step < 9 THEN
     IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = 'headway.bus'::regclass), 'USAGE') THEN
       RAISE insufficient_privilege USING MESSAGE = 'must be owner of table bus';
     END IF;
@@ -187,7 +187,10 @@ BEGIN
     FOR try IN 1 .. 2147483647 LOOP
       BEGIN
         PERFORM set_config('lock_timeout', (200 * least(try, 6) ^ 2)::text, true);
-        LOCK headway.session, headway.mail, headway.bus, headway.inbox, headway.sender, headway.record;
+        IF step < 8 THEN
+          LOCK headway.session, headway.mail, headway.bus, headway.inbox, headway.sender, headway.record;
+        END IF;
+        LOCK headway.inbox;
         EXIT;
       EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
         IF try = 3 AND current_setting('headway.leads', true) = 'on' THEN
@@ -197,7 +200,9 @@ BEGIN
       END;
     END LOOP;
     SET LOCAL lock_timeout = 0;
+  END IF;
 
+  IF step < 8 THEN
     -- While any transaction stays open, PostgreSQL keeps all versions of a row, and a lookup visits
     -- each that has the same key. So the keys of rows that change with each job end with the time of
     -- the last change, and a lookup begins at the newest: ORDER BY era DESC LIMIT 1.
@@ -241,6 +246,10 @@ BEGIN
     added := added || ARRAY['inbox_count', 'bundle'];
   END IF;
 
+  IF step < 9 THEN
+    ALTER TABLE headway.inbox ADD priority smallint NOT NULL DEFAULT 0;
+  END IF;
+
   -- Whoever may use the table of buses may use the new ones, except for the permissions.
   FOR granted IN SELECT name, privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
                  FROM unnest(added) name, pg_class, aclexplode(relacl) WHERE oid = 'headway.bus'::regclass AND name <> 'permission' LOOP
@@ -251,5 +260,5 @@ BEGIN
     EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
   END LOOP;
 
-  UPDATE headway.revision SET tables = 8, functions = 5;
+  UPDATE headway.revision SET tables = 9, functions = 6;
 END $steps$;

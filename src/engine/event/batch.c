@@ -40,6 +40,11 @@ hw_batch_free (HwBatch *self)
   g_clear_pointer (&self->presence, hw_presence_unref);
   g_clear_pointer (&self->ends_record, g_free);
   g_free (self->next_record);
+  if (G_UNLIKELY (self->cron != NULL))
+    {
+      g_free (self->cron);
+      g_free (self->time_zone);
+    }
   g_free (self->key);
   g_free (self);
 }

@@ -67,8 +67,10 @@ struct _HwBatch
   /* Not 0: the one event is scheduled for this time, in milliseconds since 1970. `done` then finds
    * no ids, but the time here. */
   gint64 at_ms;
-  gboolean is_delayed;    /* `at_ms` was computed from the wall clock of this machine */
-  gint64 every_ms;        /* not 0: it recurs with this period; requires `replaces` */
+  gboolean is_delayed; /* `at_ms` was computed from the wall clock of this machine */
+  gint64 every_ms;     /* not 0: it recurs with this period; requires `replaces` */
+  char *cron; /* owned, nullable: likewise at these times, from which the schedule sets `at_ms` */
+  char *time_zone;        /* owned, set with `cron` */
   gboolean replaces;      /* the key names a scheduled event, which this one replaces */
   gboolean restores;      /* the one transient value yields to a value that is not transient */
   gboolean ignores_quota; /* a full bus takes it too */

@@ -5,6 +5,7 @@
 
 #include "base/digits.h"
 #include "base/error.h"
+#include "base/operations.h"
 #include "engine/event/topic.h"
 
 #include <malloc.h>
@@ -15,6 +16,7 @@
 /* The member of `_meta` that names the handler which has changed the data (decision 158). */
 #define REWRITTEN_BY "rewrittenBy"
 #define TTL_MS       "ttlMs"
+#define JOB_PRIORITY "jobPriority"
 
 /* Bodies up to this size are written on the stack first. So the event gets a block of the exact
  * size. A block that shrinks afterwards would leave a hole behind every event of the ring. */
@@ -474,13 +476,34 @@ event_build_expiring (HwPublication publication, guint flags, HwInstant now, GEr
   return event_build_marked (publication, NULL, flags, now);
 }
 
+/* Whether its `_meta` has a member that only headwayd may write. */
 static gboolean
-claims_rewriter (const HwPublication *publication)
+claims_member (const HwPublication *publication)
 {
-  const HwJson meta = { publication->meta, publication->meta_length, HW_JSON_OBJECT };
-  HwJson value;
+  HwJson name, value;
+  HwJsonIter iter;
 
-  return meta.text != NULL && hw_json_get_member (&meta, REWRITTEN_BY, &value);
+  if (publication->meta == NULL)
+    return FALSE;
+  hw_json_iter_init (&iter,
+                     &(HwJson){ publication->meta, publication->meta_length, HW_JSON_OBJECT });
+  while (hw_json_iter_next (&iter, &name, &value))
+    if (hw_json_string_equals (&name, REWRITTEN_BY) || hw_json_string_equals (&name, JOB_PRIORITY))
+      return TRUE;
+  return FALSE;
+}
+
+/* Older releases cannot load a further member of the envelope, so the priority is in `_meta`. */
+static HwEvent *
+event_build_with_members (HwPublication publication, guint flags, HwInstant now, GError **error)
+{
+  g_autofree char *json =
+    publication.priority != 0 ? g_strdup_printf ("%d", publication.priority) : NULL;
+  G_GNUC_UNUSED g_autofree char *meta = set_meta_member (&publication, JOB_PRIORITY, json);
+
+  if (publication.ttl_ms != 0 || publication.is_transient)
+    return event_build_expiring (publication, flags, now, error);
+  return event_build_marked (publication, NULL, flags, now);
 }
 
 HwEvent *
@@ -504,10 +527,9 @@ hw_event_new (const HwPublication *publication, guint64 cost_max, HwInstant now,
     flags |= HW_EVENT_RETAINED;
   if (checked.meta != NULL)
     flags |= HW_EVENT_HAS_META;
-  if (G_UNLIKELY (checked.ttl_ms != 0 || checked.is_transient))
-    return event_build_expiring (checked, flags, now, error);
-  if (claims_rewriter (&checked))
-    return event_build_marked (checked, NULL, flags, now);
+  if (G_UNLIKELY (checked.ttl_ms != 0 || checked.is_transient || checked.priority != 0 ||
+                  claims_member (&checked)))
+    return event_build_with_members (checked, flags, now, error);
   return event_build (&checked, flags, now);
 }
 
@@ -562,7 +584,7 @@ hw_event_new_with_data (const HwEvent *self,
 }
 
 HwEvent *
-hw_event_new_restamped (const HwEvent *self, HwInstant now)
+hw_event_new_restamped (const HwEvent *self, HwInstant now, gint64 scheduled_ms)
 {
   HwPublication publication = {
     .topic = hw_event_get_topic (self),
@@ -570,15 +592,36 @@ hw_event_new_restamped (const HwEvent *self, HwInstant now)
     .principal = self->principal,
     .client = hw_event_get_client (self),
   };
+  g_autofree char *due =
+    scheduled_ms != 0 ? g_strdup_printf ("%" G_GINT64_FORMAT, scheduled_ms) : NULL;
   G_GNUC_UNUSED g_autofree char *meta = NULL;
+  G_GNUC_UNUSED g_autofree char *dated = NULL;
   HwEvent *event;
 
   publication.data = hw_event_get_data (self, &publication.data_length);
   publication.meta = hw_event_get_meta (self, &publication.meta_length);
   meta = set_meta_member (&publication, "serverTimestamp", NULL);
-  event = event_build (&publication, self->flags, now);
+  if (due != NULL)
+    dated = set_meta_member (&publication, "scheduledAt", due);
+  event = event_build (&publication, self->flags | (due != NULL ? HW_EVENT_HAS_META : 0), now);
   event->cost = self->cost;
   return event;
+}
+
+/* An older release has let publishers write any value here. */
+int
+hw_event_read_priority (const HwEvent *self)
+{
+  HwJson meta = { .type = HW_JSON_OBJECT };
+  HwJson value;
+
+  meta.text = hw_event_get_meta (self, &meta.length);
+  if (memmem (meta.text, meta.length, JOB_PRIORITY, strlen (JOB_PRIORITY)) == NULL ||
+      !hw_json_get_member (&meta, JOB_PRIORITY, &value))
+    return 0;
+  if (value.length == 1)
+    return g_ascii_digit_value (value.text[0]);
+  return value.length == 2 && value.text[0] == '-' ? -g_ascii_digit_value (value.text[1]) : 0;
 }
 
 gint64

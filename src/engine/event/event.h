@@ -18,6 +18,7 @@ G_BEGIN_DECLS
  * @is_final: eviction of `routed` subscriptions spares the event
  * @is_retained: the event becomes the value of its topic
  * @ttl_ms: 0, or the time after which that value is removed
+ * @priority: of its jobs
  * @is_transient: that value is removed when the connection of its publisher ends
  * @is_valid_json: hw_json_validate() has passed @data already
  *
@@ -38,6 +39,7 @@ typedef struct
   gboolean is_valid_json;
   gboolean is_transient;
   gint64 ttl_ms;
+  int priority;
 } HwPublication;
 
 /* Only event.c and the readers below know them. */
@@ -120,8 +122,9 @@ HwEvent *hw_event_new_with_data (const HwEvent *self,
                                  guint64 cost_max,
                                  GError **error);
 
-/* Copies @self, which has no id, as if it were published at @now. Returns: (transfer full). */
-HwEvent *hw_event_new_restamped (const HwEvent *self, HwInstant now);
+/* Copies @self, which has no id, as if it were published at @now. @scheduled_ms: not 0: becomes
+ * `_meta.scheduledAt`. Returns: (transfer full). */
+HwEvent *hw_event_new_restamped (const HwEvent *self, HwInstant now, gint64 scheduled_ms);
 
 /* Makes an event that has no id (decision 80). @data: valid JSON. Returns: (transfer full). */
 HwEvent *hw_event_new_synthetic (
@@ -237,6 +240,15 @@ static inline gboolean
 hw_event_expires (const HwEvent *self)
 {
   return (self->flags & (HW_EVENT_HAS_TTL | HW_EVENT_TRANSIENT)) != 0;
+}
+
+int hw_event_read_priority (const HwEvent *self);
+
+/* The priority of its jobs. */
+static inline int
+hw_event_get_priority (const HwEvent *self)
+{
+  return (self->flags & HW_EVENT_HAS_META) != 0 ? hw_event_read_priority (self) : 0;
 }
 
 /* 0 if it has no time to live. */

@@ -5,6 +5,8 @@
 
 #include "engine/groups/finished.h"
 #include "engine/groups/job.h"
+#include "engine/groups/levels.h"
+#include "engine/groups/order.h"
 #include "engine/groups/records.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
@@ -148,8 +150,8 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
     HW_PART (HwWorkers, g_hash_table_new (g_str_hash, g_str_equal), .last_seen_us = LONG_AGO_US);
   self->queues =
     HW_PART (HwQueues, g_hash_table_new (g_str_hash, g_str_equal),
-             { g_tree_new (hw_job_queue_compare), g_tree_new (hw_job_queue_compare) },
-             hw_id_tree_new (NULL), .unassigned.group = self, .ack_floor = self->start_id);
+             { hw_order_new_tree (FALSE), hw_order_new_tree (TRUE) }, hw_id_tree_new (NULL),
+             .unassigned.group = self, .ack_floor = self->start_id);
   /* A crash forgets the latest tokens, so a count from zero would repeat them. */
   self->jobs = HW_PART (HwJobs, hw_id_tree_new (NULL), hw_id_tree_new (NULL), hw_id_tree_new (NULL),
                         .base_token = g_random_int ());
@@ -192,13 +194,13 @@ hw_group_empty (HwGroup *self, guint n)
   for (gint64 budget = (gint64) n * 16; budget > 0;)
     {
       HwJob *job = hw_tree_peek (self->jobs->all);
-      HwJobQueue *queue = hw_tree_peek (self->queues->backlogs);
+      HwJobLevel *level = hw_tree_peek (self->queues->backlogs);
 
       if (job != NULL)
         hw_job_remove (job);
-      else if (queue != NULL)
+      else if (level != NULL)
         {
-          hw_job_queue_drop (queue, FALSE);
+          hw_job_level_drop (level, FALSE);
           budget += 15;
         }
       else if (g_tree_nnodes (self->results->by_id) > 0)
@@ -261,13 +263,14 @@ hw_group_get_reporter (const HwGroup *self)
 HwGroupCounts
 hw_group_get_counts (const HwGroup *self, HwInstant now)
 {
-  const HwJobQueue *queue = hw_tree_peek (self->queues->backlogs);
+  const HwJobLevel *level = hw_tree_peek (self->queues->backlogs);
   const HwJob *job = hw_tree_peek (self->jobs->waiting);
   gint64 now_ms = now.real_us / 1000;
-  gint64 oldest_ms = queue != NULL ? MIN (queue->backlog.first.time_ms, now_ms) : now_ms;
+  gint64 oldest_ms = level != NULL ? MIN (level->backlog.first.time_ms, now_ms) : now_ms;
 
   if (job != NULL && job->size > 0)
-    oldest_ms = MIN (oldest_ms, job->facts.origin.published_ms);
+    oldest_ms =
+      MIN (oldest_ms, job->facts.is_postponed ? job->time_ms : job->facts.origin.published_ms);
   return (HwGroupCounts){
     .waiting = hw_group_count_waiting (self),
     .in_flight = hw_group_count (self, HW_JOB_IN_FLIGHT),
@@ -277,6 +280,7 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
     .lost = hw_group_count (self, HW_JOB_LOST),
     .cancelled = hw_group_count (self, HW_JOB_CANCELLED),
     .discarded = MIN (self->counters->n_discarded, hw_group_count (self, HW_JOB_DONE)),
+    .postponed = self->jobs->n_postponed,
     .lost_unknown = self->counters->has_unknown_loss,
     .oldest_waiting_ms = (guint64) (now_ms - oldest_ms),
     .is_scanning = self->position->is_scanning,

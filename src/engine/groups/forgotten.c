@@ -5,6 +5,7 @@
 
 #include "engine/groups/costs.h"
 #include "engine/groups/job.h"
+#include "engine/groups/levels.h"
 #include "engine/groups/receipt.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
@@ -26,6 +27,7 @@ typedef struct
   guint32 token;
   gboolean is_nack;
   gboolean may_retry;
+  gboolean is_release;
   guint delay_ms;
   char text[]; /* the result or the reason; empty if there is none */
 } Outcome;
@@ -54,35 +56,40 @@ may_be_unfinished (const HwGroup *self, guint64 id)
 /* In an ordered queue the job has to run again if an earlier one does, or it would overtake that.
  */
 static gboolean
-may_end (const HwJobQueue *queue, guint64 id)
+may_end (const HwJobLevel *level, guint64 id)
 {
+  const HwJobQueue *queue = level->queue;
+
   return !queue->group->options.is_ordered ||
-         (id == queue->backlog.first.id && queue->n_leases + queue->n_retrying == 0 &&
-          queue->waiting[FALSE] == NULL && queue->waiting[TRUE] == NULL);
+         (id == level->backlog.first.id && queue->n_leases + queue->n_retrying == 0 &&
+          queue->waiting[HW_WAIT_PLAIN] == NULL && queue->waiting[HW_WAIT_SUSPECT] == NULL);
 }
 
-/* Returns: (nullable): the queue in whose backlog the job waits, if it may end there. */
-static HwJobQueue *
-find_queue (HwGroup *self, guint64 id, HwOrigin origin)
+/* Returns: (nullable): the level in which the job of @event waits, if it may end there. */
+static HwJobLevel *
+find_level (HwGroup *self, const HwEvent *event)
 {
-  HwJobQueue *queue = hw_job_queue_find (self, origin);
+  const HwJobQueue *queue = hw_job_queue_find (self, hw_origin_of_event (event));
+  HwJobLevel *level = queue != NULL ? hw_job_queue_find_level (queue, event) : NULL;
 
-  return queue != NULL && queue->backlog.length > 0 && id >= queue->backlog.first.id &&
-             hw_finished_get (self->finished, id) == HW_END_NONE && may_end (queue, id)
-           ? queue
+  return level != NULL && event->id >= level->backlog.first.id &&
+             hw_finished_get (self->finished, event->id) == HW_END_NONE &&
+             may_end (level, event->id)
+           ? level
            : NULL;
 }
 
 /* @result: (nullable). */
 static void
-finish (HwJobQueue *queue, guint64 id, HwOrigin origin, const char *result)
+finish (HwJobLevel *level, const HwEvent *event, const char *result)
 {
-  const HwJobFacts facts = { id, origin, 1 };
+  HwGroup *group = level->queue->group;
+  const HwJobFacts facts = { event->id, hw_origin_of_event (event), 1 };
 
   if (result != NULL)
-    hw_group_add_result (queue->group, &facts, result, NULL);
-  hw_group_report (queue->group, &facts, HW_REPORT_DONE, result);
-  hw_job_queue_end (queue, id, HW_END_DONE);
+    hw_group_add_result (group, &facts, result, NULL);
+  hw_group_report (group, &facts, HW_REPORT_DONE, result);
+  hw_job_level_end (level, event->id, HW_END_DONE);
 }
 
 /* --- Kept outcomes ---------------------------------------------------------------------------- */
@@ -129,27 +136,28 @@ keep (HwGroup *self, const Outcome *outcome, const char *text)
 /* Only the first entry of a backlog can become an HwJob, so those ahead of a failed job do too.
  * Returns: whether the outcome is settled. */
 static gboolean
-apply_step (HwGroup *self, const Outcome *outcome, HwOrigin origin)
+apply_step (HwGroup *self, const Outcome *outcome, const HwEvent *event)
 {
   HwJob *job = hw_job_find (self, outcome->id);
-  HwJobQueue *queue = job == NULL ? find_queue (self, outcome->id, origin) : NULL;
+  HwJobLevel *level = job == NULL ? find_level (self, event) : NULL;
   const HwRequest nack = { .reason = get_text (outcome),
                            .may_retry = outcome->may_retry,
+                           .is_release = outcome->is_release,
                            .delay_ms = outcome->delay_ms };
 
   if (job != NULL && outcome->is_nack)
-    hw_job_nack_forgotten (job, origin, outcome->token, &nack);
+    hw_job_nack_forgotten (job, hw_origin_of_event (event), outcome->token, &nack);
   else if (job != NULL)
-    hw_job_ack_forgotten (job, origin, get_text (outcome));
-  else if (queue != NULL && !outcome->is_nack)
-    finish (queue, outcome->id, origin, get_text (outcome));
-  else if (queue != NULL && hw_backlog_has_within (&queue->backlog, outcome->id, NACK_DEPTH) &&
+    hw_job_ack_forgotten (job, hw_origin_of_event (event), get_text (outcome));
+  else if (level != NULL && !outcome->is_nack)
+    finish (level, event, get_text (outcome));
+  else if (level != NULL && hw_backlog_has_within (&level->backlog, outcome->id, NACK_DEPTH) &&
            hw_group_afford (self, HW_COST_JOBS, 1, 0,
-                            queue->backlog.first.id == outcome->id ? HW_PRIORITY_JOB
+                            level->backlog.first.id == outcome->id ? HW_PRIORITY_JOB
                                                                    : HW_PRIORITY_OPTIONAL,
                             NULL))
     {
-      hw_job_touch (hw_job_new (queue));
+      hw_job_touch (hw_job_new (level));
       return FALSE;
     }
   return TRUE;
@@ -167,21 +175,22 @@ hw_group_apply_outcomes (HwGroup *self, guint *n_steps)
 
       if (event == NULL && !is_lost)
         return FALSE;
-      if (event == NULL || apply_step (self, next, hw_origin_of_event (event)))
+      if (event == NULL || apply_step (self, next, event))
         drop (self, next);
     }
   return TRUE;
 }
 
 gboolean
-hw_job_queue_apply_ack (HwJobQueue *self, const HwEvent *event)
+hw_job_level_apply_ack (HwJobLevel *self, const HwEvent *event)
 {
-  const Outcome *outcome = g_tree_lookup (self->group->outcomes, &event->id);
+  HwGroup *group = self->queue->group;
+  const Outcome *outcome = g_tree_lookup (group->outcomes, &event->id);
 
   if (outcome == NULL || outcome->is_nack || !may_end (self, event->id))
     return FALSE;
-  finish (self, event->id, hw_origin_of_event (event), get_text (outcome));
-  drop (self->group, outcome);
+  finish (self, event, get_text (outcome));
+  drop (group, outcome);
   return TRUE;
 }
 
@@ -190,28 +199,10 @@ hw_job_queue_apply_ack (HwJobQueue *self, const HwEvent *event)
 void
 hw_group_ack_forgotten (HwGroup *self, const char *text, const char *result)
 {
-  /* A report needs the topic. */
-  gboolean needs_event = self->options.by == HW_BY_TOPIC || hw_group_reports (self);
-  const HwEvent *event;
-  HwJobQueue *queue;
   HwReceipt receipt;
-  HwOrigin origin;
 
-  if (!parse_earlier_receipt (self, text, &receipt) || !may_be_unfinished (self, receipt.id))
-    return;
-  event = hw_log_lookup (self->groups->log, receipt.id);
-  if (receipt.id >= self->position->next_id || (event == NULL && needs_event) ||
-      hw_job_find (self, receipt.id) != NULL)
-    {
-      keep (self, &(Outcome){ receipt.id }, result != NULL ? result : "");
-      return;
-    }
-  origin = event != NULL
-             ? hw_origin_of_event (event)
-             : (HwOrigin){ hw_unfinished_next (&self->groups->unfinished, receipt.id).principal };
-  queue = find_queue (self, receipt.id, origin);
-  if (queue != NULL)
-    finish (queue, receipt.id, origin, result);
+  if (parse_earlier_receipt (self, text, &receipt) && may_be_unfinished (self, receipt.id))
+    keep (self, &(Outcome){ receipt.id }, result != NULL ? result : "");
 }
 
 void
@@ -229,6 +220,6 @@ hw_group_nack_forgotten (HwGroup *self, const char *text, const HwRequest *reque
   reason = hw_group_shorten_reason (self, request->reason != NULL ? request->reason : "");
   keep (self,
         &(Outcome){ receipt.id, (guint32) receipt.token, TRUE, request->may_retry,
-                    request->delay_ms },
+                    request->is_release, request->delay_ms },
         reason);
 }

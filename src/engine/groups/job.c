@@ -6,6 +6,8 @@
 #include "engine/groups/costs.h"
 #include "engine/groups/finished.h"
 #include "engine/groups/held.h"
+#include "engine/groups/levels.h"
+#include "engine/groups/order.h"
 #include "engine/groups/receipt.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
@@ -87,8 +89,9 @@ count (HwJob *self, int sign)
   HwGroups *groups = group->groups;
   gint64 size = sign * (gint64) self->size;
 
-  hw_job_queue_count (queue, self, self->state, self->is_suspect, sign);
+  hw_job_queue_count (queue, &self->facts, self->state, self->is_suspect, sign);
   hw_group_add_count (group, self->state, sign);
+  group->jobs->n_postponed += self->state == HW_JOB_RETRYING && self->facts.is_postponed ? sign : 0;
   group->jobs->n_unresolved += size == 0 ? sign : 0;
   if (hw_job_has_lease (self))
     {
@@ -136,7 +139,7 @@ get_outage_ms (const HwGroups *groups)
 /* Sets the timer again if the worker has had no chance to be in time. @min_ms: a shorter outage is
  * no excuse. */
 static gboolean
-postpone (HwJob *self, guint32 min_ms, HwInstant now)
+is_excused (HwJob *self, guint32 min_ms, HwInstant now)
 {
   HwGroups *groups = self->queue->group->groups;
   gint64 late_us = now.monotonic_us - self->task.timer.at_us;
@@ -165,7 +168,7 @@ on_lease_expired (gpointer owner, HwInstant now)
 {
   HwJob *self = owner;
 
-  if (postpone (self, self->lease_ms / 4, now))
+  if (is_excused (self, self->lease_ms / 4, now))
     return;
   /* Any of the jobs that the worker held may have stopped it. */
   self->is_suspect |= !self->is_isolated && self->worker != NULL && self->worker->has_held_several;
@@ -175,7 +178,7 @@ on_lease_expired (gpointer owner, HwInstant now)
 static void
 on_timeout (gpointer owner, HwInstant now)
 {
-  if (!postpone (owner, 0, now))
+  if (!is_excused (owner, 0, now))
     fail (owner, "timeout", NULL);
 }
 
@@ -207,6 +210,10 @@ arm_timer (HwJob *self)
     hw_tasks_add (tasks, &self->task, MAX (end_us, tasks->now.monotonic_us), on_timeout, self);
   else if (hw_job_has_lease (self))
     hw_tasks_add (tasks, &self->task, self->renewed_us + lease_us, on_lease_expired, self);
+  /* A leader counts by the clock of the database, which moves with the monotonic one. */
+  else if (self->state == HW_JOB_RETRYING && self->facts.is_postponed &&
+           !hw_log_is_in_cluster (self->queue->group->groups->log))
+    hw_tasks_add_real (tasks, &self->task, self->time_ms * 1000, on_retry_due, self);
   else if (self->state == HW_JOB_RETRYING)
     hw_tasks_add (tasks, &self->task, tasks->now.monotonic_us + pause_ms * 1000, on_retry_due,
                   self);
@@ -311,11 +318,25 @@ hw_job_set_progress (HwJob *self, const char *given)
   report (self, HW_REPORT_PROGRESS, self->progress);
 }
 
+/* @reason: (nullable). */
+static void
+set_reason (HwJob *self, const char *reason, gsize length)
+{
+  HwGroup *group = self->queue->group;
+  gint64 growth = (gint64) length - (gint64) (self->reason != NULL ? strlen (self->reason) : 0);
+
+  g_free (self->reason);
+  self->reason = length > 0 ? g_strndup (reason, length) : NULL;
+  hw_costs_add (group->costs, HW_COST_JOBS, 0, growth);
+  group->groups->reason_bytes += growth;
+}
+
 static void
 set_state (HwJob *self, HwJobState state)
 {
   count (self, -1);
   self->state = state;
+  self->facts.is_postponed &= state != HW_JOB_IN_FLIGHT;
   enter (self);
   hw_job_touch (self);
   renew (self);
@@ -335,7 +356,9 @@ hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, HwLeaseTerms terms)
   HwGroup *group = self->queue->group;
   HwLeasedJob leased = { .attempt = ++self->facts.attempts, .event = hw_event_ref (event) };
 
-  hw_job_queue_end_turn (self->queue, event);
+  hw_job_queue_end_turn (self->queue, &self->facts, event);
+  if (self->facts.is_postponed)
+    set_reason (self, NULL, 0);
   self->token = ++group->jobs->last_token;
   self->signature = hw_receipt_sign (group->key, self->facts.id, self->token);
   self->lease_ms = terms.lease_ms;
@@ -427,19 +450,6 @@ hw_job_find_lease (const HwGroup *group, const char *receipt)
 
 /* --- Life cycle ------------------------------------------------------------------------------- */
 
-/* @reason: (nullable). */
-static void
-set_reason (HwJob *self, const char *reason, gsize length)
-{
-  HwGroup *group = self->queue->group;
-  gint64 growth = (gint64) length - (gint64) (self->reason != NULL ? strlen (self->reason) : 0);
-
-  g_free (self->reason);
-  self->reason = length > 0 ? g_strndup (reason, length) : NULL;
-  hw_costs_add (group->costs, HW_COST_JOBS, 0, growth);
-  group->groups->reason_bytes += growth;
-}
-
 static HwJob *
 add_job (HwJob job)
 {
@@ -453,13 +463,17 @@ add_job (HwJob job)
 }
 
 HwJob *
-hw_job_new (HwJobQueue *queue)
+hw_job_new (HwJobLevel *level)
 {
-  HwBacklogEntry first = queue->backlog.first;
+  HwBacklogEntry first = level->backlog.first;
+  const HwJob job = {
+    { first.id, .origin.published_ms = first.time_ms, .priority = (gint8) level->priority },
+    level->queue,
+    .size = (guint32) first.size,
+  };
 
-  hw_job_queue_pop (queue);
-  return add_job ((HwJob){
-    { first.id, .origin.published_ms = first.time_ms }, queue, .size = (guint32) first.size });
+  hw_job_level_pop (level);
+  return add_job (job);
 }
 
 HwJob *
@@ -519,6 +533,7 @@ hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
   count (self, -1);
   self->queue = queue != NULL ? queue : self->queue;
   self->size = (guint32) hw_event_get_size (event);
+  self->facts.priority = (gint8) hw_order_get_priority (group, event);
   self->facts.origin.published_ms = hw_event_get_timestamp (event) / 1000;
   set_origin (self, event->principal, hw_event_get_topic (event));
   hw_groups_ref_event (group->groups, event);
@@ -573,6 +588,8 @@ ack (HwJob *self, gboolean holds_lease, const char *result)
   if (self->state != HW_JOB_ACKED_LATE)
     {
       hw_group_add_count (group, HW_JOB_DONE, 1);
+      if (self->facts.is_postponed)
+        set_reason (self, NULL, 0);
       if (result != NULL || self->reason != NULL || self->facts.attempts > 1)
         hw_group_add_result (group, &self->facts, result, self->reason);
       report (self, HW_REPORT_DONE, result);
@@ -648,8 +665,8 @@ static gboolean
 is_superseded (const HwJobQueue *queue, const HwJob *job)
 {
   return queue->group->options.is_newest_only && hw_job_queue_is_own (queue) &&
-         (job != NULL ? queue->backlog.length > 0 || queue->dispatched_id > job->facts.id
-                      : queue->backlog.length > queue->n_skipped + 1);
+         (job != NULL ? queue->levels != NULL || queue->dispatched_id > job->facts.id
+                      : queue->levels != NULL && queue->n_entries > queue->levels->n_skipped + 1);
 }
 
 gboolean
@@ -658,11 +675,11 @@ hw_job_queue_supersede (HwJobQueue *self, HwJob *job)
   if (!is_superseded (self, job))
     return FALSE;
   if (self->group->reports->n_cancelled > HW_CANCEL_REPORTS_MAX)
-    hw_job_queue_park (self);
+    hw_job_queue_move (self, &self->group->queues->parked);
   else if (job != NULL)
     hw_job_cancel (job, self->name);
   else
-    hw_job_queue_cancel (self, self->backlog.first.id, self->name);
+    hw_job_level_cancel (self->levels, self->levels->backlog.first.id, self->name);
   return TRUE;
 }
 
@@ -675,7 +692,7 @@ requeue (HwJob *self, HwJobState state)
       return;
     }
   set_state (self, state);
-  if (state == HW_JOB_RETRYING)
+  if (state == HW_JOB_RETRYING && !self->facts.is_postponed)
     report (self, HW_REPORT_RETRYING, self->reason);
 }
 
@@ -720,21 +737,29 @@ hw_group_shorten_reason (HwGroup *group, const char *reason)
   return g_strdup_printf ("%.*s" CUT_MARK "%s", (int) (end - reason), reason, tail);
 }
 
+/* @cause: (nullable). */
+static void
+replace_reason (HwJob *self, const char *cause)
+{
+  g_autofree char *reason = NULL;
+
+  set_reason (self, NULL, 0);
+  reason = hw_group_shorten_reason (self->queue->group, cause != NULL ? cause : "");
+  set_reason (self, reason, strlen (reason));
+}
+
 /* @cause, @nack: (nullable). */
 static void
 fail (HwJob *self, const char *cause, const HwRequest *nack)
 {
   HwGroup *group = self->queue->group;
-  g_autofree char *reason = NULL;
 
   if (self->state == HW_JOB_ACKED_LATE)
     {
       end (self, HW_END_DONE);
       return;
     }
-  set_reason (self, NULL, 0);
-  reason = hw_group_shorten_reason (group, cause != NULL ? cause : "");
-  set_reason (self, reason, strlen (reason));
+  replace_reason (self, cause);
   self->time_ms = get_time_ms (self);
   if (!self->is_cancelled &&
       ((nack != NULL && !nack->may_retry) || self->facts.attempts >= group->options.attempts))
@@ -751,12 +776,37 @@ fail (HwJob *self, const char *cause, const HwRequest *nack)
   requeue (self, HW_JOB_RETRYING);
 }
 
+static void
+postpone (HwJob *self, const HwRequest *request)
+{
+  if (self->state == HW_JOB_ACKED_LATE || self->is_cancelled)
+    {
+      hw_job_release (self);
+      return;
+    }
+  count (self, -1);
+  self->facts.attempts--;
+  self->facts.is_postponed = TRUE;
+  enter (self);
+  replace_reason (self, request->reason);
+  self->time_ms = get_time_ms (self) + request->delay_ms;
+  requeue (self, HW_JOB_RETRYING);
+}
+
 void
 hw_job_nack (HwJob *self, const HwRequest *request)
 {
+  if (request->is_release && request->delay_ms == HW_UNSET)
+    {
+      hw_job_release (self);
+      return;
+    }
   /* The worker has survived this job. */
   self->is_suspect = FALSE;
-  fail (self, request->reason, request);
+  if (request->is_release)
+    postpone (self, request);
+  else
+    fail (self, request->reason, request);
 }
 
 /* Tokens count up from a random one in each run, so only those of one run can be compared. Records
@@ -780,9 +830,9 @@ hw_job_nack_forgotten (HwJob *self, HwOrigin origin, guint32 token, const HwRequ
   self->facts.attempts++;
   self->token = token;
   self->signature = 0;
-  self->is_suspect = FALSE;
+  self->is_suspect = self->facts.is_postponed = FALSE;
   enter (self);
-  fail (self, request->reason, request);
+  hw_job_nack (self, request);
 }
 
 /* Nobody knows which of several jobs is to blame, unless one was there the last time too. */

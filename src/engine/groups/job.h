@@ -55,6 +55,7 @@ typedef struct _HwJobs
   GTree *waiting; /* owned: id → HwJob (borrowed) in that state, as for `failed` */
   GTree *failed;
   GQueue leased;        /* HwJob (borrowed) */
+  guint64 n_postponed;  /* and not yet due */
   guint64 n_unresolved; /* without a `size` */
   guint32 base_token;   /* the tokens after it were given out since the group was loaded */
   guint32 last_token;
@@ -83,8 +84,8 @@ gboolean hw_job_has_forgotten (const HwJob *self, guint32 token);
 /* Returns: (transfer full): what the group can keep of @reason. */
 char *hw_group_shorten_reason (HwGroup *group, const char *reason);
 
-/* Makes a waiting job of the first entry in the backlog of @queue. */
-HwJob *hw_job_new (HwJobQueue *queue);
+/* Makes a waiting job of the first entry of @level, which may be freed. */
+HwJob *hw_job_new (HwJobLevel *level);
 /* Adds a stored job. @stored: has what its record has, with borrowed pointers. */
 HwJob *hw_job_load (HwGroup *group, const HwJob *stored);
 /* The event of a loaded job has been found. @queue: (nullable): NULL to look it up. */
@@ -112,6 +113,7 @@ void hw_job_set_progress (HwJob *self, const char *given);
 /* The receipt of an earlier attempt counts too. @result: (nullable): JSON.
  * Returns: FALSE if the group knows no start of that job. */
 gboolean hw_job_ack (HwGroup *group, const char *receipt, const char *result);
+/* Fails, releases or postpones it. */
 void hw_job_nack (HwJob *self, const HwRequest *request);
 /* The same for an attempt whose start the group has forgotten. */
 void hw_job_ack_forgotten (HwJob *self, HwOrigin origin, const char *result);

@@ -6,7 +6,8 @@
  *   receipt, ranking, unfinished, selection   know no group
  *   costs, changes, counters                  bookkeeping
  *   results, held, finished, watches, reports what remains of jobs
- *   workers, queue, job, forgotten            unfinished jobs
+ *   workers, order, queue, levels, job,       unfinished jobs
+ *   forgotten
  *   throttle, scan, take, settle              their way from the log to the workers
  *   walk, queries                             requests about selected jobs
  *   retention, capacity                       a full bus
@@ -67,6 +68,8 @@ typedef struct
   guint64 id;
   HwOrigin origin;
   guint attempts; /* with the one in flight */
+  gint8 priority;
+  guint8 is_postponed; /* until its next start */
 } HwJobFacts;
 
 struct _HwGroup

@@ -62,6 +62,7 @@ enum
   FLAG_OLD_RECEIPT = 1 << 2,
   FLAG_CANCELLED = 1 << 3,
   FLAG_ISOLATED = 1 << 4,
+  FLAG_POSTPONED = 1 << 5, /* older releases ignore it, and see a retry that has cost no attempt */
 };
 
 /* --- Saving ---------------------------------------------------------------------------------- */
@@ -128,9 +129,10 @@ print_job (const HwJob *job)
 {
   const guint64 numbers[N_JOB_NUMBERS] = {
     [JOB_STATE] = job->state,
-    [JOB_FLAGS] = (job->is_held ? FLAG_HELD : 0) | (job->is_suspect ? FLAG_SUSPECT : 0) |
-                  (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0) |
-                  (job->is_cancelled ? FLAG_CANCELLED : 0) | (job->is_isolated ? FLAG_ISOLATED : 0),
+    [JOB_FLAGS] =
+      (job->is_held ? FLAG_HELD : 0) | (job->is_suspect ? FLAG_SUSPECT : 0) |
+      (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0) | (job->is_cancelled ? FLAG_CANCELLED : 0) |
+      (job->is_isolated ? FLAG_ISOLATED : 0) | (job->facts.is_postponed ? FLAG_POSTPONED : 0),
     [JOB_ATTEMPTS] = job->facts.attempts,
     [JOB_TOKEN] = job->token,
     [JOB_LEASE_MS] = hw_job_has_lease (job) ? job->lease_ms : 0,
@@ -462,7 +464,10 @@ add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *
                n_words > 2 ? hw_principal_table_restore (self->groups->log->system->table, words[1])
                            : NULL;
   const HwJob stored = {
-    .facts = { id, { principal, n_words > 2 ? words[2] : NULL }, (guint16) numbers[JOB_ATTEMPTS] },
+    .facts = { id,
+               { principal, n_words > 2 ? words[2] : NULL },
+               (guint16) numbers[JOB_ATTEMPTS],
+               .is_postponed = (numbers[JOB_FLAGS] & FLAG_POSTPONED) != 0 },
     .reason = reason,
     .state = numbers[JOB_STATE],
     .is_held = (numbers[JOB_FLAGS] & FLAG_HELD) != 0,

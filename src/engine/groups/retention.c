@@ -3,9 +3,10 @@
 
 #include "engine/groups/retention.h"
 
+#include "engine/groups/costs.h"
 #include "engine/groups/held.h"
 #include "engine/groups/job.h"
-#include "engine/groups/costs.h"
+#include "engine/groups/levels.h"
 #include "engine/groups/scan.h"
 
 #define CAPACITY_DIVISOR 4
@@ -63,24 +64,24 @@ admit (HwJobQueue *queue, HwUnfinishedEvent event, guint64 capacity, gboolean is
 static gboolean
 examine_job (HwGroup *group, HwUnfinishedEvent event, guint64 capacity)
 {
-  HwJobQueue *queue = hw_tree_peek (group->queues->backlogs);
+  HwJobLevel *level = hw_tree_peek (group->queues->backlogs);
   HwJob *job = hw_job_find (group, event.id);
   gboolean is_admitted;
 
   /* A queue keeps no ranking, so after a change of `when-full` a held job may lack its place. */
   if (job != NULL && job->is_held && job->rank == NULL && !hw_job_has_lease (job))
     hw_job_hold (job);
-  if (job != NULL ? job->is_held : queue == NULL || queue->backlog.first.id != event.id)
+  if (job != NULL ? job->is_held : level == NULL || level->backlog.first.id != event.id)
     return FALSE;
-  is_admitted =
-    !group->is_deleted && ((job != NULL && hw_job_has_lease (job)) ||
-                           admit (job != NULL ? job->queue : queue, event, capacity, job == NULL));
+  is_admitted = !group->is_deleted &&
+                ((job != NULL && hw_job_has_lease (job)) ||
+                 admit (job != NULL ? job->queue : level->queue, event, capacity, job == NULL));
   if (is_admitted)
-    hw_job_hold (job != NULL ? job : hw_job_new (queue));
+    hw_job_hold (job != NULL ? job : hw_job_new (level));
   else if (job != NULL)
     hw_job_lose (job);
   else
-    hw_job_queue_drop (queue, !group->is_deleted);
+    hw_job_level_drop (level, !group->is_deleted);
   return is_admitted;
 }
 

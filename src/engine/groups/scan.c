@@ -7,6 +7,7 @@
 #include "engine/groups/forgotten.h"
 #include "engine/groups/held.h"
 #include "engine/groups/job.h"
+#include "engine/groups/levels.h"
 #include "engine/groups/throttle.h"
 
 /* Up to the ack floor, only the events of stored jobs matter. */
@@ -42,10 +43,22 @@ supersede (HwJobQueue *queue)
 }
 
 static void
+drop_least_urgent (HwJobQueue *queue)
+{
+  HwJobLevel *level = queue->levels;
+
+  while (level != NULL && level->next != NULL)
+    level = level->next;
+  if (level != NULL)
+    hw_job_level_drop (level, TRUE);
+}
+
+static void
 feed (HwGroup *self, HwEvent *event)
 {
   HwJob *job = self->position->is_scanning ? hw_job_find (self, event->id) : NULL;
   HwJobQueue *queue;
+  HwJobLevel *level;
 
   skip_to (self, event->id - 1);
   seek (self, event->id + 1);
@@ -58,10 +71,10 @@ feed (HwGroup *self, HwEvent *event)
   queue = hw_job_queue_choose (self, hw_origin_of_event (event));
   if (event->id <= queue->dispatched_id)
     return;
-  hw_job_queue_push (queue, event);
+  level = hw_job_queue_push (queue, event);
   if (event->id <= self->position->seen_id && hw_group_count (self, HW_JOB_UNSCANNED) > 0)
     hw_group_add_count (self, HW_JOB_UNSCANNED, -1);
-  if (self->position->is_scanning && hw_job_queue_apply_ack (queue, event))
+  if (self->position->is_scanning && hw_job_level_apply_ack (level, event))
     return;
   if (self->options.is_newest_only)
     supersede (queue);
@@ -69,7 +82,7 @@ feed (HwGroup *self, HwEvent *event)
    * up an old job of its longest queue for each new one. */
   if (!hw_group_afford_backlog (self) && event->id > self->position->seen_id &&
       !self->groups->refuses && hw_group_count (self, HW_JOB_IN_BACKLOG) > HW_BACKLOG_MIN)
-    hw_job_queue_drop (self->queues->longest, TRUE);
+    drop_least_urgent (self->queues->longest);
 }
 
 static void

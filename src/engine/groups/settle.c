@@ -69,19 +69,17 @@ hw_group_nack (HwGroup *self, const HwRequest *request, GError **error)
 {
   if (!hw_receipts_check (request->receipts, error))
     return FALSE;
-  if (request->is_release && (!request->may_retry || request->delay_ms != HW_UNSET))
+  if (request->is_release && !request->may_retry)
     return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
-                      "\"release\" returns a job at once, so it cannot be combined with a "
-                      "delay or with \"retry\" set to false");
+                      "\"release\" returns a job to its group, so it cannot be combined with "
+                      "\"retry\" set to false");
   for (guint i = 0; request->receipts[i] != NULL; i++)
     {
       HwJob *job = hw_job_find_lease (self, request->receipts[i]);
 
-      if (job != NULL && request->is_release)
-        hw_job_release (job);
-      else if (job != NULL)
+      if (job != NULL)
         hw_job_nack (job, request);
-      else if (!request->is_release)
+      else if (!request->is_release || request->delay_ms != HW_UNSET)
         hw_group_nack_forgotten (self, request->receipts[i], request);
     }
   return TRUE;

@@ -5,6 +5,8 @@
 
 #include "engine/groups/forgotten.h"
 #include "engine/groups/job.h"
+#include "engine/groups/levels.h"
+#include "engine/groups/order.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/throttle.h"
@@ -268,13 +270,13 @@ static gboolean
 choose_suspect (HwWorker *worker)
 {
   HwGroup *group = worker->group;
-  const HwJobQueue *suspect = hw_tree_peek (group->queues->ready[TRUE]);
-  const HwJobQueue *other = hw_tree_peek (group->queues->ready[FALSE]);
+  const HwJobQueue *suspect = hw_order_peek (group, TRUE);
+  const HwJobQueue *other = hw_order_peek (group, FALSE);
   gboolean was_draining = worker->is_draining;
 
   hw_worker_set_draining (worker, FALSE);
   if (suspect == NULL ||
-      (!was_draining && other != NULL && hw_job_queue_compare (other, suspect) < 0))
+      (!was_draining && other != NULL && !hw_order_prefers_suspect (suspect, other)))
     return FALSE;
   if (worker->jobs.length == 0)
     return TRUE;
@@ -286,18 +288,21 @@ choose_suspect (HwWorker *worker)
          group->groups->tasks->now.monotonic_us - group->jobs->suspects_since_us >= SUSPECT_WAIT_US;
 }
 
-/* Returns: (nullable): the queue of the next job. @job: (out) (nullable): NULL for the first of its
- * backlog. */
+/* Returns: (nullable): the queue of the next job. @job: (out) (nullable): NULL for the first
+ * entry of @level, (out). */
 static HwJobQueue *
-choose (HwJobTake *self, HwJob **job)
+choose (HwJobTake *self, HwJob **job, HwJobLevel **level)
 {
   HwGroup *group = self->group;
   gboolean is_suspect = choose_suspect (self->worker);
-  HwJobQueue *queue = hw_tree_peek (group->queues->ready[is_suspect]);
+  HwJobQueue *queue = hw_order_peek (group, is_suspect);
+  HwNextJob next;
 
   if (queue == NULL || self->worker->is_draining)
     return NULL;
-  *job = hw_tree_peek (queue->waiting[is_suspect]);
+  next = hw_order_peek_job (queue, is_suspect);
+  *job = (HwJob *) next.job;
+  *level = next.level;
   /* The budget is asked once for each reply, which is small enough to exceed it by. */
   if (*job == NULL && !self->may_add_jobs)
     self->may_add_jobs = hw_group_afford_start (group, HW_COST_JOBS, 1, 0);
@@ -316,6 +321,7 @@ add_job (HwJobTake *self)
   HwGroup *group = self->group;
   guint64 leased_bytes = group->costs->bytes[HW_COST_LEASES];
   HwJobQueue *queue = NULL;
+  HwJobLevel *level = NULL;
   HwJob *job = NULL;
   gboolean is_lost;
   HwEvent *event;
@@ -324,7 +330,7 @@ add_job (HwJobTake *self)
   if (self->jobs->len < self->max && self->worker->suspect == NULL &&
       hw_group_count (group, HW_JOB_IN_FLIGHT) < HW_GROUP_LEASES_MAX &&
       leased_bytes < LEASED_BYTES_MAX)
-    queue = choose (self, &job);
+    queue = choose (self, &job, &level);
   if (queue == NULL || !hw_group_may_start (group, queue))
     return FILL_DONE;
   if (hw_job_queue_supersede (queue, job))
@@ -332,21 +338,21 @@ add_job (HwJobTake *self)
       hw_job_queue_yield (queue);
       return FILL_SKIPPED;
     }
-  size = job != NULL ? job->size : queue->backlog.first.size;
+  size = job != NULL ? job->size : level->backlog.first.size;
   if (self->jobs->len > 0 ? self->bytes + size > (gsize) HW_REPLY_BYTES
                           : !hw_group_afford_start (group, HW_COST_LEASES, leased_bytes > 0, size))
     return FILL_DONE;
   event =
-    hw_log_cache_get (&group->takes->cache, job != NULL ? job->facts.id : queue->backlog.first.id,
+    hw_log_cache_get (&group->takes->cache, job != NULL ? job->facts.id : level->backlog.first.id,
                       (guint) g_tree_nnodes (group->queues->ready[FALSE]), &is_lost);
   if (event != NULL)
-    start (self, job != NULL ? job : hw_job_new (queue), event);
+    start (self, job != NULL ? job : hw_job_new (level), event);
   else if (!is_lost)
     return FILL_READING;
   else if (job != NULL)
     hw_job_lose (job);
   else
-    hw_job_queue_drop (queue, TRUE);
+    hw_job_level_drop (level, TRUE);
   return event != NULL ? FILL_MORE : FILL_SKIPPED;
 }
 

@@ -3,6 +3,7 @@
 
 #include "engine/groups/throttle.h"
 
+#include "engine/groups/order.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/workers.h"
 
@@ -120,7 +121,7 @@ hw_group_pace_answer (HwGroup *self, guint n)
 const char *
 hw_group_explain_wait (const HwGroup *self, gint64 now_us)
 {
-  const char *limit = find_limit (self, hw_tree_peek (self->queues->ready[FALSE]), now_us);
+  const char *limit = find_limit (self, hw_order_peek (self, FALSE), now_us);
 
   if (hw_group_count_waiting (self) == 0)
     return "";

@@ -5,6 +5,7 @@
 
 #include "engine/groups/costs.h"
 #include "engine/groups/job.h"
+#include "engine/groups/levels.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/status.h"
@@ -172,6 +173,7 @@ add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
   info.worker = hw_query_is_tracked (self, group) ? NULL : g_strdup (info.worker);
   info.progress = g_strdup (info.progress);
   info.result = g_strdup (info.result);
+  info.priority = event != NULL ? hw_event_get_priority (event) : 0;
   info.event = event != NULL ? hw_event_ref (event) : NULL;
   g_array_append_val (items, info);
   self->reply.next_id = self->id;
@@ -225,16 +227,16 @@ static void
 cancel (HwGroup *group, guint64 id, const HwEvent *event)
 {
   HwJob *job = hw_job_find (group, id);
-  HwJobQueue *queue = g_tree_lookup (group->queues->backlogs, &id);
+  HwJobLevel *level = g_tree_lookup (group->queues->backlogs, &id);
   const char *topic = event != NULL ? hw_event_get_topic (event) : NULL;
 
-  g_assert (job != NULL || queue != NULL || event != NULL);
+  g_assert (job != NULL || level != NULL || event != NULL);
+  if (job == NULL && level == NULL)
+    level = hw_job_queue_find_level (hw_job_queue_find (group, hw_origin_of_event (event)), event);
   if (job != NULL)
     hw_job_cancel (job, topic);
   else
-    hw_job_queue_cancel (queue != NULL ? queue
-                                       : hw_job_queue_find (group, hw_origin_of_event (event)),
-                         id, topic);
+    hw_job_level_cancel (level, id, topic);
 }
 
 /* Acts on the current id in @group, (nullable), if that job is selected. @work: (inout). */

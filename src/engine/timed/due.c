@@ -31,6 +31,7 @@
 #define REFUSED_KEEP_MS  ((gint64) 7 * 24 * 60 * 60 * 1000)
 #define REASON_MAX       256
 #define EXPIRED_PER_TICK 256
+#define STALLED_PER_TICK 4096
 
 typedef struct
 {
@@ -52,6 +53,7 @@ schedule_clear (gpointer data)
   HwSchedule *self = data;
 
   hw_timetable_clear (&self->timetable);
+  hw_zones_clear (&self->zones);
   g_free (self->refusal);
   g_free (self->shortage);
 }
@@ -204,7 +206,7 @@ conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
 
   if (is_published && item->queue->topic != NULL)
     hw_timetable_unblock_topics (&self->timetable, item->lane, 1);
-  if (is_published && item->entry.every_ms > 0)
+  if (is_published && hw_schedule_entry_recurs (&item->entry))
     recur (self, item, attempt->next_ms);
   /* A duplicate had no commit that would have deleted its record. */
   else if (is_published)
@@ -312,7 +314,8 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       return;
     }
   standing = caller.standing;
-  hw_batch_add (batch, hw_event_new_restamped (entry->event, now));
+  hw_batch_add (batch, hw_event_new_restamped (entry->event, now,
+                                               entry->calendar != NULL ? entry->at_ms : 0));
   wait_us = self->host->get_wait_us (self->engine, &caller, self->bus, batch);
   if (wait_us > 0)
     {
@@ -321,7 +324,7 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
     }
   batch->is_due = TRUE;
   batch->account = hw_caller_get_account (&caller);
-  batch->prepaid = entry->every_ms == 0 ? entry->event : NULL;
+  batch->prepaid = hw_schedule_entry_recurs (entry) ? NULL : entry->event;
   /* Looking first spares the handlers, the metrics and the journal a refusal for each retry. */
   if (batch->has_values &&
       !hw_values_check (self->bus->log->values, batch, self->bus->limits, &error) &&
@@ -331,7 +334,8 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       return;
     }
   /* Scheduling has paid for only one event. */
-  if (entry->every_ms > 0 && !self->host->charge (self->engine, &caller, self->bus, batch, now))
+  if (hw_schedule_entry_recurs (entry) &&
+      !self->host->charge (self->engine, &caller, self->bus, batch, now))
     {
       hold_back (self, item->queue, RETRY_US);
       return;
@@ -344,7 +348,7 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   batch->key = entry->is_named ? NULL : g_strdup (entry->key);
   /* The store deletes the record in the commit that has the event, so a crash cannot repeat it. */
   batch->ends_record = hw_schedule_entry_name (entry);
-  if (entry->every_ms > 0)
+  if (hw_schedule_entry_recurs (entry))
     {
       HwScheduleEntry next = *entry;
 
@@ -389,7 +393,14 @@ on_due (gpointer owner, HwInstant now)
       if (item->entry.at_ms * 1000 > hw_schedule_get_time (self, now).real_us ||
           self->paused_until_us > now.monotonic_us)
         break;
-      if (!hw_timetable_divert (&self->timetable, item, FALSE))
+      if (item->entry.calendar != NULL && hw_zone_is_pending (item->entry.calendar->zone))
+        return;
+      if (item->entry.calendar != NULL && item->entry.calendar->zone->rules == NULL)
+        {
+          hw_timetable_set_flags (&self->timetable, item, HW_ITEM_STALLED);
+          self->has_stalled = TRUE;
+        }
+      else if (!hw_timetable_divert (&self->timetable, item, FALSE))
         publish (self, item, now);
     }
   hw_schedule_wake (self);
@@ -409,6 +420,30 @@ log_shortage (HwSchedule *self, HwInstant now)
   self->next_shortage_log_us = now.monotonic_us + LOG_INTERVAL_US;
 }
 
+/* Lets the events go on whose time zone has come back. They are due, so they are among the first.
+ */
+static void
+review_stalled (HwSchedule *self, HwInstant now)
+{
+  GTreeNode *node = hw_timetable_seek (&self->timetable, FALSE, self->reviewed);
+
+  for (guint i = 0; i < STALLED_PER_TICK; i++, node = g_tree_node_next (node))
+    {
+      HwScheduleItem *item = node != NULL ? g_tree_node_value (node) : NULL;
+
+      if (item == NULL || item->entry.at_ms * 1000 > hw_schedule_get_time (self, now).real_us)
+        {
+          self->reviewed = (HwSchedulePosition){ 0 };
+          break;
+        }
+      self->reviewed = hw_timetable_get_position (item);
+      if ((item->flags & HW_ITEM_STALLED) == 0 || item->entry.calendar->zone->rules == NULL)
+        continue;
+      hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_STALLED);
+      hw_schedule_wake (self);
+    }
+}
+
 void
 hw_schedule_tick (HwSchedule *self, HwInstant now)
 {
@@ -424,6 +459,9 @@ hw_schedule_tick (HwSchedule *self, HwInstant now)
         break;
       finish (self, item, TRUE);
     }
+  hw_zones_tick (&self->zones, now);
+  if (self->has_stalled)
+    review_stalled (self, now);
   /* The clocks may have moved apart since the timer was set. */
   if (hw_log_is_in_cluster (timetable->log) && hw_timer_is_set (&self->task.timer))
     hw_schedule_wake (self);

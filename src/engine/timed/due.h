@@ -11,12 +11,15 @@ G_BEGIN_DECLS
 struct _HwSchedule
 {
   HwTimetable timetable;
+  HwZones zones;
   const HwScheduleHost *host;
   HwEngine *engine;     /* borrowed */
   HwBus *bus;           /* borrowed; NULL after hw_schedule_free() */
   HwTasks *tasks;       /* borrowed, as long as `bus` is set */
   guint n_at_stop;      /* events that a bus in memory had at the last stop */
   GQueue cancellations; /* of the struct in schedule.c (owned): between two slices */
+  GQueue parked;        /* likewise: publishes that wait for a time zone, or behind one that does */
+  HwTask unpark;
 
   /* How far hw_schedule_save() has come, and the `n_changes` of the bus when it began. */
   HwSchedulePosition saved[2];
@@ -30,8 +33,10 @@ struct _HwSchedule
   gsize in_progress_bytes;
   guint n_recalled; /* of these */
   gint64 paused_until_us;
-  guint n_refused; /* since the last line in the journal */
-  char *refusal;   /* owned, nullable: the first of them */
+  gboolean has_stalled;        /* some items may have HW_ITEM_STALLED */
+  HwSchedulePosition reviewed; /* the search for those has come this far */
+  guint n_refused;             /* since the last line in the journal */
+  char *refusal;               /* owned, nullable: the first of them */
   gint64 next_log_us;
   char *shortage; /* owned, nullable: why an event was delayed since the last tick */
   gint64 next_shortage_log_us;

@@ -3,6 +3,7 @@
 
 #include "engine/timed/entry.h"
 
+#include "base/zone.h"
 #include "engine/log/log.h"
 
 #include <string.h>
@@ -10,14 +11,17 @@
 /* A record is a line with the text of a GVariant, and then the event. The line has the time, the
  * key, whether that is a name, the caller, the owner, and the time and reason of a refusal. Format
  * 3 has only the line, with the event in place of the last three. The record of a recurring event
- * begins with its period and a blank. */
-#define LINE_TYPE   "(xmsbuubsmsxms)"
-#define LINE_TYPE_3 "(xmsbuubss)"
+ * begins with its period and a blank, or with the line "cron ZONE EXPRESSION". headway.claim() in
+ * the database looks for that word. */
+#define CALENDAR_WORD "cron "
+#define LINE_TYPE     "(xmsbuubsmsxms)"
+#define LINE_TYPE_3   "(xmsbuubss)"
 
 /* Bytes beside the strings: in the trees of the schedule, and in the record. */
-#define MEMORY_EXTRA 256
-#define RECORD_EXTRA 100
-#define PERIOD_EXTRA 12
+#define MEMORY_EXTRA   256
+#define RECORD_EXTRA   100
+#define PERIOD_EXTRA   12
+#define CALENDAR_EXTRA 64
 
 /* When it is due, a retained event turns into a value and a key, each with overhead of its own. */
 #define VALUE_EXTRA 192
@@ -33,9 +37,39 @@ hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller)
   self->names = g_ref_string_new_intern (names);
 }
 
+gboolean
+hw_schedule_entry_set_calendar (HwScheduleEntry *self,
+                                const char *cron,
+                                const char *zone,
+                                HwZones *zones)
+{
+  g_autofree char *text = hw_cron_normalize (cron);
+  HwCron parsed;
+
+  if (!hw_cron_parse (&parsed, text, NULL) || !hw_zone_check_name (zone, NULL))
+    return FALSE;
+  self->calendar = g_malloc (sizeof (HwCalendar) + strlen (text) + 1);
+  self->calendar->cron = parsed;
+  self->calendar->zone = hw_zones_acquire (zones, zone, self->owner.account);
+  memcpy (self->calendar->text, text, strlen (text) + 1);
+  return TRUE;
+}
+
+gboolean
+hw_schedule_entry_recurs_like (const HwScheduleEntry *self, const HwScheduleEntry *other)
+{
+  if (self->calendar == NULL || other->calendar == NULL)
+    return self->every_ms > 0 && self->every_ms == other->every_ms;
+  return self->calendar->zone == other->calendar->zone &&
+         memcmp (&self->calendar->cron, &other->calendar->cron, sizeof (HwCron)) == 0;
+}
+
 void
 hw_schedule_entry_clear (HwScheduleEntry *self)
 {
+  if (self->calendar != NULL)
+    hw_zone_release (self->calendar->zone);
+  g_clear_pointer (&self->calendar, g_free);
   g_clear_pointer (&self->event, hw_event_unref);
   g_clear_pointer (&self->key, g_free);
   g_clear_pointer (&self->reason, g_ref_string_release);
@@ -55,6 +89,8 @@ hw_schedule_entry_measure (const HwScheduleEntry *self)
   gint64 event = (gint64) hw_event_get_weight (self->event);
   gsize own = get_length (self->key) + get_length (self->reason);
 
+  if (self->calendar != NULL)
+    own += CALENDAR_EXTRA + strlen (self->calendar->text) + strlen (self->calendar->zone->name);
   if (hw_event_is_retained (self->event))
     own += VALUE_EXTRA + strlen (hw_event_get_topic (self->event)) +
            strlen (self->event->principal->name);
@@ -72,6 +108,9 @@ hw_schedule_entry_get_next_ms (const HwScheduleEntry *self, HwInstant now)
 {
   gint64 late_ms = MAX (now.real_us / 1000 - self->at_ms, 0);
 
+  if (self->calendar != NULL)
+    return hw_cron_get_next_ms (&self->calendar->cron, self->calendar->zone->rules,
+                                self->at_ms + late_ms);
   return self->at_ms + (late_ms / self->every_ms + 1) * self->every_ms;
 }
 
@@ -91,16 +130,19 @@ hw_schedule_entry_print (const HwScheduleEntry *self)
                    self->reason));
   g_autofree char *line = g_variant_print (value, FALSE);
 
+  if (self->calendar != NULL)
+    return g_strdup_printf (CALENDAR_WORD "%s %s\n%s\n%s", self->calendar->zone->name,
+                            self->calendar->text, line, event);
   if (self->every_ms > 0)
     return g_strdup_printf ("%" G_GINT64_FORMAT " %s\n%s", self->every_ms, line, event);
   return g_strconcat (line, "\n", event, NULL);
 }
 
-gboolean
-hw_schedule_entry_parse (HwScheduleEntry *self,
-                         const char *name,
-                         const char *text,
-                         HwPrincipalTable *principals)
+static gboolean
+parse_without_calendar (HwScheduleEntry *self,
+                        const char *name,
+                        const char *text,
+                        HwPrincipalTable *principals)
 {
   char *line = NULL;
   guint64 every_ms = g_ascii_strtoull (text, &line, 10);
@@ -130,4 +172,20 @@ hw_schedule_entry_parse (HwScheduleEntry *self,
   self->reason = reason != NULL ? g_ref_string_new_intern (reason) : NULL;
   self->event = hw_event_from_record (end != NULL ? end + 1 : event, principals);
   return self->event != NULL;
+}
+
+gboolean
+hw_schedule_entry_parse (HwScheduleEntry *self,
+                         const char *name,
+                         const char *text,
+                         HwPrincipalTable *principals,
+                         HwZones *zones)
+{
+  const char *end = g_str_has_prefix (text, CALENDAR_WORD) ? strchr (text, '\n') : NULL;
+  g_autofree char *line = end != NULL ? g_strndup (text, (gsize) (end - text)) : NULL;
+  g_auto (GStrv) words = line != NULL ? g_strsplit (line, " ", 3) : NULL;
+
+  return parse_without_calendar (self, name, end != NULL ? end + 1 : text, principals) &&
+         (words == NULL ||
+          (words[2] != NULL && hw_schedule_entry_set_calendar (self, words[2], words[1], zones)));
 }

@@ -1,26 +1,37 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/cron.h"
 #include "engine/event/event.h"
 #include "engine/limits/budget.h"
 #include "engine/rights.h"
+#include "engine/timed/zones.h"
 
 G_BEGIN_DECLS
 
 /* Names of the stored records begin with this. */
 #define HW_SCHEDULE_RECORD " at "
 
+/* When a calendar event recurs. */
+typedef struct
+{
+  HwCron cron;
+  HwZone *zone; /* owned */
+  char text[];  /* the expression */
+} HwCalendar;
+
 /* One scheduled event, with all that is stored about it. */
 typedef struct
 {
   gint64 at_ms;
-  guint64 number;    /* orders events with the same time, and names the record */
-  HwEvent *event;    /* owned */
-  char *key;         /* owned, nullable */
-  gboolean is_named; /* the key is a name for `replace`, not an idempotency key */
-  gint64 every_ms;   /* the period; 0: it does not recur */
-  gint64 refused_ms; /* when it was set aside; 0: it still waits */
-  char *reason;      /* owned GRefString, nullable: why it was set aside */
+  guint64 number;       /* orders events with the same time, and names the record */
+  HwEvent *event;       /* owned */
+  char *key;            /* owned, nullable */
+  gboolean is_named;    /* the key is a name for `replace`, not an idempotency key */
+  gint64 every_ms;      /* the period, or 0 */
+  gint64 refused_ms;    /* when it was set aside; 0: it still waits */
+  char *reason;         /* owned GRefString, nullable: why it was set aside */
+  HwCalendar *calendar; /* owned, nullable */
 
   /* As in HwBatch; not stored. */
   guint64 transaction;
@@ -33,11 +44,25 @@ typedef struct
   char *names; /* owned GRefString: separated by newlines; for a token, its identity */
 } HwScheduleEntry;
 
+static inline gboolean
+hw_schedule_entry_recurs (const HwScheduleEntry *self)
+{
+  return self->every_ms > 0 || self->calendar != NULL;
+}
+
+/* Precondition: it has its caller. FALSE if @cron or the name @zone is malformed. */
+gboolean hw_schedule_entry_set_calendar (HwScheduleEntry *self,
+                                         const char *cron,
+                                         const char *zone,
+                                         HwZones *zones);
+/* Whether both recur at the same times. */
+gboolean hw_schedule_entry_recurs_like (const HwScheduleEntry *self, const HwScheduleEntry *other);
 /* Fills in the caller. */
 void hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller);
 void hw_schedule_entry_clear (HwScheduleEntry *self);
 HwCost hw_schedule_entry_measure (const HwScheduleEntry *self);
-/* Returns: the first time of a recurring event after both its current time and @now. */
+/* Returns: the first time of a recurring event after both its current time and @now.
+ * Precondition: the zone of a calendar event is loaded. */
 gint64 hw_schedule_entry_get_next_ms (const HwScheduleEntry *self, HwInstant now);
 
 /* These two return (transfer full) the name and the text of the record. */
@@ -47,7 +72,8 @@ char *hw_schedule_entry_print (const HwScheduleEntry *self);
 gboolean hw_schedule_entry_parse (HwScheduleEntry *self,
                                   const char *name,
                                   const char *text,
-                                  HwPrincipalTable *principals);
+                                  HwPrincipalTable *principals,
+                                  HwZones *zones);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwScheduleEntry, hw_schedule_entry_clear)
 

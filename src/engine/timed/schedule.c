@@ -4,6 +4,7 @@
 #include "engine/timed/schedule.h"
 
 #include "base/error.h"
+#include "base/zone.h"
 #include "engine/timed/due.h"
 
 #include <string.h>
@@ -112,7 +113,8 @@ check_storage (HwSchedule *self, GError **error)
 static gboolean
 has_any_flag (const HwScheduleItem *item, guint flags)
 {
-  return (item->flags & flags & ~(item->entry.every_ms > 0 ? HW_ITEM_PUBLISHING : 0)) != 0;
+  return (item->flags & flags &
+          ~(hw_schedule_entry_recurs (&item->entry) ? HW_ITEM_PUBLISHING : 0)) != 0;
 }
 
 /* Returns: (transfer container): the items with @key that have none of the flags @except. */
@@ -136,9 +138,12 @@ hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error)
 {
   const char *problem = NULL;
 
+  if (batch->cron != NULL && (!hw_cron_parse (&(HwCron){ 0 }, batch->cron, error) ||
+                              !hw_zone_check_name (batch->time_zone, error)))
+    return FALSE;
   if (batch->at_ms == 0)
     problem = "\"replace\" is for scheduled events; give a delay or a time as well";
-  else if (batch->every_ms != 0 && batch->key == NULL)
+  else if ((batch->every_ms != 0 || batch->cron != NULL) && batch->key == NULL)
     problem = "a recurring event requires a key, by which it can be replaced or cancelled";
   else if (batch->every_ms != 0 &&
            (batch->every_ms < HW_PERIOD_MS_MIN || batch->every_ms > HW_SCHEDULE_MS_MAX))
@@ -210,7 +215,8 @@ is_repetition (const HwEvent *old, const HwEvent *event)
   const char *data = hw_event_get_data (event, &length);
   const char *old_data = hw_event_get_data (old, &old_length);
 
-  return g_str_equal (hw_event_get_topic (event), hw_event_get_topic (old)) &&
+  return hw_event_get_priority (event) == hw_event_get_priority (old) &&
+         g_str_equal (hw_event_get_topic (event), hw_event_get_topic (old)) &&
          g_str_equal (hw_event_get_type (event), hw_event_get_type (old)) && length == old_length &&
          memcmp (data, old_data, length) == 0;
 }
@@ -242,7 +248,7 @@ check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError *
 static void
 keep_time (HwScheduleEntry *entry, HwBatch *batch, const HwScheduleItem *old)
 {
-  if (old == NULL || entry->every_ms == 0 || entry->every_ms != old->entry.every_ms ||
+  if (old == NULL || !hw_schedule_entry_recurs_like (entry, &old->entry) ||
       !is_repetition (old->entry.event, entry->event))
     return;
   batch->at_ms = entry->at_ms = old->entry.at_ms;
@@ -266,45 +272,140 @@ on_added (const GError *error, gpointer batch)
   hw_batch_finish (batch, error);
 }
 
-void
-hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwInstant now)
+static gboolean
+check_zone (const HwScheduleEntry *entry, GError **error)
 {
-  g_auto (HwScheduleEntry) entry = { batch->at_ms,
-                                     self->timetable.last_number + 1,
-                                     hw_event_ref (batch->events->pdata[0]),
-                                     g_strdup (batch->key),
-                                     batch->replaces,
-                                     batch->every_ms };
+  return entry->calendar == NULL || entry->calendar->zone->rules != NULL ||
+         hw_zone_refuse (entry->calendar->zone->name, error);
+}
+
+/* Takes over the members of @entry if it is added. */
+static void
+add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *entry)
+{
   g_autoptr (GPtrArray) found = NULL;
   g_autoptr (GError) error = NULL;
   const HwScheduleItem *old;
 
-  self->tasks->now = now;
-  entry.transaction = batch->transaction;
-  entry.delivery = batch->delivery;
-  hw_schedule_entry_set_caller (&entry, caller);
+  entry->number = self->timetable.last_number + 1;
   /* An event that is being published was due before it could be replaced. */
-  found = find (self, batch->key, &entry.owner, FALSE,
+  found = find (self, batch->key, &entry->owner, FALSE,
                 HW_ITEM_REMOVING | (batch->replaces ? HW_ITEM_PUBLISHING : 0));
   if (found->len > 0 && is_last_run (self, found->pdata[0], batch))
     g_ptr_array_remove_index (found, 0);
   old = found->len > 0 ? found->pdata[found->len - 1] : NULL;
-  keep_time (&entry, batch, old);
+  if (entry->calendar != NULL && entry->calendar->zone->rules != NULL)
+    batch->at_ms = entry->at_ms =
+      hw_cron_get_next_ms (&entry->calendar->cron, entry->calendar->zone->rules,
+                           hw_schedule_get_time (self, self->tasks->now).real_us / 1000);
+  keep_time (entry, batch, old);
   if (!check_key (self, batch, old, &error) || !check_storage (self, &error) ||
+      !check_zone (entry, &error) ||
       (!batch->is_repetition &&
-       (!check_size (self, batch, &error) || !check_capacity (self, &entry, old, &error))))
+       (!check_size (self, batch, &error) || !check_capacity (self, entry, old, &error))))
     {
       /* A row is not refused, but waits in its inbox. */
       if (batch->transaction == 0)
         hw_security_monitor_add_refusal (self->bus->security, caller, self->bus->log->name, error,
-                                         now);
+                                         self->tasks->now);
       hw_batch_finish (batch, error);
       return;
     }
   /* A repetition waits too, because the commit of the first publish may yet fail. */
   if (batch->is_repetition)
     g_ptr_array_set_size (found, 0);
-  commit (self, batch->is_repetition ? NULL : &entry, found, on_added, batch);
+  commit (self, batch->is_repetition ? NULL : entry, found, on_added, batch);
+}
+
+/* The adapter charges its caller for the batch until the answer. */
+typedef struct
+{
+  HwScheduleEntry entry;
+  HwBatch *batch;  /* owned */
+  HwCaller caller; /* owns its pointers */
+} Parked;
+
+static gboolean
+awaits_zone (const HwScheduleEntry *entry)
+{
+  return entry->calendar != NULL && hw_zone_is_pending (entry->calendar->zone);
+}
+
+/* @error: (nullable): refuses the publish. */
+static void
+unpark (HwSchedule *self, const GError *error)
+{
+  g_autofree Parked *parked = g_queue_pop_head (&self->parked);
+
+  if (error != NULL)
+    hw_batch_finish (parked->batch, error);
+  else
+    add (self, &parked->caller, parked->batch, &parked->entry);
+  hw_schedule_entry_clear (&parked->entry);
+  g_clear_pointer (&parked->caller.principal, hw_principal_unref);
+  g_clear_pointer (&parked->caller.standing, hw_standing_unref);
+}
+
+static void
+on_unpark (gpointer owner, HwInstant now)
+{
+  HwSchedule *self = g_rc_box_acquire (owner);
+  const Parked *next;
+
+  for (guint n = 0;
+       (next = g_queue_peek_head (&self->parked)) != NULL && !awaits_zone (&next->entry); n++)
+    {
+      if (n == HW_DISPATCH_EVENTS)
+        {
+          hw_tasks_add (self->tasks, &self->unpark, now.monotonic_us + 1, on_unpark, self);
+          break;
+        }
+      unpark (self, NULL);
+    }
+  hw_schedule_unref (self);
+}
+
+static void
+on_zone_loaded (gpointer owner, HwInstant now)
+{
+  HwSchedule *self = owner;
+
+  if (self->bus == NULL)
+    return;
+  self->tasks->now = now;
+  hw_schedule_wake (self);
+  hw_tasks_add (self->tasks, &self->unpark, 0, on_unpark, self);
+}
+
+void
+hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwInstant now)
+{
+  HwScheduleEntry entry = { .at_ms = batch->at_ms,
+                            .event = hw_event_ref (batch->events->pdata[0]),
+                            .key = g_strdup (batch->key),
+                            .is_named = batch->replaces,
+                            .every_ms = batch->every_ms,
+                            .transaction = batch->transaction,
+                            .delivery = batch->delivery };
+  Parked parked;
+
+  self->tasks->now = now;
+  hw_schedule_entry_set_caller (&entry, caller);
+  if (batch->cron != NULL)
+    hw_schedule_entry_set_calendar (&entry, batch->cron, batch->time_zone, &self->zones);
+  /* An event with a key may replace one that is parked. */
+  if (!awaits_zone (&entry) && (self->parked.length == 0 || batch->key == NULL))
+    {
+      add (self, caller, batch, &entry);
+      hw_schedule_entry_clear (&entry);
+      return;
+    }
+  parked = (Parked){ entry, batch, *caller };
+  if (caller->principal != NULL)
+    hw_principal_ref (caller->principal);
+  if (caller->standing != NULL)
+    hw_standing_ref (caller->standing);
+  g_queue_push_tail (&self->parked, g_memdup2 (&parked, sizeof parked));
 }
 
 /* --- Listing and cancelling ------------------------------------------------------------------ */
@@ -340,6 +441,12 @@ hw_schedule_list (HwSchedule *self,
                              entry->refused_ms,
                              entry->every_ms };
 
+      if (entry->calendar != NULL)
+        {
+          listed.cron = entry->calendar->text;
+          listed.time_zone = entry->calendar->zone->name;
+          listed.reason = entry->reason != NULL ? entry->reason : entry->calendar->zone->trouble;
+        }
       if (!is_selected (item, owner, HW_ITEM_ADDING | HW_ITEM_PUBLISHING))
         continue;
       bytes += hw_event_get_size (entry->event);
@@ -489,6 +596,12 @@ hw_schedule_get_last_number (const HwSchedule *self)
   return self != NULL ? self->timetable.last_number : 0;
 }
 
+gboolean
+hw_schedule_has_calendars (const HwSchedule *self)
+{
+  return self != NULL && g_hash_table_size (self->zones.by_name) > 0;
+}
+
 guint
 hw_schedule_count (const HwSchedule *self, gboolean is_refused)
 {
@@ -572,7 +685,8 @@ hw_schedule_load (HwSchedule *self, const char *name, const char *text)
   if (g_str_equal (name, STOP_RECORD))
     self->n_at_stop = (guint) g_ascii_strtoull (text, NULL, 10);
   else if (g_str_has_prefix (name, HW_SCHEDULE_RECORD) &&
-           hw_schedule_entry_parse (&entry, name, text, timetable->log->system->table))
+           hw_schedule_entry_parse (&entry, name, text, timetable->log->system->table,
+                                    &self->zones))
     hw_timetable_add (timetable, &entry, 0);
   else
     {
@@ -642,18 +756,24 @@ hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data)
 }
 
 HwSchedule *
-hw_schedule_new (const HwScheduleHost *host, HwEngine *engine, HwBus *bus)
+hw_schedule_new (const HwScheduleHost *host, HwEngine *engine, HwBus *bus, HwZoneLoader load_zone)
 {
   HwSchedule *self = g_rc_box_new (HwSchedule);
 
   *self = (HwSchedule){ .host = host, .engine = engine, .bus = bus, .tasks = bus->tasks };
   hw_timetable_init (&self->timetable, bus->log);
+  self->zones = (HwZones){ g_hash_table_new (g_str_hash, g_str_equal), bus->log, load_zone,
+                           on_zone_loaded, self };
   return self;
 }
 
 void
 hw_schedule_free (HwSchedule *self)
 {
+  g_autoptr (GError) error =
+      g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                   "bus \"%s\" has stopped scheduling events, and nothing was changed; try again",
+                   self->timetable.log->name);
   Cancellation *cancellation;
 
   self->next_log_us = 0;
@@ -661,6 +781,9 @@ hw_schedule_free (HwSchedule *self)
   self->bus = NULL;
   hw_tasks_cancel (self->tasks, &self->task);
   hw_tasks_cancel (self->tasks, &self->unblock);
+  hw_tasks_cancel (self->tasks, &self->unpark);
+  while (self->parked.length > 0)
+    unpark (self, error);
   while ((cancellation = g_queue_peek_head (&self->cancellations)) != NULL)
     {
       hw_tasks_cancel (self->tasks, &cancellation->task);

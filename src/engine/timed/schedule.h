@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/bus.h"
+#include "engine/timed/zones.h"
 
 G_BEGIN_DECLS
 
@@ -34,7 +35,10 @@ typedef struct
     HwEngine *engine, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now);
 } HwScheduleHost;
 
-HwSchedule *hw_schedule_new (const HwScheduleHost *host, HwEngine *engine, HwBus *bus);
+HwSchedule *hw_schedule_new (const HwScheduleHost *host,
+                             HwEngine *engine,
+                             HwBus *bus,
+                             HwZoneLoader load_zone);
 /* Due events that are on their way into the log keep it alive until they have their answer. */
 void hw_schedule_free (HwSchedule *self);
 
@@ -62,6 +66,8 @@ void hw_schedule_cancel (HwSchedule *self,
 
 /* Each new event has a higher number. @self: (nullable). */
 guint64 hw_schedule_get_last_number (const HwSchedule *self);
+/* @self: (nullable). */
+gboolean hw_schedule_has_calendars (const HwSchedule *self);
 /* For both, @self is (nullable). The second counts the events that still wait. */
 guint hw_schedule_count (const HwSchedule *self, gboolean is_refused);
 guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);

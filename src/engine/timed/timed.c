@@ -86,7 +86,8 @@ HwSchedule *
 hw_timed_ensure_schedule (HwBusEntry *entry)
 {
   if (entry->schedule == NULL)
-    entry->schedule = hw_schedule_new (entry->engine->schedule_host, entry->engine, entry->bus);
+    entry->schedule = hw_schedule_new (entry->engine->schedule_host, entry->engine, entry->bus,
+                                       entry->engine->load_zone);
   return entry->schedule;
 }
 
