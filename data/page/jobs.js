@@ -25,6 +25,8 @@ Object.assign(GERMAN, {
   'waiting': 'wartet',
   'running': 'läuft',
   'retrying': 'wiederholt',
+  'postponed': 'aufgeschoben',
+  'priority %': 'Priorität %',
   'failed': 'gescheitert',
   'done': 'erledigt',
   'cancelled': 'abgebrochen',
@@ -72,6 +74,7 @@ const STATES = {
   waiting: [t('waiting'), 'good'],
   running: [t('running'), 'good'],
   retrying: [t('retrying'), 'warn'],
+  postponed: [t('postponed'), 'good'],
   failed: [t('failed'), 'bad'],
   done: [t('done'), 'good'],
   cancelled: [t('cancelled'), 'warn'],
@@ -132,10 +135,14 @@ async function fetchJobs(bus, query) {
 
 // --- The card and the charts ---
 
+// The counter `retrying` includes postponed jobs, which have not failed.
+const countRetries = counts => counts && counts.retrying - (counts.postponed ?? 0)
+
 function showCard(reports) {
-  const found = reports.filter(each => each.trouble || countTrouble(each) || each.jobs?.retrying || each.jobs?.pausedGroups)
+  const found = reports.filter(each => each.trouble || countTrouble(each) || countRetries(each.jobs) || each.jobs?.pausedGroups)
   const [worst] = found.sort((a, b) => countTrouble(b) - countTrouble(a))
-  const {failed, withoutWorker, lost, retrying, pausedGroups} = worst?.jobs ?? {}
+  const {failed, withoutWorker, lost, pausedGroups} = worst?.jobs ?? {}
+  const retrying = countRetries(worst?.jobs)
   const [, name, detail] = $('trouble').children
   $('trouble').disabled = !worst
   $('trouble').dataset.tone = !worst ? 'good' : countTrouble(worst) ? 'bad' : 'warn'
@@ -154,7 +161,7 @@ function extendTrends(reports) {
     const last = rounds.at(-1) ?? {done, time}
     // The sum falls when a group is deleted, and rounds may arrive in a burst.
     const throughput = Math.round(Math.max(0, done - last.done) * 1000 / Math.max(1000, time - last.time))
-    return [bus, [...rounds, {backlog: waiting + retrying, throughput, done, time}].slice(-TREND_ROUNDS)]
+    return [bus, [...rounds, {backlog: waiting + retrying - jobs.postponed, throughput, done, time}].slice(-TREND_ROUNDS)]
   }))
 }
 
@@ -205,7 +212,8 @@ function formatAge(since) {
   return Number.isFinite(since) ? `${Math.floor(seconds / size)} ${unit}` : ''
 }
 
-const stateOf = job => STATES[job.cancelling ? 'cancelling' : job.state]
+const stateOf = job => STATES[job.cancelling ? 'cancelling' : job.postponed ? 'postponed' : job.state]
+const priorityOf = job => job.priority && t('priority %', job.priority)
 const topicOf = job => job.event?.topic ?? job.event?.type
 const publishedAt = job => Number.isFinite(job.event?._meta?.serverTimestamp) ? job.event._meta.serverTimestamp : undefined
 
@@ -247,13 +255,13 @@ function drawRow(row) {
   write(title.lastChild, job.event ? dataOf(job.texts.event, CELL_CHARACTERS) : '')
   Object.assign(note.firstChild, {hidden: !hasBar, value: hasBar ? percent : 0})
   note.firstChild.setAttribute('aria-label', t('Progress'))
-  write(note.lastChild, join(stall, text.slice(0, CELL_CHARACTERS), job.worker,
-    ...job.retryAt ? [t('attempts: %', job.attempts), t('next attempt %', formatTime(job.retryAt))] : []))
+  write(note.lastChild, join(stall, priorityOf(job), text.slice(0, CELL_CHARACTERS), job.worker,
+    ...job.retryAt ? [job.attempts && t('attempts: %', job.attempts), t('next attempt %', formatTime(job.retryAt))] : []))
   showBadge(state.firstChild, stall ? [t('stuck?'), 'warn'] : stateOf(job))
   write(age, formatAge(job.startedAt ?? job.finishedAt ?? publishedAt(job)))
   showActions(job, ...actions.children, t('Cancel'))
   row.classList.toggle('stuck', Boolean(stall))
-  row.dataset.state = job.state
+  row.dataset.state = job.postponed ? 'postponed' : job.state
 }
 
 const rows = () => [...$('job-rows').children]
@@ -434,7 +442,7 @@ function drawJob(job, bus) {
   const output = job.resultExpired ? t('The result is no longer stored') : typeof job.result === 'string' && job.result
   write($('job-title'), join(topicOf(job), `#${job.id}`))
   showBadge($('job-state'), stateOf(job))
-  write($('job-facts'), join(job.group, job.attempts && t('attempts: %', job.attempts), job.worker, describeStall(job),
+  write($('job-facts'), join(job.group, priorityOf(job), job.attempts && t('attempts: %', job.attempts), job.worker, describeStall(job),
     published && t('published %', time(published)), job.startedAt && t('started %', time(job.startedAt)),
     job.retryAt && t('next attempt %', time(job.retryAt)), job.finishedAt && t('finished %', time(job.finishedAt))))
   showSection('job-data', texts.event && dataOf(texts.event))

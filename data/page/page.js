@@ -153,6 +153,7 @@ export const GERMAN = {
   '% running': '% in Arbeit',
   '% retrying': '% in Wiederholung',
   '% done': '% erledigt',
+  '% postponed': '% aufgeschoben',
   '% discarded': '% verworfen',
   '% failed': '% gescheitert',
   'oldest waiting for % s': 'ältester wartet seit % s',
@@ -421,7 +422,7 @@ function endRound(totals) {
   chooseBus(reports.find(report => report.bus === address().bus) ??
     reports.find(report => report.bus === chosenBus) ??
     findTrouble(reports) ??
-    reports.find(report => report.jobs?.retrying) ??
+    reports.find(report => report.jobs?.retrying > report.jobs?.postponed) ??
     reports.reduce((busiest, report) => report.events > busiest.events ? report : busiest))
   if (address().bus !== chosenBus) preferBus({bus: chosenBus}, {}, true)
 }
@@ -585,7 +586,8 @@ async function showGroups({bus, jobs}) {
     key: `group ${bus} ${group.name}`,
     name: group.name,
     detail: join(t('% waiting', group.waiting), t('% running', group.inFlight),
-      group.retrying && t('% retrying', group.retrying), t('% done', group.done - group.discarded),
+      group.retrying > group.postponed && t('% retrying', group.retrying - group.postponed),
+      group.postponed && t('% postponed', group.postponed), t('% done', group.done - group.discarded),
       group.discarded && t('% discarded', group.discarded),
       (group.lost || group.lostUnknown) && t('% lost', group.lostUnknown ? `${number(group.lost)}+` : group.lost),
       group.waiting && t('oldest waiting for % s', Math.round(group.oldestWaitingMs / 1000))),

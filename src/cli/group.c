@@ -85,6 +85,8 @@ append_rare_counts (GString *text, GVariant *group)
 {
   if (hw_cli_dbus_get_number (group, "cancelled") > 0)
     g_string_append_printf (text, _ (", %s cancelled"), COUNT ("cancelled"));
+  if (hw_cli_dbus_get_number (group, "postponed") > 0)
+    g_string_append_printf (text, _ (", %s postponed"), COUNT ("postponed"));
   if (hw_cli_dbus_get_number (group, "discarded") > 0)
     g_string_append_printf (text, _ (", %s discarded"), COUNT ("discarded"));
   if (hw_cli_dbus_get_number (group, "reports-waiting") > 0)

@@ -114,9 +114,20 @@ dup_state (GVariant *job)
   g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
   gboolean is_cancelling;
 
+  if (g_variant_lookup (job, "postponed", "b", NULL))
+    return g_strdup ("postponed");
   return g_variant_lookup (job, "cancelling", "b", &is_cancelling)
            ? g_strdup_printf (_ ("%s, cancelling"), state)
            : g_steal_pointer (&state);
+}
+
+static int
+get_priority (GVariant *job)
+{
+  int priority = 0;
+
+  g_variant_lookup (job, "priority", "i", &priority);
+  return priority;
 }
 
 /* --- Details --------------------------------------------------------------------------------- */
@@ -141,6 +152,8 @@ hw_cli_job_append_details (GString *out, GVariant *job)
     { _ ("job"), g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"))) },
     { _ ("group"), hw_cli_dbus_dup_text (job, "group") },
     { _ ("state"), dup_state (job) },
+    { _ ("priority"),
+      get_priority (job) != 0 ? g_strdup_printf ("%d", get_priority (job)) : g_strdup ("") },
     { _ ("attempts"), g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "") },
     { _ ("worker"), hw_cli_dbus_dup_text (job, "worker") },
     { _ ("published"), dup_time (job, NULL) },
@@ -265,12 +278,24 @@ dup_note (GVariant *job)
       g_autofree char *error = dup_error (job);
       g_autofree char *wait = hw_cli_format_age ((guint64) wait_us / 1000);
 
-      return g_strdup_printf (_ ("%s (again in %s)"), error, wait);
+      return g_strchug (g_strdup_printf (_ ("%s (again in %s)"), error, wait));
     }
   if (*elapsed == '\0')
     return note != NULL ? g_steal_pointer (&note) : dup_error (job);
   return note != NULL ? g_strdup_printf (_ ("for %s: %s"), elapsed, note)
                       : g_strdup_printf (_ ("for %s"), elapsed);
+}
+
+/* @note: (transfer full). Returns: (transfer full). */
+static char *
+add_priority (char *note, int priority)
+{
+  g_autofree char *rest = note;
+
+  if (priority == 0)
+    return g_steal_pointer (&rest);
+  return *rest != '\0' ? g_strdup_printf (_ ("priority %d, %s"), priority, rest)
+                       : g_strdup_printf (_ ("priority %d"), priority);
 }
 
 static void
@@ -286,7 +311,7 @@ add_row (GPtrArray *cells, GVariant *job)
     get_time (job, NULL) > 0 ? dup_elapsed (get_time (job, NULL)) : g_strdup ("-"),
     unquote (dup_of_event (job, "topic")),
     unquote (dup_of_event (job, "data")),
-    dup_note (job),
+    add_priority (dup_note (job), get_priority (job)),
   };
 
   for (gsize i = 0; i < N_COLUMNS; i++)

@@ -6,6 +6,7 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'access.c',
     'backup.c',
     'buses.c',
+    'calendar.c',
     'child.c',
     'cli.c',
     'close.c',

@@ -10,7 +10,9 @@
 #include "base/json-slice.h"
 #include "base/limits.h"
 #include "base/line-buffer.h"
+#include "base/operations.h"
 #include "base/text.h"
+#include "cli/calendar.h"
 #include "cli/dbus.h"
 #include "cli/group-options.h"
 #include "cli/input.h"
@@ -68,6 +70,10 @@ typedef struct
   gboolean wait;
   char *timeout_text; /* owned, nullable */
   guint64 timeout_ms;
+  char *cron; /* owned, nullable, as are the next two */
+  char *time_zone;
+  char *priority_text;
+  gint64 priority;
 } PubOptions;
 
 static volatile sig_atomic_t is_interrupted;
@@ -147,7 +153,36 @@ parse_in (const char *text, guint64 *delay_ms, GError **error)
 static gboolean
 is_scheduled (const PubOptions *options)
 {
-  return options->in_text != NULL || options->at_text != NULL || options->every_text != NULL;
+  return options->in_text != NULL || options->at_text != NULL || options->every_text != NULL ||
+         options->cron != NULL;
+}
+
+static gboolean
+check_calendar (PubOptions *options, GError **error)
+{
+  if (options->cron == NULL && !options->ndjson)
+    return options->time_zone == NULL || hw_cli_refuse (error, _ ("--time-zone requires --cron"));
+  if (options->cron != NULL && (options->in_text != NULL || options->at_text != NULL ||
+                                options->every_text != NULL || options->wait))
+    return hw_cli_refuse (error, _ ("--cron cannot be used with --in, --at, --every or --wait"));
+  if (options->cron != NULL && !hw_cli_calendar_check (options->cron, error))
+    return FALSE;
+  if (options->key == NULL && !options->ndjson)
+    return hw_cli_refuse (error, _ ("--cron requires --key"));
+  /* With --ndjson, a line may have an expression of its own. */
+  if (options->time_zone == NULL)
+    options->time_zone = hw_cli_calendar_dup_zone (options->cron != NULL ? error : NULL);
+  return options->time_zone != NULL || options->cron == NULL;
+}
+
+static gboolean
+check_priority (PubOptions *options, GError **error)
+{
+  return options->priority_text == NULL ||
+         g_ascii_string_to_signed (options->priority_text, 10, -HW_JOB_PRIORITY_MAX,
+                                   HW_JOB_PRIORITY_MAX, &options->priority, NULL) ||
+         hw_cli_refuse (error, _ ("--priority=%s: expected a whole number from -9 to 9"),
+                        options->priority_text);
 }
 
 static gboolean
@@ -211,7 +246,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   return hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
                                &options->timeout_ms, error) &&
          check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
-         check_schedule (options, error);
+         check_calendar (options, error) && check_schedule (options, error) &&
+         check_priority (options, error);
 }
 
 /* --- Data ----------------------------------------------------------------------------------- */
@@ -225,7 +261,8 @@ create_event (const PubOptions *options)
                        options->key, "final", options->is_final, "retain", options->retain,
                        "ttl-ms", options->ttl_ms, "transient", options->is_transient, "delay-ms",
                        options->delay_ms, "at", options->at_us, "replace", options->replace,
-                       "every-ms", options->every_ms, NULL);
+                       "every-ms", options->every_ms, "cron", options->cron, "time-zone",
+                       options->time_zone, "priority", (int) options->priority, NULL);
 }
 
 /* @text: (inout): the start of the input. */
@@ -314,7 +351,7 @@ schedule (HwCli *cli, const PubOptions *options, HeadwayEvent *event)
   const char *bus = options->words[0];
   g_autoptr (GError) error = NULL;
   gint64 at_us = headway_client_schedule (hw_cli_get_client (cli), bus, event, NULL, &error);
-  g_autofree char *time = hw_cli_format_time (at_us);
+  g_autofree char *times = hw_cli_calendar_dup_times (event, at_us);
 
   if (error != NULL)
     return hw_cli_fail (error);
@@ -325,12 +362,12 @@ schedule (HwCli *cli, const PubOptions *options, HeadwayEvent *event)
                    "scheduled %s --cancel=%s"),
                 bus, options->key);
   if (headway_client_get_scheduled_duplicates (hw_cli_get_client (cli)) > 0 && !options->replace &&
-      options->every_ms == 0)
+      options->every_ms == 0 && options->cron == NULL)
     hw_cli_say (_ ("nothing was scheduled, because key \"%s\" was already used for this event; to "
                    "schedule it anyway, add --replace"),
                 options->key);
   warn_if_unmatched (cli, bus, event);
-  return hw_cli_print_line (time);
+  return hw_cli_print_line (times);
 }
 
 static int
@@ -828,6 +865,14 @@ hw_cli_pub (HwCli *cli, char **argv)
       N_ ("Schedule the event for TIME, such as 18:00"), N_ ("TIME") },
     { "every", 0, 0, G_OPTION_ARG_STRING, &options.every_text,
       N_ ("Publish the event every DURATION, such as 1d; requires --key"), N_ ("DURATION") },
+    { "cron", 0, 0, G_OPTION_ARG_STRING, &options.cron,
+      N_ ("Publish the event at the times of a cron EXPRESSION; requires --key"),
+      N_ ("EXPRESSION") },
+    { "time-zone", 0, 0, G_OPTION_ARG_STRING, &options.time_zone,
+      N_ ("Time zone of --cron, such as Europe/Berlin (default: yours)"), N_ ("ZONE") },
+    { "priority", 0, 0, G_OPTION_ARG_STRING, &options.priority_text,
+      N_ ("Priority of its jobs, from -9 to 9; a higher one starts first (default: 0)"),
+      N_ ("NUMBER") },
     { "replace", 0, 0, G_OPTION_ARG_NONE, &options.replace,
       N_ ("Replace the scheduled event that has the same --key"), NULL },
     { "wait", 0, 0, G_OPTION_ARG_NONE, &options.wait,
@@ -850,5 +895,7 @@ hw_cli_pub (HwCli *cli, char **argv)
     { NULL }
   };
 
+  if (!hw_cli_calendar_check_arguments (argv))
+    return HW_CLI_EXIT_USAGE;
   return hw_cli_run (cli, &syntax, entries, argv, &options.words, run);
 }

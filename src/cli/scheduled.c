@@ -24,28 +24,34 @@ typedef struct
   const char *bus;     /* borrowed, nullable: it is printed only in a list of all buses */
 } Entry;
 
+/* @text: (nullable): the member is left out. */
+static void
+append_member (GString *out, const char *name, const char *text)
+{
+  if (text == NULL)
+    return;
+  g_string_append_printf (out, ",\"%s\":", name);
+  hw_json_slice_append_string (out, text, strlen (text));
+}
+
 static void
 append_json (GString *out, HeadwayEvent *event, const char *bus)
 {
-  const char *key = headway_event_get_key (event);
   g_autofree char *envelope = headway_event_to_json (event);
-  const char *reason = headway_event_get_reason (event);
 
   g_string_append_printf (out, "{\"at\":%" G_GINT64_FORMAT, headway_event_get_at (event) / 1000);
-  if (key != NULL)
-    hw_json_slice_append_string (g_string_append (out, ",\"key\":"), key, strlen (key));
+  append_member (out, "key", headway_event_get_key (event));
   g_string_append_printf (out, ",\"event\":%s", envelope);
-  if (reason != NULL)
-    {
-      hw_json_slice_append_string (g_string_append (out, ",\"reason\":"), reason, strlen (reason));
-      g_string_append_printf (out, ",\"refusedAt\":%" G_GINT64_FORMAT,
-                              headway_event_get_refused_at (event) / 1000);
-    }
+  append_member (out, "reason", headway_event_get_reason (event));
+  if (headway_event_get_refused_at (event) != 0)
+    g_string_append_printf (out, ",\"refusedAt\":%" G_GINT64_FORMAT,
+                            headway_event_get_refused_at (event) / 1000);
   if (headway_event_get_every_ms (event) > 0)
     g_string_append_printf (out, ",\"everyMs\":%" G_GUINT64_FORMAT,
                             headway_event_get_every_ms (event));
-  if (bus != NULL)
-    hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), bus, strlen (bus));
+  append_member (out, "cron", headway_event_get_cron (event));
+  append_member (out, "timeZone", headway_event_get_time_zone (event));
+  append_member (out, "bus", bus);
   g_string_append (out, "}\n");
 }
 
@@ -68,6 +74,19 @@ append_period (GString *out, HeadwayEvent *event)
 }
 
 static void
+append_calendar (GString *out, HeadwayEvent *event)
+{
+  g_autofree char *cron = hw_cli_neutralise (headway_event_get_cron (event), -1);
+  g_autofree char *zone = hw_cli_neutralise (headway_event_get_time_zone (event), -1);
+  const char *reason = headway_event_get_reason (event);
+  g_autofree char *obstacle = reason != NULL ? hw_cli_neutralise (reason, -1) : NULL;
+
+  g_string_append_printf (out, _ ("    repeats at \"%s\" in %s\n"), cron, zone);
+  if (obstacle != NULL)
+    g_string_append_printf (out, _ ("    waits, because %s\n"), obstacle);
+}
+
+static void
 append_line (GString *out, HeadwayEvent *event, const char *bus)
 {
   g_autofree char *time = hw_cli_format_time (headway_event_get_at (event));
@@ -81,8 +100,10 @@ append_line (GString *out, HeadwayEvent *event, const char *bus)
     g_string_append_printf (out, "%s  ", bus);
   hw_cli_append_neutralised (out, line, -1);
   g_string_append_c (out, '\n');
-  if (headway_event_get_reason (event) != NULL)
+  if (headway_event_get_refused_at (event) != 0)
     append_refusal (out, event);
+  else if (headway_event_get_cron (event) != NULL && headway_event_get_time_zone (event) != NULL)
+    append_calendar (out, event);
   else if (headway_event_get_every_ms (event) > 0)
     append_period (out, event);
 }
@@ -202,8 +223,8 @@ hw_cli_scheduled (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "scheduled",
     "[BUS]",
-    _ ("List or cancel the events that were scheduled with \"headway pub --in\", \"--at\" or "
-       "\"--every\"."),
+    _ ("List or cancel the events that were scheduled with \"headway pub --in\", \"--at\", "
+       "\"--every\" or \"--cron\"."),
     _ ("Each line has the time, the key, the topic, the principal and the data. Without BUS, it "
        "starts with the bus."),
     0,

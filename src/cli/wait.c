@@ -147,7 +147,8 @@ explain (Wait *self, GVariant *groups)
     self->bus);
 
   say_once (self, obstacles);
-  if (groups != NULL && hw_cli_groups_sum (groups, self->group, "retrying") > 0)
+  if (groups != NULL && hw_cli_groups_sum (groups, self->group, "retrying") >
+                          hw_cli_groups_sum (groups, self->group, "postponed"))
     say_once (self, retrying);
 }
 

@@ -14,6 +14,8 @@ typedef struct
   GVariant *group_options; /* owned: the same, checked */
   char *parallel_text;     /* owned, nullable, as is the next */
   char *timeout_text;
+  char *postpone_text;     /* owned, nullable */
+  guint64 postpone_status; /* 0: none */
   guint64 timeout_ms;
   guint64 parallel;
   gboolean until_empty;

@@ -52,6 +52,7 @@ typedef struct
   GCancellable *stop;              /* cancelled once no further job is wanted */
   GCancellable *give_up;           /* cancelled when the last results cannot wait any longer */
   GArray *abandoned;               /* HwCliSession, which SIGKILL has not ended */
+  guint postpone_ms;
   guint n_signals;
   guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
@@ -179,6 +180,15 @@ report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
                                        self->give_up, on_inquired, inquiry);
 }
 
+static void
+postpone (Work *self, HeadwayJob *job, const HwCliChildResult *result)
+{
+  g_autoptr (GString) reason = g_string_new (NULL);
+
+  append_last_lines (reason, result->errors_end, SHORT_LINE_MAX);
+  headway_job_postpone (job, reason->len > 0 ? reason->str : NULL, self->postpone_ms);
+}
+
 /* Returns: (transfer full): the end of @text as a JSON string of at most @max_bytes. */
 static char *
 dup_string (const char *text, gsize length, gsize max_bytes, gboolean *is_cut)
@@ -266,6 +276,9 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
     ack (job, result->output_end);
   else if (g_cancellable_is_cancelled (headway_job_get_cancellable (job)))
     report_stop (job);
+  else if (result->status > 0 && result->status == (int) self->options->postpone_status &&
+           !result->is_late)
+    postpone (self, job, result);
   else if (was_interrupted (result, self))
     headway_job_release (job);
   else
@@ -374,6 +387,19 @@ warn_if_lossy (HeadwayWorker *worker)
                 name, name, g_str_equal (storage, "cluster") ? storage : "durable");
 }
 
+/* Without --retry-delay, the group keeps the one that it has. */
+static void
+read_retry_delay (Work *self)
+{
+  g_autoptr (GVariant) group =
+               headway_client_describe_group (headway_worker_get_client (self->worker),
+                                              self->options->words[0], self->options->words[1],
+                                              NULL, NULL);
+
+  if (group != NULL)
+    g_variant_lookup (group, "retry-ms", "u", &self->postpone_ms);
+}
+
 static void
 on_state (Work *self)
 {
@@ -382,6 +408,8 @@ on_state (Work *self)
     return;
   if (self->options->is_unit)
     hw_cli_work_remember_group (headway_worker_get_client (self->worker), self->options);
+  if (self->options->postpone_status > 0)
+    read_retry_delay (self);
   /* With --newest-only, the user does not want to keep every job. */
   if (!self->was_open && !self->options->group.is_newest_only)
     warn_if_lossy (self->worker);
@@ -588,7 +616,7 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   g_autoptr (GCancellable) give_up = g_cancellable_new ();
   g_autoptr (GArray) abandoned = g_array_new (FALSE, FALSE, sizeof (HwCliSession));
   g_autoptr (GError) error = NULL;
-  Work self = { options, worker, running, stop, give_up, abandoned };
+  Work self = { options, worker, running, stop, give_up, abandoned, HW_GROUP_RETRY_MS_DEFAULT };
 
   if (!hw_cli_group_prepare_bus (hw_cli_get_client (cli), options->words[0], options->words[1],
                                  options->group_options, &error))
@@ -701,6 +729,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
                               &options->parallel, error) &&
          hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
                                &options->timeout_ms, error) &&
+         hw_cli_parse_number ("postpone-status", options->postpone_text, HW_UNIT_COUNT, 1, 255,
+                              &options->postpone_status, error) &&
          check_unit_options (cli, options, error) &&
          (options->uninstall || hw_cli_child_check_command (options->command, error));
 }
@@ -731,6 +761,9 @@ hw_cli_work (HwCli *cli, char **argv)
       N_ ("Pass the data as the last argument instead of on standard input") },
     { "keep-output", 0, 0, G_OPTION_ARG_NONE, &options.keep_output,
       N_ ("Keep the end of standard output as the result of the job") },
+    { "postpone-status", 0, 0, G_OPTION_ARG_STRING, &options.postpone_text,
+      N_ ("Exit status that postpones a job for --retry-delay, without using an attempt"),
+      N_ ("STATUS") },
     { "install", 0, 0, G_OPTION_ARG_NONE, &options.install,
       N_ ("Run this worker permanently, as a systemd user unit") },
     { "uninstall", 0, 0, G_OPTION_ARG_NONE, &options.uninstall,

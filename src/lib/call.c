@@ -209,8 +209,10 @@ on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
     }
   else if (self->dbus.fall_back != NULL && hw_failure_is (error, HEADWAY_ERROR_NOT_SUPPORTED))
     {
-      self->dbus.fall_back (self);
+      void (*fall_back) (HwCall *) = self->dbus.fall_back;
+
       self->dbus.fall_back = NULL;
+      fall_back (self);
       call_method (self);
     }
   else

@@ -15,7 +15,7 @@ create_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event)
 
   if (call->error == NULL && !hw_draft_is_scheduled (event))
     hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_OPTION,
-                       _ ("a scheduled event needs delay-ms, at or every-ms"));
+                       _ ("a scheduled event needs delay-ms, at, every-ms or cron"));
   return call;
 }
 
@@ -65,14 +65,6 @@ create_cancel_of (const char *bus, const char *owner)
   return call;
 }
 
-static HwCall *
-create_list_refused (const char *bus, guint max_events)
-{
-  return create_for_refused (HW_OPERATION_FIND_SCHEDULED, bus,
-                             max_events > 0 ? g_variant_new_parsed ("{'limit': <%u>}", max_events)
-                                            : g_variant_new ("a{sv}", NULL));
-}
-
 /* A headwayd before 0.3 has only this operation. */
 static void
 use_list_scheduled (HwCall *call)
@@ -80,35 +72,81 @@ use_list_scheduled (HwCall *call)
   hw_call_set_operation (call, HW_OPERATION_LIST_SCHEDULED);
 }
 
-static HwCall *
-create_list (const char *bus)
+/* One before 0.5 has no calendar events. */
+static void
+use_find_scheduled (HwCall *call)
 {
-  HwCall *call = hw_method_operation (HW_OPERATION_FIND_SCHEDULED, bus, NULL, NULL);
+  hw_call_set_operation (call, HW_OPERATION_FIND_SCHEDULED);
+  call->dbus.fall_back = call->needs_newer ? NULL : use_list_scheduled;
+}
 
-  call->dbus.fall_back = use_list_scheduled;
+static HwCall *
+create_list_refused (const char *bus, guint max_events)
+{
+  HwCall *call =
+    create_for_refused (HW_OPERATION_DESCRIBE_SCHEDULED, bus,
+                        max_events > 0 ? g_variant_new_parsed ("{'limit': <%u>}", max_events)
+                                       : g_variant_new ("a{sv}", NULL));
+
+  call->dbus.fall_back = use_find_scheduled;
   return call;
 }
 
-/* @item: an element of the reply of ListScheduled(), or a longer one of FindScheduled(). */
+static HwCall *
+create_list (const char *bus)
+{
+  HwCall *call = hw_method_operation (HW_OPERATION_DESCRIBE_SCHEDULED, bus, NULL, NULL);
+
+  call->dbus.fall_back = use_find_scheduled;
+  return call;
+}
+
+/* @item: an element of a reply. Returns: (transfer full): the same as an `a{sv}`. */
+static GVariant *
+to_dict (GVariant *item)
+{
+  const HwField *fields = hw_operations[HW_OPERATION_FIND_SCHEDULED].reply->fields;
+  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (NULL);
+
+  if (g_variant_is_of_type (item, G_VARIANT_TYPE_VARDICT))
+    return g_variant_ref (item);
+  for (gsize i = 0; i < g_variant_n_children (item); i++)
+    {
+      g_autoptr (GVariant) value = g_variant_get_child_value (item, i);
+
+      g_variant_dict_insert_value (&dict, fields[i].key, value);
+    }
+  return g_variant_ref_sink (g_variant_dict_end (&dict));
+}
+
+/* Returns: (transfer full) (nullable): NULL in place of an empty string. */
+static char *
+dup_text (GVariant *dict, const char *key)
+{
+  const char *text = "";
+
+  g_variant_lookup (dict, key, "&s", &text);
+  return *text != '\0' ? g_strdup (text) : NULL;
+}
+
 static HeadwayEvent *
 to_event (GVariant *item)
 {
-  g_autoptr (GVariant) form = g_variant_get_child_value (item, 2);
-  g_autoptr (HeadwayEvent) received = hw_received_from_result (form);
-  guint64 at_ms, refused_ms = 0;
-  HeadwayEvent *event;
-  const char *key;
+  g_autoptr (GVariant) dict = to_dict (item);
+  g_autoptr (GVariant) form = g_variant_lookup_value (dict, "event", NULL);
+  g_autoptr (HeadwayEvent) received = form != NULL
+                                        ? hw_received_from_result (form)
+                                        : hw_received_from_envelope (hw_json_slice_of ("{}"));
+  g_autofree char *key = dup_text (dict, "key");
+  HeadwayEvent *event = hw_draft_copy (received, key);
+  guint64 at_ms = 0, refused_ms = 0;
 
-  g_variant_get_child (item, 0, "t", &at_ms);
-  g_variant_get_child (item, 1, "&s", &key);
-  event = hw_draft_copy (received, *key != '\0' ? key : NULL);
-  if (g_variant_n_children (item) > 3)
-    {
-      g_variant_get_child (item, 4, "t", &refused_ms);
-      g_variant_get_child (item, 5, "t", &event->every_ms);
-    }
-  if (refused_ms != 0)
-    g_variant_get_child (item, 3, "s", &event->reason);
+  g_variant_lookup (dict, "at", "t", &at_ms);
+  g_variant_lookup (dict, "refused-at", "t", &refused_ms);
+  g_variant_lookup (dict, "every-ms", "t", &event->every_ms);
+  event->reason = dup_text (dict, "reason");
+  event->cron = dup_text (dict, "cron");
+  event->time_zone = dup_text (dict, "time-zone");
   event->at = (gint64) at_ms * 1000;
   event->refused_at = (gint64) refused_ms * 1000;
   /* An envelope leaves out a topic that equals the type. */
@@ -132,7 +170,7 @@ to_events (GVariant *result)
       GVariant *item;
 
       g_variant_iter_init (&iter, page);
-      while (g_variant_iter_loop (&iter, "@r", &item))
+      while (g_variant_iter_loop (&iter, "@*", &item))
         g_ptr_array_add (events, to_event (item));
     }
   return events;

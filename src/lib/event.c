@@ -190,6 +190,33 @@ install_publish_options (GObjectClass *object_class)
      * Since: 0.3
      */
     { "every-ms", G_TYPE_UINT64, offsetof (HeadwayEvent, every_ms), HW_WRITABLE },
+    /**
+     * HeadwayEvent:cron:
+     *
+     * Makes a scheduled event recur at the times of this cron expression, such as
+     * `30 7 * * mon-fri`. This requires a [property@Headway.Event:key], implies
+     * [property@Headway.Event:replace], and excludes a delay, a time and a period.
+     *
+     * Since: 0.5
+     */
+    { "cron", G_TYPE_STRING, offsetof (HeadwayEvent, cron), HW_WRITABLE },
+    /**
+     * HeadwayEvent:time-zone:
+     *
+     * The IANA name of the time zone of [property@Headway.Event:cron], such as `Europe/Berlin`.
+     * `NULL` stands for UTC.
+     *
+     * Since: 0.5
+     */
+    { "time-zone", G_TYPE_STRING, offsetof (HeadwayEvent, time_zone), HW_WRITABLE },
+    /**
+     * HeadwayEvent:priority:
+     *
+     * The priority of the jobs of this event, from -9 to 9. A higher one starts first.
+     *
+     * Since: 0.5
+     */
+    { "priority", G_TYPE_INT, offsetof (HeadwayEvent, priority), HW_WRITABLE },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -670,6 +697,105 @@ headway_event_set_every_ms (HeadwayEvent *self, guint64 value)
 }
 
 /**
+ * headway_event_get_cron:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:cron].
+ *
+ * Returns: (nullable): the value
+ *
+ * Since: 0.5
+ */
+const char *
+headway_event_get_cron (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->cron;
+}
+
+/**
+ * headway_event_set_cron:
+ * @self: an event
+ * @value: (nullable): the new value
+ *
+ * Sets [property@Headway.Event:cron].
+ *
+ * Since: 0.5
+ */
+void
+headway_event_set_cron (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "cron", value, NULL);
+}
+
+/**
+ * headway_event_get_time_zone:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:time-zone].
+ *
+ * Returns: (nullable): the value
+ *
+ * Since: 0.5
+ */
+const char *
+headway_event_get_time_zone (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->time_zone;
+}
+
+/**
+ * headway_event_set_time_zone:
+ * @self: an event
+ * @value: (nullable): the new value
+ *
+ * Sets [property@Headway.Event:time-zone].
+ *
+ * Since: 0.5
+ */
+void
+headway_event_set_time_zone (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "time-zone", value, NULL);
+}
+
+/**
+ * headway_event_get_priority:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:priority].
+ *
+ * Returns: the value
+ *
+ * Since: 0.5
+ */
+int
+headway_event_get_priority (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->priority;
+}
+
+/**
+ * headway_event_set_priority:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:priority].
+ *
+ * Since: 0.5
+ */
+void
+headway_event_set_priority (HeadwayEvent *self, int value)
+{
+  g_object_set (self, "priority", value, NULL);
+}
+
+/**
  * headway_event_get_reason:
  * @self: an event
  *
@@ -775,6 +901,8 @@ headway_event_finalize (GObject *object)
       g_free (self->key);
     }
   g_free (self->reason);
+  g_free (self->cron);
+  g_free (self->time_zone);
   g_free (self->envelope);
   G_OBJECT_CLASS (headway_event_parent_class)->finalize (object);
 }
@@ -884,6 +1012,17 @@ read_json (char **text, HwJsonSlice value)
 }
 
 static gboolean
+parse_priority (HwJsonSlice value, int *priority)
+{
+  const char *digit = value.text + (*value.text == '-' ? 1 : 0);
+
+  if (digit + 1 != value.text + value.length)
+    return FALSE;
+  *priority = (digit > value.text ? -1 : 1) * g_ascii_digit_value (*digit);
+  return TRUE;
+}
+
+static gboolean
 read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
 {
   if (hw_json_slice_is (name, "\"v\"") || hw_json_slice_is (name, "\"id\"") ||
@@ -920,6 +1059,16 @@ read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **e
            (self->every_ms > 0 ||
             hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
                                _ ("the member \"everyMs\" must be at least 1000")));
+  if (hw_json_slice_is (name, "\"cron\""))
+    return read_text (&self->cron, name, value, error);
+  if (hw_json_slice_is (name, "\"timeZone\""))
+    return read_text (&self->time_zone, name, value, error);
+  if (hw_json_slice_is (name, "\"priority\""))
+    return parse_priority (value, &self->priority) ||
+           hw_failure_refuse (
+             error, HEADWAY_ERROR_INVALID_OPTION,
+             _ ("the member \"priority\" is %.*s; expected a whole number from -9 to 9"),
+             (int) value.length, value.text);
   if (hw_json_slice_is (name, "\"delayMs\"") || hw_json_slice_is (name, "\"at\""))
     return read_time (self, name, value, error);
   return hw_failure_refuse (
@@ -944,6 +1093,7 @@ copy_options (HeadwayEvent *self, const HeadwayEvent *other)
   self->replace = other->replace;
   self->ttl_ms = other->ttl_ms;
   self->every_ms = other->every_ms;
+  self->priority = other->priority;
 }
 
 HeadwayEvent *
@@ -959,6 +1109,8 @@ hw_draft_copy (const HeadwayEvent *draft, const char *key)
   self->originator = g_strdup (draft->originator);
   self->meta = g_strdup (draft->meta);
   self->key = g_strdup (key);
+  self->cron = g_strdup (draft->cron);
+  self->time_zone = g_strdup (draft->time_zone);
   return self;
 }
 
@@ -986,6 +1138,18 @@ hw_draft_restore (const HeadwayEvent *held)
   self->restore = held->transient;
   self->ttl_ms -= held->ttl_ms > 0 ? age_ms : 0;
   return self;
+}
+
+static int
+read_priority (const char *meta)
+{
+  HwJsonSlice value;
+  int priority = 0;
+
+  if (meta != NULL && strstr (meta, "jobPriority") != NULL &&
+      hw_json_slice_get_member (hw_json_slice_of (meta), "jobPriority", &value))
+    parse_priority (value, &priority);
+  return priority;
 }
 
 static gint64
@@ -1089,6 +1253,7 @@ hw_received_from_envelope (HwJsonSlice json)
   while (hw_json_slice_iter_next (&iter, &name, &value))
     keep_member (self, name, value, &room);
   self->timestamp = read_timestamp (self->meta);
+  self->priority = read_priority (self->meta);
   /* The envelope leaves out a topic that equals the type. */
   if (self->topic == empty && self->id != 0)
     self->topic = self->event_type;
@@ -1113,6 +1278,7 @@ hw_received_from_variant (GVariant *tuple, gboolean is_routed)
   if (!g_variant_lookup (extra, "meta", "s", &self->meta))
     self->meta =
       g_strdup_printf ("{\"serverTimestamp\":%" G_GINT64_FORMAT "}", self->timestamp / 1000);
+  self->priority = read_priority (self->meta);
   return self;
 }
 
@@ -1162,7 +1328,11 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
     return NULL;
   if (defaults != NULL)
     {
-      if (self->delay_ms == 0 && self->at == 0)
+      if (!hw_draft_is_scheduled (self))
+        fill (&self->cron, defaults->cron);
+      if (self->cron != NULL)
+        fill (&self->time_zone, defaults->time_zone);
+      if (self->delay_ms == 0 && self->at == 0 && self->cron == NULL)
         {
           self->delay_ms = defaults->delay_ms;
           self->at = defaults->at;
@@ -1300,6 +1470,8 @@ hw_draft_check (const HeadwayEvent *draft, GError **error)
          check_text ("topic", draft->topic, HEADWAY_ERROR_INVALID_TOPIC, error) &&
          check_text ("event-type", draft->event_type, HEADWAY_ERROR_INVALID_TYPE, error) &&
          check_text ("principal", draft->principal, HEADWAY_ERROR_INVALID_PRINCIPAL, error) &&
+         check_text ("cron", draft->cron, HEADWAY_ERROR_INVALID_OPTION, error) &&
+         check_text ("time-zone", draft->time_zone, HEADWAY_ERROR_INVALID_OPTION, error) &&
          check_text ("originator", draft->originator, HEADWAY_ERROR_INVALID_OPTION, error);
 }
 
@@ -1335,6 +1507,10 @@ hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json)
   append_number (json, "delayMs", draft->delay_ms);
   append_number (json, "at", get_at_ms (draft));
   append_number (json, "everyMs", draft->every_ms);
+  append_text (json, ",\"cron\":", draft->cron);
+  append_text (json, ",\"timeZone\":", draft->time_zone);
+  if (draft->priority != 0)
+    g_string_append_printf (json, ",\"priority\":%d", draft->priority);
   append_json (json, ",\"_meta\":", draft->meta);
   g_string_append_c (json, '}');
 }
@@ -1347,6 +1523,8 @@ hw_draft_to_variant (const HeadwayEvent *draft, const char *key)
                                    { "principal", draft->principal },
                                    { "client", draft->originator },
                                    { "meta", draft->meta },
+                                   { "cron", draft->cron },
+                                   { "time-zone", draft->time_zone },
                                    { "key", key } };
 
   for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
@@ -1370,6 +1548,8 @@ hw_draft_to_variant (const HeadwayEvent *draft, const char *key)
     g_variant_dict_insert (&options, "at", "t", get_at_ms (draft));
   if (draft->every_ms > 0)
     g_variant_dict_insert (&options, "every-ms", "t", draft->every_ms);
+  if (draft->priority != 0)
+    g_variant_dict_insert (&options, "priority", "i", draft->priority);
   return g_variant_new ("(ss@a{sv})", hw_draft_get_topic (draft), draft->data,
                         g_variant_dict_end (&options));
 }

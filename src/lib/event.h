@@ -35,7 +35,10 @@ struct _HeadwayEvent
   gint64 at;
   guint64 every_ms;
   gint64 refused_at;
-  char *reason; /* owned, nullable */
+  char *reason; /* owned, nullable, as are the next two */
+  char *cron;
+  char *time_zone;
+  int priority;
 
   guint64 resume_id; /* a reader goes on behind it; below the id in mode `routed`; 0: unknown */
   gboolean is_routed;
@@ -74,9 +77,15 @@ hw_draft_get_topic (const HeadwayEvent *draft)
 }
 
 static inline gboolean
+hw_draft_recurs (const HeadwayEvent *draft)
+{
+  return draft->every_ms > 0 || draft->cron != NULL;
+}
+
+static inline gboolean
 hw_draft_is_scheduled (const HeadwayEvent *draft)
 {
-  return draft->delay_ms > 0 || draft->at != 0 || draft->every_ms > 0;
+  return draft->delay_ms > 0 || draft->at != 0 || hw_draft_recurs (draft);
 }
 
 /* Whether it sets a value that has to be published again after a restart of headwayd. */

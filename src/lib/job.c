@@ -21,9 +21,10 @@
  * An event that a consumer group has handed to a [class@Headway.Worker].
  *
  * Settle each job with [method@Headway.Job.ack], [method@Headway.Job.nack],
- * [method@Headway.Job.fail] or [method@Headway.Job.release]. Only the first of these calls has an
- * effect. They never block and can be made from any thread. Until then the library keeps the lease
- * of the job alive, and freeing an unsettled job counts as a failed attempt.
+ * [method@Headway.Job.fail], [method@Headway.Job.release] or [method@Headway.Job.postpone]. Only
+ * the first of these calls has an effect. They never block and can be made from any thread. Until
+ * then the library keeps the lease of the job alive, and freeing an unsettled job counts as a
+ * failed attempt.
  *
  * A long job should watch [property@Headway.Job:cancellable], and can report
  * [method@Headway.Job.set_progress].
@@ -291,17 +292,16 @@ shorten_reason (const char *reason)
   return g_utf8_make_valid (text->str, -1);
 }
 
-/* @key: (nullable): a further option, with the floating @value. */
+/* @terms: (transfer floating) (nullable): the other options. */
 static void
-nack (HeadwayJob *self, const char *reason, const char *key, GVariant *value)
+nack (HeadwayJob *self, const char *reason, GVariant *terms)
 {
-  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (NULL);
+  g_autoptr (GVariant) held = terms != NULL ? g_variant_ref_sink (terms) : NULL;
+  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (held);
 
   if (reason != NULL)
     g_variant_dict_insert_value (&options, "reason",
                                  g_variant_new_take_string (shorten_reason (reason)));
-  if (key != NULL)
-    g_variant_dict_insert_value (&options, key, value);
   settle (self, g_variant_dict_end (&options), NULL);
 }
 
@@ -357,7 +357,7 @@ headway_job_ack_with_result (HeadwayJob *self, const char *result, GError **erro
 void
 headway_job_nack (HeadwayJob *self, const char *reason)
 {
-  nack (self, reason, NULL, NULL);
+  nack (self, reason, NULL);
 }
 
 /**
@@ -373,7 +373,7 @@ headway_job_nack (HeadwayJob *self, const char *reason)
 void
 headway_job_nack_with_delay (HeadwayJob *self, const char *reason, guint delay_ms)
 {
-  nack (self, reason, "delay-ms", g_variant_new_uint32 (MIN (delay_ms, DELAY_MAX_MS)));
+  nack (self, reason, g_variant_new_parsed ("{'delay-ms': <%u>}", MIN (delay_ms, DELAY_MAX_MS)));
 }
 
 /**
@@ -388,7 +388,7 @@ headway_job_nack_with_delay (HeadwayJob *self, const char *reason, guint delay_m
 void
 headway_job_fail (HeadwayJob *self, const char *reason)
 {
-  nack (self, reason, "retry", g_variant_new_boolean (FALSE));
+  nack (self, reason, g_variant_new_parsed ("{'retry': <false>}"));
 }
 
 /**
@@ -402,7 +402,29 @@ headway_job_fail (HeadwayJob *self, const char *reason)
 void
 headway_job_release (HeadwayJob *self)
 {
-  nack (self, NULL, "release", g_variant_new_boolean (TRUE));
+  nack (self, NULL, g_variant_new_parsed ("{'release': <true>}"));
+}
+
+/**
+ * headway_job_postpone:
+ * @self: a job
+ * @reason: (nullable): why it has to wait; lists of jobs show it until then
+ * @delay_ms: the delay before it starts again; values above one day count as one day
+ *
+ * Returns the job to its group for later, without counting this attempt. It is meant for a job
+ * that cannot run yet, such as one that has met the rate limit of a remote service.
+ *
+ * A headwayd before 0.5 refuses this. The worker then keeps the job for that time and releases it
+ * afterwards, or as soon as the worker ends.
+ *
+ * Since: 0.5
+ */
+void
+headway_job_postpone (HeadwayJob *self, const char *reason, guint delay_ms)
+{
+  nack (self, reason,
+        g_variant_new_parsed ("{'release': <true>, 'delay-ms': <%u>}",
+                              (guint) MIN (delay_ms, HW_LEASE_MS_MAX)));
 }
 
 /* --- Construction ----------------------------------------------------------------------------- */

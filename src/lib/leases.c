@@ -48,6 +48,7 @@ typedef struct
   gint64 taken_us;
   GCancellable *cancellable; /* owned */
   char *progress;            /* owned, nullable */
+  gint64 release_us; /* not 0: it is postponed until then, for a headwayd that cannot do that */
 } Held;
 
 struct _HwLeases
@@ -194,6 +195,47 @@ release_ready (HwLeases *self)
     }
 }
 
+/* Releases the postponed jobs that were cancelled, or are due by @until_us. */
+static void
+release_postponed (HwLeases *self, gint64 until_us)
+{
+  GHashTableIter iter;
+  gpointer receipt;
+  Held *held;
+
+  g_hash_table_iter_init (&iter, self->held);
+  while (g_hash_table_iter_next (&iter, &receipt, (gpointer *) &held))
+    if (held->release_us != 0 &&
+        (held->release_us <= until_us || g_cancellable_is_cancelled (held->cancellable)))
+      {
+        add_release (self, receipt);
+        g_hash_table_iter_remove (&iter);
+      }
+}
+
+/* Returns: whether @update has tried to postpone its jobs. */
+static gboolean
+hold_postponed (HwLeases *self, const Update *update)
+{
+  gint64 now_us = g_get_monotonic_time ();
+  guint delay_ms;
+
+  if (update->action != HW_OPERATION_NACK ||
+      !g_variant_lookup (update->options, "release", "b", NULL) ||
+      !g_variant_lookup (update->options, "delay-ms", "u", &delay_ms))
+    return FALSE;
+  for (guint i = 0; i < update->receipts->len; i++)
+    {
+      const Held held = { now_us, g_cancellable_new (), NULL,
+                          now_us + delay_ms * G_TIME_SPAN_MILLISECOND };
+
+      g_hash_table_insert (self->held, g_strdup (update->receipts->pdata[i]),
+                           g_memdup2 (&held, sizeof held));
+    }
+  release_postponed (self, self->status.is_over ? G_MAXINT64 : now_us);
+  return TRUE;
+}
+
 static guint
 count_unconfirmed (HwLeases *self)
 {
@@ -245,6 +287,7 @@ extend_if_due (HwLeases *self, gboolean is_forced, gint64 now_us)
   self->extend_due_us = oldest_us + get_extension_period (self);
   if (now_us < self->extend_due_us && !is_forced)
     return;
+  release_postponed (self, now_us);
   queue_extensions (self);
   self->extend_due_us = now_us + get_extension_period (self);
 }
@@ -303,6 +346,7 @@ end (HwLeases *self, const GError *error)
     self->status.error = g_error_copy (error);
   self->status.is_over = TRUE;
   release_ready (self);
+  release_postponed (self, G_MAXINT64);
 }
 
 static gboolean
@@ -472,6 +516,9 @@ on_updated (HwCall *call, gpointer user_data)
     }
   if (call->needs_newer && hw_failure_is (call->error, HEADWAY_ERROR_NOT_SUPPORTED))
     update->is_plain = TRUE;
+  else if (hw_failure_is (call->error, HEADWAY_ERROR_INVALID_OPTION) &&
+           hold_postponed (self, update))
+    free_update (g_queue_pop_head (&self->updates));
   else if (call->error == NULL || !handle_failure (self, call->error))
     {
       /* The jobs of a closed bus are gone, so their outcomes are not missed. */

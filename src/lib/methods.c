@@ -271,7 +271,7 @@ prepare_schedule (HwCall *call, const HeadwayEvent *event)
 {
   call->at_ms = (guint64) MAX (event->at, 0) / 1000;
   call->every_ms = event->every_ms;
-  call->is_keyed_once = event->key != NULL && !event->replace && event->every_ms == 0;
+  call->is_keyed_once = event->key != NULL && !event->replace && !hw_draft_recurs (event);
   call->prelude = hw_method_describe_bus (call->bus);
   call->prelude->is_retried = call->is_retried;
   call->prelude->follow = follow_description;
@@ -286,13 +286,15 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
 
   if (n_events == 1 && hw_draft_is_scheduled (events[0]))
     {
-      call->needs_newer = events[0]->every_ms > 0;
+      call->needs_newer = hw_draft_recurs (events[0]);
       call->dbus.read_page = read_time;
       call->http.read_page = read_json_time;
       prepare_schedule (call, events[0]);
     }
+  for (gsize i = 0; i < n_events; i++)
+    call->needs_newer |= events[i]->priority != 0;
   /* With `replace` the key is a name, which only the application can choose. */
-  if (n_events > 0 && (events[0]->replace || events[0]->every_ms > 0) && events[0]->key == NULL)
+  if (n_events > 0 && (events[0]->replace || hw_draft_recurs (events[0])) && events[0]->key == NULL)
     g_clear_pointer (&call->key, g_free);
   if (call->error != NULL || !check_events (events, n_events, &call->error))
     return call;

@@ -14,6 +14,8 @@ create_spec (const HwProperty *property)
     {
     case G_TYPE_BOOLEAN:
       return g_param_spec_boolean (name, NULL, NULL, property->initial != 0, flags);
+    case G_TYPE_INT:
+      return g_param_spec_int (name, NULL, NULL, G_MININT, G_MAXINT, 0, flags);
     case G_TYPE_UINT:
       return g_param_spec_uint (name, NULL, NULL, 0, G_MAXUINT, property->initial, flags);
     case G_TYPE_UINT64:
@@ -51,6 +53,9 @@ hw_properties_get (GObject *object, guint id, GValue *value, GParamSpec *spec)
     case G_TYPE_BOOLEAN:
       g_value_set_boolean (value, *(gboolean *) member);
       break;
+    case G_TYPE_INT:
+      g_value_set_int (value, *(int *) member);
+      break;
     case G_TYPE_UINT:
       g_value_set_uint (value, *(guint *) member);
       break;
@@ -84,6 +89,9 @@ hw_properties_set (GObject *object, guint id, const GValue *value, GParamSpec *s
     {
     case G_TYPE_BOOLEAN:
       *(gboolean *) member = g_value_get_boolean (value);
+      break;
+    case G_TYPE_INT:
+      *(int *) member = g_value_get_int (value);
       break;
     case G_TYPE_UINT:
       *(guint *) member = g_value_get_uint (value);

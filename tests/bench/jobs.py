@@ -47,9 +47,11 @@ class Queue(Durable):
         self.call('PATCH', '/bus/bench', {'whenFull': 'refuse'})
         self.call('PUT', GROUP, options)
 
-    def fill_group(self, count, principals=1):
+    def fill_group(self, count, principals=1, priorities=1):
         self.create_group()
-        lines = [f'{{"type":"t","principal":"p{n % principals}","data":"{DATA}"}}\n'.encode() for n in range(CHUNK)]
+        members = ['', *(f'"priority":{n},' for n in range(1, priorities))]
+        lines = [f'{{{members[n % priorities]}"type":"t","principal":"p{n % principals}","data":"{DATA}"}}\n'.encode()
+                 for n in range(CHUNK)]
         for first in range(0, count, CHUNK):
             self.publish_lines(lines[:count - first])
 
@@ -156,12 +158,12 @@ def jetstream(batch, count):
         return numbers
 
 
-def backlog(scale, principals):
-    """A million jobs, interleaved from @principals. The growth is that of the peak, while filling and draining."""
+def backlog(scale, principals, priorities=1):
+    """A million jobs, interleaved from @principals and @priorities. The growth is that of the peak, while filling and draining."""
     count = scale.count(1_000_000)
     with Queue() as server:
         before = server.resident()
-        server.fill_group(count, principals)
+        server.fill_group(count, principals, priorities)
         return {**server.drain(64, count), 'grown_bytes': peak_memory(server.daemon.pid) - before}
 
 
@@ -185,6 +187,20 @@ def pauses(scale, full_count):
         with server.longest_pause(numbers, 'delete_ms'):
             server.call('DELETE', GROUP)
     return {**numbers, 'longest_ms': max(numbers.values())}
+
+
+def calendar_pause(scale):
+    """The longest pause of the main loop while 10 000 calendar events become due, which waits for the next full minute."""
+    count, numbers = scale.count(10_000), {}
+    with Queue() as server:
+        server.create_group()
+        minute = time.gmtime(time.time() + 70).tm_min
+        event = {'topic': 't', 'data': DATA, 'cron': f'{minute} * * * *', 'timeZone': 'Europe/Berlin'}
+        server.publish_lines([json.dumps({**event, 'key': f'k{n}'}).encode() + b'\n' for n in range(count)], '/bus')
+        time.sleep(server.call('GET', '/bus/bench/scheduled?limit=1')['events'][0]['at'] / 1000 - time.time() - 1)
+        with server.longest_pause(numbers, 'pause_ms'):
+            server.confirm_group(waiting=count)
+    return numbers
 
 
 def lookups(scale, full_count):

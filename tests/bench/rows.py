@@ -294,6 +294,12 @@ def job_rows():
               {str(n): lambda scale, n=n: jobs.backlog(scale, n) for n in (1, 1000)}, (rate, 'grown_bytes'),
               [Goal('Memory growth for 1 000 000 jobs of 1000 principals', lambda of: of('1000', 'grown_bytes') / MIB, '<= 48', 'MiB'),
                Goal('Draining 1 000 000 jobs of 1000 principals vs. of 1', ratio(rate, '1000', '1'), '>= 0.5')])
+    yield Row('jobs-priorities', 'a backlog of a million jobs, by the number of priorities',
+              {str(n): lambda scale, n=n: jobs.backlog(scale, 1, n) for n in (1, 3)}, (rate, 'grown_bytes'),
+              [Goal('Draining 1 000 000 jobs of three priorities vs. of one', ratio(rate, '3', '1'), '>= 0.8')])
+    yield Row('jobs-calendar', 'the longest pause of the main loop while 10 000 calendar events become due',
+              {'headway': jobs.calendar_pause}, ('pause_ms',),
+              [Goal('Longest pause while 10 000 calendar events become due', lambda of: of('headway', 'pause_ms'), '<= 50', 'ms')], 3)
     yield Row('jobs-pause', 'the longest pause of the main loop while all jobs fail, are retried, move and are deleted, by their number',
               {str(n): lambda scale, n=n: jobs.pauses(scale, n) for n in (100_000, 200_000)},
               ('fail_ms', 'retry_ms', 'memory_ms', 'durable_ms', 'delete_ms'),

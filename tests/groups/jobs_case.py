@@ -19,6 +19,12 @@ class JobsCase(LimitsCase):
         for first in range(0, len(topics), 1000):
             self.call("POST", "b/events", [event(size, topic) for topic in topics[first:first + 1000]])
 
+    def crash_after_commit(self):
+        """Outcomes are committed after their answer, but a change of the group before it."""
+        for is_paused in True, False:
+            self.call("PUT", G, {"paused": is_paused})
+        self.restart(is_crash=True)
+
     def jobs(self, query="", token=None):
         return self.pages(f"b/jobs?{query or 'limit=1000'}", "jobs", token)
 

@@ -32,17 +32,22 @@ endif
 
 long_limits_env = test_env
 long_limits_env.set('HEADWAY_LONG', '1')
-foreach name, arguments : {
-    'groups-limits': {'env': test_env, 'suite': 'integration'},
-    'groups-limits-long': {'env': long_limits_env, 'suite': 'long'},
+# name: its cases in every check, and those that are larger in the suite `long`; none for all. A sanitizer rules out libfaketime.
+foreach name, cases : {
+    'limits': [[], []],
+    'postponing': [get_option('b_sanitize') == 'none' ? [] : ['StateTest', 'SizeTest'], ['SizeTest']],
+    'priorities': [[], ['FloodTest']],
   }
-  test(name, python,
-    args: files('test-limits.py'),
-    depends: [headwayd_exe],
-    protocol: 'tap',
-    timeout: 900,
-    kwargs: arguments,
-  )
+  foreach suite : ['integration', 'long']
+    test('groups-' + name + (suite == 'long' ? '-long' : ''), python,
+      args: [files('test-' + name + '.py'), cases[suite == 'long' ? 1 : 0]],
+      depends: [headway_exe, headwayd_exe],
+      env: suite == 'long' ? long_limits_env : test_env,
+      protocol: 'tap',
+      suite: suite,
+      timeout: 900,
+    )
+  endforeach
 endforeach
 
 foreach name : ['crashes', 'results', 'states']

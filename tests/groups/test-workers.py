@@ -263,8 +263,24 @@ class ExamplesTest(GroupsCase):
 
     def test_the_groups_of_an_application(self):
         self.assertEqual(self.shell(self.block("sh", "headway create shop"), stdout=subprocess.DEVNULL).wait(), 0)
-        self.assertEqual([self.run_headway("work", bus, "mail", "--until-empty", "--", "cat")[0] for bus in ("urgent", "shop")],
-                         ["password reset\n", "newsletter\n"])
+        self.assertEqual(self.run_headway("work", "shop", "mail", "--until-empty", "--", "cat")[0], "newsletter\n")
+
+    def test_priorities(self):
+        with open(f"{self.folder}/everybody.txt", "w", encoding="utf-8") as file:
+            file.write("bob\ncarol\n")
+        self.assertEqual(self.shell(self.block("sh", "headway create mail"), stdout=subprocess.DEVNULL).wait(), 0)
+        self.assertEqual(self.run_headway("work", "mail", "send", "--until-empty", "--", "cat")[0], "alice\nbob\ncarol\n")
+
+    def test_postponing(self):
+        with open(f"{self.folder}/fetch.sh", "w", encoding="utf-8") as file:
+            file.write("#!/bin/sh\necho too many requests >&2; exit 75\n")
+        os.chmod(file.name, 0o755)
+        self.run_headway("create", "pages", "--queue")
+        self.run_headway("pub", "pages", "t", "1", "--priority=2")
+        self.shell(self.block("sh", "headway work pages"), stderr=subprocess.DEVNULL)
+        wait_until(lambda: "postponed" in self.run_headway("jobs", "pages")[0], "the postponed job")
+        self.assertRegex(self.run_headway("jobs", "pages")[0], r"priority 2, too many requests \(again in (1m|\d\ds)")
+        self.assertIn("1 postponed", self.run_headway("group", "list", "pages")[0])
 
     def test_the_worker_over_http(self):
         self.run_headway("create", "jobs", "--queue")

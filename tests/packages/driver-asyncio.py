@@ -14,6 +14,10 @@ finished = collections.defaultdict(asyncio.Event)
 stop = asyncio.Event()
 
 
+async def schedule(command):
+    return (await client.schedule(command['bus'], 't', cron=command['cron'], time_zone=command['timeZone'], key='k')).timestamp() * 1000
+
+
 async def subscribe(command):
     async for event in client.subscribe(command['bus'], after=command.get('after'), values=command.get('values', False)):
         report(command, 'event', id=event.id, topic=event.topic, data=event.data, lost=event.lost)
@@ -31,7 +35,7 @@ async def work(command):
         while job.data.get('hang') and not finished[job.id].is_set():
             with contextlib.suppress(asyncio.CancelledError):
                 await finished[job.id].wait()
-        return driving.conclude(headway, command, job)
+        return driving.conclude(headway, command, job, finished[job.id].is_set())
 
     if command['ownStop']:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, report, command, 'signal')
@@ -56,11 +60,11 @@ async def set_flag(flag):
 
 
 OPERATIONS = {
-    'publish': lambda command: client.publish(command['bus'], command['topic'], command['data']),
+    'publish': lambda command: client.publish(command['bus'], command['topic'], command['data'], priority=command.get('priority')),
     'wait': lambda command: client.wait(command['bus'], command['id'], timeout=command['timeoutMs'] / 1000),
     'finish': lambda command: set_flag(finished[command['id']]),
     'stop': lambda command: set_flag(stop),
-    'subscribe': subscribe, 'work': work, 'fork': fork,
+    'schedule': schedule, 'subscribe': subscribe, 'work': work, 'fork': fork,
 }
 
 

@@ -27,7 +27,7 @@ def work(command):
                 report(command, 'cancelled', id=job.id)
                 raise RuntimeError('cancelled')
             time.sleep(0.02)
-        return driving.conclude(headway, command, job)
+        return driving.conclude(headway, command, job, job.id in finished)
 
     if command['ownStop'] or command['hostHandler']:
         signal.signal(signal.SIGTERM, lambda *_: report(command, 'signal'))
@@ -45,7 +45,9 @@ def fork(command):
 
 
 OPERATIONS = {
-    'publish': lambda command: client.publish(command['bus'], command['topic'], command['data']),
+    'publish': lambda command: client.publish(command['bus'], command['topic'], command['data'], priority=command.get('priority')),
+    'schedule': lambda command: client.schedule(command['bus'], 't', cron=command['cron'], time_zone=command['timeZone'],
+                                                key='k').timestamp() * 1000,
     'wait': lambda command: client.wait(command['bus'], command['id'], timeout=command['timeoutMs'] / 1000),
     'finish': lambda command: finished.add(command['id']),
     'stop': lambda command: stop.set(),

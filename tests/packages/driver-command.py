@@ -26,6 +26,9 @@ def handle(command):
         os.write(3, json.dumps(data['progress']).encode() + b'\n')
     while (data.get('hold') or data.get('hang')) and not os.path.exists(f'finish-{number}'):
         time.sleep(0.02)
+    if 'postponeMs' in data and not os.path.exists(f'finish-{number}'):
+        print('busy', file=sys.stderr)
+        sys.exit(os.EX_TEMPFAIL)
     if data.get('program'):
         driving.run_program(command)
     if data.get('raise') == 'permanent':
@@ -37,8 +40,8 @@ def handle(command):
 def work(command):
     trust = [f'--ca-file={os.environ["TEST_CA_FILE"]}'] if 'TEST_CA_FILE' in os.environ else []
     worker = subprocess.Popen([os.environ['HEADWAY'], 'work', command['bus'], command['group'], f'--parallel={command["concurrency"]}',
-                               *trust, *['--until-empty'] * command['untilEmpty'], '--', sys.executable, __file__, '0',
-                               json.dumps(command)], stdin=subprocess.DEVNULL)
+                               *trust, *['--until-empty'] * command['untilEmpty'], f'--postpone-status={os.EX_TEMPFAIL}', '--',
+                               sys.executable, __file__, '0', json.dumps(command)], stdin=subprocess.DEVNULL)
     workers.append(worker)
     report(command, 'process', pid=worker.pid)
     if worker.wait() == 0:

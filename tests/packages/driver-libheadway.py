@@ -41,6 +41,8 @@ def handle(command, job, slots):
     if job.get_cancellable().is_cancelled():
         report(command, 'cancelled', id=job.event.id)
         job.nack('cancelled')
+    elif 'postponeMs' in data and job.event.id not in finished:
+        job.postpone('busy', data['postponeMs'])
     elif data.get('raise') == 'permanent':
         job.fail('hopeless')
     else:
@@ -76,7 +78,10 @@ def work(command):
 
 
 OPERATIONS = {
-    'publish': lambda command: client.publish(command['bus'], command['topic'], json.dumps(command['data'])),
+    'publish': lambda command: client.publish(command['bus'], command['topic'], json.dumps(command['data']),
+                                              priority=command.get('priority', 0)),
+    'schedule': lambda command: client.schedule(command['bus'], Headway.Event(topic='t', data='1', key='k', cron=command['cron'],
+                                                                              time_zone=command['timeZone'])) // 1000,
     'finish': lambda command: finished.add(command['id']),
     'stop': lambda command: stop.cancel(),
     'wait': wait, 'subscribe': subscribe, 'work': work,
@@ -86,6 +91,8 @@ OPERATIONS = {
 def execute(command):
     try:
         report(command, 'done', value=OPERATIONS[command['op']](command))
+    except ValueError as error:
+        report(command, 'error', message=str(error), code=None, status=None, inDoubt=False)
     except Headway.Error as error:
         report(command, 'error', message=error.message, code=None, status=None, inDoubt=error.code == Headway.Error.IN_DOUBT)
 

@@ -5,12 +5,13 @@ import { execFile } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
-import { Client, PermanentFailure, Retry } from 'headway-client';
+import { Client, PermanentFailure, Postpone, Retry } from 'headway-client';
 
 const client = new Client({ retryMs: Number(process.argv[2]), caFile: process.env.TEST_CA_FILE });
 const context = new AsyncLocalStorage();
 const stop = new AbortController();
 const gates = new Map();
+const finished = new Set();
 
 function report({ tag }, kind, members = {}) {
   console.log(JSON.stringify({ tag, kind, ...members }));
@@ -40,6 +41,8 @@ async function handle(command, job) {
   }
   if (data.hang)
     await gate(id).opened;
+  if (data.postponeMs && !finished.has(id))
+    throw new Postpone('busy', { delayMs: data.postponeMs });
   if (data.program) {
     const program = promisify(execFile)('sleep', ['100']);
     report(command, 'program', { pid: program.child.pid });
@@ -55,9 +58,13 @@ async function handle(command, job) {
 }
 
 const operations = {
-  publish: ({ bus, topic, data }) => client.publish(bus, topic, data),
+  publish: ({ bus, topic, data, priority }) => client.publish(bus, topic, data, { priority }),
+  schedule: async ({ bus, cron, timeZone }) => (await client.schedule(bus, 't', 1, { cron, timeZone, key: 'k' })).at,
   wait: ({ bus, id, timeoutMs }) => client.wait(bus, id, { timeoutMs }),
-  finish: ({ id }) => gate(id).open(),
+  finish({ id }) {
+    finished.add(id);
+    gate(id).open();
+  },
   stop: () => stop.abort(),
   async subscribe(command) {
     for await (const { id, topic, data, lost } of client.subscribe(command.bus, { after: command.after, values: command.values }))

@@ -71,7 +71,9 @@ def begin(command, job):
         job.progress(job.data['progress'])
 
 
-def conclude(headway, command, job):
+def conclude(headway, command, job, is_finished):
+    if 'postponeMs' in job.data and not is_finished:
+        raise headway.Postpone('busy', delay=job.data['postponeMs'] / 1000)
     ballast = b'x' * (job.data.get('ballastMb', 0) << 20)  # noqa: F841 (the traceback keeps it)
     if job.data.get('program'):
         run_program(command)

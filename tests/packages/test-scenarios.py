@@ -21,7 +21,8 @@ and the `tag` of its command. Each command ends with one of these:
 taken effect. A job that was not done has the code "job_failed", and a wait that has run out has "timeout".
 
     "op"       members                          what the driver does
-    publish    bus, topic, data                 The value is the id.
+    publish    bus, topic, data, priority       The value is the id. The priority is optional.
+    schedule   bus, cron, timeZone              Declares the event "t" with the key "k". The value is its time in milliseconds.
     wait       bus, id, timeoutMs               The value is the result of the job.
     subscribe  bus, after and values (optional) Reports {"kind": "event", id, topic, data, lost} until the loop ends.
     work       bus, group, concurrency,         Works until the worker returns. With ownStop, the worker gets a `stop` or
@@ -37,6 +38,7 @@ of the worker and which each handler changes. Then it follows the members of the
     progress   Reports this progress.
     hold       Waits for `finish`. If the job is cancelled or loses its lease first, it reports {"kind": "cancelled", id} and raises.
     hang       Waits for `finish`, whatever happens.
+    postponeMs Postpones the job with the reason "busy", unless `finish` has come. The command uses the delay of the group.
     ballastMb  Python only: keeps so many MiB in a local variable.
     program    Runs a program that sleeps, reports {"kind": "program", pid}, and raises when that is killed.
     raise      On the first attempt only: "error" raises an ordinary error with the text "boom", "chain" the same with the causes
@@ -133,8 +135,8 @@ class Driver(rig.Program):
     def error(self, tag):
         return self.outcome(tag, 'error')
 
-    def publish(self, data=1, bus='q', topic='t'):
-        return self.send('publish', bus=bus, topic=topic, data=data)
+    def publish(self, data=1, bus='q', topic='t', **options):
+        return self.send('publish', bus=bus, topic=topic, data=data, **options)
 
     def work(self, **options):
         defaults = {'bus': 'q', 'group': 'g', 'concurrency': 1, 'leaseMs': 60000, 'untilEmpty': False, 'ownStop': False,
@@ -202,6 +204,21 @@ class Scenarios(rig.Case):
         self.assertEqual(self.stored(), [1, 2, 3, 4, 5])
         keys = [request.headers['idempotency-key'] for request in self.proxy.seen('/events')]
         self.assertEqual((keys[0::2], len(set(keys))), (keys[1::2], 5))
+
+    def test_2_a_priority_and_a_calendar_time_arrive(self):
+        self.queue()
+        driver = self.drive()
+        for priority in 0, -9, 9:
+            driver.value(driver.publish(priority=priority))
+        self.assertEqual([job['event']['id'] for job in self.daemon.call('POST', f'{GROUP}/take', {'max': 3})['jobs']], [3, 1, 2])
+        self.assertNotIn('priority', json.dumps(self.proxy.seen('/events')[0].body))
+        for priority in 10, 1.5, 'high':
+            self.assertRegex(driver.error(driver.publish(priority=priority))['message'], f'{priority}.*-9 to 9')
+        at = driver.value(driver.send('schedule', bus='q', cron='0 0 29 2 *', timeZone='Asia/Kolkata'))
+        self.assertEqual(time.gmtime(at / 1000)[1:5], (2, 28, 18, 30))
+        self.assertIn('Mars/Gale', driver.error(driver.send('schedule', bus='q', cron='@daily', timeZone='Mars/Gale'))['message'])
+        self.assertEqual([(each['at'], each['cron']) for each in self.daemon.call('GET', '/bus/q/scheduled')['events']],
+                         [(at, '0 0 29 2 *')])
 
     def test_2_a_publish_outlasts_a_restart_and_a_crash(self):
         self.queue()
@@ -475,6 +492,37 @@ class Scenarios(rig.Case):
         for number in 5, 6:
             self.assertIn('result', driver.error(wait(number))['message'])
         driver.wait_error('boom')
+
+    @needs('worker')
+    def test_5_a_postponed_job_keeps_its_attempt_and_frees_its_slot(self):
+        self.queue({'postponeMs': 3600000}, {}, attempts=1, retryMs=3600000)
+        driver = self.drive()
+        driver.work()
+        self.wait_job(2, 'done')
+        job = self.wait_job(1, 'retrying')
+        self.assertEqual((job['postponed'], job['reason']), (True, 'busy'))
+        self.assertAlmostEqual(job['retryAt'] / 1000, time.time() + 3600, delta=60)
+        driver.value(driver.send('finish', id=1))
+        self.daemon.call('POST', '/bus/q/jobs/retry', {'ids': [1]})
+        self.wait_job(1, 'done')
+        self.assertEqual([start['attempt'] for start in driver.reports('started')], [1, 1, 1])
+        self.assertNotIn('busy', ''.join(driver.err) if 'calls' in self.features else '')
+
+    @needs('worker')
+    def test_5_a_job_is_kept_for_a_headwayd_that_cannot_postpone(self):
+        self.queue({'postponeMs': 1500}, {}, attempts=1, retryMs=1500)
+        refusal = {'code': 'invalid_option', 'error': '"release" excludes "delayMs"'}
+        self.proxy.spoil('/nack.*delayMs', (400, {'Content-Type': 'application/json'}, json.dumps(refusal)))
+        driver = self.drive()
+        before = time.monotonic()
+        driver.work(leaseMs=1000)
+        self.wait_job(2, 'done')
+        driver.value(driver.send('finish', id=1))
+        self.wait_job(1, 'done')
+        self.assertEqual([start['attempt'] for start in driver.reports('started')], [1, 1, 1])
+        self.assertGreater(time.monotonic() - before, 1.5)
+        self.assertEqual([(each.body['release'], each.body.get('delayMs')) for each in self.proxy.seen('/nack')],
+                         [(True, 1500), (True, None)])
 
     @long
     @needs('package')

@@ -15,3 +15,12 @@ test('timed-daemon', python,
   suite: 'integration',
   timeout: 300,
 )
+
+test('timed-calendar', python,
+  args: [files('test-calendar.py'), get_option('b_sanitize') == 'none' ? [] : ['CommandTest', 'HttpCommandTest', 'RouteTest', 'ZoneTest']],
+  env: test_env,
+  depends: [headway_exe, headwayd_exe, http_module],
+  protocol: 'tap',
+  suite: 'integration',
+  timeout: 300,
+)

@@ -209,6 +209,7 @@ class ExamplesTest(TimedCase):
         done = subprocess.run(["sh", "-ec", "".join(blocks)], env=env, capture_output=True, text=True, check=True)
         self.assertIn("backup.missing", done.stdout)
         self.assertIn("repeats every 1d", done.stdout)
+        self.assertIn('repeats at "@monthly" in Europe/Berlin', self.run_headway("scheduled", "chores")[0])
         self.assertEqual(self.events("bar")[0]["_meta"]["ttlMs"], 60_000)
         self.assertIn("tea", self.run_headway("scheduled", "reminders")[0])
         self.assertNotIn("backup", self.run_headway("scheduled", "alarms")[0])

@@ -30,12 +30,13 @@ const PAGE_MAX = 1000;
 const IDS_MAX = 300;
 const LONG_POLL = /^\/presences\/|\/take(\?|$)|[?&]wait=/;
 
-function checkData<E extends { topic: unknown, data: unknown }>(event: E): E {
+function checkData<E extends { topic: unknown, data: unknown, priority?: unknown }>(event: E): E {
   if (typeof event?.topic === 'object' && event.data === undefined)
     throw new HeadwayError('invalid_json', 'the topic or the data is missing; the topic comes before the data, as in publish(bus, topic, data)');
   if (['undefined', 'function', 'symbol'].includes(typeof event?.data))
     throw new HeadwayError('invalid_json', `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`);
-  return event;
+  // An older headwayd does not know the member.
+  return event.priority === 0 || event.priority === null ? { ...event, priority: undefined } : event;
 }
 
 /** A time that has passed is still in effect if its occurrences fall on the same times. */
@@ -100,7 +101,7 @@ export class Client {
   /** Publishes an event once, even if the request has to be repeated, and returns its id. */
   async publish<T = unknown>(bus: string, topic: string, data: T, publishOptions: PublishOptions = {}): Promise<number> {
     const { key, signal, ...options } = checkOptions(publishOptions, arguments);
-    if (['delayMs', 'at', 'everyMs'].some((name) => name in options))
+    if (['delayMs', 'at', 'everyMs', 'cron'].some((name) => name in options))
       throw new HeadwayError('invalid_option', 'a scheduled event has no id yet; use schedule() instead of publish()');
     return (await this.#publish(bus, checkData({ ...options, topic, data }), key, signal)).id;
   }
@@ -124,10 +125,11 @@ export class Client {
   async schedule<T = unknown>(bus: string, topic: string, data: T, scheduleOptions: ScheduleOptions = {}):
       Promise<{ at: number, key: string }> {
     const { key: givenKey, signal, at, ...options } = checkOptions(scheduleOptions);
-    if (at === undefined && options.delayMs === undefined && options.everyMs === undefined)
-      throw new HeadwayError('invalid_option', 'schedule() needs one of the options delayMs, at and everyMs');
-    if (givenKey === undefined && (options.everyMs !== undefined || options.replace))
-      throw new HeadwayError('invalid_option', 'everyMs and replace need the option key, which names the event');
+    const recurs = options.everyMs !== undefined || options.cron !== undefined;
+    if (at === undefined && options.delayMs === undefined && !recurs)
+      throw new HeadwayError('invalid_option', 'schedule() needs one of the options delayMs, at, everyMs and cron');
+    if (givenKey === undefined && (recurs || options.replace))
+      throw new HeadwayError('invalid_option', 'everyMs, cron and replace need the option key, which names the event');
     const key = givenKey ?? randomUUID();
     const event = checkData({ ...options, topic, data, at: toEpochMs('at', at) });
     const request = this.#createPublish(bus, event, key, signal);
@@ -144,7 +146,7 @@ export class Client {
     if (hasKeptItsTime(event, answer.at))
       this.#warn(`the recurring event "${key}" is unchanged and keeps its time; to move it, call cancelScheduled() first`);
     // After a lost answer, the earlier event may be this one.
-    if (answer.duplicate && attempts === 1 && options.everyMs === undefined && !options.replace)
+    if (answer.duplicate && attempts === 1 && !recurs && !options.replace)
       this.#warn(`nothing was scheduled, because key "${key}" was already used for this event; to schedule it anyway, pass replace: true`);
     if (answer.tokenExpiresAt !== undefined)
       this.#warn(`the token expires before the scheduled event "${key}" is due; renew it, or the event will be refused`);

@@ -69,8 +69,23 @@ export class Retry extends Error {
   }
 }
 
+/** Thrown by a handler to have its job start again later, without using an attempt. After a day, it starts again in any case. */
+export class Postpone extends Error {
+  override name = 'Postpone';
+  readonly delayMs: number;
+
+  constructor(reason: string, options: { delayMs: number }) {
+    super(reason);
+    if (typeof reason !== 'string')
+      throw new HeadwayError('invalid_option', "the first argument of Postpone is the reason, as in new Postpone('busy', { delayMs })");
+    const { delayMs, ...rest } = checkOptions(options);
+    refuseUnknown(rest);
+    this.delayMs = Math.min(Math.ceil(checkRange('delayMs', delayMs, 0)), DAY_MS);
+  }
+}
+
 // A program can load both the ES module and the CommonJS copy, and `instanceof` must not depend on which it has.
-for (const [name, kind] of Object.entries({ HeadwayError, JobFailed, PermanentFailure, Retry })) {
+for (const [name, kind] of Object.entries({ HeadwayError, JobFailed, PermanentFailure, Postpone, Retry })) {
   const brand = Symbol.for(`headway-client.${name}`);
   Object.defineProperty(kind.prototype, brand, { value: true });
   Object.defineProperty(kind, Symbol.hasInstance, {
@@ -83,8 +98,8 @@ for (const [name, kind] of Object.entries({ HeadwayError, JobFailed, PermanentFa
 /** Options that people try, with what they need instead. */
 const GUESSES = new Map(Object.entries({
   timeout: 'timeoutMs in work(), wait() and createGroup(), and elsewhere signal: AbortSignal.timeout(MS)',
-  delay: 'delayMs in schedule() and new Retry()', every: 'everyMs in schedule()', ttl: 'ttlMs', lease: 'leaseMs',
-  retryFor: 'retryMs', retries: 'attempts', meta: '_meta', bigint: 'bigInt',
+  delay: 'delayMs in schedule(), new Retry() and new Postpone()', every: 'everyMs in schedule()', ttl: 'ttlMs', lease: 'leaseMs',
+  retryFor: 'retryMs', retries: 'attempts', meta: '_meta', bigint: 'bigInt', timezone: 'timeZone', tz: 'timeZone',
 }));
 const FLAGS = ['untilEmpty', 'values', 'queue', 'bigInt'];
 

@@ -3,7 +3,7 @@
 import { constants } from 'node:os';
 import { inspect, types } from 'node:util';
 
-import { PermanentFailure, Retry } from './errors.js';
+import { PermanentFailure, Postpone, Retry } from './errors.js';
 
 /** headwayd keeps 4096 bytes. */
 const REASON_CHARACTERS_MAX = 4096;
@@ -14,7 +14,7 @@ const MEMBERS_MAX = 64;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 export function isDeliberate(thrown: unknown): thrown is Error {
-  return thrown instanceof PermanentFailure || thrown instanceof Retry;
+  return thrown instanceof PermanentFailure || thrown instanceof Postpone || thrown instanceof Retry;
 }
 
 function isError(value: unknown): value is Error & Record<string, unknown> {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 export { Client } from './client.js';
-export { HeadwayError, JobFailed, PermanentFailure, Retry } from './errors.js';
+export { HeadwayError, JobFailed, PermanentFailure, Postpone, Retry } from './errors.js';
 export { Job } from './test-job.js';
 export type * from './types.js';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Runs a handler, and turns whatever it returns or throws into an outcome that headwayd accepts.
 import { completeEvent } from './encoding.js';
-import { type HeadwayError, PermanentFailure, Retry } from './errors.js';
+import { type HeadwayError, PermanentFailure, Postpone, Retry } from './errors.js';
 import { describe, isDeliberate, tellsOfAbort, tellsOfStopSignal } from './failures.js';
 import type { Codec } from './json.js';
 import type { Outcome } from './outbox.js';
@@ -98,6 +98,8 @@ export class Attempt {
       warn(`job ${id} was stopped: ${this.#controller.signal.reason.message}`, error);
       return { release: true };
     }
+    if (error instanceof Postpone)
+      return { reason, release: true, delayMs: error.delayMs };
     // The signal that stops the worker may have ended a program of the handler too.
     if (!isDeliberate(error)) {
       await (tellsOfStopSignal(error) ? sleep(SIGNAL_GRACE_MS, stopRequest) : pollEvents());

@@ -41,6 +41,8 @@ export class Outbox {
   /** The receipts whose leases are still needed, also while a request carries their outcomes. */
   readonly leased = new Set<string>();
   #outcomes: Outcome[] = [];
+  /** Postponed jobs that an older headwayd has refused, with the times at which to release them. */
+  readonly #held = new Map<string, number>();
 
   get size(): number {
     return this.#outcomes.length;
@@ -54,6 +56,21 @@ export class Outbox {
   confirm(batch: Outcome[]): void {
     for (const { receipt } of batch)
       this.leased.delete(receipt);
+  }
+
+  hold(batch: Outcome[], until: number): void {
+    for (const { receipt } of batch)
+      this.#held.set(receipt, until);
+  }
+
+  /** Adds the release of each held job that is due by `time`, or is among `receipts`. */
+  releaseHeld(time: number, receipts: string[] = []): void {
+    for (const [receipt, until] of this.#held) {
+      if (until <= time || receipts.includes(receipt)) {
+        this.#held.delete(receipt);
+        this.add({ receipt, nack: { release: true } });
+      }
+    }
   }
 
   putBack(batch: Outcome[]): void {

@@ -62,6 +62,8 @@ export interface EventOptions {
   type?: string;
   retain?: boolean;
   ttlMs?: number;
+  /** From -9 to 9. The job with the higher one starts first. Default: 0. */
+  priority?: number;
   final?: boolean;
   principal?: string | null;
   originatorClientId?: string;
@@ -83,8 +85,12 @@ export interface PublishOptions extends EventOptions, KeyOptions {}
 export interface ScheduleOptions extends PublishOptions {
   delayMs?: number;
   at?: Date | number;
-  /** Needs a `key`, and so does `replace`. */
+  /** Needs a `key`, and so do `cron` and `replace`. */
   everyMs?: number;
+  /** Such as `30 7 * * mon-fri`. */
+  cron?: string;
+  /** The IANA zone of `cron`. Default: UTC. */
+  timeZone?: string;
   replace?: boolean;
 }
 
@@ -92,6 +98,8 @@ export interface ScheduledEvent<T = Data> {
   at: number;
   key?: string;
   everyMs?: number;
+  cron?: string;
+  timeZone?: string;
   event: Omit<Event<T>, 'id'>;
   reason?: string;
   refusedAt?: number;
@@ -169,7 +177,7 @@ export interface GroupOptions {
 }
 
 export interface GroupInfo extends Required<GroupOptions>,
-  Record<'waiting' | 'inFlight' | 'retrying' | 'done' | 'failed' | 'lost' | 'cancelled' | 'discarded' | 'workers', number> {
+  Record<'waiting' | 'inFlight' | 'retrying' | 'done' | 'failed' | 'lost' | 'cancelled' | 'discarded' | 'postponed' | 'workers', number> {
   name: string;
   blocked: string;
   [member: string]: unknown;
@@ -221,6 +229,8 @@ export interface JobInfo {
   retryAt?: number;
   finishedAt?: number;
   cancelling?: boolean;
+  postponed?: boolean;
+  priority?: number;
   progress?: Data;
   progressAt?: number;
   result?: Data;

@@ -192,6 +192,8 @@ export class Worker {
   }
 
   #step(): void {
+    if (this.#stop.signal.aborted)
+      this.#outbox.releaseHeld(Infinity);
     if (!this.#stop.signal.aborted && !this.#inProgress.has('take')) {
       const acks = this.#outbox.removeAcks();
       // The other outcomes keep their slots, or they could pile up faster than they are delivered.
@@ -355,7 +357,10 @@ export class Worker {
       this.#outbox.confirm(batch);
       this.#backoffs.deliver.reset();
     } catch (error) {
-      await this.#recover('deliver', error, batch, this.#end.signal);
+      if (nack?.release && nack.delayMs !== undefined && hasCode(error, 'invalid_option'))
+        this.#outbox.hold(batch, Date.now() + nack.delayMs);
+      else
+        await this.#recover('deliver', error, batch, this.#end.signal);
     }
   }
 
@@ -380,6 +385,7 @@ export class Worker {
       ]);
       try {
         const { expired = [], cancelled = [] } = await this.#post('extend', body, { silenceMs });
+        this.#outbox.releaseHeld(Date.now(), [...cancelled, ...expired]);
         for (const receipt of cancelled)
           interrupt(receipt, new HeadwayError('cancelled', 'the job was cancelled'));
         for (const receipt of expired) {

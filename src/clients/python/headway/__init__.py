@@ -4,6 +4,6 @@
 `Client` blocks, and `AsyncClient` has the same methods for asyncio. Warnings go to the logger `headway`.
 """
 from ._client import AsyncClient, Client
-from ._types import Error, Event, Job, JobFailed, PermanentFailure, Retry
+from ._types import Error, Event, Job, JobFailed, PermanentFailure, Postpone, Retry
 
-__all__ = ['AsyncClient', 'Client', 'Error', 'Event', 'Job', 'JobFailed', 'PermanentFailure', 'Retry']
+__all__ = ['AsyncClient', 'Client', 'Error', 'Event', 'Job', 'JobFailed', 'PermanentFailure', 'Postpone', 'Retry']

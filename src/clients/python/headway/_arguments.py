@@ -20,7 +20,8 @@ _GUESSES = {
     'retry': 'attempts or retry_ms', 'retries': 'attempts', 'max_retries': 'attempts', 'max_attempts': 'attempts',
     'retry_delay': 'retry_ms', 'lease_ms': 'lease of work(), in seconds', 'keep': 'keep_seconds or keep_bytes',
 }
-_TIMING = {'delay': 'delay', 'delay_ms': 'delay', 'countdown': 'delay', 'at': 'at', 'eta': 'at', 'every': 'every', 'every_ms': 'every'}
+_TIMING = {'delay': 'delay', 'delay_ms': 'delay', 'countdown': 'delay', 'at': 'at', 'eta': 'at', 'every': 'every', 'every_ms': 'every',
+           'cron': 'cron'}
 
 
 def refuse_timing(keywords: Iterable[str]) -> None:
@@ -34,6 +35,24 @@ def check_flag(name: str, value: Any) -> bool:
     if isinstance(value, str) and value.strip().lower() in ('0', 'false', 'f', 'no', 'n', 'off', 'none'):
         raise TypeError(f'{name} is {value!r}; expected True or False')
     return bool(value)
+
+
+def to_priority(priority: Any) -> int:
+    """Digits in a string, as from a form or the environment, are understood."""
+    number = int(priority) if isinstance(priority, str) and re.fullmatch(r'\s*[+-]?[0-9]\s*', priority) else priority
+    if number is not None and (isinstance(number, bool) or number not in range(-9, 10)):
+        raise Error(f'priority is {priority!r:.80}; expected a whole number from -9 to 9', 'invalid_option')
+    return int(number or 0)
+
+
+def to_zone_name(zone: str | datetime.tzinfo | None) -> str | None:
+    """The zones of zoneinfo and of pytz know their names."""
+    if zone is None or isinstance(zone, str):
+        return zone
+    name = 'UTC' if zone is datetime.timezone.utc else getattr(zone, 'key', None) or getattr(zone, 'zone', None)
+    if not isinstance(name, str):
+        raise TypeError(f'time_zone is {zone!r:.80}; expected a name such as "Europe/Berlin", or a ZoneInfo')
+    return name
 
 
 def is_name(value: Any) -> bool:

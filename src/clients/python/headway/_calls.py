@@ -9,7 +9,8 @@ import re
 import time
 from typing import Any, Iterable, Mapping
 
-from ._arguments import Ids, Moment, Names, check_flag, is_name, refuse_timing, selection, to_ids, to_list, to_options, to_timestamp
+from ._arguments import (Ids, Moment, Names, check_flag, is_name, refuse_timing, selection, to_ids, to_list, to_options, to_priority,
+                         to_timestamp, to_zone_name)
 from ._protocol import Backoff, Call, Request, bus_path, fetch, is_idempotent, is_temporary, to_members, with_query
 from ._stream import add_loss
 from ._types import Duration, Error, Event, JobFailed, Json, encode_and_warn, log, to_event, to_ms, warn_once
@@ -23,13 +24,16 @@ _LONG_POLL = re.compile(r'^/presences/|/take(\?|$)|[?&]wait=')
 
 
 def _envelope(topic: str, data: Any, *, type: str | None = None, retain: bool = False, ttl: Duration | None = None,
-              meta: Json | None = None, principal: str | None = None) -> Json:
+              meta: Json | None = None, principal: str | None = None, priority: int | None = 0) -> Json:
     if isinstance(topic, (dict, list)):
         raise Error(f'the topic is {topic!r:.80}; the topic comes before the data, as in publish(bus, topic, data)', 'invalid_topic')
     event = {'topic': topic, 'data': data}
     for name, value in ('type', type), ('retain', retain or None), ('principal', principal), ('ttlMs', _ms('ttl', ttl)), ('_meta', meta):
         if value is not None:
             event[name] = value
+    # An older headwayd does not know the member.
+    if number := to_priority(priority):
+        event['priority'] = number
     return event
 
 
@@ -54,9 +58,12 @@ def _pages(path: str, parameters: Json, member: str, limit: int | None) -> Call[
 
 
 def publish(bus: str, topic: str, data: Any = None, *, key: str | None = None, type: str | None = None, retain: bool = False,
-            ttl: Duration | None = None, meta: Json | None = None, principal: str | None = None) -> Call[int]:
-    """Publishes one event and returns its id. `key` is the idempotency key, by default a random one."""
-    event = _envelope(topic, data, type=type, retain=retain, ttl=ttl, meta=meta, principal=principal)
+            ttl: Duration | None = None, meta: Json | None = None, principal: str | None = None, priority: int | None = 0) -> Call[int]:
+    """Publishes one event and returns its id. `key` is the idempotency key, by default a random one.
+
+    `priority` is from -9 to 9, and the job with the higher one starts first.
+    """
+    event = _envelope(topic, data, type=type, retain=retain, ttl=ttl, meta=meta, principal=principal, priority=priority)
     return int((yield _events_request(bus, event, key)).json()['id'])
 
 
@@ -107,17 +114,20 @@ def _has_kept_its_time(timing: Json, due_ms: int) -> bool:
 
 
 def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None = None, at: datetime.date | float | None = None,
-             every: Duration | None = None, key: str | None = None, replace: bool = False, **options: Any) -> Call[datetime.datetime]:
+             every: Duration | None = None, cron: str | None = None, time_zone: str | datetime.tzinfo | None = None,
+             key: str | None = None, replace: bool = False, **options: Any) -> Call[datetime.datetime]:
     """Publishes an event later, or periodically, and returns when it is due. Also takes the keywords of publish().
 
+    `cron` is an expression such as "30 7 * * mon-fri", and `time_zone` its IANA zone, by default UTC.
     A missing bus is created as a durable one. A recurring event that exists with the same topic, data and period keeps its time.
     """
-    if delay is None and at is None and every is None:
-        raise TypeError('schedule() needs delay, at or every')
-    if key is None and (replace or every is not None):
-        raise TypeError('every and replace need a key, which names the scheduled event')
+    recurs = every is not None or cron is not None
+    if delay is None and at is None and not recurs:
+        raise TypeError('schedule() needs delay, at, every or cron')
+    if key is None and (replace or recurs):
+        raise TypeError('every, cron and replace need a key, which names the scheduled event')
     timing = to_members({'delayMs': _ms('delay', delay), 'at': None if at is None else round(to_timestamp('at', at) * 1000),
-                         'everyMs': _ms('every', every), 'replace': replace or None})
+                         'everyMs': _ms('every', every), 'cron': cron, 'timeZone': to_zone_name(time_zone), 'replace': replace or None})
     request = _events_request(bus, {**_envelope(topic, data, **options), **timing}, key)
     yield from _ensure_durable(bus)
     answer = (yield request).json()
@@ -126,7 +136,7 @@ def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None =
                   f'to keep them, run: headway set {bus} --storage=durable')
     if _has_kept_its_time(timing, answer['at']):
         log.warning('the recurring event "%s" is unchanged and keeps its time; to move it, call cancel_scheduled() first', key)
-    if answer.get('duplicate') and key is not None and every is None and not replace and not request.was_in_doubt:
+    if answer.get('duplicate') and key is not None and not recurs and not replace and not request.was_in_doubt:
         log.warning('nothing was scheduled, because key "%s" was already used for this event; '
                     'to schedule it anyway, pass replace=True', key)
     if 'tokenExpiresAt' in answer:

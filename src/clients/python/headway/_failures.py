@@ -8,7 +8,7 @@ import signal
 import subprocess
 import traceback
 
-from ._types import Json, PermanentFailure, Retry
+from ._types import Json, PermanentFailure, Postpone, Retry
 
 REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longer reason too
 CAUSES_MAX = 16
@@ -19,7 +19,7 @@ _STOP_STATUSES = {255, *(status for number in (signal.SIGINT, signal.SIGTERM) fo
 
 
 def is_deliberate(error: BaseException) -> bool:
-    return isinstance(error, (PermanentFailure, Retry))
+    return isinstance(error, (PermanentFailure, Postpone, Retry))
 
 
 def _with_causes(error: BaseException) -> list[BaseException]:
@@ -56,12 +56,14 @@ def _describe(error: BaseException) -> str:
 
 
 def to_nack(error: BaseException) -> Json:
-    text = '; caused by '.join(map(_describe, _with_causes(error)))
+    text = error.reason if isinstance(error, Postpone) else '; caused by '.join(map(_describe, _with_causes(error)))
     if len(text) > REASON_MAX:
         text = f'{text[:REASON_MAX // 2]}…{text[-REASON_MAX // 2:]}'
     members: Json = {'reason': text.replace('\0', ' ').encode(errors='replace').decode()}
     if isinstance(error, PermanentFailure):
         members['retry'] = False
+    elif isinstance(error, Postpone):
+        members.update(release=True, delayMs=error.delay_ms)
     elif isinstance(error, Retry) and error.delay_ms is not None:
         members['delayMs'] = error.delay_ms
     return members

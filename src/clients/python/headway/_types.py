@@ -70,6 +70,24 @@ class Retry(Exception):
             raise ValueError(f'delay is {delay}; expected at most a day')
 
 
+class Postpone(Exception):
+    """Raised by a handler to have its job start again after `delay` seconds, without using an attempt.
+
+    After a day, it starts again in any case.
+    """
+
+    def __init__(self, reason: str = '', *, delay: Duration) -> None:
+        if not isinstance(reason, str):
+            raise TypeError('the first argument of Postpone is the reason; write Postpone(delay=SECONDS)')
+        super().__init__(reason)
+        self.reason = reason
+        self.delay_ms = min(to_ms('delay', delay), RETRY_MAX_MS)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A pool of processes pickles it, and by default would leave out the keyword."""
+        return functools.partial(type(self), delay=self.delay_ms / 1000), (self.reason,)
+
+
 @dataclasses.dataclass
 class Event:
     """`lost` is the number of events that are missing just before this one, or -1 if an unknown number may be.
@@ -87,6 +105,12 @@ class Event:
     retain: bool = False
     lost: int = 0
     position: str | None = None
+
+    @property
+    def priority(self) -> int:
+        """That of its jobs, from -9 to 9."""
+        priority = self.meta.get('jobPriority')
+        return priority if isinstance(priority, int) else 0
 
 
 def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Event:

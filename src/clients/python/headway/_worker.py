@@ -34,7 +34,7 @@ from ._failures import is_deliberate, is_interruption, to_nack
 from ._http import Connection
 from ._pool import connect
 from ._protocol import Backoff, Request, bus_path, carry_out, fetch, is_temporary, with_retries
-from ._types import Duration, Error, Job, Json, PermanentFailure, Retry, decode, encode, find_loss, log, to_event, to_ms
+from ._types import Duration, Error, Job, Json, PermanentFailure, Postpone, Retry, decode, encode, find_loss, log, to_event, to_ms
 
 RESULT_MAX_BYTES = 64 << 10
 BODY_MAX_BYTES = 400 << 10  # headwayd accepts 512 KiB
@@ -75,6 +75,10 @@ def _with_values(members: Json, name: str, values: Acks) -> bytes:
 def _may_refuse_value(error: Error, values: Acks) -> bool:
     """headwayd has limits that are not checked here, such as the depth of nesting."""
     return error.status in (400, 413) and any(value for _, value in values)
+
+
+def _cannot_postpone(error: Error, nack: Json) -> bool:
+    return error.code == 'invalid_option' and 'release' in nack and 'delayMs' in nack
 
 
 def _encode_result(job: Job, result: Any) -> bytes:
@@ -125,6 +129,7 @@ class Worker:
         self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
         # Outcomes that need a request each. They keep their slots, so they cannot pile up.
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
+        self.held: dict[str, float] = {}  # receipts of postponed jobs that an older headwayd has refused, with their due times
         self.has_joined = False
         self.is_polling = False
         self.is_taker_away = False  # it is polling or pausing, so it will not carry acknowledgments soon
@@ -219,7 +224,7 @@ class Worker:
             return {'release': True}
         if isinstance(error, PermanentFailure) and not job.cancelled.is_set():
             log.error('job %d failed and will not be retried: %s', job.id, members['reason'])
-        elif not isinstance(error, Retry) and not job.cancelled.is_set():
+        elif not isinstance(error, (Postpone, Retry)) and not job.cancelled.is_set():
             log.error('attempt %d of job %d failed: %s', job.attempt, job.id, members['reason'],
                       exc_info=None if is_deliberate(error) else error)
         return members
@@ -469,6 +474,7 @@ class Worker:
         while True:
             with self.lock:
                 now = time.monotonic()
+                self._release_held(math.inf if self.has_taker_ended else time.time())
                 if self.has_taker_ended and not self.running:
                     deadline = min(deadline, now + self.retry_for)
                     if not self.acks and not self.singles:
@@ -493,14 +499,19 @@ class Worker:
                     log.warning('cannot report on jobs: %s; trying again', error)
                 retry_at = time.monotonic() + min(backoff.next(error), error.retry_after or self.period)
 
+    def _release_held(self, until: float) -> None:
+        for receipt in [receipt for receipt, due in self.held.items() if due <= until]:
+            del self.held[receipt]
+            self.singles.append((receipt, {'release': True}, b''))
+
     def _send(self, action: str, members: Json, values: Acks) -> Any:
-        """Raises an error only if the request is worth repeating, as it is or without its results or progress."""
+        """Raises an error only if the request is worth repeating, as it is or in another form."""
         body = _with_values({**members, 'receipts': [receipt for receipt, _ in values]}, 'progress' if action == 'extend' else 'results',
                             values)
         try:
             return self._post(self.extender if action == 'extend' else self.settler, action, body)
         except Error as error:
-            if is_temporary(error) or _may_refuse_value(error, values):
+            if is_temporary(error) or _may_refuse_value(error, values) or _cannot_postpone(error, members):
                 raise
             self._give_up(error)
             if action != 'extend' and not self.is_bus_closed:
@@ -528,12 +539,16 @@ class Worker:
         except Error as error:
             if is_temporary(error):
                 raise
-            log.error('the result of a job was refused: %s', error)
-            self.singles[0] = (receipt, {'reason': f'the result cannot be stored: {error}', 'retry': False}, b'')
-            return
+            if not _cannot_postpone(error, nack):
+                log.error('the result of a job was refused: %s', error)
+                self.singles[0] = (receipt, {'reason': f'the result cannot be stored: {error}', 'retry': False}, b'')
+                return
+            with self.lock:
+                self.held[receipt] = time.time() + nack['delayMs'] / 1000
         with self.lock:
             self.singles.popleft()
-            self.unconfirmed.discard(receipt)
+            if receipt not in self.held:
+                self.unconfirmed.discard(receipt)
             self._offer_slot()
 
     # The extender
@@ -567,6 +582,7 @@ class Worker:
                 answer = self._send('extend', self.identity, [(receipt, b'') for receipt, _ in progress])
             if answer is not None:
                 with self.lock:
+                    self.held.update((receipt, 0) for receipt in answer['expired'] + answer['cancelled'] if receipt in self.held)
                     for job in filter(None, map(jobs.get, answer['expired'])):
                         if job._receipt in self.running and not job._is_interrupted:
                             log.warning('job %d has timed out or lost its lease', job.id)

@@ -135,6 +135,9 @@ function takeEvent(Headway, topic, data, rest) {
         options.at = options.at.getTime() * 1000;
     if (Number.isNaN(options.at) || (options.at >= 1e9 && options.at < 1e13))
         throw new RangeError(`at is ${options.at}; expected a Date or microseconds since 1970`);
+    // GJS would make an integer of anything.
+    if ('priority' in options && !Number.isInteger(Number(options.priority)))
+        throw new RangeError(`priority is ${options.priority}; expected a whole number from -9 to 9`);
     return new Headway.Event({...options, topic, data: toJson(data), meta: meta === null ? null : toJson(meta)});
 }
 
@@ -188,7 +191,7 @@ function wrapJob(job) {
             return method.call(this, toJson(value));
         };
     }
-    for (const name of ['ack', 'ack_with_result', 'nack', 'nack_with_delay', 'fail', 'release']) {
+    for (const name of ['ack', 'ack_with_result', 'nack', 'nack_with_delay', 'fail', 'release', 'postpone']) {
         const settle = job[name];
         job[name] = function (...args) {
             const result = settle.apply(this, args);
@@ -234,10 +237,10 @@ function _init() {
             return this[`send_event${suffix}`](event, ...rest);
         };
     }
-    for (const name of ['nack', 'nack_with_delay', 'fail']) {
+    for (const name of ['nack', 'nack_with_delay', 'fail', 'postpone']) {
         const settle = Headway.Job.prototype[name];
         Headway.Job.prototype[name] = function (reason = null, ...rest) {
-            settle.call(this, reason === null ? null : describe(reason), ...rest.slice(0, name === 'nack_with_delay' ? 1 : 0));
+            settle.call(this, reason === null ? null : describe(reason), ...rest.slice(0, ['nack', 'fail'].includes(name) ? 0 : 1));
         };
     }
     wrapJobMethods(Headway.Client.prototype);

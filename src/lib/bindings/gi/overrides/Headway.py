@@ -323,6 +323,8 @@ def _convert(name: str, value: Any) -> Any:
     if name.endswith('_ms') and isinstance(value, (datetime.timedelta, float)):
         ms = value if isinstance(value, float) else value / datetime.timedelta(milliseconds=1)
         return 1 if 0 < ms < 1 else round(ms)  # 0 often means none
+    if name == 'priority' and not (isinstance(value, (int, float)) and value in range(-9, 10)):
+        raise ValueError(f'priority is {value!r}; expected a whole number from -9 to 9')
     if name == 'ids' and isinstance(value, (str, bytes)):
         raise TypeError(f'ids is a {type(value).__name__}; expected a list of numbers')
     if isinstance(value, bytes):
@@ -418,7 +420,7 @@ def _init(self: Any, *arguments: Any, **keywords: Any) -> None:
 # --- Publishing -----------------------------------------------------------------------------------------------------
 
 _EVENT_OPTIONS = ('retain', 'key', 'event_type', 'meta', 'principal', 'originator', 'final', 'ttl_ms', 'transient', 'delay_ms', 'replace',
-                  'every_ms')
+                  'every_ms', 'cron', 'time_zone', 'priority')
 _send_now = _raising(_module.Publisher.send)
 _send_event_now = _raising(_module.Publisher.send_event)
 
@@ -724,6 +726,8 @@ for _name, _wrap in {'list_jobs': _taking_selector, 'cancel_jobs': _taking_selec
 _module.Job.set_progress, _module.Job.ack_with_result = map(_taking_json, (_module.Job.set_progress, _module.Job.ack_with_result))
 _nack_with_delay = _module.Job.nack_with_delay
 _module.Job.nack_with_delay = lambda self, reason, delay_ms: _nack_with_delay(self, reason, _convert('delay_ms', delay_ms))
+_postpone = _module.Job.postpone
+_module.Job.postpone = lambda self, reason, delay_ms: _postpone(self, reason, _convert('delay_ms', delay_ms))
 _send_event_later = _module.Publisher.send_event
 _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
 _module.Publisher.__init__, _module.Publisher.__exit__ = _init_publisher, _exit_publisher

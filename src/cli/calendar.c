@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/calendar.h"
+
+#include "base/cron.h"
+#include "base/zone.h"
+
+#include <glib/gi18n.h>
+#include <string.h>
+#include <unistd.h>
+
+#define EXAMPLE        "--cron='30 7 * * mon-fri'"
+#define TERMINAL_TIMES 3
+
+#define SYSTEMD_PATTERN                                                                            \
+  "[0-9*]:[0-9*]|[0-9*]-[0-9*]+-[0-9*]|[a-z][.][.]|"                                               \
+  "^\\s*(minutely|hourly|daily|weekly|monthly|quarterly|yearly|annually)\\s*$"
+
+static char *
+dup_shell_advice (void)
+{
+  return g_strdup_printf (
+    _ ("the shell has split the expression of --cron or replaced its * with file names; put it in "
+       "quotes, as in %s"),
+    EXAMPLE);
+}
+
+/* The other four fields follow as arguments, and more where a * has become file names. */
+gboolean
+hw_cli_calendar_check_arguments (char **argv)
+{
+  g_autofree char *advice = NULL;
+
+  for (char **at = argv; *at != NULL && !g_str_equal (*at, "--"); at++)
+    {
+      const char *value = g_str_has_prefix (*at, "--cron=")              ? *at + strlen ("--cron=")
+                          : g_str_equal (*at, "--cron") && at[1] != NULL ? *++at
+                                                                         : NULL;
+      guint n_words = 0;
+
+      if (value == NULL || *value == '@' || strpbrk (value, " \t") != NULL)
+        continue;
+      while (at[n_words + 1] != NULL && !g_str_has_prefix (at[n_words + 1], "--"))
+        n_words++;
+      if (n_words < 4)
+        continue;
+      hw_cli_say ("%s", advice = dup_shell_advice ());
+      return FALSE;
+    }
+  return TRUE;
+}
+
+static gboolean
+names_file (const char *cron)
+{
+  g_auto (GStrv) words = g_strsplit_set (cron, " \t\n", -1);
+
+  for (char **word = words; *word != NULL; word++)
+    if (g_file_test (*word, G_FILE_TEST_EXISTS))
+      return TRUE;
+  return FALSE;
+}
+
+gboolean
+hw_cli_calendar_check (const char *cron, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  g_autofree char *advice = NULL;
+
+  if (hw_cron_parse (&(HwCron){ 0 }, cron, &cause))
+    return TRUE;
+  if (g_regex_match_simple (SYSTEMD_PATTERN, cron, G_REGEX_CASELESS | G_REGEX_RAW, 0))
+    return hw_cli_refuse (
+      error,
+      _ ("--cron=%s looks like a calendar event of systemd; expected the five fields of cron "
+         "(minute, hour, day, month, weekday), as in %s, or a word such as @daily"),
+      cron, EXAMPLE);
+  if (names_file (cron))
+    return hw_cli_refuse (error, "%s", advice = dup_shell_advice ());
+  return hw_cli_refuse (error, "%s", cause->message);
+}
+
+/* GLib takes a $TZ that it cannot read for UTC, which would move the event in silence. */
+char *
+hw_cli_calendar_dup_zone (GError **error)
+{
+  const char *variable = g_getenv ("TZ");
+  g_autoptr (GTimeZone) local = g_time_zone_new_local ();
+  const char *given =
+    variable != NULL ? variable + (*variable == ':' ? 1 : 0) : g_time_zone_get_identifier (local);
+  g_autofree char *target = *given == '/' ? g_file_read_link (given, NULL) : NULL;
+  const char *name = target != NULL ? target : given;
+  g_autoptr (GTimeZone) zone = NULL;
+
+  if (strstr (name, "zoneinfo/") != NULL)
+    name = strstr (name, "zoneinfo/") + strlen ("zoneinfo/");
+  name += g_str_has_prefix (name, "posix/") ? strlen ("posix/") : 0;
+  if (*name == '\0' || g_str_equal (name, "UTC0") || g_str_equal (name, "Etc/UTC"))
+    name = HW_ZONE_UTC;
+  zone = hw_zone_load (name);
+  if (zone != NULL)
+    return g_strdup (name);
+  hw_cli_refuse (error,
+                 _ ("your time zone \"%s\" is not in the zone database; name one, as in "
+                    "--time-zone=Europe/Berlin"),
+                 given);
+  return NULL;
+}
+
+char *
+hw_cli_calendar_dup_times (HeadwayEvent *event, gint64 at_us)
+{
+  const char *text = headway_event_get_cron (event);
+  g_autoptr (GTimeZone) zone = text != NULL && isatty (STDOUT_FILENO)
+                                 ? hw_zone_load (headway_event_get_time_zone (event))
+                                 : NULL;
+  char *times[TERMINAL_TIMES + 1] = { hw_cli_format_time (at_us) };
+  char *lines;
+  HwCron cron;
+
+  for (guint i = 1; i < TERMINAL_TIMES && zone != NULL && hw_cron_parse (&cron, text, NULL); i++)
+    {
+      at_us = hw_cron_get_next_ms (&cron, zone, at_us / 1000) * 1000;
+      times[i] = hw_cli_format_time (at_us);
+    }
+  lines = g_strjoinv ("\n", times);
+  for (guint i = 0; i < TERMINAL_TIMES; i++)
+    g_free (times[i]);
+  return lines;
+}
