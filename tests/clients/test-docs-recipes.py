@@ -92,6 +92,13 @@ class Triggers(RecipeCase):
     def test_a_script_runs_on_wake(self):
         self.check_wake(self.install(recipe('A script on wake')[0]))
 
+    def test_the_job_on_weekdays_takes_only_its_own_topic(self):
+        self.script('standup.sh', 'echo "$HEADWAY_TOPIC"')
+        worker = self.start(self.install(recipe('A job at 9:00 on weekdays')[0]))
+        self.assertIn('0 9 * * mon-fri', self.run_shell('headway scheduled chores'))
+        self.run_shell('headway pub chores cleanup null; headway pub chores standup null --wait')
+        self.assertEqual(self.finish(worker), ['standup'])
+
     def wake_twice_while_away(self, age):
         self.script('sync.sh', 'echo "$HEADWAY_ID"')
         command = self.install(recipe('A script on wake')[0].replace('--since=10m', f'--since={age}'))

@@ -179,14 +179,6 @@ class SessionTest(container.Case):
         self.wait_for("test -e /home/alice/system.wake")
         self.assert_desktop_lost_nothing()
 
-    def test_8_the_timer_of_the_recipes_publishes_its_job(self):
-        with open(os.path.join(SOURCE, "docs", "recipes.md"), encoding="utf-8") as file:
-            recipe = re.search(r"(?m)^headway work chores .*\nsystemd-run .*", file.read())[0]
-        self.user("printf '#!/bin/sh\\ntouch stood\\n' > standup.sh; chmod +x standup.sh\n"
-                  f"{recipe}; systemctl --user start standup.service")
-        self.wait_for("test -e /home/alice/stood")
-        self.user("headway work chores standup --uninstall")
-
     def test_9_the_steps_of_the_manual_give_http_clients_a_daemon(self):
         with open(os.path.join(SOURCE, "docs", "clients.md"), encoding="utf-8") as file:
             steps = "".join(re.findall(r"(?m)^    (systemctl --user .*\n)", file.read()))
