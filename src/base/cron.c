@@ -103,6 +103,8 @@ parse_item (const Field *field, const char *item, guint64 *set, GError **error)
       *set |= BIT (0);
       return TRUE;
     }
+  if (field == &fields[2] && strpbrk (item, "Ll") != NULL)
+    return refuse (field, item, error, "expected 1 to 31, or L alone for the last day");
   if (step_text != NULL &&
       !g_ascii_string_to_unsigned (step_text + 1, 10, 1, n_values, &step, NULL))
     return refuse (field, item, error, "expected a step from 1 to %u", n_values);

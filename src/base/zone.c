@@ -20,8 +20,8 @@ hw_zone_refuse (const char *name, GError **error)
   g_autofree char *quoted = hw_field_quote (name);
 
   return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
-                    "the time zone %s is unknown; expected a name from the zone database (tzdata), "
-                    "such as Europe/Berlin or UTC",
+                    "the time zone %s is unknown; expected a name from the zone database (tzdata) "
+                    "in its letter case, such as Europe/Berlin or UTC",
                     quoted);
 }
 

@@ -113,7 +113,7 @@ class ExampleTest(unittest.TestCase):
             "0 0 0 * *": 'day of the month.*"0".*1 to 31', "0 0 1 0 *": 'the month.*"0".*1 to 12', "60 * * * *": 'minute.*"60".*0 to 59',
             "0 24 * * *": 'hour.*"24".*0 to 23', "0 0 * * 8": 'week.*"8".*0 to 7', "0 0 30 2 *": "never matches", "*/0 * * * *": "step",
             "*/90 * * * *": "step from 1 to 60", "0 22-2 * * *": "hour.*write two", "1,,2 * * * *": "minute", "0 0 * * mo": "such as mon",
-            "0 0 * * 5L": "week", "0 0 * * 1#2": "week", "1," * 300 + "1 * * * *": "longer than 512",
+            "0 0 L-1 * *": "L alone", "0 0 * * 5L": "week", "0 0 * * 1#2": "week", "1," * 300 + "1 * * * *": "longer than 512",
         }.items():
             self.assertRegex(calculate(("UTC", 0, 1, expression))[0], pattern)
 

@@ -20,9 +20,8 @@ class JobsCase(LimitsCase):
             self.call("POST", "b/events", [event(size, topic) for topic in topics[first:first + 1000]])
 
     def crash_after_commit(self):
-        """Outcomes are committed after their answer, but a change of the group before it."""
-        for is_paused in True, False:
-            self.call("PUT", G, {"paused": is_paused})
+        """Outcomes are committed after their answer, but a cancellation waits for that commit."""
+        self.cancel(topics=["nothing"])
         self.restart(is_crash=True)
 
     def jobs(self, query="", token=None):

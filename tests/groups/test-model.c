@@ -65,7 +65,7 @@ typedef struct
   GRand *random;
   GArray *items;  /* Item, by id */
   GArray *leases; /* Lease, also ended ones */
-  guint64 last_started[N_GROUPS][N_PRINCIPALS][N_PRIORITIES];
+  guint64 last_started[N_GROUPS][N_PRINCIPALS];
   gboolean can_lose;
   HwCaller greedy;
   gboolean has_group[N_GREEDY_GROUPS];
@@ -178,13 +178,11 @@ check_delivery (Model *self, guint group, const TestJob *job)
   for (guint i = 0; i < self->leases->len; i++)
     g_assert_false (is_held (self, lease_at (self, i)) && lease_at (self, i)->group == group &&
                     lease_at (self, i)->job.id == job->id);
-  if (item->progress[group] == NEW)
+  /* A short budget can take away a priority, so test-model-options.c checks their order. */
+  if (item->progress[group] == NEW && (group == 1 || hw_event_get_priority (item->event) == 0))
     {
-      guint64 *last_id = &self->last_started[group][item->principal]
-                                            [group == 0 ? hw_event_get_priority (item->event) : 0];
-
-      g_assert_cmpuint (job->id, >, *last_id);
-      *last_id = job->id;
+      g_assert_cmpuint (job->id, >, self->last_started[group][item->principal]);
+      self->last_started[group][item->principal] = job->id;
     }
   if (group == 1)
     g_assert_cmpuint (own, ==, 0);
@@ -304,7 +302,7 @@ restart (Model *self, TestEnd end)
   test_pass (&self->m, HW_LEASE_MS_DEFAULT + 1);
   /* It may also undo a loss, so that an older job of the flood is back. */
   if (self->can_lose)
-    memset (self->last_started[0][0], 0, sizeof self->last_started[0][0]);
+    self->last_started[0][0] = 0;
 }
 
 static void

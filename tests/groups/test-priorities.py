@@ -53,6 +53,12 @@ class WaysTest(PriorityCase):
         self.assertEqual(json.loads(self.headway("jobs", "b", "1", "--json"))["priority"], -9)
         self.assertEqual([int(each) for each in self.order(8)], [9, 8, 7, 6, 5, 4, 3, 2])
 
+    def test_a_copy_keeps_its_priority(self):
+        self.begin_jobs([])
+        self.call("POST", "source/events", [event(1, priority=-3), event(1)])
+        self.headway("pub", "b", "--ndjson", stdin=self.headway("log", "source", "--json"))
+        self.assertEqual([job.get("priority") for job in self.jobs()], [-3, None])
+
     def test_only_headwayd_writes_the_member(self):
         self.begin_jobs([])
         self.call("POST", "b/events", {"topic": "t", "data": "first"})
@@ -93,6 +99,48 @@ class WaysTest(PriorityCase):
         self.crash_after_commit()
         self.assert_counts(G, waiting=4, done=1)
         self.assertEqual(self.order(4), [2, 1, 0, -1])
+
+
+class NeighborTest(PriorityCase):
+    def test_priorities_do_not_use_up_the_quota_that_others_need(self):
+        self.begin(memory_max_bytes=16 * MIB)
+        self.call("PUT", "b", QUEUE)
+        self.call("PUT", G, {"by": "topic"}, self.token("owner", "manage,work b"))
+        greedy, count = self.token("greedy", "publish b"), 19 * 1500
+        for first in range(0, count, 950):
+            self.call("POST", "b/events", [event(1, f"t{n // 19}", priority=n % 19 - 9) for n in range(first, first + 950)], greedy)
+        self.call("POST", "b/events", event(1, "other"))
+        wait_until(lambda: "has ignored the priority" in self.daemon.errors(), "the journal")
+        self.assertEqual(self.cancel(ids=list(range(count - 950, count, 2))), 475)
+        self.assertEqual((self.work_off(G), self.counts(G)), (count + 1 - 475, {"done": count + 1 - 475, "cancelled": 475}))
+
+    def test_principals_that_share_a_lane_do_not_pass_each_other(self):
+        self.begin(memory_max_bytes=16 * MIB)
+        self.call("PUT", "b", QUEUE)
+        self.call("PUT", G, {}, self.token("owner", "manage,work b"))
+        count = 0
+        while self.call("GET", G)["sharedQueues"] < 20:
+            self.call("POST", "b/events", [event(1, principal=f"p{count + n}") for n in range(500)])
+            count += 500
+        for priority in -9, 9:
+            self.call("POST", "b/events", [event(1, principal=f"late{n}", priority=priority) for n in range(100)])
+        started = {}
+        for each in self.work(G):
+            started.setdefault(each["principal"], each["_meta"].get("jobPriority"))
+        self.assertEqual({started[f"late{n}"] for n in range(100)}, {-9})
+
+    def test_a_job_that_is_postponed_again_and_again_leaves_the_ninth_start_to_others(self):
+        self.begin_jobs([], by="topic")
+        self.call("POST", "b/events", {"topic": "t", "data": "restless"})
+        self.settle(G, "nack", self.take(G), release=True, delayMs=0)
+        self.call("POST", "b/events", [{"topic": "t", "data": "patient"}, *[{"topic": "t", "data": "flood", "priority": 9}] * 100])
+        order = []
+        for _ in range(18):
+            jobs = self.take(G, waitMs=20_000)
+            order.append(jobs[0]["event"]["data"])
+            if order[-1] == "restless":
+                self.settle(G, "nack", jobs, release=True, delayMs=0)
+        self.assertEqual(order, ["flood"] * 8 + ["restless"] + ["flood"] * 8 + ["patient"])
 
 
 class FloodTest(PriorityCase):

@@ -12,13 +12,14 @@ import signal
 import subprocess
 import sys
 import time
+import zoneinfo
 from datetime import datetime
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[1:1] = [os.path.join(HERE, "..", "cli"), os.path.join(HERE, "..", "groups")]
 from cli_case import Case, main  # noqa: E402
 from limits_case import DURABLE, LimitsCase  # noqa: E402
-from daemon_harness import GLib, wait_until  # noqa: E402
+from daemon_harness import GLib, path_of_bus, wait_until  # noqa: E402
 
 LEAP_DAY = "0 0 29 2 *"
 
@@ -43,7 +44,8 @@ class CommandTest(Case):
                          [(to_ms(printed.strip()), LEAP_DAY, "Asia/Kolkata")])
         self.assertIn(f'repeats at "{LEAP_DAY}" in Asia/Kolkata', self.run_headway("scheduled", "b")[0])
         self.assertIn("-02-29T05:30", self.declare(LEAP_DAY, "--time-zone=UTC")[0])
-        self.assertIn("-01-01T00:00", self.declare("@yearly")[0])
+        self.assertIn("-01-01T00:00", self.declare("@yearly", "--priority=-2")[0])
+        self.assertIn("has priority -2", self.run_headway("scheduled", "b")[0])
         self.restart_daemon(signal.SIGKILL)
         self.assertEqual([row["cron"] for row in self.scheduled()], ["@yearly"])
         self.assertEqual((self.run_headway("scheduled", "b", "--cancel=k")[0], self.scheduled()), ("1\n", []))
@@ -59,6 +61,7 @@ class CommandTest(Case):
         for arguments, pattern in [
             (["--cron=Mon..Fri 07:30"], "calendar event of systemd.*30 7"), (["--cron=daily"], "systemd.*@daily"),
             (["--cron=30", "7", "a.txt", "b.txt", "a.txt", "b.txt", "1"], "shell.*quotes"), (["--cron=0 0 / / / / 1"], "shell.*quotes"),
+            (["--cron=17 * * * * root cd / && run-parts"], "without seconds, year or command"),
             (["--cron=0 0 31 2 *"], "never matches"), (["--cron=@daily", "--in=1h"], "cannot be used with"),
             (["--cron=@daily", "--every=1h"], "cannot be used with"), (["--time-zone=UTC"], "requires --cron"),
         ]:
@@ -124,6 +127,30 @@ class ZoneTest(CalendarCase):
     def install_zone(self):
         pathlib.Path(self.folder, "zones/Europe").mkdir(parents=True, exist_ok=True)
         shutil.copy("/usr/share/zoneinfo/Europe/Berlin", f"{self.folder}/zones/Europe")
+
+    def test_a_cancellation_does_not_overtake_a_publish_that_waits_for_its_zone(self):
+        self.begin_bus()
+        client = self.client()
+        options = {"key": GLib.Variant("s", "k"), "cron": GLib.Variant("s", "@daily"), "time-zone": GLib.Variant("s", "Asia/Tokyo")}
+        self.daemon.kill(signal.SIGSTOP)
+        for method, arguments in (("Publish", GLib.Variant("(ssa{sv})", ("t", "1", options))),
+                                  ("CancelScheduled", GLib.Variant("(sa{sv})", ("k", {})))):
+            client.connection.call("org.headway.Headway1", path_of_bus("b"), "org.headway.Headway1.Bus", method, arguments, None, 0, -1)
+        client.connection.flush_sync()
+        self.daemon.kill(signal.SIGCONT)
+        client.bus("b", "Publish", "(ssa{sv})", "t", "1", {**options, "key": GLib.Variant("s", "last")})
+        self.assertEqual([each["key"] for each in self.listed()], ["last"])
+
+    def test_everybody_pays_for_the_zones_of_their_own_events(self):
+        self.begin(memory_max_bytes=16 << 20)
+        self.call("PUT", "b", DURABLE)
+        modest, greedy = self.token("modest", "publish b"), self.token("greedy", "publish b")
+        for number, zone in enumerate(sorted(zoneinfo.available_timezones() - {"localtime"})):
+            event = {"topic": "t", "data": 1, "cron": LEAP_DAY, "timeZone": zone}
+            self.call("POST", "b/events", {**event, "key": "k"}, modest)
+            if (answer := self.ask("POST", "b/events", {**event, "key": f"k{number}"}, greedy))[0] != 200:
+                break
+        self.assertEqual(answer[1].get("code"), "quota_exceeded")
 
     def test_an_event_waits_for_its_zone(self):
         self.environment = {"TZDIR": f"{self.folder}/zones"}

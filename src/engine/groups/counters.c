@@ -93,6 +93,10 @@ describe (const HwGroup *self, HwTroubleKind kind, guint64 n, const char *cause)
     return g_strdup ("has too many lanes for their limit or its quota, so further principals or "
                      "topics share lanes, in which they do not take turns and newest-only does not "
                      "apply");
+  if (kind == HW_TROUBLE_PRIORITIES)
+    return g_strdup_printf ("is short of quota, and has ignored the priority of %" G_GUINT64_FORMAT
+                            " job%s",
+                            n, n > 1 ? "s" : "");
   if (kind == HW_TROUBLE_QUOTA)
     return g_strdup_printf ("starts no further job until others are finished or discarded: %s",
                             cause);

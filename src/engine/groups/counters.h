@@ -30,6 +30,7 @@ typedef enum
   HW_TROUBLE_DROPPED_REPORTS,
   HW_TROUBLE_QUOTA, /* from here on, only for the journal */
   HW_TROUBLE_SHARED_QUEUES,
+  HW_TROUBLE_PRIORITIES,
   HW_N_TROUBLES
 } HwTroubleKind;
 

@@ -533,7 +533,7 @@ hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
   count (self, -1);
   self->queue = queue != NULL ? queue : self->queue;
   self->size = (guint32) hw_event_get_size (event);
-  self->facts.priority = (gint8) hw_order_get_priority (group, event);
+  self->facts.priority = (gint8) hw_order_get_priority (self->queue, event);
   self->facts.origin.published_ms = hw_event_get_timestamp (event) / 1000;
   set_origin (self, event->principal, hw_event_get_topic (event));
   hw_groups_ref_event (group->groups, event);

@@ -16,15 +16,38 @@
 /* Bytes of a level. The cost of a queue includes that of priority 0. */
 #define LEVEL_MEMORY 208
 
-HwJobLevel *
-hw_job_queue_find_level (const HwJobQueue *self, const HwEvent *event)
+/* Returns: (nullable). */
+static HwJobLevel *
+get_level (const HwJobQueue *self, int priority)
 {
-  int priority = hw_order_get_priority (self->group, event);
   HwJobLevel *level = self->levels;
 
   while (level != NULL && level->priority != priority)
     level = level->next;
   return level;
+}
+
+/* A job that is older than the level of its priority has come while there was no room for that. */
+HwJobLevel *
+hw_job_queue_find_level (const HwJobQueue *self, const HwEvent *event)
+{
+  HwJobLevel *level = get_level (self, hw_order_get_priority (self, event));
+
+  return level != NULL && level->backlog.first.id <= event->id ? level : get_level (self, 0);
+}
+
+/* A level costs as much as dozens of waiting jobs, and the owner of the group pays for it. So, like
+ * a queue of its own, it must not use up the room that the jobs of other publishers need. */
+static int
+choose_priority (HwJobQueue *self, const HwEvent *event)
+{
+  int priority = hw_order_get_priority (self, event);
+
+  if (priority == 0 || get_level (self, priority) != NULL ||
+      hw_group_afford (self->group, HW_COST_UNSTORED, 0, LEVEL_MEMORY, HW_PRIORITY_OPTIONAL, NULL))
+    return priority;
+  hw_group_add_trouble (self->group, HW_TROUBLE_PRIORITIES, 1, NULL);
+  return 0;
 }
 
 /* Returns: the pointer to the first level that is at most as urgent as @priority. */
@@ -49,7 +72,7 @@ HwJobLevel *
 hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
 {
   HwGroup *group = self->group;
-  int priority = hw_order_get_priority (group, event);
+  int priority = choose_priority (self, event);
   HwJobLevel **place = find_place (self, priority);
   HwJobLevel *level = *place;
 

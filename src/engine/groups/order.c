@@ -42,24 +42,35 @@ peek_waiting (GTree *tree, gboolean is_by_age)
 static int
 get_priority (HwNextJob next)
 {
+  g_assert (next.job != NULL || next.level != NULL);
   return next.job != NULL ? next.job->priority : next.level->priority;
 }
 
-/* Postponed jobs can become due in masses, so they get only every second start. */
+/* Postponed jobs can become due in masses and again and again, so they get only every second start,
+ * also among the starts that ignore priorities. */
+static gboolean
+is_turn_of_due (const HwJobQueue *self, const HwJobFacts *due, HwNextJob other, gboolean is_by_age)
+{
+  if (other.job == NULL && other.level == NULL)
+    return TRUE;
+  if (self->took_due || !is_by_age)
+    return !self->took_due && due->priority >= get_priority (other);
+  return !self->took_due_by_age &&
+         due->id < (other.job != NULL ? other.job->id : other.level->backlog.first.id);
+}
+
 static HwNextJob
 find_next (const HwJobQueue *self, gboolean is_by_age)
 {
-  HwNextJob next = { peek_waiting (self->waiting[HW_WAIT_PLAIN], is_by_age), self->levels };
+  HwNextJob next = { peek_waiting (self->waiting[HW_WAIT_PLAIN], is_by_age),
+                     is_by_age ? hw_job_queue_find_oldest (self) : self->levels };
   HwJobFacts *due = peek_waiting (self->waiting[HW_WAIT_DUE], is_by_age);
 
-  for (HwJobLevel *at = is_by_age ? self->levels : NULL; at != NULL; at = at->next)
-    next.level = at->backlog.first.id < next.level->backlog.first.id ? at : next.level;
   if (next.job != NULL && next.level != NULL &&
       (is_by_age ? next.level->backlog.first.id < next.job->id
                  : next.level->priority > next.job->priority))
     next.job = NULL;
-  if (due != NULL && ((next.job == NULL && next.level == NULL) ||
-                      (!self->took_due && (is_by_age || due->priority >= get_priority (next)))))
+  if (due != NULL && is_turn_of_due (self, due, next, is_by_age))
     next.job = due;
   return next.job != NULL ? (HwNextJob){ next.job } : next;
 }
@@ -223,6 +234,8 @@ hw_job_queue_end_turn (HwJobQueue *self, const HwJobFacts *job, const HwEvent *e
                  ? g_str_hash (hw_job_queue_get_key (group, hw_origin_of_event (event)))
                  : 0;
 
+  if (ignores_priorities (group))
+    self->took_due_by_age = job->is_postponed;
   if (group->options.by == HW_BY_TOPIC)
     count_start (group, job->priority);
   unschedule (self);

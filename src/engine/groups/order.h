@@ -13,12 +13,18 @@ typedef struct
   HwJobLevel *level; /* the first entry of its backlog */
 } HwNextJob;
 
-/* The priority that the job of @event has in @group. */
+/* The priority that the job of @event has in @queue. Among principals that share a queue, nothing
+ * would keep one from starving the others. */
 static inline int
-hw_order_get_priority (const HwGroup *group, const HwEvent *event)
+hw_order_get_priority (const HwJobQueue *queue, const HwEvent *event)
 {
-  return group->options.is_ordered || group->options.is_newest_only ? 0
-                                                                    : hw_event_get_priority (event);
+  const HwGroupOptions *options = &queue->group->options;
+  int priority = hw_event_get_priority (event);
+
+  return priority == 0 || options->is_ordered || options->is_newest_only ||
+             (options->by != HW_BY_TOPIC && queue->name != NULL && !hw_job_queue_is_own (queue))
+           ? 0
+           : priority;
 }
 
 /* Returns: (transfer full): a tree for `ready` of HwQueues. */

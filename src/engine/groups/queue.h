@@ -47,10 +47,11 @@ struct _HwJobQueue
   guint64 unrecorded_id;      /* the last one that a scan would take for a job without this queue */
   GTree *waiting[HW_N_WAITS]; /* owned, NULL if empty: HwJob (borrowed), by priority and then id */
   guint8 is_ready[2];
-  gint8 rank[2];   /* while it is ready, in a group by topic: the priority of its next job */
-  gint8 lowest;    /* likewise: of any waiting job */
-  guint8 took_due; /* its last start was that of a postponed job */
-  guint n_jobs;    /* of any state */
+  gint8 rank[2];          /* while it is ready, in a group by topic: the priority of its next job */
+  gint8 lowest;           /* likewise: of any waiting job */
+  guint8 took_due;        /* its last start was that of a postponed job */
+  guint8 took_due_by_age; /* likewise, among the starts that have ignored priorities */
+  guint n_jobs;           /* of any state */
   guint n_leases;
   guint n_retrying;
   guint key_hash;   /* of the job `mixed_id` */
@@ -96,6 +97,17 @@ static inline const char *
 hw_job_queue_get_key (const HwGroup *group, HwOrigin origin)
 {
   return group->options.by == HW_BY_TOPIC ? origin.topic : origin.principal->name;
+}
+
+/* Returns: (nullable): the level with the lowest id. */
+static inline HwJobLevel *
+hw_job_queue_find_oldest (const HwJobQueue *self)
+{
+  HwJobLevel *oldest = self->levels;
+
+  for (HwJobLevel *at = oldest; at != NULL; at = at->next)
+    oldest = at->backlog.first.id < oldest->backlog.first.id ? at : oldest;
+  return oldest;
 }
 
 /* Whether it has a single principal or topic. No name of those has an asterisk. */

@@ -42,15 +42,12 @@ supersede (HwJobQueue *queue)
   hw_job_queue_supersede (queue, NULL);
 }
 
+/* A priority gives no room. */
 static void
-drop_least_urgent (HwJobQueue *queue)
+drop_oldest (HwJobQueue *queue)
 {
-  HwJobLevel *level = queue->levels;
-
-  while (level != NULL && level->next != NULL)
-    level = level->next;
-  if (level != NULL)
-    hw_job_level_drop (level, TRUE);
+  if (queue->levels != NULL)
+    hw_job_level_drop (hw_job_queue_find_oldest (queue), TRUE);
 }
 
 static void
@@ -82,7 +79,7 @@ feed (HwGroup *self, HwEvent *event)
    * up an old job of its longest queue for each new one. */
   if (!hw_group_afford_backlog (self) && event->id > self->position->seen_id &&
       !self->groups->refuses && hw_group_count (self, HW_JOB_IN_BACKLOG) > HW_BACKLOG_MIN)
-    drop_least_urgent (self->queues->longest);
+    drop_oldest (self->queues->longest);
 }
 
 static void

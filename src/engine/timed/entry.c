@@ -68,7 +68,7 @@ void
 hw_schedule_entry_clear (HwScheduleEntry *self)
 {
   if (self->calendar != NULL)
-    hw_zone_release (self->calendar->zone);
+    hw_zone_release (self->calendar->zone, self->owner.account);
   g_clear_pointer (&self->calendar, g_free);
   g_clear_pointer (&self->event, hw_event_unref);
   g_clear_pointer (&self->key, g_free);

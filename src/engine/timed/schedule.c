@@ -317,13 +317,19 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
   commit (self, batch->is_repetition ? NULL : entry, found, on_added, batch);
 }
 
-/* The adapter charges its caller for the batch until the answer. */
+typedef struct _Cancellation Cancellation;
+
+/* A publish that waits for its zone, or a later request that must not overtake one. The adapter
+ * charges its caller for it until the answer. */
 typedef struct
 {
   HwScheduleEntry entry;
-  HwBatch *batch;  /* owned */
-  HwCaller caller; /* owns its pointers */
+  HwBatch *batch;             /* owned, nullable */
+  HwCaller caller;            /* owns its pointers */
+  Cancellation *cancellation; /* owned, nullable: instead of the others */
 } Parked;
+
+static void begin_cancellation (Cancellation *self, const GError *refusal);
 
 static gboolean
 awaits_zone (const HwScheduleEntry *entry)
@@ -331,13 +337,15 @@ awaits_zone (const HwScheduleEntry *entry)
   return entry->calendar != NULL && hw_zone_is_pending (entry->calendar->zone);
 }
 
-/* @error: (nullable): refuses the publish. */
+/* @error: (nullable): refuses the request. */
 static void
 unpark (HwSchedule *self, const GError *error)
 {
   g_autofree Parked *parked = g_queue_pop_head (&self->parked);
 
-  if (error != NULL)
+  if (parked->cancellation != NULL)
+    begin_cancellation (parked->cancellation, error);
+  else if (error != NULL)
     hw_batch_finish (parked->batch, error);
   else
     add (self, &parked->caller, parked->batch, &parked->entry);
@@ -393,8 +401,7 @@ hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwIns
   hw_schedule_entry_set_caller (&entry, caller);
   if (batch->cron != NULL)
     hw_schedule_entry_set_calendar (&entry, batch->cron, batch->time_zone, &self->zones);
-  /* An event with a key may replace one that is parked. */
-  if (!awaits_zone (&entry) && (self->parked.length == 0 || batch->key == NULL))
+  if (!awaits_zone (&entry) && self->parked.length == 0)
     {
       add (self, caller, batch, &entry);
       hw_schedule_entry_clear (&entry);
@@ -458,9 +465,10 @@ hw_schedule_list (HwSchedule *self,
   return list;
 }
 
-typedef struct
+struct _Cancellation
 {
-  HwSchedule *schedule; /* borrowed: its list or a commit keeps it */
+  HwSchedule *schedule; /* borrowed: its lists or a commit keep it */
+  char *key;            /* owned, nullable */
   HwOwner owner;        /* without a name for all owners */
   char *named;          /* owned, nullable: narrows that */
   gboolean is_refused;
@@ -474,7 +482,7 @@ typedef struct
   HwTask task;
   HwReplyFunc done;
   gpointer user_data; /* borrowed */
-} Cancellation;
+};
 
 static void cancel_slice (gpointer owner, HwInstant now);
 
@@ -488,6 +496,7 @@ end_cancellation (Cancellation *self, const GError *error)
   self->done (error == NULL ? &(HwReply){ .n_cancelled = self->count } : NULL, failure,
               self->user_data);
   hw_owner_clear (&self->owner);
+  g_free (self->key);
   g_free (self->named);
   g_free (self->snapshot);
   g_free (self);
@@ -556,6 +565,30 @@ cancel_slice (gpointer owner, HwInstant now)
   commit (schedule, NULL, found, on_cancelled, self);
 }
 
+/* @refusal: (nullable). */
+static void
+begin_cancellation (Cancellation *self, const GError *refusal)
+{
+  HwSchedule *schedule = self->schedule;
+  g_autoptr (GPtrArray) found = NULL;
+  g_autoptr (GError) error = NULL;
+
+  if (refusal != NULL || !check_storage (schedule, &error))
+    {
+      end_cancellation (self, refusal != NULL ? refusal : error);
+      return;
+    }
+  if (self->snapshot == NULL)
+    self->last_number = schedule->timetable.last_number;
+  found = find (schedule, self->key, self->owner.name != NULL ? &self->owner : NULL,
+                self->is_refused, HW_ITEM_REMOVING | HW_ITEM_PUBLISHING);
+  self->n_in_slice = found->len;
+  if (self->key == NULL)
+    cancel_slice (self, schedule->tasks->now);
+  else
+    commit (schedule, NULL, found, on_cancelled, self);
+}
+
 void
 hw_schedule_cancel (HwSchedule *self,
                     const HwOwner *owner,
@@ -564,30 +597,24 @@ hw_schedule_cancel (HwSchedule *self,
                     gpointer user_data)
 {
   Cancellation *cancellation = g_new (Cancellation, 1);
-  g_autoptr (GPtrArray) found = NULL;
-  g_autoptr (GError) error = NULL;
+  const Parked parked = { .cancellation = cancellation };
 
   *cancellation = (Cancellation){
     .schedule = self,
     .owner = owner != NULL ? hw_owner_copy (owner) : (HwOwner){ 0 },
     .named = g_strdup (request->owner),
     .is_refused = request->state == HW_SCHEDULED_REFUSED,
-    .last_number =
-      request->snapshot != NULL ? request->last_scheduled : self->timetable.last_number,
+    .key = g_strdup (request->key),
+    .last_number = request->last_scheduled,
     .snapshot = g_strdup (request->snapshot),
     .delivery = request->delivery,
     .done = done,
     .user_data = user_data,
   };
-  found = find (self, request->key, owner, cancellation->is_refused,
-                HW_ITEM_REMOVING | HW_ITEM_PUBLISHING);
-  cancellation->n_in_slice = found->len;
-  if (request->key == NULL)
-    cancel_slice (cancellation, self->tasks->now);
-  else if (check_storage (self, &error))
-    commit (self, NULL, found, on_cancelled, cancellation);
+  if (self->parked.length > 0)
+    g_queue_push_tail (&self->parked, g_memdup2 (&parked, sizeof parked));
   else
-    end_cancellation (cancellation, error);
+    begin_cancellation (cancellation, NULL);
 }
 
 guint64

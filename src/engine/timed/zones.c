@@ -11,7 +11,7 @@
 /* GLib lists the changes of daylight saving time for the next thousand years. */
 static const HwCost rules_cost = { .memory = 48 * 1024 };
 
-/* Only loads in progress are left as users. */
+/* Only zones that are being loaded are left. */
 void
 hw_zones_clear (HwZones *self)
 {
@@ -30,19 +30,40 @@ is_utc (const HwZone *self)
   return g_str_equal (self->name, HW_ZONE_UTC);
 }
 
-void
-hw_zone_release (HwZone *self)
+static void
+free_if_unused (HwZone *self)
 {
-  if (--self->n_users > 0)
+  if (self->is_loading || g_hash_table_size (self->users) > 0)
     return;
   if (self->zones != NULL)
     g_hash_table_remove (self->zones->by_name, self->name);
-  if (self->zones != NULL && self->rules != NULL && !is_utc (self))
-    hw_usage_refund (&self->zones->log->usage, self->account, rules_cost);
   g_clear_pointer (&self->rules, g_time_zone_unref);
+  g_hash_table_unref (self->users);
   g_free (self->trouble);
   g_free (self->name);
   g_free (self);
+}
+
+/* Returns: the new number of uses of @account. */
+static int
+count_uses (HwZone *self, guint32 account, int sign)
+{
+  gpointer key = GUINT_TO_POINTER (account);
+  int n = GPOINTER_TO_INT (g_hash_table_lookup (self->users, key)) + sign;
+
+  if (n > 0)
+    g_hash_table_insert (self->users, key, GINT_TO_POINTER (n));
+  else
+    g_hash_table_remove (self->users, key);
+  return n;
+}
+
+void
+hw_zone_release (HwZone *self, guint32 account)
+{
+  if (count_uses (self, account, -1) == 0 && self->zones != NULL && !is_utc (self))
+    hw_usage_refund (&self->zones->log->usage, account, rules_cost);
+  free_if_unused (self);
 }
 
 static void
@@ -57,17 +78,15 @@ on_loaded (GTimeZone *rules, HwInstant now, gpointer user_data)
 {
   HwZone *self = user_data;
 
-  self->is_loading = FALSE;
   self->rules = rules;
   if (rules != NULL)
     g_clear_pointer (&self->trouble, g_free);
   else
     set_missing (self);
-  if (self->zones != NULL && rules != NULL)
-    hw_usage_charge (&self->zones->log->usage, self->account, rules_cost);
   if (self->zones != NULL)
     self->zones->loaded (self->zones->owner, now);
-  hw_zone_release (self);
+  self->is_loading = FALSE;
+  free_if_unused (self);
 }
 
 static void
@@ -79,7 +98,6 @@ load (HwZone *self)
       return;
     }
   self->is_loading = TRUE;
-  self->n_users++;
   self->zones->load (self->name, on_loaded, self);
 }
 
@@ -91,14 +109,15 @@ hw_zones_acquire (HwZones *self, const char *name, guint32 account)
   if (zone == NULL)
     {
       zone = g_new (HwZone, 1);
-      *zone = (HwZone){ self, g_strdup (name), .account = account };
+      *zone = (HwZone){ self, g_strdup (name), .users = g_hash_table_new (NULL, NULL) };
       g_hash_table_insert (self->by_name, zone->name, zone);
       if (is_utc (zone))
         zone->rules = g_time_zone_new_utc ();
       else
         load (zone);
     }
-  zone->n_users++;
+  if (count_uses (zone, account, 1) == 1 && !is_utc (zone))
+    hw_usage_charge (&self->log->usage, account, rules_cost);
   return zone;
 }
 

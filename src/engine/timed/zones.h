@@ -22,8 +22,7 @@ typedef struct
   char *trouble;    /* owned, nullable: the last attempt to load it has failed */
   gboolean is_loading;
   gboolean is_logged;
-  guint n_users;   /* a load in progress counts too */
-  guint32 account; /* pays for it */
+  GHashTable *users; /* owned: account → how often it has acquired the zone; each one pays for it */
 } HwZone;
 
 struct _HwZones
@@ -39,7 +38,7 @@ struct _HwZones
 void hw_zones_clear (HwZones *self);
 /* Begins to load a new one. Returns: (transfer full). */
 HwZone *hw_zones_acquire (HwZones *self, const char *name, guint32 account);
-void hw_zone_release (HwZone *self);
+void hw_zone_release (HwZone *self, guint32 account);
 /* Tells the journal of missing zones, and tries them again now and then. Call this about once a
  * second. */
 void hw_zones_tick (HwZones *self, HwInstant now);
