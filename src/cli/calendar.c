@@ -12,6 +12,7 @@
 
 #define EXAMPLE        "--cron='30 7 * * mon-fri'"
 #define TERMINAL_TIMES 3
+#define N_FIELDS       5
 
 #define SYSTEMD_PATTERN                                                                            \
   "[0-9*]:[0-9*]|[0-9*]-[0-9*]+-[0-9*]|[a-z][.][.]|"                                               \
@@ -43,7 +44,7 @@ hw_cli_calendar_check_arguments (char **argv)
         continue;
       while (at[n_words + 1] != NULL && !g_str_has_prefix (at[n_words + 1], "--"))
         n_words++;
-      if (n_words < 4)
+      if (n_words < N_FIELDS - 1)
         continue;
       hw_cli_say ("%s", advice = dup_shell_advice ());
       return FALSE;
@@ -51,13 +52,15 @@ hw_cli_calendar_check_arguments (char **argv)
   return TRUE;
 }
 
+/* What follows the five fields may be the command of a line from a crontab. */
 static gboolean
 names_file (const char *cron)
 {
-  g_auto (GStrv) words = g_strsplit_set (cron, " \t\n", -1);
+  g_autofree char *normal = hw_cron_normalize (cron);
+  g_auto (GStrv) words = g_strsplit (normal, " ", -1);
 
-  for (char **word = words; *word != NULL; word++)
-    if (g_file_test (*word, G_FILE_TEST_EXISTS))
+  for (guint i = 0; i < N_FIELDS && words[i] != NULL; i++)
+    if (g_file_test (words[i], G_FILE_TEST_EXISTS))
       return TRUE;
   return FALSE;
 }

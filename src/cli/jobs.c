@@ -122,6 +122,9 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   for (char **state = states; state != NULL && *state != NULL; state++)
     if (options->is_list && g_str_equal (g_strstrip (*state), "all"))
       options->all = TRUE;
+    else if (g_str_equal (g_strstrip (*state), "postponed"))
+      return hw_cli_refuse (error,
+                            _ ("--state=postponed: such jobs are among those of --state=retrying"));
     else if (!g_strv_contains (hw_job_status_names, g_strstrip (*state)))
       return hw_cli_refuse (
         error,

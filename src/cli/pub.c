@@ -871,7 +871,7 @@ hw_cli_pub (HwCli *cli, char **argv)
     { "time-zone", 0, 0, G_OPTION_ARG_STRING, &options.time_zone,
       N_ ("Time zone of --cron, such as Europe/Berlin (default: yours)"), N_ ("ZONE") },
     { "priority", 0, 0, G_OPTION_ARG_STRING, &options.priority_text,
-      N_ ("Priority of its jobs, from -9 to 9; a higher one starts first (default: 0)"),
+      N_ ("Priority among the jobs of this publisher, from -9 to 9; 9 starts first (default: 0)"),
       N_ ("NUMBER") },
     { "replace", 0, 0, G_OPTION_ARG_NONE, &options.replace,
       N_ ("Replace the scheduled event that has the same --key"), NULL },

@@ -106,6 +106,8 @@ append_line (GString *out, HeadwayEvent *event, const char *bus)
     append_calendar (out, event);
   else if (headway_event_get_every_ms (event) > 0)
     append_period (out, event);
+  if (headway_event_get_priority (event) != 0)
+    g_string_append_printf (out, _ ("    has priority %d\n"), headway_event_get_priority (event));
 }
 
 static void

@@ -145,8 +145,13 @@ explain (Wait *self, GVariant *groups)
   g_autofree char *retrying = g_strdup_printf (
     _ ("jobs are retrying after a failed attempt; \"headway jobs %s --state=retrying\" shows why"),
     self->bus);
+  g_autofree char *postponed = g_strdup_printf (
+    _ ("a worker has postponed jobs; \"headway jobs %s --state=retrying\" shows until when"),
+    self->bus);
 
   say_once (self, obstacles);
+  if (groups != NULL && hw_cli_groups_sum (groups, self->group, "postponed") > 0)
+    say_once (self, postponed);
   if (groups != NULL && hw_cli_groups_sum (groups, self->group, "retrying") >
                           hw_cli_groups_sum (groups, self->group, "postponed"))
     say_once (self, retrying);

@@ -52,7 +52,8 @@ typedef struct
   GCancellable *stop;              /* cancelled once no further job is wanted */
   GCancellable *give_up;           /* cancelled when the last results cannot wait any longer */
   GArray *abandoned;               /* HwCliSession, which SIGKILL has not ended */
-  guint postpone_ms;
+  guint postpone_ms;               /* the last retry delay that is known */
+  guint n_postponing;
   guint n_signals;
   guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
@@ -76,6 +77,14 @@ typedef struct
   guint attempt;
   gboolean is_permanent;
 } Inquiry;
+
+/* Likewise asks for the retry delay of the group. */
+typedef struct
+{
+  Work *work;      /* borrowed; it waits for the answer */
+  HeadwayJob *job; /* owned */
+  char *reason;    /* owned */
+} Postponement;
 
 static void take (Work *self);
 
@@ -181,12 +190,32 @@ report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
 }
 
 static void
+on_delay_known (GObject *client, GAsyncResult *result, gpointer user_data)
+{
+  g_autofree Postponement *self = user_data;
+  g_autoptr (HeadwayJob) job = self->job;
+  g_autofree char *reason = self->reason;
+  g_autoptr (GVariant) group =
+               headway_client_describe_group_finish (HEADWAY_CLIENT (client), result, NULL);
+
+  if (group != NULL)
+    g_variant_lookup (group, "retry-ms", "u", &self->work->postpone_ms);
+  headway_job_postpone (job, *reason != '\0' ? reason : NULL, self->work->postpone_ms);
+  self->work->n_postponing--;
+}
+
+static void
 postpone (Work *self, HeadwayJob *job, const HwCliChildResult *result)
 {
-  g_autoptr (GString) reason = g_string_new (NULL);
+  GString *reason = g_string_new (NULL);
+  Postponement *postponement = g_new (Postponement, 1);
 
   append_last_lines (reason, result->errors_end, SHORT_LINE_MAX);
-  headway_job_postpone (job, reason->len > 0 ? reason->str : NULL, self->postpone_ms);
+  *postponement = (Postponement){ self, g_object_ref (job), g_string_free (reason, FALSE) };
+  self->n_postponing++;
+  headway_client_describe_group_async (headway_worker_get_client (self->worker),
+                                       self->options->words[0], self->options->words[1],
+                                       self->give_up, on_delay_known, postponement);
 }
 
 /* Returns: (transfer full): the end of @text as a JSON string of at most @max_bytes. */
@@ -387,19 +416,6 @@ warn_if_lossy (HeadwayWorker *worker)
                 name, name, g_str_equal (storage, "cluster") ? storage : "durable");
 }
 
-/* Without --retry-delay, the group keeps the one that it has. */
-static void
-read_retry_delay (Work *self)
-{
-  g_autoptr (GVariant) group =
-               headway_client_describe_group (headway_worker_get_client (self->worker),
-                                              self->options->words[0], self->options->words[1],
-                                              NULL, NULL);
-
-  if (group != NULL)
-    g_variant_lookup (group, "retry-ms", "u", &self->postpone_ms);
-}
-
 static void
 on_state (Work *self)
 {
@@ -408,8 +424,6 @@ on_state (Work *self)
     return;
   if (self->options->is_unit)
     hw_cli_work_remember_group (headway_worker_get_client (self->worker), self->options);
-  if (self->options->postpone_status > 0)
-    read_retry_delay (self);
   /* With --newest-only, the user does not want to keep every job. */
   if (!self->was_open && !self->options->group.is_newest_only)
     warn_if_lossy (self->worker);
@@ -567,6 +581,8 @@ run_loop (Work *self)
   self->is_flushing = TRUE;
   give_up_after (self, self->n_signals < 2 ? FLUSH_MS : FLUSH_KILLED_MS);
   self->notice_source = g_timeout_add_once (FLUSH_SLOW_MS, on_flush_slow, self);
+  while (self->n_postponing > 0)
+    g_main_context_iteration (NULL, TRUE);
   headway_worker_flush_async (self->worker, NULL, on_flushed, self);
   while (self->is_flushing || self->n_inquiries > 0)
     g_main_context_iteration (NULL, TRUE);

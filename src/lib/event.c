@@ -1326,6 +1326,10 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
     copy_options (self, defaults);
   if (!read_draft (self, json, error))
     return NULL;
+  /* The copy of a published event keeps its priority. */
+  if (read_priority (self->meta) != 0 &&
+      !hw_json_slice_get_member (hw_json_slice_of (json), "priority", &(HwJsonSlice){ 0 }))
+    self->priority = read_priority (self->meta);
   if (defaults != NULL)
     {
       if (!hw_draft_is_scheduled (self))

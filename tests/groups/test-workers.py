@@ -281,6 +281,12 @@ class ExamplesTest(GroupsCase):
         wait_until(lambda: "postponed" in self.run_headway("jobs", "pages")[0], "the postponed job")
         self.assertRegex(self.run_headway("jobs", "pages")[0], r"priority 2, too many requests \(again in (1m|\d\ds)")
         self.assertIn("1 postponed", self.run_headway("group", "list", "pages")[0])
+        self.assertIn("has postponed jobs", self.run_headway("wait", "pages", "--timeout=1s", status=4)[1])
+        self.assertIn("--state=retrying", self.run_headway("jobs", "pages", "--state=postponed", status=2)[1])
+        self.run_headway("group", "set", "pages", "fetch", "--retry-delay=1h")
+        self.run_headway("retry", "pages", "1")
+        wait_until(lambda: json.loads(self.run_headway("jobs", "pages", "1", "--json")[0]).get("retryAt", 0) > (time.time() + 3000) * 1000,
+                   "the new delay")
 
     def test_the_worker_over_http(self):
         self.run_headway("create", "jobs", "--queue")

@@ -69,7 +69,10 @@ export class Retry extends Error {
   }
 }
 
-/** Thrown by a handler to have its job start again later, without using an attempt. After a day, it starts again in any case. */
+/**
+ * Thrown by a handler to have its job start again later, without using an attempt. After a day, it starts again in any case.
+ * A negative delay, as for a time that has just passed, counts as 0.
+ */
 export class Postpone extends Error {
   override name = 'Postpone';
   readonly delayMs: number;
@@ -80,7 +83,7 @@ export class Postpone extends Error {
       throw new HeadwayError('invalid_option', "the first argument of Postpone is the reason, as in new Postpone('busy', { delayMs })");
     const { delayMs, ...rest } = checkOptions(options);
     refuseUnknown(rest);
-    this.delayMs = Math.min(Math.ceil(checkRange('delayMs', delayMs, 0)), DAY_MS);
+    this.delayMs = delayMs < 0 ? 0 : Math.min(Math.ceil(checkRange('delayMs', delayMs, 0)), DAY_MS);
   }
 }
 
@@ -113,7 +116,7 @@ export function checkRange(name: string, value: number, least: number, most = In
   if (typeof value === 'number' && value >= least && value <= most)
     return value;
   const range = most === Infinity ? `of at least ${least}` : `from ${least} to ${most}`;
-  throw new HeadwayError('invalid_option', `${name} must be a number ${range}, not ${String(value)}`);
+  throw new HeadwayError('invalid_option', `${name} must be a number ${range}, not ${typeof value === 'string' ? `the string "${value}"` : String(value)}`);
 }
 
 let hasWarnedOfOptions = false;

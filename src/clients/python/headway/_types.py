@@ -73,15 +73,16 @@ class Retry(Exception):
 class Postpone(Exception):
     """Raised by a handler to have its job start again after `delay` seconds, without using an attempt.
 
-    After a day, it starts again in any case.
+    After a day, it starts again in any case. A negative delay, as for a time that has just passed, counts as 0.
     """
 
-    def __init__(self, reason: str = '', *, delay: Duration) -> None:
-        if not isinstance(reason, str):
-            raise TypeError('the first argument of Postpone is the reason; write Postpone(delay=SECONDS)')
+    def __init__(self, reason: str = '', *, delay: Duration | None = None) -> None:
+        if not isinstance(reason, str) or delay is None:
+            raise TypeError('Postpone takes a reason and the keyword delay; write Postpone(delay=SECONDS)')
+        seconds = delay.total_seconds() if isinstance(delay, datetime.timedelta) else delay
         super().__init__(reason)
         self.reason = reason
-        self.delay_ms = min(to_ms('delay', delay), RETRY_MAX_MS)
+        self.delay_ms = 0 if isinstance(seconds, (int, float)) and seconds < 0 else min(to_ms('delay', delay), RETRY_MAX_MS)
 
     def __reduce__(self) -> tuple[Any, ...]:
         """A pool of processes pickles it, and by default would leave out the keyword."""
