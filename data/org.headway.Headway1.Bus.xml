@@ -343,8 +343,8 @@
 
     <!--
         DescribeScheduled:
-        @options: As for FindScheduled().
-        @events: One dictionary per event, with the keys ``at`` (t), ``key`` (s), ``event``, ``reason`` (s), ``refused-at`` (t), ``every-ms`` (t), ``cron`` (s) and ``time-zone`` (s). A member that does not apply is 0 or the empty string. A waiting calendar event has a ``reason`` while its time zone is missing. Ignore unknown keys.
+        @options: ``after`` (s), ``limit`` (u), by default 1000, and ``state`` (s), which is ``waiting`` or ``refused``, are as for FindScheduled().
+        @events: One dictionary per event, with the ``event``, the strings ``key``, ``reason``, ``cron`` and ``time-zone``, and the numbers ``at``, ``refused-at`` and ``every-ms``, which have type t. A member that does not apply is 0 or the empty string. A waiting calendar event has a ``reason`` while its time zone is missing. Ignore unknown keys.
         @next: The value of ``after`` for the next page, or the empty string if this is the last.
         @since: 0.5
 
@@ -381,7 +381,7 @@
     <!--
         ListJobs:
         @options: Which jobs; see below.
-        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the numbers ``attempts`` and ``priority`` (i), the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling``, ``postponed`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
+        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the numbers ``attempts`` and ``priority``, of which the latter has type i, the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling``, ``postponed`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
         @info: ``more`` (b) is true if there may be further jobs, and ``next`` (s) then continues the list. ``finished`` (b) is true if none of the given ids, or no job of the groups, is unfinished.
         @since: 0.3
 

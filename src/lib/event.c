@@ -153,6 +153,23 @@ install_publish_options (GObjectClass *object_class)
      */
     { "transient", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, transient), HW_WRITABLE },
     /**
+     * HeadwayEvent:priority:
+     *
+     * The priority of the jobs of this event, from -9 to 9. A higher one starts first.
+     *
+     * Since: 0.5
+     */
+    { "priority", G_TYPE_INT, offsetof (HeadwayEvent, priority), HW_WRITABLE },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+static void
+install_schedule_options (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
      * HeadwayEvent:delay-ms:
      *
      * Schedules the event for this many milliseconds from now. See
@@ -209,14 +226,6 @@ install_publish_options (GObjectClass *object_class)
      * Since: 0.5
      */
     { "time-zone", G_TYPE_STRING, offsetof (HeadwayEvent, time_zone), HW_WRITABLE },
-    /**
-     * HeadwayEvent:priority:
-     *
-     * The priority of the jobs of this event, from -9 to 9. A higher one starts first.
-     *
-     * Since: 0.5
-     */
-    { "priority", G_TYPE_INT, offsetof (HeadwayEvent, priority), HW_WRITABLE },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -914,6 +923,7 @@ headway_event_class_init (HeadwayEventClass *klass)
 
   install_properties (object_class);
   install_publish_options (object_class);
+  install_schedule_options (object_class);
   object_class->get_property = headway_event_get_property;
   object_class->set_property = headway_event_set_property;
   object_class->finalize = headway_event_finalize;

@@ -50,7 +50,9 @@ const HwField hw_publish_many_fields[] = { SEED, KEY, SCHEDULE, CALENDAR, { NULL
 
 const HwField hw_publish_events_fields[] = { SEED, { NULL } };
 
-const HwField hw_publish_topic_fields[] = { EVENT, SCHEDULE, WEBHOOK, PRIORITY, CALENDAR, { NULL } };
+const HwField hw_publish_topic_fields[] = {
+  EVENT, SCHEDULE, WEBHOOK, PRIORITY, CALENDAR, { NULL },
+};
 
 const HwField hw_publish_raw_fields[] = { EVENT, SCHEDULE, WEBHOOK, { NULL } };
 

@@ -17,7 +17,7 @@ from unittest_tap import main  # noqa: E402
 TABLES = json.loads(subprocess.run([sys.argv.pop(1)], check=True, capture_output=True).stdout)
 OPERATIONS = TABLES['operations']
 UNSET = 2**32 - 1
-JSON_TYPES = {'b': 'boolean', 'u': 'integer', 't': 'integer', 'x': 'integer', 's': 'string', 'a': 'array', '(': 'object'}
+JSON_TYPES = {'b': 'boolean', 'i': 'integer', 'u': 'integer', 't': 'integer', 'x': 'integer', 's': 'string', 'a': 'array', '(': 'object'}
 
 
 def read(name):
@@ -141,8 +141,8 @@ class OpenApi(Contract):
                 self.check_default(field, member.get('description', ''))
             bounds = {'integer': ('minimum', 'maximum'), 'array': ('minItems', 'maxItems'), 'string': ('minLength', 'maxLength')}
             if member.get('type') in bounds and not field['words']:
-                self.assertEqual([member.get(name, 0) for name in bounds[member['type']]],
-                                 [field['minimum'] or int(field['not_empty']), field['maximum']], field['json'])
+                minimum = -field['maximum'] if field['signature'] == 'i' else field['minimum'] or int(field['not_empty'])
+                self.assertEqual([member.get(name, 0) for name in bounds[member['type']]], [minimum, field['maximum']], field['json'])
 
     def describe_query(self, route):
         switch = {'type': 'integer', 'enum': [0, 1]}

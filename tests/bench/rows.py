@@ -299,7 +299,7 @@ def job_rows():
               [Goal('Draining 1 000 000 jobs of three priorities vs. of one', ratio(rate, '3', '1'), '>= 0.8')])
     yield Row('jobs-calendar', 'the longest pause of the main loop while 10 000 calendar events become due',
               {'headway': jobs.calendar_pause}, ('pause_ms',),
-              [Goal('Longest pause while 10 000 calendar events become due', lambda of: of('headway', 'pause_ms'), '<= 50', 'ms')], 3)
+              [Goal('Longest pause while 10 000 calendar events become due', lambda of: of('headway', 'pause_ms'), '<= 50', 'ms')])
     yield Row('jobs-pause', 'the longest pause of the main loop while all jobs fail, are retried, move and are deleted, by their number',
               {str(n): lambda scale, n=n: jobs.pauses(scale, n) for n in (100_000, 200_000)},
               ('fail_ms', 'retry_ms', 'memory_ms', 'durable_ms', 'delete_ms'),

@@ -8,7 +8,7 @@ if get_option('b_sanitize') == 'none'
     'cluster-setups': ['PoolerTest', 'DumpTest']}
 endif
 foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [], 'cluster-timed': [], 'cluster-upgrade': [],
-  'cluster-when': []}
+  'cluster-when': ['PriorityTest', 'CalendarTest']}
   test(name, python,
     args: [files('test-' + name + '.py'), cases],
     env: test_env,

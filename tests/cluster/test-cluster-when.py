@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Priorities, postponed jobs and calendar events in a cluster.
-
-With HEADWAY_LONG in the environment, 0.4.0 also runs beside this release.
-"""
+"""Priorities, postponed jobs and calendar events in a cluster, also beside 0.4.0."""
 import signal
 import sys
 import time
@@ -10,7 +7,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, main, wait_until  # noqa: E402
-from leader_case import DAY_MS, IS_LONG, JobsCase, settle, take, work_off  # noqa: E402
+from leader_case import DAY_MS, JobsCase, settle, take, work_off  # noqa: E402
 from releases import has_release, running_release  # noqa: E402
 
 YEARLY = {"topic": "t", "data": 1, "key": "k", "cron": "@yearly", "timeZone": "Europe/Berlin"}
@@ -34,7 +31,7 @@ class PriorityTest(JobsCase):
 
     def test_sql(self):
         _, b = self.queue()
-        self.sql("DROP ROLE IF EXISTS urgent; CREATE USER urgent; SELECT headway.allow('urgent', 'jobs')")
+        self.sql("CREATE USER urgent; SELECT headway.allow('urgent', 'jobs')")
         run = self.open_session("urgent")
         self.assertEqual(run("SELECT headway.publish('jobs', 't', '0')") + run("SELECT headway.publish_with_priority('jobs', 't', '5', 5)")
                          + run("SELECT headway.publish_with_priority('jobs', 't', '-9', -9, at => now() + '0.2 s')"), "")
@@ -49,7 +46,7 @@ class PriorityTest(JobsCase):
 
     def test_the_migration_grants_the_new_function_to_the_same_roles(self):
         self.assertEqual(self.run_file(HERE / "schema-8.sql").stderr, b"")
-        self.sql("DROP ROLE IF EXISTS early, stranger; CREATE USER early; CREATE USER stranger; SELECT headway.allow('early', 'inbox')")
+        self.sql("CREATE USER early; CREATE USER stranger; SELECT headway.allow('early', 'inbox')")
         self.machine("a").join()
         self.assertEqual(self.sql("SELECT has_function_privilege(role, 'headway.publish_with_priority'::regproc, 'EXECUTE') "
                                   "FROM unnest('{early,stranger}'::name[]) role").split(), ["t", "f"])
@@ -80,14 +77,13 @@ class CalendarTest(JobsCase):
 
     def test_a_schema_that_cannot_keep_older_leaders_away_is_refused(self):
         self.assertEqual(self.run_file(HERE / "schema-8.sql").stderr, b"")
-        self.sql("DROP ROLE IF EXISTS clerk")
         machine = self.machine("a", self.add_user("clerk")).join()
         status, answer = machine.ask("POST", "/events", YEARLY)
         self.assertEqual((status, machine.call("GET", "/scheduled")["events"]), (501, []), answer)
         self.assertIn("schema", answer["error"])
 
 
-@unittest.skipUnless(IS_LONG and has_release("0.4.0"), "it builds 0.4.0")
+@unittest.skipUnless(has_release("0.4.0"), "a tarball has no history")
 class ReleaseTest(JobsCase):
     def old_machine(self):
         with running_release("0.4.0"):

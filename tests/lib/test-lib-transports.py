@@ -467,6 +467,7 @@ def groups(run, client):
 
 def jobs(run, client):
     outcomes = [[("ack",)], [("fail", "broken")], [("fail", None)], [("fail", "ä" * 2000)], [("release",), ("ack",)],
+                [("postpone", "busy", 0), ("postpone", None, 1), ("ack",)],
                 [("nack", "again"), ("nack", None)], [("nack_with_delay", 'a "b"\n', 0), ("nack_with_delay", "", U32)]]
     for bus in "memory", "durable":
         client.create_bus(bus, options(storage=V("s", bus)))
