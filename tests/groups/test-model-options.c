@@ -820,6 +820,8 @@ shrink_quota (Model *self)
       publish (self, 0, 1);
       drain (self, 0, TRUE);
     }
+  /* There will be no room for priorities. */
+  self->combination &= ~(guint) PRIORITIES;
   for (guint customer = 0; customer < N_CUSTOMERS; customer++)
     publish (self, customer, 4);
   self->m.memory_max_bytes = MEMORY_MAX / 8;
