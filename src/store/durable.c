@@ -320,9 +320,25 @@ plan (const Stored *self)
   return part;
 }
 
+/* A close is confirmed before its last event is stored, and the log is retired only after that. */
+static gboolean
+has_closing_bus (HwDurable *self)
+{
+  GHashTableIter iter;
+  Stored *stored;
+
+  g_hash_table_iter_init (&iter, self->open);
+  while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &stored))
+    if (stored->log->bus != NULL && stored->log->bus->is_closing)
+      return TRUE;
+  return FALSE;
+}
+
 gboolean
 hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
 {
+  if (counts_retired && has_closing_bus (self))
+    return TRUE;
   for (guint i = 0; i < self->active->len; i++)
     {
       const Stored *stored = g_ptr_array_index (self->active, i);

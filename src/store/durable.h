@@ -45,8 +45,8 @@ void hw_durable_remove (HwDurable *self, HwLog *log);
 void hw_durable_retire (HwDurable *self, HwLog *log);
 /* Leaves alone the logs of the last run that hw_durable_add() has not claimed. */
 void hw_durable_keep_unclaimed (HwDurable *self);
-/* Whether deleted events are still in the database. @counts_retired: also those of a closed bus
- * that still has readers. */
+/* Whether deleted events are still in the database. @counts_retired: also those of a bus that
+ * is being closed or still has readers. */
 gboolean hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired);
 
 /* As HwStoreInterface.put_held() and release(). */

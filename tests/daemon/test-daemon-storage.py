@@ -278,6 +278,23 @@ class ErasingTest(StorageCase):
         self.assertFalse(any(b"<first>" in data or b"<second>" in data for data in self.files().values()))
         self.assertEqual(self.replay()[:-1], kept)
 
+    def test_a_backup_waits_for_a_bus_that_is_still_closing(self) -> None:
+        self.begin(storage="durable")
+        for number in range(10):
+            self.call("PUT", body={"storage": "durable"}, status=201, bus="first")
+            self.post({"data": "<first>"}, bus="first")
+            with contextlib.closing(self.daemon.http()) as closing, contextlib.closing(self.daemon.http()) as copying:
+                # While the disk is busy with this, the last event of the bus and the backup wait for the same commit.
+                copying.connect()
+                busy = self.enterContext(contextlib.closing(self.daemon.http()))
+                busy.request("POST", "/bus/b/events", json.dumps({"topic": "t", "data": "x" * 1_000_000}),
+                             {"Content-Type": "application/json"})
+                time.sleep(0.002 * number)
+                closing.request("DELETE", "/bus/first")
+                self.assertEqual(closing.getresponse().status, 204)
+                copying.request("GET", "/backup")
+                self.assertEqual(copying.getresponse().read().count(b"<first>"), 0)
+
     def test_retention_erases(self) -> None:
         self.begin(storage="durable", keepBytes=MIB)
         self.post(*[{"data": "<old>" * 200}] * 900)
