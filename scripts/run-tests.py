@@ -22,6 +22,7 @@ from testing import programs, schedule
 from testing.execution import Result
 
 LINES_MAX = 40  # of what one failed program said
+COLUMNS_MAX = 1000  # an assertion can quote a whole file
 # The load to aim at for each processor. Loads are averages, so somewhat more than 1 fills the gaps between bursts.
 LOAD_TO_RUN = 1.3
 # A program that has to wait for a processor would seem to need less of it.
@@ -46,7 +47,7 @@ def explain(result: Result) -> None:
     for failure in failures(result):
         print(f'{result.program.address}: {failure}')
     for line in [line for line in result.output.splitlines() if not line.startswith('ok ')][-LINES_MAX:]:
-        print(f'    {line}')
+        print(f'    {line[:COLUMNS_MAX]}')
     if result.program.is_sanitized and 'LeakSanitizer' in result.output:
         print('For the whole stack of a leak, set ASAN_OPTIONS=fast_unwind_on_malloc=0.')
 
