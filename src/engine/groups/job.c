@@ -31,7 +31,8 @@
 #define RETURN_US (30 * G_TIME_SPAN_SECOND)
 #define SETTLE_US (2 * G_TIME_SPAN_SECOND)
 
-/* So many tokens after that of a job count as those of later attempts in the same run. */
+/* Tokens within this distance after the token of a job belong to later attempts in the same run.
+ */
 #define LATER_TOKENS (1u << 22)
 
 #define CUT_MARK " […] "
