@@ -493,7 +493,7 @@
         @groups: One dictionary per group, sorted by name.
         @since: 0.2
 
-        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``newest-only``, ``report-to``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``cancelled``, ``discarded``, ``postponed``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers``, ``blocked``, ``reports-waiting``, ``reports-dropped`` and ``shared-queues``. Ignore unknown keys.
+        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``newest-only``, ``report-to``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``cancelled``, ``discarded``, ``postponed``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers``, ``blocked``, ``reports-waiting``, ``reports-dropped``, ``shared-queues``, ``backlog-bytes`` and ``spare-jobs``. Ignore unknown keys.
     -->
     <method name="ListGroups">
       <arg name="groups" type="aa{sv}" direction="out"/>
@@ -685,6 +685,16 @@
         The number of rows in that inbox that were set aside. Changes are not signaled.
     -->
     <property name="InboxRefused" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        DroppedEarly:
+        @since: 0.5
+
+        The number of events that the bus has dropped before its ``keep-seconds`` because it had no room, since headwayd was started. Changes are not signaled.
+    -->
+    <property name="DroppedEarly" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 

@@ -422,6 +422,26 @@
     </property>
 
     <!--
+        BacklogBytes:
+        @since: 0.5
+
+        The size of the events that this or another group of the bus has not finished. Changes are not signaled.
+    -->
+    <property name="BacklogBytes" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        SpareJobs:
+        @since: 0.5
+
+        About how many more jobs can be postponed or fail before the quota of the group's creator runs short. Changes are not signaled.
+    -->
+    <property name="SpareJobs" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
         Cancelled:
         @since: 0.3
 

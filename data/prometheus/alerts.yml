@@ -21,6 +21,13 @@ groups:
         annotations:
           summary: headwayd on {{ $labels.instance }} cannot store events ({{ $labels.state }}).
 
+      - alert: HeadwayDroppedEarly
+        expr: increase(headway_events_dropped_early_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A bus on {{ $labels.instance }} is too small to keep its events for its keep-seconds. The journal names it.
+
       - alert: HeadwayInboxGrowing
         expr: deriv(headway_inbox_rows{state="waiting"}[10m]) > 0 and min_over_time(headway_inbox_rows{state="waiting"}[10m]) > 100
         for: 15m

@@ -44,6 +44,8 @@ const HwField hw_bus_fields[] = {
     .flags = HW_FIELD_OMIT_DEFAULT },
   { "inbox-refused", HW_FIELD_UINT64, AT (HwBusInfo, n_inbox_refused),
     .json_name = "inboxRefused", .flags = HW_FIELD_OMIT_DEFAULT },
+  { "dropped-early", HW_FIELD_UINT64, AT (HwBusInfo, n_dropped_early),
+    .json_name = "droppedEarly", .flags = HW_FIELD_OMIT_DEFAULT },
   { "conflict", HW_FIELD_STRING, AT (HwBusInfo, conflict), .flags = HW_FIELD_OMIT_DEFAULT },
   { "options", HW_FIELD_STRUCT, AT (HwBusInfo, options), .fields = hw_bus_option_fields },
   { NULL },
@@ -111,6 +113,9 @@ const HwField hw_group_fields[] = {
     .json_name = "reportsDropped" },
   { "shared-queues", HW_FIELD_UINT32, AT (HwGroupInfo, n_shared_queues),
     .json_name = "sharedQueues" },
+  { "backlog-bytes", HW_FIELD_UINT64, AT (HwGroupInfo, backlog_bytes),
+    .json_name = "backlogBytes" },
+  { "spare-jobs", HW_FIELD_UINT32, AT (HwGroupInfo, n_spare_jobs), .json_name = "spareJobs" },
   { NULL },
 };
 

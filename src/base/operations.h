@@ -43,6 +43,7 @@ typedef struct
   const char *leader; /* borrowed */
   guint64 n_inbox;
   guint64 n_inbox_refused;
+  guint64 n_dropped_early;
   const char *conflict; /* static */
 } HwBusInfo;
 
@@ -108,6 +109,8 @@ typedef struct
   guint64 n_reports;   /* that wait */
   guint64 n_dropped_reports;
   guint n_shared_queues;
+  guint64 backlog_bytes; /* of all groups of the bus */
+  guint n_spare_jobs;    /* that the quota of its owner could hold as postponed or failed */
 } HwGroupInfo;
 
 extern const HwField hw_group_option_fields[];

@@ -81,10 +81,10 @@ describe_handlers (GVariant *handlers, GString *text)
 void
 hw_cli_bus_append_json (GVariant *bus, GString *json)
 {
-  static const char *const omitted_if_zero[] = {
-    "keep-seconds",  "keep-bytes",    "store-bytes", "first-event-time",
-    "inbox-waiting", "inbox-refused", NULL
-  };
+  static const char *const omitted_if_zero[] = { "keep-seconds",  "keep-bytes",
+                                                 "store-bytes",   "first-event-time",
+                                                 "inbox-waiting", "inbox-refused",
+                                                 "dropped-early", NULL };
   static const char *const omitted_in_memory[] = { "keep-bytes", "first-event-time", "store-state",
                                                    NULL };
   GVariantBuilder members = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
@@ -182,6 +182,10 @@ describe (GVariant *bus, GString *text)
     g_string_append (text, _ ("conflict     another machine has the same setting cluster-node\n"));
   if (hw_cli_dbus_get_number (bus, "keep-seconds") > 0)
     g_string_append_printf (text, _ ("kept for     %s s\n"), NUMBER ("keep-seconds"));
+  if (hw_cli_dbus_get_number (bus, "dropped-early") > 0)
+    g_string_append_printf (text,
+                            _ ("lost early   %s, because the bus is too small for that time\n"),
+                            NUMBER ("dropped-early"));
   if (hw_cli_dbus_has_text (bus, "when-full", "refuse"))
     g_string_append_printf (text, _ ("when full    %s\n"), "refuse");
   g_string_append_printf (text, _ ("ring size    %s events\n"), NUMBER ("ring-size"));

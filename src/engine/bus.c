@@ -947,6 +947,7 @@ hw_bus_describe (const HwBus *self)
     .leader = log->leader != NULL ? log->leader : "",
     .n_inbox = log->n_inbox,
     .n_inbox_refused = log->n_inbox_refused,
+    .n_dropped_early = log->early_drops.count,
     .conflict = log->conflict != NULL ? log->conflict : "",
   };
 }

@@ -55,6 +55,7 @@ engine_lib = static_library('headway-engine', files(
     'limits/rates.c',
     'limits/shares.c',
     'log/cache.c',
+    'log/early-drops.c',
     'log/keys.c',
     'log/log.c',
     'log/postings.c',

@@ -704,6 +704,8 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
   gint64 since_us = entry->state == HW_BUS_ENTRY_OPENING ? entry->since_us : waiting_us;
 
   hw_log_expire (entry->bus->log, now);
+  hw_metrics_add (self->metrics, HW_METRIC_DROPPED_EARLY,
+                  (gint64) hw_early_drops_tick (entry->bus->log, &self->tasks, now));
   hw_keys_expire (entry->bus->log->keys, EXPIRED_KEYS_PER_TICK, self->limits.key_seconds, now);
   if (entry->bus->groups != NULL && !entry->bus->is_closed)
     hw_groups_tick (entry->bus->groups, now);

@@ -243,7 +243,9 @@ headway_client_change_group_finish (HeadwayClient *self, GAsyncResult *result, G
  * `lost-unknown` (`b`) is true if an unknown number of jobs was lost as well. Since 0.3,
  * `workers` (`u`) counts the workers, and `blocked` (`s`) says why no waiting job starts.
  * `cancelled`, `reports-waiting` and `reports-dropped` (`t`) are further counters. Since 0.4,
- * `shared-queues` (`u`) counts the lanes that several principals or topics share.
+ * `shared-queues` (`u`) counts the lanes that several principals or topics share. Since 0.5,
+ * `backlog-bytes` (`t`) is the size of the unfinished events of the bus, and `spare-jobs` (`u`)
+ * estimates how many more jobs can be postponed or fail before the creator's quota runs short.
  *
  * Returns: (transfer full): an `a{sv}`
  *

@@ -101,6 +101,13 @@ class SharingTest(ClusterCase):
         a.post({})
         self.assertEqual(self.sql("SELECT min(last) FROM headway.commit"), "2")
 
+    def test_every_machine_counts_what_is_dropped_before_its_time(self) -> None:
+        a, b = self.pair(keepBytes=MIB, keepSeconds=600)
+        a.post(*[{"data": "x" * 60_000}] * 10)
+        wait_until(lambda: b.call("GET")["lastEventId"] == 10, "the events")
+        a.post(*[{"data": "x" * 60_000}] * 10)
+        wait_until(lambda: all(machine.call("GET").get("droppedEarly") for machine in (a, b)), "the count")
+
     def test_the_snapshot_survives_a_restart(self) -> None:
         a = self.machine("a").join()
         a.call("PUT", "/snapshot", {"page": 7}, 204)

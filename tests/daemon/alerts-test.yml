@@ -123,6 +123,19 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: 'The other alerts do not cover 16 groups, because there are too many.'}
 
+  - name: a bus that drops events early in one burst
+    interval: 1m
+    input_series:
+      - {series: 'headway_events_dropped_early_total{instance="small"}', values: 0x5 40x70}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HeadwayDroppedEarly}
+      - eval_time: 7m
+        alertname: HeadwayDroppedEarly
+        exp_alerts:
+          - exp_labels: {instance: small, severity: warning}
+            exp_annotations: {summary: A bus on small is too small to keep its events for its keep-seconds. The journal names it.}
+      - {eval_time: 70m, alertname: HeadwayDroppedEarly}
+
   - name: a clock that is an hour behind, and one that is nearly right
     interval: 1m
     input_series:

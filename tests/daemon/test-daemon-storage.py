@@ -24,7 +24,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 sys.dont_write_bytecode = True
-from daemon_harness import NO_RATES, Case, Client, GLib, ask, diagnose, main, start_thread, wait_until  # noqa: E402
+from daemon_harness import NO_RATES, Case, Client, GLib, ask, diagnose, main, read_text, start_thread, wait_until  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 MIB = 1 << 20
@@ -60,6 +60,10 @@ class StorageCase(Case):
             got, answer = ask(connection, method, f"/bus/{bus}{path}", body, **headers)
         self.assertEqual(got, status, answer)
         return answer
+
+    def headway(self, *words: str) -> str:
+        return subprocess.run([os.environ["HEADWAY"], f"--http=unix:{self.daemon.socket}", *words], capture_output=True, text=True,
+                              check=True, env={**os.environ, "LC_ALL": "C"}).stdout
 
     def post(self, *events: dict[str, Any], **arguments: Any) -> Any:
         lines = "".join(json.dumps({"topic": "t", "data": 1, **event}) + "\n" for event in events)
@@ -191,6 +195,24 @@ class RetentionTest(StorageCase):
             self.assertEqual([self.replay(query, bus) for query in ("?after=0", "?after=1", "?values=1")], [[], ["retention"], [1]])
         self.assertEqual(self.replay(bus="longer"), [1, 2, 3])
         wait_until(lambda: self.call("GET")["storeBytes"] == 0, "the deletion")
+        self.assertEqual([self.call("GET", bus=bus).get("droppedEarly") for bus in ("b", "memory")], [None, None])
+
+    def test_events_that_are_dropped_before_their_time_are_reported(self) -> None:
+        self.begin(storage="durable", keepBytes=MIB, keepSeconds=600)
+        for bus, options in ("memory", {"keepSeconds": 600}), ("timeless", {}), ("seeded", {"keepSeconds": 600}):
+            self.call("PUT", "", {"ringSize": 10, **options}, 201, bus=bus)
+        self.post({}, bus="seeded")
+        self.call("POST", "/events?seed=1", [{"topic": "t", "data": 1}] * 30, bus="seeded")
+        for bus in ("timeless", "memory", "b"):
+            self.call("POST", "/events", [{"topic": "t", "data": "x" * 1000}] * 1500, bus=bus)
+        wait_until(lambda: (bus := self.call("GET")).get("droppedEarly") == bus["firstEventId"] - 1 > 0, "the count")
+        counts = [self.call("GET", bus=bus).get("droppedEarly") for bus in ("b", "memory", "timeless", "seeded")]
+        self.assertEqual(counts[1:], [1490, None, None])
+        self.assertIn(f"\nheadway_events_dropped_early_total {counts[0] + 1490}\n", self.headway("metrics"))
+        self.assertRegex(self.headway("info", "memory"), r"lost early +1.?490, because")
+        journal = read_text(self.daemon.log)
+        self.assertRegex(journal, r'bus "b" has dropped \d+ events after \d+ s instead of 600 s .*raise its keep-bytes')
+        self.assertRegex(journal, r'bus "memory" has dropped .*raise its ring-size')
 
     def test_keep_bytes_bounds_the_ring_too(self) -> None:
         self.begin(storage="durable", keepBytes=MIB)

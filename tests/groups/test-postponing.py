@@ -44,6 +44,16 @@ class StateTest(PostponeCase):
         wait_until(lambda: "job_cancelled" in self.report_types(), "the report")
         self.assertLessEqual(self.report_types(), {"job_started", "job_cancelled"})
 
+    def test_the_group_tells_what_room_is_left(self):
+        self.begin_jobs("a" * 100)
+        before = self.call("GET", G)
+        self.postpone(self.take(G, 100))
+        after = wait_until(lambda: (group := self.call("GET", G))["spareJobs"] < before["spareJobs"] - 50 and group, "the charge")
+        self.assertAlmostEqual(before["spareJobs"] - after["spareJobs"], 100, delta=25)
+        self.assertEqual([before["backlogBytes"], after["backlogBytes"]], [self.call("GET", "b")["storeBytes"]] * 2)
+        self.cancel(all=True)
+        self.assertEqual(self.call("GET", G)["backlogBytes"], 0)
+
     def test_the_limit_is_a_day(self):
         self.begin_jobs("a")
         status, answer = self.ask("POST", f"{G}/nack", {"receipts": [self.take(G)[0]["receipt"]], "release": True, "delayMs": DAY_MS + 1})

@@ -9,6 +9,8 @@
 #define GROUP_MEMORY 2048
 #define HEAD_RECORD  160
 
+#define TYPICAL_JOB_TEXT 48
+
 /* Memory includes the nodes of trees and the overhead of malloc(). A record also has the name of
  * the group. */
 static const struct
@@ -85,4 +87,11 @@ hw_group_afford (
   hw_group_charge (self);
   return hw_usage_check (&self->groups->log->usage, self->owner.account,
                          hw_group_measure (self, kind, n, bytes), priority, error);
+}
+
+guint
+hw_group_count_spare_jobs (const HwGroup *self)
+{
+  return hw_usage_count_room (&self->groups->log->usage, self->owner.account,
+                              hw_group_measure (self, HW_COST_JOBS, 1, TYPICAL_JOB_TEXT));
 }

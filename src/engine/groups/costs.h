@@ -40,6 +40,9 @@ hw_costs_add (HwCosts *self, HwCostKind kind, gint64 n, gint64 bytes)
 HwCost hw_group_measure_definition (const HwGroup *self);
 HwCost hw_group_measure (const HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes);
 void hw_group_charge (HwGroup *self);
+/* Returns: how many more jobs with a record, such as postponed ones, leave its owner room for other
+ * state. The topic and the reason of each are estimated. */
+guint hw_group_count_spare_jobs (const HwGroup *self);
 /* Whether the owner of the group may add such items. FALSE with QUOTA_EXCEEDED. */
 gboolean hw_group_afford (
   HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes, HwPriority priority, GError **error);

@@ -297,5 +297,7 @@ hw_group_describe (const HwGroup *self, HwInstant now)
                         hw_group_explain_wait (self, now.monotonic_us),
                         hw_group_count_reports (self),
                         self->counters->n_dropped_reports,
-                        self->queues->n_shared };
+                        self->queues->n_shared,
+                        hw_unfinished_get_backlog (&self->groups->unfinished, NULL),
+                        hw_group_count_spare_jobs (self) };
 }

@@ -277,6 +277,23 @@ hw_usage_check (HwUsage *self, guint32 account, HwCost cost, HwPriority priority
                            overdraft + (guint64) MAX (cost.bus_disk, 0), priority, error));
 }
 
+/* Several limits apply at once, so this searches instead of repeating their rules. */
+guint
+hw_usage_count_room (HwUsage *self, guint32 account, HwCost cost)
+{
+  guint32 debtor = self->budget->debtor;
+  gint64 n = 0;
+
+  for (gint64 step = 1 << 30; step > 0; step /= 2)
+    if (hw_usage_check (self, account,
+                        (HwCost){ cost.memory * (n + step), cost.events * (n + step),
+                                  cost.disk * (n + step), cost.bus_disk * (n + step) },
+                        HW_PRIORITY_NORMAL, NULL))
+      n += step;
+  self->budget->debtor = debtor;
+  return (guint) n;
+}
+
 static HwShare
 add_ledger (HwShare share, const HwLedger *ledger, guint32 account)
 {

@@ -78,7 +78,9 @@ void hw_usage_configure (HwUsage *self, const HwBusOptions *options);
 /* Whether @account may add @cost. FALSE with QUOTA_EXCEEDED. */
 gboolean hw_usage_check (
   HwUsage *self, guint32 account, HwCost cost, HwPriority priority, GError **error);
-/* The same for the creator and all state of a bus that is about to become durable. */
+/* Returns: how many times @account may add @cost with HW_PRIORITY_NORMAL, at most G_MAXINT32. */
+guint hw_usage_count_room (HwUsage *self, guint32 account, HwCost cost);
+/* Like hw_usage_check(), for the creator and all state of a bus that is about to become durable. */
 gboolean hw_usage_check_move (HwUsage *self, const HwBusOptions *options, GError **error);
 /* Adds @cost even if it exceeds a limit, so that stored state always loads. */
 void hw_usage_charge (HwUsage *self, guint32 account, HwCost cost);

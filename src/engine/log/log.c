@@ -429,6 +429,9 @@ grow_older (HwLog *self, gsize size)
 void
 hw_log_append (HwLog *self, HwEvent *event)
 {
+  /* A burst can fill a new bus before its first tick. */
+  if (G_UNLIKELY (self->options.keep_seconds > 0) && hw_log_get_first_id (self) == 0)
+    hw_early_drops_begin (&self->early_drops, self->last_id + 1, hw_event_get_timestamp (event));
   hw_event_set_id (event, ++self->last_id);
   ring_append (self, event);
   grow_older (self, hw_event_get_size (event));
@@ -452,6 +455,7 @@ hw_log_drop_oldest (HwLog *self)
 void
 hw_log_seed (HwLog *self, HwEvent *event)
 {
+  hw_early_drops_skip (&self->early_drops);
   while (self->ring.length > 0)
     evict_first (self);
   hw_event_set_id (event, ++self->last_id);
@@ -477,6 +481,7 @@ hw_log_fill (HwLog *self, GPtrArray *events)
 void
 hw_log_jump (HwLog *self, guint64 last_id)
 {
+  hw_early_drops_skip (&self->early_drops);
   ring_clear (&self->ring);
   self->last_id = last_id;
   self->ages[0] = last_id + 1;

@@ -7,6 +7,7 @@
 #include "base/position.h"
 #include "base/trees.h"
 #include "engine/event/event.h"
+#include "engine/log/early-drops.h"
 #include "engine/log/keys.h"
 #include "engine/log/values.h"
 
@@ -100,7 +101,8 @@ struct _HwLog
   guint64 damaged_id;   /* the last event that the journal has named as damaged */
   gint64 expired_us;    /* events up to this time are beyond keep-seconds */
   guint64 expired_id;   /* the last of them that has left the log */
-  HwPieces *pieces;     /* owned GRcBox */
+  HwEarlyDrops early_drops;
+  HwPieces *pieces; /* owned GRcBox */
   /* The log holds the events of unfinished jobs after retention has passed them. Only a reader with
    * `reads_held` sees those. The store keeps all events from `hold_id` on until they are released.
    * G_MAXUINT64: nothing is held. */

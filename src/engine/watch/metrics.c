@@ -399,6 +399,13 @@ static const HwMetricFamily families[] = {
     "Principals currently in use.",
   },
   {
+    "headway_events_dropped_early_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_DROPPED_EARLY,
+    { NULL },
+    "Events that a bus has dropped before its keep-seconds, because it had no room.",
+  },
+  {
     "headway_store_commits_total",
     HW_METRIC_COUNTER,
     HW_METRIC_STORE_COMMITS,

@@ -212,6 +212,9 @@ typedef enum
   HW_METRIC_RING_BYTES,
   HW_METRIC_PRINCIPALS,
 
+  /* Retention */
+  HW_METRIC_DROPPED_EARLY,
+
   /* Durable buses */
   HW_METRIC_STORE_COMMITS,
   HW_METRIC_STORE_ERRORS,

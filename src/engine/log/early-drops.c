@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/log/early-drops.h"
+
+#include "engine/log/log.h"
+
+#define QUIET_US G_TIME_SPAN_HOUR
+
+/* The database of a cluster expires events by its own clock, which is known only this well. */
+#define CLUSTER_SLACK_US ((gint64) 2 * G_USEC_PER_SEC)
+
+static void
+tell_journal (const HwLog *log, guint64 n, gint64 age_us)
+{
+  g_message ("bus \"%s\" has dropped %" G_GUINT64_FORMAT " events after %" G_GINT64_FORMAT
+             " s instead of %" G_GUINT64_FORMAT " s (keep-seconds), because it has no room; "
+             "raise %s",
+             log->name, n, age_us / G_USEC_PER_SEC, log->options.keep_seconds,
+             log->options.storage == HW_STORAGE_MEMORY
+               ? "its ring-size and ring-max-bytes, or make it durable"
+               : "its keep-bytes");
+}
+
+guint64
+hw_early_drops_tick (HwLog *log, const HwTasks *tasks, HwInstant now)
+{
+  HwEarlyDrops *self = &log->early_drops;
+  gint64 now_us = hw_log_get_time (log, tasks, now).real_us;
+  gint64 age_us = now_us - self->first_us;
+  gint64 keep_us = (gint64) log->options.keep_seconds * G_USEC_PER_SEC;
+  guint64 first_id, n = 0;
+
+  if (keep_us == 0)
+    {
+      hw_early_drops_skip (self);
+      return 0;
+    }
+  first_id = hw_log_get_first_id (log) > 0 ? hw_log_get_first_id (log) : log->last_id + 1;
+  if (self->first_id > 0 && first_id > self->first_id &&
+      age_us + (hw_log_is_in_cluster (log) ? CLUSTER_SLACK_US : 0) < keep_us)
+    n = first_id - self->first_id;
+  self->count += n;
+  self->first_id = first_id;
+  self->first_us = first_id <= log->last_id ? hw_log_get_first_time (log) : now_us;
+  if (n > 0 && now.monotonic_us >= self->quiet_until_us)
+    {
+      self->quiet_until_us = now.monotonic_us + QUIET_US;
+      tell_journal (log, n, age_us);
+    }
+  return n;
+}
