@@ -21,6 +21,13 @@ def has_release(version):
     return subprocess.run(["git", "-C", ROOT, "cat-file", "-e", COMMITS[version]], capture_output=True, check=False).returncode == 0
 
 
+def extract_python_package(version, folder):
+    """Returns the folder for PYTHONPATH."""
+    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMITS[version], "src/clients/python"], capture_output=True, check=True)
+    subprocess.run(["tar", "-C", folder, "-x"], input=archive.stdout, check=True)
+    return f"{folder}/src/clients/python"
+
+
 def build_release(version):
     """Returns its source tree, whose folder `build` has the programs."""
     folder = ROOT / "build" / f"release-{version}"

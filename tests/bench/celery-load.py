@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """One Celery application with default settings, on Headway or Redis, for celery_jobs.py.
 
-    celery-load.py SYSTEM PORT work CONCURRENCY | publish COUNT PAUSE | delay-rate SECONDS | round-trips SECONDS | quiet
+    celery-load.py SYSTEM PORT work CONCURRENCY | publish COUNT PAUSE | delay-rate SECONDS | round-trips SECONDS | quiet | chord COUNT
 
 Like the handler of python-load.py, the task appends the times of its start and its publish to the file BENCH_TIMES.
 """
@@ -11,7 +11,7 @@ import struct
 import sys
 import time
 
-from celery import Celery
+from celery import Celery, chord
 from timed import duration, repeat
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../src/clients/python'))
@@ -30,6 +30,11 @@ def handle(published, _data):
     os.write(times, struct.pack('dd', time.monotonic(), published))
 
 
+@app.task
+def count(values):
+    return len(values)
+
+
 if action == 'work':
     app.worker_main(['--quiet', 'worker', f'--concurrency={numbers[0]}'])
 elif action == 'publish':
@@ -40,6 +45,14 @@ elif action == 'quiet':
     while os.fstat(times).st_size < 16 * 100:
         time.sleep(0.005)
     handle.apply_async([time.monotonic(), DATA], headers={'tenant': 'quiet'})
+elif action == 'chord':
+    handle.delay(0, DATA).get()
+    size, began = int(numbers[0]), time.monotonic()
+    # Asked by its id, so that the client of Redis does not also follow each part.
+    if app.AsyncResult(chord([handle.s(0, DATA) for _ in range(size)], count.s())().id).get() != size:
+        sys.exit('the callback has got a wrong number of results')
+    print(time.monotonic() - began, flush=True)
+    os._exit(0)
 elif action == 'delay-rate':
     repeat(float(numbers[0]) / 4, lambda: handle.delay(0, DATA))
     print(len(repeat(float(numbers[0]), lambda: handle.delay(0, DATA))) / float(numbers[0]))

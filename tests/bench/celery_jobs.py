@@ -14,6 +14,7 @@ from timed import drain_long_enough
 SYSTEMS = 'headway', 'celery'
 CONCURRENCY = 2
 FLOOD = 10_000
+CHORD = 10_000
 
 
 class PlainRedis(Redis):
@@ -50,6 +51,11 @@ def delay_rate(scale, system):
 def round_trip(scale, system):
     with start(system, SyncedRedis, BENCH_RESULTS='1') as run, run.working(CONCURRENCY):
         return {'p50_us': float(run.run_publisher('round-trips', scale.seconds))}
+
+
+def chord(scale, system):
+    with start(system, SyncedRedis, BENCH_RESULTS='1') as run, run.working(CONCURRENCY):
+        return {'wait_s': float(run.run_publisher('chord', scale.count(CHORD)))}
 
 
 def quiet_wait(scale, system):

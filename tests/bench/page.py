@@ -80,6 +80,7 @@ SUMMARY = [
     Figure('The same with `task_acks_late`', 'celery-tasks-late', *JOBS, 'headway', ['celery']),
     Figure('Celery on Headway, `delay()` waiting for each sync', 'celery-delay', *EVENTS, 'headway', ['celery']),
     Figure('The same, median time of `delay().get()`', 'celery-get', 'p50_us', 'µs', 'headway', ['celery']),
+    Figure('The same, a chord of 10 000 tasks', 'celery-chord', 'wait_s', 's', 'headway', ['celery'], rounds=1),
     Figure('Celery on Headway, the wait of a quiet tenant behind 10 000 tasks', 'celery-quiet', 'wait_s', 's', 'headway', ['celery'],
            rounds=1),
     Figure('`headway run --each`, 2000 jobs of `true`, two at a time', 'run-batch', *JOBS, 'headway', ['parallel', 'xargs']),

@@ -27,6 +27,7 @@ QUICK = '--without-mingle', '--without-gossip', '--without-heartbeat'
 
 class Case(rig.Case):
     daemon_arguments = ()
+    client_patience = 4 * PATIENCE
 
     def setUp(self):
         super().setUp()
@@ -65,7 +66,7 @@ class Case(rig.Case):
 
     def execute(self, *words, status=0, **variables):
         done = subprocess.run([sys.executable, *words], env={**self.daemon.environment, **self.variables, **variables}, cwd=self.folder,
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=4 * PATIENCE, check=False)
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=self.client_patience, check=False)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         self.errors = done.stderr
         return done.stdout
@@ -80,6 +81,12 @@ class Case(rig.Case):
 
     def start_client(self, script, **variables):
         return self.spawn('-c', PRELUDE + textwrap.dedent(script), **variables)
+
+    def use_token(self, rights, name='shop'):
+        self.variables['HEADWAY_TOKEN'] = self.daemon.token(name, rights)
+
+    def events(self, bus, topic):
+        return self.daemon.ask('GET', f'/bus/{bus}/log?topic={topic}')[1].get('events', [])
 
     def touch(self, name):
         pathlib.Path(self.folder, name).touch()

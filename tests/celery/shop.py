@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The Celery application of the tests. SETTINGS in the environment is a Python expression with further settings."""
+import ctypes
 import os
 import time
 
@@ -20,6 +21,16 @@ def record(text):
         file.write(f'{text}\n')
 
 
+def noise(size):
+    """Text that hardly compresses."""
+    return os.urandom(size // 2).hex()
+
+
+def await_file(name):
+    while not os.path.exists(name):
+        time.sleep(0.02)
+
+
 @app.task
 def add(x, y):
     return x + y
@@ -36,13 +47,13 @@ def echo(value):
 
 
 @app.task
-def fail(size):
-    raise ValueError('x' * size)
+def fail(size, is_noise=False):
+    raise ValueError(make.run(size, is_noise))
 
 
 @app.task
-def make(size):
-    return 'x' * size
+def make(size, is_noise=False):
+    return noise(size) if is_noise else 'x' * size
 
 
 @app.task(ignore_result=True)
@@ -60,16 +71,14 @@ def other(text):
 def hold(text):
     """Runs until there is a file `go`."""
     record(text)
-    while not os.path.exists('go'):
-        time.sleep(0.02)
+    await_file('go')
 
 
 @app.task(bind=True)
 def steps(self):
     for number in 1, 2:
         self.update_state(state='PROGRESS', meta={'step': number})
-        while not os.path.exists(f'step{number}'):
-            time.sleep(0.02)
+        await_file(f'step{number}')
     return 'done'
 
 
@@ -91,3 +100,44 @@ def reject(self, requeue):
 @app.task(bind=True, acks_late=True, ignore_result=True)
 def hold_and_tell(self, text):
     hold.run(f'{text} {self.request.delivery_info["redelivered"]}')
+
+
+@app.task(acks_late=True)
+def gated(name, value=None):
+    """Runs until there is a file of that name."""
+    record(name)
+    await_file(name)
+    return value
+
+
+@app.task(bind=True)
+def gated_retry(self, name, size=0):
+    if self.request.retries == 0:
+        gated.run(name)
+        raise self.retry(args=[name, noise(size)], countdown=0.05)
+    return getattr(self.request, 'tenant', None)
+
+
+@app.task
+def collect(values):
+    record(f'collected {len(values)}')
+    return len(values)
+
+
+@app.task(ignore_result=True)
+def block(text, seconds):
+    """A PyDLL keeps the interpreter lock during the call."""
+    record(text)
+    ctypes.PyDLL(None).usleep(int(seconds * 1e6))
+
+
+@app.task(bind=True)
+def dispatch(self, count):
+    """Celery notes the children in the same way when they are sent."""
+    self.request.children.extend(app.AsyncResult(os.urandom(16).hex()) for _ in range(count))
+    return 'sent'
+
+
+@app.task(bind=True)
+def extend_chord(self):
+    self.add_to_chord(echo.s(1))

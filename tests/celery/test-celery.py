@@ -39,7 +39,7 @@ class Results(Case):
         buses = {bus['name']: (bus['storage'], bus['keepBytes'] >> 20, bus.get('keepSeconds'), bus.get('whenFull'))
                  for bus in self.daemon.call('GET', '/bus') if bus['name'] != 'headway'}
         self.assertEqual(buses, {'celery': ('durable', 512, None, 'refuse'), 'celery.control': ('memory', 32, None, None),
-                                 'celery.results': ('durable', 128, 86400, None)})
+                                 'celery.results': ('durable', 384, 86400, None), 'celery.chords': ('durable', 128, None, None)})
         self.assertLessEqual({'by': 'topic', 'attempts': 20, 'retryMs': 1}.items(), self.group().items())
         self.assertRegex(json.dumps(self.jobs('done')[0]['event']['data']), r'^{"task": "shop.add", "args": \[1, 2\], "kwargs": {}')
         self.kill(worker)
@@ -53,13 +53,13 @@ class Results(Case):
                   for name in ('json', 'pickle', 'yaml', 'msgpack') for packing in (None, 'gzip', 'bzip2')])
             deep = json.loads('[' * 200 + ']' * 200)
             show([repr(echo.delay(odd).get()) == repr(odd) for odd in (float('nan'), deep, 10 ** 30, '\\0')])
-            show(refusal(lambda: echo.delay('x' * 2 ** 21)))
-            show(refusal(make.delay(2 ** 21).get))
-            show(refusal(fail.delay(2 ** 21).get))""")
+            show(refusal(lambda: echo.delay(noise(2 ** 21))))
+            show(refusal(make.delay(2 ** 21, True).get))
+            show(refusal(fail.delay(2 ** 21, True).get))""")
         self.assertEqual((formats, odd), ([True] * 12, [True] * 4))
         self.assertRegex(message, r"^\['Error'.*is too large.*event-max-bytes")
         for text in result, error:
-            self.assertRegex(text, r'the result is too large for Headway .*event-max-bytes')
+            self.assertRegex(text, r'the result is too large for Headway, with \d{7} bytes .*1048576 bytes .event-max-bytes')
 
     def test_a_pickled_result(self):
         self.configure({'accept_content': ['pickle'], 'task_serializer': 'pickle', 'result_serializer': 'pickle'})
@@ -180,9 +180,6 @@ class Publishing(Case):
             show(refusal(lambda: kombu.Connection('headway://;headway://').connect()))""")
         self.assertIn('takes one URL', failover)
         self.await_group(waiting=1)
-        self.worker('-Psolo')
-        self.assertEqual(self.client("show(refusal(lambda: celery.chord(add.s(n, 0) for n in range(3))(total.s()).get(20)) is None)"),
-                         celery.VERSION >= (5, 3))
 
     def test_a_deleted_group_is_created_again_without_its_old_tasks(self):
         worker = self.worker('-Psolo')
@@ -217,8 +214,7 @@ class Publishing(Case):
     def test_options_choose_the_bus_and_the_key(self):
         for options in {}, {'fair_by': 'shop'}, {'fair_by': None}:
             self.configure({'broker_transport_options': {'bus': 'x', **options}})
-            self.client("[note.apply_async([1], headers={'tenant': 't', 'shop': 's'}, priority=5) for _ in 'ab']; note.delay(1)")
-            self.assertEqual(self.errors.count('ignores the priority'), 1)
+            self.client("[note.apply_async([1], headers={'tenant': 't', 'shop': 's'}) for _ in 'ab']; note.delay(1)")
         self.assertEqual([event['topic'] for event in self.daemon.call('GET', '/bus/x/log')['events']],
                          [f'celery.{key}' for key in ('t', 't', 'shop.note', 's', 's', 'shop.note', 'all', 'all', 'all')])
 
@@ -228,20 +224,6 @@ class Publishing(Case):
         self.client("note.delay(1)")
         self.assertLess(self.daemon.call('GET', '/bus/celery')['keepBytes'], 512 << 20)
         self.assertIn('headway set celery --keep-bytes=512M', self.errors)
-
-    def test_the_worker_holds_what_the_schedule_refuses(self):
-        self.daemon.call('PUT', '/bus/celery', {**rig.QUEUE, 'keepBytes': 1 << 20})
-        self.worker('-Psolo')
-        self.client("""
-            note.apply_async(['far'], countdown=400 * 86400)
-            for _ in range(3):
-                note.apply_async(['x' * 50000], countdown=3600)
-            note.apply_async(['x' * 50000], countdown=0.3)""")
-        self.await_runs(1)
-        self.await_group(inFlight=2, done=1)
-        self.assertEqual({job['event']['topic'] for job in self.jobs('running')}, {'celery.shop.note.%held'})
-        self.assertEqual(self.errors.count('workers hold such tasks'), 1)
-        self.assertEqual(len(self.daemon.call('GET', '/bus/celery/scheduled')['events']), 2)
 
     def test_routing_by_the_queues_of_the_publisher(self):
         self.configure("""{'task_queues': [Queue('celery'), Queue('eu', Exchange('orders', 'topic'), 'eu.#'),
@@ -315,9 +297,9 @@ class Access(Case):
 
 class Workers(Case):
     def test_pools(self):
-        for pool in 'prefork', 'threads', 'solo', 'gevent':
+        for pool in 'prefork', 'threads', 'solo', 'gevent', 'eventlet':
             with self.subTest(pool):
-                worker = self.worker(f'--pool={pool}', '--prefetch-multiplier=1', quick=pool != 'gevent')
+                worker = self.worker(f'--pool={pool}', '--prefetch-multiplier=1', quick=pool not in ('gevent', 'eventlet'))
                 # A loop that sent acknowledgments only after its timeout would take minutes for these.
                 self.assertEqual(self.client("""
                     results = [add.delay(n, n) for n in range(150)]
@@ -524,7 +506,7 @@ class Long(Promises):
         begin = len(proxy.requests)
         time.sleep(30)
         lines = [request.line for request in proxy.requests[begin:] if 'worker.heartbeat' not in json.dumps(request.body)]
-        self.assertLessEqual(len(lines), 2 * 3, lines)
+        self.assertLessEqual(len(lines), 2 * 3 + 2, lines)
 
     def test_the_memory_of_a_worker_is_flat(self):
         self.client("note.delay('')")

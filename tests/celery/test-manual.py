@@ -13,7 +13,7 @@ from celery_case import Case, rig, wait_for
 
 PAGE = pathlib.Path(rig.ROOT, 'docs/celery.md').read_text()
 EXAMPLES = dict(re.findall(r'<!-- ([^>\n]+) -->\n```python\n(.*?)```', PAGE, re.DOTALL))
-DRAIN, TOKEN, WATCH = re.findall(r'```sh\n(.*?)```', PAGE, re.DOTALL)
+SCRIPTS = dict(re.findall(r'<!-- ([^>\n]+) -->\n```sh\n(.*?)```', PAGE, re.DOTALL))
 
 FILES = {
     'proj/__init__.py': 'from .celery import app as celery_app\n',
@@ -92,10 +92,14 @@ class Project(Case):
 class Manual(Project):
     def test_every_example_is_tested(self):
         self.assertEqual((len(EXAMPLES), sorted(EXAMPLES)),
-                         (PAGE.count('```python'), ['proj/celery.py', 'proj/settings.py', 'remote settings', 'tasks.py', 'tenant']))
+                         (PAGE.count('```python'),
+                          ['priorities', 'proj/celery.py', 'proj/settings.py', 'remote settings', 'tasks.py', 'tenant']))
+        # tests/packages/test-wheel.py runs `environment`, and tests/system/test-system.py `rules`.
+        self.assertEqual((len(SCRIPTS), sorted(SCRIPTS)),
+                         (PAGE.count('```sh'), ['buses', 'drain', 'environment', 'find', 'rules', 'token', 'watch']))
 
     def test_a_django_project(self):
-        self.create_project(EXAMPLES['proj/settings.py'])
+        self.create_project(EXAMPLES['proj/settings.py'] + EXAMPLES['priorities'])
         with socket.create_server(('127.0.0.1', 0)) as listener:
             command = [sys.executable, '-m', 'gunicorn', '--preload', '-w2', '--threads=2', f'-bfd://{listener.fileno()}', 'proj.wsgi']
             server = self.enterContext(subprocess.Popen(command, env={**self.daemon.environment, **self.variables}, cwd=self.folder,
@@ -109,13 +113,22 @@ class Manual(Project):
             self.addCleanup(connection.close)
             connection.request('GET', f'/{customer}')
             self.assertEqual(connection.getresponse().read(), b'1')
-        self.assertEqual(self.django('[print(type(result.get(20, propagate=False)).__name__) for result in (hang.delay(), crash.delay())]'),
+        self.assertEqual(self.django('[print(type(task.delay().get(20, propagate=False)).__name__) for task in (hang, crash)]'),
                          ['TimeLimitExceeded', 'WorkerLostError'])
         wait_for(lambda: {('acme', 1), ('initech', 1), ('beat', 0)} == set(self.reports()), 'the task of Beat')
         self.assertLessEqual({'celery.acme', 'celery.initech', 'celery.reports.tasks.tick'},
                              {job['event']['topic'] for job in self.jobs('done')})
 
-        self.assertEqual(self.shell(WATCH).wait_exit(), 0)
+        task_id, = self.django('result = send_report.apply_async(["x"], priority=7); result.get(20, propagate=False); print(result.id)')
+        job, = wait_for(lambda: [job for job in self.jobs('done') if task_id in str(job)], 'the job')
+        self.assertEqual(job['priority'], 7)
+        found = self.shell(SCRIPTS['find'], ID=task_id)
+        self.assertEqual(found.wait_exit(), 0)
+        for line, words in zip(found.out, [('reports.tasks.hang', 'TimeLimitExceeded'), ('reports.tasks.crash', 'WorkerLostError'),
+                                           (f'failure.{task_id}', 'in send_report'), (f'task.{task_id}', 'FAILURE')], strict=True):
+            self.assertRegex(line, '.*'.join(words))
+
+        self.assertEqual(self.shell(SCRIPTS['watch']).wait_exit(), 0)
         seconds, = self.django('t = time.monotonic(); [r.get(20) for r in [send_report.delay(1) for _ in range(6)]];'
                                'print(time.monotonic() - t)')
         self.assertGreaterEqual(float(seconds), 1)
@@ -123,13 +136,14 @@ class Manual(Project):
     def test_another_machine(self):
         self.daemon.arguments += rig.tls_arguments(self.folder)
         self.daemon.restart()
-        self.assertEqual(self.shell(TOKEN).wait_exit(), 0)
+        self.assertEqual(self.shell((SCRIPTS['buses'] + SCRIPTS['token']).replace(' --system', '')).wait_exit(), 0)
         self.create_project(EXAMPLES['remote settings'].replace('https://jobs.example.org:8443', self.daemon.addresses['https'])
                             .replace('/etc/proj', self.folder))
         self.variables['SSL_CERT_FILE'] = f'{self.folder}/cert.pem'
         self.spawn('-m', 'celery', '-A', 'proj', 'worker', '-Psolo', '--without-mingle')
         self.assertEqual(self.django('print(send_report.delay(1).get(20))'), ['0'])
         self.assertEqual([job['event']['principal'] for job in wait_for(lambda: self.jobs('done'), 'the job')], ['token:proj'])
+        self.assertEqual(self.errors, '')
 
 
 class Draining(Project):
@@ -139,7 +153,7 @@ class Draining(Project):
         wait_for(pathlib.Path(self.folder, 'redis').exists, 'Redis')
         url = f'redis+socket://{self.folder}/redis'
         task_id, = self.django('print(send_report.delay(1).id)', CELERY_BROKER_URL=url)
-        self.shell(DRAIN, REDIS_URL=url)
+        self.shell(SCRIPTS['drain'], REDIS_URL=url)
         self.assertEqual(self.django(f'print(send_report.AsyncResult("{task_id}").get(20))'), ['0'])
         self.assertEqual(self.daemon.ask('GET', '/bus/celery')[0], 404)
 

@@ -3,11 +3,18 @@
 """The tasks and results of 0.4.0 open whole, and its workflows go on. tests/daemon/state/README.md says what they are."""
 import gzip
 import json
+import os
 import shutil
 import sys
+import textwrap
+import unittest
+from unittest import mock
 
 sys.dont_write_bytecode = True
 from celery_case import HERE, Case, rig
+
+sys.path.insert(1, str(HERE.parent))
+import releases
 
 FIXTURE = HERE / 'release-0.4.0'
 IDS = json.loads((FIXTURE / 'ids.json').read_text())
@@ -32,11 +39,55 @@ show(app.GroupResult.restore(ids['group']).get(timeout=60))"""), [
         names = 'chord', 'chain', 'waiting', 'msgpack', 'delayed'
         self.assertEqual(self.client(f'{prelude}show([find(name).get(timeout=60) for name in {names}])'),
                          [21, 1111, {'é': [1, None]}, 42, 15])
-        worker.wait_error(rf'{IDS["held"]}\] received')
+        self.await_group(postponed=1)
         self.stop_worker(worker)
         self.assertEqual([sum(f'{IDS[name]}] succeeded' in line for line in worker.err) for name in (*names, 'held')],
                          [1, 1, 1, 1, 1, 0])
         self.assertEqual([job['event']['data']['headers']['id'] for job in self.jobs('waiting,retrying')], [IDS['held']])
+
+
+@unittest.skipUnless(releases.has_release('0.4.0'), 'the history of the repository is missing')
+class Deploy(Case):
+    """Workers, publishers and headwayd of both versions."""
+
+    WORKFLOWS = """
+        results = [celery.chord([add.s(n, 0) for n in range(count)], total.s())() for count in (3, 150)]
+        results += [celery.chord([add.s(1, 1) | add.s(1), add.s(1, 1) | celery.group(add.s(1), add.s(2))], echo.s())(),
+                    celery.chord([add.s(1, 1), fail.s(1)], total.s())(), add.apply_async([1, 2], countdown=0.5), flaky.delay()]
+        show([repr(app.AsyncResult(result.id).get(100, propagate=False))[:12] for result in results])"""
+    OUTCOME = ['3', '11175', '[3, [3, 4]]', 'ChordError("', '3', '2']
+
+    def setUp(self):
+        super().setUp()
+        self.old = {'PYTHONPATH': f'{self.folder}:{releases.extract_python_package("0.4.0", self.folder)}'}
+
+    def test_chords_end_with_workers_and_publishers_of_either_version(self):
+        for versions in [self.old], [{}], [self.old, {}]:
+            workers = [self.worker(**version) for version in versions]
+            for publisher in self.old, {}:
+                with self.subTest(workers=versions, publisher=publisher):
+                    self.assertEqual(self.client(self.WORKFLOWS, **publisher), self.OUTCOME)
+            for worker in workers:
+                self.kill(worker)
+
+    def test_an_older_worker_and_reader_cope_with_what_is_large(self):
+        worker = self.worker(**self.old)
+        self.assertEqual(self.client("show(total.delay([1] * 10 ** 6).get(20))"), 10 ** 6)
+        self.stop_worker(worker)
+        self.worker()
+        self.assertEqual(self.client("show(dispatch.delay(100_000).get(20))", **self.old), 'sent')
+
+    def test_an_older_headwayd(self):
+        build = releases.build_release('0.4.0') / 'build'
+        self.daemon.end()
+        self.daemon.arguments.append(f'--state-dir={self.folder}/older')
+        self.daemon.environment['GSETTINGS_SCHEMA_DIR'] = str(build / 'data')
+        with mock.patch.dict(os.environ, HEADWAYD=str(build / 'src/daemon/headwayd')):
+            self.daemon.start()
+        self.worker()
+        self.assertEqual(self.client("note.apply_async([1], countdown=400 * 86400, priority=5)" + textwrap.dedent(self.WORKFLOWS)),
+                         self.OUTCOME)
+        self.assertEqual([self.errors.count(text) for text in ('ignores the priority', 'workers hold such tasks')], [1, 1])
 
 
 if __name__ == '__main__':

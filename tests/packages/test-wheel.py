@@ -55,11 +55,18 @@ class Installed(rig.Case):
         self.assertEqual((reader.wait_exit(), reader.err), (0, []))
         wait_for(lambda: self.daemon.ask('GET', '/bus/photos')[0] == 404, 'the end of the bus')
 
-    def run_celery(self):
-        example = re.search(r'<!-- tasks.py -->\n```python\n(.*?)```', pathlib.Path(ROOT, 'docs/celery.md').read_text(), re.DOTALL)[1]
+    def run_celery(self, has_import):
+        """Without the import, Celery finds the backend by the entry point of the package."""
+        page = pathlib.Path(ROOT, 'docs/celery.md').read_text()
+        example = re.search(r'<!-- tasks.py -->\n```python\n(.*?)```', page, re.DOTALL)[1]
+        variables = {} if has_import else dict(re.findall(r'^export (CELERY_\w+)=(.*)', page, re.MULTILINE))
+        if not has_import:
+            example = re.sub(r'import headway.celery|, broker=.*(?=\))', '', example)
+            self.assertNotIn('headway', example)
         pathlib.Path(self.folder, 'tasks.py').write_text(example)
-        worker = self.launch([self.python, '-m', 'celery', '-A', 'tasks', 'worker'])
-        self.assertEqual(self.execute(self.python, '-c', 'from tasks import add; print(add.delay(1, 2).get(30))'), '3\n')
+        worker = self.launch([self.python, '-m', 'celery', '-A', 'tasks', 'worker'], **variables)
+        program = 'import celery, tasks; print(celery.chord([tasks.add.s([1], [2]).set(ignore_result=True)], tasks.add.s([3]))().get(30))'
+        self.assertEqual(self.execute(self.python, '-c', program, **variables), '[[1, 2], 3]\n')
         worker.process.terminate()
         self.assertEqual(worker.wait_exit(), 0)
         self.execute(self.python, '-c', 'import sys, headway; assert "celery" not in sys.modules')
@@ -73,7 +80,7 @@ class Wheel(Installed):
         self.assertTrue((info.parent / 'headway/py.typed').exists() and list(info.rglob('COPYING')))
         self.run_examples()
         self.run_examples('https')
-        self.run_celery()
+        self.run_celery(has_import=False)
         self.execute(self.python, '-m', 'unittest', 'test_handler.py', 'test_queue.py')
         self.execute(self.python, '-c', '''import asyncio, headway, lifespan
 async def main():
@@ -91,7 +98,7 @@ class Elsewhere(Installed):
             self.execute('git', '-C', 'repository', *words.split())
         self.install(f'headway-client[celery] @ git+file://localhost{self.folder}/repository#subdirectory=src/clients/python')
         self.run_examples('http')
-        self.run_celery()
+        self.run_celery(has_import=True)
 
     def test_it_loads_beside_the_bindings_of_libheadway(self):
         self.install_wheel()

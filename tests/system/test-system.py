@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 
@@ -59,6 +60,29 @@ class SystemTest(container.Case):
         program = "import gi; gi.require_version('Headway', '1'); from gi.repository import Headway; print(gi.overrides.Headway.__file__)"
         found = self.machine.run(f'GI_TYPELIB_PATH=$(find /usr/local -name girepository-1.0) python3 -c "{program}"', "alice")
         self.assertRegex(found, r"^/usr/local/lib/.*/gi/overrides/Headway\.py$")
+
+    def test_1_the_recipe_for_celery_serves_two_users(self) -> None:
+        """Celery is that of this machine, which has the same Debian."""
+        with open(os.path.join(SOURCE, "docs", "celery.md"), encoding="utf-8") as file:
+            scripts = dict(re.findall(r"<!-- (\w+) -->\n```sh\n(.*?)```", file.read(), re.DOTALL))
+        site = f"{self.machine.root}/opt/site"
+        shutil.copytree("/usr/lib/python3/dist-packages", site, ignore_dangling_symlinks=True)
+        shutil.copytree(f"{SOURCE}/src/clients/python/headway", f"{site}/headway")
+        with open(f"{SOURCE}/tests/celery/shop.py", encoding="utf-8") as source, open(f"{site}/shop.py", "w", encoding="utf-8") as file:
+            file.write(source.read())
+        self.addCleanup(self.machine.run, "systemctl stop worker; rm /etc/headway/access.d/celery.conf; for bus in '' .results .chords "
+                                          ".revoked .control; do headway --system close celery$bus; done")
+        self.machine.run(f"useradd --system celery\n{scripts['buses']}{scripts['rules']}")
+        environment = "env PYTHONPATH=/opt/site CELERY_BROKER_URL=headway://system CELERY_RESULT_BACKEND=headway://system "
+        self.machine.run(f"systemd-run --unit=worker --uid=celery {environment} python3 -m celery -A shop worker -c2")
+        program = ("from shop import *; import celery; late = add.apply_async([1, 1], countdown=1); late.revoke(); "
+                   "print(celery.chord([add.s(1, 2), add.s(3, 4)], total.s())().get(40), repr(late.get(15, propagate=False)))")
+        done = self.machine.try_run(f'{environment} python3 -c "{program}"', "www-data")
+        self.assertEqual((done.stdout, done.stderr), ("10 TaskRevokedError('revoked')\n", ""))
+        self.assertNotRegex(self.machine.run("journalctl --unit=worker"), r"WARNING.*bus|ERROR")
+        for user, url, cause in ("www-data", "", "headway://system the system instance, which runs"), ("alice", "system", "may not"):
+            self.assertIn(cause, self.machine.try_run(f"{environment} CELERY_BROKER_URL=headway://{url} CELERY_RESULT_BACKEND= "
+                                                      "python3 -c 'import shop; shop.note.delay(1)'", user).stderr)
 
     def test_2_it_starts_at_boot_and_stays_for_its_tcp_address(self) -> None:
         self.machine.run("printf '[headway]\\nhttp-addresses=[\"127.0.0.1:8787\"]\\n' > /etc/headway/headway.conf")

@@ -6,6 +6,7 @@ every kind of proxy, so `_httpx` has those. One caller uses a connection at a ti
 """
 from __future__ import annotations
 
+import _socket
 import abc
 import contextlib
 import http.client
@@ -44,8 +45,13 @@ class Connection(abc.ABC):
     def shut_down(self, how: int) -> None:
         """Interrupts the request of another thread."""
         if (opened := self.socket) is not None:
-            with contextlib.suppress(OSError):
-                socket.socket.shutdown(opened, how)  # the method of a TLS socket would also stop decrypting
+            with contextlib.suppress(OSError, ValueError):
+                # The method of a TLS socket would also stop decrypting, and eventlet replaces the class socket.socket.
+                plain = _socket.socket(fileno=opened.fileno())
+                try:
+                    plain.shutdown(how)
+                finally:
+                    plain.detach()
 
 
 class _Reader(io.RawIOBase):

@@ -13,9 +13,10 @@ import asyncio
 import math
 import os
 import queue
+import sys
 import time
 import weakref
-from typing import TYPE_CHECKING, Callable, Generic, TypeVar
+from typing import TYPE_CHECKING, Callable, Generic, TypeVar, Union
 
 from ._endpoint import Endpoint
 from ._http import Connection, DirectConnection
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
 C = TypeVar('C')
 S = TypeVar('S')
+_Slots = Union['queue.Queue[None]', 'queue.SimpleQueue[None]']
 
 POOL_MAX = 64
 _EXHAUSTED = f'timed out while {POOL_MAX} other calls were waiting for it'
@@ -38,6 +40,11 @@ def connect(endpoint: Endpoint) -> Connection:
     # Importing httpx takes longer than all the rest of a short program.
     from ._httpx import ProxiedConnection
     return ProxiedConnection(endpoint)
+
+
+def _new_slots() -> _Slots:
+    """Unlike a threading.Semaphore, a SimpleQueue also works in a signal handler. Under eventlet, it would block all greenlets."""
+    return queue.Queue() if 'eventlet' in sys.modules else queue.SimpleQueue()
 
 
 def _pop(items: list[C]) -> C | None:
@@ -77,13 +84,12 @@ os.register_at_fork(after_in_child=_forget_connections)
 class Pool:
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
-        self.states: dict[int, _State[Connection, queue.SimpleQueue[None]]] = {}
+        self.states: dict[int, _State[Connection, _Slots]] = {}
         _pools.add(self)
 
-    def _state(self) -> _State[Connection, queue.SimpleQueue[None]]:
+    def _state(self) -> _State[Connection, _Slots]:
         if (state := self.states.get(pid := os.getpid())) is None:
-            # Unlike a threading.Semaphore, this kind of queue also works in a signal handler.
-            slots: queue.SimpleQueue[None] = queue.SimpleQueue()
+            slots = _new_slots()
             for _ in range(POOL_MAX):
                 slots.put(None)
             state = self.states.setdefault(pid, _State(pid, slots))

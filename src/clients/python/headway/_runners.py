@@ -23,9 +23,10 @@ from typing import Any, Awaitable, Callable, Generator
 
 from ._executor import count_threads, find_calls
 from ._failures import is_deliberate, tells_of_stop_signal
+from ._group import TICK
 from ._signals import signals
 from ._types import Job, log
-from ._worker import ABANDON_AFTER, TICK, Runner, Worker
+from ._worker import ABANDON_AFTER, Runner, Worker
 
 # Seconds for which a failure waits for the stop signal that has ended a program of the handler.
 SIGNAL_GRACE = 0.25

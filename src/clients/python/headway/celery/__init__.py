@@ -3,26 +3,21 @@
 
     import headway.celery
     app = Celery('shop', broker='headway://', backend='headway://')
+
+Without the import, the scheme of the broker is `headway.celery.transport`.
 """
 # mypy: disable-error-code="import"
-from celery import signals
 from celery.app.backends import BACKEND_ALIASES
 from kombu.transport import TRANSPORT_ALIASES
 
+from . import _startup
 from ._backend import Backend
 from ._transport import Transport
 
 __all__ = ['Backend', 'Transport']
 
+transport = Transport  # kombu takes a scheme for the name of a class, but turns it into lower case
+
 TRANSPORT_ALIASES['headway'] = 'headway.celery:Transport'
 BACKEND_ALIASES['headway'] = 'headway.celery:Backend'
-
-
-def _allow_talk_between_workers(**_: object) -> None:
-    """Celery does this only on brokers that it knows. Without it, a new worker would run the tasks that were revoked before."""
-    from celery.worker.consumer import Gossip, Mingle
-    for step in Gossip, Mingle:
-        step.compatible_transports = {*step.compatible_transports, Transport.driver_type}
-
-
-signals.worker_init.connect(_allow_talk_between_workers)
+_startup.connect()

@@ -1,70 +1,86 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The result backend. Each state of a task is an event on the topic task.ID, and the last one counts.
-
-Its data is Celery's own object if that is JSON, a base64 string for any other format, and null after forget().
-"""
+"""The result backend: Celery's interface to the states of tasks and to chords."""
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
 
-import base64
+import collections
 import contextlib
 import functools
-import json
 import math
+import threading
 import time
 from typing import Any, Callable, Iterator
 
-import celery
-from celery import exceptions, states
+from celery import states
 from celery.backends.base import KeyValueStoreBackend
-from kombu.exceptions import EncodeError
+from celery.result import ResultSet
+from kombu.utils.compat import detect_environment
 
-from .. import _calls
-from .._protocol import Backoff, bus_path, fetch, is_temporary, with_query
-from .._types import Error, Json, log
+from .._protocol import is_temporary
+from .._types import Error, Json, log, warn_once
+from . import _private, _unlock
 from ._buses import Buses, find_buses
-from ._messages import parse, to_base64
+from ._chords import Chord, to_shape
 from ._names import to_segment
+from ._options import warn_of_backend_settings
+from ._outages import reporting
+from ._states import ResultTooLarge, States, Watch
 
-RETRY_FOR = 30  # seconds, as in Client
-
-
-class ResultTooLarge(EncodeError):
-    """Celery fails a task after an EncodeError."""
-
-
-def _to_payload(data: Any) -> str | bytes | None:
-    return None if data is None else base64.b64decode(data) if isinstance(data, str) else json.dumps(data)
+FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
+PARENTS_PERIOD = 5  # seconds between two looks at the earlier steps of the chains in a group
 
 
 def _has_work(callback: Any) -> bool:
     """AsyncResult.get() passes an empty promise if it has nothing to do between two looks."""
-    return callback is not None and (getattr(callback, 'fun', callback) is not None or any(callback.listeners))
+    return callback is not None and (getattr(callback, 'fun', callback) is not None or _private.has_listeners(callback))
+
+
+def _shorten(text: str) -> str:
+    half = FAILURE_TEXT_MAX // 2
+    return text if len(text) <= FAILURE_TEXT_MAX else f'{text[:half]}…{text[-half:]}'
+
+
+def _list_leaves(result: Any) -> list[Any]:
+    return [leaf for child in result.results for leaf in _list_leaves(child)] if isinstance(result, ResultSet) else [result]
 
 
 @contextlib.contextmanager
 def _logging_errors(task_id: str) -> Iterator[None]:
     """The main process of a worker stores some states, and any exception would end it."""
     try:
-        yield
+        with reporting():
+            yield
     except Error as error:
         log.error('the state of task %s cannot be stored: %s', task_id, error)
 
 
 class Backend(KeyValueStoreBackend):
     supports_autoexpire = True
-    has_bus = False  # at the last look, which Celery takes before it stores a state
+    supports_native_join = True
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.unsized_chords: dict[str, Callable[[], None]] = {}  # by id: starts one whose header is a generator
+        if self.app.finalized and _unlock.NAME in self.app.tasks:
+            _unlock.install(self.app, Backend)
 
     def __reduce__(self, args: tuple[Any, ...] = (), kwargs: Json | None = None) -> Any:
         return super().__reduce__(args, {**(kwargs or {}), 'url': self.url})
 
     @functools.cached_property
     def buses(self) -> Buses:
+        warn_of_backend_settings(self.app.conf)
         return find_buses(self.url, self.app.conf.broker_transport_options)
+
+    @functools.cached_property
+    def states(self) -> States:
+        return States(self, self.buses)
 
     def as_uri(self, include_password: bool = False) -> str:
         url: str = super().as_uri(include_password)
         return url if url.startswith('headway') else f'headway+{url}' if url else 'headway://'
+
+    # States
 
     def get_key_for_task(self, task_id: object, key: str = '') -> str:
         return f'task.{to_segment(f"{task_id}{key}", 240)}'
@@ -72,113 +88,173 @@ class Backend(KeyValueStoreBackend):
     def get_key_for_group(self, group_id: object, key: str = '') -> str:
         return f'group.{to_segment(f"{group_id}{key}", 240)}'
 
-    def _target(self, topic: str, **parameters: Any) -> str:
-        return with_query(f'{bus_path(self.buses.results)}/log', {'topic': topic, **parameters})
-
-    def _create_bus(self) -> None:
-        self.buses.create_results(math.ceil(self.expires or 0), RETRY_FOR)
-
     def get(self, key: str) -> str | bytes | None:
-        page = self.buses.find(self._target(key, last=1), RETRY_FOR)
-        self.has_bus = page is not None
-        return _to_payload(page['events'][-1]['data']) if page and page['events'] else None
+        event = self.states.find_event(key)
+        return None if event is None else self.states.to_payload(event['data'])
 
     def mget(self, keys: list[str]) -> list[str | bytes | None]:
         return [self.get(key) for key in keys]
 
-    def _publish(self, key: str, data: Any) -> None:
-        """A publish would create the bus in memory."""
-        has_bus, self.has_bus = self.has_bus, False
-        if not has_bus and self.buses.find(bus_path(self.buses.results), RETRY_FOR) is None:
-            self._create_bus()
-        try:
-            self.buses.call(_calls.publish(self.buses.results, key, data), RETRY_FOR)
-        except Error as error:
-            if error.status == 413:
-                raise ResultTooLarge(f'the result is too large for Headway (see its setting event-max-bytes): {error}') from None
-            raise
-
     def set(self, key: str, value: str | bytes) -> None:
-        parsed = parse(value, self.content_type)
-        self._publish(key, parsed if isinstance(parsed, dict) else to_base64(value))
+        self.states.write(key, value)
 
     def delete(self, key: str) -> None:
-        if self.get(key) is not None:
-            self._publish(key, None)
+        if self.states.find_event(key) is not None:
+            self.states.publish(key, None)
 
-    def _store_result(self, task_id: str, result: Any, state: str, traceback: str | None = None, **options: Any) -> Any:
+    def store_result(self, task_id: str, result: Any, state: str, *arguments: Any, **options: Any) -> Any:
         try:
-            return super()._store_result(task_id, result, state, traceback, **options)
+            return super().store_result(task_id, result, state, *arguments, **options)
         except ResultTooLarge as error:
             if state not in states.EXCEPTION_STATES:
                 raise
-            return super()._store_result(task_id, self.prepare_exception(error), state)
+            return super().store_result(task_id, error, state)
 
-    def mark_as_failure(self, task_id: str, *arguments: Any, **options: Any) -> None:
+    def _announce_failure(self, task_id: str, error: object, traceback: object, request: Any) -> None:
+        """As text, whatever the serializer is, and also for a task whose result is ignored."""
+        data = {'task': getattr(request, 'task', None), 'id': str(task_id), 'error': _shorten(repr(error)),
+                'traceback': _shorten(str(traceback)) if traceback else None, 'args': getattr(request, 'argsrepr', None),
+                'kwargs': getattr(request, 'kwargsrepr', None), 'worker': getattr(request, 'hostname', None)}
+        try:
+            self.states.publish(f'failure.{to_segment(str(task_id), 240)}', data)
+        except Error as refusal:
+            if is_temporary(refusal):
+                raise
+            warn_once(f'failures are not listed on bus "{self.buses.results}": {refusal}')
+
+    def mark_as_failure(self, task_id: str, exc: Any, traceback: Any = None, request: Any = None, *arguments: Any, **options: Any) -> None:
+        """Celery calls this twice for a task that has exceeded its time limit."""
+        if request is None or not (getattr(request, 'is_eager', False) or vars(request).get('headway_has_failed')):
+            if request is not None:
+                request.headway_has_failed = True
+            with _logging_errors(task_id):
+                self._announce_failure(task_id, exc, traceback, request)
         with _logging_errors(task_id):
-            super().mark_as_failure(task_id, *arguments, **options)
+            super().mark_as_failure(task_id, exc, traceback, request, *arguments, **options)
 
     def mark_as_revoked(self, task_id: str, *arguments: Any, **options: Any) -> None:
         with _logging_errors(task_id):
             super().mark_as_revoked(task_id, *arguments, **options)
 
-    def apply_chord(self, header_result_args: Any, body: Any, **options: Any) -> None:
-        """Celery 5.2 would skip tasks of a generator once chord_unlock has been given their ids."""
-        results = header_result_args[1]
-        if celery.VERSION[:2] == (5, 2) and type(results) is not list and len(results) > 2:
-            raise TypeError('with Celery 5.2 and this backend, the header of a chord must be a list, not a generator')
-        super().apply_chord(header_result_args, body, **options)
+    # Chords
 
-    def _follow(self, task_id: str, deadline: float, period: float) -> Iterator[Json | None]:
-        """Yields the current state and each further one, and None after `period` seconds without one."""
-        start: Json = {'last': 1}
-        backoff = Backoff()
-        while True:
-            wait = min(max(deadline - time.monotonic(), 0), period, _calls.WAIT_MAX)
-            target = self._target(self.get_key_for_task(task_id), **start, wait=f'{math.ceil(wait * 1000)}ms')
-            try:
-                page = self.buses.call(fetch('GET', target, timeout=wait + _calls.WAIT_SLACK, is_long_poll=True))
-            except Error as error:
-                if error.code == 'session_not_found' and backoff.delay == 0 and self._try_to_create_bus():
-                    continue
-                if not is_temporary(error) and error.code not in ('session_not_found', 'closed'):
-                    raise
-                if backoff.delay == 0 and is_temporary(error):
-                    log.warning('%s; trying again', error)
-                time.sleep(min(backoff.next(error), wait))
-            else:
-                start, backoff = {'after': page['next']}, Backoff()
-                yield from (self.decode_result(_to_payload(event['data'])) for event in page['events'] if event['data'] is not None)
-            if time.monotonic() >= deadline:
-                raise exceptions.TimeoutError('The operation timed out.')
-            yield None
+    def apply_chord(self, header_result_args: Any, body: Any, interval: float | None = None, **_: Any) -> None:
+        """Celery 5.2 would skip tasks if the ids of a generator were read now, so that waits for set_chord_size()."""
+        (group_id, results), buses = header_result_args, self.buses
+        bus = buses.find_optional(buses.chords, is_fresh=True)
 
-    def _try_to_create_bus(self) -> bool:
-        """Otherwise the first worker that stores a result does so."""
-        try:
-            self._create_bus()
-        except Error:
-            return False
-        return True
+        def start() -> None:
+            shape, progress = to_shape(results), None
+            if bus is not None:
+                with buses.using_optional(buses.chords):
+                    Chord(self, group_id).write_header(shape, is_first=type(results) is list)
+                    progress = _unlock.begin_progress(bus)
+            _unlock.send(self, group_id, shape, body, progress, interval)
 
-    def wait_for(self, task_id: str, timeout: float | None = None, interval: float = 0.5, no_ack: bool = True,
-                 on_interval: Callable[[], object] | None = None, on_message: Callable[[Json], object] | None = None) -> Json:
-        self._ensure_not_eager()
-        period = interval or 0.5 if _has_work(on_interval) else math.inf
-        for meta in self._follow(task_id, time.monotonic() + (timeout or math.inf), period):
-            if meta is None:
+        if type(results) is list:
+            start()
+        else:
+            self.unsized_chords[group_id] = start
+
+    def set_chord_size(self, group_id: str, chord_size: int) -> None:
+        if (start := self.unsized_chords.pop(group_id, None)) is not None:
+            start()
+
+    def add_to_chord(self, chord_id: str, result: Any) -> None:
+        if self.buses.find_optional(self.buses.chords) is None:
+            raise NotImplementedError(f'add_to_chord() needs the bus "{self.buses.chords}", which cannot be used or created')
+        for leaf in _list_leaves(result):
+            Chord(self, chord_id).write('added', str(leaf.id))
+
+    def on_chord_part_return(self, request: Any, state: str, result: Any, **_: Any) -> None:
+        """Without the bus, the chord needs the result even if it is to be ignored."""
+        buses = self.buses
+        if not request.id or not request.group:
+            return
+        if buses.find_optional(buses.chords) is not None:
+            with buses.using_optional(buses.chords):
+                return Chord(self, request.group).write_part(request.id, state, result, request.chord)
+        if self.get_state(request.id) not in states.READY_STATES:
+            self.store_result(request.id, result, state, request=request)
+
+    # Waiting
+
+    def _watch(self, task_ids: list[str], timeout: float | None, period: float, on_interval: Callable[[], object] | None,
+               on_message: Callable[[Json], object] | None) -> Iterator[tuple[str, Json] | None]:
+        """Yields each task when it is ready, and None between two looks."""
+        _private.warn_if_eager(self)
+        ids = {self.get_key_for_task(task_id): task_id for task_id in task_ids}
+        watch = Watch(self.states, set(ids), timeout, period)
+        for item in watch:
+            if item is None:
                 if on_interval is not None:
                     on_interval()
+                yield None
                 continue
+            topic, meta = item
             if on_message is not None:
                 on_message(meta)
             if meta['status'] in states.READY_STATES:
-                break
-        assert meta is not None
-        if meta['status'] == states.SUCCESS:
-            self._cache[task_id] = meta
-        return meta
+                watch.topics.remove(topic)
+                yield ids[topic], meta
+
+    def wait_for(self, task_id: str, timeout: float | None = None, interval: float = 0.5, no_ack: bool = True,
+                 on_interval: Callable[[], object] | None = None, on_message: Callable[[Json], object] | None = None) -> Json:
+        period = interval or 0.5 if _has_work(on_interval) else math.inf
+        return next(filter(None, self._watch([task_id], timeout, period, on_interval, on_message)))[1]
 
     def wait_for_pending(self, result: Any, callback: Any = None, propagate: bool = True, **options: Any) -> Any:
-        result._maybe_set_cache(self.wait_for(result.id, **options))
+        _private.set_known_state(result, self.wait_for(result.id, **options))
         return result.maybe_throw(propagate=propagate, callback=callback)
+
+    def _find_failed_parent(self, result: Any) -> Json | None:
+        """Celery passes a failure on to the later steps of a chain, except to those behind a group."""
+        while (result := result.parent) is not None:
+            if not isinstance(result, ResultSet) and (meta := self.get_task_meta(result.id))['status'] in states.PROPAGATE_STATES:
+                return dict(meta)
+        return None
+
+    def _await_all(self, results: list[Any], timeout: float | None, period: float,
+                   **callbacks: Any) -> Iterator[tuple[Any, Json]]:
+        """Yields each AsyncResult with its state. As in get(), an ignored one is None at once."""
+        pending = collections.defaultdict(list)
+        for result in results:
+            if meta := _private.get_known_state(result) or (result.ignored and {'status': states.PENDING, 'result': None}):
+                yield result, meta
+            else:
+                pending[result.id].append(result)
+        checked_at = time.monotonic()
+        for item in self._watch(list(pending), timeout, period, **callbacks) if pending else ():
+            if item is not None:
+                for result in pending.pop(item[0], ()):
+                    _private.set_known_state(result, item[1])
+                    yield result, item[1]
+            elif time.monotonic() >= checked_at + PARENTS_PERIOD:
+                checked_at, first = time.monotonic(), next(iter(pending))
+                if (meta := self._find_failed_parent(pending[first][0])) is not None:
+                    yield from ((result, meta) for result in pending.pop(first))
+            if not pending:
+                return
+
+    def iter_native(self, result: Any, timeout: float | None = None, interval: float = 0.5, no_ack: bool = True,
+                    on_message: Callable[[Json], object] | None = None,
+                    on_interval: Callable[[], object] | None = None) -> Iterator[tuple[str, Any]]:
+        """Celery waits for the members of a nested group without a timeout, so these come last, when all are ready."""
+        groups = [child for child in result.results if isinstance(child, ResultSet)]
+        nested = {id(leaf) for group in groups for leaf in _list_leaves(group)}
+        period = interval or 0.5 if _has_work(on_interval) else PARENTS_PERIOD
+        for leaf, meta in self._await_all(_list_leaves(result), timeout, period, on_interval=on_interval, on_message=on_message):
+            if id(leaf) not in nested:
+                yield leaf.id, meta
+        yield from ((group.id, list(group.results)) for group in groups)
+
+    def add_pending_result(self, result: Any, weak: bool = False) -> Any:
+        """As on Redis, a callback of then() runs by itself only where waiting takes a mere greenlet."""
+        def await_result() -> None:
+            time.sleep(0)  # then() adds its callback after this call
+            if _private.has_listeners(result.on_ready):
+                _private.set_known_state(result, self.wait_for(result.id))
+
+        if not weak and not isinstance(result, ResultSet) and detect_environment() != 'default':
+            threading.Thread(target=await_result, name='headway-celery', daemon=True).start()
+        return result

@@ -1,44 +1,110 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The three buses of an application: where they are, and how they and their groups come to exist."""
+"""The buses of an application: where they are, and how they and their groups come to exist."""
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import functools
+import os
 import pathlib
 import re
 import shlex
 import time
-from typing import Any, Mapping, TypeVar
+from typing import Any, Iterable, Iterator, Mapping, TypeVar
 
-from .._calls import put_bus
-from .._endpoint import Endpoint, default_address, parse_token
+from .. import _calls
+from .._endpoint import UNIX_SCHEME, Endpoint, default_address, parse_token
+from .._keeper import Keeper
 from .._pool import Pool
-from .._protocol import Call, bus_path, carry_out, check_name, fetch, is_temporary, with_retries
-from .._types import Error, Json, log
+from .._protocol import Answer, Call, Request, bus_path, carry_out, check_name, fetch, is_temporary, with_query, with_retries
+from .._types import Error, Json, log, warn_once
 from ._names import to_group, to_task_pattern
+from ._outages import worker_life
 
 T = TypeVar('T')
 
+SYSTEM_SOCKET = '/run/headway/http.sock'
+MISSING = 'closed', 'session_not_found', 'no_such_group'  # codes of errors
 TIMEOUT = 10  # seconds for one request
-QUEUE_MIB, RESULTS_MIB = 512, 128
+RETRY_FOR = 30  # seconds outside a worker, as in Client
+QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, CHORDS_MIB = 512, 384, 128, 128
+REVOKED_SECONDS = 366 * 24 * 3600
 ATTEMPTS = 20
+GROUPS_MAX = 256
+PATTERNS_MAX, PATTERN_BYTES_MAX = 64, 4000  # in one URL
 
 # A publisher that sends many tasks at once looks for the group again after this many seconds, or after this multiple of
 # the time that the last look took, which is longer in a cluster.
 TRUST_MIN, TRUST_MAX, TRUST_FACTOR = 0.02, 5, 20
 
 
+def in_batches(patterns: Iterable[str]) -> Iterator[list[str]]:
+    """Yields as many as one request takes."""
+    batch, size = list[str](), 0
+    for pattern in patterns:
+        cost = len(with_query('', {'topic': pattern}))
+        if len(batch) == PATTERNS_MAX or size + cost > PATTERN_BYTES_MAX:
+            yield batch
+            batch, size = [], 0
+        batch.append(pattern)
+        size += cost
+    if batch:
+        yield batch
+
+
+@dataclasses.dataclass(frozen=True)
+class _Plan:
+    """How a bus is created."""
+
+    options: Json
+    flags: tuple[str, ...]  # the same for `headway create`
+    mebibytes: tuple[int, ...]  # the sizes to try before the default one
+
+
+@dataclasses.dataclass(frozen=True)
+class _Look:
+    description: Json | None
+    valid_until: float  # monotonic
+
+
+def _plan_history(keep_seconds: int, *mebibytes: int) -> _Plan:
+    return _Plan({'keepSeconds': keep_seconds}, ('--storage=durable', *([f'--keep-seconds={keep_seconds}'] if keep_seconds else [])),
+                 mebibytes)
+
+
 class Buses:
     """Threads share it, and it works after fork()."""
 
-    def __init__(self, endpoint: Endpoint, name: str) -> None:
-        self.endpoint, self.pool = endpoint, Pool(endpoint)
-        self.tasks, self.control, self.results = (check_name('bus', f'{name}{suffix}') for suffix in ('', '.control', '.results'))
-        self.trusted_until: dict[str, float] = {}  # by queue, in monotonic time
+    def __init__(self, address: str | None, token: str, ca_file: str | None, name: str) -> None:
+        """Without `address`, it is the headwayd of the user."""
+        self.endpoint, self.is_users = Endpoint(address, token, ca_file), address is None
+        self.pool = Pool(self.endpoint)
+        self.settings = self.endpoint.address, token, ca_file
+        self.tasks, self.control, self.results, self.chords, self.revoked = (
+            check_name('bus', f'{name}{suffix}') for suffix in ('', '.control', '.results', '.chords', '.revoked'))
+        self.groups: dict[str, _Look] = {}  # by queue
+        self.looks: dict[str, _Look] = {}  # by bus
         self.has_control = False
         self.is_queue: bool | None = None  # the task bus at the last look
+        self.keeper: Keeper | None = None  # in a worker whose tasks can block the threads that extend leases
+
+    # Requests
+
+    def _send_once(self, request: Request) -> Answer:
+        try:
+            return self.pool.send(request)
+        except Error as error:
+            if self.is_users and error.status is None and not error.in_doubt and os.path.exists(SYSTEM_SOCKET):
+                error.args = (f'{error}; headway:// is the headwayd of your user, and headway://system the system instance, which runs',)
+            raise
+
+    def send(self, request: Request) -> Answer:
+        if request.is_long_poll or not worker_life.is_patient():
+            return self._send_once(request)
+        return worker_life.outlast(lambda: self._send_once(request))
 
     def call(self, call: Call[T], retry_for: float = 0) -> T:
-        return carry_out(with_retries(call, retry_for), self.pool.send)
+        return carry_out(with_retries(call, 0 if retry_for and worker_life.is_patient() else retry_for), self.send)
 
     def fetch(self, method: str, target: str, body: Any = None, retry_for: float = 0) -> Any:
         return self.call(fetch(method, target, body, timeout=TIMEOUT), retry_for)
@@ -53,26 +119,90 @@ class Buses:
             return None
         return found
 
-    def _create(self, bus: str, options: Json, mebibytes: int, flags: str, retry_for: float = 0, method: str = 'PUT') -> None:
-        """Falls back to the default size. A bus that somebody else has just created is good too."""
-        for size in {'keepBytes': mebibytes << 20}, dict[str, int]():
+    def read_page(self, bus: str, retry_for: float = 0, **parameters: Any) -> Json | None:
+        return self.find(with_query(f'{bus_path(bus)}/log', parameters), retry_for)
+
+    def read_pages(self, bus: str, topics: list[str], after: str | None = None) -> Iterator[Json]:
+        while (page := self.read_page(bus, RETRY_FOR, topic=topics, after=after)) is not None:
+            yield page
+            if not page['more']:
+                break
+            after = page['next']
+
+    def publish(self, bus: str, topic: str, data: Any) -> None:
+        self.call(_calls.publish(bus, topic, data), RETRY_FOR)
+
+    def publish_all(self, bus: str, events: list[tuple[str, Any]]) -> None:
+        self.call(_calls.publish_many(bus, events), RETRY_FOR)
+
+    def find_size_limit(self) -> int:
+        return int(self.fetch('GET', '/capabilities', None, RETRY_FOR)['limits']['eventMaxBytes'])
+
+    def explain_size(self, what: str, size: int, error: Error) -> str:
+        """A proxy, a rate limit or a small queue can also refuse with the status 413."""
+        limit = self.find_size_limit()
+        cause = f'the limit is {limit} bytes (event-max-bytes), which is a setting of headwayd' if size > limit else error
+        return f'the {what} is too large for Headway, with {size} bytes even when compressed; {cause}'
+
+    def to_command(self, *words: str) -> str:
+        return shlex.join(['headway', *(['--system'] if self.endpoint.socket_path == SYSTEM_SOCKET else []), *words])
+
+    # Buses
+
+    def _create(self, bus: str, plan: _Plan, retry_for: float = 0, method: str = 'PUT') -> None:
+        """A bus that somebody else has just created is good too."""
+        size_flags = [f'--keep-bytes={size}M' for size in plan.mebibytes[:1]]
+        for size in *plan.mebibytes, None:
+            options: Json = {'storage': 'persistent', **plan.options}
+            options.update({} if size is None else {'keepBytes': size << 20})
             try:
-                self.call(put_bus(bus, {'storage': 'persistent', **options, **size}, method, timeout=TIMEOUT), retry_for)
-                if not size:
-                    log.warning('bus "%s" has only the default size, because %d MiB could not be reserved; an administrator can run: '
-                                'headway set %s --keep-bytes=%dM', bus, mebibytes, bus, mebibytes)
+                self.call(_calls.put_bus(bus, options, method, timeout=TIMEOUT), retry_for)
+                if size is None and plan.mebibytes:
+                    log.warning('bus "%s" has only the default size, because %d MiB could not be reserved; an administrator can run: %s',
+                                bus, plan.mebibytes[-1], self.to_command('set', bus, *size_flags))
                 return
             except Error as error:
                 if error.code == 'bus_exists':
                     return
-                if error.code == 'not_authorized' and not size:
-                    error.args = (f'{error}; create it with: headway create {shlex.quote(bus)} {flags} --keep-bytes={mebibytes}M',)
-                if is_temporary(error) or not size:
+                if error.code == 'not_authorized' and size is None:
+                    error.args = (f'{error}; create it with: {self.to_command("create", bus, *plan.flags, *size_flags)}',)
+                if is_temporary(error) or size is None:
                     raise
 
     def create_results(self, keep_seconds: int, retry_for: float) -> None:
-        self._create(self.results, {'keepSeconds': keep_seconds}, RESULTS_MIB, f'--storage=durable --keep-seconds={keep_seconds}',
-                     retry_for)
+        self._create(self.results, _plan_history(keep_seconds, RESULTS_MIB, RESULTS_MIN_MIB), retry_for)
+
+    @contextlib.contextmanager
+    def using_optional(self, bus: str) -> Iterator[None]:
+        """A refusal of the bus for chords or for revocations ends the block with a warning. Celery works without them."""
+        try:
+            yield
+        except Error as error:
+            if is_temporary(error):
+                raise
+            self.looks[bus] = _Look(None, time.monotonic() + TRUST_MAX)
+            effect = ('a chord depends on the stored results of its tasks, and hangs if one has expired' if bus == self.chords
+                      else 'a delayed task that was revoked runs if all workers restart before it is due')
+            warn_once(f'without bus "{bus}", {effect}: {error}')
+
+    def _create_optional(self, bus: str) -> None:
+        """Behind a load balancer, all machines have to see it, like the bus that it belongs to."""
+        plan = _plan_history(0, CHORDS_MIB) if bus == self.chords else _plan_history(REVOKED_SECONDS)
+        with contextlib.suppress(Error):
+            if (self.find(bus_path(self.results if bus == self.chords else self.tasks)) or {}).get('storage') == 'cluster':
+                plan = _Plan({**plan.options, 'storage': 'cluster'}, ('--storage=cluster', *plan.flags[1:]), plan.mebibytes)
+        self._create(bus, plan, RETRY_FOR)
+
+    def find_optional(self, bus: str, is_fresh: bool = False) -> Json | None:
+        """Describes the bus for chords or for revocations, and creates it if need be. A publish would create it in memory."""
+        look = self.looks.get(bus)
+        if look is None or time.monotonic() >= look.valid_until or (is_fresh and look.description is not None):
+            with self.using_optional(bus):
+                if (description := self.find(bus_path(bus), RETRY_FOR)) is None:
+                    self._create_optional(bus)
+                    description = self.fetch('GET', bus_path(bus), None, RETRY_FOR)
+                self.looks[bus] = _Look(description, time.monotonic() + TRUST_MAX)
+        return self.looks[bus].description
 
     def find_control_position(self) -> str:
         """Returns the position after the last broadcast. Without permission to create the bus, the first publish does so."""
@@ -83,25 +213,33 @@ class Buses:
                 raise
             bus = self.find(bus_path(self.control))
         self.has_control = True
-        return f'{bus["lastEventId"]}@{bus["epoch"][:8]}' if bus else '0'
+        return to_position(bus) if bus else '0'
 
-    def find_group(self, queue: str) -> Json | None:
-        return self.find(bus_path(self.tasks, to_group(queue)))
+    def describe_tasks(self) -> Json | None:
+        if (look := self.looks.get(self.tasks)) is None or time.monotonic() >= look.valid_until:
+            look = self.looks[self.tasks] = _Look(self.find(bus_path(self.tasks)), time.monotonic() + TRUST_MIN)
+        return look.description
 
     def _check_tasks(self, bus: Json | None) -> None:
         is_queue = bus is None or bus.get('whenFull') == 'refuse'
         if bus is not None and not is_queue and self.is_queue is not False:
-            log.warning('bus "%s" can drop tasks; to keep them all, run: headway set %s --storage=%s --when-full=refuse',
-                        self.tasks, self.tasks, 'cluster' if bus['storage'] == 'cluster' else 'durable')
+            storage = 'cluster' if bus['storage'] == 'cluster' else 'durable'
+            log.warning('bus "%s" can drop tasks; to keep them all, run: %s', self.tasks,
+                        self.to_command('set', self.tasks, f'--storage={storage}', '--when-full=refuse'))
         self.is_queue = is_queue
 
     def _ensure_tasks(self) -> None:
         """A publish just after the bus was deleted creates it again, in memory."""
         bus = self.find(bus_path(self.tasks))
         if bus is None or (self.is_queue and bus['storage'] == 'memory'):
-            self._create(self.tasks, {'whenFull': 'refuse'}, QUEUE_MIB, '--queue', method='PUT' if bus is None else 'PATCH')
+            self._create(self.tasks, _Plan({'whenFull': 'refuse'}, ('--queue',), (QUEUE_MIB,)), method='PUT' if bus is None else 'PATCH')
             bus = None
         self._check_tasks(bus)
+
+    # Groups
+
+    def find_group(self, queue: str) -> Json | None:
+        return self.find(bus_path(self.tasks, to_group(queue)))
 
     def _create_group(self, queue: str) -> Json:
         """It starts now, or a group that was deleted would repeat all tasks that the bus still has."""
@@ -112,9 +250,11 @@ class Buses:
             created: Json = self.fetch('PUT', bus_path(self.tasks, group), options)
         except Error as error:
             if error.code == 'not_authorized':
-                command = shlex.join(['headway', 'group', 'create', self.tasks, group, pattern, '--by=topic', '--from=now',
-                                      f'--attempts={ATTEMPTS}', '--retry-delay=1ms'])
+                command = self.to_command('group', 'create', self.tasks, group, pattern, '--by=topic', '--from=now',
+                                          f'--attempts={ATTEMPTS}', '--retry-delay=1ms')
                 error.args = (f'queue "{queue}" has no group: {error}; create the group with: {command}',)
+            elif error.code == 'quota_exceeded' and not is_temporary(error):
+                error.args = (f'queue "{queue}" cannot get a group: {error}; use fewer queues, or delete the groups of unused ones',)
             raise
         return created
 
@@ -126,34 +266,42 @@ class Buses:
         if not {'*', pattern} & set(group['topics'] or ['*']) or 'message' not in (group['types'] or ['message']):
             raise Error(f'group "{group["name"]}" of bus "{self.tasks}" would not get the tasks of queue "{queue}", which have the '
                         f'topics {pattern}; delete the group, or choose another bus in broker_transport_options', 'group_exists')
-        self.trusted_until[queue] = began + min(max(TRUST_FACTOR * (time.monotonic() - began), TRUST_MIN), TRUST_MAX)
+        self.groups[queue] = _Look(group, began + min(max(TRUST_FACTOR * (time.monotonic() - began), TRUST_MIN), TRUST_MAX))
         if self.is_queue is None:
             self._check_tasks(self.find(bus_path(self.tasks)))
         return group
 
-    def verify_group(self, queue: str) -> None:
+    def verify_group(self, queue: str) -> Json:
         """Like ensure_group(), before each publish. A cluster without a leader cannot tell, but still accepts tasks."""
-        if time.monotonic() < self.trusted_until.get(queue, 0):
-            return
+        look = self.groups.get(queue)
         try:
-            self.ensure_group(queue)
+            if look is None or time.monotonic() >= look.valid_until:
+                return self.ensure_group(queue)
         except Error as error:
-            if error.status != 503 or queue not in self.trusted_until:
+            if error.status != 503 or look is None:
                 raise
-            self.trusted_until[queue] = time.monotonic() + TRUST_MAX
+            self.groups[queue] = _Look(look.description, time.monotonic() + TRUST_MAX)
+        assert look.description is not None
+        return look.description
+
+
+def to_position(bus: Json) -> str:
+    """Behind the last event."""
+    return f'{bus["lastEventId"]}@{bus["epoch"][:8]}'
 
 
 @functools.lru_cache(maxsize=32)
-def _share(address: str, token: str, ca_file: str | None, name: str) -> Buses:
-    return Buses(Endpoint(address, token, ca_file), name)
+def _share(address: str, is_users: bool, token: str, ca_file: str | None, name: str) -> Buses:
+    return Buses(None if is_users else address, token, ca_file, name)
 
 
 def find_buses(url: str | None, options: Mapping[str, Any]) -> Buses:
     """`url` is what Celery and kombu leave of "headway+http://HOST:PORT". All their objects share the connections."""
-    if not url or re.fullmatch(r'(headway://)?(localhost)?/*', url):
-        url = default_address()
-    elif url.startswith('headway://'):
-        raise ValueError('the URL headway:// takes no host; write headway+http://HOST:PORT or headway+https://HOST:PORT')
+    named = re.fullmatch(r'headway(?:\.celery\.\w+)?://(.*?)/*|(localhost)?/*', url or '')
+    host = named and (named[1] or 'localhost')
+    if host not in (None, 'localhost', 'system'):
+        raise ValueError('the URL headway:// takes no host but "system"; write headway+http://HOST:PORT or headway+https://HOST:PORT')
+    address = default_address() if host == 'localhost' else UNIX_SCHEME + SYSTEM_SOCKET if host == 'system' else url
     if 'token' in options:
         raise ValueError('"celery inspect stats" would show the option token; use token_file or HEADWAY_TOKEN')
     token = None
@@ -162,4 +310,6 @@ def find_buses(url: str | None, options: Mapping[str, Any]) -> Buses:
             token = pathlib.Path(options['token_file']).expanduser().read_bytes()
         except OSError as error:
             raise ValueError(f'cannot read the token_file: {error}') from None
-    return _share(url, parse_token(token), options.get('ca_file'), options.get('bus') or 'celery')
+    ca_file = None if options.get('ca_file') is None else os.fspath(options['ca_file'])
+    return _share(address, host == 'localhost' and not os.environ.get('HEADWAY_ADDRESS'), parse_token(token), ca_file,
+                  options.get('bus') or 'celery')

@@ -15,8 +15,8 @@ Workers send each other all revoked ids, which need not fit into an event. Such 
 from __future__ import annotations
 
 import base64
-import datetime
 import json
+import zlib
 from typing import Any
 
 import kombu.message
@@ -53,8 +53,12 @@ def _is_deeper(value: Any, depth: int) -> bool:
     return depth < 0 or any(_is_deeper(member, depth - 1) for member in members if isinstance(member, (dict, list)))
 
 
+def to_bytes(payload: str | bytes) -> bytes:
+    return payload.encode() if isinstance(payload, str) else payload
+
+
 def to_base64(payload: str | bytes) -> str:
-    return base64.b64encode(payload.encode() if isinstance(payload, str) else payload).decode()
+    return base64.b64encode(to_bytes(payload)).decode()
 
 
 def to_data(body: str | bytes, content_type: str | None, content_encoding: str | None, headers: Json, properties: Json) -> Json:
@@ -66,6 +70,20 @@ def to_data(body: str | bytes, content_type: str | None, content_encoding: str |
         content = {'base64': to_base64(body)} if value is None else {'body': value}
     return {**({} if task is None else {'task': task}), **content, 'contentType': content_type, 'contentEncoding': content_encoding,
             'headers': headers, 'properties': properties}
+
+
+def _to_body(data: Json) -> bytes:
+    if 'base64' in data:
+        return base64.b64decode(data['base64'], validate=True)
+    return json.dumps(data['body'] if 'body' in data else [data[name] for name in _TASK_BODY]).encode()
+
+
+def compress(data: Json) -> Json:
+    """As with Celery's option compression="zlib", so that every worker can read it."""
+    if 'headers' not in data or data['headers'].get('compression'):
+        return data
+    rest = {name: value for name, value in data.items() if name not in ('body', 'base64', *_TASK_BODY)}
+    return {**rest, 'base64': to_base64(zlib.compress(_to_body(data))), 'headers': {**data['headers'], 'compression': 'application/x-gzip'}}
 
 
 def encode(envelope: Json) -> bytes:
@@ -108,15 +126,6 @@ class Assembler:
         return None
 
 
-def find_due_ms(data: Json) -> int | None:
-    """Returns the `eta` of a task. Only the worker knows the time zone of one that has none."""
-    try:
-        eta = datetime.datetime.fromisoformat(data['headers']['eta'])
-        return None if eta.tzinfo is None else max(int(eta.timestamp() * 1000) + 1, 1)
-    except (KeyError, TypeError, ValueError, OverflowError):
-        return None
-
-
 class Message(kombu.message.Message):
     """`failure` says why it could not be decoded. Celery acknowledges such a message, which must not count as done."""
 
@@ -125,10 +134,7 @@ class Message(kombu.message.Message):
     def __init__(self, data: Any, channel: object, tag: object, is_redelivered: bool) -> None:
         """Raises ValueError if `data` is not a message."""
         try:
-            if 'base64' in data:
-                body = base64.b64decode(data['base64'], validate=True)
-            else:
-                body = json.dumps(data['body'] if 'body' in data else [data[name] for name in _TASK_BODY]).encode()
+            body = _to_body(data)
             headers, properties = kombu.utils.json.loads(json.dumps([{**data['headers']}, {**data['properties']}]))
             super().__init__(body, tag, data['contentType'], data['contentEncoding'],
                              {**properties['delivery_info'], 'redelivered': is_redelivered}, properties, headers, channel=channel)
@@ -139,9 +145,9 @@ class Message(kombu.message.Message):
         if self.errors:
             self.failure = self.errors[0][1]
 
-    def _decode(self) -> Any:
+    def decode(self) -> Any:
         try:
-            return super()._decode()
+            return super().decode()
         except Exception as error:
             self.failure = error
             raise

@@ -46,7 +46,7 @@ def to_task_topic(queue: str, key: str) -> str:
 
 
 def to_held_topic(topic: str) -> str:
-    """The topic with the fewest tasks in flight goes first, so those that only wait in a worker must not count for their tenant."""
+    """Tasks that workers will postpone must take neither the turns nor the room of the due tasks of their tenant."""
     return f'{topic}.%held'
 
 

@@ -1,47 +1,88 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Publishes a message once, however often kombu repeats the call."""
+# mypy: disable-error-code="import"
 from __future__ import annotations
 
-import dataclasses
-import functools
+import contextlib
+import contextvars
+import itertools
 import os
 import time
+from typing import Iterator
+
+import celery
 
 from .._protocol import Request, bus_path
-from .._types import Error, Json, log
+from .._types import Error, Json, warn_once
+from . import _delays
 from ._buses import TIMEOUT, Buses
-from ._messages import encode, find_due_ms, split
+from ._messages import compress, encode, split
 from ._names import to_broadcast_topic, to_held_topic, to_task_topic
+from ._options import Ordering
+from ._outages import worker_life
+from ._revocations import SENT_AT
 
 RATE_WAIT = 10  # seconds for which a publish waits for a rate limit
+ROOM_WAIT = 30  # seconds for which a task waits for room in a full queue; with no end, all workers could wait for each other
+
+_fixed_keys: contextvars.ContextVar[Iterator[str] | None] = contextvars.ContextVar('headway_fixed_keys', default=None)
 
 
-@functools.cache
-def warn_once(text: str) -> None:
-    log.warning('%s', text)
+@contextlib.contextmanager
+def publishing_once(key: str) -> Iterator[None]:
+    """If this block runs again with the same `key`, as after a crash, it publishes only the tasks that are still missing."""
+    token = _fixed_keys.set(f'{key}.{number}' for number in itertools.count())
+    try:
+        yield
+    finally:
+        _fixed_keys.reset(token)
 
 
-@dataclasses.dataclass
+def _is_retry(data: Json) -> bool:
+    return worker_life.is_in_task() and _delays.find_header(data, 'id') == celery.current_task.request.id
+
+
+def _find_lane(data: Json, fair_by: str | None) -> str:
+    """Celery 5.2 leaves the headers of an application out of a retry."""
+    if fair_by is None:
+        return 'all'
+    if data['headers'].get(fair_by) is None and _is_retry(data) and (tenant := vars(celery.current_task.request).get(fair_by)) is not None:
+        data['headers'][fair_by] = tenant
+    tenant = data['headers'].get(fair_by)
+    return str(data.get('task', 'all') if tenant is None else tenant)
+
+
 class Publication:
     """What has to be the same in each attempt."""
 
-    key: str = dataclasses.field(default_factory=lambda: os.urandom(16).hex())
-    is_held_by_worker: bool = False  # the schedule has refused it
-    caveat = ''  # what earlier attempts have done, for the message of a later error
+    def __init__(self, is_task: bool) -> None:
+        keys = _fixed_keys.get() if is_task else None
+        self.key, self.is_key_fixed = os.urandom(16).hex() if keys is None else next(keys), keys is not None
+        self.began_at = time.time()
+        self.is_compressed = False
+        self.is_scheduled: dict[str, bool] = {}  # by queue
+        self.caveat = ''  # what earlier attempts have done, for the message of a later error
 
     def _post(self, buses: Buses, bus: str, envelope: Json, number: int) -> Json:
-        request = Request('POST', f'{bus_path(bus)}/events', encode(envelope), {'Idempotency-Key': f'{self.key}.{number}'}, TIMEOUT)
         deadline = time.monotonic() + RATE_WAIT
         while True:
+            body = encode({**envelope, 'data': compress(envelope['data'])} if self.is_compressed else envelope)
             try:
-                answer: Json = buses.pool.send(request).json()
+                answer: Json = buses.send(Request('POST', f'{bus_path(bus)}/events', body, {'Idempotency-Key': f'{self.key}.{number}'},
+                                                  TIMEOUT)).json()
                 return answer
             except Error as error:
                 if error.in_doubt:
                     self.caveat = '; the message may have been published'
+                if error.code == 'key_reused' and self.is_key_fixed:
+                    return {}
+                if error.status == 413 and not self.is_compressed:
+                    self.is_compressed = True
+                    continue
                 if error.status == 413:
-                    error.args = (f'the message is too large for Headway (see its setting event-max-bytes): {error}',)
-                if error.code != 'rate_limited' or time.monotonic() > deadline:
+                    error.args = (buses.explain_size('message', len(body), error),)
+                awaits_room = error.code == 'bus_full' and worker_life.is_in_task() and time.time() < self.began_at + ROOM_WAIT
+                if not awaits_room and (error.code != 'rate_limited' or time.monotonic() > deadline):
                     raise
                 time.sleep(error.retry_after or 0.1)
 
@@ -54,23 +95,36 @@ class Publication:
     def _schedule(self, buses: Buses, envelope: Json, number: int) -> bool:
         """Returns False if the schedule does not take it."""
         try:
-            if not self.is_held_by_worker and 'tokenExpiresAt' in self._post(buses, buses.tasks, envelope, number):
+            if 'tokenExpiresAt' in self._post(buses, buses.tasks, envelope, number):
                 warn_once('the token expires before a delayed task is due; renew it in time, or the task will not run')
         except Error as error:
             if error.code not in ('quota_exceeded', 'invalid_option') or error.details.get('scope') == 'connection':
                 raise
-            self.is_held_by_worker = True
-            warn_once(f'the schedule of bus "{buses.tasks}" is full, or a task is due in over a year, so workers hold such tasks')
-        return not self.is_held_by_worker
+            return False
+        return True
 
-    def enqueue(self, buses: Buses, queues: list[str], fair_by: str | None, data: Json) -> None:
-        tenant = data['headers'].get(fair_by)
-        key = 'all' if fair_by is None else str(data.get('task', 'all') if tenant is None else tenant)
-        due_ms = find_due_ms(data)
-        for queue in queues:
-            buses.verify_group(queue)
-        for number, queue in enumerate(queues, 1):
-            topic = to_task_topic(queue, key)
-            if due_ms is None or not self._schedule(buses, {'topic': topic, 'data': data, 'at': due_ms}, number):
-                self._post(buses, buses.tasks, {'topic': topic if due_ms is None else to_held_topic(topic), 'data': data}, number)
+    def _delay(self, buses: Buses, queue: str, group: Json, envelope: Json, due_ms: int, number: int) -> None:
+        """A retry takes the place of its task, and a refusal would end that for good."""
+        envelope['data']['properties'][SENT_AT] = int(self.began_at)
+        if self.is_scheduled.setdefault(queue, _delays.suits_schedule(group, due_ms)):
+            self.is_scheduled[queue] = self._schedule(buses, {**envelope, 'at': due_ms}, number)
+        if not self.is_scheduled[queue]:
+            if not self.caveat and not _is_retry(envelope['data']):
+                _delays.check_room(buses, group, due_ms)
+            self._post(buses, buses.tasks, {**envelope, 'topic': to_held_topic(envelope['topic'])}, number)
+
+    def enqueue(self, buses: Buses, queues: list[str], ordering: Ordering, data: Json) -> None:
+        lane, due_ms = _find_lane(data, ordering.fair_by), _delays.find_due_ms(data)
+        priority = ordering.to_job_priority(data['properties']['priority'])
+        groups = [buses.verify_group(queue) for queue in queues]
+        for number, (queue, group) in enumerate(zip(queues, groups), 1):
+            envelope: Json = {'topic': to_task_topic(queue, lane), 'data': data}
+            if priority and 'postponed' in group:
+                envelope['priority'] = priority
+            elif priority:
+                warn_once('this headwayd ignores the priority of a task; upgrade it to 0.5')
+            if due_ms is None:
+                self._post(buses, buses.tasks, envelope, number)
+            else:
+                self._delay(buses, queue, group, envelope, due_ms, number)
             self.caveat = f'; the message has been published to the queues {queues[:number]}'

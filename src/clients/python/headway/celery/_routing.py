@@ -4,16 +4,14 @@
 The publisher decides which lasting queues get a message, by the bindings that it knows. A transient queue, which is
 exclusive or deleted with its consumer, needs no such knowledge: it subscribes to the exchange on the control bus.
 """
-# mypy: disable-error-code="import"
 from __future__ import annotations
 
 import collections
 from typing import Any
 
-from celery import _state
-
 from .._types import Error
 from ._names import is_routed, to_broadcast_pattern
+from ._private import list_apps
 
 Binding = tuple[str, str]  # a routing key or pattern, and a queue
 
@@ -30,7 +28,7 @@ class Routes:
 
     def _add_settings(self) -> None:
         """A publisher declares at most one of its task_queues, and kombu does not tell a transport about the application."""
-        for app in list(_state._get_active_apps()):
+        for app in list_apps():
             if (app.configured and str(app.conf.broker_write_url).startswith('headway')
                     and (app.conf.broker_transport_options.get('bus') or 'celery') == self.bus):
                 for queue in list(app.amqp.queues.values()):

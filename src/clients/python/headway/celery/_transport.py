@@ -16,19 +16,27 @@ from typing import Any, Callable, Iterator
 
 from amqp.exceptions import RecoverableConnectionError
 from amqp.protocol import queue_declare_ok_t
-from kombu.exceptions import ChannelError, OperationalError
+from kombu.exceptions import ChannelError, ContentDisallowed, DecodeError, OperationalError
 from kombu.transport import base
 
 from .. import _calls
 from .._failures import to_nack
+from .._leases import RELEASE
 from .._protocol import is_temporary
-from .._types import Error, Json, PermanentFailure, log
-from ._buses import find_buses
+from .._types import Error, Json, PermanentFailure, log, warn_once
+from . import _private, _revocations
+from ._broadcasts import Broadcasts, Cursor, close_cursor, open_cursor
+from ._buses import MISSING, find_buses
+from ._delays import find_header
+from ._inbox import Delivery, Inbox, Source
 from ._messages import Message, is_task, to_data
 from ._names import to_group, to_task_pattern
-from ._publisher import Publication, warn_once
+from ._options import Ordering, warn_of_broker_settings
+from ._outages import worker_life
+from ._publisher import Publication
 from ._routing import Filter, Routes
-from ._sources import Broadcasts, Delivery, Inbox, Jobs, Source, Window
+from ._sources import Jobs
+from ._window import Window
 
 REFUSAL_PAUSE = 0.2  # seconds; kombu pauses between attempts only if it cannot connect
 ACK_WAIT_MIN, ACK_WAIT_MAX = 0.001, 0.1  # seconds, see Transport.drain_events()
@@ -46,14 +54,14 @@ class Unavailable(OperationalError):
 
 
 @contextlib.contextmanager
-def _retryable(publication: Publication | None = None) -> Iterator[None]:
+def _retryable(publication: Publication | None = None, is_quota_final: bool = False) -> Iterator[None]:
     """kombu reports only the last error of a publish. That may be the error of a new connection, made while it handles the first."""
     publication = publication or getattr(sys.exc_info()[1], 'publication', None)
     try:
         yield
     except Error as error:
         error.args = (f'{error}{publication.caveat if publication else ""}',)
-        if not is_temporary(error) and error.status != 429 and error.code not in ('closed', 'session_not_found', 'no_such_group'):
+        if not is_temporary(error) and (error.status != 429 or is_quota_final) and error.code not in MISSING:
             raise
         time.sleep(REFUSAL_PAUSE if error.status else 0)
         failure = Unavailable(str(error))
@@ -76,6 +84,7 @@ class Channel(base.StdChannel):
         self.window = Window()
         self.consumers: dict[str, tuple[str, Source]] = {}  # the queue and the source of each tag
         self.unacknowledged: dict[str, tuple[Delivery, Message]] = {}
+        self.workers: list[Jobs] = []  # also those that have stopped, while they have jobs
 
     # Declarations
 
@@ -85,11 +94,10 @@ class Channel(base.StdChannel):
     def queue_declare(self, queue: str | None = None, passive: bool = False, exclusive: bool = False, auto_delete: bool = False,
                       **_: Any) -> Any:
         queue, transport = queue or f'amq.gen-{uuid.uuid4()}', self.transport
-        with _retryable():
+        with _retryable(is_quota_final=worker_life.is_consumer()):
             if exclusive or auto_delete:
                 # Celery declares its reply queue, sends a command, and declares the queue again before it reads the replies.
-                if queue not in transport.positions:
-                    transport.positions[queue] = transport.buses.find_control_position()
+                transport.cursors[queue] = open_cursor(transport.buses, queue)
                 group: Json | None = {'waiting': 0, 'workers': 0}
             else:
                 group = transport.buses.find_group(queue) if passive else transport.buses.ensure_group(queue)
@@ -117,7 +125,9 @@ class Channel(base.StdChannel):
 
     def queue_delete(self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any) -> None:
         """The group of a lasting queue stays, because other publishers may have seen it."""
-        if self.transport.positions.pop(queue, None) is None:
+        if self.transport.cursors.pop(queue, None) is not None:
+            close_cursor(self.transport.buses, queue)
+        else:
             with _retryable():
                 group = self.transport.buses.find_group(queue)
             if group and ((if_unused and group['workers']) or (if_empty and group['waiting'] + group['retrying'])):
@@ -127,7 +137,7 @@ class Channel(base.StdChannel):
         self.transport.routes.remove(queue)
 
     def after_reply_message_received(self, queue: str) -> None:
-        if queue in self.transport.positions:
+        if queue in self.transport.cursors:
             self.queue_delete(queue)
 
     # Publishing
@@ -137,12 +147,24 @@ class Channel(base.StdChannel):
                         properties: Json | None = None) -> tuple[Publication, Json]:
         """kombu calls this for each attempt, with the same `properties`."""
         properties = {} if properties is None else properties
-        if priority:
-            warn_once('Headway ignores the priority of a task; use a queue of its own for urgent tasks')
-        publication = properties.get('_publication') or properties.setdefault('_publication', Publication())
         sent = {'priority': priority or 0, **{name: getattr(value, 'name', value) if name == 'reply_to' else value
                                               for name, value in properties.items() if name != '_publication'}}
-        return publication, to_data(body, content_type, content_encoding, headers or {}, sent)
+        data = to_data(body, content_type, content_encoding, headers or {}, sent)
+        return properties.get('_publication') or properties.setdefault('_publication', Publication(is_task(data))), data
+
+    def _notice_command(self, data: Json) -> None:
+        """Two commands for the workers concern delayed tasks, which the workers do not have."""
+        buses, message = self.transport.buses, Message(data, self, None, False)
+        message.accept = {message.content_type}
+        try:
+            command = {**message.decode()}
+        except (ContentDisallowed, DecodeError, TypeError):
+            return
+        if command.get('method') in ('scheduled', 'dump_schedule'):
+            commands = buses.to_command('scheduled', buses.tasks), buses.to_command('jobs', buses.tasks, '--state=retrying')
+            warn_once('"inspect scheduled" does not list the delayed tasks, which wait in headwayd; '
+                      f'use "{commands[0]}" and "{commands[1]}"')
+        _revocations.record(buses, command.get('method'), command.get('arguments') or {})
 
     def basic_publish(self, message: tuple[Publication, Json], exchange: str = '', routing_key: str = '', **_: Any) -> None:
         (publication, data), transport = message, self.transport
@@ -151,7 +173,9 @@ class Channel(base.StdChannel):
         queues, is_broadcast = transport.routes.find(exchange, routing_key, is_task(data))
         with _retryable(publication):
             if queues:
-                publication.enqueue(transport.buses, queues, transport.fair_by, data)
+                publication.enqueue(transport.buses, queues, transport.ordering, data)
+            if exchange.endswith('.pidbox') and not exchange.startswith('reply.'):
+                self._notice_command(data)
             if is_broadcast:
                 publication.broadcast(transport.buses, exchange, routing_key, data)
 
@@ -159,27 +183,34 @@ class Channel(base.StdChannel):
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
         self.transport.claim()
-        self.window.size = prefetch_count or math.inf
-        self.window.announce()
+        self.window.resize(prefetch_count or math.inf)
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Message], object], consumer_tag: str, **_: Any) -> str:
         transport, buses = self.transport, self.transport.buses
         transport.claim()
         source: Source
-        if queue in transport.positions:
+        if (cursor := transport.cursors.get(queue)) is not None:
             selected = Filter(transport.routes, queue)
-            source = Broadcasts(buses.endpoint, buses.control, {'topic': selected.patterns, 'after': transport.positions[queue]}, selected,
+            source = Broadcasts(buses.endpoint, buses.control, {'topic': selected.patterns, 'after': cursor.position}, selected,
                                 self.window, transport.inbox)
         else:
             with _retryable():
                 buses.verify_group(queue)
             source = Jobs(buses, queue, self.window, transport.inbox)
+            self.workers = [*(other for other in self.workers if not other.has_ended()), source]
         self.consumers[consumer_tag] = queue, source
-        transport.receivers[source] = functools.partial(self._receive, callback, no_ack)
-        with self.window.lock:
-            self.window.sources.append(source)
-        source.thread.start()
+        transport.receivers[source] = functools.partial(self._receive, callback, no_ack, cursor)
+        source.begin()
         return consumer_tag
+
+    def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
+        """The tag has all that a requeue needs, because rpc:// never acknowledges some of its messages."""
+        transport = self.transport
+        if (cursor := transport.cursors.get(queue)) is None:
+            raise NotImplementedError(f'Headway cannot get a single message of the lasting queue "{queue}"; use a consumer')
+        with _retryable():
+            data = cursor.poll(transport.buses, Filter(transport.routes, queue))
+        return None if data is None else Message(data, self, functools.partial(cursor.fetched.appendleft, data), False)
 
     def basic_cancel(self, consumer_tag: str, **_: Any) -> None:
         """The messages that Celery has keep their leases."""
@@ -189,8 +220,12 @@ class Channel(base.StdChannel):
             source.request_stop()
             self.after_reply_message_received(queue)
 
-    def _receive(self, callback: Callable[[Message], object], no_ack: bool, delivery: Delivery) -> None:
+    def _receive(self, callback: Callable[[Message], object], no_ack: bool, cursor: Cursor | None, delivery: Delivery) -> None:
         job = delivery.job
+        if cursor is not None:
+            cursor.position = delivery.position or cursor.position
+        if delivery.is_revoked:
+            _private.revoke_in_this_worker(find_header(delivery.data, 'id'))
         tag = str(id(delivery))
         try:
             message = Message(delivery.data, self, tag, job is not None and job.attempt > 1)
@@ -210,18 +245,20 @@ class Channel(base.StdChannel):
             if message.acknowledged:
                 raise
             message.reject()
-        if message.headers.get('eta'):
+        if find_header(delivery.data, 'eta'):
             self.transport.inbox.put([])  # Celery 5.2 starts a task that is due only in the turn after the next
 
-    def _settle(self, tag: str, requeue: bool = False, reason: object = None) -> None:
-        if (found := self.unacknowledged.pop(tag, None)) is not None:
+    def _settle(self, tag: Any, requeue: bool = False, reason: object = None) -> None:
+        if callable(tag) and requeue:
+            tag()
+        elif (found := self.unacknowledged.pop(tag, None)) is not None:
             delivery, message = found
             if requeue and 'correlation_id' in message.properties:
                 _requeued[str(message.properties['correlation_id'])] = None
                 if len(_requeued) > REQUEUED_MAX:
                     _requeued.popitem(last=False)
             reason = reason if message.failure is None else f'the message cannot be decoded: {message.failure}'
-            delivery.source.settle_delivery(delivery, {'release': True} if requeue else _to_dead_letter(delivery, reason)
+            delivery.source.settle_delivery(delivery, RELEASE if requeue else _to_dead_letter(delivery, reason)
                                             if reason else None)
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
@@ -241,11 +278,10 @@ class Channel(base.StdChannel):
             for tag in list(self.consumers):
                 self.basic_cancel(tag)
             self.unacknowledged.clear()
-            workers = [source for source in list(self.window.sources) if isinstance(source, Jobs)]
-            for worker in workers:
+            for worker in self.workers:
                 worker.close()
-            for worker in workers:
-                worker.thread.join()
+            for worker in self.workers:
+                worker.ender.join()
         self.connection = None
         self.transport.channels.discard(self)
 
@@ -261,16 +297,14 @@ class Transport(base.Transport):
         super().__init__(client)
         # Otherwise kombu 5.2 would connect for ever, whatever the retry policy of the task says.
         client.transport_options.setdefault('max_retries', 0)
-        self.fair_by: str | None = client.transport_options.get('fair_by', 'tenant')
-        if self.fair_by is not None and not isinstance(self.fair_by, str):
-            raise ValueError(f'fair_by is {self.fair_by!r}; expected the name of a header, or None')
+        self.ordering = Ordering(client.transport_options)
         if len(client.alt) > 1:
             raise ValueError('Headway takes one URL; put a load balancer before several machines')
         self.pid = os.getpid()
         self.inbox = Inbox()
         self.channels: set[Channel] = set()
         self.receivers: dict[Source, Callable[[Delivery], None]] = {}
-        self.positions: dict[str, str] = {}  # where each transient queue begins
+        self.cursors: dict[str, Cursor] = {}  # by transient queue
         self.delivered_at = 0.0
         self.leave_loop: Callable[[], None] | None = None
 
@@ -283,6 +317,7 @@ class Transport(base.Transport):
 
     def establish_connection(self) -> Transport:
         self.claim()
+        warn_of_broker_settings(self.client.transport_options, self.client.ssl)
         self.buses = find_buses(self.client.hostname, self.client.transport_options)
         self.routes = Routes(self.buses.tasks)
         with _retryable():
@@ -310,7 +345,7 @@ class Transport(base.Transport):
                 self.delivered_at = time.monotonic()
                 self.receivers[item.source](item)
                 return True
-            item.source.settle_delivery(item, {'release': True})
+            item.source.settle_delivery(item, RELEASE)
         return False
 
     def drain_events(self, connection: Transport, timeout: float | None = None) -> None:
@@ -323,19 +358,13 @@ class Transport(base.Transport):
 
     def register_with_event_loop(self, connection: Transport, loop: Any) -> None:
         bell = self.inbox.open_bell()
-
-        def call_soon(*arguments: Any) -> Any:
-            """Celery acknowledges in this way. From a thread or a timer, the loop would notice that only after seconds."""
-            result = type(loop).call_soon(loop, *arguments)
-            self.inbox.put([])
-            return result
+        restore_loop = _private.notice_calls(loop, lambda: self.inbox.put([]))
 
         def leave_loop() -> None:
             self.leave_loop = None
-            if loop.call_soon is call_soon:
-                del loop.call_soon
+            restore_loop()
             loop.remove(bell)
             self.inbox.close_bell()
 
         loop.add_reader(bell, self._deliver, 0)
-        loop.call_soon, self.leave_loop = call_soon, leave_loop
+        self.leave_loop = leave_loop

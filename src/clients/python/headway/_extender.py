@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The thread of a worker that keeps the lease of each job until its outcome is confirmed, however long that takes."""
+from __future__ import annotations
+
+import socket
+import threading
+
+from ._group import EXTEND_MAX, TICK, TIMEOUT, Group, Values, may_refuse_value, with_receipts
+from ._leases import Leases
+from ._pool import connect
+from ._protocol import is_temporary
+from ._types import Error, Json, log
+
+
+class Extender:
+    def __init__(self, group: Group, leases: Leases) -> None:
+        self.group, self.leases = group, leases
+        # An extension that gets stuck must leave time for another one before the leases end.
+        self.timeout = min(max(group.lease_ms / 4000, 1), TIMEOUT)
+        self.connection = connect(group.endpoint)
+        self.is_over = threading.Event()
+
+    def run(self) -> None:
+        period = self.group.period
+        pause, has_failed = period, False
+        while not self.is_over.wait(pause):
+            try:
+                self._extend()
+                pause, has_failed = period, False
+            except Error as error:
+                if not has_failed and not self.is_over.is_set():
+                    log.warning('cannot extend leases: %s; trying again', error)
+                # A longer pause could let a lease run out after headwayd is back.
+                pause, has_failed = error.retry_after or period, True
+
+    def end(self, thread: threading.Thread) -> None:
+        """Returns when `thread` has left run()."""
+        self.is_over.set()
+        while thread.is_alive():
+            self.connection.shut_down(socket.SHUT_RDWR)
+            thread.join(TICK)
+
+    def _send(self, progress: Values) -> Json | None:
+        """Raises an error only if the request is worth repeating, as it is or without the progress."""
+        try:
+            answer: Json = self.group.post(self.connection, 'extend', with_receipts(self.group.identity, 'progress', progress),
+                                           self.timeout)
+        except Error as error:
+            if is_temporary(error) or may_refuse_value(error, progress):
+                raise
+            self.leases.give_up(error)
+            return None
+        return answer
+
+    def _extend(self) -> None:
+        leases = self.leases
+        with leases.lock:
+            # The answer is not about a job that starts meanwhile, even one that has the receipt of a delivered outcome.
+            jobs = dict(leases.running)
+            values = [(receipt, job._progress or b'') for receipt, job in jobs.items()]
+            values += [(receipt, b'') for receipt in leases.unconfirmed.difference(jobs)]
+        for first in range(0, len(values), EXTEND_MAX):
+            progress = values[first:first + EXTEND_MAX]
+            try:
+                answer = self._send(progress)
+            except Error as error:
+                if is_temporary(error):
+                    raise
+                log.warning('the progress of a job was refused: %s', error)
+                answer = self._send([(receipt, b'') for receipt, _ in progress])
+            if answer is not None:
+                ended = answer['expired'] + answer['cancelled']
+                with leases.lock:
+                    leases.held.update((receipt, 0) for receipt in ended if receipt in leases.held)
+                    for job in filter(None, map(jobs.get, answer['expired'])):
+                        if job._receipt in leases.running and not job._is_interrupted:
+                            log.warning('job %d has timed out or lost its lease', job.id)
+                leases.interrupt([receipt for receipt in ended if receipt in jobs])

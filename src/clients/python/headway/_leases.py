@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the taker, the settler and the extender of a worker share: its jobs, and the interfaces to the rest of it."""
+from __future__ import annotations
+
+import collections
+import enum
+import threading
+from typing import Protocol
+
+from ._group import TAKE_MAX, Values, may_refuse_value
+from ._types import Error, Job, Json
+
+BODY_MAX_BYTES = 400 << 10  # headwayd accepts 512 KiB
+
+RELEASE: Json = {'release': True}
+
+
+class Slots(Protocol):
+    """Decides how many jobs a worker may have. Its methods are called with the lock of the Leases."""
+
+    polls_without_slot: bool  # whether a group without jobs is polled even while no slot is free
+
+    def count_free(self) -> int: ...
+
+    def reserve(self, is_poll: bool) -> int:
+        """Returns how many jobs the next take asks for."""
+
+    def end_take(self) -> None:
+        """The reserved slots are in use, or free again."""
+
+    def offer(self) -> None:
+        """A slot may have become free."""
+
+
+class Owner(Protocol):
+    """Gets the jobs of a group, and decides when to stop. It is called from the threads of a Membership."""
+
+    def should_stop(self) -> bool: ...
+
+    def start(self, jobs: list[Job], is_empty: bool) -> None:
+        """Called after each take. `is_empty` says that the group has no unfinished job."""
+
+    def cancel(self, jobs: list[Job]) -> None:
+        """headwayd no longer wants these running jobs."""
+
+    def forget(self, receipts: list[str]) -> None:
+        """These need no lease any more. Called with the lock."""
+
+    def give_up(self, error: Error) -> None:
+        """headwayd has refused a request, and repeating it cannot change that."""
+
+    def fail(self, error: BaseException) -> None:
+        """A thread has ended with this error."""
+
+
+class Phase(enum.Enum):
+    """Of the taker."""
+
+    JOINING = enum.auto()
+    READY = enum.auto()  # it waits for a slot or for an answer that comes at once, so it will carry acknowledgments soon
+    POLLING = enum.auto()
+    PAUSING = enum.auto()
+    ENDED = enum.auto()
+
+
+class Leases:
+    """The jobs of a worker, from their take until headwayd has confirmed their outcome. `lock` protects all members."""
+
+    def __init__(self, lock: threading.RLock, slots: Slots, owner: Owner) -> None:
+        self.lock, self.slots, self.owner = lock, slots, owner
+        self.can_take, self.can_settle = threading.Condition(lock), threading.Condition(lock)
+        self.phase = Phase.JOINING
+        self.running: dict[str, Job] = {}
+        self.unconfirmed: set[str] = set()  # receipts of the outcomes that wait below or are on their way
+        self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
+        # Outcomes that need a request each. They keep their slots, so they cannot pile up.
+        self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
+        self.held: dict[str, float] = {}  # receipts of postponed jobs that an older headwayd has refused, with their due times
+
+    def count_slots(self) -> int:
+        return len(self.running) + len(self.singles)
+
+    def is_settler_to_ack(self) -> bool:
+        return self.phase is not Phase.READY or self.slots.count_free() <= 0
+
+    def add_outcome(self, receipt: str, nack: Json | None, result: bytes = b'') -> None:
+        self.unconfirmed.add(receipt)
+        if nack is None:
+            self.acks.append((receipt, result))
+            self.slots.offer()
+        else:
+            self.singles.append((receipt, nack, b''))
+        if nack is not None or self.is_settler_to_ack():
+            self.can_settle.notify()
+
+    def settle(self, job: Job, nack: Json | None) -> bool:
+        """Only the first outcome of a job counts. Returns whether this is it."""
+        with self.lock:
+            if is_running := self.running.get(job._receipt) is job:
+                del self.running[job._receipt]
+                self.add_outcome(job._receipt, nack)
+        return is_running
+
+    def confirm(self, receipts: list[str]) -> None:
+        with self.lock:
+            self.unconfirmed.difference_update(receipts)
+            # A job that was released has the same receipt when it is taken again.
+            self.owner.forget([receipt for receipt in receipts if receipt not in self.running])
+
+    def pop_acks(self) -> Values:
+        acks: Values = []
+        size = 0
+        while self.acks and size < BODY_MAX_BYTES and len(acks) < TAKE_MAX:
+            acks.append(self.acks.popleft())
+            size += 2 * len(acks[-1][0]) + len(acks[-1][1]) + 8
+        return acks
+
+    def restore_acks(self, acks: Values, error: Error) -> bool:
+        """Keeps the acknowledgments of a failed request. Returns whether one of their results may be what was refused."""
+        is_suspect = may_refuse_value(error, acks)
+        with self.lock:
+            if is_suspect:
+                self.singles.extend((receipt, {}, result) for receipt, result in acks)
+            else:
+                self.acks.extendleft(reversed(acks))
+            self.can_settle.notify()
+        return is_suspect
+
+    def interrupt(self, receipts: list[str]) -> None:
+        with self.lock:
+            jobs = [job for job in map(self.running.get, receipts) if job is not None and not job._is_interrupted]
+            for job in jobs:
+                job._is_interrupted = True
+                if not job.cancelled.is_set():
+                    job.cancelled.set()
+                    if job._on_cancel is not None:
+                        job._on_cancel()
+        if jobs:
+            self.owner.cancel(jobs)
+
+    def give_up(self, error: Error) -> None:
+        """The leases cannot be kept either."""
+        with self.lock:
+            self.owner.give_up(error)
+            self.interrupt(list(self.running))

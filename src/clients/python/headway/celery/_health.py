@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What a worker says about buses that are too small."""
+from __future__ import annotations
+
+import contextlib
+import math
+import time
+from typing import Callable
+
+from .._protocol import bus_path
+from .._types import Error, Json, log
+from ._buses import QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, Buses
+
+PERIOD = 20  # seconds between two looks
+QUIET = 600  # seconds between two messages about one bus
+
+
+def _to_resize(buses: Buses, bus: Json, mebibytes: int) -> str:
+    storage = ['--storage=durable'] if bus['storage'] == 'memory' else []
+    return buses.to_command('set', bus['name'], *storage, f'--keep-bytes={mebibytes}M')
+
+
+def describe_loss(buses: Buses, bus: Json) -> str:
+    mebibytes = max(2 * bus['keepBytes'] >> 20, RESULTS_MIB if bus['name'] == buses.results else 1)
+    return (f'bus "{bus["name"]}" is full, and drops {"results" if bus["name"] == buses.results else "events"} before their '
+            f'{bus["keepSeconds"]} s are over; to make room, run: {_to_resize(buses, bus, mebibytes)}')
+
+
+def _mention_size(buses: Buses, bus: Json, least: int, usual: int) -> None:
+    room = bus['ringMaxBytes' if bus['storage'] == 'memory' else 'keepBytes']
+    if room < least << 20:
+        log.warning('bus "%s" has only %d MiB instead of %d MiB; an administrator can run: %s', bus['name'], room >> 20, usual,
+                    _to_resize(buses, bus, usual))
+
+
+def mention_queue(buses: Buses) -> None:
+    if (bus := buses.find(bus_path(buses.tasks))) is not None:
+        _mention_size(buses, bus, QUEUE_MIB, QUEUE_MIB)
+
+
+def mention_results(buses: Buses, expires: float | None, create: Callable[[], None]) -> None:
+    if (bus := buses.find(bus_path(buses.results))) is None:
+        return create()
+    _mention_size(buses, bus, RESULTS_MIN_MIB, RESULTS_MIB)
+    if bus.get('keepSeconds', math.inf) < (expires or math.inf):
+        log.warning('bus "%s" keeps results for only %d s, which is less than result_expires; an administrator can run: %s', bus['name'],
+                    bus['keepSeconds'], buses.to_command('set', bus['name'], f'--keep-seconds={math.ceil(expires or 0)}'))
+
+
+class LossWatch:
+    """Logs when a bus has dropped further events early."""
+
+    def __init__(self, buses: Buses, name: str) -> None:
+        self.buses, self.name = buses, name
+        self.n_dropped = 0  # at the last message
+        self.quiet_until = 0.0
+
+    def look(self) -> bool:
+        """Returns whether the bus may exist."""
+        with contextlib.suppress(Error):
+            if (bus := self.buses.find(bus_path(self.name))) is None:
+                return False
+            count = bus.get('droppedEarly', 0)
+            if count not in (0, self.n_dropped) and 'keepSeconds' in bus and time.monotonic() >= self.quiet_until:
+                log.warning('%s; it has lost %d since the start of headwayd', describe_loss(self.buses, bus), count)
+                self.n_dropped, self.quiet_until = count, time.monotonic() + QUIET
+        return True

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Where the threads that fetch messages hand them to Celery's own thread.
+
+So leases are extended and outages are bridged whatever Celery is doing, and Celery sees no lost connection, after which it
+would repeat its running tasks.
+"""
+from __future__ import annotations
+
+import collections
+import dataclasses
+import socket
+import threading
+from typing import Any, Protocol
+
+from .._types import Error, Job, Json
+
+
+class Source(Protocol):
+    """Fetches the messages of one consumer."""
+
+    def begin(self) -> None: ...
+
+    def settle_delivery(self, delivery: Delivery, nack: Json | None) -> None: ...
+
+    def request_stop(self) -> None: ...
+
+
+@dataclasses.dataclass(eq=False, slots=True)
+class Delivery:
+    source: Source
+    data: Any
+    job: Job | None = None
+    position: str | None = None  # of a broadcast
+    is_revoked: bool = False
+
+
+class Inbox:
+    """Broadcasts go first, so that a command does not wait for prefetched tasks."""
+
+    def __init__(self) -> None:
+        self.changed = threading.Condition()
+        self.broadcasts: collections.deque[Delivery | Error] = collections.deque()
+        self.tasks: collections.deque[Delivery | Error] = collections.deque()
+        self.bell: tuple[socket.socket, socket.socket] | None = None  # its first end is readable while `is_ringing`
+        self.is_ringing = False
+
+    def open_bell(self) -> socket.socket:
+        with self.changed:
+            self.bell = self.bell or socket.socketpair()
+            self.put([])
+            return self.bell[0]
+
+    def close_bell(self) -> None:
+        with self.changed:
+            for end in self.bell or ():
+                end.close()
+            self.bell, self.is_ringing = None, False
+
+    def put(self, items: list[Delivery | Error], is_task: bool = False) -> None:
+        with self.changed:
+            (self.tasks if is_task else self.broadcasts).extend(items)
+            self.changed.notify()
+            if self.bell is not None and not self.is_ringing:
+                self.is_ringing = bool(self.bell[1].send(b'.'))
+
+    def get(self, timeout: float | None) -> Delivery | Error | None:
+        with self.changed:
+            if timeout != 0:
+                self.changed.wait_for(lambda: self.broadcasts or self.tasks, timeout)
+            item = items.popleft() if (items := self.broadcasts or self.tasks) else None
+            if self.bell is not None and self.is_ringing and not (self.broadcasts or self.tasks):
+                self.is_ringing = not self.bell[0].recv(1)
+            return item

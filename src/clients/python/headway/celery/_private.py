@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Everything that this package uses of Celery and kombu beyond their documented interfaces.
+
+Importing it checks that all of it is there, so that a new version fails at once and by name, and not in the middle of a task.
+"""
+# mypy: disable-error-code="import"
+from __future__ import annotations
+
+import functools
+import importlib
+from typing import Any, Callable
+
+import celery
+
+from .._types import Json
+
+NAMES = (
+    'celery._state:_get_active_apps',
+    'celery.backends.base:KeyValueStoreBackend._ensure_not_eager',
+    'celery.backends.base:KeyValueStoreBackend.chord_error_from_stack',
+    'celery.backends.base:KeyValueStoreBackend.set_chord_size',
+    'celery.result:AsyncResult._maybe_set_cache',
+    'celery.result:AsyncResult._set_cache',
+    'kombu.asynchronous.hub:Hub.call_soon',
+)
+# A publisher does not import these modules.
+WORKER_NAMES = (
+    'celery.worker.consumer:Gossip.compatible_transports',
+    'celery.worker.consumer:Mingle.compatible_transports',
+    'celery.worker.state:revoked.add',
+)
+
+
+def _find(name: str) -> Any:
+    module, _, path = name.partition(':')
+    return functools.reduce(getattr, path.split('.'), importlib.import_module(module))
+
+
+def check(names: tuple[str, ...]) -> None:
+    for name in names:
+        try:
+            _find(name)
+        except (AttributeError, ImportError):
+            raise ImportError(f'headway.celery does not work with Celery {celery.__version__}, which lacks {name.replace(":", ".")}; '
+                              'install a newer headway-client, or an older Celery') from None
+
+
+check(NAMES)
+
+
+def list_apps() -> list[Any]:
+    return list(_find('celery._state:_get_active_apps')())
+
+
+def warn_if_eager(backend: Any) -> None:
+    backend._ensure_not_eager()
+
+
+def get_known_state(result: Any) -> Json | None:
+    """That of an AsyncResult which has been seen to be ready."""
+    meta: Json | None = result._cache
+    return meta
+
+
+def set_known_state(result: Any, meta: Json) -> None:
+    """Also runs the callbacks of then()."""
+    result._maybe_set_cache(meta)
+
+
+def has_listeners(promise: Any) -> bool:
+    return any(promise.listeners)
+
+
+def revoke_in_this_worker(task_id: str) -> None:
+    _find('celery.worker.state:revoked').add(task_id)
+
+
+def allow_talk_between_workers(driver_type: str) -> None:
+    """Celery does this only on brokers that it knows. Without it, a new worker would run the tasks that were revoked before."""
+    for name in 'Gossip', 'Mingle':
+        step = _find(f'celery.worker.consumer:{name}')
+        step.compatible_transports = {*step.compatible_transports, driver_type}
+
+
+def notice_calls(loop: Any, wake: Callable[[], None]) -> Callable[[], None]:
+    """Celery acknowledges through call_soon(). From a thread or a timer, the loop would notice that only after seconds.
+
+    Returns the function that undoes this.
+    """
+    def call_soon(*arguments: Any) -> Any:
+        result = type(loop).call_soon(loop, *arguments)
+        wake()
+        return result
+
+    def undo() -> None:
+        if loop.call_soon is call_soon:
+            del loop.call_soon
+
+    loop.call_soon = call_soon
+    return undo

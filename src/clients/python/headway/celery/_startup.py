@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What Headway adds to a worker of Celery, through its signals."""
+# mypy: disable-error-code="import"
+from __future__ import annotations
+
+import contextlib
+import threading
+import time
+from typing import Any
+
+from celery import concurrency, signals, states
+from kombu.exceptions import OperationalError
+
+from .._keeper import Keeper
+from .._types import Error, log
+from . import _health, _private, _unlock
+from ._backend import Backend
+from ._buses import GROUPS_MAX, Buses, find_buses
+from ._outages import worker_life
+from ._transport import Transport
+
+
+def _find_broker(app: Any) -> Buses | None:
+    """An invalid URL or option is reported when the worker connects."""
+    with app.connection_for_read() as connection, contextlib.suppress(ValueError, Error):
+        if isinstance(connection.transport, Transport):
+            return find_buses(connection.hostname, connection.transport_options)
+    return None
+
+
+def _prepare(sender: Any, **_: Any) -> None:
+    """Celery would only log any other exception than SystemExit."""
+    app = sender.app
+    try:
+        _private.check(_private.WORKER_NAMES)
+    except ImportError as error:
+        raise SystemExit(str(error)) from None
+    _private.allow_talk_between_workers(Transport.driver_type)
+    worker_life.begin()
+    _unlock.install(app, Backend)
+    if (buses := _find_broker(app)) is None:
+        return
+    count = sum(not queue.auto_delete and not queue.exclusive for queue in app.amqp.queues.consume_from.values())
+    if count > GROUPS_MAX:
+        raise SystemExit(f'this worker has {count} queues, but bus "{buses.tasks}" can have at most {GROUPS_MAX}; to keep customers apart '
+                         'in one queue, use the header "tenant"')
+    if not any(kind.__module__.endswith('.prefork') for kind in concurrency.get_implementation(sender.pool_cls).__mro__):
+        buses.keeper = buses.keeper or Keeper(buses.settings)
+
+
+def _watch_buses(broker: Buses | None, backend: Backend | None) -> None:
+    watches = []
+    try:
+        if broker is not None:
+            watches.append(_health.LossWatch(broker, broker.revoked))
+            _health.mention_queue(broker)
+        if backend is not None:
+            watches.append(_health.LossWatch(backend.buses, backend.buses.results))
+            _health.mention_results(backend.buses, backend.expires, backend.states.create_bus)
+    except Error as error:
+        log.warning('%s', error)
+    # Most applications never revoke a task, and an idle worker should be quiet.
+    while watches := [watch for watch in watches if watch.look() or watch.name == watch.buses.results]:
+        time.sleep(_health.PERIOD)
+
+
+def _start_watching(sender: Any, **_: Any) -> None:
+    backend = sender.app.backend
+    threading.Thread(target=_watch_buses, args=(_find_broker(sender.app), backend if isinstance(backend, Backend) else None),
+                     name='headway-celery', daemon=True).start()
+
+
+def _stop(**_: Any) -> None:
+    worker_life.stop()
+
+
+def _fail_lost_retry(task_id: str, task: Any, retval: Any = None, state: str | None = None, **_: Any) -> None:
+    """If retry() cannot publish, Celery drops the task and leaves its state as it was, so get() and its chord would wait for ever."""
+    if state == states.REJECTED and not retval.requeue and isinstance(retval.reason, (Error, OperationalError)):
+        task.backend.mark_as_failure(task_id, retval.reason, None, task.request,
+                                     store_result=not task.ignore_result or task.store_errors_even_if_ignored)
+
+
+def connect() -> None:
+    signals.worker_init.connect(_prepare)
+    signals.worker_ready.connect(_start_watching)
+    signals.worker_shutting_down.connect(_stop)
+    signals.task_postrun.connect(_fail_lost_retry)

@@ -1,0 +1,224 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The task that starts the callback of a chord.
+
+It is Celery's own celery.chord_unlock with one more argument, so that a worker of version 0.4 can run it too. That argument
+has a few tasks which have not ended. Only when these have does it read the whole chord, which happens a few times at most.
+"""
+# mypy: disable-error-code="import"
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import os
+import time
+from typing import Any, Callable, Iterable
+
+from celery import states
+from celery.canvas import maybe_signature
+from celery.exceptions import ChordError, Reject
+from celery.result import result_from_tuple
+from kombu.exceptions import OperationalError
+
+from .._protocol import bus_path, is_temporary
+from .._types import Error, Json, log
+from ._buses import CHORDS_MIB
+from ._chords import Chord, Record, Shape, flatten, to_shape
+from ._publisher import publishing_once
+
+NAME = 'celery.chord_unlock'
+WATCHED_MAX = 32
+
+# Celery's own task needs all ids in its message. The first message has them if version 0.4 could have sent them, and later
+# ones if they are few. Otherwise an older worker waits for this task, which does not exist, until a newer one takes over.
+FIRST_IDS_MAX, LATER_IDS_MAX = 20_000, 100
+NO_IDS = [[['headway-chord', None], None]]
+
+TIME_LIMIT = 24 * 3600  # instead of that of the application, which would end the chord in silence
+
+
+@dataclasses.dataclass
+class Progress:
+    """The further argument of the task."""
+
+    epoch: str  # of the bus for chords
+    last_id: int  # of that bus when the chord began
+    after: str  # where reading begins
+    began_ms: int = 0
+    watched: list[Any] = dataclasses.field(default_factory=list)
+    nonce: str = ''  # tells the two messages apart that a repeated run has sent
+
+    def to_json(self) -> Json:
+        return {**vars(self), 'nonce': os.urandom(8).hex()}
+
+
+def begin_progress(bus: Json) -> Progress:
+    return Progress(bus['epoch'], bus['lastEventId'], str(bus['lastEventId']))
+
+
+def _to_tuples(shape: Shape, group_id: str) -> list[Any]:
+    """As from as_tuple(), but without the parents, which Celery would look up one by one."""
+    return [[[f'{group_id}.{index}', None], _to_tuples(item, f'{group_id}.{index}')] if isinstance(item, list) else [[item, None], None]
+            for index, item in enumerate(shape)]
+
+
+def send(backend: Any, group_id: str, shape: Shape, callback: Any, progress: Progress | None, interval: float | None) -> None:
+    """Without `progress`, the message is for Celery's own task."""
+    app = backend.app
+    task = app.tasks.get(callback.task)
+    queue = callback.options.get('queue', getattr(task, 'queue', None)) or app.amqp.router.route({}, callback.name)['queue'].name
+
+    def apply(ids: list[Any]) -> None:
+        kwargs: Json = {'result': ids, 'interval': interval}
+        if progress is not None:
+            kwargs['progress'] = progress.to_json()
+        app.tasks[NAME].apply_async((group_id, callback), kwargs, countdown=interval or app.conf.result_chord_retry_interval, queue=queue,
+                                    priority=callback.options.get('priority', getattr(task, 'priority', 0)), add_to_parent=False,
+                                    time_limit=TIME_LIMIT, soft_time_limit=TIME_LIMIT)
+
+    try:
+        if progress is None or sum(1 for _ in flatten(shape)) <= FIRST_IDS_MAX:
+            return apply(_to_tuples(shape, group_id))
+    except Error as error:
+        if error.status != 413 or progress is None:
+            raise
+    apply(NO_IDS)
+
+
+class _Run:
+    """One run of the task."""
+
+    def __init__(self, task: Any, group_id: str, callback: Any, progress: Progress) -> None:
+        self.task, self.group_id, self.callback, self.progress = task, group_id, callback, progress
+        self.backend = task.app.backend
+        self.chord = Chord(self.backend, group_id)
+
+    def _has_lost_events(self) -> bool:
+        bus = self.chord.buses.find(bus_path(self.chord.bus))
+        return (bus is None or bus['epoch'] != self.progress.epoch
+                or (bus['firstEventId'] or bus['lastEventId'] + 1) > self.progress.last_id + 1)
+
+    def _describe_loss(self) -> ChordError:
+        buses = self.chord.buses
+        mebibytes = max(2 * (buses.find(bus_path(buses.chords)) or {}).get('keepBytes', 0) >> 20, CHORDS_MIB)
+        return ChordError(f'parts of chord {self.group_id} were lost, because bus "{buses.chords}" was full, or was deleted or restored; '
+                          f'to make room, run: {buses.to_command("set", buses.chords, f"--keep-bytes={mebibytes}M")}')
+
+    def is_over(self) -> bool:
+        """Updates the progress, and ends the chord if its time has come."""
+        chord, progress = self.chord, self.progress
+        if progress.watched and not self._has_lost_events():
+            progress.watched = chord.drop_ended(progress.watched, progress.after, progress.began_ms)
+            if progress.watched:
+                return False
+        record = Record(progress.after)
+        missing = chord.find_missing(record)
+        if record.is_done:
+            return True
+        if record.header is None or record.is_damaged or (missing and self._has_lost_events()):
+            self._end(record, lambda: self.fail(self._describe_loss()))
+        elif not missing:
+            self._end(record, lambda: self._call_back(record))
+        else:
+            progress.watched, progress.began_ms = missing[-WATCHED_MAX:], record.began_ms
+            return False
+        return True
+
+    def _end(self, record: Record, action: Callable[[], None]) -> None:
+        """The message that has the first claim is delivered again until it has got to the end."""
+        chord, progress = self.chord, self.progress
+        chord.buses.find_optional(chord.bus, is_fresh=record.header is None)
+        chord.write('claim', progress.nonce)
+        chord.read(record)
+        if record.claims[:1] in ([], [progress.nonce]) and not record.is_done:
+            with publishing_once(hashlib.sha256(f'{self.group_id} {progress.epoch} {progress.last_id}'.encode()).hexdigest()):
+                action()
+            chord.write('done', None)
+
+    def _collect(self, record: Record, shape: Iterable[Any]) -> list[Any]:
+        values = []
+        for item in shape:
+            if isinstance(item, list):
+                values.append(self._collect(record, item))
+            elif (meta := self.chord.get_outcome(record, item))['status'] in states.PROPAGATE_STATES:
+                raise ChordError(f'Dependency {item} raised {meta["result"]!r}') from meta['result']
+            else:
+                values.append(meta['result'])
+        return values
+
+    def _call_back(self, record: Record) -> None:
+        try:
+            self.callback.delay(self._collect(record, record.get_shape()))
+        except ChordError as error:
+            self.fail(error)
+        except Exception as error:
+            if _may_pass(error):
+                raise
+            self.fail(ChordError(f'Callback error: {error!r}'))
+
+    def fail(self, error: ChordError) -> None:
+        log.error('chord %s has failed: %s', self.group_id, error)
+        try:
+            raise error
+        except ChordError:  # Celery takes the traceback from the exception that is being handled
+            self.backend.chord_error_from_stack(self.callback, error)
+
+
+def _may_pass(error: Exception) -> bool:
+    return isinstance(error, (OperationalError, Reject)) or (isinstance(error, Error) and is_temporary(error))
+
+
+def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
+    """For a chord of a publisher that is older, or that could not use the bus."""
+    buses = backend.buses
+    if (bus := buses.find_optional(buses.chords, is_fresh=True)) is not None:
+        with buses.using_optional(buses.chords):
+            Chord(backend, group_id).write_header(to_shape(result_from_tuple(item, backend.app) for item in ids), is_first=False)
+            return dataclasses.replace(begin_progress(bus), after='0', nonce=os.urandom(8).hex())
+    return None
+
+
+def _look_again(task: Any, kwargs: Json, progress: Progress) -> None:
+    ids = kwargs['result'] if len(kwargs['result']) <= LATER_IDS_MAX else NO_IDS
+    raise task.retry(kwargs={**kwargs, 'result': ids, 'progress': progress.to_json()},
+                     countdown=kwargs.get('interval') or task.default_retry_delay, add_to_parent=False)
+
+
+def _unlock(task: Any, stock: Callable[..., None], group_id: str, callback: Any, kwargs: Json) -> None:
+    backend = task.app.backend
+    progress = Progress(**kwargs['progress']) if 'progress' in kwargs else _adopt(backend, group_id, kwargs['result'])
+    if progress is None:
+        return stock(group_id, callback, **kwargs)
+    run = _Run(task, group_id, maybe_signature(callback, task.app), progress)
+    try:
+        if run.is_over():
+            return
+    except Exception as error:
+        if _may_pass(error):
+            raise
+        if isinstance(error, Error) and error.code == 'not_authorized' and kwargs['result'] != NO_IDS:
+            with backend.buses.using_optional(backend.buses.chords):
+                raise
+            return stock(group_id, callback, **kwargs)
+        return run.fail(ChordError(f'Join error: {error!r}'))
+    _look_again(task, kwargs, progress)
+
+
+def install(app: Any, backend_class: type) -> None:
+    """The chord would hang if this task were lost with its worker, or while headwayd is away."""
+    task = app.tasks[NAME]
+    if 'run' in vars(task):
+        return
+    stock: Callable[..., None] = task.run
+
+    def run(group_id: str, callback: Any, **kwargs: Any) -> None:
+        if not isinstance(app.backend, backend_class):
+            return stock(group_id, callback, **kwargs)
+        try:
+            _unlock(task, stock, group_id, callback, kwargs)
+        except Exception as error:
+            if not _may_pass(error):
+                raise
+            time.sleep(task.default_retry_delay)
+            raise Reject(error, requeue=True) from error
+
+    task.run, task.acks_late, task.reject_on_worker_lost, task.rate_limit = run, True, True, None
