@@ -213,6 +213,10 @@ class RetentionTest(StorageCase):
         journal = read_text(self.daemon.log)
         self.assertRegex(journal, r'bus "b" has dropped \d+ events after \d+ s instead of 600 s .*raise its keep-bytes')
         self.assertRegex(journal, r'bus "memory" has dropped .*raise its ring-size')
+        self.restart(is_crash=False)
+        first_id = self.call("GET")["firstEventId"]
+        self.call("POST", "/events", [{"topic": "t", "data": "x" * 1000}] * 500)
+        wait_until(lambda: (bus := self.call("GET")).get("droppedEarly") == bus["firstEventId"] - first_id > 0, "the count after a restart")
 
     def test_keep_bytes_bounds_the_ring_too(self) -> None:
         self.begin(storage="durable", keepBytes=MIB)

@@ -24,7 +24,7 @@ typedef struct
 /* Call it about once a second. Returns: how many further events @log has dropped early. */
 guint64 hw_early_drops_tick (HwLog *log, const HwTasks *tasks, HwInstant now);
 
-/* An empty log gets the event with @id. */
+/* Stands in for the first look, if there has been none. The log begins with @id. */
 static inline void
 hw_early_drops_begin (HwEarlyDrops *self, guint64 id, gint64 time_us)
 {

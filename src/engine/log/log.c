@@ -490,6 +490,10 @@ hw_log_jump (HwLog *self, guint64 last_id)
 void
 hw_log_set_first (HwLog *self, guint64 first_id)
 {
+  /* The store can trim a bus that it has loaded before its first tick. */
+  if (self->options.keep_seconds > 0 && self->first_id > 0 && !hw_log_is_in_cluster (self))
+    hw_early_drops_begin (&self->early_drops, hw_log_get_first_id (self),
+                          hw_log_get_first_time (self));
   self->first_id = MAX (self->first_id, first_id);
   while (self->ring.length > 0 && self->ring.first_id < self->first_id)
     ring_drop_first (&self->ring);
