@@ -55,11 +55,16 @@ class Chords(ChordCase):
         self.await_quiet()
         self.assertEqual(self.runs(), ['go', 'collected 2'])
 
+    def test_get_raises_the_exception_of_a_member_however_soon_the_chord_ends(self):
+        self.worker('-Psolo')
+        chord = 'celery.chord([fail.s(3).set(countdown=0.1)], echo.s())'
+        self.assertRegex(self.client(f"show(refusal(lambda: {chord}().get(30, interval=30)))"), r"^\['ValueError'.* xxx$")
+
     def test_lost_parts_and_arguments_that_are_too_large_end_in_an_error(self):
         self.daemon.call('PUT', '/bus/celery.chords', {'storage': 'durable', 'keepBytes': 2 << 20})
         self.worker('-Pthreads', '-c4')
         lost, large = self.client("""
-            slow = celery.chord([add.s(1, 1).set(ignore_result=True), gated.s('never')], collect.s())()
+            slow = celery.chord([make.s(200_000, True).set(ignore_result=True), gated.s('never')], collect.s())()
             for _ in range(2):
                 large = celery.chord([make.s(800_000, True)] * 2, collect.s())()
                 large = repr(app.AsyncResult(large.id).get(30, propagate=False))
@@ -83,6 +88,40 @@ class Long(ChordCase):
         self.assertRegex(self.errors,
                          r'\Awithout bus "celery.chords".*headway create celery.chords --storage=durable --keep-bytes=128M\n\Z')
         worker.wait_error('add_to_chord.. needs the bus')
+
+    def test_a_slow_chord_outlasts_the_traffic_of_others(self):
+        self.daemon.call('PUT', '/bus/celery.chords', {'storage': 'durable', 'keepBytes': 1 << 20})
+        self.worker('-Pthreads', '-c4')
+        task_id = self.start_chord("[add.s(1, 1).set(ignore_result=True), gated.s('go', 5)], total.s()")
+        self.client("[celery.chord([make.s(30_000, True)] * 2, collect.s())().get(30) for _ in range(60)]")
+        self.assertGreater(self.daemon.call('GET', '/bus/celery.chords')['firstEventId'], 100)
+        self.touch('go')
+        self.assertEqual(self.outcome(task_id), '7')
+
+    def test_routes_and_options_that_are_meant_for_all_tasks(self):
+        self.configure("{'task_routes': {'shop.*': {'queue': 'work'}}, 'result_chord_retry_interval': 0.1,"
+                       " 'task_annotations': {'*': {'max_retries': 1, 'autoretry_for': (ConnectionError,)}}}")
+        self.worker('-Qwork', '-c2')
+        self.assertEqual(self.client("""
+            header = lambda: [add.s(1, 1).set(countdown=1, ignore_result=True), add.s(2, 2)]
+            results = [celery.chord(header(), body)() for body in (total.s() | echo.s(), celery.group(total.s(), echo.s()))]
+            show([result.get(30) for result in results])"""), [6, [6, [2, 4]]])
+
+    def test_groups_return_each_member_and_hold_no_connection(self):
+        self.worker()
+        self.assertEqual(self.client("""
+            twice = add.delay(1, 1)
+            nested = celery.group(add.s(1, 1) | celery.group(add.s(1), fail.s()), add.s(2, 2))()
+            show(celery.result.ResultSet([twice, add.delay(2, 2), twice]).get(30), repr(nested.get(30, propagate=False)))"""),
+                         [[2, 4, 2], "[[3, ValueError('xx')], 4]"])
+        script = ("import gevent.monkey; gevent.monkey.patch_all()\n"
+                  "import os, time, shop\n"
+                  "pending = [shop.app.AsyncResult(str(number)) for number in range(300)]\n"
+                  "group = shop.app.GroupResult('group', pending)\n"
+                  "time.sleep(1); print(len(os.listdir('/proc/self/fd')) < 20, flush=True)\n"
+                  "[result.then(print) for result in pending]\n"
+                  "time.sleep(1); print(20 < len(os.listdir('/proc/self/fd')) < 100, flush=True)")
+        self.assertEqual(self.execute('-c', script).split(), ['True', 'True'])
 
     def test_an_earlier_result_with_the_same_id_does_not_count(self):
         self.worker()

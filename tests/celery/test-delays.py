@@ -71,7 +71,7 @@ class Long(DelayCase):
     def test_a_quarter_of_a_million_fit_with_the_quota_of_a_token(self):
         """No worker runs meanwhile, so the publisher has to foresee what the tasks will cost."""
         self.create_queue_for_a_token()
-        count, error = self.client(FILL.format(padding=120))
+        count, error = self.client(FILL.format(padding=205))
         size = len(json.dumps(self.daemon.call('GET', '/bus/celery/log?last=1')['events'][0]['data'], separators=(',', ':')))
         print(f'# {count} tasks of {size} bytes; {error[-200:]}')
         self.assertGreaterEqual(size, 1000)

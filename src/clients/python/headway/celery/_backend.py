@@ -11,7 +11,8 @@ import threading
 import time
 from typing import Any, Callable, Iterator
 
-from celery import states
+import celery
+from celery import exceptions, states
 from celery.backends.base import KeyValueStoreBackend
 from celery.result import ResultSet
 from kombu.utils.compat import detect_environment
@@ -21,13 +22,14 @@ from .._types import Error, Json, log, warn_once
 from . import _private, _unlock
 from ._buses import Buses, find_buses
 from ._chords import Chord, to_shape
-from ._names import to_segment
+from ._names import UNLOCK_TASK, to_segment
 from ._options import warn_of_backend_settings
 from ._outages import reporting
 from ._states import ResultTooLarge, States, Watch
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
-PARENTS_PERIOD = 5  # seconds between two looks at the earlier steps of the chains in a group
+PARENTS_PERIOD = 0.5  # seconds between two looks at the earlier steps of the chains in a group
+WAITING_MAX, WAITING_SECONDS = 64, 1  # the callbacks of then() take turns, because each needs a connection
 
 
 def _has_work(callback: Any) -> bool:
@@ -44,6 +46,14 @@ def _list_leaves(result: Any) -> list[Any]:
     return [leaf for child in result.results for leaf in _list_leaves(child)] if isinstance(result, ResultSet) else [result]
 
 
+def _can_join_natively(group: Any) -> bool:
+    """Celery's join_native() returns None for a member that is listed twice, and ignores its options in nested groups."""
+    members = group.results or []
+    if not members or not isinstance(members[0].backend, Backend):
+        return bool(members and members[0].supports_native_join)
+    return len({member.id for member in members if not isinstance(member, ResultSet)}) == len(members)
+
+
 @contextlib.contextmanager
 def _logging_errors(task_id: str) -> Iterator[None]:
     """The main process of a worker stores some states, and any exception would end it."""
@@ -56,12 +66,14 @@ def _logging_errors(task_id: str) -> Iterator[None]:
 
 class Backend(KeyValueStoreBackend):
     supports_autoexpire = True
-    supports_native_join = True
+    supports_native_join = False  # each group decides for itself
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self.unsized_chords: dict[str, Callable[[], None]] = {}  # by id: starts one whose header is a generator
-        if self.app.finalized and _unlock.NAME in self.app.tasks:
+        self.waiting_slots = threading.Semaphore(WAITING_MAX)
+        self.app.GroupResult.supports_native_join = property(_can_join_natively)
+        if self.app.finalized and UNLOCK_TASK in self.app.tasks:
             _unlock.install(self.app, Backend)
 
     def __reduce__(self, args: tuple[Any, ...] = (), kwargs: Json | None = None) -> Any:
@@ -139,19 +151,19 @@ class Backend(KeyValueStoreBackend):
     # Chords
 
     def apply_chord(self, header_result_args: Any, body: Any, interval: float | None = None, **_: Any) -> None:
-        """Celery 5.2 would skip tasks if the ids of a generator were read now, so that waits for set_chord_size()."""
+        """The ids of a generator must be read now, or its tasks get others. Celery 5.2 would skip tasks then, so it does so last."""
         (group_id, results), buses = header_result_args, self.buses
-        bus = buses.find_optional(buses.chords, is_fresh=True)
+        bus, is_early = buses.find_optional(buses.chords, is_fresh=True), type(results) is list or celery.VERSION >= (5, 3)
 
         def start() -> None:
             shape, progress = to_shape(results), None
             if bus is not None:
                 with buses.using_optional(buses.chords):
-                    Chord(self, group_id).write_header(shape, is_first=type(results) is list)
+                    Chord(self, group_id).write_header(shape, began_ms=None if is_early else 0)
                     progress = _unlock.begin_progress(bus)
             _unlock.send(self, group_id, shape, body, progress, interval)
 
-        if type(results) is list:
+        if is_early:
             start()
         else:
             self.unsized_chords[group_id] = start
@@ -204,7 +216,11 @@ class Backend(KeyValueStoreBackend):
         return next(filter(None, self._watch([task_id], timeout, period, on_interval, on_message)))[1]
 
     def wait_for_pending(self, result: Any, callback: Any = None, propagate: bool = True, **options: Any) -> Any:
-        _private.set_known_state(result, self.wait_for(result.id, **options))
+        """Through `on_interval`, get() raises the exception of an earlier step, which comes before the ChordError of a callback."""
+        meta = self.wait_for(result.id, **options)
+        _private.set_known_state(result, meta)
+        if meta['status'] in states.PROPAGATE_STATES and options.get('on_interval') is not None:
+            options['on_interval']()
         return result.maybe_throw(propagate=propagate, callback=callback)
 
     def _find_failed_parent(self, result: Any) -> Json | None:
@@ -242,8 +258,9 @@ class Backend(KeyValueStoreBackend):
         """Celery waits for the members of a nested group without a timeout, so these come last, when all are ready."""
         groups = [child for child in result.results if isinstance(child, ResultSet)]
         nested = {id(leaf) for group in groups for leaf in _list_leaves(group)}
-        period = interval or 0.5 if _has_work(on_interval) else PARENTS_PERIOD
-        for leaf, meta in self._await_all(_list_leaves(result), timeout, period, on_interval=on_interval, on_message=on_message):
+        leaves = _list_leaves(result)
+        period = interval or 0.5 if _has_work(on_interval) else PARENTS_PERIOD if any(leaf.parent for leaf in leaves) else math.inf
+        for leaf, meta in self._await_all(leaves, timeout, period, on_interval=on_interval, on_message=on_message):
             if id(leaf) not in nested:
                 yield leaf.id, meta
         yield from ((group.id, list(group.results)) for group in groups)
@@ -252,9 +269,10 @@ class Backend(KeyValueStoreBackend):
         """As on Redis, a callback of then() runs by itself only where waiting takes a mere greenlet."""
         def await_result() -> None:
             time.sleep(0)  # then() adds its callback after this call
-            if _private.has_listeners(result.on_ready):
-                _private.set_known_state(result, self.wait_for(result.id))
+            while _private.has_callbacks(result) and _private.get_known_state(result) is None:
+                with self.waiting_slots, contextlib.suppress(exceptions.TimeoutError):
+                    _private.set_known_state(result, self.wait_for(result.id, WAITING_SECONDS))
 
-        if not weak and not isinstance(result, ResultSet) and detect_environment() != 'default':
+        if not weak and not isinstance(result, ResultSet) and not result.ignored and detect_environment() != 'default':
             threading.Thread(target=await_result, name='headway-celery', daemon=True).start()
         return result

@@ -52,10 +52,11 @@ _cursors: dict[tuple[Buses, str], Cursor] = {}
 
 
 def open_cursor(buses: Buses, queue: str) -> Cursor:
-    if (cursor := _cursors.get((buses, queue))) is None:
-        cursor = _cursors[buses, queue] = Cursor(buses.find_control_position())
-        for key in list(_cursors)[:-CURSORS_MAX]:
-            _cursors.pop(key, None)
+    """The cursors are in the order of their last use."""
+    known = _cursors.pop((buses, queue), None)
+    cursor = _cursors[buses, queue] = known or Cursor(buses.find_control_position())
+    if len(_cursors) > CURSORS_MAX:
+        _cursors.pop(next(iter(_cursors.copy())), None)
     return cursor
 
 

@@ -254,7 +254,9 @@ class Buses:
                                           f'--attempts={ATTEMPTS}', '--retry-delay=1ms')
                 error.args = (f'queue "{queue}" has no group: {error}; create the group with: {command}',)
             elif error.code == 'quota_exceeded' and not is_temporary(error):
-                error.args = (f'queue "{queue}" cannot get a group: {error}; use fewer queues, or delete the groups of unused ones',)
+                advice = ('lower the keep-bytes of other buses with "headway set"' if 'keep-bytes' in str(error)
+                          else 'use fewer queues, or delete the groups of unused ones')
+                error.args = (f'queue "{queue}" cannot get a group: {error}; {advice}',)
             raise
         return created
 

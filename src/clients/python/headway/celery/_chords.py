@@ -26,6 +26,7 @@ from ._states import refuse_result
 from ._values import read_pieces, to_compressed, to_data, to_payload, write_pieces
 
 INLINE_BYTES_MAX = 8 << 10  # of a header
+ENVELOPE_BYTES = 200  # of an event, besides its topic and its data
 
 Shape = list[Any]  # of ids and of further such lists
 
@@ -63,6 +64,9 @@ class Record:
     def get_shape(self) -> Shape:
         return [*(self.header or ()), *self.added]
 
+    def count_bytes(self) -> int:
+        return len(json.dumps([self.get_shape(), self.parts])) + ENVELOPE_BYTES * len(self.parts)
+
 
 class Chord:
     def __init__(self, backend: Any, group_id: object) -> None:
@@ -77,11 +81,17 @@ class Chord:
     def write(self, kind: str, data: Any) -> None:
         self.buses.publish(self.bus, f'{self.prefix}.{kind}', data)
 
-    def write_header(self, shape: Shape, is_first: bool) -> None:
-        """`is_first` says that none of its tasks has been sent yet."""
+    def write_header(self, shape: Shape, began_ms: int | None) -> None:
+        """`began_ms` is None if none of its tasks has been sent yet, and 0 if the time is unknown."""
         text = json.dumps(shape, default=str)
         content = {'pieces': write_pieces(self.buses, self.bus, text)} if len(text) > INLINE_BYTES_MAX else {'ids': json.loads(text)}
-        self.write('header', {'isFirst': is_first, **content})
+        self.write('header', {'beganMs': began_ms, **content})
+
+    def write_copy(self, record: Record) -> None:
+        assert record.header is not None
+        self.write_header(record.header, record.began_ms)
+        if events := [*((f'{self.prefix}.added', task_id) for task_id in record.added), *record.parts.items()]:
+            self.buses.publish_all(self.bus, events)
 
     def write_part(self, task_id: object, state: str, result: Any, callback: Any) -> None:
         """Raises ResultTooLarge, upon which Celery fails the task and reports that."""
@@ -104,7 +114,7 @@ class Chord:
         if kind == 'header':
             text = json.dumps(data['ids']) if 'ids' in data else read_pieces(self.buses, self.bus, data['pieces'])
             record.header = None if text is None else json.loads(text)
-            record.began_ms = event['_meta']['serverTimestamp'] if data['isFirst'] else 0
+            record.began_ms = event['_meta']['serverTimestamp'] if data['beganMs'] is None else data['beganMs']
         elif kind == 'added':
             record.added[data] = None
         elif kind == 'claim':

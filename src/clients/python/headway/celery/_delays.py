@@ -15,7 +15,7 @@ from ._buses import Buses
 
 HOLD_MAX_MS = 200  # Celery's own timer bridges this much
 SHORT_DELAY_MS = 300_000  # such a task soon frees its place in the schedule
-SPARE_JOBS_MIN = 260_000  # for which the schedule leaves room in the quota
+SPARE_JOBS_MIN = 300_000  # for which the schedule leaves room in the quota; the keys of recent publishes take a sixth of it
 
 
 def find_header(data: Any, name: str) -> Any:

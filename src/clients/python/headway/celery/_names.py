@@ -6,6 +6,7 @@ import functools
 import hashlib
 import re
 
+UNLOCK_TASK = 'celery.chord_unlock'
 KEY_WORDS_MAX = 4  # of a routing key that are in the topic of a broadcast
 
 

@@ -11,6 +11,7 @@ import importlib
 from typing import Any, Callable
 
 import celery
+import vine
 
 from .._types import Json
 
@@ -69,6 +70,11 @@ def set_known_state(result: Any, meta: Json) -> None:
 
 def has_listeners(promise: Any) -> bool:
     return any(promise.listeners)
+
+
+def has_callbacks(result: Any) -> bool:
+    """Every group listens to its members with a barrier, which has an effect only with an asynchronous backend."""
+    return any(listener and not isinstance(listener, vine.barrier) for listener in result.on_ready.listeners)
 
 
 def revoke_in_this_worker(task_id: str) -> None:

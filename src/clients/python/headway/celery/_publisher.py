@@ -17,7 +17,7 @@ from .._types import Error, Json, warn_once
 from . import _delays
 from ._buses import TIMEOUT, Buses
 from ._messages import compress, encode, split
-from ._names import to_broadcast_topic, to_held_topic, to_task_topic
+from ._names import UNLOCK_TASK, to_broadcast_topic, to_held_topic, to_task_topic
 from ._options import Ordering
 from ._outages import worker_life
 from ._revocations import SENT_AT
@@ -44,6 +44,8 @@ def _is_retry(data: Json) -> bool:
 
 def _find_lane(data: Json, fair_by: str | None) -> str:
     """Celery 5.2 leaves the headers of an application out of a retry."""
+    if _delays.find_header(data, 'task') == UNLOCK_TASK:
+        return UNLOCK_TASK
     if fair_by is None:
         return 'all'
     if data['headers'].get(fair_by) is None and _is_retry(data) and (tenant := vars(celery.current_task.request).get(fair_by)) is not None:
@@ -81,6 +83,8 @@ class Publication:
                     continue
                 if error.status == 413:
                     error.args = (buses.explain_size('message', len(body), error),)
+                if error.code == 'bus_full':
+                    error.args = (f'{error}; to make room, run: {buses.to_command("set", bus, "--keep-bytes=SIZE")}',)
                 awaits_room = error.code == 'bus_full' and worker_life.is_in_task() and time.time() < self.began_at + ROOM_WAIT
                 if not awaits_room and (error.code != 'rate_limited' or time.monotonic() > deadline):
                     raise

@@ -30,7 +30,7 @@ from ._buses import MISSING, find_buses
 from ._delays import find_header
 from ._inbox import Delivery, Inbox, Source
 from ._messages import Message, is_task, to_data
-from ._names import to_group, to_task_pattern
+from ._names import UNLOCK_TASK, to_group, to_task_pattern
 from ._options import Ordering, warn_of_broker_settings
 from ._outages import worker_life
 from ._publisher import Publication
@@ -118,10 +118,16 @@ class Channel(base.StdChannel):
         with _retryable():
             if self.transport.routes.is_transient.get(queue) or buses.find_group(queue) is None:
                 return 0
-            count = buses.call(_calls.cancel_jobs(buses.tasks, group=to_group(queue), states=['waiting', 'retrying']))
-            return count + sum(buses.call(_calls.cancel_scheduled(buses.tasks, item['key']))
-                               for item in buses.call(_calls.list_scheduled(buses.tasks))
-                               if item.get('key') and item['event'].get('topic', '').startswith(prefix))
+            jobs: Json = {'group': to_group(queue), 'states': ['waiting', 'retrying']}
+            n_chords = buses.call(_calls.cancel_jobs(buses.tasks, **jobs, topics=[f'{prefix}{UNLOCK_TASK}']))
+            count = n_chords + buses.call(_calls.cancel_jobs(buses.tasks, **jobs))
+            for item in buses.call(_calls.list_scheduled(buses.tasks)):
+                topic = item['event'].get('topic', '')
+                if item.get('key') and topic.startswith(prefix) and buses.call(_calls.cancel_scheduled(buses.tasks, item['key'])):
+                    count, n_chords = count + 1, n_chords + (topic == f'{prefix}{UNLOCK_TASK}')
+        if n_chords:
+            log.warning('the purge of queue "%s" has also ended %d chords; their callbacks will not run', queue, n_chords)
+        return count
 
     def queue_delete(self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any) -> None:
         """The group of a lasting queue stays, because other publishers may have seen it."""
@@ -293,7 +299,9 @@ class Transport(base.Transport):
     recoverable_channel_errors = ()
     implements = base.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(['direct', 'topic', 'fanout']))
 
-    def __init__(self, client: Any, **_: Any) -> None:
+    def __init__(self, client: Any = None, **_: Any) -> None:
+        if client is None:
+            raise ValueError('only the URL of the broker can begin with headway.celery.transport; that of the backend begins with headway')
         super().__init__(client)
         # Otherwise kombu 5.2 would connect for ever, whatever the retry policy of the task says.
         client.transport_options.setdefault('max_retries', 0)

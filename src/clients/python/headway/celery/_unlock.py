@@ -14,7 +14,7 @@ import time
 from typing import Any, Callable, Iterable
 
 from celery import states
-from celery.canvas import maybe_signature
+from celery.canvas import group, maybe_signature
 from celery.exceptions import ChordError, Reject
 from celery.result import result_from_tuple
 from kombu.exceptions import OperationalError
@@ -23,10 +23,12 @@ from .._protocol import bus_path, is_temporary
 from .._types import Error, Json, log
 from ._buses import CHORDS_MIB
 from ._chords import Chord, Record, Shape, flatten, to_shape
+from ._names import UNLOCK_TASK
 from ._publisher import publishing_once
 
-NAME = 'celery.chord_unlock'
 WATCHED_MAX = 32
+FIRST_DELAY = 0.125  # seconds; it doubles up to the interval of the application, so that a short chord ends soon
+COPIED_SHARE = 16  # a chord is copied only if it takes at most this part of the bus
 
 # Celery's own task needs all ids in its message. The first message has them if version 0.4 could have sent them, and later
 # ones if they are few. Otherwise an older worker waits for this task, which does not exist, until a newer one takes over.
@@ -45,6 +47,7 @@ class Progress:
     after: str  # where reading begins
     began_ms: int = 0
     watched: list[Any] = dataclasses.field(default_factory=list)
+    is_large: bool = False  # too large to be copied
     nonce: str = ''  # tells the two messages apart that a repeated run has sent
 
     def to_json(self) -> Json:
@@ -61,19 +64,33 @@ def _to_tuples(shape: Shape, group_id: str) -> list[Any]:
             for index, item in enumerate(shape)]
 
 
+def _find_queue(app: Any, callback: Any) -> str:
+    """That of the first real task, because no worker needs to serve the one to which a chain or a group would be routed."""
+    queue = callback.options.get('queue')
+    while queue is None and callback.get('subtask_type') in ('chain', 'group', 'chord'):
+        tasks = callback.tasks.tasks if isinstance(callback.tasks, group) else callback.tasks
+        if not isinstance(tasks, (list, tuple)) or not tasks:
+            break
+        callback = maybe_signature(tasks[0], app)
+        queue = callback.options.get('queue')
+    task = app.tasks.get(callback.task)
+    route = {name: callback.options.get(name, getattr(task, name, None)) for name in ('queue', 'exchange', 'routing_key')}
+    return str(app.amqp.router.route(route, callback.name, callback.args, callback.kwargs, task)['queue'].name)
+
+
 def send(backend: Any, group_id: str, shape: Shape, callback: Any, progress: Progress | None, interval: float | None) -> None:
     """Without `progress`, the message is for Celery's own task."""
     app = backend.app
     task = app.tasks.get(callback.task)
-    queue = callback.options.get('queue', getattr(task, 'queue', None)) or app.amqp.router.route({}, callback.name)['queue'].name
+    queue, delay = _find_queue(app, callback), interval or min(app.conf.result_chord_retry_interval, FIRST_DELAY)
 
     def apply(ids: list[Any]) -> None:
         kwargs: Json = {'result': ids, 'interval': interval}
         if progress is not None:
             kwargs['progress'] = progress.to_json()
-        app.tasks[NAME].apply_async((group_id, callback), kwargs, countdown=interval or app.conf.result_chord_retry_interval, queue=queue,
-                                    priority=callback.options.get('priority', getattr(task, 'priority', 0)), add_to_parent=False,
-                                    time_limit=TIME_LIMIT, soft_time_limit=TIME_LIMIT)
+        app.tasks[UNLOCK_TASK].apply_async(
+            (group_id, callback), kwargs, countdown=delay, queue=queue, expires=None, add_to_parent=False,
+            priority=callback.options.get('priority', getattr(task, 'priority', 0)), time_limit=TIME_LIMIT, soft_time_limit=TIME_LIMIT)
 
     try:
         if progress is None or sum(1 for _ in flatten(shape)) <= FIRST_IDS_MAX:
@@ -92,10 +109,25 @@ class _Run:
         self.backend = task.app.backend
         self.chord = Chord(self.backend, group_id)
 
-    def _has_lost_events(self) -> bool:
-        bus = self.chord.buses.find(bus_path(self.chord.bus))
-        return (bus is None or bus['epoch'] != self.progress.epoch
-                or (bus['firstEventId'] or bus['lastEventId'] + 1) > self.progress.last_id + 1)
+    def _find_intact_bus(self) -> Json | None:
+        """Returns None if events of the chord may have been lost."""
+        bus, progress = self.chord.buses.find(bus_path(self.chord.bus)), self.progress
+        if bus is None or bus['epoch'] != progress.epoch or (bus['firstEventId'] or bus['lastEventId'] + 1) > progress.last_id + 1:
+            return None
+        return bus
+
+    def _is_getting_old(self, bus: Json) -> bool:
+        """Whether the chord began in the older half of a bus that has to drop events soon."""
+        return (not self.progress.is_large and bus.get('storeBytes', 0) > bus['keepBytes'] // 4
+                and 2 * self.progress.last_id < bus['firstEventId'] + bus['lastEventId'])
+
+    def _renew(self, record: Record, bus: Json) -> None:
+        """Lets a slow chord outlast the traffic of others. `bus` was described before `record` was read."""
+        progress = self.progress
+        progress.is_large = record.count_bytes() > bus['keepBytes'] // COPIED_SHARE
+        if not progress.is_large and not record.claims:
+            self.chord.write_copy(record)
+            progress.last_id, progress.after = bus['lastEventId'], str(bus['lastEventId'])
 
     def _describe_loss(self) -> ChordError:
         buses = self.chord.buses
@@ -106,7 +138,8 @@ class _Run:
     def is_over(self) -> bool:
         """Updates the progress, and ends the chord if its time has come."""
         chord, progress = self.chord, self.progress
-        if progress.watched and not self._has_lost_events():
+        bus = self._find_intact_bus() if progress.watched else None
+        if bus is not None and not self._is_getting_old(bus):
             progress.watched = chord.drop_ended(progress.watched, progress.after, progress.began_ms)
             if progress.watched:
                 return False
@@ -114,12 +147,14 @@ class _Run:
         missing = chord.find_missing(record)
         if record.is_done:
             return True
-        if record.header is None or record.is_damaged or (missing and self._has_lost_events()):
+        if record.header is None or record.is_damaged or (missing and self._find_intact_bus() is None):
             self._end(record, lambda: self.fail(self._describe_loss()))
         elif not missing:
             self._end(record, lambda: self._call_back(record))
         else:
             progress.watched, progress.began_ms = missing[-WATCHED_MAX:], record.began_ms
+            if bus is not None and self._is_getting_old(bus):
+                self._renew(record, bus)
             return False
         return True
 
@@ -146,14 +181,19 @@ class _Run:
         return values
 
     def _call_back(self, record: Record) -> None:
+        """As on Redis, a member of the chord is the parent of the callback."""
+        shape = record.get_shape()
+        self.task.push_request(**{**vars(self.task.request), 'id': [self.task.request.id, *flatten(shape)][-1]})
         try:
-            self.callback.delay(self._collect(record, record.get_shape()))
+            self.callback.delay(self._collect(record, shape))
         except ChordError as error:
             self.fail(error)
         except Exception as error:
             if _may_pass(error):
                 raise
             self.fail(ChordError(f'Callback error: {error!r}'))
+        finally:
+            self.task.pop_request()
 
     def fail(self, error: ChordError) -> None:
         log.error('chord %s has failed: %s', self.group_id, error)
@@ -172,15 +212,15 @@ def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
     buses = backend.buses
     if (bus := buses.find_optional(buses.chords, is_fresh=True)) is not None:
         with buses.using_optional(buses.chords):
-            Chord(backend, group_id).write_header(to_shape(result_from_tuple(item, backend.app) for item in ids), is_first=False)
+            Chord(backend, group_id).write_header(to_shape(result_from_tuple(item, backend.app) for item in ids), began_ms=0)
             return dataclasses.replace(begin_progress(bus), after='0', nonce=os.urandom(8).hex())
     return None
 
 
 def _look_again(task: Any, kwargs: Json, progress: Progress) -> None:
     ids = kwargs['result'] if len(kwargs['result']) <= LATER_IDS_MAX else NO_IDS
-    raise task.retry(kwargs={**kwargs, 'result': ids, 'progress': progress.to_json()},
-                     countdown=kwargs.get('interval') or task.default_retry_delay, add_to_parent=False)
+    delay = kwargs.get('interval') or min(task.default_retry_delay, FIRST_DELAY * 2 ** min(task.request.retries, 20))
+    raise task.retry(kwargs={**kwargs, 'result': ids, 'progress': progress.to_json()}, countdown=delay, add_to_parent=False)
 
 
 def _unlock(task: Any, stock: Callable[..., None], group_id: str, callback: Any, kwargs: Json) -> None:
@@ -204,9 +244,9 @@ def _unlock(task: Any, stock: Callable[..., None], group_id: str, callback: Any,
 
 
 def install(app: Any, backend_class: type) -> None:
-    """The chord would hang if this task were lost with its worker, or while headwayd is away."""
-    task = app.tasks[NAME]
-    if 'run' in vars(task):
+    """The chord would hang if this task were lost with its worker, or ended by an option that is meant for all tasks."""
+    task = app.tasks[UNLOCK_TASK]
+    if vars(task).get('is_for_headway'):
         return
     stock: Callable[..., None] = task.run
 
@@ -221,4 +261,5 @@ def install(app: Any, backend_class: type) -> None:
             time.sleep(task.default_retry_delay)
             raise Reject(error, requeue=True) from error
 
-    task.run, task.acks_late, task.reject_on_worker_lost, task.rate_limit = run, True, True, None
+    task.run, task.is_for_headway, task.acks_late, task.reject_on_worker_lost = run, True, True, True
+    task.rate_limit = task.max_retries = task.expires = None
