@@ -62,7 +62,7 @@ function __headway_complete
             case --bus-address --http --token-file --ca-file
                 set -a connection $words[1..2]
                 set -e words[1]
-            case -n -j --queue --parallel --attempts --again
+            case -n -j --queue --parallel --attempts --again --at --in --after --priority --continue
                 test "$arguments[1]" = create; or set -e words[1]
             case '-*'
             case '*'

@@ -4,6 +4,7 @@
 #include "cli/calendar.h"
 
 #include "base/cron.h"
+#include "base/limits.h"
 #include "base/zone.h"
 
 #include <glib/gi18n.h>
@@ -13,6 +14,8 @@
 #define EXAMPLE        "--cron='30 7 * * mon-fri'"
 #define TERMINAL_TIMES 3
 #define N_FIELDS       5
+/* A smaller number is more likely an hour or a date than a time in seconds since 1970. */
+#define SECONDS_MIN 1000000000
 
 #define SYSTEMD_PATTERN                                                                            \
   "[0-9*]:[0-9*]|[0-9*]-[0-9*]+-[0-9*]|[a-z][.][.]|"                                               \
@@ -131,4 +134,44 @@ hw_cli_calendar_dup_times (HeadwayEvent *event, gint64 at_us)
   for (guint i = 0; i < TERMINAL_TIMES; i++)
     g_free (times[i]);
   return lines;
+}
+
+gboolean
+hw_cli_calendar_parse_at (const char *text, gint64 *at_us, char **past, GError **error)
+{
+  g_autofree char *tomorrow = g_strconcat ("tomorrow ", text, NULL);
+  gint64 now_us = g_get_real_time ();
+  gint64 duration_us;
+
+  /* As a TIME, a duration would be in the past. */
+  if (hw_duration_parse (text, 0, &duration_us))
+    return hw_cli_refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
+  if (g_ascii_string_to_unsigned (text, 10, SECONDS_MIN, G_MAXUINT64, NULL, NULL))
+    return hw_cli_refuse (error, _ ("--at=%s: for seconds since 1970, write --at=@%s"), text, text);
+  if (!hw_cli_parse_time ("at", text, now_us, at_us, NULL))
+    return hw_cli_refuse (
+      error, _ ("--at=%s: expected a time such as 18:00, 6pm, \"tomorrow 9am\" or +20m"), text);
+  /* Only a time of day without a date is valid after "tomorrow". */
+  if (*at_us <= now_us)
+    hw_cli_parse_time ("at", tomorrow, now_us, at_us, NULL);
+  if (*at_us - now_us > HW_SCHEDULE_MS_MAX * G_TIME_SPAN_MILLISECOND)
+    return hw_cli_refuse (error, _ ("--at can be at most 366 days ahead"));
+  /* A time in whole seconds, such as the output of date(1), may just mean now. */
+  if (*at_us < now_us - 2 * G_TIME_SPAN_SECOND)
+    *past = hw_cli_format_time (*at_us);
+  /* The library takes 0 for "not scheduled". */
+  *at_us = MAX (*at_us, G_TIME_SPAN_MILLISECOND);
+  return TRUE;
+}
+
+gboolean
+hw_cli_calendar_parse_in (const char *text, guint64 *delay_ms, GError **error)
+{
+  const char *duration = text + (*text == '+' ? 1 : 0);
+  gint64 time_us;
+
+  if (*text != '-' && !hw_duration_parse (duration, G_TIME_SPAN_SECOND, &time_us) &&
+      hw_cli_parse_time ("in", text, g_get_real_time (), &time_us, NULL))
+    return hw_cli_refuse (error, _ ("--in expects a duration such as 20m; use --at for a time"));
+  return hw_cli_parse_seconds ("in", duration, 0, HW_SCHEDULE_MS_MAX, delay_ms, error);
 }

@@ -33,6 +33,9 @@
 /* SIGKILL does not end a process of another user, or one that waits for a hung file system. */
 #define ABANDON_DELAY_US (5 * G_TIME_SPAN_SECOND)
 #define SESSION_POLL_MS  50
+/* A filter in the background, as with `exec > >(tee log)`, writes its last lines after the exit. */
+#define LINGER_US      (2 * G_TIME_SPAN_SECOND)
+#define LINGER_POLL_MS 5
 /* A supervisor that signals a whole tree of processes may reach the command first. */
 #define STOP_SIGNAL_WAIT_MS 250
 
@@ -66,7 +69,8 @@ struct _HwCliChild
   guint timeout_ms;
   guint timeout;
   guint poll;
-  gint64 kill_us; /* when the session gets SIGKILL; 0: it may outlive the command */
+  gint64 kill_us;   /* when the session gets SIGKILL; 0: it may outlive the command */
+  gint64 linger_us; /* until when output that is kept is awaited, once the command has exited */
   gboolean has_exited;
   HwCliChildResult result; /* without its texts */
 };
@@ -262,7 +266,7 @@ report (HwCliChild *self)
   func (self, &result, self->user_data);
 }
 
-/* All output of the command is in the pipe by now. A program that it left running may keep the pipe
+/* The command's own output is in the pipe by now. A program that it left running may keep the pipe
  * open, and would die of SIGPIPE without a reader. @to: see hw_cli_relay_start(). */
 static void
 finish_pipe (HwCliChild *self, GInputStream *stream, TakeFunc take, int to)
@@ -309,6 +313,14 @@ end_session (HwCliChild *self, gint64 delay_us)
   self->kill_us = self->kill_us != 0 ? MIN (self->kill_us, kill_us) : kill_us;
 }
 
+static gboolean
+awaits_output (HwCliChild *self)
+{
+  return self->kill_us == 0 && g_get_monotonic_time () < self->linger_us &&
+         (read_pipe (self, self->output_pipe, take_output) ||
+          read_pipe (self, self->error_pipe, take_errors));
+}
+
 static void
 poll_session (gpointer user_data)
 {
@@ -326,6 +338,11 @@ poll_session (gpointer user_data)
   if ((is_alive || !self->has_exited) && overdue_us < ABANDON_DELAY_US)
     {
       poll_after (self, SESSION_POLL_MS);
+      return;
+    }
+  if (awaits_output (self))
+    {
+      poll_after (self, LINGER_POLL_MS);
       return;
     }
   self->result.survivors = is_alive ? &self->session : NULL;
@@ -376,6 +393,8 @@ on_exited (GPid pid, int wait_status, gpointer user_data)
   HwCliChild *self = user_data;
 
   self->has_exited = TRUE;
+  if (self->on_output != NULL || self->keeps_ends)
+    self->linger_us = g_get_monotonic_time () + LINGER_US;
   self->result.status = WIFEXITED (wait_status) ? WEXITSTATUS (wait_status) : -1;
   self->result.signal = WIFEXITED (wait_status) ? 0 : WTERMSIG (wait_status);
   g_clear_handle_id (&self->timeout, g_source_remove);
@@ -510,10 +529,11 @@ spawn (HwCliChild *self,
   has_started =
     g_spawn_async_with_pipes_and_fds (options->folder, (const char *const *) options->command,
                                       (const char *const *) options->environment, flags,
-                                      set_up_child, shared, -1, output_fd, -1, &progress_fd,
-                                      &(int){ PROGRESS_FD }, progress_fd >= 0 ? 1 : 0, &first,
-                                      options->input != NULL ? &input_fd : NULL, NULL, &error_fd,
-                                      error);
+                                      set_up_child, shared,
+                                      options->input_fd > 0 ? options->input_fd : -1, output_fd, -1,
+                                      &progress_fd, &(int){ PROGRESS_FD }, progress_fd >= 0 ? 1 : 0,
+                                      &first, options->input != NULL ? &input_fd : NULL, NULL,
+                                      &error_fd, error);
   /* A signal may have ended the child before it got to set_up_child(). */
   self->session =
     has_started && shared->session.command == 0 ? (HwCliSession){ first, first } : shared->session;

@@ -61,6 +61,7 @@ typedef struct
   HwCliChildOutputFunc on_output; /* nullable: gets all output, which is then not passed through */
   const char *folder;             /* nullable, as is the next */
   const guint32 *umask;
+  int input_fd; /* borrowed: instead of `input`; 0: none */
 } HwCliChildOptions;
 
 /* Returns: (transfer none) (nullable): NULL if the command could not be started. */

@@ -5,6 +5,7 @@
 #include "base/json-slice.h"
 #include "cli/dbus.h"
 #include "cli/group.h"
+#include "cli/run/disk.h"
 #include "cli/run/queue.h"
 
 #include <glib/gi18n.h>
@@ -67,7 +68,13 @@ hw_cli_close (HwCli *cli, char **argv)
   scheduled = headway_client_list_scheduled (hw_cli_get_client (cli), words[0], NULL, NULL);
   commands = hw_run_queue_find (cli, words[0]);
   if (!headway_client_close_bus (hw_cli_get_client (cli), words[0], NULL, &error))
-    return hw_cli_fail (error);
+    {
+      int status = hw_cli_fail (error);
+
+      if (commands != NULL && hw_run_disk_is_short ())
+        hw_cli_say (_ ("to make room on the disk, run: headway output %s --remove"), words[0]);
+      return status;
+    }
   hw_cli_groups_say_deleted (n_unfinished);
   say_unpublished (scheduled, bus);
   if (has (bus, "store-state", "cluster_away"))

@@ -17,17 +17,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A line is the whole list of sessions, or a plus sign and one more. In /proc/PID/stat, the state,
- * the group and the session are the first, third and fourth field after the name. The search is
- * repeated until the killed processes are gone, for about 5 s. */
+/* A line is the whole list of sessions, a plus sign and one more, or a dot for no successor. In
+ * /proc/PID/stat, the state, the group and the session are the first, third and fourth field after
+ * the name. The search is repeated until the killed processes are gone, for about 5 s. */
 #define WATCHDOG                                                                                   \
   "trap '' HUP INT TERM; while read -r line; do "                                                  \
-  "case $line in +*) sessions=\"$sessions ${line#+}\";; *) sessions=$line;; esac; done; "          \
-  "n=0; found=$sessions; while [ -n \"$found\" ] && [ $((n += 1)) -le 100 ]; do found=; "          \
+  "case $line in .) set --;; +*) sessions=\"$sessions ${line#+}\";; *) sessions=$line;; esac; "    \
+  "done; "                                                                                         \
+  "(n=0; found=$sessions; while [ -n \"$found\" ] && [ $((n += 1)) -le 100 ]; do found=; "         \
   "for file in /proc/[0-9]*/stat; do "                                                             \
   "stat=; while read -r line; do stat=$line; done <$file; set -- ${stat##*) }; "                   \
   "case \" $sessions \" in *\" ${4:-none} \"*) kill -s KILL -- -$3 && [ $1 != Z ] && found=1;; "   \
-  "esac; done; [ -z \"$found\" ] || sleep 0.05; done"
+  "esac; done; [ -z \"$found\" ] || sleep 0.05; done); "                                           \
+  "[ $# = 0 ] || { exec 3>&-; trap - HUP INT TERM; sleep 1; exec \"$@\"; }"
 
 /* Descriptor 3 of both is a pipe between them. When the relay ends, the sink takes over, so that
  * the writer gets no SIGPIPE. */
@@ -43,6 +45,7 @@
 #define RESTART_MS 100
 
 static GSubprocessLauncher *watchdog_launcher; /* owned */
+static char **watchdog_successor;              /* owned, nullable */
 static GSubprocess *watchdog;                  /* owned, nullable */
 static int watchdog_fd = -1;                   /* its standard input */
 static GHashTable *sessions;                   /* owned: the set of their ids */
@@ -62,18 +65,29 @@ set_up_companion (gpointer user_data)
     _exit (0);
 }
 
-/* @name: shows in the list of processes. Returns: (transfer full) (nullable). */
+/* @name: shows in the list of processes. @arguments: (nullable). Returns: (transfer full)
+ * (nullable). */
 static GSubprocess *
-spawn (GSubprocessLauncher *launcher, const char *script, const char *name, gboolean outlives)
+spawn (GSubprocessLauncher *launcher,
+       const char *script,
+       const char *name,
+       char **arguments,
+       gboolean outlives)
 {
   g_autoptr (GError) error = NULL;
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+  g_auto (GStrv) command = NULL;
   GSubprocess *process;
 
   g_subprocess_launcher_set_child_setup (launcher, set_up_companion,
                                          GINT_TO_POINTER (outlives ? 0 : getpid ()), NULL);
   g_subprocess_launcher_set_cwd (launcher, "/");
   g_subprocess_launcher_setenv (launcher, "PATH", "/usr/bin:/bin", TRUE);
-  process = g_subprocess_launcher_spawn (launcher, &error, "/bin/sh", "-c", script, name, NULL);
+  g_strv_builder_add_many (builder, "/bin/sh", "-c", script, name, NULL);
+  if (arguments != NULL)
+    g_strv_builder_addv (builder, (const char **) arguments);
+  command = g_strv_builder_end (builder);
+  process = g_subprocess_launcher_spawnv (launcher, (const char *const *) command, &error);
   if (process == NULL)
     hw_cli_say (_ ("cannot start %s: %s"), name, error->message);
   return process;
@@ -116,7 +130,7 @@ on_watchdog_died (GObject *source, GAsyncResult *result, gpointer user_data)
 static void
 start_watchdog (gpointer user_data)
 {
-  watchdog = spawn (watchdog_launcher, WATCHDOG, "headway-watchdog", TRUE);
+  watchdog = spawn (watchdog_launcher, WATCHDOG, "headway-watchdog", watchdog_successor, TRUE);
   if (watchdog != NULL)
     {
       watchdog_fd =
@@ -127,7 +141,7 @@ start_watchdog (gpointer user_data)
 }
 
 void
-hw_cli_watchdog_start (HeadwayClient *client)
+hw_cli_watchdog_start (HeadwayClient *client, char **successor)
 {
   g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
     G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDOUT_SILENCE |
@@ -143,7 +157,16 @@ hw_cli_watchdog_start (HeadwayClient *client)
     g_subprocess_launcher_take_fd (launcher, fd, CONNECTION_FD);
   watchdog_launcher = g_steal_pointer (&launcher);
   sessions = g_hash_table_new (NULL, NULL);
+  watchdog_successor = g_strdupv (successor);
   start_watchdog (NULL);
+}
+
+void
+hw_cli_watchdog_dismiss (void)
+{
+  g_clear_pointer (&watchdog_successor, g_strfreev);
+  if (watchdog != NULL)
+    g_output_stream_write_all (g_subprocess_get_stdin_pipe (watchdog), ".\n", 2, NULL, NULL, NULL);
 }
 
 void
@@ -186,7 +209,7 @@ start_reader (const char *script, const char *name, gboolean outlives, int from,
   g_subprocess_launcher_take_fd (launcher, link, RELAY_FD);
   if (!outlives && alive[1] >= 0)
     g_subprocess_launcher_take_fd (launcher, duplicate (alive[1]), ALIVE_FD);
-  reader = spawn (launcher, script, name, outlives);
+  reader = spawn (launcher, script, name, NULL, outlives);
 }
 
 /* Whoever reads the other end of @fd may wait for it to be closed, as `$(...)` does. */

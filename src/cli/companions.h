@@ -9,8 +9,11 @@ G_BEGIN_DECLS
 
 /* Starts the watchdog, which kills the watched sessions when this process ends. It keeps the
  * D-Bus connection of @client open until then, so that headwayd hands their jobs to no other worker
- * earlier. One that dies is replaced. A failure is reported on standard error. */
-void hw_cli_watchdog_start (HeadwayClient *client);
+ * earlier. One that dies is replaced. A failure is reported on standard error.
+ * @successor: (nullable): a command that it runs a moment later, unless it was dismissed. */
+void hw_cli_watchdog_start (HeadwayClient *client, char **successor);
+/* This process is ending of its own accord. */
+void hw_cli_watchdog_dismiss (void);
 void hw_cli_watchdog_set (GPid session, gboolean is_watched);
 
 /* Has the session of a new child watched until the next hw_cli_watchdog_set(). The child

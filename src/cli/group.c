@@ -11,6 +11,7 @@
 #include "cli/dbus.h"
 #include "cli/group-options.h"
 #include "cli/printer.h"
+#include "cli/run/disk.h"
 #include "cli/run/resume.h"
 
 #include <glib/gi18n.h>
@@ -116,6 +117,8 @@ get_obstacle (GVariant *group)
 
   if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
     return _ ("paused");
+  if (g_str_equal (name, HW_RUN_GROUP) && hw_run_disk_is_short ())
+    return hw_run_disk_explain ();
   if (g_str_equal (blocked, "no-worker") && g_str_equal (name, HW_RUN_GROUP))
     return hw_cli_dbus_get_number (group, "oldest-waiting-ms") < WORKER_START_MS
              ? NULL
@@ -519,6 +522,19 @@ set_paused (const Request *request, gboolean is_paused)
   return status;
 }
 
+/* @status: that of a change which may have made jobs runnable. Returns: the exit status. */
+static int
+resume_commands (const Request *request, int status)
+{
+  g_autoptr (GError) error = NULL;
+
+  return status != HW_CLI_EXIT_OK ||
+             (request->group != NULL && !g_str_equal (request->group, HW_RUN_GROUP)) ||
+             hw_run_resume (request->cli, request->bus, &error)
+           ? status
+           : hw_cli_fail (error);
+}
+
 static gboolean
 contains (GArray *ids, guint64 id)
 {
@@ -612,7 +628,7 @@ settle_failed (const Request *request, gboolean is_retry)
   guint64 count = 0;
   int status;
 
-  if (!is_retry || hw_run_prepare_retry (request->cli, request->bus, selector, &error))
+  if (!is_retry || hw_run_prepare_retry (request->cli, request->bus, selector, NULL, &error))
     count =
       (is_retry ? headway_client_retry_failed
                 : headway_client_discard_failed) (request->client, request->bus, request->group,
@@ -658,7 +674,7 @@ run (HwCli *cli, gpointer user_data)
   request->cli = cli;
   request->client = hw_cli_get_client (cli);
   if ((g_str_equal (action, "create") || g_str_equal (action, "set")) && n_words >= 3)
-    return configure_group (request, g_str_equal (action, "create"));
+    return resume_commands (request, configure_group (request, g_str_equal (action, "create")));
   if (has_options (&request->options) && !g_str_equal (action, "create") &&
       !g_str_equal (action, "set"))
     {
@@ -667,7 +683,8 @@ run (HwCli *cli, gpointer user_data)
     }
   if ((g_str_equal (action, "pause") || g_str_equal (action, "resume")) && n_words >= 2 &&
       n_words <= 3)
-    return set_paused (request, g_str_equal (action, "pause"));
+    return g_str_equal (action, "pause") ? set_paused (request, TRUE)
+                                         : resume_commands (request, set_paused (request, FALSE));
   if (g_str_equal (action, "list") && n_words <= 2)
     return list_groups (request);
   if (g_str_equal (action, "delete") && n_words == 3)

@@ -284,7 +284,7 @@ run (HwCli *cli, gpointer user_data)
   if (bus == NULL && !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     return hw_cli_fail (error);
   hw_cli_explain_patterns (options->words + 1);
-  hw_cli_watchdog_start (client);
+  hw_cli_watchdog_start (client, NULL);
   self.loop = g_main_loop_new (NULL, FALSE);
   self.running = g_hash_table_new_full (NULL, NULL, NULL, g_object_unref);
   self.handler =

@@ -6,7 +6,7 @@
 #include "cli/dbus.h"
 #include "cli/group.h"
 #include "cli/job-view.h"
-#include "cli/run/output.h"
+#include "cli/run/lookup.h"
 
 #include <glib/gi18n.h>
 #include <stdio.h>

@@ -258,6 +258,30 @@ dup_error (GVariant *job)
   return colon != NULL ? g_strdup (colon + 2) : g_strdup_printf (_ ("status %s"), reason + n_words);
 }
 
+/* Returns: (transfer full) (nullable): what holds back a command that has not started. Its worker
+ * may not have seen it yet, so this comes from its event. */
+static char *
+dup_hold (GVariant *job)
+{
+  g_autofree char *meta = dup_of_event (job, "_meta");
+  gint64 at_us = (gint64) hw_json_text_get_uint64 (meta, "at") * 1000;
+  g_autofree char *time = at_us > g_get_real_time () ? hw_cli_format_time (at_us) : NULL;
+  HwJsonSlice after;
+
+  if (!hw_cli_dbus_has_text (job, "group", HW_RUN_GROUP))
+    return NULL;
+  if (g_variant_lookup (job, "postponed", "b", NULL))
+    return hw_cli_dbus_dup_text (job, "reason");
+  if (!hw_cli_dbus_has_text (job, "state", "waiting"))
+    return NULL;
+  if (time != NULL)
+    return g_strdup_printf (_ ("waits until %s"), time);
+  if (!hw_json_slice_get_member (hw_json_slice_of (meta), "after", &after) || after.length < 3)
+    return NULL;
+  time = g_strndup (after.text + 1, after.length - 2);
+  return g_strdup_printf (_ ("waits for job %s"), time);
+}
+
 static char *
 dup_note (GVariant *job)
 {
@@ -265,13 +289,16 @@ dup_note (GVariant *job)
   g_autofree char *elapsed = dup_elapsed (get_time (job, "started-at"));
   g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
   gint64 wait_us = get_time (job, "retry-at") - g_get_real_time ();
-  g_autofree char *note = NULL;
+  g_autofree char *note = dup_hold (job);
   const char *text;
 
-  /* A queue of commands has only one worker. */
-  for (gsize i = 0; note == NULL && i < G_N_ELEMENTS (keys) && !g_str_equal (group, HW_RUN_GROUP);
-       i++)
-    if (g_variant_lookup (job, keys[i], "&s", &text))
+  if (note != NULL)
+    return g_steal_pointer (&note);
+  /* A queue of commands has only one worker, and its progress is empty except in a pause. */
+  for (gsize i = 0;
+       note == NULL && i < (g_str_equal (group, HW_RUN_GROUP) ? 1 : G_N_ELEMENTS (keys)); i++)
+    if (g_variant_lookup (job, keys[i], "&s", &text) &&
+        !(g_str_equal (group, HW_RUN_GROUP) && g_str_equal (text, "\"\"")))
       note = unquote (g_strdup (text));
   if (note == NULL && wait_us > 0)
     {

@@ -6,6 +6,7 @@
 #include "cli/dbus.h"
 #include "cli/group.h"
 #include "cli/job-list.h"
+#include "cli/run/lookup.h"
 #include "cli/run/resume.h"
 
 #include <glib/gi18n.h>
@@ -58,19 +59,20 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
   g_autofree const char **states = NULL;
   g_autoptr (GVariant) before = NULL;
   guint64 count = 0;
+  gint64 correction = 0;
 
   g_variant_lookup (options->selector, "states", "^a&s", &states);
   g_variant_dict_remove (&any_state, "states");
   if (options->ids->len > 0)
     before = headway_client_list_jobs (hw_cli_get_client (cli), bus,
                                        g_variant_dict_end (&any_state), NULL, NULL);
-  if (!is_retry || hw_run_prepare_retry (cli, bus, options->selector, &error))
+  if (!is_retry || hw_run_prepare_retry (cli, bus, options->selector, &correction, &error))
     count = (is_retry ? headway_client_retry_jobs
                       : headway_client_cancel_jobs) (hw_cli_get_client (cli), bus,
                                                      options->selector, NULL, &error);
+  count = (guint64) MAX ((gint64) count + correction, 0);
   if (error == NULL && is_retry)
     hw_run_resume (cli, bus, &error);
-
   if (error != NULL)
     return hw_cli_fail (error);
   if (hw_cli_print_count (count, options->json,
@@ -112,6 +114,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (NULL);
   g_auto (GStrv) states = hw_cli_split_lists (options->states);
 
+  hw_run_complete_words (cli, &options->words);
   if (options->words[0] != NULL && !hw_cli_parse_ids (options->words + 1, options->ids, error))
     return FALSE;
   if (!hw_cli_parse_number ("last", options->last_text, HW_UNIT_COUNT, 1, LAST_MAX,

@@ -38,9 +38,6 @@
 /* More than the 8192 events that headway_publisher_send() leaves without an answer. */
 #define LINES_UNANSWERED 16384
 
-/* A smaller number is more likely an hour or a date than a time in seconds since 1970. */
-#define SECONDS_MIN 1000000000
-
 typedef struct
 {
   char *type; /* owned, nullable, as are the next three */
@@ -109,45 +106,13 @@ check_expiry (PubOptions *options, gboolean by_line, GError **error)
 static gboolean
 parse_at (const char *text, gint64 *at_us, GError **error)
 {
-  g_autofree char *tomorrow = g_strconcat ("tomorrow ", text, NULL);
-  gint64 now_us = g_get_real_time ();
-  gint64 duration_us;
+  g_autofree char *time = NULL;
 
-  /* As a TIME, a duration would be in the past. */
-  if (hw_duration_parse (text, 0, &duration_us))
-    return hw_cli_refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
-  if (g_ascii_string_to_unsigned (text, 10, SECONDS_MIN, G_MAXUINT64, NULL, NULL))
-    return hw_cli_refuse (error, _ ("--at=%s: for seconds since 1970, write --at=@%s"), text, text);
-  if (!hw_cli_parse_time ("at", text, now_us, at_us, NULL))
-    return hw_cli_refuse (
-      error, _ ("--at=%s: expected a time such as 18:00, 6pm, \"tomorrow 9am\" or +20m"), text);
-  /* Only a time of day without a date is valid after "tomorrow". */
-  if (*at_us <= now_us)
-    hw_cli_parse_time ("at", tomorrow, now_us, at_us, NULL);
-  if (*at_us - now_us > HW_SCHEDULE_MS_MAX * G_TIME_SPAN_MILLISECOND)
-    return hw_cli_refuse (error, _ ("--at can be at most 366 days ahead"));
-  /* A time in whole seconds, such as the output of date(1), may just mean now. */
-  if (*at_us < now_us - 2 * G_TIME_SPAN_SECOND)
-    {
-      g_autofree char *time = hw_cli_format_time (*at_us);
-
-      hw_cli_say (_ ("--at is in the past (%s); publishing immediately"), time);
-    }
-  /* The library takes 0 for "not scheduled". */
-  *at_us = MAX (*at_us, G_TIME_SPAN_MILLISECOND);
+  if (!hw_cli_calendar_parse_at (text, at_us, &time, error))
+    return FALSE;
+  if (time != NULL)
+    hw_cli_say (_ ("--at is in the past (%s); publishing immediately"), time);
   return TRUE;
-}
-
-static gboolean
-parse_in (const char *text, guint64 *delay_ms, GError **error)
-{
-  const char *duration = text + (*text == '+' ? 1 : 0);
-  gint64 time_us;
-
-  if (*text != '-' && !hw_duration_parse (duration, G_TIME_SPAN_SECOND, &time_us) &&
-      hw_cli_parse_time ("in", text, g_get_real_time (), &time_us, NULL))
-    return hw_cli_refuse (error, _ ("--in expects a duration such as 20m; use --at for a time"));
-  return hw_cli_parse_seconds ("in", duration, 0, HW_SCHEDULE_MS_MAX, delay_ms, error);
 }
 
 static gboolean
@@ -199,7 +164,8 @@ check_schedule (PubOptions *options, GError **error)
     return FALSE;
   if (options->replace && !options->ndjson && (options->key == NULL || !is_scheduled (options)))
     return hw_cli_refuse (error, _ ("--replace requires --key, and --every, --in or --at"));
-  if (options->in_text != NULL && !parse_in (options->in_text, &options->delay_ms, error))
+  if (options->in_text != NULL &&
+      !hw_cli_calendar_parse_in (options->in_text, &options->delay_ms, error))
     return FALSE;
   /* The library takes 0 for "not scheduled", but --in=0 must still replace an event. */
   if (options->in_text != NULL)

@@ -4,12 +4,16 @@
 
 #include "cli/wait.h"
 
+#include "base/operations.h"
 #include "cli/dbus.h"
 #include "cli/group-options.h"
 #include "cli/group.h"
 #include "cli/job-view.h"
 #include "cli/printer.h"
 #include "cli/progress-bar.h"
+#include "cli/run/launcher.h"
+#include "cli/run/lookup.h"
+#include "cli/run/resume.h"
 #include "cli/unclaimed.h"
 
 #include <glib/gi18n.h>
@@ -46,6 +50,7 @@ typedef struct
   Counts passed;  /* their jobs */
   HwCliBar bar;
   HwCliUnclaimed *unclaimed; /* borrowed, nullable: NULL once the bus has a group */
+  HwRunQueue *commands;      /* borrowed, nullable: the bus, if `headway run` has made it */
   gboolean has_given_up;
   gboolean has_reservation; /* the user has been told of something that only --strict counts */
   int status;
@@ -149,7 +154,8 @@ explain (Wait *self, GVariant *groups)
     _ ("a worker has postponed jobs; \"headway jobs %s --state=retrying\" shows until when"),
     self->bus);
 
-  say_once (self, obstacles);
+  if (self->commands == NULL || !self->commands->has_obstacle)
+    say_once (self, obstacles);
   if (groups != NULL && hw_cli_groups_sum (groups, self->group, "postponed") > 0)
     say_once (self, postponed);
   if (groups != NULL && hw_cli_groups_sum (groups, self->group, "retrying") >
@@ -215,14 +221,20 @@ await (Wait *self, const guint64 *ids, gsize n_ids)
     {
       gint64 left_ms =
         self->deadline_us > 0 ? MAX (self->deadline_us - g_get_monotonic_time (), 0) / 1000 : -1;
-      gboolean is_last =
-        (!shows_bar && self->unclaimed == NULL) || (left_ms >= 0 && left_ms <= REDRAW_MS);
+      gboolean is_last = (!shows_bar && self->unclaimed == NULL && self->commands == NULL) ||
+                         (left_ms >= 0 && left_ms <= REDRAW_MS);
       g_autoptr (GError) error = NULL;
       GVariant *jobs =
         headway_client_wait_for_jobs (self->client, self->bus, selector,
                                       is_last ? (int) left_ms : REDRAW_MS, NULL, &error);
       gboolean is_late = g_error_matches (error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT);
 
+      if (is_late && !is_last && self->commands != NULL)
+        {
+          g_clear_error (&error);
+          hw_cli_bar_clear (&self->bar);
+          is_late = hw_run_supervise_worker (self->commands, &error);
+        }
       if (is_late && !is_last)
         {
           if (self->unclaimed != NULL && !hw_cli_unclaimed_update (self->unclaimed))
@@ -615,7 +627,8 @@ await_groups (Wait *self, GVariant *before)
 typedef struct
 {
   char **words; /* owned: the bus, then ids */
-  char *group;  /* owned, nullable, as is the next */
+  char *group;  /* owned, nullable, as are the next two */
+  char **topics;
   char *timeout_text;
   guint64 timeout_ms;
   gboolean is_strict;
@@ -627,6 +640,9 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   Options *options = user_data;
 
+  hw_run_complete_words (cli, &options->words);
+  if (options->topics != NULL && options->words[1] != NULL)
+    return hw_cli_refuse (error, _ ("expected either ID or --topic"));
   return hw_cli_parse_ids (options->words + 1, options->ids, error) &&
          hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
                                &options->timeout_ms, error);
@@ -650,6 +666,46 @@ await_given (Wait *self, GVariant *first, const Options *options)
   return HW_CLI_EXIT_OK;
 }
 
+/* Waits for the jobs on @topics in the order of their ids, including those that come meanwhile. */
+static int
+await_topics (Wait *self, char **topics)
+{
+  guint64 ids[IDS_PER_BAR];
+  guint64 after_id = 0;
+
+  while (!self->has_given_up)
+    {
+      g_autoptr (GVariant) base = create_selector (self, NULL, 0, NULL);
+      g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (base);
+      g_autoptr (GError) error = NULL;
+      g_autoptr (GVariant) jobs = NULL;
+      gsize n_ids = 0;
+
+      g_variant_dict_insert (&selector, "topics", "^as", topics);
+      g_variant_dict_insert (&selector, "states", "^as", hw_job_status_names);
+      g_variant_dict_insert (&selector, "after", "s", HW_CLI_NUMBER (after_id));
+      g_variant_dict_insert (&selector, "limit", "u", IDS_PER_BAR);
+      jobs = headway_client_list_jobs (self->client, self->bus, g_variant_dict_end (&selector),
+                                       NULL, &error);
+      if (jobs == NULL)
+        return hw_cli_fail (error);
+      for (gsize i = 0; i < g_variant_n_children (jobs); i++)
+        {
+          g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+
+          if (hw_cli_dbus_get_number (job, "id") != after_id)
+            ids[n_ids++] = after_id = hw_cli_dbus_get_number (job, "id");
+        }
+      if (n_ids == 0)
+        break;
+      await_ids (self, ids, n_ids);
+    }
+  if (after_id > 0)
+    return self->status;
+  hw_cli_say (_ ("bus \"%s\" has no job on these topics"), self->bus);
+  return HW_CLI_EXIT_FAILED;
+}
+
 static int
 run (HwCli *cli, gpointer user_data)
 {
@@ -659,6 +715,7 @@ run (HwCli *cli, gpointer user_data)
   Wait self = { hw_cli_get_client (cli), options->words[0], options->group,
                 .obstacles = obstacles };
   g_autoptr (GVariant) first = NULL;
+  g_autoptr (HwRunQueue) commands = NULL;
   int status;
 
   if (options->timeout_text != NULL)
@@ -667,8 +724,13 @@ run (HwCli *cli, gpointer user_data)
                                 : list_at_start (&self, NULL, 0, "failed");
   if (first == NULL)
     return self.status;
-  status =
-    options->ids->len == 0 ? await_groups (&self, first) : await_given (&self, first, options);
+  self.commands = commands = hw_run_queue_find (cli, self.bus);
+  /* If that fails, so does the next look. */
+  if (commands != NULL)
+    hw_run_resume_queue (commands, NULL);
+  status = options->topics != NULL  ? await_topics (&self, options->topics)
+           : options->ids->len == 0 ? await_groups (&self, first)
+                                    : await_given (&self, first, options);
   if (status != HW_CLI_EXIT_OK || !self.has_reservation)
     return status;
   if (options->is_strict)
@@ -697,6 +759,8 @@ hw_cli_wait (HwCli *cli, char **argv)
   const GOptionEntry entries[] = {
     { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),
       N_ ("GROUP") },
+    { "topic", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options.topics,
+      N_ ("Only jobs whose topic matches PATTERN; may be repeated"), N_ ("PATTERN") },
     { "strict", 0, 0, G_OPTION_ARG_NONE, &options.is_strict,
       N_ ("Also fail while the bus has a failed job, or if its first group skips events") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,

@@ -637,7 +637,7 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   if (!hw_cli_group_prepare_bus (hw_cli_get_client (cli), options->words[0], options->words[1],
                                  options->group_options, &error))
     return hw_cli_fail (error);
-  hw_cli_watchdog_start (hw_cli_get_client (cli));
+  hw_cli_watchdog_start (hw_cli_get_client (cli), NULL);
   hw_cli_explain_patterns (options->words + 2);
   g_signal_connect_swapped (worker, "notify::state", G_CALLBACK (on_state), &self);
   g_signal_connect_swapped (worker, "notify::awaited", G_CALLBACK (on_awaited), &self);

@@ -53,18 +53,22 @@ foreach script, cases : {
   )
 endforeach
 
-# name: its classes, suite
+# name: program, its classes, suite
 foreach name, parts : {
-  'run': [['Command', 'CommandOverHttp', 'Files', 'Batch', 'Crashes'], 'integration'],
-  'run-long': [['Files.test_binary_and_large_output', 'Crashes.test_many_at_once_on_a_queue_whose_worker_keeps_exiting',
+  'run': ['run', ['Command', 'CommandOverHttp', 'Files', 'Batch', 'Crashes'], 'integration'],
+  'run-habits': ['run-habits', ['Holds', 'Batches', 'Accidents'], 'integration'],
+  'run-twins': ['run-twins', [], 'integration'],
+  'run-habits-long': ['run-habits', ['Long'], 'long'],
+  'run-twins-long': ['run-twins', [], 'long'],
+  'run-long': ['run', ['Files.test_binary_and_large_output', 'Crashes.test_many_at_once_on_a_queue_whose_worker_keeps_exiting',
     'Crashes.test_random_kills', 'Memory'], 'long'],
 }
   test('cli-' + name, python,
-    args: [files('test-cli-run.py'), parts[0]],
-    env: parts[1] == 'long' ? long_cli_env : test_env,
+    args: [files('test-cli-@0@.py'.format(parts[0])), parts[1]],
+    env: parts[2] == 'long' ? long_cli_env : test_env,
     depends: [headway_exe, headwayd_exe, http_module],
-    suite: parts[1],
+    suite: parts[2],
     protocol: 'tap',
-    timeout: parts[1] == 'long' ? 3600 : 300,
+    timeout: parts[2] == 'long' ? 3600 : 300,
   )
 endforeach

@@ -9,6 +9,7 @@ import pathlib
 import pty
 import select
 import signal
+import stat
 import subprocess
 import termios
 import time
@@ -108,11 +109,11 @@ class RunCase(Case):
     def files(self, pattern="*"):
         return list(pathlib.Path(self.folder, "headway/run").rglob(pattern))
 
-    def workers(self):
+    def workers(self, words=b"\0run\0--worker\0"):
         found = []
         for entry in pathlib.Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):
-                if (b"\0run\0--worker\0" in (entry / "cmdline").read_bytes()
+                if (words in (entry / "cmdline").read_bytes()
                         and f"XDG_STATE_HOME={self.folder}".encode() in (entry / "environ").read_bytes()):
                     found.append(int(entry.name))
         return found
@@ -123,4 +124,15 @@ class RunCase(Case):
                 os.kill(pid, number)
 
     def kill_workers(self):
-        self.wait(lambda: self.signal_workers(signal.SIGKILL) or not self.workers())
+        """As a power cut does: no watchdog starts a successor."""
+        def kill():
+            for pid in self.workers(b"\0run\0--resume\0"):
+                with contextlib.suppress(OSError):
+                    if stat.S_ISFIFO(os.stat(f"/proc/{pid}/fd/0").st_mode) and self.workers():
+                        pathlib.Path(f"/proc/{pid}/fd/0").write_text(".\n")
+                    else:
+                        os.kill(pid, signal.SIGKILL)
+            self.signal_workers(signal.SIGKILL)
+            return not self.workers() and not self.workers(b"\0run\0--resume\0")
+
+        self.wait(kill)

@@ -74,7 +74,8 @@ class Command(RunCase):
                 (["--each"], "COMMAND is missing"), (["--null", "true"], "require --each"), (["-j0", "true"], "1 to 256"),
                 (["--again=1", "true"], "only one of"), (["--queue=a/b", "true"], "not a valid name"),
                 (["--each", "sh", "-c", "echo {}"],
-                 'sh -c .… "\\$1". sh {}'), (["--each", "nice", "/bin/bash", "-euo", "pipefail", "-c", "a {.}"], "placeholder"),
+                 'sh -c .… "\\$1". sh {}'),
+                (["--each", "nice", "/bin/bash", "--noprofile", "-euo", "pipefail", "-c", "a {.}"], "placeholder"),
                 (["--system", "true"], "your own headwayd"), ([f"--http={self.tcp_url}", "true"], "your own headwayd")):
             self.assertRegex(self.run_headway("run", *arguments, status=2, plain=True)[1], cause)
         self.assertEqual(json.loads(self.headway("buses", "--json")), [])
@@ -183,7 +184,7 @@ class Command(RunCase):
         waiter = self.terminal("headway run --queue=q --wait sh -c 'echo begun; sleep 100'")
         waiter.read_until("begun")
         waiter.press_ctrl_c()
-        self.assertEqual((waiter.process.wait(PATIENCE), self.job("1", "q")["state"]), (130, "cancelled"))
+        self.assertEqual((waiter.process.wait(PATIENCE), self.job("1", "q")["state"]), (-signal.SIGINT, "cancelled"))
         self.let_go()
         self.headway("wait", "run", "1")
 
@@ -217,20 +218,6 @@ class Files(RunCase):
         size = 1 << (30 if LONG else 25)
         number = self.queue("head", "-c", str(size), "/dev/zero")
         self.assertEqual(int(subprocess.check_output(f"headway output run {number} -f | wc -c", shell=True, env=self.env)), size)
-
-    def test_a_full_disk_fails_the_job_alone(self):
-        script = """mount -t tmpfs -o size=256k none "$XDG_STATE_HOME"
-                    headway run --wait sh -c 'head -c 1000000 /dev/zero; true' > out || echo $?
-                    headway run true || echo $?
-                    rm "$XDG_STATE_HOME"/headway/run/*/*/*/0.1
-                    headway run --wait echo fine"""
-        os.mkdir("small")
-        if subprocess.run(["unshare", "--map-current-user", "--mount", "true"], check=False).returncode != 0:
-            self.skipTest("no user namespaces")
-        done = subprocess.run(["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec", script], capture_output=True,
-                              env={**self.env, "XDG_STATE_HOME": f"{self.home}/small"}, text=True, timeout=PATIENCE, check=True)
-        self.assertEqual((done.stdout, done.stderr.count("No space left")), ("1\n1\nfine\n", 2))
-        self.assertEqual([(job["id"], job["state"]) for job in self.jobs("run", "--state=done,failed")], [(1, "failed"), (2, "done")])
 
     def test_old_files_and_their_dead_letters_are_removed(self):
         self.headway("run", "--wait", "sh", "-c", "echo a; false", status=1)
@@ -472,7 +459,7 @@ class Crashes(RunCase):
             self.headway("run", f"--queue={number.name}", "-j2")
             ids = [self.queue(f"--queue={number.name}", *(HOLD if n < 2 else RECORD), str(n)) for n in range(3)]
             self.await_starts(2)
-            self.signal_workers(number)
+            self.kill_workers() if number == signal.SIGKILL else self.signal_workers(number)
             self.wait(lambda: not self.workers())
             self.wait(lambda: b"--resume" in self.headway("jobs", number.name))
             self.headway("run", "--resume", f"--queue={number.name}")

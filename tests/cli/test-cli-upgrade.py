@@ -41,7 +41,7 @@ class Upgrade(RunCase):
         self.assertIn("interrupted", self.job("3")["reason"])
         self.assertEqual(self.headway("output", "run", "3"), b"begun\n")
         self.assertEqual(self.headway("output", "run", "4").decode(), "grüß dich /usr 0027 two words\n")
-        self.assertEqual(self.job("5")["attempts"], 2)
+        self.assertEqual(len(self.files("run@*/*/0.2")), 1, "the output of a second start")
         self.assertEqual(self.states("batch", 5), ["done", "failed", "failed", "done", "done"])
         self.assertEqual(self.headway("output", "batch", "4").decode(), "b/fünf sechs.png fünf sechs\n")
 

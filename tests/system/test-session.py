@@ -150,7 +150,7 @@ class SessionTest(container.Case):
         self.user("headway run -- sh -c 'echo third >> queue/starts; sleep 600'; headway run -- sh -c 'echo fourth >> queue/starts'")
         self.wait_for("grep third /home/alice/queue/starts")
         self.user("systemctl --user kill --signal=KILL 'headway-run-*'")
-        self.wait_for("export XDG_RUNTIME_DIR=/run/user/1000; headway run --resume; grep fourth ~/queue/starts", "alice")
+        self.wait_for("grep fourth /home/alice/queue/starts")
         self.assertIn("interrupted", self.user("headway jobs run 4"))
 
     def test_7_a_reminder_survives_a_reboot(self):

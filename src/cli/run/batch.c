@@ -6,23 +6,19 @@
 
 #include "cli/run/batch.h"
 
-#include "base/line-buffer.h"
-#include "cli/child.h"
+#include "cli/group.h"
 #include "cli/progress-bar.h"
+#include "cli/run/items.h"
 #include "cli/run/launcher.h"
 #include "cli/run/output.h"
 #include "cli/run/signals.h"
+#include "cli/run/summary.h"
 
-#include <errno.h>
 #include <glib/gi18n.h>
 #include <signal.h>
 #include <unistd.h>
 
-#define READ_BYTES        ((gsize) 64 * 1024)
-#define ITEMS_PER_PUBLISH 256
 #define OUTCOMES_PER_READ 256
-#define NAMED_FAILURES    10
-#define BYTE_ORDER_MARK   "\xef\xbb\xbf"
 
 #define POLL_MS_MIN 2
 #define POLL_MS_MAX 100
@@ -32,18 +28,20 @@
 
 typedef struct
 {
-  HwRunSubmission *submission; /* borrowed, outlives self, as do the next three */
+  HwRunSubmission *submission; /* borrowed, outlives self, as do the next two */
   HwRunQueue *queue;
-  HwLineBuffer *input;
-  GPtrArray *items; /* read, but not queued yet */
-  gboolean has_input;
+  HwRunItems *items;
+  guint64 n_unsent; /* the last rows of an earlier batch, which may have to be queued again */
   gboolean is_cancelled;
   gboolean can_print;
   gboolean has_error; /* which the user has been told */
   guint64 n_outcomes; /* that were read from the file `finished` */
+  guint64 n_in_order; /* rows that --keep-order has printed */
   guint64 last_finished_id;
   guint64 n_done;
   guint64 n_failed;
+  guint64 n_timed; /* jobs that have ended since `began_us` */
+  gint64 began_us;
   gint64 publish_us; /* when these are due */
   gint64 check_us;
   gint64 draw_us;
@@ -58,95 +56,41 @@ fail (Batch *self, const GError *error)
   self->has_error = TRUE;
 }
 
-/* --- Items ----------------------------------------------------------------------------------- */
-
-/* Returns: FALSE if the item cannot be an argument. */
-static gboolean
-add_item (Batch *self, const char *text, gsize length)
-{
-  gboolean is_line = !self->input->uses_nul;
-
-  if (is_line && self->input->line == 1 && length >= 3 && memcmp (text, BYTE_ORDER_MARK, 3) == 0)
-    {
-      text += 3;
-      length -= 3;
-    }
-  length -= is_line && length > 0 && text[length - 1] == '\r' ? 1 : 0;
-  if (memchr (text, '\0', length) != NULL)
-    return FALSE;
-  if (length > 0)
-    g_ptr_array_add (self->items, g_strndup (text, length));
-  return TRUE;
-}
-
-/* Takes the items that have arrived, without waiting. */
-static gboolean
-read_items (Batch *self, GError **error)
-{
-  while (self->has_input && self->items->len < ITEMS_PER_PUBLISH)
-    {
-      const char *text;
-      gsize length;
-      HwLineKind kind =
-        hw_line_buffer_next (self->input, HW_CLI_ARGUMENT_BYTES_MAX, &text, &length);
-      char *room;
-      gssize n;
-
-      if (kind == HW_LINE_TOO_LONG || (kind != HW_LINE_NONE && !add_item (self, text, length)))
-        {
-          g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                       _ ("item %s and later ones are not run: an argument can have at most %d "
-                          "bytes, and no NUL; for the output of \"find -print0\", use --null"),
-                       HW_CLI_NUMBER (self->input->line), HW_CLI_ARGUMENT_BYTES_MAX);
-          return FALSE;
-        }
-      if (kind != HW_LINE_NONE)
-        continue;
-      self->has_input = !self->input->is_complete;
-      if (!self->has_input || g_poll (&(GPollFD){ STDIN_FILENO, G_IO_IN }, 1, 0) <= 0)
-        break;
-      room = hw_line_buffer_reserve (self->input, READ_BYTES, &length);
-      n = read (STDIN_FILENO, room, length);
-      if (n < 0)
-        return errno == EINTR || errno == EAGAIN ||
-               hw_run_set_file_error (_ ("cannot read standard input"), error);
-      hw_line_buffer_commit (self->input, (gsize) n);
-      if (n == 0)
-        hw_line_buffer_end (self->input);
-    }
-  return TRUE;
-}
+/* --- Queuing --------------------------------------------------------------------------------- */
 
 static void
 stop_queuing (Batch *self)
 {
-  self->has_input = FALSE;
-  g_ptr_array_set_size (self->items, 0);
+  hw_run_items_abandon (self->items);
+  self->n_unsent = 0;
 }
 
 static gboolean
 is_queuing (const Batch *self)
 {
-  return self->has_input || self->items->len > 0;
+  return hw_run_items_has_more (self->items) || self->n_unsent > 0;
 }
 
 /* Returns: whether it has queued anything. */
 static gboolean
 queue_items (Batch *self)
 {
+  HwRunSubmission *submission = self->submission;
   g_autoptr (GError) error = NULL;
 
-  if (!read_items (self, &error))
-    {
-      fail (self, error);
-      g_clear_error (&error);
-      self->has_input = FALSE;
-    }
+  if (!hw_run_items_read (self->items, &error))
+    fail (self, error);
+  g_clear_error (&error);
+  if (is_queuing (self) && submission->command->halts &&
+      hw_run_record_has (submission->record, HW_RUN_HALTED))
+    stop_queuing (self);
   /* Ctrl-C also ends the program that writes the items, perhaps in the middle of one. */
-  if (self->items->len == 0 || g_get_monotonic_time () < self->publish_us ||
-      hw_run_get_signal () != 0)
+  if (self->items->pending->len + self->n_unsent == 0 ||
+      g_get_monotonic_time () < self->publish_us || hw_run_get_signal () != 0)
     return FALSE;
-  if (hw_run_submission_add (self->submission, self->items, &error))
+  if (self->n_unsent > 0
+        ? hw_run_submission_resend (submission, &self->n_unsent, &self->n_done, &error)
+        : hw_run_submission_add (submission, self->items->pending, &error))
     return TRUE;
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK))
     self->publish_us = g_get_monotonic_time () + FULL_US;
@@ -161,10 +105,9 @@ queue_items (Batch *self)
 /* --- Outcomes -------------------------------------------------------------------------------- */
 
 static gboolean
-has_failed (const HwRunJob *job)
+is_new (const HwRunJob *job)
 {
-  return (job->row.mark.state == HW_RUN_FAILED || job->row.mark.state == HW_RUN_DEAD_LETTER) &&
-         job->row.mark.cause != HW_RUN_CANCELLED;
+  return job->row.mark.state >= HW_RUN_SUCCEEDED && job->row.shown_start != job->row.mark.n_starts;
 }
 
 /* Prints the output of @job once it has ended. */
@@ -175,14 +118,7 @@ show (Batch *self, HwRunJob *job)
   g_autoptr (GError) error = NULL;
   HwRunCursor cursor = { 0 };
 
-  if (row->mark.state < HW_RUN_SUCCEEDED || row->shown_start == row->mark.n_starts)
-    return;
-  /* An earlier failure has been retried. */
-  self->n_failed -= row->shown_start != 0 && self->n_failed > 0 ? 1 : 0;
-  self->n_failed += has_failed (job) ? 1 : 0;
-  self->n_done += row->mark.state == HW_RUN_SUCCEEDED ? 1 : 0;
-  self->last_finished_id = row->id;
-  if (!self->can_print)
+  if (!is_new (job) || !self->can_print)
     return;
   if (hw_run_output_exists (job))
     {
@@ -192,9 +128,12 @@ show (Batch *self, HwRunJob *job)
       if (cursor.is_in_line && isatty (cursor.stream) && hw_cli_bar_is_wanted ())
         g_printerr ("\n");
     }
-  if (error != NULL && error->code != G_FILE_ERROR_PIPE && error->code != G_FILE_ERROR_INTR)
+  if (g_error_matches (error, G_FILE_ERROR, G_FILE_ERROR_PIPE))
+    hw_run_set_signal (SIGPIPE);
+  else if (error != NULL ? error->code != G_FILE_ERROR_INTR
+                         : !hw_run_output_check (job, FALSE, &error))
     fail (self, error);
-  if (error != NULL)
+  if (!self->can_print)
     return;
   row->shown_start = row->mark.n_starts;
   hw_run_record_write (job->record, "jobs", 0,
@@ -204,10 +143,34 @@ show (Batch *self, HwRunJob *job)
     hw_run_output_remove (job);
 }
 
+/* Prints the jobs from the first one that has not been. @is_final: also behind one that has not
+ * ended. */
+static void
+show_in_order (Batch *self, gboolean is_final)
+{
+  for (HwRunJob job = { self->submission->record, self->n_in_order };
+       job.index < self->submission->n_jobs - self->n_unsent && hw_run_job_reload (&job, NULL) &&
+       (is_final || job.row.mark.state >= HW_RUN_SUCCEEDED);
+       self->n_in_order = ++job.index)
+    show (self, &job);
+}
+
+/* @is_retry: its failure has been counted. */
+static void
+count (Batch *self, const HwRunJob *job, gboolean is_retry)
+{
+  self->n_failed -= is_retry && self->n_failed > 0 ? 1 : 0;
+  self->n_failed += hw_run_job_has_failed (job) ? 1 : 0;
+  self->n_done += job->row.mark.state == HW_RUN_SUCCEEDED ? 1 : 0;
+  self->n_timed++;
+  self->last_finished_id = job->row.id;
+}
+
 /* Returns: whether there were any. */
 static gboolean
 show_outcomes (Batch *self)
 {
+  gboolean keeps_order = self->submission->command->keeps_order;
   guint64 indexes[OUTCOMES_PER_READ];
   gssize n_bytes =
     hw_run_record_read (self->submission->record, "finished", self->n_outcomes * sizeof *indexes,
@@ -217,24 +180,42 @@ show_outcomes (Batch *self)
   for (gsize i = 0; i < n; i++, self->n_outcomes++)
     {
       g_autoptr (HwRunJob) job = hw_run_job_load (self->submission->record, indexes[i], NULL);
+      gboolean is_passed = job != NULL && (!keeps_order || job->index < self->n_in_order);
 
-      if (job != NULL)
+      /* With --keep-order, a job can have been printed before its turn in that file. */
+      if (job != NULL && keeps_order && !is_new (job))
+        count (self, job, FALSE);
+      else if (job != NULL && is_new (job))
+        count (self, job, job->row.shown_start % HW_RUN_RESENT != 0);
+      if (is_passed)
         show (self, job);
     }
+  if (keeps_order && n > 0)
+    show_in_order (self, FALSE);
   return n > 0;
 }
 
 static void
 draw (Batch *self)
 {
-  guint64 n_jobs = self->submission->n_jobs + self->items->len;
-  g_autofree char *total = g_strconcat (HW_CLI_NUMBER (n_jobs), self->has_input ? "+" : "", NULL);
-  g_autofree char *text =
-    g_strdup_printf (_ ("%s done, %s failed, %s total"), HW_CLI_NUMBER (self->n_done),
-                     HW_CLI_NUMBER (self->n_failed), total);
+  guint64 n_jobs = self->submission->n_jobs + self->items->pending->len;
+  guint64 n_left = n_jobs - MIN (n_jobs, self->n_done + self->n_failed);
+  gint64 now_us = g_get_monotonic_time ();
+  g_autofree char *total =
+    g_strconcat (HW_CLI_NUMBER (n_jobs), self->items->has_ended ? "" : "+", NULL);
+  g_autoptr (GString) text = g_string_new (NULL);
 
-  hw_cli_bar_draw (&self->bar, self->n_done + self->n_failed, n_jobs, text);
-  self->draw_us = g_get_monotonic_time () + DRAW_US;
+  g_string_printf (text, _ ("%s done, %s failed, %s total"), HW_CLI_NUMBER (self->n_done),
+                   HW_CLI_NUMBER (self->n_failed), total);
+  if (self->items->has_ended && self->n_timed > 0 && n_left > 0)
+    {
+      g_autofree char *left =
+        hw_cli_format_age ((guint64) (now_us - self->began_us) / 1000 * n_left / self->n_timed);
+
+      g_string_append_printf (text, _ (", %s left"), left);
+    }
+  hw_cli_bar_draw (&self->bar, self->n_done + self->n_failed, n_jobs, text->str);
+  self->draw_us = now_us + DRAW_US;
 }
 
 /* Returns: whether there is nothing more to wait for. */
@@ -245,6 +226,9 @@ check (Batch *self)
   int is_busy = hw_run_queue_is_busy (self->queue, self->submission->topic, &error);
 
   self->check_us = g_get_monotonic_time () + CHECK_US;
+  /* The time before the first start says nothing about the speed of the batch. */
+  if (self->n_timed == 0 && !hw_run_submission_has_started (self->submission))
+    self->began_us = g_get_monotonic_time ();
   if (is_busy > 0)
     {
       hw_cli_bar_clear (&self->bar);
@@ -278,71 +262,18 @@ cancel (Batch *self)
 
 /* --- The end --------------------------------------------------------------------------------- */
 
-static void
-append_failure (GPtrArray *lines, const HwRunJob *job)
-{
-  g_autofree char *item = hw_run_job_dup_item (job, NULL);
-  g_autofree char *reason = hw_run_job_dup_reason (job);
-
-  g_ptr_array_add (lines, g_strdup_printf (_ ("job %s, %s: %s"), HW_CLI_NUMBER (job->row.id),
-                                           item != NULL ? item : "?", reason));
-}
-
-/* Returns: whether every job has succeeded. */
-static gboolean
-summarize (Batch *self)
-{
-  HwRunSubmission *submission = self->submission;
-  g_autoptr (GPtrArray) lines = g_ptr_array_new_with_free_func (g_free);
-  guint64 n_done = 0, n_failed = 0, n_unsuccessful = 0;
-
-  for (HwRunJob job = { submission->record };
-       job.index < submission->n_jobs && hw_run_job_reload (&job, NULL); job.index++)
-    {
-      show (self, &job);
-      n_done += job.row.mark.state == HW_RUN_SUCCEEDED ? 1 : 0;
-      n_failed += has_failed (&job) ? 1 : 0;
-      /* This includes those that were cancelled halfway. */
-      if (job.row.mark.state >= HW_RUN_FAILED && ++n_unsuccessful <= NAMED_FAILURES)
-        append_failure (lines, &job);
-    }
-  hw_cli_bar_clear (&self->bar);
-  if (n_done < submission->n_jobs || (hw_cli_bar_is_wanted () && n_done > 0))
-    hw_cli_say (_ ("%s done, %s failed, %s total"), HW_CLI_NUMBER (n_done),
-                HW_CLI_NUMBER (n_failed), HW_CLI_NUMBER (submission->n_jobs));
-  for (guint i = 0; i < lines->len; i++)
-    hw_cli_say ("  %s", (char *) lines->pdata[i]);
-  if (n_unsuccessful > lines->len)
-    hw_cli_say (_ ("  … and %s more"), HW_CLI_NUMBER (n_unsuccessful - lines->len));
-  if (n_done + n_failed < submission->n_jobs)
-    hw_cli_say (_ ("cancelled or not run: %s"),
-                HW_CLI_NUMBER (submission->n_jobs - n_done - n_failed));
-  if (n_failed > 0)
-    hw_cli_say (_ ("to run the failed jobs again: headway retry %s --topic=%s"), self->queue->name,
-                submission->topic);
-  return n_done == submission->n_jobs;
-}
-
 /* Until headwayd has stored the outcomes, a crash would deliver jobs that have no record. */
 static void
 remove_record (Batch *self)
 {
+  guint64 id = self->last_finished_id > 0 ? self->last_finished_id : self->submission->last_id;
   g_autoptr (GVariant) jobs =
                headway_client_wait_for_jobs (self->queue->client, self->queue->name,
-                                             g_variant_new_parsed ("{'ids': <[%t]>}",
-                                                                   self->last_finished_id),
-                                             1000, NULL, NULL);
+                                             g_variant_new_parsed ("{'ids': <[%t]>}", id), 1000,
+                                             NULL, NULL);
 
   if (jobs != NULL)
     hw_run_remove_folder (self->submission->record);
-}
-
-static void
-pause_for (Batch *self, int timeout_ms)
-{
-  gboolean reads = self->has_input && self->items->len < ITEMS_PER_PUBLISH;
-
-  g_poll (&(GPollFD){ STDIN_FILENO, G_IO_IN }, reads ? 1 : 0, timeout_ms);
 }
 
 /* Returns: FALSE if it leaves the jobs before they are finished. */
@@ -357,6 +288,8 @@ await_jobs (Batch *self)
           (hw_run_get_signal () != 0 && !self->is_cancelled && !cancel (self)))
         return FALSE;
       has_news = queue_items (self);
+      if (!is_queuing (self) && self->items->is_whole)
+        hw_run_submission_end_input (self->submission);
       has_news = show_outcomes (self) || has_news;
       /* The list of a long queue is expensive, so headwayd is asked only when nothing happens. */
       if (has_news)
@@ -369,8 +302,30 @@ await_jobs (Batch *self)
           self->submission->n_jobs > 0)
         draw (self);
       pause_ms = has_news ? POLL_MS_MIN : pause_ms;
-      pause_for (self, is_queuing (self) && has_news && self->items->len == 0 ? 0 : pause_ms);
+      hw_run_items_await (self->items,
+                          is_queuing (self) && has_news && self->items->pending->len == 0
+                            ? 0
+                            : pause_ms);
     }
+}
+
+/* Returns: whether every job has succeeded. */
+static gboolean
+attend (Batch *self)
+{
+  gboolean is_good;
+
+  if (!await_jobs (self))
+    return FALSE;
+  /* The summary tells the caller of any input that is missing. */
+  hw_run_submission_end_input (self->submission);
+  self->n_in_order = 0;
+  show_in_order (self, TRUE);
+  hw_cli_bar_clear (&self->bar);
+  is_good = hw_run_summarize (self->submission, !self->items->is_whole && !self->has_error);
+  if (is_good && self->can_print && self->submission->n_jobs > 0)
+    remove_record (self);
+  return is_good;
 }
 
 static gboolean
@@ -381,29 +336,60 @@ detach (Batch *self)
 
   while (is_queuing (self) && hw_run_get_signal () == 0)
     if (!queue_items (self) && is_queuing (self))
-      pause_for (self, POLL_MS_MAX);
+      hw_run_items_await (self->items, POLL_MS_MAX);
   if (is_queuing (self))
     hw_cli_say (_ ("interrupted; the jobs that were queued go on"));
+  else if (self->items->is_whole)
+    hw_run_submission_end_input (submission);
+  else if (!self->has_error)
+    hw_cli_say (_ ("a job has failed, so the rest of the input was not queued"));
+  if (submission->n_jobs == 0)
+    return TRUE;
   line = g_strdup_printf ("%s-%s %s", HW_CLI_NUMBER (submission->first_id),
                           HW_CLI_NUMBER (submission->last_id), HW_CLI_NUMBER (submission->n_jobs));
-  return submission->n_jobs == 0 || hw_cli_print_line (line) == HW_CLI_EXIT_OK;
+  if (hw_cli_print_line (line) != HW_CLI_EXIT_OK)
+    return FALSE;
+  if (isatty (STDERR_FILENO))
+    hw_cli_say (_ ("to wait for these jobs, run: headway wait %s --topic=%s"), self->queue->name,
+                submission->topic);
+  return TRUE;
+}
+
+static int
+carry_out (Batch *self, gboolean detaches)
+{
+  HwRunSubmission *submission = self->submission;
+  gboolean is_good;
+
+  self->queue = submission->queue;
+  self->can_print = TRUE;
+  self->began_us = g_get_monotonic_time ();
+  is_good = (detaches ? detach (self) : attend (self)) && self->items->is_whole;
+  if (submission->n_jobs == 0 && !self->has_error && hw_run_get_signal () == 0)
+    hw_cli_say (_ ("standard input has no items"));
+  /* A reader that has left is no failure of jobs that were all done by then. */
+  if (is_good && hw_run_get_signal () == SIGPIPE)
+    hw_run_set_signal (0);
+  return is_good && submission->n_jobs > 0 && !self->has_error && hw_run_get_signal () == 0
+           ? HW_CLI_EXIT_OK
+           : HW_CLI_EXIT_FAILED;
 }
 
 int
 hw_run_batch (HwRunSubmission *submission, gboolean uses_nul, gboolean detaches)
 {
-  g_auto (HwLineBuffer) input = { .uses_nul = uses_nul };
-  g_autoptr (GPtrArray) items = g_ptr_array_new_with_free_func (g_free);
-  Batch self = {
-    submission, submission->queue, &input, items, .has_input = TRUE, .can_print = TRUE
-  };
-  gboolean is_good = detaches ? detach (&self) : await_jobs (&self) && summarize (&self);
+  g_auto (HwRunItems) items = { { .uses_nul = uses_nul }, g_ptr_array_new_with_free_func (g_free) };
 
-  if (is_good && !detaches && self.can_print && submission->n_jobs > 0)
-    remove_record (&self);
-  if (submission->n_jobs == 0 && !self.has_error && hw_run_get_signal () == 0)
-    hw_cli_say (_ ("standard input has no items"));
-  return is_good && submission->n_jobs > 0 && !self.has_error && hw_run_get_signal () == 0
-           ? HW_CLI_EXIT_OK
-           : HW_CLI_EXIT_FAILED;
+  return carry_out (&(Batch){ submission, .items = &items }, detaches);
+}
+
+int
+hw_run_batch_continue (HwRunSubmission *submission)
+{
+  g_auto (HwRunItems) items = { .pending = g_ptr_array_new (), TRUE, TRUE };
+
+  return carry_out (&(Batch){ submission, .items = &items, .n_unsent = submission->n_jobs,
+                              .n_outcomes = hw_run_record_measure (submission->record, "finished") /
+                                            sizeof (guint64) },
+                    FALSE);
 }

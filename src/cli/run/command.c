@@ -31,6 +31,18 @@ hw_run_command_clear (HwRunCommand *self)
   g_clear_pointer (&self->arguments, g_strfreev);
   g_clear_pointer (&self->environment, g_strfreev);
   g_clear_pointer (&self->folder, g_free);
+  g_clear_pointer (&self->after, g_free);
+}
+
+const char *
+hw_run_command_find_new_option (const HwRunCommand *self)
+{
+  return self->has_input     ? "--stdin"
+         : self->at_us != 0  ? "--at, --in"
+         : self->n_after > 0 ? "--after"
+         : self->halts       ? "--halt"
+         : self->has_numbers ? "{#}, {%}"
+                             : NULL;
 }
 
 /* --- Placeholders ---------------------------------------------------------------------------- */
@@ -73,24 +85,77 @@ append_item (GString *word, const Placeholder *placeholder, const char *item)
                                                      : path);
 }
 
-char **
-hw_run_command_expand (char **arguments, const char *item)
+/* In a shell script, ${#} is the number of arguments. */
+static gboolean
+is_number_at (const char *word, const char *at)
 {
-  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
-  gboolean is_placed = FALSE;
+  return (g_str_has_prefix (at, "{#}") || g_str_has_prefix (at, "{%}")) &&
+         (at == word || at[-1] != '$');
+}
+
+gboolean
+hw_run_command_find_numbers (char **arguments)
+{
+  const char *column = NULL;
+  gboolean has_number = FALSE;
 
   for (; *arguments != NULL; arguments++)
     {
-      g_autoptr (GString) word = g_string_new (NULL);
-      const char *rest = *arguments, *start;
+      for (const char *at = *arguments; (at = strchr (at, '{')) != NULL; at++)
+        has_number = has_number || is_number_at (*arguments, at);
+      if (column == NULL &&
+          g_regex_match_simple ("(^|=)\\{-?[0-9]+(\\.|/|//|/\\.)?\\}$", *arguments, G_REGEX_RAW, 0))
+        column = strrchr (*arguments, '{');
+    }
+  if (column != NULL)
+    hw_cli_say (_ (
+                  "%s is passed on as it is, because an item has no columns; {} is the whole item"),
+                column);
+  return has_number;
+}
+
+/* Appends the first @length bytes of @rest, which is a part of @word. */
+static void
+append_text (GString *out, const char *word, const char *rest, gsize length, const guint64 *numbers)
+{
+  for (const char *at = rest; at < rest + length; at++)
+    {
+      guint64 value = numbers != NULL && is_number_at (word, at) ? numbers[at[1] == '%'] : 0;
+
+      if (value == 0)
+        g_string_append_c (out, *at);
+      else
+        {
+          g_string_append (out, HW_CLI_NUMBER (value));
+          at += 2;
+        }
+    }
+}
+
+char **
+hw_run_command_expand (const HwRunCommand *self, const char *item, guint64 number, guint slot)
+{
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+  const guint64 both[] = { number, slot };
+  const guint64 *numbers = self->has_numbers ? both : NULL;
+  gboolean is_placed = FALSE;
+
+  if (item == NULL)
+    return g_strdupv (self->arguments);
+  for (char **word = self->arguments; *word != NULL; word++)
+    {
+      g_autoptr (GString) out = g_string_new (NULL);
+      const char *rest = *word, *start;
 
       for (const Placeholder *found; (found = find_placeholder (rest, &start)) != NULL;)
         {
-          append_item (g_string_append_len (word, rest, start - rest), found, item);
+          append_text (out, *word, rest, (gsize) (start - rest), numbers);
+          append_item (out, found, item);
           rest = start + strlen (found->text);
           is_placed = TRUE;
         }
-      g_strv_builder_add (builder, g_string_append (word, rest)->str);
+      append_text (out, *word, rest, strlen (rest), numbers);
+      g_strv_builder_add (builder, out->str);
     }
   if (!is_placed)
     g_strv_builder_add (builder, item);
@@ -114,9 +179,13 @@ find_script (char **arguments)
     {
       const char *letters = g_str_has_prefix (*arguments, "--") ? "" : *arguments;
 
-      has_script = has_script || strchr (letters, 'c') != NULL;
+      if (g_str_has_prefix (*arguments, "--command="))
+        return *arguments;
+      has_script =
+        has_script || strchr (letters, 'c') != NULL || g_str_equal (*arguments, "--command");
       /* These take a value, as in "-euo pipefail" and "--rcfile x". */
-      if ((strpbrk (letters, "oO") != NULL || g_str_has_suffix (*arguments, "file")) &&
+      if ((strpbrk (letters, "oO") != NULL || g_str_equal (*arguments, "--rcfile") ||
+           g_str_equal (*arguments, "--init-file")) &&
           arguments[1] != NULL)
         arguments++;
     }

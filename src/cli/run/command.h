@@ -6,7 +6,15 @@
 
 G_BEGIN_DECLS
 
-/* What a job runs. All strings are bytes, and owned. */
+/* A folder as its caller sees it. All zeros: that is not known. */
+typedef struct
+{
+  guint64 mounts; /* the inode of the mount namespace */
+  guint64 device;
+  guint64 inode;
+} HwRunPlace;
+
+/* What a job runs, and when. All strings are bytes, and owned. */
 typedef struct
 {
   char **arguments;
@@ -15,6 +23,18 @@ typedef struct
   guint32 umask;
   guint32 attempts;
   gboolean takes_item;
+
+  /* The terms, which are all zeros in a record of version 0.4. */
+  HwRunPlace place;
+  gboolean has_input;
+  gboolean has_numbers; /* {#} or {%} is a placeholder in the arguments */
+  gboolean halts;
+  gboolean keeps_order;
+  guint32 cap; /* of the jobs of a batch that run at once; 0: that of the queue */
+  gint32 priority;
+  gint64 at_us;   /* since 1970; 0: at once */
+  guint64 *after; /* owned, nullable: the ids of the jobs that must have succeeded */
+  gsize n_after;
 } HwRunCommand;
 
 void hw_run_command_clear (HwRunCommand *self);
@@ -22,9 +42,17 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRunCommand, hw_run_command_clear)
 
 /* Fails with HW_CLI_ERROR_USAGE if no job could run @arguments, or an item could become code. */
 gboolean hw_run_command_check (char **arguments, gboolean takes_item, GError **error);
-/* Returns: (transfer full): @arguments with @item in place of their placeholders, or else at their
- * end. */
-char **hw_run_command_expand (char **arguments, const char *item);
+/* Whether @arguments have {#} or {%}. Warns of those placeholders of GNU parallel that are none
+ * here. */
+gboolean hw_run_command_find_numbers (char **arguments);
+/* Returns: (nullable): an option that a worker of version 0.4 would not honor, if it has one. */
+const char *hw_run_command_find_new_option (const HwRunCommand *self);
+/* Returns: (transfer full): the arguments with @item, (nullable), in place of its placeholders, or
+ * else at their end. @number: that of the item. @slot: 0 leaves {%} as it is. */
+char **hw_run_command_expand (const HwRunCommand *self,
+                              const char *item,
+                              guint64 number,
+                              guint slot);
 /* Returns: (transfer full): the start of @arguments as harmless text, quoted as for a shell. */
 char *hw_run_command_describe (char **arguments);
 

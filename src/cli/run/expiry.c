@@ -12,8 +12,9 @@
 #include <unistd.h>
 #include <utime.h>
 
-#define KEEP_SECONDS  (7 * 24 * 3600)
-#define ROWS_PER_CALL 1024
+#define KEEP_SECONDS   (7 * 24 * 3600)
+#define PERIOD_SECONDS 3600
+#define ROWS_PER_CALL  1024
 
 /* Whether @name in @folder, or else @folder itself, has not changed for @seconds. */
 static gboolean
@@ -39,10 +40,13 @@ visit_jobs (HwRunQueue *queue, const char *record, gboolean discards)
       gssize n_bytes = hw_run_record_read (record, "jobs", offset, rows, sizeof rows, &error);
       gsize n_ids = 0;
 
-      for (; (gssize) ((n_ids + 1) * sizeof *rows) <= n_bytes && rows[n_ids].id != 0; n_ids++)
-        ids[n_ids] = rows[n_ids].id;
-      if (n_ids == 0)
+      if (n_bytes < (gssize) sizeof *rows)
         return error == NULL || error->code == G_FILE_ERROR_NOENT;
+      for (gsize i = 0; (gssize) ((i + 1) * sizeof *rows) <= n_bytes; i++)
+        if (rows[i].id != 0)
+          ids[n_ids++] = rows[i].id;
+      if (n_ids == 0)
+        continue;
       if (discards)
         headway_client_discard_failed (queue->client, queue->name, HW_RUN_GROUP, ids, n_ids, FALSE,
                                        NULL, &error);
@@ -72,8 +76,9 @@ expire_record (HwRunQueue *queue, const char *record)
 }
 
 static void
-expire_folder (HwCli *cli, const char *folder)
+expire_folder (HwRunExpiry *self, const char *folder)
 {
+  HwCli *cli = self->cli;
   g_autofree char *name = hw_run_dup_name_of_folder (folder);
   HwRunQueue queue = { cli, hw_cli_get_client (cli), name, (char *) folder };
   gboolean is_closed = hw_run_queue_is_closed (&queue);
@@ -84,6 +89,8 @@ expire_folder (HwCli *cli, const char *folder)
     {
       g_autofree char *record = g_build_filename (folder, entry, NULL);
 
+      if (g_cancellable_is_cancelled (self->stop))
+        return;
       if (strlen (entry) != HW_RUN_REFERENCE_LENGTH)
         continue;
       if (is_older (record, "jobs", KEEP_SECONDS))
@@ -94,17 +101,50 @@ expire_folder (HwCli *cli, const char *folder)
     hw_run_remove_folder (folder);
 }
 
-void
-hw_run_expire_records (HwCli *cli)
+/* The time of the file `version` is that of the last complete pass. One in the future comes from a
+ * wrong clock, and would put the work off for good. */
+static gboolean
+is_due (const char *root)
 {
+  return is_older (root, "version", PERIOD_SECONDS) || !is_older (root, "version", -PERIOD_SECONDS);
+}
+
+static gpointer
+expire (gpointer user_data)
+{
+  HwRunExpiry *self = user_data;
   g_autofree char *root = hw_run_dup_root (NULL);
   g_autofree char *stamp = root != NULL ? g_build_filename (root, "version", NULL) : NULL;
-  g_autoptr (GPtrArray) folders = NULL;
+  int lock = root != NULL ? hw_run_record_open (root, "version", O_RDWR, NULL) : -1;
+  g_autoptr (GPtrArray) folders = lock >= 0 && flock (lock, LOCK_EX | LOCK_NB) == 0
+                                    ? hw_run_list_folders (NULL)
+                                    : NULL;
 
-  if (root == NULL || !is_older (root, "version", HW_RUN_EXPIRY_PERIOD_SECONDS))
-    return;
-  (void) utime (stamp, NULL);
-  folders = hw_run_list_folders (NULL);
   for (guint i = 0; folders != NULL && i < folders->len; i++)
-    expire_folder (cli, folders->pdata[i]);
+    expire_folder (self, folders->pdata[i]);
+  if (folders != NULL && !g_cancellable_is_cancelled (self->stop))
+    (void) utime (stamp, NULL);
+  if (lock >= 0)
+    close (lock);
+  g_atomic_int_set (&self->is_busy, FALSE);
+  return NULL;
+}
+
+void
+hw_run_expiry_poll (HwRunExpiry *self)
+{
+  g_autofree char *root = hw_run_dup_root (NULL);
+
+  if (root == NULL || g_atomic_int_get (&self->is_busy) || !is_due (root))
+    return;
+  hw_run_expiry_finish (self);
+  self->is_busy = TRUE;
+  self->thread = g_thread_new ("expiry", expire, self);
+}
+
+void
+hw_run_expiry_finish (HwRunExpiry *self)
+{
+  if (self->thread != NULL)
+    g_thread_join (g_steal_pointer (&self->thread));
 }

@@ -3,6 +3,8 @@
 
 #include "cli/run/launcher.h"
 
+#include "cli/run/disk.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <gio/gunixfdlist.h>
@@ -11,11 +13,37 @@
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#define LOCK_FILE          "worker.lock"
+#define STARTS_MAX         3
+#define STARTING_US        500
+#define OLD_WORKER_LOOKS   5
 #define RESTARTS_MAX       10
 #define STOPPING_US        (20 * G_TIME_SPAN_MILLISECOND)
 #define MANAGER_TIMEOUT_US (25 * G_TIME_SPAN_SECOND) /* as for a call */
+
+/* The time of the lock, in seconds since 1970. */
+typedef enum
+{
+  STAGE_STARTING = 1,
+  STAGE_RUNNING,
+} Stage;
+
+static void
+set_stage (int lock, Stage stage)
+{
+  futimens (lock, (struct timespec[]){ { .tv_nsec = UTIME_OMIT }, { stage } });
+}
+
+static gboolean
+has_stage (int lock, Stage stage)
+{
+  struct stat status;
+
+  return fstat (lock, &status) == 0 && status.st_mtime == stage;
+}
 
 /* @environment: (transfer full). Returns: (transfer full): with the variables that make the worker
  * find the same headwayd and the same files. */
@@ -52,15 +80,45 @@ wait_until_read (GDBusConnection *manager)
   return TRUE;
 }
 
-/* Unlike the session bus, this socket exists wherever there is a user manager. Returns: (transfer
- * full) (nullable). */
+/* Unlike the session bus, this socket exists wherever there is a user manager. */
+static char *
+dup_manager_path (void)
+{
+  const char *variable = g_getenv ("XDG_RUNTIME_DIR");
+
+  return variable != NULL && *variable != '\0'
+           ? g_build_filename (variable, "systemd", "private", NULL)
+           : g_strdup_printf ("/run/user/%u/systemd/private", (guint) geteuid ());
+}
+
+gboolean
+hw_run_has_manager (void)
+{
+  g_autofree char *path = dup_manager_path ();
+
+  return g_file_test (path, G_FILE_TEST_EXISTS);
+}
+
+/* On a desktop, a logout is a deliberate end, unlike that of a connection. A script that queues
+ * many commands is told once. */
+void
+hw_run_warn_of_logout (HwRunQueue *queue)
+{
+  g_autofree char *linger = g_build_filename ("/var/lib/systemd/linger", g_get_user_name (), NULL);
+  gboolean is_desktop = g_getenv ("SSH_CONNECTION") == NULL &&
+                        (g_getenv ("DISPLAY") != NULL || g_getenv ("WAYLAND_DISPLAY") != NULL);
+
+  if (!is_desktop && (queue->has_started_worker || isatty (STDERR_FILENO)) &&
+      hw_run_has_manager () && !g_file_test (linger, G_FILE_TEST_EXISTS))
+    hw_cli_say (_ ("the commands will be stopped when your last login ends; to keep them running, "
+                   "run: loginctl enable-linger"));
+}
+
+/* Returns: (transfer full) (nullable). */
 static GDBusConnection *
 connect_to_manager (void)
 {
-  const char *variable = g_getenv ("XDG_RUNTIME_DIR");
-  g_autofree char *path = variable != NULL && *variable != '\0'
-                            ? g_build_filename (variable, "systemd", "private", NULL)
-                            : g_strdup_printf ("/run/user/%u/systemd/private", (guint) geteuid ());
+  g_autofree char *path = dup_manager_path ();
   g_autofree char *escaped = g_dbus_address_escape_value (path);
   g_autofree char *address = g_strconcat ("unix:path=", escaped, NULL);
 
@@ -102,6 +160,7 @@ describe_unit (HwRunQueue *queue, char **command)
     "('Environment', <%^as>), ('StandardInputFileDescriptor', <@h 0>), "
     "('After', <['dbus.socket', 'dbus.service', 'headwayd.service']>), "
     "('SyslogIdentifier', <'headway'>), ('OOMPolicy', <'continue'>), ('KillMode', <'mixed'>), "
+    "('Restart', <'on-abnormal'>), ('RestartUSec', <@t 1000000>), "
     "('CollectMode', <'inactive-or-failed'>)], @a(sa(sv)) [])",
     g_strdelimit (name, "~", '_'), description, command[0], command, environment);
 }
@@ -164,19 +223,30 @@ start_process (HwRunQueue *queue, char **command, int lock, GError **error)
 
 /* --- Either ---------------------------------------------------------------------------------- */
 
-static gboolean
-start (HwRunQueue *queue, int lock, GError **error)
+char **
+hw_run_dup_own_command (HwRunQueue *queue, const char *option, GError **error)
 {
   g_autofree char *program = g_file_read_link ("/proc/self/exe", error);
-  g_autofree char *option = g_strconcat ("--queue=", queue->name, NULL);
-  char *command[] = { program, (char *) "run", (char *) "--worker", option, NULL };
-  g_autoptr (GError) cause = NULL;
+  g_autofree char *name = g_strconcat ("--queue=", queue->name, NULL);
 
   if (program == NULL)
-    return FALSE;
+    return NULL;
   /* An upgrade has replaced the program. */
   if (g_str_has_suffix (program, " (deleted)"))
     *strrchr (program, ' ') = '\0';
+  return g_strdupv ((char *[]){ program, (char *) "run", (char *) option, name, NULL });
+}
+
+static gboolean
+start (HwRunQueue *queue, int lock, GError **error)
+{
+  g_auto (GStrv) command = hw_run_dup_own_command (queue, "--worker", error);
+  g_autoptr (GError) cause = NULL;
+
+  if (command == NULL)
+    return FALSE;
+  set_stage (lock, STAGE_STARTING);
+  queue->has_started_worker = TRUE;
   if (start_unit (queue, command, lock, &cause) ||
       (cause == NULL && start_process (queue, command, lock, &cause)))
     return TRUE;
@@ -201,7 +271,7 @@ acquire (int lock)
 static int
 launch (HwRunQueue *queue, GError **error)
 {
-  int lock = hw_run_record_open (queue->folder, "worker.lock", O_RDWR | O_CREAT, error);
+  int lock = hw_run_record_open (queue->folder, LOCK_FILE, O_RDWR | O_CREAT, error);
   int outcome = -1;
 
   if (lock >= 0 && acquire (lock))
@@ -215,10 +285,110 @@ launch (HwRunQueue *queue, GError **error)
   return outcome;
 }
 
+static void
+set_exiting (HwRunQueue *queue, GError **error)
+{
+  g_set_error (
+    error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+    _ ("the jobs are queued, but their worker keeps exiting; see the journal or %s/worker.log"),
+    queue->folder);
+}
+
+/* A worker that has died frees the lock, and gets a successor here. One that is merely slow is left
+ * to start in its own time. */
 gboolean
 hw_run_launch_worker (HwRunQueue *queue, GError **error)
 {
-  return launch (queue, error) >= 0;
+  gint64 deadline_us = g_get_monotonic_time () + MANAGER_TIMEOUT_US;
+  int outcome = launch (queue, error);
+  int lock = outcome > 0 ? hw_run_record_open (queue->folder, LOCK_FILE, O_RDONLY, NULL) : -1;
+
+  for (guint n_starts = 1; lock >= 0 && outcome >= 0 && has_stage (lock, STAGE_STARTING) &&
+                           g_get_monotonic_time () < deadline_us;
+       n_starts += outcome > 0 ? 1 : 0)
+    {
+      if (n_starts > STARTS_MAX)
+        {
+          set_exiting (queue, error);
+          outcome = -1;
+          break;
+        }
+      g_usleep (STARTING_US);
+      outcome = has_stage (lock, STAGE_STARTING) ? launch (queue, error) : 0;
+    }
+  if (lock >= 0)
+    close (lock);
+  return outcome >= 0;
+}
+
+gboolean
+hw_run_has_old_worker (HwRunQueue *queue)
+{
+  int lock = hw_run_record_open (queue->folder, LOCK_FILE, O_RDONLY, NULL);
+  gboolean is_old = lock >= 0;
+
+  /* A new launcher sets the stage just after it has got the lock. A look at the lock itself could
+   * make a publisher believe in a worker, so this starts one if there is none. */
+  for (guint i = 0; is_old && i < OLD_WORKER_LOOKS; i++)
+    {
+      g_usleep (i > 0 ? STOPPING_US : 0);
+      is_old = !has_stage (lock, STAGE_STARTING) && !has_stage (lock, STAGE_RUNNING) &&
+               launch (queue, NULL) == 0;
+    }
+  if (lock >= 0)
+    close (lock);
+  return is_old;
+}
+
+/* --- The worker's side ----------------------------------------------------------------------- */
+
+static gboolean
+is_own_lock (HwRunQueue *queue)
+{
+  g_autofree char *path = g_build_filename (queue->folder, LOCK_FILE, NULL);
+  struct stat given, expected;
+
+  return fstat (STDIN_FILENO, &given) == 0 && stat (path, &expected) == 0 &&
+         given.st_dev == expected.st_dev && given.st_ino == expected.st_ino;
+}
+
+gboolean
+hw_run_lock_take (HwRunQueue *queue)
+{
+  if (!is_own_lock (queue) || flock (STDIN_FILENO, LOCK_EX | LOCK_NB) < 0)
+    return FALSE;
+  set_stage (STDIN_FILENO, STAGE_RUNNING);
+  return TRUE;
+}
+
+void
+hw_run_lock_repair (HwRunQueue *queue)
+{
+  int lock = hw_run_record_has (queue->folder, LOCK_FILE) || !hw_run_queue_repair (queue)
+               ? -1
+               : hw_run_record_open (queue->folder, LOCK_FILE, O_RDWR | O_CREAT, NULL);
+
+  if (lock < 0)
+    return;
+  dup2 (lock, STDIN_FILENO);
+  close (lock);
+  hw_run_lock_take (queue);
+}
+
+/* --- Waiting for jobs ------------------------------------------------------------------------ */
+
+static void
+say_obstacle (HwRunQueue *queue, GVariant *group)
+{
+  gboolean is_paused = FALSE, is_short = hw_run_disk_is_short ();
+
+  g_variant_lookup (group, "paused", "b", &is_paused);
+  if (is_paused && !queue->has_obstacle)
+    hw_cli_say (_ ("queue \"%s\" is paused; to go on, run: headway group resume %s"), queue->name,
+                queue->name);
+  else if (is_short && !queue->has_obstacle)
+    hw_cli_say ("%s", hw_run_disk_explain ());
+  queue->has_obstacle = is_paused || is_short;
 }
 
 gboolean
@@ -226,21 +396,15 @@ hw_run_supervise_worker (HwRunQueue *queue, GError **error)
 {
   g_autoptr (GVariant) group =
                headway_client_describe_group (queue->client, queue->name, HW_RUN_GROUP, NULL, NULL);
-  gboolean was_paused = queue->is_paused;
   /* A worker exits at once if headwayd is away. */
   int outcome = group != NULL ? launch (queue, error) : 0;
 
-  if (group != NULL && g_variant_lookup (group, "paused", "b", &queue->is_paused) &&
-      queue->is_paused && !was_paused)
-    hw_cli_say (_ ("queue \"%s\" is paused; to go on, run: headway group resume %s"), queue->name,
-                queue->name);
+  if (group != NULL)
+    say_obstacle (queue, group);
   queue->n_restarts = outcome > 0 ? queue->n_restarts + 1 : 0;
   if (queue->n_restarts <= RESTARTS_MAX)
     return outcome >= 0;
-  g_set_error (
-    error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-    _ ("the jobs are queued, but their worker keeps exiting; see the journal or %s/worker.log"),
-    queue->folder);
+  set_exiting (queue, error);
   return FALSE;
 }
 

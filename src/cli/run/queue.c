@@ -17,7 +17,9 @@
 #define VERSION    "1\n"
 #define KEEP_BYTES ((guint64) 32 * 1024 * 1024)
 /* A file name has room for this and an epoch, and so has the name of a unit. */
-#define NAME_LENGTH_MAX 128
+#define NAME_LENGTH_MAX  128
+#define ADOPTION_POLLS   30
+#define ADOPTION_POLL_US (100 * G_TIME_SPAN_MILLISECOND)
 /* After a restore, a bus has a new epoch, and ids that start at the time in microseconds. */
 #define RESTORED_ID_MIN G_GUINT64_CONSTANT (1000000000000000)
 
@@ -231,6 +233,46 @@ hw_run_queue_free (HwRunQueue *self)
 
 /* --- Creating -------------------------------------------------------------------------------- */
 
+static gboolean
+make_folder (const char *root, const char *folder, GError **error)
+{
+  return (g_mkdir_with_parents (folder, 0700) == 0 || hw_run_set_file_error (folder, error)) &&
+         hw_run_record_write (root, "version", O_CREAT | O_DSYNC, 0, VERSION, strlen (VERSION),
+                              error);
+}
+
+/* Gives a queue whose directory was deleted a new one. Its worker does that itself, so a worker
+ * that does not has its files in another place, and the queue is not ours. */
+static gboolean
+adopt_bus (HeadwayClient *client, const char *root, GVariant *bus, const char *name, GError **error)
+{
+  g_autofree char *folder = dup_folder (root, bus);
+
+  for (guint i = 0; i < ADOPTION_POLLS && !g_file_test (folder, G_FILE_TEST_IS_DIR); i++)
+    {
+      g_autoptr (GVariant) group = describe_group (client, name, NULL);
+
+      if (group == NULL || !hw_cli_dbus_has_text (bus, "storage", "durable") ||
+          !hw_cli_dbus_has_text (bus, "when-full", "refuse") ||
+          hw_cli_dbus_get_number (group, "attempts") != HW_RUN_GROUP_ATTEMPTS)
+        break;
+      if (hw_cli_dbus_get_number (group, "workers") == 0)
+        return check_owner (client, error) && make_folder (root, folder, error);
+      g_usleep (ADOPTION_POLL_US);
+    }
+  return TRUE;
+}
+
+gboolean
+hw_run_queue_repair (HwRunQueue *self)
+{
+  g_autoptr (GVariant) bus = headway_client_describe_bus (self->client, self->name, NULL, NULL);
+  g_autofree char *root = g_path_get_dirname (self->folder);
+  g_autofree char *folder = bus != NULL ? dup_folder (root, bus) : NULL;
+
+  return g_strcmp0 (folder, self->folder) == 0 && make_folder (root, folder, NULL);
+}
+
 /* The directory is made first, and gets its name once the epoch is known. After a crash in between,
  * it shows that the bus is ours. */
 static gboolean
@@ -243,10 +285,7 @@ create_bus (HeadwayClient *client, const char *root, const char *name, GError **
 
   if (bus == NULL)
     {
-      if (!check_owner (client, error) ||
-          !hw_run_record_write (root, "version", O_CREAT | O_DSYNC, 0, VERSION, strlen (VERSION),
-                                error) ||
-          (g_mkdir_with_parents (draft, 0700) < 0 && !hw_run_set_file_error (draft, error)))
+      if (!check_owner (client, error) || !make_folder (root, draft, error))
         return FALSE;
       if (!hw_cli_put_bus (client, name,
                            g_variant_new_parsed ("{'storage': <'local'>, 'when-full': "
@@ -265,8 +304,9 @@ create_bus (HeadwayClient *client, const char *root, const char *name, GError **
         return FALSE;
     }
   else if (hw_cli_dbus_get_number (bus, "first-event-id") > 0 ||
-           hw_cli_dbus_get_number (bus, "keep-bytes") != KEEP_BYTES)
-    return TRUE;
+           hw_cli_dbus_get_number (bus, "keep-bytes") != KEEP_BYTES ||
+           !g_file_test (draft, G_FILE_TEST_IS_DIR))
+    return adopt_bus (client, root, bus, name, error);
   folder = dup_folder (root, bus);
   return g_rename (draft, folder) == 0 ? hw_run_sync_folder (root, error)
                                        : errno == ENOENT || hw_run_set_file_error (folder, error);
@@ -399,6 +439,14 @@ hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error)
   jobs = headway_client_list_jobs (self->client, self->name, g_variant_dict_end (&selector), NULL,
                                    error);
   return jobs != NULL ? g_variant_n_children (jobs) > 0 : -1;
+}
+
+gboolean
+hw_run_is_unfinished (GVariant *listed)
+{
+  return hw_cli_dbus_has_text (listed, "state", "waiting") ||
+         hw_cli_dbus_has_text (listed, "state", "running") ||
+         hw_cli_dbus_has_text (listed, "state", "retrying");
 }
 
 HwRunJob *

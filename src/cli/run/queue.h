@@ -11,6 +11,8 @@ G_BEGIN_DECLS
 
 /* The live page knows this name too. */
 #define HW_RUN_GROUP        "headway-run"
+#define HW_RUN_QUEUE        "run"
+#define HW_RUN_BATCH_QUEUE  "batch"
 #define HW_RUN_PARALLEL_MAX 256
 /* The worker counts the attempts of each command. Those of the group only bound how often a job
  * comes back after its worker or its lease was lost. */
@@ -22,9 +24,10 @@ typedef struct
   HeadwayClient *client;
   char *name; /* owned, as is the next */
   char *folder;
-  gboolean is_restored; /* from a backup, so `folder` is that of an earlier epoch */
-  guint n_restarts;     /* of the worker, since one was last seen running */
-  gboolean is_paused;   /* as far as the user has been told */
+  gboolean is_restored;        /* from a backup, so `folder` is that of an earlier epoch */
+  guint n_restarts;            /* of the worker, since one was last seen running */
+  gboolean has_obstacle;       /* as far as the user has been told */
+  gboolean has_started_worker; /* this process */
 } HwRunQueue;
 
 /* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */
@@ -53,11 +56,15 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunQueue, hw_run_queue_free)
 gboolean hw_run_queue_is_closed (HwRunQueue *self);
 /* Fails with HW_CLI_ERROR_FAILED if the bus or its group is known to be gone. */
 gboolean hw_run_queue_check (HwRunQueue *self, GError **error);
+/* Makes its directory again after somebody has deleted it, unless the bus has gone too. */
+gboolean hw_run_queue_repair (HwRunQueue *self);
 /* Removes all files of a queue that has been closed. */
 void hw_run_queue_remove (HwRunQueue *self);
 /* @topic: (nullable). Returns: 1 if it has an unfinished job, 0 if not, or -1. */
 int hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error);
-/* @listed: a job of headway_client_list_jobs(). Returns: (transfer full) (nullable). */
+/* Whether @listed, a job of headway_client_list_jobs(), is waiting, running or retrying. */
+gboolean hw_run_is_unfinished (GVariant *listed);
+/* @listed: such a job. Returns: (transfer full) (nullable). */
 HwRunJob *hw_run_queue_load_listed (HwRunQueue *self, GVariant *listed);
 /* Returns: (transfer full) (nullable). */
 HwRunJob *hw_run_queue_find_job (HwRunQueue *self, guint64 id, GError **error);

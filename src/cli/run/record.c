@@ -5,7 +5,8 @@
 
 #include "base/json-slice.h"
 #include "base/random.h"
-#include "cli/cli.h"
+#include "cli/dbus.h"
+#include "cli/run/queue.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +17,8 @@
 
 #define COMMAND_TYPE   "(aayaayayuub)"
 #define COMMAND_FORMAT "(^aay^aay^ayuub)"
+#define NEW_KEY        "entry"
+#define ROWS_PER_READ  1024
 
 G_STATIC_ASSERT (sizeof (HwRunRow) == 32);
 
@@ -105,6 +108,104 @@ hw_run_record_write (const char *record,
   return n >= 0;
 }
 
+gboolean
+hw_run_record_has (const char *record, const char *name)
+{
+  g_autofree char *path = g_build_filename (record, name, NULL);
+
+  return g_access (path, F_OK) == 0;
+}
+
+guint64
+hw_run_record_measure (const char *record, const char *name)
+{
+  g_autofree char *path = g_build_filename (record, name, NULL);
+  GStatBuf status;
+
+  return g_stat (path, &status) == 0 ? (guint64) status.st_size : 0;
+}
+
+/* --- The command ----------------------------------------------------------------------------- */
+
+static gboolean
+set_damaged (const char *record, GError **error)
+{
+  errno = EBADMSG;
+  return hw_run_set_file_error (record, error);
+}
+
+/* The place alone is not worth a sync. */
+static gboolean
+write_terms (const char *record, const HwRunCommand *command, GError **error)
+{
+  gboolean is_needed = command->takes_item || hw_run_command_find_new_option (command) != NULL;
+  g_autoptr (GVariant) terms = g_variant_ref_sink (g_variant_new_parsed (
+    "{'place': <(%t, %t, %t)>, 'input': <%b>, 'numbers': <%b>, 'halt': <%b>, 'keep-order': <%b>, "
+    "'cap': <%u>, 'priority': <%i>, 'at': <%x>, 'after': <%@at>}",
+    command->place.mounts, command->place.device, command->place.inode, command->has_input,
+    command->has_numbers, command->halts, command->keeps_order, command->cap, command->priority,
+    command->at_us, hw_cli_ids_to_variant (command->after, command->n_after)));
+
+  return hw_run_record_write (record, "terms", O_CREAT | (is_needed ? O_DSYNC : 0), 0,
+                              g_variant_get_data (terms), g_variant_get_size (terms), error);
+}
+
+/* Returns: (transfer full) (nullable). */
+static GVariant *
+read_value (const char *record, const char *name, const char *type, GError **error)
+{
+  g_autofree char *path = g_build_filename (record, name, NULL);
+  char *bytes;
+  gsize size;
+
+  return g_file_get_contents (path, &bytes, &size, error)
+           ? g_variant_ref_sink (
+               g_variant_new_from_data (G_VARIANT_TYPE (type), bytes, size, FALSE, g_free, bytes))
+           : NULL;
+}
+
+static gboolean
+read_terms (const char *record, HwRunCommand *command, GError **error)
+{
+  gboolean has_terms = hw_run_record_has (record, "terms");
+  g_autoptr (GVariant) terms = has_terms ? read_value (record, "terms", "a{sv}", error) : NULL;
+  g_autoptr (GVariant) after = NULL;
+  HwRunPlace *place = &command->place;
+
+  if (terms == NULL)
+    return !has_terms;
+  g_variant_lookup (terms, "place", "(ttt)", &place->mounts, &place->device, &place->inode);
+  g_variant_lookup (terms, "input", "b", &command->has_input);
+  g_variant_lookup (terms, "numbers", "b", &command->has_numbers);
+  g_variant_lookup (terms, "halt", "b", &command->halts);
+  g_variant_lookup (terms, "keep-order", "b", &command->keeps_order);
+  g_variant_lookup (terms, "cap", "u", &command->cap);
+  g_variant_lookup (terms, "priority", "i", &command->priority);
+  g_variant_lookup (terms, "at", "x", &command->at_us);
+  command->cap = MIN (command->cap, HW_RUN_PARALLEL_MAX);
+  if (g_variant_lookup (terms, "after", "@at", &after))
+    {
+      gconstpointer ids = g_variant_get_fixed_array (after, &command->n_after, sizeof (guint64));
+
+      command->after = g_memdup2 (ids, command->n_after * sizeof (guint64));
+    }
+  return TRUE;
+}
+
+gboolean
+hw_run_record_read_command (const char *record, HwRunCommand *command, GError **error)
+{
+  g_autoptr (GVariant) value = read_value (record, "command", COMMAND_TYPE, error);
+
+  if (value == NULL)
+    return FALSE;
+  g_variant_get (value, COMMAND_FORMAT, &command->arguments, &command->environment,
+                 &command->folder, &command->umask, &command->attempts, &command->takes_item);
+  return ((g_variant_is_normal_form (value) && command->arguments[0] != NULL) ||
+          set_damaged (record, error)) &&
+         read_terms (record, command, error);
+}
+
 char *
 hw_run_record_create (const char *parent, const HwRunCommand *command, GError **error)
 {
@@ -122,6 +223,7 @@ hw_run_record_create (const char *parent, const HwRunCommand *command, GError **
       (!command->takes_item ||
        (hw_run_record_write (record, "items", O_CREAT, 0, "", 0, error) &&
         hw_run_record_write (record, "finished", O_CREAT, 0, "", 0, error))) &&
+      write_terms (record, command, error) &&
       hw_run_record_write (record, "command", O_CREAT | O_DSYNC, 0, g_variant_get_data (value),
                            g_variant_get_size (value), error) &&
       hw_run_sync_folder (record, error) && hw_run_sync_folder (parent, error))
@@ -165,10 +267,23 @@ hw_run_job_free (HwRunJob *self)
 }
 
 char *
-hw_run_record_dup_meta (const char *record, guint64 index)
+hw_run_record_dup_meta (const char *record,
+                        guint64 index,
+                        const HwRunCommand *command,
+                        gboolean is_cut)
 {
-  return g_strdup_printf ("{\"record\":\"%s\",\"row\":%s}", strrchr (record, '/') + 1,
-                          HW_CLI_NUMBER (index));
+  GString *meta = g_string_new (NULL);
+
+  g_string_printf (meta, "{\"%s\":\"%s\",\"row\":%s",
+                   is_cut || hw_run_command_find_new_option (command) != NULL ? NEW_KEY : "record",
+                   strrchr (record, '/') + 1, HW_CLI_NUMBER (index));
+  if (command->at_us != 0)
+    g_string_append_printf (meta, ",\"at\":%s", HW_CLI_NUMBER ((guint64) command->at_us / 1000));
+  for (gsize i = 0; i < command->n_after; i++)
+    g_string_append_printf (meta, "%s%s%s", i == 0 ? ",\"after\":[" : ",",
+                            HW_CLI_NUMBER (command->after[i]),
+                            i + 1 == command->n_after ? "]" : "");
+  return g_string_free (g_string_append_c (meta, '}'), FALSE);
 }
 
 static gboolean
@@ -176,6 +291,28 @@ is_reference (const char *name)
 {
   return name != NULL && strlen (name) == HW_RUN_REFERENCE_LENGTH &&
          strspn (name, "0123456789abcdef") == HW_RUN_REFERENCE_LENGTH;
+}
+
+char *
+hw_run_record_dup_topic (const char *record)
+{
+  return g_strdup_printf ("batch.%.10s", strrchr (record, '/') + 1);
+}
+
+char *
+hw_run_record_find_batch (const char *parent, const char *topic)
+{
+  g_autoptr (GDir) records = g_dir_open (parent, 0, NULL);
+
+  for (const char *name; records != NULL && (name = g_dir_read_name (records)) != NULL;)
+    {
+      g_autofree char *record = g_build_filename (parent, name, NULL);
+      g_autofree char *found = hw_run_record_dup_topic (record);
+
+      if (is_reference (name) && g_str_equal (found, topic) && hw_run_record_has (record, "items"))
+        return g_steal_pointer (&record);
+    }
+  return NULL;
 }
 
 /* The publisher holds this lock from before it sends events until their rows have the ids. */
@@ -193,7 +330,9 @@ is_publishing (const char *record)
 HwRunJob *
 hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError **error)
 {
-  g_autofree char *reference = meta != NULL ? hw_json_text_dup_string (meta, "record") : NULL;
+  g_autofree char *old = meta != NULL ? hw_json_text_dup_string (meta, "record") : NULL;
+  g_autofree char *reference =
+    old != NULL || meta == NULL ? g_steal_pointer (&old) : hw_json_text_dup_string (meta, NEW_KEY);
   g_autofree char *record = g_build_filename (parent, reference, NULL);
   guint64 index = meta != NULL ? hw_json_text_get_uint64 (meta, "row") : 0;
   g_autoptr (HwRunJob) self = NULL;
@@ -219,21 +358,15 @@ hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError 
 static HwRunJob *
 search_record (const char *record, guint64 id)
 {
-  g_autoptr (HwRunJob) job = hw_run_job_load (record, 0, NULL);
-  guint64 low = 0, high;
+  HwRunRow rows[ROWS_PER_READ];
+  gssize n_bytes = sizeof rows;
 
-  if (job == NULL || job->row.id == 0 || job->row.id > id)
-    return NULL;
-  /* Ids grow by at least one from row to row, and rows without an id are last. */
-  for (high = MIN (id - job->row.id, G_MAXUINT32) + 1; low < high;)
+  for (guint64 first = 0; n_bytes == sizeof rows; first += ROWS_PER_READ)
     {
-      job->index = low + (high - low) / 2;
-      if (!hw_run_job_reload (job, NULL) || job->row.id == 0 || job->row.id > id)
-        high = job->index;
-      else if (job->row.id < id)
-        low = job->index + 1;
-      else
-        return g_steal_pointer (&job);
+      n_bytes = hw_run_record_read (record, "jobs", first * sizeof *rows, rows, sizeof rows, NULL);
+      for (gsize i = 0; (gssize) ((i + 1) * sizeof *rows) <= n_bytes; i++)
+        if (rows[i].id == id)
+          return hw_run_job_load (record, first + i, NULL);
     }
   return NULL;
 }
@@ -269,18 +402,47 @@ hw_run_job_save_mark (const HwRunJob *self, GError **error)
 gboolean
 hw_run_job_confirm (HwRunJob *self, GError **error)
 {
-  if (self->row.mark.state != HW_RUN_FAILED)
+  HwRunMark *mark = &self->row.mark;
+
+  if (mark->state != HW_RUN_FAILED && mark->state != HW_RUN_STARTED)
     return TRUE;
-  self->row.mark.state = HW_RUN_DEAD_LETTER;
-  self->row.mark.n_failures = 0;
+  /* A power cut has lost the outcome. */
+  if (mark->state == HW_RUN_STARTED)
+    mark->cause = HW_RUN_INTERRUPTED;
+  mark->state = HW_RUN_DEAD_LETTER;
+  mark->n_failures &= HW_RUN_HAS_OUTPUT;
   return hw_run_job_save_mark (self, error);
 }
 
-static gboolean
-set_damaged (const char *record, GError **error)
+static char *
+dup_hurry_name (const HwRunJob *self)
 {
-  errno = EBADMSG;
-  return hw_run_set_file_error (record, error);
+  return g_strconcat (HW_CLI_NUMBER (self->index), ".now", NULL);
+}
+
+gboolean
+hw_run_job_hurry (const HwRunJob *self, GError **error)
+{
+  g_autofree char *name = dup_hurry_name (self);
+
+  return hw_run_record_write (self->record, name, O_CREAT, 0, "", 0, error);
+}
+
+gboolean
+hw_run_job_is_hurried (const HwRunJob *self)
+{
+  g_autofree char *name = dup_hurry_name (self);
+
+  return hw_run_record_has (self->record, name);
+}
+
+void
+hw_run_job_clear_hurry (const HwRunJob *self)
+{
+  g_autofree char *name = dup_hurry_name (self);
+  g_autofree char *path = g_build_filename (self->record, name, NULL);
+
+  g_unlink (path);
 }
 
 char *
@@ -295,30 +457,15 @@ hw_run_job_dup_item (const HwRunJob *self, GError **error)
   return g_steal_pointer (&item);
 }
 
-gboolean
-hw_run_job_read_command (const HwRunJob *self, HwRunCommand *command, GError **error)
+static char *
+describe_unmet (const HwRunJob *self)
 {
-  g_autofree char *path = g_build_filename (self->record, "command", NULL);
-  g_autoptr (GVariant) value = NULL;
-  g_auto (GStrv) arguments = NULL;
-  g_autofree char *item = NULL;
-  char *bytes;
-  gsize size;
+  g_auto (HwRunCommand) command = { 0 };
+  gboolean is_known = hw_run_record_read_command (self->record, &command, NULL) &&
+                      self->row.mark.code < command.n_after;
 
-  if (!g_file_get_contents (path, &bytes, &size, error))
-    return FALSE;
-  value = g_variant_ref_sink (
-    g_variant_new_from_data (G_VARIANT_TYPE (COMMAND_TYPE), bytes, size, FALSE, g_free, bytes));
-  g_variant_get (value, COMMAND_FORMAT, &command->arguments, &command->environment,
-                 &command->folder, &command->umask, &command->attempts, &command->takes_item);
-  if (!g_variant_is_normal_form (value) || command->arguments[0] == NULL)
-    return set_damaged (path, error);
-  if (!command->takes_item)
-    return TRUE;
-  item = hw_run_job_dup_item (self, error);
-  arguments = g_steal_pointer (&command->arguments);
-  command->arguments = item != NULL ? hw_run_command_expand (arguments, item) : NULL;
-  return item != NULL;
+  return g_strdup_printf (_ ("the command was not run, because job %s has not succeeded"),
+                          is_known ? HW_CLI_NUMBER (command.after[self->row.mark.code]) : "?");
 }
 
 char *
@@ -341,6 +488,16 @@ hw_run_job_dup_reason (const HwRunJob *self)
       return g_strdup_printf (_ ("the command cannot start in its folder: %s"), g_strerror (code));
     case HW_RUN_NO_PROGRAM:
       return g_strdup_printf (_ ("the command cannot start: %s"), g_strerror (code));
+    case HW_RUN_NO_ROOM:
+      return g_strdup (_ ("the command was ended, because its output has almost filled the disk"));
+    case HW_RUN_OTHER_FOLDER:
+      return g_strdup (_ ("the command was not run, because its folder is another one in the mount "
+                          "namespace of the worker"));
+    case HW_RUN_UNMET:
+      return describe_unmet (self);
+    case HW_RUN_CUT_OFF:
+      return g_strdup_printf (_ ("the input of the batch was cut off after item %s"),
+                              HW_CLI_NUMBER (self->index));
     case HW_RUN_NO_FILE:
     default:
       return g_strdup_printf (_ ("the files of the job cannot be written or read: %s"),

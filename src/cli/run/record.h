@@ -4,12 +4,18 @@
  * its id. So nothing that others can publish is ever executed.
  *
  *   command   an HwRunCommand, as a GVariant
- *   jobs      an HwRunRow for each job, in the order of their ids
+ *   terms     its terms, as an a{sv}; a record of version 0.4 has none
+ *   input     the standard input of the command, with --stdin
+ *   jobs      an HwRunRow for each job, in the order of their items
  *   items     the items of a batch, one after the other
  *   finished  for a batch, the index of each row that has got its outcome, as a guint64
  *   N.M       the output of start M of row N; see output.h
+ *   N.now     row N is to start without waiting for its time
+ *   halted    a job of a batch with --halt has failed
  *
- * Numbers are in the byte order of the machine. Any change needs a new version in queue.c. No file
+ * Numbers are in the byte order of the machine. Version 0.4 uses these files too, so it must not
+ * run a job whose terms it would ignore. The event of such a job names its record under another
+ * key, and that version fails it. Any other change needs a new version in queue.c. No file
  * stays open, because a worker may have hundreds of jobs. Errors are of G_FILE_ERROR. */
 #pragma once
 
@@ -19,6 +25,14 @@ G_BEGIN_DECLS
 
 /* Hexadecimal digits in the name of a record. */
 #define HW_RUN_REFERENCE_LENGTH 32
+
+#define HW_RUN_INPUT  "input"
+#define HW_RUN_HALTED "halted"
+
+/* In `n_failures` of a job that has ended: its output has been written to the end. */
+#define HW_RUN_HAS_OUTPUT 0x8000
+/* As `shown_start`: the row has been queued again, and none of its new starts has been printed. */
+#define HW_RUN_RESENT 0x10000
 
 typedef enum
 {
@@ -35,9 +49,13 @@ typedef enum
   HW_RUN_KILLED, /* the code is the signal */
   HW_RUN_CANCELLED,
   HW_RUN_INTERRUPTED,
-  HW_RUN_NO_FOLDER, /* here and below, the code is an errno */
+  HW_RUN_NO_FOLDER, /* for these three, the code is an errno */
   HW_RUN_NO_PROGRAM,
   HW_RUN_NO_FILE,
+  HW_RUN_NO_ROOM,
+  HW_RUN_OTHER_FOLDER,
+  HW_RUN_UNMET,   /* the code is the index of the id in `after` */
+  HW_RUN_CUT_OFF, /* its row has no item */
 } HwRunCause;
 
 /* The part of a row that the worker writes. */
@@ -49,6 +67,18 @@ typedef struct
   guint8 cause;
   guint8 state;
 } HwRunMark;
+
+static inline guint
+hw_run_mark_count_failures (const HwRunMark *self)
+{
+  return self->n_failures % HW_RUN_HAS_OUTPUT;
+}
+
+static inline gboolean
+hw_run_mark_has_output (const HwRunMark *self)
+{
+  return (self->n_failures & HW_RUN_HAS_OUTPUT) != 0;
+}
 
 typedef struct
 {
@@ -75,6 +105,15 @@ void hw_run_remove_folder (const char *path);
 
 /* Returns: (transfer full) (nullable): the path of a new record in @parent. */
 char *hw_run_record_create (const char *parent, const HwRunCommand *command, GError **error);
+/* @command: (out). */
+gboolean hw_run_record_read_command (const char *record, HwRunCommand *command, GError **error);
+/* Returns: (transfer full): the topic of the jobs of a batch. */
+char *hw_run_record_dup_topic (const char *record);
+/* Returns: (transfer full) (nullable): the batch in @parent that has @topic. */
+char *hw_run_record_find_batch (const char *parent, const char *topic);
+gboolean hw_run_record_has (const char *record, const char *name);
+/* Returns: the size of the file @name, or 0. */
+guint64 hw_run_record_measure (const char *record, const char *name);
 /* Returns: a descriptor of the file @name, or -1. */
 int hw_run_record_open (const char *record, const char *name, int flags, GError **error);
 /* Returns: the number of bytes, which is smaller than @size only at the end of the file, or -1. */
@@ -100,18 +139,24 @@ HwRunJob *hw_run_job_search (const char *parent, guint64 id);
 void hw_run_job_free (HwRunJob *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunJob, hw_run_job_free)
 
-/* Returns: (transfer full): the `_meta` of the event for a row. */
-char *hw_run_record_dup_meta (const char *record, guint64 index);
+/* Returns: (transfer full): the `_meta` of the event for a row. It also has the `at` and `after` of
+ * @command, for lists of jobs. @is_cut: the row has no item. */
+char *hw_run_record_dup_meta (const char *record,
+                              guint64 index,
+                              const HwRunCommand *command,
+                              gboolean is_cut);
 
 gboolean hw_run_job_reload (HwRunJob *self, GError **error);
 /* Writes the mark. Only that of a start is synced. */
 gboolean hw_run_job_save_mark (const HwRunJob *self, GError **error);
-/* Records that headwayd has made a dead letter of the job, if that has failed. */
+/* Records that headwayd has made a dead letter of the job, if that has been started. */
 gboolean hw_run_job_confirm (HwRunJob *self, GError **error);
 /* Returns: (transfer full) (nullable). */
 char *hw_run_job_dup_item (const HwRunJob *self, GError **error);
-/* @command: (out): with the item in its arguments. */
-gboolean hw_run_job_read_command (const HwRunJob *self, HwRunCommand *command, GError **error);
+/* Lets the job start without waiting for --at or for the pause between its attempts, once. */
+gboolean hw_run_job_hurry (const HwRunJob *self, GError **error);
+gboolean hw_run_job_is_hurried (const HwRunJob *self);
+void hw_run_job_clear_hurry (const HwRunJob *self);
 /* Returns: (transfer full): why the job has failed. It has no output, path or variable, because
  * others may read it. */
 char *hw_run_job_dup_reason (const HwRunJob *self);

@@ -11,11 +11,20 @@ gboolean hw_run_resume_queue (HwRunQueue *queue, GError **error);
 /* The same for all queues. Returns the exit status. */
 int hw_run_resume_all (HwCli *cli);
 
-/* These go before and after a retry, and do nothing unless @bus is a queue of commands. */
+/* Handles the files in the directory of @queue with which callers leave work to others: a batch
+ * whose input was cut off, and if @is_worker, a question about a folder. Returns: whether it has
+ * queued a job. */
+gboolean hw_run_read_notes (HwRunQueue *queue, gboolean is_worker);
 
-/* Lets the dead letters among the jobs of @selector, (transfer floating), start again, even if
- * their worker has not seen headwayd confirm the failure. */
-gboolean hw_run_prepare_retry (HwCli *cli, const char *bus, GVariant *selector, GError **error);
+/* These do nothing unless @bus is a queue of commands. */
+
+/* Goes before a retry of the jobs of @selector, (transfer floating). It lets dead letters start
+ * again, even if their worker has not seen headwayd confirm the failure, and ends the pauses that
+ * only the worker knows. @correction: (out) (optional): what to add to the count of headwayd; NULL
+ * if only failed jobs are retried. */
+gboolean hw_run_prepare_retry (
+  HwCli *cli, const char *bus, GVariant *selector, gint64 *correction, GError **error);
+/* Goes after anything that can make a job runnable. */
 gboolean hw_run_resume (HwCli *cli, const char *bus, GError **error);
 
 G_END_DECLS

@@ -1,17 +1,22 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway run`: its options, and the queuing of one command. */
+/* `headway run`: what a call queues, and the wait for one command. */
 #include "config.h"
 
-#include "base/limits.h"
+#include "cli/dbus.h"
 #include "cli/run/batch.h"
+#include "cli/run/disk.h"
+#include "cli/run/follow.h"
 #include "cli/run/launcher.h"
-#include "cli/run/output.h"
+#include "cli/run/options.h"
+#include "cli/run/place.h"
 #include "cli/run/resume.h"
 #include "cli/run/signals.h"
+#include "cli/run/stdin.h"
 #include "cli/run/worker.h"
 
 #include <errno.h>
 #include <glib/gi18n.h>
+#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,27 +24,7 @@
 #define PUBLISH_RETRY_MS 30000
 #define WORKER_RETRY_MS  5000
 
-#define ATTEMPTS_MAX 100
-#define FULL_US      (200 * G_TIME_SPAN_MILLISECOND)
-
-typedef struct
-{
-  char **words;   /* owned; always empty */
-  char **command; /* borrowed, outlives self */
-  char *queue;    /* owned, nullable, as are the next three */
-  char *parallel_text;
-  char *attempts_text;
-  char *again_text;
-  gboolean waits;
-  gboolean is_batch;
-  gboolean uses_nul;
-  gboolean detaches;
-  gboolean resumes;
-  gboolean is_worker;
-  guint64 parallel; /* 0 if not given, as are the next two */
-  guint64 attempts;
-  guint64 again;
-} Options;
+#define FULL_US (200 * G_TIME_SPAN_MILLISECOND)
 
 /* --- One command ----------------------------------------------------------------------------- */
 
@@ -55,7 +40,11 @@ report_end (const HwRunJob *job)
       : g_strdup (_ ("it was cancelled, or another program has taken it, before the command ran"));
 
   if (has_ended && mark->cause == HW_RUN_EXITED)
-    return mark->code;
+    {
+      /* It has ended before its reader left. */
+      hw_run_set_signal (0);
+      return mark->code;
+    }
   if (hw_run_get_signal () != 0)
     return 128 + hw_run_get_signal ();
   hw_cli_say (_ ("job %s: %s"), HW_CLI_NUMBER (job->row.id), reason);
@@ -67,10 +56,22 @@ report_end (const HwRunJob *job)
 }
 
 static int
-run_one (HwRunSubmission *submission, gboolean waits)
+await_one (HwRunSubmission *submission, const HwRunOptions *options)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (HwRunJob) job = NULL;
+  g_autoptr (HwRunJob) job = hw_run_job_load (submission->record, 0, &error);
+
+  if (job == NULL || !hw_run_follow (submission->queue, job, submission->command, &error))
+    return hw_cli_fail (error);
+  if (!submission->command->has_input && options->again == 0 && hw_run_get_signal () == 0)
+    hw_run_stdin_warn_of_pipe ();
+  return report_end (job);
+}
+
+static int
+run_one (HwRunSubmission *submission, const HwRunOptions *options)
+{
+  g_autoptr (GError) error = NULL;
   const char *id;
 
   for (guint i = 0; !hw_run_submission_add (submission, NULL, &error); i++)
@@ -82,13 +83,8 @@ run_one (HwRunSubmission *submission, gboolean waits)
       g_clear_error (&error);
       g_usleep (FULL_US);
     }
-  if (waits)
-    {
-      job = hw_run_job_load (submission->record, 0, &error);
-      return job != NULL && hw_run_output_follow (submission->queue, job, TRUE, &error)
-               ? report_end (job)
-               : hw_cli_fail (error);
-    }
+  if (options->waits)
+    return await_one (submission, options);
   id = HW_CLI_NUMBER (submission->first_id);
   if (hw_cli_print_line (id) != HW_CLI_EXIT_OK)
     {
@@ -101,44 +97,184 @@ run_one (HwRunSubmission *submission, gboolean waits)
   return HW_CLI_EXIT_OK;
 }
 
+/* --- What is queued -------------------------------------------------------------------------- */
+
 static gboolean
-describe_caller (const Options *options, mode_t mask, HwRunCommand *command, GError **error)
+describe_caller (const HwRunOptions *options, mode_t mask, HwRunCommand *command, GError **error)
 {
-  *command = (HwRunCommand){
-    g_strdupv (options->command), g_get_environ (), getcwd (NULL, 0), mask, 1, options->is_batch
-  };
+  *command = (HwRunCommand){ g_strdupv (options->command),
+                             g_get_environ (),
+                             getcwd (NULL, 0),
+                             mask,
+                             1,
+                             options->is_batch,
+                             hw_run_place_get (),
+                             .has_numbers = options->is_batch &&
+                                            hw_run_command_find_numbers (options->command) };
   return command->folder != NULL ||
          hw_run_set_file_error (_ ("cannot find the current folder"), error);
 }
 
-static gboolean
+/* Returns: (transfer full) (nullable): the record of the job @id. */
+static char *
 read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, GError **error)
 {
   g_autoptr (HwRunQueue) queue = hw_run_queue_open (cli, name, error);
   g_autoptr (HwRunJob) job = queue != NULL ? hw_run_queue_find_job (queue, id, error) : NULL;
+  g_auto (HwRunCommand) earlier = { 0 };
+  g_autofree char *item = NULL;
   g_autofree char *line = NULL;
 
-  if (job == NULL || !hw_run_job_read_command (job, command, error))
-    return FALSE;
-  command->takes_item = FALSE;
-  command->attempts = 1;
+  if (job == NULL || !hw_run_record_read_command (job->record, &earlier, error) ||
+      (earlier.takes_item && (item = hw_run_job_dup_item (job, error)) == NULL))
+    return NULL;
+  if (item != NULL && *item == '\0')
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                   _ ("job %s stands for input that was cut off, and has no command"),
+                   HW_CLI_NUMBER (id));
+      return NULL;
+    }
+  *command = (HwRunCommand){ hw_run_command_expand (&earlier, item, job->index + 1, 1),
+                             g_steal_pointer (&earlier.environment),
+                             g_steal_pointer (&earlier.folder),
+                             earlier.umask,
+                             1,
+                             FALSE,
+                             earlier.place,
+                             earlier.has_input };
+  if (item != NULL)
+    command->environment = g_environ_setenv (command->environment, "HEADWAY_SLOT", "1", TRUE);
   line = hw_run_command_describe (command->arguments);
   if (isatty (STDERR_FILENO))
     hw_cli_say (_ ("job %s of queue \"%s\" was: %s"), HW_CLI_NUMBER (id), name, line);
-  return TRUE;
+  return g_strdup (job->record);
+}
+
+static void
+add_terms (HwRunCommand *command, const HwRunOptions *options)
+{
+  command->attempts = options->attempts > 0 ? (guint32) options->attempts : command->attempts;
+  command->has_input |= options->reads_input;
+  command->halts = options->halts;
+  command->keeps_order = options->keeps_order;
+  command->cap = options->is_batch ? (guint32) options->parallel : 0;
+  command->priority = (gint32) options->priority;
+  command->at_us = options->at_us;
+  command->n_after = options->after->len;
+  command->after = g_memdup2 (options->after->data, command->n_after * sizeof (guint64));
+}
+
+/* --- Checks ---------------------------------------------------------------------------------- */
+
+static gboolean
+check_after (HwCli *cli, const char *name, const HwRunCommand *command, GError **error)
+{
+  g_autoptr (GVariant) jobs = NULL;
+
+  if (command->n_after == 0)
+    return TRUE;
+  jobs = headway_client_list_jobs (hw_cli_get_client (cli), name,
+                                   g_variant_new_parsed ("{'ids': <%@at>, 'group': <%s>}",
+                                                         hw_cli_ids_to_variant (command->after,
+                                                                                command->n_after),
+                                                         HW_RUN_GROUP),
+                                   NULL, error);
+  if (jobs == NULL)
+    g_prefix_error (error, "--after: ");
+  else if (g_variant_n_children (jobs) < command->n_after)
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                 _ ("--after: not every ID is a job of queue \"%s\""), name);
+  return jobs != NULL && g_variant_n_children (jobs) >= command->n_after;
+}
+
+/* An upgrade replaces neither a running worker nor a running headwayd. */
+static gboolean
+check_versions (HwRunQueue *queue, HwRunCommand *command, GError **error)
+{
+  const char *option = hw_run_command_find_new_option (command);
+  gboolean needs_daemon = command->at_us != 0 || command->n_after > 0 || command->priority != 0;
+  g_autoptr (GVariant) group = needs_daemon || command->cap > 0
+                                 ? headway_client_describe_group (queue->client, queue->name,
+                                                                  HW_RUN_GROUP, NULL, NULL)
+                                 : NULL;
+  gboolean is_daemon_old = group != NULL && !g_variant_lookup (group, "postponed", "t", NULL);
+
+  if (is_daemon_old)
+    command->cap = 0;
+  if (is_daemon_old && needs_daemon)
+    g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                         _ (
+                           "headwayd is too old for --at, --in, --after and --priority; restart it "
+                           "if it has been upgraded"));
+  else if (option != NULL && hw_run_has_old_worker (queue))
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                 _ ("queue \"%s\" still has a worker of an older version, which lacks %s; wait "
+                    "until its jobs are finished, or choose another queue with --queue"),
+                 queue->name, option);
+  else
+    return TRUE;
+  return FALSE;
+}
+
+/* Says what can keep a job that nobody waits for from running. */
+static void
+say_conditions (HwRunQueue *queue, const HwRunCommand *command)
+{
+  g_autofree char *time = hw_cli_format_time (command->at_us);
+
+  if (command->at_us > g_get_real_time ())
+    hw_cli_say (_ ("due at %s; after a reboot or a logout, it also waits for \"headway run "
+                   "--resume\" or the next command"),
+                time);
+  if (hw_run_disk_is_short ())
+    hw_cli_say ("%s", hw_run_disk_explain ());
+  hw_run_warn_of_logout (queue);
+}
+
+/* --- The call -------------------------------------------------------------------------------- */
+
+/* @earlier: (nullable): the record of --again. */
+static int
+submit (HwRunQueue *queue, HwRunCommand *command, const char *earlier, const HwRunOptions *options)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (HwRunSubmission) submission = NULL;
+  int status;
+
+  if (!check_versions (queue, command, &error))
+    return hw_cli_fail (error);
+  if (!options->is_batch && !command->has_input && earlier == NULL)
+    hw_run_stdin_warn_of_file ();
+  hw_run_catch_signals ();
+  submission = hw_run_submission_new (queue, command, &error);
+  if (submission == NULL || !hw_run_place_check (queue, submission->record, command, &error) ||
+      (options->reads_input
+         ? !hw_run_stdin_store (submission->record, &error)
+         : command->has_input && !hw_run_stdin_share (submission->record, earlier, &error)))
+    return hw_cli_fail (error);
+  status = options->is_batch ? hw_run_batch (submission, options->uses_nul, options->detaches)
+                             : run_one (submission, options);
+  if (status == HW_CLI_EXIT_OK && (options->is_batch ? options->detaches : !options->waits))
+    say_conditions (queue, command);
+  return status;
 }
 
 static int
-submit (HwCli *cli, const Options *options, const char *name, mode_t mask)
+queue_command (HwCli *cli, const HwRunOptions *options, const char *name, mode_t mask)
 {
   guint initial = options->is_batch ? MIN (g_get_num_processors (), HW_RUN_PARALLEL_MAX) : 1;
   g_auto (HwRunCommand) command = { 0 };
+  g_autofree char *earlier = NULL;
   g_autoptr (HwRunQueue) queue = NULL;
-  g_autoptr (HwRunSubmission) submission = NULL;
   g_autoptr (GError) error = NULL;
 
-  if (!(options->again > 0 ? read_earlier (cli, name, options->again, &command, &error)
-                           : describe_caller (options, mask, &command, &error)) ||
+  if (options->again > 0
+        ? (earlier = read_earlier (cli, name, options->again, &command, &error)) == NULL
+        : !describe_caller (options, mask, &command, &error))
+    return hw_cli_fail (error);
+  add_terms (&command, options);
+  if (!check_after (cli, name, &command, &error) ||
       (queue = hw_run_queue_ensure (cli, name, (guint) options->parallel, initial, &error)) == NULL)
     return hw_cli_fail (error);
   if (options->parallel > 0 && isatty (STDERR_FILENO))
@@ -148,123 +284,62 @@ submit (HwCli *cli, const Options *options, const char *name, mode_t mask)
     hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   if (command.arguments[0] == NULL)
     return hw_run_resume_queue (queue, &error) ? HW_CLI_EXIT_OK : hw_cli_fail (error);
-  command.attempts = options->attempts > 0 ? (guint32) options->attempts : command.attempts;
-  hw_run_catch_signals ();
-  submission = hw_run_submission_new (queue, &command, &error);
-  if (submission == NULL)
-    return hw_cli_fail (error);
-  return options->is_batch ? hw_run_batch (submission, options->uses_nul, options->detaches)
-                           : run_one (submission, options->waits);
+  return submit (queue, &command, earlier, options);
 }
 
-/* --- Options --------------------------------------------------------------------------------- */
+static int
+continue_batch (HwRunQueue *queue, const char *topic)
+{
+  g_auto (HwRunCommand) command = { 0 };
+  g_autoptr (GError) error = NULL;
+  g_autoptr (HwRunSubmission) submission = NULL;
+
+  hw_run_read_notes (queue, FALSE);
+  submission = hw_run_submission_reopen (queue, topic, &command, &error);
+  if (submission == NULL || !check_versions (queue, &command, &error))
+    return hw_cli_fail (error);
+  hw_run_catch_signals ();
+  return hw_run_batch_continue (submission);
+}
 
 static int
 run (HwCli *cli, gpointer user_data)
 {
-  const Options *options = user_data;
-  const char *name = options->queue != NULL ? options->queue : options->is_batch ? "batch" : "run";
+  const HwRunOptions *options = user_data;
+  gboolean is_batch = options->is_batch || options->continued != NULL;
+  const char *name = options->queue != NULL ? options->queue
+                     : is_batch             ? HW_RUN_BATCH_QUEUE
+                                            : HW_RUN_QUEUE;
   mode_t mask = umask (077);
   g_autoptr (HwRunQueue) queue = NULL;
   g_autoptr (GError) error = NULL;
 
   cli->retry_ms = options->is_worker ? WORKER_RETRY_MS : PUBLISH_RETRY_MS;
-  if ((options->waits || (options->is_batch && !options->detaches)) && hw_run_is_job_of (name))
+  if ((options->waits || (is_batch && !options->detaches)) && hw_run_is_job_of (name))
     {
       hw_cli_say (_ ("a job of queue \"%s\" cannot wait for that queue, because it holds one of "
                      "its places; choose another with --queue"),
                   name);
       return HW_CLI_EXIT_USAGE;
     }
-  if (!options->is_worker && !options->resumes)
-    return submit (cli, options, name, mask);
-  if (!options->is_worker && options->queue == NULL)
+  if (!options->is_worker && !options->resumes && options->continued == NULL)
+    return queue_command (cli, options, name, mask);
+  if (options->resumes && options->queue == NULL)
     return hw_run_resume_all (cli);
   queue = hw_run_queue_open (cli, name, &error);
   if (queue != NULL && options->is_worker)
     return hw_run_work (queue);
+  if (queue != NULL && options->continued != NULL)
+    return continue_batch (queue, options->continued);
   return queue != NULL && hw_run_resume_queue (queue, &error) ? HW_CLI_EXIT_OK
                                                               : hw_cli_fail (error);
-}
-
-static gboolean
-check_options (HwCli *cli, gpointer user_data, GError **error)
-{
-  Options *options = user_data;
-  gboolean has_command = options->command[0] != NULL;
-  gboolean has_job = has_command || options->again_text != NULL;
-
-  if (!hw_run_check_address (cli, error) ||
-      !hw_cli_parse_number ("parallel", options->parallel_text, HW_UNIT_COUNT, 1,
-                            HW_RUN_PARALLEL_MAX, &options->parallel, error) ||
-      !hw_cli_parse_number ("attempts", options->attempts_text, HW_UNIT_COUNT, 1, ATTEMPTS_MAX,
-                            &options->attempts, error) ||
-      !hw_cli_parse_number ("again", options->again_text, HW_UNIT_COUNT, 1, HW_ID_MAX,
-                            &options->again, error))
-    return FALSE;
-  if (has_command + (options->again > 0) + options->resumes > 1)
-    return hw_cli_refuse (error, _ ("only one of COMMAND, --again and --resume can be given"));
-  if ((options->uses_nul || options->detaches) && !options->is_batch)
-    return hw_cli_refuse (error, _ ("--null and --detach require --each"));
-  if (options->resumes && options->parallel > 0)
-    return hw_cli_refuse (error, _ ("--parallel cannot be used with --resume"));
-  if (options->waits && options->detaches)
-    return hw_cli_refuse (error, _ ("--wait cannot be used with --detach"));
-  if ((options->is_batch && !has_command) ||
-      (!has_job && (options->waits || options->attempts > 0 ||
-                    !(options->resumes || options->is_worker || options->parallel > 0))))
-    return hw_cli_refuse (error, _ ("COMMAND is missing; put it after \"--\""));
-  return !has_command || hw_run_command_check (options->command, options->is_batch, error);
 }
 
 int
 hw_cli_queue_command (HwCli *cli, char **argv)
 {
-  Options options = { 0 };
-  const HwCliSyntax syntax = {
-    "run",
-    "[--] COMMAND [ARGUMENT...]",
-    _ ("Queue a command and print the id of its job, or run a command for each line of standard "
-       "input."),
-    _ (
-      "The command runs in this folder and with this environment, also if the terminal is closed.\n"
-      "With --each, {} is the item, {.} the item without its extension, {/} its last component,\n"
-      "{//} its folder, and {/.} its last component without the extension."),
-    0,
-    0,
-    check_options,
-    &options,
-  };
-  const GOptionEntry entries[] = {
-    { "queue", 0, 0, G_OPTION_ARG_STRING, &options.queue,
-      N_ ("Use this queue (default: run, or with --each batch)"), N_ ("NAME") },
-    { "parallel", 'j', 0, G_OPTION_ARG_STRING, &options.parallel_text,
-      N_ ("From now on, let the queue run NUMBER commands at a time"), N_ ("NUMBER") },
-    { "attempts", 0, 0, G_OPTION_ARG_STRING, &options.attempts_text,
-      N_ ("Start a failing command up to NUMBER times (default: 1)"), N_ ("NUMBER") },
-    { "wait", 0, 0, G_OPTION_ARG_NONE, &options.waits,
-      N_ ("Show the output, and exit with the status of the command") },
-    { "each", 0, 0, G_OPTION_ARG_NONE, &options.is_batch,
-      N_ ("Run the command for each line of standard input, and wait") },
-    { "null", 0, 0, G_OPTION_ARG_NONE, &options.uses_nul,
-      N_ ("With --each, a NUL ends each item") },
-    { "detach", 0, 0, G_OPTION_ARG_NONE, &options.detaches,
-      N_ ("With --each, exit as soon as all items are queued") },
-    { "again", 0, 0, G_OPTION_ARG_STRING, &options.again_text,
-      N_ ("Queue the command of this job again"), "ID" },
-    { "resume", 0, 0, G_OPTION_ARG_NONE, &options.resumes,
-      N_ ("Start the commands that wait without a worker, as after a reboot") },
-    { "worker", 0, G_OPTION_FLAG_HIDDEN, G_OPTION_ARG_NONE, &options.is_worker },
-    { NULL },
-  };
-  g_auto (GStrv) ours = hw_cli_split_options (entries, argv, &options.command);
+  int status = hw_run_options_apply (cli, argv, run);
 
-  /* Elsewhere in this program, -0 is a number. */
-  for (char **word = ours; *word != NULL; word++)
-    if (g_str_equal (*word, "-0"))
-      {
-        g_free (*word);
-        *word = g_strdup ("--null");
-      }
-  return hw_cli_run (cli, &syntax, entries, ours, &options.words, run);
+  hw_run_die_of_signal ();
+  return status;
 }

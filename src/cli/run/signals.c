@@ -43,6 +43,23 @@ hw_run_get_signal (void)
 }
 
 void
+hw_run_set_signal (int number)
+{
+  g_atomic_int_compare_and_exchange (&received, number == 0 ? SIGPIPE : 0, number);
+}
+
+void
+hw_run_die_of_signal (void)
+{
+  int number = hw_run_get_signal ();
+
+  if (number != SIGINT && number != SIGPIPE)
+    return;
+  (void) signal (number, SIG_DFL);
+  (void) raise (number);
+}
+
+void
 hw_run_defer_suspension (gboolean is_deferred)
 {
   static struct sigaction usual;

@@ -5,13 +5,22 @@
 
 #include "cli/child.h"
 #include "cli/cli.h"
+#include "cli/run/attempt.h"
 #include "cli/run/output.h"
+#include "cli/run/place.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <glib/gi18n.h>
 #include <unistd.h>
+
+#define SLOT_VARIABLE "HEADWAY_SLOT="
 
 struct _HwRunTask
 {
+  HwRunRoster *roster; /* borrowed, outlives self, as does the next */
+  HwRunSeries *series;
+  guint slot;
   HwRunJob *job; /* owned, as are the next three */
   GPtrArray *deliveries;
   GCancellable *terminate;
@@ -25,24 +34,6 @@ struct _HwRunTask
   int code;
 };
 
-void
-hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code)
-{
-  HwRunMark *mark = &job->row.mark;
-  gboolean has_failed = cause != HW_RUN_EXITED || code != 0;
-  g_auto (HwRunCommand) command = { 0 };
-  g_autoptr (GError) error = NULL;
-
-  mark->cause = (guint8) cause;
-  mark->code = (guint16) code;
-  mark->state = has_failed ? HW_RUN_FAILED : HW_RUN_SUCCEEDED;
-  if (has_failed && cause != HW_RUN_CANCELLED && hw_run_job_read_command (job, &command, NULL) &&
-      ++mark->n_failures < command.attempts)
-    mark->state = HW_RUN_QUEUED;
-  if (!hw_run_job_save_mark (job, &error))
-    hw_cli_say ("%s", error->message);
-}
-
 static void
 clear_cancel_source (HwRunTask *self)
 {
@@ -54,13 +45,17 @@ clear_cancel_source (HwRunTask *self)
 static void
 finish (HwRunTask *self, HwRunCause cause, int code)
 {
-  /* A network file system may report a full disk only now. */
-  if (self->output_fd >= 0 && close (self->output_fd) < 0 && cause == HW_RUN_EXITED)
-    hw_run_job_conclude (self->job, HW_RUN_NO_FILE, errno);
+  int failure = self->output_fd >= 0 ? hw_run_output_close (self->output_fd) : 0;
+
+  if (self->output_fd >= 0 && failure == 0)
+    self->job->row.mark.n_failures |= HW_RUN_HAS_OUTPUT;
+  if (failure != 0 && cause == HW_RUN_EXITED)
+    hw_run_job_conclude (self->job, HW_RUN_NO_FILE, failure, self->series->command.attempts);
   else
-    hw_run_job_conclude (self->job, cause, code);
+    hw_run_job_conclude (self->job, cause, code, self->series->command.attempts);
   clear_cancel_source (self);
-  self->func (self->job, self->deliveries, self->user_data);
+  hw_run_roster_vacate (self->roster, self->series, self->slot);
+  self->func (self->series, self->job, self->deliveries, self->user_data);
   g_ptr_array_unref (self->deliveries);
   g_object_unref (self->terminate);
   g_free (self);
@@ -69,7 +64,7 @@ finish (HwRunTask *self, HwRunCause cause, int code)
 static void
 terminate (HwRunTask *self, HwRunCause cause, int code)
 {
-  if (self->cause == HW_RUN_EXITED || cause == HW_RUN_NO_FILE)
+  if (self->cause == HW_RUN_EXITED || cause == HW_RUN_NO_FILE || cause == HW_RUN_NO_ROOM)
     {
       self->cause = cause;
       self->code = code;
@@ -121,12 +116,12 @@ static void
 on_output (int stream, const char *bytes, gsize length, gpointer user_data)
 {
   HwRunTask *self = user_data;
-  int code = self->cause != HW_RUN_NO_FILE
+  int code = self->cause != HW_RUN_NO_FILE && self->cause != HW_RUN_NO_ROOM
                ? hw_run_output_append (self->job, &self->output_fd, stream, bytes, length)
                : 0;
 
   if (code != 0)
-    terminate (self, HW_RUN_NO_FILE, code);
+    terminate (self, code < 0 ? HW_RUN_NO_ROOM : HW_RUN_NO_FILE, MAX (code, 0));
 }
 
 static gboolean
@@ -167,40 +162,88 @@ get_errno (const GError *error)
   return EAGAIN;
 }
 
+/* Returns: (transfer container): the environment of a job of a batch, with @variable. */
+static char **
+add_slot (char **environment, char *variable)
+{
+  GPtrArray *all = g_ptr_array_new ();
+
+  for (; *environment != NULL; environment++)
+    if (!g_str_has_prefix (*environment, SLOT_VARIABLE))
+      g_ptr_array_add (all, *environment);
+  g_ptr_array_add (all, variable);
+  g_ptr_array_add (all, NULL);
+  return (char **) g_ptr_array_free (all, FALSE);
+}
+
+/* @item: (nullable). @input_fd: 0 for none. */
+static gboolean
+spawn (HwRunTask *self, const char *item, int input_fd, GError **error)
+{
+  const HwRunCommand *command = &self->series->command;
+  g_auto (GStrv) arguments =
+            hw_run_command_expand (command, item, self->job->index + 1, self->slot);
+  g_autofree char *variable = g_strdup_printf (SLOT_VARIABLE "%u", self->slot);
+  g_autofree char **environment = item != NULL ? add_slot (command->environment, variable) : NULL;
+
+  self->child =
+    hw_cli_child_start (&(HwCliChildOptions){ arguments,
+                                              item != NULL ? environment : command->environment,
+                                              .input_fd = input_fd, .folder = command->folder,
+                                              .umask = &command->umask, .on_output = on_output,
+                                              .cancellable = self->terminate,
+                                              .awaits_session = is_being_ended },
+                        on_exited, self, error);
+  if (input_fd > 0)
+    close (input_fd);
+  return self->child != NULL;
+}
+
 /* Returns: HW_RUN_EXITED if the command is running. @code: (out). */
 static HwRunCause
 start (HwRunTask *self, int *code, GError **error)
 {
-  g_auto (HwRunCommand) command = { 0 };
+  const HwRunCommand *command = &self->series->command;
+  g_autofree char *item = NULL;
+  int input_fd = 0;
 
-  hw_run_output_remove (self->job);
-  self->job->row.mark.n_starts = self->job->row.mark.n_starts % G_MAXUINT16 + 1;
-  self->job->row.mark.state = HW_RUN_STARTED;
-  if (!hw_run_job_read_command (self->job, &command, error) ||
-      !hw_run_job_save_mark (self->job, error))
+  *code = 0;
+  if (self->job->row.mark.n_failures > 0 || command->at_us != 0)
+    hw_run_job_clear_hurry (self->job);
+  hw_run_job_begin (self->job);
+  if (access (command->folder, X_OK) < 0)
+    {
+      *code = errno;
+      hw_run_set_file_error (command->folder, error);
+      return HW_RUN_NO_FOLDER;
+    }
+  if (hw_run_place_differs (command))
+    {
+      g_set_error (error, G_FILE_ERROR, G_FILE_ERROR_FAILED,
+                   _ ("%s is another folder for the worker than for the caller"), command->folder);
+      return HW_RUN_OTHER_FOLDER;
+    }
+  if ((command->takes_item && (item = hw_run_job_dup_item (self->job, error)) == NULL) ||
+      !hw_run_job_save_mark (self->job, error) ||
+      (command->has_input &&
+       (input_fd = hw_run_record_open (self->job->record, HW_RUN_INPUT, O_RDONLY, error)) < 0))
     {
       *code = errno;
       return HW_RUN_NO_FILE;
     }
-  if (access (command.folder, X_OK) < 0)
-    {
-      *code = errno;
-      hw_run_set_file_error (command.folder, error);
-      return HW_RUN_NO_FOLDER;
-    }
-  self->child =
-    hw_cli_child_start (&(HwCliChildOptions){ command.arguments, command.environment,
-                                              .folder = command.folder, .umask = &command.umask,
-                                              .on_output = on_output,
-                                              .cancellable = self->terminate,
-                                              .awaits_session = is_being_ended },
-                        on_exited, self, error);
-  *code = self->child == NULL ? get_errno (*error) : 0;
-  return self->child == NULL ? HW_RUN_NO_PROGRAM : HW_RUN_EXITED;
+  if (spawn (self, item, input_fd, error))
+    return HW_RUN_EXITED;
+  *code = get_errno (*error);
+  return HW_RUN_NO_PROGRAM;
 }
 
 HwRunTask *
-hw_run_task_start (HwRunJob *job, HeadwayJob *delivery, HwRunTaskFunc func, gpointer user_data)
+hw_run_task_start (HwRunRoster *roster,
+                   HwRunSeries *series,
+                   HwRunJob *job,
+                   HeadwayJob *delivery,
+                   HwRunTaskFunc func,
+                   gpointer user_data)
 {
   HwRunTask *self = g_new (HwRunTask, 1);
   g_autoptr (GError) error = NULL;
@@ -208,7 +251,10 @@ hw_run_task_start (HwRunJob *job, HeadwayJob *delivery, HwRunTaskFunc func, gpoi
   HwRunCause cause;
   int code;
 
-  *self = (HwRunTask){ job,
+  *self = (HwRunTask){ roster,
+                       series,
+                       hw_run_roster_occupy (roster, series),
+                       job,
                        g_ptr_array_new_with_free_func (g_object_unref),
                        g_cancellable_new (),
                        .func = func,

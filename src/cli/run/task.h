@@ -2,7 +2,7 @@
 /* One start of a command, from the mark before it to the outcome after it. */
 #pragma once
 
-#include "cli/run/record.h"
+#include "cli/run/series.h"
 
 #include <headway.h>
 
@@ -13,11 +13,16 @@ typedef struct _HwRunTask HwRunTask;
 
 /* The outcome is in the mark of @job, (transfer full). @deliveries: each HeadwayJob that has
  * brought this job, to be settled. */
-typedef void (*HwRunTaskFunc) (HwRunJob *job, GPtrArray *deliveries, gpointer user_data);
+typedef void (*HwRunTaskFunc) (HwRunSeries *series,
+                               HwRunJob *job,
+                               GPtrArray *deliveries,
+                               gpointer user_data);
 
 /* @job: (transfer full). Returns: (transfer none) (nullable): NULL if the command could not start;
  * @func has then been called. */
-HwRunTask *hw_run_task_start (HwRunJob *job,
+HwRunTask *hw_run_task_start (HwRunRoster *roster,
+                              HwRunSeries *series,
+                              HwRunJob *job,
                               HeadwayJob *delivery,
                               HwRunTaskFunc func,
                               gpointer user_data);
@@ -28,8 +33,5 @@ gboolean hw_run_task_has_lost_lease (HwRunTask *self);
 void hw_run_task_cancel (HwRunTask *self);
 /* Sends SIGTERM, and SIGKILL later or on the second call. */
 void hw_run_task_interrupt (HwRunTask *self);
-
-/* Records the end of an attempt in the mark. The job is queued again if it has attempts left. */
-void hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code);
 
 G_END_DECLS

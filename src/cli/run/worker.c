@@ -6,30 +6,39 @@
 
 #include "cli/run/worker.h"
 
+#include "base/json-slice.h"
 #include "cli/companions.h"
 #include "cli/dbus.h"
+#include "cli/run/attempt.h"
+#include "cli/run/disk.h"
 #include "cli/run/expiry.h"
+#include "cli/run/launcher.h"
+#include "cli/run/place.h"
+#include "cli/run/resume.h"
 #include "cli/run/task.h"
 #include "cli/stop-signals.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <glib/gi18n.h>
 #include <sys/file.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 /* After a reboot, the queue waits this long for the job that was running. */
 #define LEASE_MS 5000
 /* A take that is sent when a command ends carries its acknowledgment, which saves a request. A
  * worker without room sends one only after this long, to learn of new limits and deliveries. */
-#define FULL_MS         100
-#define BINDING_MS      2
-#define CONFIRM_MS      2000
-#define CONFIRM_IDS_MAX 1024
-#define FDS_PER_TASK    4
-#define FDS_SPARE       64
-#define RETRY_MS        1000
+#define FULL_MS          100
+#define BINDING_MS       2
+#define CONFIRM_MS       2000
+#define CONFIRM_IDS_MAX  1024
+#define FDS_PER_TASK     4
+#define FDS_SPARE        64
+#define RETRY_MS         1000
+#define TICK_MS          250
+#define TICKS_PER_SECOND (1000 / TICK_MS)
+#define TICKS_PER_EXPIRY (60 * TICKS_PER_SECOND)
 
 typedef struct
 {
@@ -39,8 +48,14 @@ typedef struct
   GHashTable *failures;  /* HwRunJob: reported to headwayd */
   GHashTable *asked;     /* HwRunJob: the failures whose confirmation is awaited */
   GCancellable *stop;
+  HwRunRoster *roster; /* borrowed, outlives self */
+  HwRunExpiry expiry;
   GQueue deliveries; /* HeadwayJob (owned): the first one cannot start yet */
   guint limit;
+  guint64 pausing_id; /* of a job that keeps its place between two attempts */
+  gint64 pause_end_us;
+  guint n_ticks;
+  gboolean lacks_disk; /* so it takes no job */
   guint timer;
   gboolean is_taking;
   gboolean is_confirming;
@@ -108,6 +123,12 @@ confirm (Worker *self)
     CONFIRM_MS, NULL, on_confirmed, self);
 }
 
+static guint
+get_pause_ms (const HwRunJob *job)
+{
+  return RETRY_MS << 2 * MIN (job->row.mark.n_failures - 1, 6);
+}
+
 /* Reports the outcome in the mark of @job, (transfer full). @is_repeat: it has been reported
  * before. */
 static void
@@ -131,8 +152,7 @@ report (
     else if (mark->state == HW_RUN_FAILED)
       headway_job_fail (deliveries[i], reason);
     else
-      headway_job_nack_with_delay (deliveries[i], reason,
-                                   RETRY_MS << 2 * MIN (mark->n_failures - 1, 6));
+      headway_job_nack_with_delay (deliveries[i], reason, get_pause_ms (job));
   if (mark->state == HW_RUN_FAILED)
     g_hash_table_replace (self->failures, &job->row.id, job);
   else
@@ -141,14 +161,75 @@ report (
 }
 
 static void
-on_finished (HwRunJob *job, GPtrArray *deliveries, gpointer user_data)
+update_limit (Worker *self)
+{
+  g_autoptr (GVariant) group =
+               headway_client_describe_group (self->queue->client, self->queue->name, HW_RUN_GROUP,
+                                              NULL, NULL);
+  guint64 limit =
+    group != NULL ? hw_cli_dbus_get_number (group, "max-running") : MAX (self->limit, 1);
+  struct rlimit fds;
+
+  self->limit = limit > 0 && limit < HW_RUN_PARALLEL_MAX ? (guint) limit : HW_RUN_PARALLEL_MAX;
+  if (getrlimit (RLIMIT_NOFILE, &fds) == 0)
+    self->limit =
+      (guint) MIN (self->limit,
+                   (MAX (fds.rlim_cur, FDS_SPARE + FDS_PER_TASK) - FDS_SPARE) / FDS_PER_TASK);
+}
+
+static gboolean
+is_serial (Worker *self)
+{
+  update_limit (self);
+  return self->limit == 1 && !g_cancellable_is_cancelled (self->stop);
+}
+
+/* The next command may depend on this one, so the job keeps its lease until its next attempt. */
+static void
+begin_pause (Worker *self, const HwRunJob *job, GPtrArray *deliveries)
+{
+  g_autofree char *cause = hw_run_job_dup_reason (job);
+  g_autofree char *text = g_strdup_printf (_ ("waits for its next attempt: %s"), cause);
+  g_autoptr (GString) progress = g_string_new (NULL);
+
+  hw_json_slice_append_string (progress, text, strlen (text));
+  headway_job_set_progress (deliveries->pdata[deliveries->len - 1], progress->str, NULL);
+  self->pausing_id = job->row.id;
+  self->pause_end_us = g_get_monotonic_time () + get_pause_ms (job) * G_TIME_SPAN_MILLISECOND;
+  for (guint i = deliveries->len; i-- > 0;)
+    g_queue_push_head (&self->deliveries, g_object_ref (deliveries->pdata[i]));
+}
+
+/* @job: (transfer full). */
+static void
+finish (
+  Worker *self, HwRunSeries *series, HwRunJob *job, HeadwayJob **deliveries, guint n_deliveries)
+{
+  hw_run_roster_note_outcome (self->roster, series, job);
+  /* A caller that waits for the queue must not see it empty before a batch's last job. */
+  if (series->command.takes_item &&
+      (job->index + 1) * sizeof job->row >= hw_run_record_measure (job->record, "jobs"))
+    hw_run_read_notes (self->queue, TRUE);
+  report (self, job, deliveries, n_deliveries, FALSE);
+}
+
+static void
+on_finished (HwRunSeries *series, HwRunJob *job, GPtrArray *deliveries, gpointer user_data)
 {
   Worker *self = user_data;
   gboolean was_running = g_hash_table_remove (self->tasks, &job->row.id);
 
-  report (self, job, (HeadwayJob **) deliveries->pdata, deliveries->len, FALSE);
-  if (was_running)
-    advance (self);
+  if (job->row.mark.state == HW_RUN_QUEUED && !series->command.takes_item && is_serial (self))
+    {
+      begin_pause (self, job, deliveries);
+      hw_run_job_free (job);
+    }
+  else
+    finish (self, series, job, (HeadwayJob **) deliveries->pdata, deliveries->len);
+  if (!was_running)
+    return;
+  hw_run_roster_wake (self->roster);
+  advance (self);
 }
 
 /* --- Deliveries ------------------------------------------------------------------------------ */
@@ -157,26 +238,15 @@ on_finished (HwRunJob *job, GPtrArray *deliveries, gpointer user_data)
 static gboolean
 has_room (Worker *self)
 {
-  g_autoptr (GVariant) group = NULL;
-  struct rlimit fds;
-  guint64 limit;
-
-  if (g_hash_table_size (self->tasks) < self->limit)
-    return TRUE;
-  group = headway_client_describe_group (self->queue->client, self->queue->name, HW_RUN_GROUP, NULL,
-                                         NULL);
-  limit = group != NULL ? hw_cli_dbus_get_number (group, "max-running") : MAX (self->limit, 1);
-  self->limit = limit > 0 && limit < HW_RUN_PARALLEL_MAX ? (guint) limit : HW_RUN_PARALLEL_MAX;
-  if (getrlimit (RLIMIT_NOFILE, &fds) == 0)
-    self->limit =
-      (guint) MIN (self->limit,
-                   (MAX (fds.rlim_cur, FDS_SPARE + FDS_PER_TASK) - FDS_SPARE) / FDS_PER_TASK);
+  if (g_hash_table_size (self->tasks) >= self->limit)
+    update_limit (self);
   return g_hash_table_size (self->tasks) < self->limit;
 }
 
 static void
 refuse (Worker *self, HeadwayJob *delivery, const GError *error)
 {
+  hw_run_lock_repair (self->queue);
   /* The job may be one of a new queue of the same name. */
   if (hw_run_queue_is_closed (self->queue))
     {
@@ -188,8 +258,58 @@ refuse (Worker *self, HeadwayJob *delivery, const GError *error)
     hw_cli_say ("%s", error->message);
   headway_job_fail (delivery, error->code != G_FILE_ERROR_NOENT
                                 ? _ ("the files of the job cannot be read")
-                                : _ ("nothing was run: the event is not from \"headway run\", or "
+                                : _ ("nothing was run: the files of the job were deleted, the "
+                                     "event is not from \"headway run\", or "
                                      "that was killed while it queued the job"));
+}
+
+/* Returns: whether @delivery is still to wait. It is settled if the queue has got further slots. */
+static gboolean
+continue_pause (Worker *self, const HwRunJob *job, HeadwayJob *delivery, guint *delay_ms)
+{
+  gint64 left_ms = (self->pause_end_us - g_get_monotonic_time ()) / 1000;
+  g_autofree char *reason = NULL;
+
+  if (left_ms <= 0 || hw_run_job_is_hurried (job))
+    {
+      headway_job_set_progress (delivery, "\"\"", NULL);
+      self->pausing_id = 0;
+      return FALSE;
+    }
+  *delay_ms = is_serial (self) ? (guint) MIN (left_ms, TICK_MS) : 0;
+  if (*delay_ms > 0)
+    return TRUE;
+  reason = hw_run_job_dup_reason (job);
+  headway_job_nack_with_delay (delivery, reason, (guint) left_ms);
+  self->pausing_id = 0;
+  return TRUE;
+}
+
+/* For a job that has not been started. @job: (transfer full). Returns: as handle(). */
+static guint
+start (Worker *self, HwRunSeries *series, HwRunJob *job, HeadwayJob *delivery)
+{
+  g_autoptr (HwRunJob) held = job;
+  guint delay_ms = 0;
+  HwRunVerdict verdict;
+  HwRunTask *task;
+
+  if (job->row.id == self->pausing_id && continue_pause (self, job, delivery, &delay_ms))
+    return delay_ms;
+  verdict = hw_run_roster_judge (self->roster, series, job, delivery);
+  if (verdict == HW_RUN_VERDICT_FAILED)
+    finish (self, series, g_steal_pointer (&held), &delivery, 1);
+  if (verdict != HW_RUN_VERDICT_START)
+    return 0;
+  self->lacks_disk = hw_run_disk_is_short ();
+  if (self->lacks_disk)
+    headway_job_release (delivery);
+  else if (!has_room (self))
+    return FULL_MS;
+  else if ((task = hw_run_task_start (self->roster, series, g_steal_pointer (&held), delivery,
+                                      on_finished, self)) != NULL)
+    g_hash_table_insert (self->tasks, &job->row.id, task);
+  return 0;
 }
 
 /* Returns: 0 if @delivery is dealt with, or the milliseconds after which to try again. */
@@ -204,14 +324,14 @@ handle (Worker *self, HeadwayJob *delivery)
                                ? hw_run_job_load_event (self->queue->folder, id,
                                                         headway_event_get_meta (event), &error)
                                : NULL;
-  guint64 *key = job != NULL ? &job->row.id : NULL;
+  HwRunSeries *series = job != NULL ? hw_run_roster_get (self->roster, job->record, &error) : NULL;
 
   g_hash_table_remove (self->failures, &id);
   g_hash_table_remove (self->asked, &id);
-  if (job != NULL && job->row.mark.state == HW_RUN_STARTED)
+  if (series != NULL && job->row.mark.state == HW_RUN_STARTED)
     {
-      hw_run_job_conclude (job, HW_RUN_INTERRUPTED, 0);
-      report (self, g_steal_pointer (&job), &delivery, 1, FALSE);
+      hw_run_job_conclude (job, HW_RUN_INTERRUPTED, 0, series->command.attempts);
+      on_finished (series, g_steal_pointer (&job), &(GPtrArray){ (gpointer *) &delivery, 1 }, self);
     }
   else if (job != NULL &&
            (job->row.mark.state == HW_RUN_SUCCEEDED || job->row.mark.state == HW_RUN_FAILED))
@@ -223,12 +343,10 @@ handle (Worker *self, HeadwayJob *delivery)
     headway_job_release (delivery);
   else if (job == NULL && error->code == G_FILE_ERROR_AGAIN)
     return BINDING_MS;
-  else if (job == NULL)
+  else if (series == NULL)
     refuse (self, delivery, error);
-  else if (!has_room (self))
-    return FULL_MS;
-  else if ((task = hw_run_task_start (g_steal_pointer (&job), delivery, on_finished, self)) != NULL)
-    g_hash_table_insert (self->tasks, key, task);
+  else
+    return start (self, series, g_steal_pointer (&job), delivery);
   return 0;
 }
 
@@ -245,10 +363,9 @@ is_cancelled (HwRunQueue *queue, guint64 id)
 }
 
 /* Without a lease, no heartbeat tells that a job is cancelled or deleted. */
-static gboolean
-on_lease_check_due (gpointer user_data)
+static void
+check_leases (Worker *self)
 {
-  Worker *self = user_data;
   GHashTableIter iter;
   gpointer id, task;
 
@@ -257,7 +374,6 @@ on_lease_check_due (gpointer user_data)
     if ((self->has_ended || hw_run_task_has_lost_lease (task)) &&
         is_cancelled (self->queue, *(guint64 *) id))
       hw_run_task_cancel (task);
-  return G_SOURCE_CONTINUE;
 }
 
 static void
@@ -289,7 +405,11 @@ on_timer (gpointer user_data)
   Worker *self = user_data;
 
   self->timer = 0;
-  if (self->deliveries.length > 0)
+  /* Only a take tells that the queue is empty, which ends the worker. */
+  if (self->lacks_disk)
+    self->lacks_disk = hw_run_disk_is_short () && !g_cancellable_is_cancelled (self->stop) &&
+                       hw_run_queue_is_busy (self->queue, NULL, NULL) > 0;
+  if (self->deliveries.length > 0 || self->lacks_disk)
     advance (self);
   else
     take (self);
@@ -298,7 +418,7 @@ on_timer (gpointer user_data)
 static void
 take_if_wanted (Worker *self)
 {
-  if (!self->is_taking && !self->has_ended &&
+  if (!self->is_taking && !self->has_ended && !self->lacks_disk &&
       g_hash_table_size (self->tasks) + self->deliveries.length < MAX (self->limit, 1))
     take (self);
 }
@@ -311,12 +431,20 @@ advance (Worker *self)
   g_clear_handle_id (&self->timer, g_source_remove);
   /* The next job is on its way while this thread waits for the disk and for execve(). */
   take_if_wanted (self);
-  while (self->deliveries.length > 0 &&
-         (delay_ms = handle (self, self->deliveries.head->data)) == 0)
-    g_object_unref (g_queue_pop_head (&self->deliveries));
+  while (self->deliveries.length > 0 && delay_ms == 0)
+    {
+      g_autoptr (HeadwayJob) delivery = g_queue_pop_head (&self->deliveries);
+
+      delay_ms = handle (self, delivery);
+      if (delay_ms > 0)
+        g_queue_push_head (&self->deliveries, g_steal_pointer (&delivery));
+    }
   take_if_wanted (self);
   if (delay_ms > 0 || (!self->is_taking && !self->has_ended))
-    self->timer = g_timeout_add_once (delay_ms > 0 ? delay_ms : FULL_MS, on_timer, self);
+    self->timer = g_timeout_add_once (delay_ms > 0       ? delay_ms
+                                      : self->lacks_disk ? TICK_MS
+                                                         : FULL_MS,
+                                      on_timer, self);
 }
 
 /* --- Start and exit -------------------------------------------------------------------------- */
@@ -327,8 +455,11 @@ on_signal (gpointer user_data)
   Worker *self = user_data;
   GHashTableIter iter;
   gpointer task;
-  G_GNUC_UNUSED int unchecked = ftruncate (STDIN_FILENO, 1);
 
+  /* After the last job, the lock may be that of a successor. */
+  if (self->worker != NULL && ftruncate (STDIN_FILENO, 1) < 0)
+    hw_cli_say ("%s", g_strerror (errno));
+  hw_cli_watchdog_dismiss ();
   g_cancellable_cancel (self->stop);
   g_hash_table_iter_init (&iter, self->tasks);
   while (g_hash_table_iter_next (&iter, NULL, &task))
@@ -344,9 +475,18 @@ on_awaited (Worker *self)
 }
 
 static gboolean
-on_expiry_due (gpointer cli)
+on_tick (gpointer user_data)
 {
-  hw_run_expire_records (cli);
+  Worker *self = user_data;
+
+  hw_run_read_notes (self->queue, TRUE);
+  if (++self->n_ticks % TICKS_PER_SECOND != 0)
+    return G_SOURCE_CONTINUE;
+  hw_run_lock_repair (self->queue);
+  check_leases (self);
+  hw_run_roster_tick (self->roster);
+  if (self->n_ticks % TICKS_PER_EXPIRY == 0)
+    hw_run_expiry_poll (&self->expiry);
   return G_SOURCE_CONTINUE;
 }
 
@@ -358,24 +498,35 @@ serve (Worker *self)
                   "group", HW_RUN_GROUP, "by", "topic", "from-now", TRUE, "attempts",
                   HW_RUN_GROUP_ATTEMPTS, "lease-ms", LEASE_MS, "until-empty", TRUE, NULL);
   g_signal_connect_swapped (self->worker, "notify::awaited", G_CALLBACK (on_awaited), self);
-  self->has_ended = FALSE;
+  self->has_ended = self->lacks_disk = FALSE;
+  self->roster->worker = self->worker;
   advance (self);
   while (!self->has_ended || g_hash_table_size (self->tasks) + self->deliveries.length > 0 ||
          self->is_confirming)
     g_main_context_iteration (NULL, TRUE);
+  self->roster->worker = NULL;
   headway_worker_close (self->worker);
   g_clear_object (&self->worker);
 }
 
-static gboolean
-take_lock (HwRunQueue *queue)
+/* Serves the queue until it is empty after the lock was given up. */
+static void
+serve_all (Worker *self)
 {
-  g_autofree char *path = g_build_filename (queue->folder, "worker.lock", NULL);
-  struct stat given, expected;
+  HwRunQueue *queue = self->queue;
 
-  return fstat (STDIN_FILENO, &given) == 0 && stat (path, &expected) == 0 &&
-         given.st_dev == expected.st_dev && given.st_ino == expected.st_ino &&
-         flock (STDIN_FILENO, LOCK_EX | LOCK_NB) == 0;
+  /* A HeadwayWorker would create a missing group. */
+  for (gboolean has_work = TRUE;
+       has_work && hw_run_queue_check (queue, NULL) && hw_run_lock_take (queue);)
+    {
+      hw_run_place_announce (queue);
+      hw_run_read_notes (queue, TRUE);
+      hw_run_roster_wake_inherited (self->roster);
+      serve (self);
+      flock (STDIN_FILENO, LOCK_UN);
+      has_work = !g_cancellable_is_cancelled (self->stop) && self->status == HW_CLI_EXIT_OK &&
+                 (hw_run_read_notes (queue, TRUE) || hw_run_queue_is_busy (queue, NULL, NULL) != 0);
+    }
 }
 
 int
@@ -386,29 +537,29 @@ hw_run_work (HwRunQueue *queue)
                                                            (GDestroyNotify) hw_run_job_free);
   g_autoptr (GHashTable) asked = g_hash_table_new_similar (failures);
   g_autoptr (GCancellable) stop = g_cancellable_new ();
-  Worker self = { queue, NULL, tasks, failures, asked, stop };
-  guint signals, expiry, lease_check;
+  g_auto (GStrv) successor = hw_run_dup_own_command (queue, "--resume", NULL);
+  g_auto (HwRunRoster) roster = { 0 };
+  Worker self = { queue, NULL, tasks, failures, asked, stop, &roster, { queue->cli, stop } };
+  guint signals, tick;
 
-  if (!take_lock (queue))
+  if (!hw_run_lock_take (queue))
     {
       hw_cli_say (_ ("--worker is only for \"headway run\" itself; use --resume"));
       return HW_CLI_EXIT_USAGE;
     }
+  hw_run_roster_init (&roster, queue);
   signals = hw_cli_watch_stop_signals (on_signal, &self);
-  expiry = g_timeout_add_seconds (HW_RUN_EXPIRY_PERIOD_SECONDS, on_expiry_due, queue->cli);
-  lease_check = g_timeout_add_seconds (1, on_lease_check_due, &self);
-  hw_cli_watchdog_start (queue->client);
-  hw_run_expire_records (queue->cli);
-  /* A HeadwayWorker would create a missing group. */
-  for (gboolean has_work = TRUE; has_work && hw_run_queue_check (queue, NULL) && take_lock (queue);)
-    {
-      serve (&self);
-      flock (STDIN_FILENO, LOCK_UN);
-      has_work = !g_cancellable_is_cancelled (stop) && self.status == HW_CLI_EXIT_OK &&
-                 hw_run_queue_is_busy (queue, NULL, NULL) != 0;
-    }
-  g_source_remove (lease_check);
-  g_source_remove (expiry);
+  tick = g_timeout_add (TICK_MS, on_tick, &self);
+  hw_cli_watchdog_start (queue->client, successor);
+  hw_run_expiry_poll (&self.expiry);
+  serve_all (&self);
+  flock (STDIN_FILENO, LOCK_UN);
+  hw_cli_watchdog_dismiss ();
+  g_source_remove (tick);
+  while (g_atomic_int_get (&self.expiry.is_busy))
+    if (!g_main_context_iteration (NULL, FALSE))
+      g_usleep (FULL_MS * G_TIME_SPAN_MILLISECOND / 10);
+  hw_run_expiry_finish (&self.expiry);
   g_source_remove (signals);
   return self.status;
 }

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What the commands for all kinds of jobs add for a queue of commands. */
+#pragma once
+
+#include "cli/cli.h"
+
+G_BEGIN_DECLS
+
+/* If @words, (inout), begin with an id instead of a bus, puts the queue `run` in front of them,
+ * unless a bus has that name. */
+void hw_run_complete_words (HwCli *cli, char ***words);
+
+/* Appends the folder of @listed, a job of headway_client_list_jobs(), and how to see its output, if
+ * it is a command. */
+void hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *text);
+
+G_END_DECLS

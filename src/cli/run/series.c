@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/run/series.h"
+
+#include "cli/dbus.h"
+#include "cli/run/attempt.h"
+
+#include <fcntl.h>
+#include <glib/gi18n.h>
+
+#define PARKED_MS      (24 * 3600 * 1000)
+#define IDS_PER_CALL   1024
+#define CALLS_PER_WAKE 16
+
+static int
+compare_ids (gconstpointer a, gconstpointer b, gpointer user_data)
+{
+  return (*(const guint64 *) a > *(const guint64 *) b) -
+         (*(const guint64 *) a < *(const guint64 *) b);
+}
+
+static void
+series_free (gpointer data)
+{
+  HwRunSeries *self = data;
+
+  g_free (self->record);
+  hw_run_command_clear (&self->command);
+  g_tree_unref (self->parked);
+  g_free (self);
+}
+
+void
+hw_run_roster_init (HwRunRoster *self, HwRunQueue *queue)
+{
+  *self = (HwRunRoster){ queue, NULL,
+                         g_hash_table_new_full (g_str_hash, g_str_equal, NULL, series_free) };
+}
+
+void
+hw_run_roster_clear (HwRunRoster *self)
+{
+  g_clear_pointer (&self->series, g_hash_table_unref);
+}
+
+HwRunSeries *
+hw_run_roster_get (HwRunRoster *self, const char *record, GError **error)
+{
+  HwRunSeries *series = g_hash_table_lookup (self->series, record);
+  g_auto (HwRunCommand) command = { 0 };
+
+  if (series == NULL)
+    {
+      if (!hw_run_record_read_command (record, &command, error))
+        return NULL;
+      series = g_new (HwRunSeries, 1);
+      *series = (HwRunSeries){ g_strdup (record), command,
+                               .parked = g_tree_new_full (compare_ids, NULL, g_free, NULL) };
+      command = (HwRunCommand){ 0 };
+      g_hash_table_insert (self->series, series->record, series);
+    }
+  series->is_recent = TRUE;
+  return series;
+}
+
+/* --- Slots ----------------------------------------------------------------------------------- */
+
+/* A slot often stands for a device, so two batches get different ones as far as their limits allow.
+ */
+guint
+hw_run_roster_occupy (HwRunRoster *self, HwRunSeries *series)
+{
+  guint last = series->command.cap > 0 ? series->command.cap : HW_RUN_PARALLEL_MAX;
+  guint slot = 1;
+
+  while (slot <= last && self->slots[slot] > 0)
+    slot++;
+  if (slot > last)
+    for (slot = 1; slot < last && series->slots[slot];)
+      slot++;
+  self->slots[slot]++;
+  series->slots[slot] = TRUE;
+  series->n_running++;
+  return slot;
+}
+
+void
+hw_run_roster_vacate (HwRunRoster *self, HwRunSeries *series, guint slot)
+{
+  self->slots[slot]--;
+  series->slots[slot] = FALSE;
+  series->n_running--;
+}
+
+/* --- Halting --------------------------------------------------------------------------------- */
+
+/* A job that headwayd delivers all the same is cancelled then. */
+static void
+cancel_waiting (HwRunRoster *self, HwRunSeries *series)
+{
+  g_autofree char *topic = hw_run_record_dup_topic (series->record);
+
+  headway_client_cancel_jobs (
+    self->queue->client, self->queue->name,
+    g_variant_new_parsed ("{'topics': <[%s]>, 'states': <['waiting', 'retrying']>}", topic), NULL,
+    NULL);
+}
+
+void
+hw_run_roster_note_outcome (HwRunRoster *self, HwRunSeries *series, const HwRunJob *job)
+{
+  if (!series->command.halts || job->row.mark.state != HW_RUN_FAILED ||
+      job->row.mark.cause == HW_RUN_CANCELLED || hw_run_record_has (series->record, HW_RUN_HALTED))
+    return;
+  hw_run_record_write (series->record, HW_RUN_HALTED, O_CREAT, 0, "", 0, NULL);
+  cancel_waiting (self, series);
+}
+
+/* --- --after --------------------------------------------------------------------------------- */
+
+typedef enum
+{
+  OUTCOME_OPEN,
+  OUTCOME_GOOD,
+  OUTCOME_BAD,
+} Outcome;
+
+/* The mark knows best, but a batch that has succeeded removes its files. */
+static Outcome
+find_outcome (HwRunQueue *queue, guint64 id)
+{
+  g_autoptr (GVariant) jobs =
+               headway_client_list_jobs (queue->client, queue->name,
+                                         g_variant_new_parsed ("{'ids': <[%t]>, 'group': <%s>}", id,
+                                                               HW_RUN_GROUP),
+                                         NULL, NULL);
+  g_autoptr (GVariant) listed = jobs != NULL && g_variant_n_children (jobs) > 0
+                                  ? g_variant_get_child_value (jobs, 0)
+                                  : NULL;
+  g_autoptr (HwRunJob) job = listed != NULL ? hw_run_queue_load_listed (queue, listed) : NULL;
+  gboolean is_done = listed != NULL && hw_cli_dbus_has_text (listed, "state", "done");
+
+  if (jobs == NULL)
+    return OUTCOME_OPEN;
+  if (listed != NULL && hw_run_is_unfinished (listed))
+    return job != NULL && job->row.mark.state == HW_RUN_SUCCEEDED ? OUTCOME_GOOD : OUTCOME_OPEN;
+  if (job == NULL)
+    job = hw_run_job_search (queue->folder, id);
+  return (job == NULL || job->row.mark.state == HW_RUN_STARTED
+            ? is_done
+            : job->row.mark.state == HW_RUN_SUCCEEDED)
+           ? OUTCOME_GOOD
+           : OUTCOME_BAD;
+}
+
+/* Returns: the outcome of the first job to follow that has not succeeded, if there is one. */
+static Outcome
+follow (HwRunRoster *self, HwRunSeries *series)
+{
+  Outcome outcome = OUTCOME_GOOD;
+
+  while (series->n_followed < series->command.n_after &&
+         (outcome = find_outcome (self->queue, series->command.after[series->n_followed])) ==
+           OUTCOME_GOOD)
+    series->n_followed++;
+  return outcome;
+}
+
+/* --- Judging --------------------------------------------------------------------------------- */
+
+/* @reason: (transfer full). */
+static HwRunVerdict
+park (HwRunSeries *series, const HwRunJob *job, HeadwayJob *delivery, char *reason)
+{
+  g_tree_insert (series->parked, g_memdup2 (&job->row.id, sizeof job->row.id), NULL);
+  headway_job_postpone (delivery, reason, PARKED_MS);
+  g_free (reason);
+  return HW_RUN_VERDICT_SETTLED;
+}
+
+static HwRunVerdict
+refuse (HwRunJob *job, HwRunCause cause, int code)
+{
+  hw_run_job_begin (job);
+  hw_run_job_conclude (job, cause, code, 1);
+  return HW_RUN_VERDICT_FAILED;
+}
+
+/* The earlier jobs of its batch go first. */
+static gboolean
+exceeds_cap (HwRunSeries *series, guint64 id)
+{
+  guint n = series->n_running;
+
+  for (GTreeNode *at = g_tree_node_first (series->parked);
+       at != NULL && n < series->command.cap && *(guint64 *) g_tree_node_key (at) < id;
+       at = g_tree_node_next (at))
+    n++;
+  return series->command.cap > 0 && n >= series->command.cap;
+}
+
+HwRunVerdict
+hw_run_roster_judge (HwRunRoster *self, HwRunSeries *series, HwRunJob *job, HeadwayJob *delivery)
+{
+  const HwRunCommand *command = &series->command;
+  gint64 early_us = command->at_us - g_get_real_time ();
+  Outcome outcome;
+
+  g_tree_remove (series->parked, &job->row.id);
+  if (command->takes_item && job->row.item_length == 0)
+    return refuse (job, HW_RUN_CUT_OFF, 0);
+  if (command->halts && job->row.mark.state == HW_RUN_QUEUED &&
+      hw_run_record_has (series->record, HW_RUN_HALTED))
+    {
+      headway_client_cancel_jobs (self->queue->client, self->queue->name,
+                                  g_variant_new_parsed ("{'ids': <[%t]>}", job->row.id), NULL,
+                                  NULL);
+      headway_job_release (delivery);
+      return HW_RUN_VERDICT_SETTLED;
+    }
+  if (early_us > 0 && job->row.mark.n_starts == 0 && !hw_run_job_is_hurried (job))
+    {
+      g_autofree char *time = hw_cli_format_time (command->at_us);
+      g_autofree char *reason = g_strdup_printf (_ ("waits until %s"), time);
+
+      headway_job_postpone (delivery, reason, (guint) MIN (early_us / 1000 + 1, PARKED_MS));
+      return HW_RUN_VERDICT_SETTLED;
+    }
+  outcome = follow (self, series);
+  if (outcome == OUTCOME_BAD)
+    return refuse (job, HW_RUN_UNMET, (int) series->n_followed);
+  if (outcome == OUTCOME_OPEN)
+    return park (series, job, delivery,
+                 g_strdup_printf (_ ("waits for job %s"),
+                                  HW_CLI_NUMBER (command->after[series->n_followed])));
+  if (exceeds_cap (series, job->row.id))
+    return park (series, job, delivery,
+                 g_strdup_printf (_ ("waits for its batch, whose limit is %u"), command->cap));
+  return HW_RUN_VERDICT_START;
+}
+
+/* --- Bringing jobs back ---------------------------------------------------------------------- */
+
+/* Returns: how many of the first @max parked jobs there are. */
+static guint
+list_parked (HwRunSeries *series, guint64 *ids, guint max)
+{
+  guint n = 0;
+
+  for (GTreeNode *at = g_tree_node_first (series->parked); at != NULL && n < max;
+       at = g_tree_node_next (at))
+    ids[n++] = *(guint64 *) g_tree_node_key (at);
+  return n;
+}
+
+static gboolean
+make_due (HwRunRoster *self, const guint64 *ids, gsize n_ids)
+{
+  g_autoptr (GError) error = NULL;
+
+  headway_client_retry_jobs (self->queue->client, self->queue->name,
+                             g_variant_new_parsed ("{'ids': <%@at>, 'states': <['retrying']>}",
+                                                   hw_cli_ids_to_variant (ids, n_ids)),
+                             NULL, &error);
+  return error == NULL;
+}
+
+/* A job of a batch with a limit stays parked until it is delivered, to keep its place. If it was
+ * not yet postponed when it was to come back, the next tick asks again. */
+static void
+wake (HwRunRoster *self, HwRunSeries *series)
+{
+  Outcome outcome = g_tree_nnodes (series->parked) > 0 ? follow (self, series) : OUTCOME_OPEN;
+  guint cap = outcome == OUTCOME_GOOD ? series->command.cap : 0;
+  guint64 ids[IDS_PER_CALL];
+  guint n;
+
+  if (outcome == OUTCOME_OPEN || (cap > 0 && series->n_running >= cap) || self->worker == NULL ||
+      !headway_worker_flush (self->worker, NULL, NULL))
+    return;
+  if (cap > 0)
+    make_due (self, ids, list_parked (series, ids, cap - series->n_running));
+  for (guint i = 0; cap == 0 && i < CALLS_PER_WAKE &&
+                    (n = list_parked (series, ids, IDS_PER_CALL)) > 0 && make_due (self, ids, n);
+       i++)
+    while (n-- > 0)
+      g_tree_remove (series->parked, &ids[n]);
+}
+
+void
+hw_run_roster_wake (HwRunRoster *self)
+{
+  GHashTableIter iter;
+  gpointer series;
+
+  g_hash_table_iter_init (&iter, self->series);
+  while (g_hash_table_iter_next (&iter, NULL, &series))
+    wake (self, series);
+}
+
+void
+hw_run_roster_wake_inherited (HwRunRoster *self)
+{
+  guint64 after_id = 0;
+
+  for (gsize n_jobs = IDS_PER_CALL; n_jobs == IDS_PER_CALL;)
+    {
+      g_autoptr (GVariant) jobs = headway_client_list_jobs (
+        self->queue->client, self->queue->name,
+        g_variant_new_parsed ("{'group': <%s>, 'states': <['retrying']>, 'after': <%s>, "
+                              "'limit': <%u>}",
+                              HW_RUN_GROUP, HW_CLI_NUMBER (after_id), IDS_PER_CALL),
+        NULL, NULL);
+      guint64 ids[IDS_PER_CALL];
+      gsize n_ids = 0;
+
+      n_jobs = jobs != NULL ? g_variant_n_children (jobs) : 0;
+      for (gsize i = 0; i < n_jobs; i++)
+        {
+          g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
+
+          after_id = hw_cli_dbus_get_number (listed, "id");
+          if (g_variant_lookup (listed, "postponed", "b", NULL))
+            ids[n_ids++] = after_id;
+        }
+      if (n_ids > 0)
+        make_due (self, ids, n_ids);
+    }
+}
+
+/* Returns: whether all of the first parked jobs were cancelled, so that more may be. */
+static gboolean
+drop_cancelled (HwRunRoster *self, HwRunSeries *series, guint max)
+{
+  guint64 ids[IDS_PER_CALL];
+  guint n = list_parked (series, ids, max);
+  g_autoptr (GVariant) jobs =
+               n > 0 ? headway_client_list_jobs (
+                         self->queue->client, self->queue->name,
+                         g_variant_new_parsed ("{'ids': <%@at>, 'group': <%s>, 'states': "
+                                               "<['done', 'failed', 'cancelled', 'unknown']>}",
+                                               hw_cli_ids_to_variant (ids, n), HW_RUN_GROUP),
+                         NULL, NULL)
+                     : NULL;
+
+  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+    {
+      g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
+
+      g_tree_remove (series->parked, &(guint64){ hw_cli_dbus_get_number (listed, "id") });
+    }
+  return jobs != NULL && g_variant_n_children (jobs) == n;
+}
+
+void
+hw_run_roster_tick (HwRunRoster *self)
+{
+  GHashTableIter iter;
+  HwRunSeries *series;
+
+  g_hash_table_iter_init (&iter, self->series);
+  while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &series))
+    {
+      for (guint i = 0; i < CALLS_PER_WAKE && series->n_running < series->command.cap &&
+                        drop_cancelled (self, series, i == 0 ? series->command.cap : IDS_PER_CALL);)
+        i++;
+      wake (self, series);
+      if (!series->is_recent && series->n_running == 0 && g_tree_nnodes (series->parked) == 0)
+        g_hash_table_iter_remove (&iter);
+      else
+        series->is_recent = FALSE;
+    }
+}

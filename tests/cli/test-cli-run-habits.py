@@ -1,0 +1,218 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""`headway run`: commands that are held back, batches that go on, and what happens to workers and files meanwhile."""
+
+import contextlib
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+sys.dont_write_bytecode = True
+from cli_case import PATIENCE, main
+from releases import build_release, has_release
+from run_case import HOLD, RECORD, RunCase
+
+
+class Holds(RunCase):
+    def test_a_command_that_is_held_back_has_its_id_and_takes_no_slot(self):
+        late = self.queue("--in=1h", *RECORD, "late")
+        self.assertIn("--resume", self.errors)
+        follower = self.queue(f"--after={late}", *RECORD, "follower")
+        self.headway("run", "--wait", *RECORD, "now")
+        self.assertRegex(self.headway("jobs", "run").decode(), rf"(?s)waits until.*waits for job {late}")
+        self.headway("retry", "run", "--all", status=0)
+        self.run_headway("retry", follower, status=1, plain=True)
+        self.headway("run", "--wait", "--at=+1s", *RECORD, "soon")
+        self.assertEqual(self.starts(), ["now", "soon"])
+        self.kill_workers()
+        self.restart_daemon(signal.SIGKILL)
+        self.headway("retry", late)
+        self.headway("wait", late, follower)
+        self.assertEqual(self.starts(), ["now", "soon", "late", "follower"])
+
+    def test_a_command_fails_without_running_if_its_predecessor_does(self):
+        self.headway("run", "-j3")
+        first, cancelled = self.queue("sh", "-c", "until [ -e go ]; do sleep 0.02; done; false"), self.queue("--in=1h", "true")
+        followers = [self.queue(f"--after={first}", *RECORD, "a"), self.queue(f"--after={cancelled}", *RECORD, "b")]
+        followers.append(self.queue(f"--after={followers[0]}", *RECORD, "c"))
+        self.let_go()
+        self.headway("cancel", cancelled)
+        self.headway("wait", *followers, status=1)
+        self.assertEqual(([self.job(each)["state"] for each in followers], self.starts()), (["failed"] * 3, []))
+        self.assertIn(f"job {first}", self.job(followers[0])["reason"])
+        for value, status in ("99", 1), ("", 2):
+            self.headway("run", f"--after={value}", "true", status=status)
+            self.assertIn("--after", self.errors)
+
+    def test_priorities(self):
+        first = self.queue(*HOLD, "first")
+        self.await_starts(1)
+        for options, name in (["--priority=-1"], "low"), ([], "plain"), (["--priority=3"], "high"):
+            self.queue(*options, *RECORD, name)
+        self.queue("--next", f"--again={first}")
+        self.let_go()
+        self.headway("wait", "run")
+        self.assertEqual(self.starts(), ["first", "first", "high", "plain", "low"])
+        self.headway("run", "--priority=10", "true", status=2)
+
+    def test_at_a_limit_of_one_a_command_keeps_its_place_between_attempts(self):
+        self.queue("--attempts=2", "sh", "-c", "echo try >> starts; [ $(wc -l < starts) = 2 ]")
+        self.headway("run", "--wait", *RECORD, "next")
+        self.assertEqual(self.starts(), ["try", "try", "next"])
+
+    def test_a_lone_number_is_a_job_of_the_default_queue(self):
+        for word in "one", "two":
+            self.headway("run", "--wait", "--stdin", "cat", stdin=word.encode())
+        self.assertEqual([self.headway("output"), self.headway("output", "1"), self.headway("run", "--again=1", "--wait")],
+                         [b"two", b"one", b"one"])
+        self.assertEqual([job["id"] for job in self.jobs("2")], [2])
+        self.headway("create", "2", "--queue")
+        self.assertEqual(self.jobs("2"), [])
+        self.headway("rm", "1", status=2)
+        self.assertIn("cancel", self.errors)
+
+
+class Batches(RunCase):
+    def test_an_interrupted_batch_goes_on(self):
+        script = 'echo "$0" >> starts; [ "$0" = 1 ] || until [ -e go ]; do sleep 0.02; done; echo "$0"'
+        terminal = self.terminal(f"(seq 4; sleep 100) | headway run --each -k -j1 sh -c {shlex.quote(script)}")
+        self.await_starts(2)
+        terminal.press_ctrl_c()
+        terminal.read_until("--continue=")
+        terminal.process.wait(PATIENCE)
+        with contextlib.suppress(AssertionError):
+            terminal.read_until("the end")
+        self.assertIn(b"the input after item 4", terminal.screen)
+        self.let_go()
+        self.assertEqual(self.headway(*re.search(r"headway (run --continue=\S+)", terminal.screen.decode())[1].split()), b"2\n3\n4\n")
+        self.assertEqual(self.starts(), list("12234"))
+
+    def test_a_halted_batch_goes_on_with_the_failed_item(self):
+        self.headway("run", "--each", "--halt", "-j1", "sh", "-c", 'echo "$0$HEADWAY_SLOT${#}" >> starts; [ "$0" != b -o -e go ]',
+                     stdin=b"a\nb\nc\n", status=1)
+        self.let_go()
+        self.headway(*re.search(r"headway (run --continue=\S+)", self.errors)[1].split())
+        self.assertEqual((self.starts(), self.jobs("batch")), (["a10", "b10", "b10", "c10"], []))
+
+    def test_the_suggested_wait_covers_just_its_batch_and_notices_a_cut(self):
+        self.headway("run", "--each", "--detach", "-j9", *HOLD, stdin=b"other\n")
+        terminal = self.terminal("seq 2 | headway run --each --detach true; echo the end")
+        terminal.read_until("the end")
+        self.headway(*re.search(r"run: headway (wait .*)", terminal.screen.decode())[1].split())
+        cut = self.start("run", "--each", "--detach", *RECORD)
+        print("last", file=cut.process.stdin, flush=True)
+        self.wait(lambda: "last" in self.starts())
+        cut.process.kill()
+        cut.process.wait()
+        self.let_go()
+        self.headway("wait", "batch", "--strict", status=1)
+        self.assertEqual([job["reason"] for job in self.jobs("batch")], ["the input of the batch was cut off after item 1"])
+
+    def test_lists_of_other_systems(self):
+        self.headway("run", "--each", "echo", stdin="a\nb\n".encode("utf-16"), status=1)
+        self.assertIn("UTF-16", self.errors)
+        self.headway("run", "--each", "echo", stdin=b"a\rb\r\n  \n")
+        self.assertRegex(self.errors, r"(?s)line 1 has a CR.*line 2 has only white space")
+
+
+class Accidents(RunCase):
+    def test_a_killed_worker_is_replaced_without_a_further_command(self):
+        self.queue(*HOLD, "first")
+        self.queue(*RECORD, "second")
+        self.await_starts(1)
+        self.signal_workers(signal.SIGKILL)
+        self.assertEqual(self.await_starts(2), ["first", "second"])
+
+    def test_each_command_that_waits_or_resumes_makes_sure_of_a_worker(self):
+        for count, command in enumerate([("wait", "run"), ("output", "--follow"), ("group", "resume", "run")], 1):
+            self.headway("run", "-j1")
+            self.headway("group", "pause", "run")
+            self.queue(*RECORD, "a")
+            self.kill_workers()
+            self.call("PUT", "/bus/run/groups/headway-run", json.dumps({"paused": command[0] == "group"}).encode())
+            self.headway(*command)
+            self.await_starts(count)
+
+    def test_deleted_files_block_nothing_and_lost_output_is_reported(self):
+        self.headway("run", "--wait", "seq", "1000")
+        os.truncate(self.files("0.1")[0], 0)
+        self.headway("output", "1", status=1)
+        self.assertIn("is lost", self.errors)
+        shutil.rmtree(f"{self.folder}/headway")
+        self.assertEqual(self.headway("run", "--wait", "echo", "fine"), b"fine\n")
+
+    def unshare(self, script, **variables):
+        if subprocess.run(["unshare", "--map-current-user", "--mount", "true"], check=False).returncode != 0:
+            self.skipTest("no user namespaces")
+        return subprocess.run(["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec", script], capture_output=True,
+                              env={**self.env, **variables}, text=True, timeout=PATIENCE, check=False)
+
+    def test_output_leaves_room_on_the_disk(self):
+        os.mkdir("small")
+        done = self.unshare("""mount -t tmpfs -o size=8m none "$XDG_STATE_HOME"
+                               headway run --wait --attempts=2 yes > /dev/null || echo $?
+                               [ $(stat -f -c %a "$XDG_STATE_HOME") -ge 102 ]
+                               headway run -- touch later
+                               headway wait 2 --timeout=2 || echo $?
+                               headway jobs run | grep -o 'disk is almost full' | uniq
+                               cat /dev/zero > "$XDG_STATE_HOME/rest" || ls
+                               headway output run --remove
+                               headway wait 2; ls later""", XDG_STATE_HOME=f"{self.home}/small")
+        self.assertEqual(done.stdout, "1\n2\n4\ndisk is almost full\nsmall\nlater\n", done.stderr)
+        self.assertRegex(done.stderr, r"(?s)job 1: .*disk.*no command starts")
+
+    def test_another_folder_of_the_same_name_is_refused(self):
+        os.mkdir("shared")
+        self.queue("-j2", *HOLD, "outside")
+        self.await_starts(1)
+        done = self.unshare("headway run --wait echo same; mount -t tmpfs none shared; cd shared; headway run touch wrong")
+        self.assertEqual((done.stdout, done.returncode, os.listdir("shared")), ("same\n", 1, []))
+        self.assertIn("another mount namespace", done.stderr)
+
+
+class Long(RunCase):
+    def test_a_worker_of_the_last_release_gets_nothing_that_it_cannot_honour(self):
+        if not has_release("0.4.0"):
+            self.skipTest("no history")
+        old = build_release("0.4.0") / "build"
+        subprocess.run([old / "src/cli/headway", "run", *HOLD, "old"], env={**self.env, "LD_LIBRARY_PATH": str(old / "src/lib")},
+                       capture_output=True, check=True)
+        self.await_starts(1)
+        for options in ["--stdin"], ["--in=1s"], ["--after=1"], ["--each", "--halt"], ["--each", "echo", "{#}"]:
+            self.headway("run", *options, "true", stdin=b"a\n", status=1)
+            self.assertIn("older version", self.errors)
+        number = self.queue("echo", "new")
+        self.let_go()
+        self.assertEqual(self.headway("output", number, "--follow"), b"new\n")
+        self.wait(lambda: not self.workers())
+        self.assertEqual(self.headway("run", "--wait", "--stdin", "cat", stdin=b"in"), b"in")
+
+    def test_a_command_ends_while_old_records_are_being_removed(self):
+        self.headway("run", "--wait", "true")
+        self.wait(lambda: not self.workers())
+        record = self.files("command")[0].parent
+        for number in range(3000):
+            shutil.copytree(record, record.with_name(f"{number:0{len(record.name)}x}"))
+        for path in self.files():
+            os.utime(path, (time.time() - 8 * 86400,) * 2)
+        self.headway("run", "--wait", "true")
+        self.assertGreater(len(os.listdir(record.parent)), 100)
+        self.wait(lambda: not self.workers())
+        self.assertEqual(len(self.files("command")), 1)
+
+    def test_thousands_of_held_jobs_hold_up_nothing(self):
+        self.headway("run", "--each", "--detach", "--in=1h", "true", stdin=b"a\n" * 5000)
+        self.headway("run", "--each", *RECORD, stdin=b"now\n")
+        self.headway("cancel", "batch", "--all")
+        self.wait(lambda: not self.workers())
+        self.assertEqual(self.starts(), ["now"])
+
+
+if __name__ == "__main__":
+    main()
