@@ -59,6 +59,8 @@ class Chords(ChordCase):
         self.worker('-Psolo')
         chord = 'celery.chord([fail.s(3).set(countdown=0.1)], echo.s())'
         self.assertRegex(self.client(f"show(refusal(lambda: {chord}().get(30, interval=30)))"), r"^\['ValueError'.* xxx$")
+        chain = '(fail.si(3) | celery.group(add.s(1), add.s(2)))'
+        self.assertRegex(self.client(f"show(refusal(lambda: {chain}().get(30)))"), r"^\['ValueError'.* xxx$")
 
     def test_lost_parts_and_arguments_that_are_too_large_end_in_an_error(self):
         self.daemon.call('PUT', '/bus/celery.chords', {'storage': 'durable', 'keepBytes': 2 << 20})

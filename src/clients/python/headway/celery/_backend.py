@@ -225,16 +225,15 @@ class Backend(KeyValueStoreBackend):
 
     def _find_failed_parent(self, result: Any) -> Json | None:
         """Celery passes a failure on to the later steps of a chain, except to those behind a group."""
-        while (result := result.parent) is not None:
+        while (result := getattr(result, 'parent', None)) is not None:
             if not isinstance(result, ResultSet) and (meta := self.get_task_meta(result.id))['status'] in states.PROPAGATE_STATES:
                 return dict(meta)
         return None
 
-    def _await_all(self, results: list[Any], timeout: float | None, period: float,
-                   **callbacks: Any) -> Iterator[tuple[Any, Json]]:
+    def _await_all(self, group: Any, timeout: float | None, period: float, **callbacks: Any) -> Iterator[tuple[Any, Json]]:
         """Yields each AsyncResult with its state. As in get(), an ignored one is None at once."""
         pending = collections.defaultdict(list)
-        for result in results:
+        for result in _list_leaves(group):
             if meta := _private.get_known_state(result) or (result.ignored and {'status': states.PENDING, 'result': None}):
                 yield result, meta
             else:
@@ -247,6 +246,9 @@ class Backend(KeyValueStoreBackend):
                     yield result, item[1]
             elif time.monotonic() >= checked_at + PARENTS_PERIOD:
                 checked_at, first = time.monotonic(), next(iter(pending))
+                if (meta := self._find_failed_parent(group)) is not None:
+                    yield from ((result, meta) for results in pending.values() for result in results)
+                    return
                 if (meta := self._find_failed_parent(pending[first][0])) is not None:
                     yield from ((result, meta) for result in pending.pop(first))
             if not pending:
@@ -258,9 +260,9 @@ class Backend(KeyValueStoreBackend):
         """Celery waits for the members of a nested group without a timeout, so these come last, when all are ready."""
         groups = [child for child in result.results if isinstance(child, ResultSet)]
         nested = {id(leaf) for group in groups for leaf in _list_leaves(group)}
-        leaves = _list_leaves(result)
-        period = interval or 0.5 if _has_work(on_interval) else PARENTS_PERIOD if any(leaf.parent for leaf in leaves) else math.inf
-        for leaf, meta in self._await_all(leaves, timeout, period, on_interval=on_interval, on_message=on_message):
+        has_parents = any(getattr(each, 'parent', None) is not None for each in [result, *_list_leaves(result)])
+        period = interval or 0.5 if _has_work(on_interval) else PARENTS_PERIOD if has_parents else math.inf
+        for leaf, meta in self._await_all(result, timeout, period, on_interval=on_interval, on_message=on_message):
             if id(leaf) not in nested:
                 yield leaf.id, meta
         yield from ((group.id, list(group.results)) for group in groups)
