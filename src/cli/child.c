@@ -349,6 +349,12 @@ poll_session (gpointer user_data)
   finish (self);
 }
 
+gboolean
+hw_cli_child_has_exited (HwCliChild *self)
+{
+  return self->has_exited;
+}
+
 void
 hw_cli_child_kill (HwCliChild *self)
 {
@@ -414,6 +420,7 @@ typedef struct
   pid_t parent;
   const guint32 *umask;
   HwCliSession session;
+  gboolean merges_output;
 } Shared;
 
 /* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
@@ -426,6 +433,8 @@ set_up_child (gpointer user_data)
 
   if (shared->umask != NULL)
     umask (*shared->umask);
+  if (shared->merges_output)
+    dup2 (STDOUT_FILENO, STDERR_FILENO);
   hw_cli_session_enter (&shared->session);
   hw_cli_watchdog_join ();
   prctl (PR_SET_PDEATHSIG, SIGKILL);
@@ -526,6 +535,7 @@ spawn (HwCliChild *self,
     }
   shared->parent = getpid ();
   shared->umask = options->umask;
+  shared->merges_output = options->merges_output;
   has_started =
     g_spawn_async_with_pipes_and_fds (options->folder, (const char *const *) options->command,
                                       (const char *const *) options->environment, flags,

@@ -61,7 +61,8 @@ typedef struct
   HwCliChildOutputFunc on_output; /* nullable: gets all output, which is then not passed through */
   const char *folder;             /* nullable, as is the next */
   const guint32 *umask;
-  int input_fd; /* borrowed: instead of `input`; 0: none */
+  int input_fd;           /* borrowed: instead of `input`; 0: none */
+  gboolean merges_output; /* standard error goes to standard output */
 } HwCliChildOptions;
 
 /* Returns: (transfer none) (nullable): NULL if the command could not be started. */
@@ -70,6 +71,7 @@ HwCliChild *hw_cli_child_start (const HwCliChildOptions *options,
                                 gpointer user_data,
                                 GError **error);
 /* Kills the session of the command. The callback follows from the main loop. */
+gboolean hw_cli_child_has_exited (HwCliChild *self);
 void hw_cli_child_kill (HwCliChild *self);
 
 /* Returns: (transfer full): the environment of this process with the variables that describe

@@ -143,6 +143,9 @@ hw_cli_job_append_details (GString *out, GVariant *job)
 {
   guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
   g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
+  /* The worker of `headway run` brings such a job back itself. */
+  gboolean is_held = g_variant_lookup (job, "postponed", "b", NULL) &&
+                     hw_cli_dbus_has_text (job, "group", HW_RUN_GROUP);
   gboolean is_expired;
   const struct
   {
@@ -159,7 +162,7 @@ hw_cli_job_append_details (GString *out, GVariant *job)
     { _ ("published"), dup_time (job, NULL) },
     { _ ("started"), dup_time (job, "started-at") },
     { _ ("run time"), dup_elapsed (get_time (job, "started-at")) },
-    { _ ("retry at"), dup_time (job, "retry-at") },
+    { _ ("retry at"), is_held ? g_strdup ("") : dup_time (job, "retry-at") },
     { _ ("finished"), dup_time (job, "finished-at") },
     { _ ("topic"), unquote (dup_of_event (job, "topic")) },
     { _ ("type"), unquote (dup_of_event (job, "type")) },

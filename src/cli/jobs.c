@@ -6,6 +6,7 @@
 #include "cli/dbus.h"
 #include "cli/group.h"
 #include "cli/job-list.h"
+#include "cli/run/bell.h"
 #include "cli/run/lookup.h"
 #include "cli/run/resume.h"
 
@@ -58,6 +59,7 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
   g_auto (GVariantDict) any_state = G_VARIANT_DICT_INIT (options->selector);
   g_autofree const char **states = NULL;
   g_autoptr (GVariant) before = NULL;
+  g_autoptr (HwRunQueue) commands = NULL;
   guint64 count = 0;
   gint64 correction = 0;
 
@@ -73,6 +75,8 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
   count = (guint64) MAX ((gint64) count + correction, 0);
   if (error == NULL && is_retry)
     hw_run_resume (cli, bus, &error);
+  if (count > 0 && !is_retry && (commands = hw_run_queue_find (cli, bus)) != NULL)
+    hw_run_bell_ring (commands);
   if (error != NULL)
     return hw_cli_fail (error);
   if (hw_cli_print_count (count, options->json,

@@ -151,7 +151,9 @@ explain (Wait *self, GVariant *groups)
     _ ("jobs are retrying after a failed attempt; \"headway jobs %s --state=retrying\" shows why"),
     self->bus);
   g_autofree char *postponed = g_strdup_printf (
-    _ ("a worker has postponed jobs; \"headway jobs %s --state=retrying\" shows until when"),
+    self->commands != NULL
+      ? _ ("commands are held back; \"headway jobs %s\" shows what they wait for")
+      : _ ("a worker has postponed jobs; \"headway jobs %s --state=retrying\" shows until when"),
     self->bus);
 
   if (self->commands == NULL || !self->commands->has_obstacle)
@@ -666,6 +668,16 @@ await_given (Wait *self, GVariant *first, const Options *options)
   return HW_CLI_EXIT_OK;
 }
 
+/* `run --continue` cancels a job when it gives its item to a new one. */
+static gboolean
+is_replaced (Wait *self, GVariant *listed)
+{
+  gboolean may_be = self->commands != NULL && hw_cli_dbus_has_text (listed, "state", "cancelled");
+  g_autoptr (HwRunJob) job = may_be ? hw_run_queue_load_listed (self->commands, listed) : NULL;
+
+  return may_be && job == NULL;
+}
+
 /* Waits for the jobs on @topics in the order of their ids, including those that come meanwhile. */
 static int
 await_topics (Wait *self, char **topics)
@@ -693,12 +705,14 @@ await_topics (Wait *self, char **topics)
         {
           g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
 
-          if (hw_cli_dbus_get_number (job, "id") != after_id)
-            ids[n_ids++] = after_id = hw_cli_dbus_get_number (job, "id");
+          if (hw_cli_dbus_get_number (job, "id") != after_id && !is_replaced (self, job))
+            ids[n_ids++] = hw_cli_dbus_get_number (job, "id");
+          after_id = hw_cli_dbus_get_number (job, "id");
         }
-      if (n_ids == 0)
+      if (g_variant_n_children (jobs) == 0)
         break;
-      await_ids (self, ids, n_ids);
+      if (n_ids > 0)
+        await_ids (self, ids, n_ids);
     }
   if (after_id > 0)
     return self->status;

@@ -53,6 +53,7 @@ class Scenario:
 SCENARIOS = {
     # A command in the foreground
     "both streams": Scenario("one sh -c 'echo out; echo err >&2'; cat errors"),
+    "both streams in one place": Scenario("one sh -c 'for n in 1 2 3; do echo $n; echo e$n >&2; done' 2>&1"),
     "exit statuses": Scenario("for n in 0 1 77 255; do one sh -c \"exit $n\"; echo $?; done"),
     "killed by a signal": Scenario("one sh -c 'kill -TERM $$'; echo $?"),
     "a program that cannot start": Scenario("touch plain; one ./missing; echo $?; one ./plain; echo $?"),
@@ -109,6 +110,7 @@ SCENARIOS = {
     "slots": Scenario("seq 6 | par -j2 sh -c 'mkdir slot{%} && sleep 0.2 && rmdir slot{%} && echo {%}' | sort -u"),
     "halting": Scenario("seq 5 | ok halting -j1 sh -c 'echo $0; [ $0 != 2 ]'"),
     "an item in a script": Scenario("echo a | ok par sh -c 'echo {}'; said 'as code'", "in a shell script", "failed\ntold\n"),
+    "hidden files and folders": Scenario("printf '%s\\n' .rc d/ | par -k echo {.} {/}", "`.rc`", ".rc .rc\nd d\n"),
     "a column": Scenario("echo a | par echo {1}; said columns", "`{1}`", "{1} a\ntold\n"),
     "a pipeline as one word": Scenario("echo a | ok whole 'echo {} | cat'; said 'without a shell'", "without a shell", "failed\ntold\n"),
 }

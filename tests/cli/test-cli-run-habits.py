@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import re
+import select
 import shlex
 import shutil
 import signal
@@ -46,6 +47,9 @@ class Holds(RunCase):
         self.headway("wait", *followers, status=1)
         self.assertEqual(([self.job(each)["state"] for each in followers], self.starts()), (["failed"] * 3, []))
         self.assertIn(f"job {first}", self.job(followers[0])["reason"])
+        self.headway("run", f"--again={followers[0]}", "--wait", status=1)
+        self.assertEqual((self.headway("output", followers[0]), self.starts()), (b"", []))
+        self.assertIn("has not started", self.errors)
         for value, status in ("99", 1), ("", 2):
             self.headway("run", f"--after={value}", "true", status=status)
             self.assertIn("--after", self.errors)
@@ -90,14 +94,28 @@ class Batches(RunCase):
             terminal.read_until("the end")
         self.assertIn(b"the input after item 4", terminal.screen)
         self.let_go()
-        self.assertEqual(self.headway(*re.search(r"headway (run --continue=\S+)", terminal.screen.decode())[1].split()), b"2\n3\n4\n")
+        self.assertEqual(self.headway(*re.search(r"headway (run --continue=\S+)", terminal.screen.decode())[1].split(), status=1),
+                         b"2\n3\n4\n")
+        self.assertIn("the input after item 4", self.errors)
         self.assertEqual(self.starts(), list("12234"))
+
+    def test_ctrl_c_leaves_the_output_in_order(self):
+        batch = self.start("run", "--each", "-k", "-j2", "sh", "-c", '[ "$0" != 2 -o -e go ] || sleep 100; echo "$0" | tee -a starts')
+        batch.process.stdin.write("1\n2\n3\n4\n")
+        batch.process.stdin.close()
+        self.wait(lambda: len(self.starts()) == 3 and len(self.jobs("batch")) == 1)
+        batch.process.terminate()
+        self.assertEqual((batch.wait_exit(), batch.out), (1, ["1"]))
+        self.let_go()
+        self.assertEqual(self.headway(*re.search(r"headway (run --continue=\S+)", "\n".join(batch.err))[1].split()), b"2\n3\n4\n")
 
     def test_a_halted_batch_goes_on_with_the_failed_item(self):
         self.headway("run", "--each", "--halt", "-j1", "sh", "-c", 'echo "$0$HEADWAY_SLOT${#}" >> starts; [ "$0" != b -o -e go ]',
                      stdin=b"a\nb\nc\n", status=1)
         self.let_go()
-        self.headway(*re.search(r"headway (run --continue=\S+)", self.errors)[1].split())
+        topic = re.search(r"headway run --continue=(\S+)", self.errors)[1]
+        self.headway("run", f"--continue={topic}")
+        self.headway("wait", "batch", f"--topic={topic}")
         self.assertEqual((self.starts(), self.jobs("batch")), (["a10", "b10", "b10", "c10"], []))
 
     def test_the_suggested_wait_covers_just_its_batch_and_notices_a_cut(self):
@@ -119,6 +137,7 @@ class Batches(RunCase):
         self.assertIn("UTF-16", self.errors)
         self.headway("run", "--each", "echo", stdin=b"a\rb\r\n  \n")
         self.assertRegex(self.errors, r"(?s)line 1 has a CR.*line 2 has only white space")
+        self.assertEqual(self.headway("run", "--each", "-k", "echo", stdin="\ufeffa\n\ufeffb\n".encode()).decode(), "a\n\ufeffb\n")
 
 
 class Accidents(RunCase):
@@ -128,6 +147,18 @@ class Accidents(RunCase):
         self.await_starts(1)
         self.signal_workers(signal.SIGKILL)
         self.assertEqual(self.await_starts(2), ["first", "second"])
+
+    def test_a_cancel_does_not_wait_for_the_next_heartbeat(self):
+        number = self.queue(*HOLD, "a")
+        self.await_starts(1)
+        worker, = self.workers()
+        bell = os.open(self.files("worker.bell")[0], os.O_RDONLY | os.O_NONBLOCK)
+        self.addCleanup(os.close, bell)
+        os.kill(worker, signal.SIGSTOP)
+        self.headway("cancel", number)
+        self.assertEqual(select.select([bell], [], [], 0)[0], [bell])
+        os.kill(worker, signal.SIGCONT)
+        self.wait(lambda: self.job(number)["state"] == "cancelled")
 
     def test_each_command_that_waits_or_resumes_makes_sure_of_a_worker(self):
         for count, command in enumerate([("wait", "run"), ("output", "--follow"), ("group", "resume", "run")], 1):
@@ -177,6 +208,45 @@ class Accidents(RunCase):
 
 
 class Long(RunCase):
+    def test_a_command_that_has_exited_keeps_its_status_while_its_output_is_awaited(self):
+        number = self.queue("sh", "-c", "sleep 3 & echo $$ >> starts")
+        pid, = self.await_starts(1)
+        self.wait(lambda: not os.path.exists(f"/proc/{pid}"))
+        self.signal_workers(signal.SIGTERM)
+        self.headway("wait", number)
+
+    def test_a_paused_queue_starts_no_further_attempt(self):
+        self.queue("--attempts=2", "sh", "-c", "headway group pause run; echo try >> starts; false")
+        self.await_starts(1)
+        time.sleep(2)
+        self.assertEqual(self.starts(), ["try"])
+        self.headway("group", "resume", "run")
+        self.await_starts(2)
+
+    def test_a_halting_batch_that_is_due_later_runs_in_order_despite_a_cut(self):
+        batch = self.start("run", "--each", "--halt", "--in=3s", "-j1", *RECORD)
+        print(*range(200), sep="\n", file=batch.process.stdin, flush=True)
+        self.wait(lambda: b"batch" in self.headway("buses") and len(self.jobs("batch")) == 200)
+        batch.process.kill()
+        self.assertEqual(self.await_starts(200), list(map(str, range(200))))
+
+    def test_a_signal_that_cuts_the_output_short_is_an_error(self):
+        with subprocess.Popen(self.command("run", "--wait", "seq", "300000"), env=self.env, stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiter:
+            waiter.stdout.read(1)
+            self.headway("wait", "1")
+            waiter.terminate()
+            self.assertEqual(waiter.wait(PATIENCE), 1)
+            self.assertIn(b"not printed to its end", waiter.stderr.read())
+
+    def test_long_chains_of_commands(self):
+        for first, status in ("true", 0), ("false", 1):
+            head = last = self.queue("--in=1h", first)
+            for _ in range(300):
+                last = self.queue(f"--after={last}", "true")
+            self.headway("retry", head)
+            self.headway("wait", last, status=status)
+
     def test_a_worker_of_the_last_release_gets_nothing_that_it_cannot_honour(self):
         if not has_release("0.4.0"):
             self.skipTest("no history")
@@ -185,7 +255,7 @@ class Long(RunCase):
                        capture_output=True, check=True)
         self.await_starts(1)
         for options in ["--stdin"], ["--in=1s"], ["--after=1"], ["--each", "--halt"], ["--each", "echo", "{#}"]:
-            self.headway("run", *options, "true", stdin=b"a\n", status=1)
+            self.headway("run", "--queue=run", *options, "true", stdin=b"a\n", status=1)
             self.assertIn("older version", self.errors)
         number = self.queue("echo", "new")
         self.let_go()

@@ -8,12 +8,14 @@
 
 #include "cli/group.h"
 #include "cli/progress-bar.h"
+#include "cli/run/bell.h"
 #include "cli/run/items.h"
 #include "cli/run/launcher.h"
 #include "cli/run/output.h"
 #include "cli/run/signals.h"
 #include "cli/run/summary.h"
 
+#include <fcntl.h>
 #include <glib/gi18n.h>
 #include <signal.h>
 #include <unistd.h>
@@ -143,6 +145,14 @@ show (Batch *self, HwRunJob *job)
     hw_run_output_remove (job);
 }
 
+/* After Ctrl-C, the output stays in order, so that --continue can add the rest. */
+static gboolean
+is_gap (const Batch *self, const HwRunJob *job)
+{
+  return self->is_cancelled && self->submission->command->keeps_order &&
+         job->row.mark.state != HW_RUN_SUCCEEDED && !hw_run_job_has_failed (job);
+}
+
 /* Prints the jobs from the first one that has not been. @is_final: also behind one that has not
  * ended. */
 static void
@@ -150,7 +160,7 @@ show_in_order (Batch *self, gboolean is_final)
 {
   for (HwRunJob job = { self->submission->record, self->n_in_order };
        job.index < self->submission->n_jobs - self->n_unsent && hw_run_job_reload (&job, NULL) &&
-       (is_final || job.row.mark.state >= HW_RUN_SUCCEEDED);
+       (is_final || job.row.mark.state >= HW_RUN_SUCCEEDED) && !is_gap (self, &job);
        self->n_in_order = ++job.index)
     show (self, &job);
 }
@@ -225,7 +235,7 @@ check (Batch *self)
   g_autoptr (GError) error = NULL;
   int is_busy = hw_run_queue_is_busy (self->queue, self->submission->topic, &error);
 
-  self->check_us = g_get_monotonic_time () + CHECK_US;
+  self->check_us = g_get_monotonic_time () + (self->is_cancelled ? DRAW_US : CHECK_US);
   /* The time before the first start says nothing about the speed of the batch. */
   if (self->n_timed == 0 && !hw_run_submission_has_started (self->submission))
     self->began_us = g_get_monotonic_time ();
@@ -253,6 +263,7 @@ cancel (Batch *self)
   headway_client_cancel_jobs (self->queue->client, self->queue->name,
                               g_variant_new_parsed ("{'topics': <[%s]>}", self->submission->topic),
                               NULL, &error);
+  hw_run_bell_ring (self->queue);
   if (error == NULL)
     return TRUE;
   g_prefix_error (&error, _ ("the jobs may not be cancelled: "));
@@ -292,7 +303,7 @@ await_jobs (Batch *self)
         hw_run_submission_end_input (self->submission);
       has_news = show_outcomes (self) || has_news;
       /* The list of a long queue is expensive, so headwayd is asked only when nothing happens. */
-      if (has_news)
+      if (has_news && !self->is_cancelled)
         self->check_us = g_get_monotonic_time () + CHECK_US;
       if ((g_get_monotonic_time () >= self->check_us ||
            (!is_queuing (self) && self->n_done + self->n_failed >= self->submission->n_jobs)) &&
@@ -317,7 +328,9 @@ attend (Batch *self)
 
   if (!await_jobs (self))
     return FALSE;
-  /* The summary tells the caller of any input that is missing. */
+  /* The summary tells the caller of any input that is missing, and so does that of --continue. */
+  if (!self->items->is_whole && self->submission->n_jobs > 0)
+    hw_run_record_write (self->submission->record, HW_RUN_UNREAD, O_CREAT, 0, "", 0, NULL);
   hw_run_submission_end_input (self->submission);
   self->n_in_order = 0;
   show_in_order (self, TRUE);
@@ -386,7 +399,9 @@ hw_run_batch (HwRunSubmission *submission, gboolean uses_nul, gboolean detaches)
 int
 hw_run_batch_continue (HwRunSubmission *submission)
 {
-  g_auto (HwRunItems) items = { .pending = g_ptr_array_new (), TRUE, TRUE };
+  g_auto (HwRunItems) items = { .pending = g_ptr_array_new (),
+                                TRUE,
+                                !hw_run_record_has (submission->record, HW_RUN_UNREAD) };
 
   return carry_out (&(Batch){ submission, .items = &items, .n_unsent = submission->n_jobs,
                               .n_outcomes = hw_run_record_measure (submission->record, "finished") /

@@ -30,7 +30,8 @@ typedef struct
   gboolean has_numbers; /* {#} or {%} is a placeholder in the arguments */
   gboolean halts;
   gboolean keeps_order;
-  guint32 cap; /* of the jobs of a batch that run at once; 0: that of the queue */
+  gboolean merges_output; /* one pipe for both streams, which keeps their order */
+  guint32 cap;            /* of the jobs of a batch that run at once; 0: that of the queue */
   gint32 priority;
   gint64 at_us;   /* since 1970; 0: at once */
   guint64 *after; /* owned, nullable: the ids of the jobs that must have succeeded */

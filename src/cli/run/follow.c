@@ -4,6 +4,7 @@
 #include "cli/run/follow.h"
 
 #include "cli/group.h"
+#include "cli/run/bell.h"
 #include "cli/run/launcher.h"
 #include "cli/run/output.h"
 #include "cli/run/signals.h"
@@ -40,6 +41,7 @@ await_end (Follow *self, GError **error)
     {
       headway_client_cancel_jobs (self->queue->client, self->queue->name, self->selector, NULL,
                                   &cause);
+      hw_run_bell_ring (self->queue);
       self->is_cancelled = TRUE;
     }
   if (cause == NULL)
@@ -89,8 +91,17 @@ explain (Follow *self)
       !isatty (STDERR_FILENO))
     return;
   self->is_explained = TRUE;
-  hw_cli_say (_ ("job %s is waiting for its turn; see \"headway jobs %s\""),
+  hw_cli_say (_ ("job %s has not started yet; see \"headway jobs %s\""),
               HW_CLI_NUMBER (self->job->row.id), queue->name);
+}
+
+/* The status of the command would hide that a signal has interrupted the printing. */
+static gboolean
+is_cut_short (const HwRunJob *job, const GError *print_error)
+{
+  return print_error != NULL &&
+         (hw_run_get_signal () == SIGTERM || hw_run_get_signal () == SIGHUP) &&
+         job->row.mark.state >= HW_RUN_SUCCEEDED && job->row.mark.cause == HW_RUN_EXITED;
 }
 
 gboolean
@@ -122,6 +133,10 @@ hw_run_follow (HwRunQueue *queue, HwRunJob *job, const HwRunCommand *command, GE
   hw_run_job_reload (job, NULL);
   if (cause != NULL)
     g_propagate_prefixed_error (error, g_steal_pointer (&cause), _ ("job %s may go on: "),
+                                HW_CLI_NUMBER (job->row.id));
+  else if (is_cut_short (job, print_error))
+    g_propagate_prefixed_error (error, g_steal_pointer (&print_error),
+                                _ ("the output of job %s was not printed to its end: "),
                                 HW_CLI_NUMBER (job->row.id));
   else if (hw_run_get_signal () != 0)
     return TRUE;

@@ -70,8 +70,7 @@ add (HwRunItems *self, HwLineKind kind, const char *text, gsize length, GError *
                    HW_CLI_NUMBER (self->input.line), HW_CLI_ARGUMENT_BYTES_MAX);
       return FALSE;
     }
-  /* Lists that were concatenated have a mark each. */
-  if (is_line && length >= 3 && memcmp (text, BYTE_ORDER_MARK, 3) == 0)
+  if (is_line && self->input.line == 1 && length >= 3 && memcmp (text, BYTE_ORDER_MARK, 3) == 0)
     {
       text += 3;
       length -= 3;

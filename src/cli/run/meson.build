@@ -2,6 +2,7 @@
 run_sources = files(
   'attempt.c',
   'batch.c',
+  'bell.c',
   'command.c',
   'disk.c',
   'expiry.c',

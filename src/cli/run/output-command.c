@@ -8,6 +8,7 @@
 #include "cli/run/output.h"
 
 #include <glib/gi18n.h>
+#include <glib/gstdio.h>
 #include <unistd.h>
 
 typedef struct
@@ -19,11 +20,13 @@ typedef struct
 } Options;
 
 static gboolean
-is_finished (HwRunQueue *queue, guint64 id)
+is_done_or (HwRunQueue *queue, guint64 id, const char *state)
 {
-  g_autoptr (GVariant) jobs = headway_client_list_jobs (
-    queue->client, queue->name,
-    g_variant_new_parsed ("{'ids': <[%t]>, 'states': <['done', 'failed']>}", id), NULL, NULL);
+  g_autoptr (GVariant) jobs =
+      headway_client_list_jobs (queue->client, queue->name,
+                                g_variant_new_parsed ("{'ids': <[%t]>, 'states': <['done', %s]>}",
+                                                      id, state),
+                                NULL, NULL);
 
   return jobs != NULL && g_variant_n_children (jobs) > 0;
 }
@@ -60,15 +63,15 @@ was_printed (const HwRunJob *job, GError **error)
 static gboolean
 print (HwRunQueue *queue, HwRunJob *job, const Options *options, GError **error)
 {
-  gboolean has_ended = job->row.mark.state == HW_RUN_STARTED && is_finished (queue, job->row.id);
+  gboolean has_ended =
+    job->row.mark.state == HW_RUN_STARTED && is_done_or (queue, job->row.id, "failed");
   g_autoptr (GError) cause = NULL;
 
   if (options->follows)
     hw_run_follow (queue, job, NULL, &cause);
   else if (hw_run_job_reload (job, &cause) && hw_run_output_copy (job, &(HwRunCursor){ 0 }, &cause))
     hw_run_output_check (job, has_ended, &cause);
-  if (!options->follows && job->row.mark.n_starts == 0 &&
-      (options->id == 0 || isatty (STDERR_FILENO)))
+  if (job->row.mark.n_starts == 0 || job->row.mark.cause == HW_RUN_UNMET)
     hw_cli_say (_ ("job %s has not started"), HW_CLI_NUMBER (job->row.id));
   if (g_error_matches (cause, G_FILE_ERROR, G_FILE_ERROR_PIPE))
     return TRUE;
@@ -89,7 +92,13 @@ remove_all (HwRunQueue *queue)
   for (const char *name; records != NULL && (name = g_dir_read_name (records)) != NULL;)
     {
       g_autofree char *record = g_build_filename (queue->folder, name, NULL);
+      g_autofree char *input = g_build_filename (record, HW_RUN_INPUT, NULL);
+      HwRunJob first = { record };
 
+      /* A failed job needs its input for a retry. */
+      if (hw_run_record_has (record, HW_RUN_INPUT) && hw_run_job_reload (&first, NULL) &&
+          is_done_or (queue, first.row.id, "cancelled"))
+        g_unlink (input);
       for (HwRunJob job = { record }; hw_run_job_reload (&job, NULL); job.index++)
         if (job.row.mark.state >= HW_RUN_SUCCEEDED)
           hw_run_output_remove (&job);

@@ -141,10 +141,11 @@ write_terms (const char *record, const HwRunCommand *command, GError **error)
   gboolean is_needed = command->takes_item || hw_run_command_find_new_option (command) != NULL;
   g_autoptr (GVariant) terms = g_variant_ref_sink (g_variant_new_parsed (
     "{'place': <(%t, %t, %t)>, 'input': <%b>, 'numbers': <%b>, 'halt': <%b>, 'keep-order': <%b>, "
-    "'cap': <%u>, 'priority': <%i>, 'at': <%x>, 'after': <%@at>}",
+    "'cap': <%u>, 'priority': <%i>, 'at': <%x>, 'after': <%@at>, 'merge': <%b>}",
     command->place.mounts, command->place.device, command->place.inode, command->has_input,
     command->has_numbers, command->halts, command->keeps_order, command->cap, command->priority,
-    command->at_us, hw_cli_ids_to_variant (command->after, command->n_after)));
+    command->at_us, hw_cli_ids_to_variant (command->after, command->n_after),
+    command->merges_output));
 
   return hw_run_record_write (record, "terms", O_CREAT | (is_needed ? O_DSYNC : 0), 0,
                               g_variant_get_data (terms), g_variant_get_size (terms), error);
@@ -179,6 +180,7 @@ read_terms (const char *record, HwRunCommand *command, GError **error)
   g_variant_lookup (terms, "numbers", "b", &command->has_numbers);
   g_variant_lookup (terms, "halt", "b", &command->halts);
   g_variant_lookup (terms, "keep-order", "b", &command->keeps_order);
+  g_variant_lookup (terms, "merge", "b", &command->merges_output);
   g_variant_lookup (terms, "cap", "u", &command->cap);
   g_variant_lookup (terms, "priority", "i", &command->priority);
   g_variant_lookup (terms, "at", "x", &command->at_us);

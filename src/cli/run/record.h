@@ -28,6 +28,7 @@ G_BEGIN_DECLS
 
 #define HW_RUN_INPUT  "input"
 #define HW_RUN_HALTED "halted"
+#define HW_RUN_UNREAD "unread"
 
 /* In `n_failures` of a job that has ended: its output has been written to the end. */
 #define HW_RUN_HAS_OUTPUT 0x8000

@@ -9,6 +9,7 @@
 #include "cli/run/submission.h"
 
 #include <glib/gi18n.h>
+#include <glib/gstdio.h>
 
 #define JOBS_PER_CALL 4096
 
@@ -39,7 +40,12 @@ prepare_job (GVariant *listed, HwRunJob *job, gboolean has_ids, gint64 *correcti
   gboolean is_early;
 
   if (hw_cli_dbus_has_text (listed, "state", "failed"))
-    return hw_run_job_confirm (job, error);
+    {
+      g_autofree char *halted = g_build_filename (job->record, HW_RUN_HALTED, NULL);
+
+      g_unlink (halted);
+      return hw_run_job_confirm (job, error);
+    }
   if (hw_cli_dbus_has_text (listed, "state", "running") && mark->state == HW_RUN_QUEUED &&
       mark->n_failures > 0)
     {

@@ -143,12 +143,29 @@ read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, G
                              FALSE,
                              earlier.place,
                              earlier.has_input };
+  /* A command that has never run is still meant to follow those jobs. */
+  if (job->row.mark.n_starts == 0 || job->row.mark.cause == HW_RUN_UNMET)
+    {
+      command->after = g_steal_pointer (&earlier.after);
+      command->n_after = earlier.n_after;
+    }
   if (item != NULL)
     command->environment = g_environ_setenv (command->environment, "HEADWAY_SLOT", "1", TRUE);
   line = hw_run_command_describe (command->arguments);
   if (isatty (STDERR_FILENO))
     hw_cli_say (_ ("job %s of queue \"%s\" was: %s"), HW_CLI_NUMBER (id), name, line);
   return g_strdup (job->record);
+}
+
+/* As after 2>&1, or on a terminal. */
+static gboolean
+has_one_output (void)
+{
+  struct stat output, errors;
+
+  return fstat (STDOUT_FILENO, &output) == 0 && fstat (STDERR_FILENO, &errors) == 0 &&
+         output.st_dev == errors.st_dev && output.st_ino == errors.st_ino &&
+         (!S_ISCHR (output.st_mode) || isatty (STDOUT_FILENO));
 }
 
 static void
@@ -161,6 +178,11 @@ add_terms (HwRunCommand *command, const HwRunOptions *options)
   command->cap = options->is_batch ? (guint32) options->parallel : 0;
   command->priority = (gint32) options->priority;
   command->at_us = options->at_us;
+  command->merges_output =
+    options->waits && !options->is_batch && command->attempts == 1 && has_one_output ();
+  if (options->after->len == 0)
+    return;
+  g_free (command->after);
   command->n_after = options->after->len;
   command->after = g_memdup2 (options->after->data, command->n_after * sizeof (guint64));
 }

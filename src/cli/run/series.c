@@ -111,7 +111,8 @@ void
 hw_run_roster_note_outcome (HwRunRoster *self, HwRunSeries *series, const HwRunJob *job)
 {
   if (!series->command.halts || job->row.mark.state != HW_RUN_FAILED ||
-      job->row.mark.cause == HW_RUN_CANCELLED || hw_run_record_has (series->record, HW_RUN_HALTED))
+      job->row.mark.cause == HW_RUN_CANCELLED || job->row.mark.cause == HW_RUN_CUT_OFF ||
+      hw_run_record_has (series->record, HW_RUN_HALTED))
     return;
   hw_run_record_write (series->record, HW_RUN_HALTED, O_CREAT, 0, "", 0, NULL);
   cancel_waiting (self, series);
@@ -144,7 +145,10 @@ find_outcome (HwRunQueue *queue, guint64 id)
   if (jobs == NULL)
     return OUTCOME_OPEN;
   if (listed != NULL && hw_run_is_unfinished (listed))
-    return job != NULL && job->row.mark.state == HW_RUN_SUCCEEDED ? OUTCOME_GOOD : OUTCOME_OPEN;
+    return job == NULL                               ? OUTCOME_OPEN
+           : job->row.mark.state == HW_RUN_SUCCEEDED ? OUTCOME_GOOD
+           : job->row.mark.state == HW_RUN_FAILED    ? OUTCOME_BAD
+                                                     : OUTCOME_OPEN;
   if (job == NULL)
     job = hw_run_job_search (queue->folder, id);
   return (job == NULL || job->row.mark.state == HW_RUN_STARTED
@@ -224,6 +228,9 @@ hw_run_roster_judge (HwRunRoster *self, HwRunSeries *series, HwRunJob *job, Head
       g_autofree char *time = hw_cli_format_time (command->at_us);
       g_autofree char *reason = g_strdup_printf (_ ("waits until %s"), time);
 
+      /* With a delay of its own, each job of a batch would come back at another moment. */
+      if (command->takes_item)
+        return park (series, job, delivery, g_steal_pointer (&reason));
       headway_job_postpone (delivery, reason, (guint) MIN (early_us / 1000 + 1, PARKED_MS));
       return HW_RUN_VERDICT_SETTLED;
     }
@@ -266,12 +273,23 @@ make_due (HwRunRoster *self, const guint64 *ids, gsize n_ids)
   return error == NULL;
 }
 
+/* Returns: the id of the job that the parked jobs of @series wait for, or 0. */
+static guint64
+get_awaited (HwRunSeries *series)
+{
+  return g_tree_nnodes (series->parked) > 0 && series->n_followed < series->command.n_after
+           ? series->command.after[series->n_followed]
+           : 0;
+}
+
 /* A job of a batch with a limit stays parked until it is delivered, to keep its place. If it was
  * not yet postponed when it was to come back, the next tick asks again. */
 static void
 wake (HwRunRoster *self, HwRunSeries *series)
 {
-  Outcome outcome = g_tree_nnodes (series->parked) > 0 ? follow (self, series) : OUTCOME_OPEN;
+  gboolean is_early = series->command.takes_item && series->command.at_us > g_get_real_time ();
+  Outcome outcome =
+    g_tree_nnodes (series->parked) > 0 && !is_early ? follow (self, series) : OUTCOME_OPEN;
   guint cap = outcome == OUTCOME_GOOD ? series->command.cap : 0;
   guint64 ids[IDS_PER_CALL];
   guint n;
@@ -289,14 +307,15 @@ wake (HwRunRoster *self, HwRunSeries *series)
 }
 
 void
-hw_run_roster_wake (HwRunRoster *self)
+hw_run_roster_wake (HwRunRoster *self, guint64 ended_id)
 {
   GHashTableIter iter;
   gpointer series;
 
   g_hash_table_iter_init (&iter, self->series);
   while (g_hash_table_iter_next (&iter, NULL, &series))
-    wake (self, series);
+    if (get_awaited (series) == 0 || get_awaited (series) == ended_id)
+      wake (self, series);
 }
 
 void
@@ -353,9 +372,45 @@ drop_cancelled (HwRunRoster *self, HwRunSeries *series, guint max)
   return jobs != NULL && g_variant_n_children (jobs) == n;
 }
 
+/* Returns: (transfer full): the set of the awaited ids whose jobs are known to be unfinished. */
+static GHashTable *
+list_open (HwRunRoster *self)
+{
+  GHashTable *open = g_hash_table_new_full (g_int64_hash, g_int64_equal, g_free, NULL);
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
+  GHashTableIter iter;
+  gpointer series;
+
+  g_hash_table_iter_init (&iter, self->series);
+  while (g_hash_table_iter_next (&iter, NULL, &series))
+    if (get_awaited (series) != 0)
+      g_array_append_vals (ids, &(guint64){ get_awaited (series) }, 1);
+  for (guint first = 0; first < ids->len; first += IDS_PER_CALL)
+    {
+      g_autoptr (GVariant) jobs = headway_client_list_jobs (
+        self->queue->client, self->queue->name,
+        g_variant_new_parsed (
+          "{'ids': <%@at>, 'group': <%s>, 'states': <['waiting', 'running', 'retrying']>}",
+          hw_cli_ids_to_variant (&g_array_index (ids, guint64, first),
+                                 MIN (ids->len - first, IDS_PER_CALL)),
+          HW_RUN_GROUP),
+        NULL, NULL);
+
+      for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+        {
+          g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
+          guint64 id = hw_cli_dbus_get_number (listed, "id");
+
+          g_hash_table_add (open, g_memdup2 (&id, sizeof id));
+        }
+    }
+  return open;
+}
+
 void
 hw_run_roster_tick (HwRunRoster *self)
 {
+  g_autoptr (GHashTable) open = list_open (self);
   GHashTableIter iter;
   HwRunSeries *series;
 
@@ -365,7 +420,8 @@ hw_run_roster_tick (HwRunRoster *self)
       for (guint i = 0; i < CALLS_PER_WAKE && series->n_running < series->command.cap &&
                         drop_cancelled (self, series, i == 0 ? series->command.cap : IDS_PER_CALL);)
         i++;
-      wake (self, series);
+      if (!g_hash_table_contains (open, &(guint64){ get_awaited (series) }))
+        wake (self, series);
       if (!series->is_recent && series->n_running == 0 && g_tree_nnodes (series->parked) == 0)
         g_hash_table_iter_remove (&iter);
       else

@@ -56,8 +56,8 @@ void hw_run_roster_vacate (HwRunRoster *self, HwRunSeries *series, guint slot);
 /* @job has a new outcome, which has not been reported yet. */
 void hw_run_roster_note_outcome (HwRunRoster *self, HwRunSeries *series, const HwRunJob *job);
 
-/* Brings back the jobs that may start now. */
-void hw_run_roster_wake (HwRunRoster *self);
+/* Brings back the jobs that may start now that the job @ended_id has an outcome. */
+void hw_run_roster_wake (HwRunRoster *self, guint64 ended_id);
 /* Brings back those that an earlier worker has postponed. */
 void hw_run_roster_wake_inherited (HwRunRoster *self);
 /* About once a second: notices cancelled jobs, and forgets idle series. */

@@ -45,7 +45,7 @@ copy (int fd, const char *record, GError **error)
 
   for (; (n = read_some (buffer, error)) > 0; offset += (guint64) n)
     {
-      if (hw_run_disk_is_exhausted_by (fd, (gsize) n))
+      if (hw_run_disk_is_exhausted_by (fd, (gsize) n) || hw_run_disk_is_short ())
         {
           g_set_error (error, G_FILE_ERROR, G_FILE_ERROR_NOSPC,
                        _ ("nothing was queued: after %s bytes of input, the disk is almost full"),

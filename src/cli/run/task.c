@@ -64,7 +64,9 @@ finish (HwRunTask *self, HwRunCause cause, int code)
 static void
 terminate (HwRunTask *self, HwRunCause cause, int code)
 {
-  if (self->cause == HW_RUN_EXITED || cause == HW_RUN_NO_FILE || cause == HW_RUN_NO_ROOM)
+  /* A command that has exited keeps its status, although its last output is still awaited. */
+  if (cause == HW_RUN_NO_FILE || cause == HW_RUN_NO_ROOM ||
+      (self->cause == HW_RUN_EXITED && !hw_cli_child_has_exited (self->child)))
     {
       self->cause = cause;
       self->code = code;
@@ -75,7 +77,7 @@ terminate (HwRunTask *self, HwRunCause cause, int code)
 void
 hw_run_task_interrupt (HwRunTask *self)
 {
-  if (g_cancellable_is_cancelled (self->terminate))
+  if (self->cause != HW_RUN_EXITED)
     hw_cli_child_kill (self->child);
   terminate (self, HW_RUN_INTERRUPTED, 0);
 }
@@ -189,8 +191,10 @@ spawn (HwRunTask *self, const char *item, int input_fd, GError **error)
   self->child =
     hw_cli_child_start (&(HwCliChildOptions){ arguments,
                                               item != NULL ? environment : command->environment,
-                                              .input_fd = input_fd, .folder = command->folder,
-                                              .umask = &command->umask, .on_output = on_output,
+                                              .input_fd = input_fd,
+                                              .merges_output = command->merges_output,
+                                              .folder = command->folder, .umask = &command->umask,
+                                              .on_output = on_output,
                                               .cancellable = self->terminate,
                                               .awaits_session = is_being_ended },
                         on_exited, self, error);

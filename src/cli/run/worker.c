@@ -10,6 +10,7 @@
 #include "cli/companions.h"
 #include "cli/dbus.h"
 #include "cli/run/attempt.h"
+#include "cli/run/bell.h"
 #include "cli/run/disk.h"
 #include "cli/run/expiry.h"
 #include "cli/run/launcher.h"
@@ -20,6 +21,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib-unix.h>
 #include <glib/gi18n.h>
 #include <sys/file.h>
 #include <sys/resource.h>
@@ -52,6 +54,7 @@ typedef struct
   HwRunExpiry expiry;
   GQueue deliveries; /* HeadwayJob (owned): the first one cannot start yet */
   guint limit;
+  gboolean is_paused; /* the group, when the limit was last asked for */
   guint64 pausing_id; /* of a job that keeps its place between two attempts */
   gint64 pause_end_us;
   guint n_ticks;
@@ -170,6 +173,8 @@ update_limit (Worker *self)
     group != NULL ? hw_cli_dbus_get_number (group, "max-running") : MAX (self->limit, 1);
   struct rlimit fds;
 
+  if (group != NULL)
+    g_variant_lookup (group, "paused", "b", &self->is_paused);
   self->limit = limit > 0 && limit < HW_RUN_PARALLEL_MAX ? (guint) limit : HW_RUN_PARALLEL_MAX;
   if (getrlimit (RLIMIT_NOFILE, &fds) == 0)
     self->limit =
@@ -205,12 +210,15 @@ static void
 finish (
   Worker *self, HwRunSeries *series, HwRunJob *job, HeadwayJob **deliveries, guint n_deliveries)
 {
+  guint64 id = job->row.id;
+
   hw_run_roster_note_outcome (self->roster, series, job);
   /* A caller that waits for the queue must not see it empty before a batch's last job. */
   if (series->command.takes_item &&
       (job->index + 1) * sizeof job->row >= hw_run_record_measure (job->record, "jobs"))
     hw_run_read_notes (self->queue, TRUE);
   report (self, job, deliveries, n_deliveries, FALSE);
+  hw_run_roster_wake (self->roster, id);
 }
 
 static void
@@ -226,10 +234,8 @@ on_finished (HwRunSeries *series, HwRunJob *job, GPtrArray *deliveries, gpointer
     }
   else
     finish (self, series, job, (HeadwayJob **) deliveries->pdata, deliveries->len);
-  if (!was_running)
-    return;
-  hw_run_roster_wake (self->roster);
-  advance (self);
+  if (was_running)
+    advance (self);
 }
 
 /* --- Deliveries ------------------------------------------------------------------------------ */
@@ -268,15 +274,18 @@ static gboolean
 continue_pause (Worker *self, const HwRunJob *job, HeadwayJob *delivery, guint *delay_ms)
 {
   gint64 left_ms = (self->pause_end_us - g_get_monotonic_time ()) / 1000;
+  gboolean keeps_place = is_serial (self);
   g_autofree char *reason = NULL;
 
-  if (left_ms <= 0 || hw_run_job_is_hurried (job))
+  if (self->is_paused)
+    left_ms = MAX (left_ms, TICK_MS);
+  else if (left_ms <= 0 || hw_run_job_is_hurried (job))
     {
       headway_job_set_progress (delivery, "\"\"", NULL);
       self->pausing_id = 0;
       return FALSE;
     }
-  *delay_ms = is_serial (self) ? (guint) MIN (left_ms, TICK_MS) : 0;
+  *delay_ms = keeps_place ? (guint) MIN (left_ms, TICK_MS) : 0;
   if (*delay_ms > 0)
     return TRUE;
   reason = hw_run_job_dup_reason (job);
@@ -374,6 +383,29 @@ check_leases (Worker *self)
     if ((self->has_ended || hw_run_task_has_lost_lease (task)) &&
         is_cancelled (self->queue, *(guint64 *) id))
       hw_run_task_cancel (task);
+}
+
+static gboolean
+on_bell (int fd, GIOCondition condition, gpointer user_data)
+{
+  Worker *self = user_data;
+  g_autoptr (GVariant) jobs = NULL;
+
+  hw_run_bell_silence (fd);
+  jobs = headway_client_list_jobs (self->queue->client, self->queue->name,
+                                   g_variant_new_parsed ("{'group': <%s>, 'states': <['running']>}",
+                                                         HW_RUN_GROUP),
+                                   NULL, NULL);
+  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+    {
+      g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
+      HwRunTask *task =
+        g_hash_table_lookup (self->tasks, &(guint64){ hw_cli_dbus_get_number (listed, "id") });
+
+      if (task != NULL && g_variant_lookup (listed, "cancelling", "b", NULL))
+        hw_run_task_cancel (task);
+    }
+  return G_SOURCE_CONTINUE;
 }
 
 static void
@@ -493,6 +525,9 @@ on_tick (gpointer user_data)
 static void
 serve (Worker *self)
 {
+  int bell = hw_run_bell_open (self->queue);
+  guint bell_source = bell >= 0 ? g_unix_fd_add (bell, G_IO_IN, on_bell, self) : 0;
+
   self->worker =
     g_object_new (HEADWAY_TYPE_WORKER, "client", self->queue->client, "bus", self->queue->name,
                   "group", HW_RUN_GROUP, "by", "topic", "from-now", TRUE, "attempts",
@@ -504,6 +539,9 @@ serve (Worker *self)
   while (!self->has_ended || g_hash_table_size (self->tasks) + self->deliveries.length > 0 ||
          self->is_confirming)
     g_main_context_iteration (NULL, TRUE);
+  g_clear_handle_id (&bell_source, g_source_remove);
+  if (bell >= 0)
+    close (bell);
   self->roster->worker = NULL;
   headway_worker_close (self->worker);
   g_clear_object (&self->worker);
