@@ -191,7 +191,7 @@ class LeaderTest(JobsCase):
         def answers():
             heartbeats = [b.call("POST", f"/groups/{group}/extend", {"receipts": [job["receipt"] for job in jobs], "worker": "w"})
                           for group, jobs in (("g", running), ("slow", slow))]
-            groups = [{**each, "oldestWaitingMs": 0} for each in b.call("GET", "/groups")]
+            groups = [{**each, "oldestWaitingMs": 0, "backlogBytes": 0, "spareJobs": 0} for each in b.call("GET", "/groups")]
             jobs = b.call("GET", "/jobs?state=waiting,running,retrying,done,failed,cancelled")["jobs"]
             starts.append([job.pop("startedAt", 0) for job in jobs])
             return (heartbeats, groups, jobs, b.call("GET", "/scheduled"), b.call("POST", "/events", later)["at"], take(b, worker="w"),

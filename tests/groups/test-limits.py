@@ -455,7 +455,8 @@ class FailingDiskTest(LimitsCase):
     }
 
     def describe(self, bus):
-        groups = [{**group, "oldestWaitingMs": None} for group in self.call("GET", f"{bus}/groups")]
+        varying = dict.fromkeys(["oldestWaitingMs", "backlogBytes", "spareJobs"])
+        groups = [{**group, **varying} for group in self.call("GET", f"{bus}/groups")]
         return self.pages(f"{bus}/scheduled", "events"), groups
 
     def prepare_changes(self):

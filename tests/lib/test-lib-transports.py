@@ -133,6 +133,7 @@ def digits(number):
 VARYING = [
     (r".*/(timestamp|failed-at|refused-at|first-event-time|at)|Client.schedule\(.*\)|.*'ListTokens'.*/3", digits),
     (r".*/oldest-waiting-ms", lambda age: "an age"),
+    (r".*/(spare-jobs|backlog-bytes)", lambda room: "an amount"),
     (r".*/blocked", lambda cause: cause.replace("no-worker", "")),
     (r".*/(epoch|position)", lambda text: text and re.sub(r"[0-9a-f-]{36}$|(?<=@)[0-9a-f]{8}$", "EPOCH", text)),
     (r".*/meta", lambda text: text and re.sub(r'("(serverTimestamp|expiresAt)":)\d{13}', r"\1TIME", text)),
