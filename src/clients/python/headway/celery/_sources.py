@@ -63,7 +63,8 @@ class _Slots:
         self.source.leases.can_take.notify()
 
     def count_free(self) -> int:
-        return self.window.count_free(self)
+        """While a take is on its way, acknowledgments wait for the next one instead of costing a request of their own."""
+        return self.n_asked or self.window.count_free(self)
 
     def reserve(self, is_poll: bool) -> int:
         self.n_asked, self.is_poll, self.asked_at = 0 if is_poll else self.count_free(), is_poll, time.monotonic()
