@@ -61,7 +61,7 @@ class SystemTest(container.Case):
         found = self.machine.run(f'GI_TYPELIB_PATH=$(find /usr/local -name girepository-1.0) python3 -c "{program}"', "alice")
         self.assertRegex(found, r"^/usr/local/lib/.*/gi/overrides/Headway\.py$")
 
-    def test_1_the_recipe_for_celery_serves_two_users(self) -> None:
+    def test_1_two_users_are_served_by_the_recipe_for_celery(self) -> None:
         """Celery is that of this machine, which has the same Debian."""
         with open(os.path.join(SOURCE, "docs", "celery.md"), encoding="utf-8") as file:
             scripts = dict(re.findall(r"<!-- (\w+) -->\n```sh\n(.*?)```", file.read(), re.DOTALL))

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define LOCK_FILE          "worker.lock"
+#define UNIT_VARIABLE      "HEADWAY_WORKER_UNIT"
 #define STARTS_MAX         3
 #define STARTING_US        500
 #define OLD_WORKER_LOOKS   5
@@ -153,6 +154,7 @@ describe_unit (HwRunQueue *queue, char **command)
   for (gsize i = 0; i < G_N_ELEMENTS (names); i++)
     if (g_getenv (names[i]) != NULL)
       environment = g_environ_setenv (environment, names[i], g_getenv (names[i]), TRUE);
+  environment = g_environ_setenv (environment, UNIT_VARIABLE, "1", TRUE);
   if (!is_text (environment) || !is_text (command))
     return NULL;
   return g_variant_new_parsed (
@@ -359,6 +361,20 @@ hw_run_lock_take (HwRunQueue *queue)
     return FALSE;
   set_stage (STDIN_FILENO, STAGE_RUNNING);
   return TRUE;
+}
+
+gboolean
+hw_run_lock_reopen (HwRunQueue *queue)
+{
+  int lock = g_getenv (UNIT_VARIABLE) != NULL && !is_own_lock (queue)
+               ? hw_run_record_open (queue->folder, LOCK_FILE, O_RDWR | O_CREAT, NULL)
+               : -1;
+
+  if (lock < 0)
+    return TRUE;
+  dup2 (lock, STDIN_FILENO);
+  close (lock);
+  return acquire (STDIN_FILENO);
 }
 
 void

@@ -29,6 +29,9 @@ char **hw_run_dup_own_command (HwRunQueue *queue, const char *option, GError **e
  * the queue was deleted. */
 gboolean hw_run_lock_take (HwRunQueue *queue);
 void hw_run_lock_repair (HwRunQueue *queue);
+/* A unit that systemd has restarted does not get the lock again. Returns: FALSE if another worker
+ * has taken its place. */
+gboolean hw_run_lock_reopen (HwRunQueue *queue);
 
 /* Whether this process belongs to a job of the queue @name, whose place it would wait for. */
 gboolean hw_run_is_job_of (const char *name);

@@ -580,6 +580,8 @@ hw_run_work (HwRunQueue *queue)
   Worker self = { queue, NULL, tasks, failures, asked, stop, &roster, { queue->cli, stop } };
   guint signals, tick;
 
+  if (!hw_run_lock_reopen (queue))
+    return HW_CLI_EXIT_OK;
   if (!hw_run_lock_take (queue))
     {
       hw_cli_say (_ ("--worker is only for \"headway run\" itself; use --resume"));
