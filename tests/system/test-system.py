@@ -80,7 +80,7 @@ class SystemTest(container.Case):
         done = self.machine.try_run(f'{environment} python3 -c "{program}"', "www-data")
         self.assertEqual((done.stdout, done.stderr), ("10 TaskRevokedError('revoked')\n", ""))
         self.assertNotRegex(self.machine.run("journalctl --unit=worker"), r"WARNING.*bus|ERROR")
-        for user, url, cause in ("www-data", "", "headway://system the system instance, which runs"), ("alice", "system", "may not"):
+        for user, url, cause in ("www-data", "", "headway://system the system instance, which runs"), ("alice", "system", "not allowed"):
             self.assertIn(cause, self.machine.try_run(f"{environment} CELERY_BROKER_URL=headway://{url} CELERY_RESULT_BACKEND= "
                                                       "python3 -c 'import shop; shop.note.delay(1)'", user).stderr)
 
