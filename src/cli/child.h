@@ -70,8 +70,8 @@ HwCliChild *hw_cli_child_start (const HwCliChildOptions *options,
                                 HwCliChildFunc func,
                                 gpointer user_data,
                                 GError **error);
-/* Kills the session of the command. The callback follows from the main loop. */
 gboolean hw_cli_child_has_exited (HwCliChild *self);
+/* Kills the session of the command. The callback follows from the main loop. */
 void hw_cli_child_kill (HwCliChild *self);
 
 /* Returns: (transfer full): the environment of this process with the variables that describe

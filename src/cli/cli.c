@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 
+#include "base/operations.h"
 #include "base/limits.h"
 #include "base/timestamp.h"
 
@@ -391,6 +392,15 @@ hw_cli_run (HwCli *cli,
       g_strfreev (*(char ***) at->arg_data);
   g_strfreev (*words);
   return status;
+}
+
+gboolean
+hw_cli_parse_priority (const char *text, gint64 *priority, GError **error)
+{
+  return text == NULL ||
+         g_ascii_string_to_signed (text, 10, -HW_JOB_PRIORITY_MAX, HW_JOB_PRIORITY_MAX, priority,
+                                   NULL) ||
+         hw_cli_refuse (error, _ ("--priority=%s: expected a whole number from -9 to 9"), text);
 }
 
 gboolean

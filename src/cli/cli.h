@@ -133,6 +133,8 @@ gboolean hw_cli_parse_number (const char *option,
                               guint64 maximum,
                               guint64 *value,
                               GError **error);
+/* @text: (nullable): NULL leaves @priority as it is. */
+gboolean hw_cli_parse_priority (const char *text, gint64 *priority, GError **error);
 
 /* A duration in which a number without a suffix is in seconds. */
 gboolean hw_cli_parse_seconds (const char *option,

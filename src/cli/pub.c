@@ -141,16 +141,6 @@ check_calendar (PubOptions *options, GError **error)
 }
 
 static gboolean
-check_priority (PubOptions *options, GError **error)
-{
-  return options->priority_text == NULL ||
-         g_ascii_string_to_signed (options->priority_text, 10, -HW_JOB_PRIORITY_MAX,
-                                   HW_JOB_PRIORITY_MAX, &options->priority, NULL) ||
-         hw_cli_refuse (error, _ ("--priority=%s: expected a whole number from -9 to 9"),
-                        options->priority_text);
-}
-
-static gboolean
 check_schedule (PubOptions *options, GError **error)
 {
   if (options->in_text != NULL && options->at_text != NULL)
@@ -213,7 +203,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
                                &options->timeout_ms, error) &&
          check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
          check_calendar (options, error) && check_schedule (options, error) &&
-         check_priority (options, error);
+         hw_cli_parse_priority (options->priority_text, &options->priority, error);
 }
 
 /* --- Data ----------------------------------------------------------------------------------- */

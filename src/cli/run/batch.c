@@ -153,7 +153,7 @@ is_gap (const Batch *self, const HwRunJob *job)
          job->row.mark.state != HW_RUN_SUCCEEDED && !hw_run_job_has_failed (job);
 }
 
-/* Prints the jobs from the first one that has not been. @is_final: also behind one that has not
+/* Prints the jobs from the first one that has not been. @is_final: also after one that has not
  * ended. */
 static void
 show_in_order (Batch *self, gboolean is_final)

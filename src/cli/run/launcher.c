@@ -363,32 +363,32 @@ hw_run_lock_take (HwRunQueue *queue)
   return TRUE;
 }
 
+static gboolean
+open_lock_as_input (HwRunQueue *queue)
+{
+  int lock = hw_run_record_open (queue->folder, LOCK_FILE, O_RDWR | O_CREAT, NULL);
+
+  if (lock < 0)
+    return FALSE;
+  dup2 (lock, STDIN_FILENO);
+  close (lock);
+  return TRUE;
+}
+
 gboolean
 hw_run_lock_reopen (HwRunQueue *queue)
 {
-  int lock = g_getenv (UNIT_VARIABLE) != NULL && !is_own_lock (queue)
-               ? hw_run_record_open (queue->folder, LOCK_FILE, O_RDWR | O_CREAT, NULL)
-               : -1;
-
-  if (lock < 0)
-    return TRUE;
-  dup2 (lock, STDIN_FILENO);
-  close (lock);
-  return acquire (STDIN_FILENO);
+  if (g_getenv (UNIT_VARIABLE) != NULL && !is_own_lock (queue) && open_lock_as_input (queue))
+    return acquire (STDIN_FILENO);
+  return TRUE;
 }
 
 void
 hw_run_lock_repair (HwRunQueue *queue)
 {
-  int lock = hw_run_record_has (queue->folder, LOCK_FILE) || !hw_run_queue_repair (queue)
-               ? -1
-               : hw_run_record_open (queue->folder, LOCK_FILE, O_RDWR | O_CREAT, NULL);
-
-  if (lock < 0)
-    return;
-  dup2 (lock, STDIN_FILENO);
-  close (lock);
-  hw_run_lock_take (queue);
+  if (!hw_run_record_has (queue->folder, LOCK_FILE) && hw_run_queue_repair (queue) &&
+      open_lock_as_input (queue))
+    hw_run_lock_take (queue);
 }
 
 /* --- Waiting for jobs ------------------------------------------------------------------------ */

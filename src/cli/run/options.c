@@ -20,11 +20,7 @@ parse_priority (HwRunOptions *options, GError **error)
   if (options->priority_text != NULL && options->is_next)
     return hw_cli_refuse (error, _ ("only one of --priority and --next can be given"));
   options->priority = options->is_next ? HW_JOB_PRIORITY_MAX : 0;
-  return options->priority_text == NULL ||
-         g_ascii_string_to_signed (options->priority_text, 10, -HW_JOB_PRIORITY_MAX,
-                                   HW_JOB_PRIORITY_MAX, &options->priority, NULL) ||
-         hw_cli_refuse (error, _ ("--priority=%s: expected a whole number from -9 to 9"),
-                        options->priority_text);
+  return hw_cli_parse_priority (options->priority_text, &options->priority, error);
 }
 
 static gboolean

@@ -8,7 +8,6 @@
 #include "cli/run/output.h"
 
 #include <glib/gi18n.h>
-#include <glib/gstdio.h>
 #include <unistd.h>
 
 typedef struct
@@ -92,13 +91,12 @@ remove_all (HwRunQueue *queue)
   for (const char *name; records != NULL && (name = g_dir_read_name (records)) != NULL;)
     {
       g_autofree char *record = g_build_filename (queue->folder, name, NULL);
-      g_autofree char *input = g_build_filename (record, HW_RUN_INPUT, NULL);
       HwRunJob first = { record };
 
       /* A failed job needs its input for a retry. */
       if (hw_run_record_has (record, HW_RUN_INPUT) && hw_run_job_reload (&first, NULL) &&
           is_done_or (queue, first.row.id, "cancelled"))
-        g_unlink (input);
+        hw_run_record_remove (record, HW_RUN_INPUT);
       for (HwRunJob job = { record }; hw_run_job_reload (&job, NULL); job.index++)
         if (job.row.mark.state >= HW_RUN_SUCCEEDED)
           hw_run_output_remove (&job);

@@ -116,6 +116,14 @@ hw_run_record_has (const char *record, const char *name)
   return g_access (path, F_OK) == 0;
 }
 
+gboolean
+hw_run_record_remove (const char *record, const char *name)
+{
+  g_autofree char *path = g_build_filename (record, name, NULL);
+
+  return g_unlink (path) == 0;
+}
+
 guint64
 hw_run_record_measure (const char *record, const char *name)
 {
@@ -442,9 +450,8 @@ void
 hw_run_job_clear_hurry (const HwRunJob *self)
 {
   g_autofree char *name = dup_hurry_name (self);
-  g_autofree char *path = g_build_filename (self->record, name, NULL);
 
-  g_unlink (path);
+  hw_run_record_remove (self->record, name);
 }
 
 char *

@@ -113,6 +113,8 @@ char *hw_run_record_dup_topic (const char *record);
 /* Returns: (transfer full) (nullable): the batch in @parent that has @topic. */
 char *hw_run_record_find_batch (const char *parent, const char *topic);
 gboolean hw_run_record_has (const char *record, const char *name);
+/* Returns: whether it has removed the file. */
+gboolean hw_run_record_remove (const char *record, const char *name);
 /* Returns: the size of the file @name, or 0. */
 guint64 hw_run_record_measure (const char *record, const char *name);
 /* Returns: a descriptor of the file @name, or -1. */

@@ -9,7 +9,6 @@
 #include "cli/run/submission.h"
 
 #include <glib/gi18n.h>
-#include <glib/gstdio.h>
 
 #define JOBS_PER_CALL 4096
 
@@ -41,9 +40,7 @@ prepare_job (GVariant *listed, HwRunJob *job, gboolean has_ids, gint64 *correcti
 
   if (hw_cli_dbus_has_text (listed, "state", "failed"))
     {
-      g_autofree char *halted = g_build_filename (job->record, HW_RUN_HALTED, NULL);
-
-      g_unlink (halted);
+      hw_run_record_remove (job->record, HW_RUN_HALTED);
       return hw_run_job_confirm (job, error);
     }
   if (hw_cli_dbus_has_text (listed, "state", "running") && mark->state == HW_RUN_QUEUED &&

@@ -83,7 +83,6 @@ hw_run_submission_reopen (HwRunQueue *queue,
                           GError **error)
 {
   g_autofree char *record = hw_run_record_find_batch (queue->folder, topic);
-  g_autofree char *halted = record != NULL ? g_build_filename (record, HW_RUN_HALTED, NULL) : NULL;
   HwRunSubmission *self;
 
   if (record == NULL)
@@ -101,7 +100,7 @@ hw_run_submission_reopen (HwRunQueue *queue,
     g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
                  _ ("another \"headway run\" is waiting for batch \"%s\""), topic);
   else
-    g_unlink (halted);
+    hw_run_record_remove (self->record, HW_RUN_HALTED);
   return self;
 }
 
@@ -109,10 +108,9 @@ void
 hw_run_submission_end_input (HwRunSubmission *self)
 {
   g_autofree char *name = self->is_reading ? dup_reading_name (self) : NULL;
-  g_autofree char *path = name != NULL ? g_build_filename (self->queue->folder, name, NULL) : NULL;
 
   /* After a power cut, the file would tell of a cut that has not happened. */
-  if (path != NULL && g_unlink (path) == 0)
+  if (name != NULL && hw_run_record_remove (self->queue->folder, name))
     hw_run_sync_folder (self->queue->folder, NULL);
   self->is_reading = FALSE;
 }
