@@ -3,6 +3,7 @@
 """`headway run`: commands that are held back, batches that go on, and what happens to workers and files meanwhile."""
 
 import contextlib
+import getpass
 import json
 import os
 import re
@@ -132,6 +133,11 @@ class Batches(RunCase):
         self.headway("wait", "batch", "--strict", status=1)
         self.assertEqual([job["reason"] for job in self.jobs("batch")], ["the input of the batch was cut off after item 1"])
 
+    def test_the_bar_shows_the_time_left(self):
+        terminal = self.terminal("printf '0\\n100\\n' | headway run --each -j1 sleep")
+        terminal.read_until(" left")
+        self.assertRegex(terminal.screen, rb"1 done, 0 failed, 2 total, \d\S* left")
+
     def test_lists_of_other_systems(self):
         self.headway("run", "--each", "echo", stdin="a\nb\n".encode("utf-16"), status=1)
         self.assertIn("UTF-16", self.errors)
@@ -178,6 +184,37 @@ class Accidents(RunCase):
         shutil.rmtree(f"{self.folder}/headway")
         self.assertEqual(self.headway("run", "--wait", "echo", "fine"), b"fine\n")
 
+    def test_following_the_output_never_cancels(self):
+        number = self.queue("sh", "-c", "echo begun; until [ -e go ]; do sleep 0.02; done; echo end")
+        terminal = self.terminal(f"headway output {number} --follow")
+        terminal.read_until("begun")
+        terminal.press_ctrl_c()
+        terminal.process.wait(PATIENCE)
+        self.let_go()
+        self.headway("wait", number)
+
+    def test_run_fails_if_no_worker_can_start(self):
+        self.headway("run", "--wait", "true")
+        self.wait(lambda: not self.workers())
+        lock, = self.files("worker.lock")
+        lock.unlink()
+        lock.mkdir()
+        self.headway("run", "true", status=1)
+        self.assertIn("no worker can be started", self.errors)
+
+    def test_a_remote_login_without_linger_gets_a_warning(self):
+        os.makedirs("runtime/systemd/private")
+        self.headway("run", "true", env={**self.env, "XDG_RUNTIME_DIR": f"{self.home}/runtime", "SSH_CONNECTION": "::1 1 ::1 22"})
+        self.assertEqual("loginctl enable-linger" in self.errors, not os.path.exists(f"/var/lib/systemd/linger/{getpass.getuser()}"))
+
+    def test_a_wrong_clock_does_not_put_off_housekeeping(self):
+        self.headway("run", "--wait", "true")
+        self.wait(lambda: not self.workers())
+        for path in self.files():
+            os.utime(path, (time.time() + 86400 * (100 if path.name == "version" else -8),) * 2)
+        self.headway("run", "--wait", "true")
+        self.wait(lambda: len(self.files("command")) == 1)
+
     def unshare(self, script, **variables):
         if subprocess.run(["unshare", "--map-current-user", "--mount", "true"], check=False).returncode != 0:
             self.skipTest("no user namespaces")
@@ -193,9 +230,10 @@ class Accidents(RunCase):
                                headway wait 2 --timeout=2 || echo $?
                                headway jobs run | grep -o 'disk is almost full' | uniq
                                cat /dev/zero > "$XDG_STATE_HOME/rest" || ls
+                               headway run true 2>&1 | grep -o 'No space left'
                                headway output run --remove
                                headway wait 2; ls later""", XDG_STATE_HOME=f"{self.home}/small")
-        self.assertEqual(done.stdout, "1\n2\n4\ndisk is almost full\nsmall\nlater\n", done.stderr)
+        self.assertEqual(done.stdout, "1\n2\n4\ndisk is almost full\nsmall\nNo space left\nlater\n", done.stderr)
         self.assertRegex(done.stderr, r"(?s)job 1: .*disk.*no command starts")
 
     def test_another_folder_of_the_same_name_is_refused(self):

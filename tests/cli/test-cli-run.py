@@ -75,7 +75,8 @@ class Command(RunCase):
                 (["--again=1", "true"], "only one of"), (["--queue=a/b", "true"], "not a valid name"),
                 (["--each", "sh", "-c", "echo {}"],
                  'sh -c .… "\\$1". sh {}'),
-                (["--each", "nice", "/bin/bash", "--noprofile", "-euo", "pipefail", "-c", "a {.}"], "placeholder"),
+                (["--each", "bash", "--noprofile", "-c", "{}"], "placeholder"),
+                (["--each", "nice", "/bin/bash", "-euo", "pipefail", "-c", "a {.}"], "placeholder"),
                 (["--system", "true"], "your own headwayd"), ([f"--http={self.tcp_url}", "true"], "your own headwayd")):
             self.assertRegex(self.run_headway("run", *arguments, status=2, plain=True)[1], cause)
         self.assertEqual(json.loads(self.headway("buses", "--json")), [])
