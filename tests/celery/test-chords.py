@@ -125,6 +125,15 @@ class Long(ChordCase):
                   "time.sleep(1); print(20 < len(os.listdir('/proc/self/fd')) < 100, flush=True)")
         self.assertEqual(self.execute('-c', script).split(), ['True', 'True'])
 
+    def test_four_applications_with_chords_get_their_queues(self):
+        for name in 'abcd':
+            self.configure({'broker_transport_options': {'bus': name}})
+            self.client("add.delay(0, 0); celery.chord([add.s(1, 1)], total.s())(); app.backend.store_result('a', 1, 'SUCCESS')")
+        sizes = {bus['name']: bus['keepBytes'] >> 20 for bus in self.daemon.call('GET', '/bus')}
+        self.assertEqual([[sizes[name + suffix] for suffix in ('', '.results', '.chords')] for name in 'abcd'],
+                         [[512, 384, 128]] + [[512, 128, 32]] * 3)
+        self.assertIn('headway set d.chords --keep-bytes=128M', self.errors)
+
     def test_an_earlier_result_with_the_same_id_does_not_count(self):
         self.worker()
         self.client("add.apply_async([1, 1], task_id='daily').get(30)")

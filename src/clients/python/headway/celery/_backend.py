@@ -224,7 +224,7 @@ class Backend(KeyValueStoreBackend):
         return result.maybe_throw(propagate=propagate, callback=callback)
 
     def _find_failed_parent(self, result: Any) -> Json | None:
-        """Celery passes a failure on to the later steps of a chain, except to those behind a group."""
+        """Celery passes a failure on to the later steps of a chain, except to those after a group."""
         while (result := getattr(result, 'parent', None)) is not None:
             if not isinstance(result, ResultSet) and (meta := self.get_task_meta(result.id))['status'] in states.PROPAGATE_STATES:
                 return dict(meta)

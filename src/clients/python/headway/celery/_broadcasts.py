@@ -29,8 +29,8 @@ class Cursor:
     """Where a transient queue begins. The backend rpc:// declares its queue on one connection and reads it on others."""
 
     def __init__(self, position: str) -> None:
-        self.position = position  # behind what consumers have got
-        self.polled = position  # behind what poll() has got
+        self.position = position  # after the last message that consumers have received
+        self.polled = position  # after the last message that poll() has fetched
         self.fetched: collections.deque[Any] = collections.deque()
         self.assembler = Assembler()
 

@@ -28,6 +28,8 @@ MISSING = 'closed', 'session_not_found', 'no_such_group'  # codes of errors
 TIMEOUT = 10  # seconds for one request
 RETRY_FOR = 30  # seconds outside a worker, as in Client
 QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, CHORDS_MIB = 512, 384, 128, 128
+CROWDED_MIB = 1536  # half of what the default store can reserve
+DEFAULT_BUS_MIB = 32  # reserves nothing
 REVOKED_SECONDS = 366 * 24 * 3600
 ATTEMPTS = 20
 GROUPS_MAX = 256
@@ -169,8 +171,18 @@ class Buses:
                 if is_temporary(error) or size is None:
                     raise
 
+    def _limit_sizes(self, bus: str, mebibytes: int) -> list[int]:
+        """Returns no size if large reservations for results and chords could leave none for the queues of further applications."""
+        with contextlib.suppress(Error):
+            sizes = [each['keepBytes'] >> 20 for each in self.fetch('GET', '/bus') if each['storage'] == 'durable']
+            if sum(size for size in sizes if size > DEFAULT_BUS_MIB) >= CROWDED_MIB:
+                warn_once(f'bus "{bus}" gets less than {mebibytes} MiB, to leave room for other applications; an administrator can run: '
+                          f'{self.to_command("set", bus, f"--keep-bytes={mebibytes}M")}')
+                return []
+        return [mebibytes]
+
     def create_results(self, keep_seconds: int, retry_for: float) -> None:
-        self._create(self.results, _plan_history(keep_seconds, RESULTS_MIB, RESULTS_MIN_MIB), retry_for)
+        self._create(self.results, _plan_history(keep_seconds, *self._limit_sizes(self.results, RESULTS_MIB), RESULTS_MIN_MIB), retry_for)
 
     @contextlib.contextmanager
     def using_optional(self, bus: str) -> Iterator[None]:
@@ -187,7 +199,7 @@ class Buses:
 
     def _create_optional(self, bus: str) -> None:
         """Behind a load balancer, all machines have to see it, like the bus that it belongs to."""
-        plan = _plan_history(0, CHORDS_MIB) if bus == self.chords else _plan_history(REVOKED_SECONDS)
+        plan = _plan_history(0, *self._limit_sizes(bus, CHORDS_MIB)) if bus == self.chords else _plan_history(REVOKED_SECONDS)
         with contextlib.suppress(Error):
             if (self.find(bus_path(self.results if bus == self.chords else self.tasks)) or {}).get('storage') == 'cluster':
                 plan = _Plan({**plan.options, 'storage': 'cluster'}, ('--storage=cluster', *plan.flags[1:]), plan.mebibytes)
@@ -288,7 +300,7 @@ class Buses:
 
 
 def to_position(bus: Json) -> str:
-    """Behind the last event."""
+    """Returns the position after the last event."""
     return f'{bus["lastEventId"]}@{bus["epoch"][:8]}'
 
 

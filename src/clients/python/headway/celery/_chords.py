@@ -125,7 +125,7 @@ class Chord:
             record.parts[event['topic']] = data
 
     def read(self, record: Record) -> None:
-        """Adds the events behind the position of `record`."""
+        """Adds the events after the position of `record`."""
         for page in self.buses.read_pages(self.bus, [f'{self.prefix}.*'], record.position):
             record.position = page['next']
             record.is_damaged |= any(gap['reason'] == 'damaged' for gap in page['gaps'])

@@ -51,7 +51,7 @@ class Window:
         self.announce()
 
     def join(self, rival: Rival) -> None:
-        """Puts it behind the others."""
+        """Moves it to the end of the order."""
         self.leave(rival)
         self.rivals[rival] = None
 
