@@ -344,7 +344,7 @@
     <!--
         DescribeScheduled:
         @options: ``after`` (s), ``limit`` (u), by default 1000, and ``state`` (s), which is ``waiting`` or ``refused``, are as for FindScheduled().
-        @events: One dictionary per event, with the ``event``, the strings ``key``, ``reason``, ``cron`` and ``time-zone``, and the numbers ``at``, ``refused-at`` and ``every-ms``, which have type t. A member that does not apply is 0 or the empty string. A waiting calendar event has a ``reason`` while its time zone is missing. Ignore unknown keys.
+        @events: One dictionary per event, with the ``event``, the strings ``key``, ``reason``, ``cron``, ``time-zone`` and ``position``, and the numbers ``at``, ``refused-at`` and ``every-ms``, which have type t. A member that does not apply is 0 or the empty string. A waiting calendar event has a ``reason`` while its time zone is missing. Ignore unknown keys.
         @next: The value of ``after`` for the next page, or the empty string if this is the last.
         @since: 0.5
 
@@ -363,7 +363,7 @@
     <!--
         CancelScheduled:
         @key: The key of the events to cancel.
-        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s), since 0.3, is ``waiting``, the default, or ``refused`` to remove the refused events that FindScheduled() shows. ``owner`` (s), since 0.3, narrows ``all`` to one owner, such as ``token:web``.
+        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s), since 0.3, is ``waiting``, the default, or ``refused`` to remove the refused events that FindScheduled() shows. ``owner`` (s), since 0.3, narrows ``all`` to one owner, such as ``token:web``. ``position`` (s), since 0.5, is that of one event from DescribeScheduled(); @key may then be empty, unless the event recurs.
         @count: The number of events cancelled.
         @since: 0.2
 
@@ -381,7 +381,7 @@
     <!--
         ListJobs:
         @options: Which jobs; see below.
-        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the numbers ``attempts`` and ``priority``, of which the latter has type i, the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling``, ``postponed`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
+        @jobs: One dictionary per job, by default in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker``, ``reason`` and ``stack``, the numbers ``attempts`` and ``priority``, of which the latter has type i, the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling``, ``postponed`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
         @info: ``more`` (b) is true if there may be further jobs, and ``next`` (s) then continues the list. ``finished`` (b) is true if none of the given ids, or no job of the groups, is unfinished.
         @since: 0.3
 
@@ -392,7 +392,9 @@
         - ``states`` (as): jobs in these states
         - ``topics`` (as): jobs whose topic matches one of these patterns
         - ``principal`` (s): jobs of this principal
+        - ``postponed`` (b): since 0.5, only the postponed jobs, or only the others; ``states`` must be ``retrying`` alone
         - ``after`` (s): an id, or the ``next`` of the page before
+        - ``order`` (s): since 0.5, ``oldest``, the default, or ``newest`` for the highest id first, which excludes ``ids`` and ``wait``
         - ``limit`` (u): the most jobs in a page; default 1000
         - ``wait`` (s): a duration of up to a minute, such as ``20s``, for which to wait until the jobs are finished and that is stored
 
@@ -420,6 +422,7 @@
         - ``states`` (as): jobs in these states
         - ``topics`` (as): jobs whose topic matches one of these patterns
         - ``principal`` (s): jobs of this principal
+        - ``postponed`` (b): since 0.5, only the postponed jobs, or only the others; ``states`` must be ``retrying`` alone
         - ``all`` (b): required if none of these but ``group`` is given
 
         Errors: ``InvalidOption``, ``InvalidPattern``, ``NoSuchGroup``, ``NotAuthorized``, ``Unavailable``.
@@ -443,6 +446,7 @@
         - ``states`` (as): jobs in these states
         - ``topics`` (as): jobs whose topic matches one of these patterns
         - ``principal`` (s): jobs of this principal
+        - ``postponed`` (b): since 0.5, only the postponed jobs, or only the others; ``states`` must be ``retrying`` alone
         - ``all`` (b): required if none of these but ``group`` is given
 
         Errors: ``InvalidOption``, ``InvalidPattern``, ``NoSuchGroup``, ``NotAuthorized``, ``Unavailable``.

@@ -100,6 +100,7 @@
         Reports that an attempt failed. The job is delivered again after the retry delay of the group, or fails for good if it has no attempts left. The receipt of an earlier attempt has no effect.
 
         - ``reason`` (s): why the attempt failed; stored with the failed job
+        - ``stack`` (s): since 0.5, the stack trace of the failure; ListJobs() shows up to 4096 bytes of it until the next attempt
         - ``delay-ms`` (u): the delay before the next attempt, instead of the delay of the group
         - ``retry`` (b): if false, the job fails for good immediately; default true
         - ``release`` (b): return the job to the group without counting the attempt; default false. It can start again immediately or, since 0.5, after ``delay-ms``, which postpones it

@@ -3,9 +3,10 @@
 // The address says what is shown, and a click only changes the address. page.js announces each round of reports.
 // Jobs are requested only after a change has shown up there.
 import {
-  $, DEPTH_STEPS, GERMAN, STRING_OR_SIGN, address, busPath, countTrouble, dataOf, dayOrClock, drawCurve, elementsOf,
+  $, DEPTH_STEPS, GERMAN, STRING_OR_SIGN, address, busPath, clone, countTrouble, dataOf, dayOrClock, drawCurve, elementsOf,
   groupPath, join, navigate, number, preferBus, request, showEnvelope, stateOfStore, t, updates, write,
 } from './page.js'
+import {cancelEvent, describeEntry, drawSchedule, formatDuration, loadSchedule} from './schedule.js'
 
 const PAGE_JOBS = 50
 const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a response may be empty
@@ -17,11 +18,12 @@ const WORKER_START_MS = 1000
 const RUN_GROUP = 'headway-run' // of the queues of `headway run`
 
 Object.assign(GERMAN, {
-  'No trouble': 'Keine Probleme',
   '% waiting with no worker': '% warten ohne Worker',
   'other buses: %': 'weitere Busse: %',
   'Commands are waiting without a worker. To start them, run: headway run --resume':
     'Befehle warten ohne Worker. Zum Starten: headway run --resume',
+  'No worker is there. After a retry, start one with: headway run --resume':
+    'Es ist kein Worker da. Nach dem Wiederholen starten Sie einen mit: headway run --resume',
   'waiting': 'wartet',
   'running': 'läuft',
   'retrying': 'wiederholt',
@@ -56,6 +58,12 @@ Object.assign(GERMAN, {
   'Retry all jobs of % that match, on every page?': 'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
   'Cancel all unfinished jobs of % that match, on every page?': 'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
   'Discard all failed jobs of % that match, on every page?': 'Alle passenden gescheiterten Aufträge von % verwerfen, auf allen Seiten?',
+  'Discard failed jobs? This cannot be undone.': 'Gescheiterte Aufträge verwerfen? Das lässt sich nicht rückgängig machen.',
+  'Remove this from the schedule? This cannot be undone.': 'Aus dem Zeitplan entfernen? Das lässt sich nicht rückgängig machen.',
+  'Removed from the schedule: %': 'Aus dem Zeitplan entfernt: %',
+  'Remove': 'Entfernen',
+  'Nothing is scheduled': 'Nichts geplant',
+  'Nothing matches so far; Next searches on': 'Bisher passt nichts; „Weiter“ sucht danach',
   'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
   'Jobs cancelled or discarded: %': 'Abgebrochene oder verworfene Aufträge: %',
   'Nothing matches up to #%; Next searches on': 'Bis #% passt nichts; „Weiter“ sucht danach',
@@ -94,10 +102,10 @@ const OBSTACLES = {
 const RETRIABLE = ['retrying', 'failed']
 const UNFINISHED = ['waiting', 'running', 'retrying']
 const ALL_STATES = [...UNFINISHED, 'failed', 'done', 'cancelled', 'unknown']
+const NEWEST_FIRST = ['failed', 'done', 'cancelled', 'all']
 
 const tabs = [...$('tabs').children]
 const counterOf = state => state === 'running' ? 'inFlight' : state
-const clone = id => $(id).content.firstElementChild.cloneNode(true)
 
 let report = null // of the chosen bus
 let groups = []
@@ -144,10 +152,10 @@ function showCard(reports) {
   const {failed, withoutWorker, lost, pausedGroups} = worst?.jobs ?? {}
   const retrying = countRetries(worst?.jobs)
   const [, name, detail] = $('trouble').children
-  $('trouble').disabled = !worst
+  $('trouble').hidden = !worst
   $('trouble').dataset.tone = !worst ? 'good' : countTrouble(worst) ? 'bad' : 'warn'
   $('trouble').onclick = () => preferBus(worst, {view: 'jobs'})
-  write(name, worst?.bus ?? t('No trouble'))
+  write(name, worst?.bus ?? '')
   write(detail, join(worst?.trouble && stateOfStore(worst)[0], failed && t('% failed', failed),
     withoutWorker && t('% waiting with no worker', withoutWorker),
     lost && t('% lost', lost), retrying && t('% retrying', retrying), pausedGroups && t('paused'),
@@ -185,18 +193,31 @@ async function pauseGroup(bus, name, paused) {
   }
 }
 
+// The page cannot start the worker of `headway run`, as `headway retry` does.
+const adviseOnRetry = jobs => jobs.some(job => job.group === RUN_GROUP && RETRIABLE.includes(job.state)) &&
+  groups.some(group => group.name === RUN_GROUP && group.workers === 0)
+  ? t('No worker is there. After a retry, start one with: headway run --resume') : ''
+
+function showAdvice() {
+  const needsResume = groups.some(group => group.name === RUN_GROUP && group.blocked === 'no-worker' &&
+    group.oldestWaitingMs >= WORKER_START_MS)
+  write($('jobs-advice'), needsResume ? t('Commands are waiting without a worker. To start them, run: headway run --resume')
+    : adviseOnRetry(rows().map(row => row.job)))
+  write($('job-advice'), adviseOnRetry(opened ? [opened] : []))
+}
+
 function showGroups() {
   for (const item of $('groups').children) {
     const group = groups.find(each => item.dataset.key.endsWith(` ${each.name}`))
     if (item.children.length === 1) item.append($('group-tools').content.cloneNode(true))
     const [, badge, button] = item.children
-    showBadge(badge, OBSTACLES[group.paused ? 'paused' : group.blocked])
+    // That commands wait for their turn is the purpose of their queue.
+    const isBusy = group.name === RUN_GROUP && group.blocked === 'max-running'
+    showBadge(badge, OBSTACLES[group.paused ? 'paused' : !isBusy && group.blocked])
     write(button, group.paused ? t('Resume group') : t('Pause group'))
     button.onclick = () => pauseGroup(report.bus, group.name, !group.paused)
   }
-  const needsResume = groups.some(group => group.name === RUN_GROUP && group.blocked === 'no-worker' &&
-    group.oldestWaitingMs >= WORKER_START_MS)
-  write($('jobs-advice'), needsResume ? t('Commands are waiting without a worker. To start them, run: headway run --resume') : '')
+  showAdvice()
   const [choice, names] = [$('group'), ['', ...groups.map(group => group.name)]]
   choice.hidden = groups.length < 2 && !address().group
   if (choice.length > 0 && `${names}` === `${[...choice.options].map(option => option.value)}`) return
@@ -206,11 +227,7 @@ function showGroups() {
 
 // --- The list ---
 
-function formatAge(since) {
-  const seconds = Math.max(0, Date.now() - since) / 1000
-  const [size, unit] = [[86400, 'd'], [3600, 'h'], [60, 'min']].find(([size]) => seconds >= 2 * size) ?? [1, 's']
-  return Number.isFinite(since) ? `${Math.floor(seconds / size)} ${unit}` : ''
-}
+const formatAge = since => Number.isFinite(since) ? formatDuration(Date.now() - since) : ''
 
 const stateOf = job => STATES[job.cancelling ? 'cancelling' : job.postponed ? 'postponed' : job.state]
 const priorityOf = job => job.priority && t('priority %', job.priority)
@@ -282,36 +299,59 @@ function drawRows(jobs) {
   if (focused >= 0 && !list.contains(document.activeElement))
     ((rows()[focused] ?? rows().at(-1))?.querySelector('.open') ?? $('job-topic')).focus()
   showTools()
+  showAdvice()
+}
+
+// A name also stands for the topics below it.
+const patternsOf = topic => topic && (topic.endsWith('*') ? [topic] : [topic.replace(/\.$/, ''), topic.replace(/\.?$/, '.*')])
+
+// Resolves to a page of the jobs of `shown` that `selector` selects. The leader of a cluster bus may be too old for `newer`.
+async function collectJobs(shown, selector, newer, after = 0) {
+  const {bus, group, patterns} = shown
+  const jobs = []
+  let page = {next: after, more: report.jobs?.groups > 0}
+  for (let count = 0; shown === view && page.more && jobs.length < PAGE_JOBS && count < PAGE_REQUESTS; count++) {
+    const query = {...selector, ...group && {group}, ...patterns && {topic: patterns}, after: page.next, limit: PAGE_JOBS - jobs.length}
+    page = await fetchJobs(bus, {...query, ...newer}).catch(error => {
+      if (error.code !== 'invalid_option') throw error
+      shown.hasOldLeader = true
+      return newer.postponed ? {jobs: []} : fetchJobs(bus, query)
+    })
+    jobs.push(...page.jobs)
+  }
+  return {...page, jobs}
+}
+
+function loadPage(shown) {
+  const {state, after} = shown
+  if (state === 'scheduled') return loadSchedule(shown, position => collectJobs(shown, {state: 'retrying'}, {postponed: 1}, position))
+  return collectJobs(shown, {state: state === 'all' ? ALL_STATES.join() : state},
+    state === 'retrying' ? {postponed: 0} : NEWEST_FIRST.includes(state) && {order: 'newest'}, after)
 }
 
 async function loadRows(shown) {
-  const {state, group, topic, after = 0} = shown
-  const selector = {state: state === 'all' ? ALL_STATES : state, ...group && {group}, ...topic && {topic}}
-  const jobs = []
-  let page = {next: after, more: report.jobs.groups > 0}
-  for (let count = 0; page.more && jobs.length < PAGE_JOBS && count < PAGE_REQUESTS; count++) {
-    page = await fetchJobs(shown.bus, {...selector, after: page.next, limit: PAGE_JOBS - jobs.length})
-    if (shown !== view) return
-    jobs.push(...page.jobs)
-  }
-  drawRows(jobs)
-  write($('no-jobs'), jobs.length > 0 ? '' : page.more ? t('Nothing matches up to #%; Next searches on', `${parseInt(page.next)}`)
-    : report.jobs.groups === 0 ? t('Jobs are listed once a worker has created a group')
-      : t('No jobs to show'))
+  const page = await loadPage(shown)
+  if (shown !== view) return
+  if (page.entries) drawSchedule(page.entries)
+  else drawRows(page.jobs)
+  write($('no-jobs'), (page.entries ?? page.jobs).length > 0 ? ''
+    : page.entries ? page.more ? t('Nothing matches so far; Next searches on') : t('Nothing is scheduled')
+      : page.more ? t('Nothing matches up to #%; Next searches on', `${parseInt(page.next)}`)
+        : report.jobs?.groups === 0 ? t('Jobs are listed once a worker has created a group') : t('No jobs to show'))
   $('next-jobs').disabled = !page.more
   $('next-jobs').onclick = () => {
-    earlier.push(Number.parseInt(after))
+    earlier.push(shown.after ?? '')
     navigate({after: page.next})
   }
 }
 
 async function refreshRows(counts) {
   const shown = view
-  // Progress changes no counter, and neither does a retry that fails again at once. Finished jobs need a scan of the log,
-  // so they wait for their own counters.
-  const key = rows().some(row => row.job.state === 'running') ? performance.now()
+  // No counter changes with progress, an event that recurs, or a retry that fails again at once. Finished jobs need a
+  // scan of the log, so they wait for their own counters.
+  const key = shown.state === 'scheduled' || rows().some(row => row.job.state === 'running') ? performance.now()
     : {done: counts.done, cancelled: counts.cancelled}[shown.state] ??
-      JSON.stringify([counts, report.jobs.groups, RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS)])
+      JSON.stringify([counts, report.jobs?.groups, RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS)])
   if (shown.isLoading || shown.key === key) return
   Object.assign(shown, {isLoading: true, key})
   try {
@@ -326,10 +366,13 @@ async function refreshRows(counts) {
 function turnTo(wanted) {
   const names = ['bus', 'state', 'group', 'topic', 'after']
   if (view && names.every(name => view[name] === wanted[name])) return
-  view = wanted
+  view = {...wanted, patterns: patternsOf(wanted.topic)}
   $('confirm').close()
-  earlier = earlier.filter(after => after < parseInt(wanted.after))
+  if (earlier.includes(wanted.after ?? '')) earlier.length = earlier.indexOf(wanted.after ?? '')
   drawRows([])
+  drawSchedule([])
+  $('schedule').hidden = wanted.state !== 'scheduled'
+  $('job-table').hidden = !$('schedule').hidden
   for (const id of ['no-jobs', 'jobs-refusal', 'outcome']) write($(id), '')
   $('job-topic').value = wanted.topic ?? ''
   $('group').value = wanted.group ?? ''
@@ -337,27 +380,40 @@ function turnTo(wanted) {
   $('next-jobs').disabled = true
 }
 
+function countTabs(source) {
+  const counts = Object.fromEntries(tabs.map(({value}) => [value, source[counterOf(value)] ?? 0]))
+  const {discarded = 0, postponed = 0} = source
+  // Discarded jobs are listed as cancelled, but the counter `done` includes them.
+  counts.done -= discarded
+  counts.cancelled += discarded
+  counts.all = Object.values(counts).reduce((sum, count) => sum + count)
+  counts.retrying -= postponed
+  counts.scheduled = postponed + (report.scheduled ?? 0)
+  return counts
+}
+
 function showJobs() {
   const {view: wanted, state, group, topic, after} = address()
   hadTrouble ||= countTrouble(report) > 0
-  const isShown = Boolean(report.jobs && (wanted ? wanted === 'jobs' : !isRefused && (report.jobs.queue || hadTrouble)))
+  // In a cluster, only the leader counts the scheduled events.
+  const isOffered = Boolean(report.jobs || report.scheduled || report.storage === 'cluster' || view?.state === 'scheduled')
+  const isShown = isOffered && Boolean(wanted ? wanted === 'jobs' : !isRefused && (report.jobs?.queue || report.jobs && hadTrouble))
   $('board').classList.toggle('jobs', isShown)
-  $('to-jobs').hidden = !report.jobs
+  $('to-jobs').hidden = !isOffered
+  write($('to-jobs'), report.jobs ? t('Jobs') : t('Scheduled'))
   if (!isShown) return
-  const source = groups.find(each => each.name === group) ?? report.jobs
-  const counts = Object.fromEntries(tabs.map(({value}) => [value, source[counterOf(value)] ?? 0]))
-  // Discarded jobs are listed as cancelled, but the counter `done` includes them.
-  counts.done -= source.discarded ?? 0
-  counts.cancelled += source.discarded ?? 0
-  counts.all = Object.values(counts).reduce((sum, count) => sum + count)
+  const counts = countTabs(groups.find(each => each.name === group) ?? report.jobs ?? {})
   if (!Object.hasOwn(counts, state))
-    return navigate({state: ['failed', 'retrying', 'running', 'waiting', 'done'].find(each => counts[each]) ?? 'waiting'}, true)
+    return navigate({state: ['failed', 'retrying', 'running', 'waiting', 'scheduled', 'done'].find(each => counts[each]) ??
+      (report.jobs ? 'waiting' : 'scheduled')}, true)
   turnTo({bus: report.bus, state, group, topic, after})
   write($('queue'), report.bus)
+  $('job-id').hidden = $('trends').hidden = !report.jobs
   for (const tab of tabs) {
     write(tab.lastChild, number(counts[tab.value]))
     tab.dataset.tone = counts[tab.value] ? STATES[tab.value]?.[1] ?? 'good' : ''
     tab.setAttribute('aria-pressed', tab.value === state)
+    tab.hidden = !report.jobs && tab.value !== 'scheduled'
   }
   showTrends()
   rows().forEach(drawRow)
@@ -382,20 +438,43 @@ function showTools() {
   Object.assign($('select-jobs'), {checked: chosen.length > 0, indeterminate: chosen.length > 0 && chosen.length < rows().length})
 }
 
-async function change(action, bus, selectors, refusal = 'jobs-refusal') {
+// `steps` resolve to the number of things that they have changed, which `describe` puts into words.
+async function change(steps, describe, refusal = 'jobs-refusal') {
   const hadFocus = document.activeElement
   let count = 0
   for (const id of [refusal, 'outcome']) write($(id), '')
   try {
-    for (const selector of selectors) count += JSON.parse(await request(`${busPath(bus)}/jobs/${action}`, {}, selector)).count
+    for (const step of steps) count += await step()
   } catch (error) {
     write($(refusal), error.message)
   }
-  if (count > 0 || !$(refusal).textContent)
-    write($('outcome'), action === 'retry' ? t('Jobs queued again: %', count) : t('Jobs cancelled or discarded: %', count))
+  if (count > 0 || !$(refusal).textContent) write($('outcome'), describe(count))
   if (view) view.key = null
   if (view) await loadRows(view).catch(() => {})
   if (hadFocus.hidden && !$('job').open) $('job-topic').focus()
+}
+
+const changeSelected = (action, bus, selectors, refusal) => change(
+  selectors.map(selector => async () => JSON.parse(await request(`${busPath(bus)}/jobs/${action}`, {}, selector)).count),
+  count => action === 'retry' ? t('Jobs queued again: %', count) : t('Jobs cancelled or discarded: %', count), refusal)
+
+// Calls `act` if the user agrees.
+function ask(question, subject, label, act) {
+  write($('question'), question)
+  write($('question-filter'), subject)
+  write($('confirmed'), label)
+  $('confirmed').onclick = () => {
+    // This returns the focus to the button that has asked.
+    $('confirm').close()
+    act()
+  }
+  $('confirm').showModal()
+}
+
+function askIfDiscarding(action, jobs, act) {
+  const ids = jobs.filter(job => action === 'cancel' && job.state === 'failed').map(job => `#${job.id}`)
+  if (ids.length > 0) ask(t('Discard failed jobs? This cannot be undone.'), ids.join(' '), t('Discard'), act)
+  else act()
 }
 
 // An event has a job in each group, and only those of `jobs` are meant.
@@ -407,23 +486,34 @@ function changeJobs(action, bus, jobs, refusal) {
     selectors.set(key, {group, states, ids: [...selectors.get(key)?.ids ?? [], id]})
   }
   for (const row of rows()) boxOf(row).checked &&= !jobs.includes(row.job)
-  return change(action, bus, selectors.values(), refusal)
+  return changeSelected(action, bus, [...selectors.values()], refusal)
+}
+
+function changeListed(action, jobs) {
+  const {bus} = view
+  askIfDiscarding(action, jobs, () => changeJobs(action, bus, jobs))
 }
 
 function changeMany(action) {
-  if (selection().length > 0) return changeJobs(action, view.bus, selection())
-  const {bus, state, group, topic} = view
-  const selector = {states: state === 'all' ? statesFor(action) : [state], group, topics: topic && [topic]}
-  write($('question'), action === 'retry' ? t('Retry all jobs of % that match, on every page?', bus)
+  if (selection().length > 0) return changeListed(action, selection())
+  const {bus, state, group, patterns} = view
+  // An older leader of a cluster bus does not know the member `postponed`.
+  const selector = {states: state === 'all' ? statesFor(action) : [state], group, topics: patterns,
+    ...state === 'retrying' && !view.hasOldLeader && {postponed: false}}
+  const question = action === 'retry' ? t('Retry all jobs of % that match, on every page?', bus)
     : state === 'failed' ? t('Discard all failed jobs of % that match, on every page?', bus)
-      : t('Cancel all unfinished jobs of % that match, on every page?', bus))
-  write($('question-filter'), join(group, topic))
-  write($('confirmed'), $(`${action}-jobs`).textContent)
-  $('confirmed').onclick = () => {
+      : t('Cancel all unfinished jobs of % that match, on every page?', bus)
+  ask(question, join(group, patterns?.join(' ')), $(`${action}-jobs`).textContent, () => {
     navigate({after: ''}, true)
-    change(action, bus, [selector])
-  }
-  $('confirm').showModal()
+    changeSelected(action, bus, [selector])
+  })
+}
+
+function unschedule(entry) {
+  const {bus} = view
+  ask(t('Remove this from the schedule? This cannot be undone.'), describeEntry(entry), t('Remove'), () =>
+    entry.job ? changeJobs('cancel', bus, [entry.job])
+      : change([() => cancelEvent(bus, entry)], count => t('Removed from the schedule: %', count)))
 }
 
 // --- One job ---
@@ -448,6 +538,7 @@ function drawJob(job, bus) {
   showSection('job-data', texts.event && dataOf(texts.event))
   showSection('job-progress', texts.progress)
   showSection('job-reason', null, withoutColours(job.reason))
+  showSection('job-stack', null, withoutColours(job.stack))
   showSection('job-output', null, job.group === RUN_GROUP && job.state !== 'waiting' && `headway output ${bus} ${job.id}`)
   showSection('job-result', texts.result, output)
   showActions(job, $('retry-job'), $('cancel-job'), t('Cancel job'))
@@ -461,6 +552,7 @@ async function loadJob(wanted) {
   if (wanted !== opened || turn !== wanted.turn) return false
   Object.assign(wanted, {group: job.group, state: job.state})
   drawJob(job, wanted.bus)
+  showAdvice()
   return true
 }
 
@@ -481,18 +573,22 @@ async function showJob() {
 
 const openJob = (id, group) => navigate({job: group ? `${id}.${group}` : `${id}`})
 
-async function changeOpened(action) {
+function changeOpened(action) {
   const wanted = opened
-  await changeJobs(action, wanted.bus, [wanted], 'job-refusal')
-  await loadJob(wanted).catch(() => {})
-  if ($('job').open && !$('job').querySelector(':focus:not([hidden])')) $('job').querySelector('[autofocus]').focus()
+  // The answer is about the job in its present state, which may change while the question is open.
+  const job = {...wanted}
+  askIfDiscarding(action, [job], async () => {
+    await changeJobs(action, wanted.bus, [job], 'job-refusal')
+    await loadJob(wanted).catch(() => {})
+    if ($('job').open && !$('job').querySelector(':focus:not([hidden])')) $('job').querySelector('[autofocus]').focus()
+  })
 }
 
 // --- Start ---
 
 // After the first click of a double click, another job or button may be under the pointer.
 addEventListener('click', click => {
-  if (click.detail < 2 || !click.target.closest('#job-rows, #retry-jobs, #cancel-jobs, #retry-job, #cancel-job, #confirmed') ||
+  if (click.detail < 2 || !click.target.closest('tbody, #retry-jobs, #cancel-jobs, #retry-job, #cancel-job, #confirm') ||
     click.target.matches('input')) return
   click.stopPropagation()
   click.preventDefault()
@@ -513,9 +609,14 @@ $('select-jobs').onchange = () => {
 }
 $('job-rows').onclick = ({target}) => {
   const {job} = target.closest('tr')
-  if (target.matches('.retry, .cancel')) changeJobs(target.className, view.bus, [job])
+  if (target.matches('.retry, .cancel')) changeListed(target.className, [job])
   else if (target.closest('td:first-child')) showTools()
   else if (getSelection().isCollapsed || target.matches('.open')) openJob(job.id, job.group)
+}
+$('schedule-rows').onclick = ({target}) => {
+  const {entry} = target.closest('tr')
+  if (target.matches('.cancel')) unschedule(entry)
+  else if (entry.job && getSelection().isCollapsed) openJob(entry.job.id, entry.job.group)
 }
 for (const [id, other, wanted] of [['to-jobs', 'to-events', 'jobs'], ['to-events', 'to-jobs', 'events']]) {
   $(id).onclick = () => {

@@ -6,6 +6,7 @@
     <file>jobs.js</file>
     <file>page.css</file>
     <file>page.js</file>
+    <file>schedule.js</file>
     <file alias="openapi.json">../openapi.json</file>
   </gresource>
 </gresources>

@@ -22,9 +22,18 @@ export const $ = id => document.getElementById(id)
 export const updates = new EventTarget()
 const announce = (type, detail) => updates.dispatchEvent(new CustomEvent(type, {detail}))
 
+// These would be invisible, or reverse the text that follows them.
+// eslint-disable-next-line no-control-regex
+const CONTROLS = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g
+
+export const clone = id => $(id).content.firstElementChild.cloneNode(true)
+
 // An unchanged text stays, so that a screen reader does not repeat it.
 export function write(element, text) {
-  if (element.textContent !== text) element.textContent = text
+  const shown = text.replace(CONTROLS, sign => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  // Keeping the text node saves a new layout object.
+  if (!(element.firstChild instanceof Text) || !shown) element.textContent = shown
+  else if (element.firstChild.data !== shown) element.firstChild.data = shown
 }
 
 // --- The address ---
@@ -66,7 +75,11 @@ export const GERMAN = {
   'Slow subscribers': 'Langsame Abonnenten',
   'Losses': 'Verluste',
   'Hung handlers': 'Hängende Handler',
-  'None': 'Keine',
+  'No floods': 'Keine Fluten',
+  'No slow subscribers': 'Keine langsamen Abonnenten',
+  'No losses': 'Keine Verluste',
+  'No hung handlers': 'Keine hängenden Handler',
+  'No trouble with jobs': 'Keine Probleme mit Aufträgen',
   'Buses': 'Busse',
   'Publishers': 'Absender',
   'Subscribers': 'Abonnenten',
@@ -178,6 +191,11 @@ export const GERMAN = {
   'Waiting': 'Wartend',
   'Running': 'Laufend',
   'Retrying': 'Wiederholung',
+  'Scheduled': 'Geplant',
+  '% scheduled': '% geplant',
+  'Next time': 'Nächster Termin',
+  'When': 'Wann',
+  'Stack': 'Stacktrace',
   'Failed': 'Gescheitert',
   'Done': 'Erledigt',
   'Cancelled': 'Abgebrochen',
@@ -262,8 +280,9 @@ let instance = JSON.parse(sessionStorage.instance ?? '{}') // the ticket, and fa
 let isLocked = false
 let silenceTimer = 0
 
-const url = (path, query) =>
-  `${path}?${new URLSearchParams({...query, ticket: instance.ticket})}`
+// An array in `query` repeats its parameter.
+const url = (path, query) => `${path}?${new URLSearchParams(Object.entries({...query, ticket: instance.ticket})
+  .flatMap(([name, values]) => [values].flat().map(value => [name, value])))}`
 export const busPath = bus => `bus/${encodeURIComponent(bus)}`
 const eventsPath = bus => `${busPath(bus)}/events`
 const post = (address, body, method = 'POST') =>
@@ -327,32 +346,54 @@ async function fetchTicket(code) {
 export async function request(path, query, body, method) {
   const answer = await isGenuine(instance).then(isTrusted => {
     if (!isTrusted || isLocked) return lock()
-    return body ? post(url(path, query), JSON.stringify(body), method) : fetch(url(path, query))
+    return body ? post(url(path, query), JSON.stringify(body), method) : fetch(url(path, query), {method})
   }).catch(() => null)
   if (answer?.ok) return answer.text()
-  if (answer?.status < 500) throw new Error((await answer.json()).error)
-  throw new Error(body ? t('headwayd is unreachable, so the outcome is unknown') : t('headwayd is unreachable'))
+  if (answer?.status < 500) throw await answer.json().then(({error, code}) => Object.assign(new Error(error), {code}))
+  throw new Error(body || method ? t('headwayd is unreachable, so the outcome is unknown') : t('headwayd is unreachable'))
 }
 
-// A Stream reconnects by itself, because an EventSource would come back with its old ticket.
+// An EventSource would reconnect with its old ticket, and spends more time on each event than a flood leaves.
 class Stream {
   constructor(bus, query, onEvent, onBreak) {
-    Object.assign(this, {bus, query, onEvent, onBreak})
+    Object.assign(this, {bus, query, onEvent, onBreak, resumes: Object.keys(query).length > 0})
   }
 
   async open() {
     this.close()
     // A browser has six connections for a server, so hidden tabs give theirs back.
     if (document.hidden) return
-    const attempt = this.attempt = {}
+    const attempt = this.attempt = new AbortController()
     const isThere = await fetchTicket()
     if (this.attempt !== attempt) return
     if (!isThere) return this.retry(false)
-    this.source = new EventSource(url(eventsPath(this.bus), this.query))
-    this.source.onerror = () => this.retry(this.source.readyState === EventSource.CLOSED)
-    this.source.onmessage = ({data, lastEventId}) => {
-      if (lastEventId && Object.keys(this.query).length > 0) this.query = {after: lastEventId}
-      this.onEvent(JSON.parse(data), data)
+    const isRefused = await this.read(attempt.signal).catch(() => false)
+    if (this.attempt === attempt) this.retry(isRefused)
+  }
+
+  // Resolves to whether the request was refused, once the stream has ended.
+  async read(signal) {
+    const answer = await fetch(url(eventsPath(this.bus), this.query), {signal, cache: 'no-store', headers: {Accept: 'text/event-stream'}})
+    if (answer.status !== 200) return true
+    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader()
+    let rest = ''
+    for (let part; !(part = await reader.read()).done && !signal.aborted;) {
+      const end = part.value.lastIndexOf('\n')
+      if (end >= 0) this.takeLines((rest + part.value.slice(0, end)).split('\n'))
+      rest = (end >= 0 ? '' : rest) + part.value.slice(end + 1)
+    }
+    return false
+  }
+
+  // headwayd sends the id of an event before its data, and that in one line.
+  takeLines(lines) {
+    for (const line of lines) {
+      if (line.startsWith('id: ')) this.position = line.slice('id: '.length)
+      if (!line.startsWith('data: ')) continue
+      // A plain slice would keep the whole chunk in memory for as long as this event.
+      const text = ` ${line}`.slice(' data: '.length)
+      if (this.position && this.resumes) this.query = {after: this.position}
+      this.onEvent(JSON.parse(text), text)
     }
   }
 
@@ -364,7 +405,7 @@ class Stream {
 
   close() {
     clearTimeout(this.timer)
-    this.source?.close()
+    this.attempt?.abort()
     this.attempt = null
   }
 }
@@ -419,6 +460,7 @@ function endRound(totals) {
   if (reports.length === 0) return showFirstLines()
   showFindings()
   announce('round', reports)
+  foldFindings()
   chooseBus(reports.find(report => report.bus === address().bus) ??
     reports.find(report => report.bus === chosenBus) ??
     findTrouble(reports) ??
@@ -427,6 +469,7 @@ function endRound(totals) {
   if (address().bus !== chosenBus) preferBus({bus: chosenBus}, {}, true)
 }
 
+const countScheduled = ({scheduled = 0, jobs}) => scheduled + (jobs?.postponed ?? 0)
 export const countTrouble = ({jobs, trouble}) =>
   (jobs ? jobs.failed + jobs.withoutWorker + jobs.lost : 0) + (trouble && trouble !== 'jobs_unknown' ? 1 : 0)
 export const stateOfStore = ({trouble}) => trouble === 'jobs_unknown' ? [t('waiting for its leader'), 'warn'] :
@@ -446,10 +489,10 @@ function showFinding(id, tone, pick, weigh, describe) {
   const found = reports.flatMap(report => pick(report).map(row => ({report, row})))
   const [worst] = found.sort((a, b) => weigh(b.row) - weigh(a.row))
   const [, name, detail] = $(id).children
-  $(id).disabled = !worst
+  $(id).hidden = !worst
   $(id).dataset.tone = worst ? tone : 'good'
   $(id).onclick = () => preferBus(worst.report)
-  write(name, worst ? worst.row.name || nameOf(worst.row) : t('None'))
+  write(name, worst ? worst.row.name || nameOf(worst.row) : '')
   write(detail, !worst ? '' : join(t('on %', worst.report.bus), describe(worst.row),
     found.length > 1 && t('% more', found.length - 1)))
 }
@@ -467,6 +510,13 @@ function showFindings() {
     row => row.missed, row => join(nameOf(row), STATES[row.state][0]))
 }
 
+// The cards that have nothing to say share one line.
+function foldFindings() {
+  const words = {floods: t('No floods'), slow: t('No slow subscribers'), lost: t('No losses'), hung: t('No hung handlers'),
+    trouble: t('No trouble with jobs')}
+  write($('healthy'), join(...Object.keys(words).map(id => $(id).hidden && words[id])))
+}
+
 export function drawCurve(svg, top, values = []) {
   const x = index => 60 * index / Math.max(1, values.length - 1)
   const points = values.map((value, index) => `${x(index)},${19 - 18 * value / top}`).join(' ')
@@ -481,7 +531,7 @@ function showRows(list, rows) {
   // The curves of a list share one scale, so that the heaviest stands out.
   const top = Math.max(4, ...rows.flatMap(row => curves.get(row.key) ?? []))
   rows.forEach((row, index) => {
-    const item = old.get(row.key) ?? $('party-row').content.firstElementChild.cloneNode(true)
+    const item = old.get(row.key) ?? clone('party-row')
     const button = item.firstElementChild
     const [who, badge, curve, figure] = button.children
     const [word, tone] = row.state ?? ['', 'good']
@@ -529,7 +579,9 @@ function showParties({bus, principals, readers, departed, handlers}) {
   showRows($('buses'), reports.map(report => ({
     key: report.bus,
     name: report.bus,
-    detail: join(eventRate(report.events), STORAGES[report.storage]),
+    detail: join(report.jobs && join(t('% running', report.jobs.inFlight), t('% waiting', report.jobs.waiting)),
+      countScheduled(report) && t('% scheduled', countScheduled(report)), (report.events || !report.jobs) && eventRate(report.events),
+      STORAGES[report.storage]),
     state: stateOfBus(report),
     choose: () => preferBus(report),
   })))
@@ -726,7 +778,7 @@ function readEvents({bus}) {
 // --- Filters ---
 
 // A star stands for one segment, and at the end for all the rest (decision 41).
-function matchesPattern(pattern, topic) {
+export function matchesPattern(pattern, topic) {
   const wanted = pattern.split('.')
   const found = topic.split('.')
   return (pattern.endsWith('.*') ? found.length >= wanted.length : found.length === wanted.length) &&
@@ -904,7 +956,7 @@ function draw() {
   const first = Math.min(entries.length, Math.floor(Math.max(0, list.scrollTop) / height))
   const count = Math.min(entries.length - first, Math.ceil(list.clientHeight / height) + 1)
   while (rows.children.length > count) rows.lastChild.remove()
-  while (rows.children.length < count) rows.append($('event-row').content.firstElementChild.cloneNode(true))
+  while (rows.children.length < count) rows.append(clone('event-row'))
   Object.assign(rows.style, {height: `${entries.length * height}px`, paddingTop: `${first * height}px`})
   for (let index = first; index < first + count; index++) {
     const row = rows.children[index - first]

@@ -196,6 +196,7 @@ static const HwField nack_request[] = {
     .initial = HW_UNSET },
   { "retry", HW_FIELD_BOOLEAN, IN (may_retry), .initial = TRUE },
   { "release", HW_FIELD_BOOLEAN, IN (is_release) },
+  { "stack", HW_FIELD_STRING, IN (stack) },
   { NULL },
 };
 
@@ -309,6 +310,8 @@ static const HwField described_event[] = {
   { "cron", HW_FIELD_STRING, AT (HwScheduled, cron), .flags = HW_FIELD_OMIT_DEFAULT },
   { "time-zone", HW_FIELD_STRING, AT (HwScheduled, time_zone), .json_name = "timeZone",
     .flags = HW_FIELD_OMIT_DEFAULT },
+  { "position", HW_FIELD_STRING, AT (HwScheduled, position_text), .size = HW_SCHEDULE_POSITION_SIZE,
+    .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
 
@@ -325,6 +328,7 @@ static const HwField cancel_request[] = {
   ALL,
   STATE,
   { "owner", HW_FIELD_STRING, IN (owner), .flags = HW_FIELD_NOT_EMPTY },
+  { "position", HW_FIELD_STRING, IN (position), .flags = HW_FIELD_NOT_EMPTY },
   { NULL },
 };
 
@@ -345,13 +349,17 @@ const char *const hw_job_status_names[] = {
   { "group", HW_FIELD_STRING, IN (selected_group) }, \
   { "states", HW_FIELD_STRV, IN (states), 1, STATES_MAX, .json_name = (state) }, \
   { "topics", HW_FIELD_STRV, IN (topics), 1, HW_PATTERNS_MAX, .json_name = (topic) }, \
-  { "principal", HW_FIELD_STRING, IN (principal), 0, HW_PRINCIPAL_MAX }
+  { "principal", HW_FIELD_STRING, IN (principal), 0, HW_PRINCIPAL_MAX }, \
+  { "postponed", HW_FIELD_BOOLEAN, IN (is_postponed) }
+
+static const char *const order_names[] = { "oldest", "newest", NULL };
 
 static const HwField jobs_request[] = {
   SELECTOR ("id", "state", "topic"),
   { "after", HW_FIELD_STRING, IN (after), 0, HW_NAME_MAX },
   LIMIT,
   { "wait", HW_FIELD_STRING, IN (wait) },
+  { "order", HW_FIELD_WORD, IN (order), .words = order_names },
   { NULL },
 };
 
@@ -373,6 +381,7 @@ const HwField hw_job_fields[] = {
   { "postponed", HW_FIELD_BOOLEAN, JOB (is_postponed) },
   { "priority", HW_FIELD_INT32, JOB (priority), .maximum = HW_JOB_PRIORITY_MAX },
   { "reason", HW_FIELD_STRING, JOB (reason) },
+  { "stack", HW_FIELD_STRING, JOB (stack) },
   { "progress", HW_FIELD_JSON, JOB (progress) },
   { "progress-at", HW_FIELD_TIME, JOB (progress_ms), .json_name = "progressAt" },
   { "result", HW_FIELD_JSON, JOB (result) },
@@ -503,6 +512,15 @@ void
 hw_request_clear (HwRequest *self)
 {
   hw_fields_clear (hw_operations[self->operation].request, self);
+}
+
+gboolean
+hw_request_has (const HwRequest *self, const char *key)
+{
+  const HwField *fields = hw_operations[self->operation].request;
+  const HwField *field = hw_fields_find (fields, key);
+
+  return field != NULL && (self->given & hw_field_get_bit (field, fields)) != 0;
 }
 
 gboolean

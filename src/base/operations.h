@@ -21,7 +21,8 @@ G_BEGIN_DECLS
 #define HW_LEASE_MS_MAX           (G_GINT64_CONSTANT (24) * 60 * 60 * 1000)
 #define HW_TAKE_WAIT_MS_MAX       20000
 #define HW_RECEIPT_SIZE           40
-#define HW_JOB_PRIORITY_MAX       9 /* the lowest is its negative */
+#define HW_SCHEDULE_POSITION_SIZE 42 /* as text */
+#define HW_JOB_PRIORITY_MAX       9  /* the lowest is its negative */
 
 /* The default of a number whose absence has a meaning of its own. */
 #define HW_UNSET G_MAXUINT
@@ -153,6 +154,13 @@ typedef enum
   HW_SCHEDULED_REFUSED,
 } HwScheduledState;
 
+/* By id. */
+typedef enum
+{
+  HW_OLDEST_FIRST,
+  HW_NEWEST_FIRST,
+} HwListOrder;
+
 /* Each operation uses the members that its table names. All strings are borrowed and nullable. */
 typedef struct
 {
@@ -176,6 +184,7 @@ typedef struct
   gboolean is_isolated;
 
   const char *reason;
+  const char *stack;
   guint delay_ms;
   gboolean may_retry;
   gboolean is_release;
@@ -188,11 +197,14 @@ typedef struct
   gboolean is_all;
   guint state; /* HwScheduledState */
   const char *owner;
+  const char *position;
 
   const char *selected_group;
   const char *const *states;
   const char *const *topics;
   const char *principal;
+  gboolean is_postponed; /* counts only if it is given */
+  guint order;           /* HwListOrder */
   const char *wait;
 
   const char *result;
@@ -233,6 +245,7 @@ typedef struct
   guint attempts;
   const char *worker;
   const char *reason;
+  const char *stack;
   gint64 started_ms; /* since 1970, as are the next three */
   gint64 progress_ms;
   gint64 retry_ms;
@@ -264,6 +277,7 @@ typedef struct
   gint64 every_ms;  /* 0: it has no period */
   const char *cron; /* nullable, as is the next */
   const char *time_zone;
+  char position_text[HW_SCHEDULE_POSITION_SIZE];
 } HwScheduled;
 
 /* Each operation uses the members that its table names. Everything is borrowed. */
@@ -356,6 +370,8 @@ GVariant *hw_operation_add_paths (HwOperationId operation, const char *bus, GVar
 /* Gives all fields their defaults. @group: (nullable). */
 void hw_request_init (HwRequest *self, HwOperationId operation, const char *group);
 void hw_request_clear (HwRequest *self);
+/* Whether the caller has named the field @key. */
+gboolean hw_request_has (const HwRequest *self, const char *key);
 /* Whether it cancels or retries whatever matches, rather than what it names. */
 gboolean hw_request_changes_selection (const HwRequest *self);
 /* Whether @transaction had committed when @self arrived. TRUE if that is not known. */

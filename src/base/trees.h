@@ -31,6 +31,16 @@ hw_id_tree_next (GTree *tree, guint64 id)
   return node != NULL ? g_tree_node_value (node) : NULL;
 }
 
+/* Returns: (nullable): the value with the highest id up to @id. */
+static inline gpointer
+hw_id_tree_previous (GTree *tree, guint64 id)
+{
+  GTreeNode *above = g_tree_upper_bound (tree, &id);
+  GTreeNode *node = above != NULL ? g_tree_node_previous (above) : g_tree_node_last (tree);
+
+  return node != NULL ? g_tree_node_value (node) : NULL;
+}
+
 /* Returns: (nullable): the value of the first node of @tree, (nullable). */
 static inline gpointer
 hw_tree_peek (GTree *tree)

@@ -7,6 +7,7 @@
 
 #include <glib/gi18n.h>
 #include <string.h>
+#include <unistd.h>
 
 static int
 print_json (GVariant *buses)
@@ -26,6 +27,8 @@ static int
 print_table (GVariant *buses)
 {
   g_autoptr (GString) table = g_string_new (NULL);
+  /* A program that reads the table may count its columns. */
+  gboolean has_kind = isatty (STDOUT_FILENO);
   int width = 4;
 
   for (gsize i = 0; i < g_variant_n_children (buses); i++)
@@ -37,6 +40,8 @@ print_table (GVariant *buses)
     }
   g_string_append_printf (table, "%-*s  %12s  %12s  %12s  %11s", width, _ ("NAME"), _ ("FIRST"),
                           _ ("LAST"), _ ("BYTES"), _ ("SUBSCRIBERS"));
+  if (has_kind)
+    g_string_append_printf (table, "  %s", _ ("KIND"));
   for (gsize i = 0; i < g_variant_n_children (buses); i++)
     {
       g_autoptr (GVariant) bus = g_variant_get_child_value (buses, i);
@@ -49,6 +54,10 @@ print_table (GVariant *buses)
       g_string_append_printf (table, "  %12" G_GUINT64_FORMAT "  %11" G_GUINT64_FORMAT,
                               hw_cli_dbus_get_number (bus, "ring-bytes"),
                               hw_cli_dbus_get_number (bus, "subscriber-count"));
+      if (has_kind)
+        g_string_append_printf (table, "  %s",
+                                hw_cli_dbus_has_text (bus, "when-full", "refuse") ? _ ("queue")
+                                                                                  : _ ("bus"));
     }
   return hw_cli_print_line (table->str);
 }

@@ -399,6 +399,7 @@ on_exited (GPid pid, int wait_status, gpointer user_data)
   HwCliChild *self = user_data;
 
   self->has_exited = TRUE;
+  self->result.exit_us = g_get_monotonic_time ();
   if (self->on_output != NULL || self->keeps_ends)
     self->linger_us = g_get_monotonic_time () + LINGER_US;
   self->result.status = WIFEXITED (wait_status) ? WEXITSTATUS (wait_status) : -1;

@@ -27,6 +27,7 @@ typedef struct
   const char *failure;     /* a description of the status, the signal or the timeout; NULL for 0 */
   const char *first_error; /* the first line of standard error as valid UTF-8, or "" */
   const GString *output;   /* at most one byte more than output_max */
+  gint64 exit_us;          /* monotonic; 0 if it has not exited */
   const GString *output_end; /* with `keeps_ends`: the last bytes of standard output */
   const GString *errors_end; /* the last bytes of standard error */
   /* nullable: it still has processes 5 s after SIGKILL, perhaps even the command */

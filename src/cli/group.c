@@ -124,6 +124,9 @@ get_obstacle (GVariant *group)
              ? NULL
              : _ (
                  "commands are waiting without a worker; to start them, run: headway run --resume");
+  /* That commands wait for their turn is the purpose of their queue. */
+  if (g_str_equal (blocked, "max-running") && g_str_equal (name, HW_RUN_GROUP))
+    return NULL;
   for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
     if (g_str_equal (blocked, causes[i][0]))
       return _ (causes[i][1]);

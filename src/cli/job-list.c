@@ -3,9 +3,10 @@
 
 #include "cli/job-list.h"
 
+#include "base/trees.h"
 #include "cli/dbus.h"
 #include "cli/group.h"
-#include "cli/job-view.h"
+#include "cli/job-table.h"
 #include "cli/run/lookup.h"
 
 #include <glib/gi18n.h>
@@ -13,20 +14,25 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* Far more than a bus has groups, each of which can have a job for the same id. */
-#define PAGE_JOBS 8192
+/* Each group of a bus can have a job for the same id, so a page has far more jobs. */
+#define GROUPS_MAX 256
+#define PAGE_JOBS  8192
+
+#define NEWEST_FIRST G_MAXUINT64
 
 #define DEFAULT_ROWS    24
 #define DEFAULT_COLUMNS 80
-/* The heading, the lines about the rest, the failed and the finished jobs, and the prompts before
- * and after. */
-#define OTHER_ROWS 6
+/* Two headings and the line between them, two lines for what the jobs share, three about the rest,
+ * the failed and the finished jobs, and the prompts before and after. */
+#define OTHER_ROWS 10
+#define ROWS_MIN   4
 
 typedef struct
 {
   HwCli *cli; /* borrowed, outlives self, as do the next two */
   const HwCliJobQuery *query;
   char **buses;
+  GHashTable *queues; /* borrowed likewise: bus (borrowed) → HwRunQueue (owned, nullable) */
   HwCliJobTable table;
   guint64 last_id; /* that was printed */
   guint n_ids;     /* how many different ones that were */
@@ -54,8 +60,26 @@ goes_on (const List *self)
 
 /* --- Fetching -------------------------------------------------------------------------------- */
 
-/* Appends up to @limit jobs to @jobs. @states: (nullable): in place of those of the query. */
 static void
+free_queue (gpointer queue)
+{
+  if (queue != NULL)
+    hw_run_queue_free (queue);
+}
+
+/* Returns: (transfer none) (nullable): NULL if @bus is not a local queue of commands. */
+static HwRunQueue *
+find_queue (List *self, const char *bus)
+{
+  if (!g_hash_table_contains (self->queues, bus))
+    g_hash_table_insert (self->queues, (gpointer) bus, hw_run_queue_find (self->cli, bus));
+  return g_hash_table_lookup (self->queues, bus);
+}
+
+/* Appends up to @limit jobs to @jobs. @states: (nullable): in place of those of the query.
+ * @after_id: NEWEST_FIRST begins at the other end. Returns: FALSE if headwayd is too old for that.
+ */
+static gboolean
 fetch (List *self, const char *bus, char **states, guint64 after_id, guint limit, GPtrArray *jobs)
 {
   g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (self->query->selector);
@@ -63,23 +87,34 @@ fetch (List *self, const char *bus, char **states, guint64 after_id, guint limit
   g_autoptr (GError) error = NULL;
 
   if (!goes_on (self) || (states != NULL && *states == NULL))
-    return;
+    return TRUE;
   if (states != NULL)
     g_variant_dict_insert (&selector, "states", "^as", states);
-  g_variant_dict_insert (&selector, "after", "s", HW_CLI_NUMBER (after_id));
+  if (after_id == NEWEST_FIRST)
+    g_variant_dict_insert (&selector, "order", "s", "newest");
+  else
+    g_variant_dict_insert (&selector, "after", "s", HW_CLI_NUMBER (after_id));
   g_variant_dict_insert (&selector, "limit", "u", limit);
   list = headway_client_list_jobs (hw_cli_get_client (self->cli), bus,
                                    g_variant_dict_end (&selector), NULL, &error);
+  if (list == NULL && after_id == NEWEST_FIRST &&
+      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_INVALID_OPTION))
+    return FALSE;
   if (list == NULL && (self->query->bus != NULL || !hw_cli_is_unseen (error)))
     self->status = hw_cli_fail (error);
   self->has_answer |= list != NULL;
   for (gsize i = 0; list != NULL && i < g_variant_n_children (list); i++)
     {
-      g_autoptr (GVariant) job = g_variant_get_child_value (list, i);
+      g_autoptr (GVariant) listed = g_variant_get_child_value (list, i);
+      HwRunQueue *queue =
+        hw_cli_dbus_has_text (listed, "group", HW_RUN_GROUP) ? find_queue (self, bus) : NULL;
+      g_autoptr (GVariant) job =
+                   queue != NULL ? hw_run_complete_job (queue, listed) : g_variant_ref (listed);
 
       g_ptr_array_add (jobs, self->query->bus != NULL ? g_variant_ref (job)
                                                       : hw_cli_dict_add_bus (job, bus));
     }
+  return TRUE;
 }
 
 /* Appends the next page to @jobs. @after_id: (inout). Returns: whether there may be more. */
@@ -106,32 +141,47 @@ keep_last (GPtrArray *jobs, guint n_jobs)
     g_ptr_array_remove_range (jobs, 0, jobs->len - n_jobs);
 }
 
-/* headwayd lists only forwards, so this tries ever longer ends of the bus. Returns: (transfer
- * full). */
-static GPtrArray *
-fetch_newest (List *self, const char *bus)
+static int
+compare_ids (gconstpointer a, gconstpointer b)
 {
-  g_autoptr (GVariant) info =
-               headway_client_describe_bus (hw_cli_get_client (self->cli), bus, NULL, NULL);
-  guint64 last_id = info != NULL ? hw_cli_dbus_get_number (info, "last-event-id") : 0;
-  guint n_wanted = self->query->n_last;
-
-  for (guint64 n_ids = n_wanted;; n_ids *= 8)
-    {
-      g_autoptr (GPtrArray) jobs = create_jobs ();
-      guint64 after_id = last_id - MIN (n_ids, last_id);
-
-      while (fetch_page (self, bus, NULL, &after_id, jobs))
-        keep_last (jobs, n_wanted);
-      keep_last (jobs, n_wanted);
-      if (jobs->len == n_wanted || n_ids >= last_id || !goes_on (self))
-        return g_steal_pointer (&jobs);
-    }
+  return hw_id_compare (&(guint64){ hw_cli_dbus_get_number (*(GVariant *const *) a, "id") },
+                        &(guint64){ hw_cli_dbus_get_number (*(GVariant *const *) b, "id") });
 }
 
-/* Returns: (transfer full): the selected states that are `running`, or else those that are not. */
+/* Returns: (transfer full): the newest @n_wanted jobs, in id order. @states: as for fetch(). */
+static GPtrArray *
+fetch_newest (List *self, const char *bus, char **states, guint n_wanted)
+{
+  GPtrArray *jobs = create_jobs ();
+
+  /* The limit would keep the first groups of the oldest id, and not the last. */
+  if (fetch (self, bus, states, NEWEST_FIRST, n_wanted + GROUPS_MAX, jobs))
+    g_ptr_array_sort (jobs, compare_ids);
+  else
+    for (guint64 after_id = 0; fetch_page (self, bus, states, &after_id, jobs);)
+      keep_last (jobs, n_wanted);
+  keep_last (jobs, n_wanted);
+  return jobs;
+}
+
+/* What a screen has room for is chosen in this order, and the first two are equals. */
+typedef enum
+{
+  RUNNING,
+  FAILED,
+  OTHERS,
+  N_CLASSES
+} Class;
+
+static Class
+classify (const char *state)
+{
+  return g_str_equal (state, "running") ? RUNNING : g_str_equal (state, "failed") ? FAILED : OTHERS;
+}
+
+/* Returns: (transfer full): the selected states in @class. */
 static char **
-dup_states (const List *self, gboolean is_running)
+dup_states (const List *self, Class class)
 {
   static const char *const usual[] = { "running", "waiting", "retrying", "failed", NULL };
   g_autoptr (GStrvBuilder) states = g_strv_builder_new ();
@@ -139,7 +189,7 @@ dup_states (const List *self, gboolean is_running)
 
   g_variant_lookup (self->query->selector, "states", "^a&s", &given);
   for (const char *const *state = given != NULL ? given : usual; *state != NULL; state++)
-    if (g_str_equal (*state, "running") == is_running)
+    if (classify (*state) == class)
       g_strv_builder_add (states, *state);
   return g_strv_builder_end (states);
 }
@@ -212,7 +262,7 @@ static void
 print_all (List *self)
 {
   gboolean has_order = !is_table (self) || self->query->all;
-  g_auto (GStrv) running = dup_states (self, TRUE);
+  g_auto (GStrv) running = dup_states (self, RUNNING);
   g_autoptr (GPtrArray) jobs = create_jobs ();
   g_autoptr (GHashTable) listed = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
 
@@ -248,7 +298,7 @@ print_newest (List *self)
 
   for (char **bus = self->buses; *bus != NULL; bus++)
     {
-      g_ptr_array_extend_and_steal (jobs, fetch_newest (self, *bus));
+      g_ptr_array_extend_and_steal (jobs, fetch_newest (self, *bus, NULL, self->query->n_last));
       if (bus > self->buses)
         g_ptr_array_sort (jobs, compare_times);
       keep_last (jobs, self->query->n_last);
@@ -256,45 +306,51 @@ print_newest (List *self)
   print_jobs (self, jobs);
 }
 
-static int
-compare_running (gconstpointer a, gconstpointer b)
+/* Removes a job from the longest of @parts from @first on. Returns: FALSE if these are empty. */
+static gboolean
+shorten_longest (GPtrArray *parts, guint first, guint n_buses)
 {
-  g_autofree char *first = hw_cli_dbus_dup_text (*(GVariant *const *) a, "state");
-  g_autofree char *second = hw_cli_dbus_dup_text (*(GVariant *const *) b, "state");
+  guint longest = first;
 
-  return g_str_equal (second, "running") - g_str_equal (first, "running");
+  for (guint i = first; i < parts->len; i++)
+    if (((GPtrArray *) parts->pdata[i])->len >= ((GPtrArray *) parts->pdata[longest])->len)
+      longest = i;
+  if (((GPtrArray *) parts->pdata[longest])->len == 0)
+    return FALSE;
+  /* Of failed jobs the newest matter most, and of the others the next. */
+  g_ptr_array_remove_index (parts->pdata[longest],
+                            longest / n_buses == FAILED
+                              ? 0
+                              : ((GPtrArray *) parts->pdata[longest])->len - 1);
+  return TRUE;
 }
 
 /* Gives each bus an equal share of @n_rows. Returns: whether jobs are left out. */
 static gboolean
 print_screen (List *self, guint n_rows)
 {
-  g_auto (GStrv) running = dup_states (self, TRUE);
-  g_auto (GStrv) others = dup_states (self, FALSE);
   g_autoptr (GPtrArray) parts = g_ptr_array_new_with_free_func ((GDestroyNotify) g_ptr_array_unref);
   g_autoptr (GPtrArray) shown = g_ptr_array_new ();
-  guint n_jobs = 0;
+  guint n_buses = g_strv_length (self->buses), n_jobs = 0;
 
-  for (char **bus = self->buses; *bus != NULL; bus++)
+  for (guint i = 0; i < N_CLASSES * n_buses; i++)
     {
-      GPtrArray *jobs = create_jobs ();
+      Class class = i / n_buses;
+      const char *bus = self->buses[i % n_buses];
+      g_auto (GStrv) states = dup_states (self, class);
+      GPtrArray *jobs =
+        class == FAILED ? fetch_newest (self, bus, states, n_rows + 1) : create_jobs ();
 
-      fetch (self, *bus, running, 0, n_rows + 1, jobs);
-      fetch (self, *bus, others, 0, n_rows + 1, jobs);
+      if (class != FAILED)
+        fetch (self, bus, states, 0, n_rows + 1, jobs);
       n_jobs += jobs->len;
       g_ptr_array_add (parts, jobs);
     }
   for (guint n_left = n_jobs; n_left > n_rows; n_left--)
-    {
-      GPtrArray *longest = parts->pdata[0];
-
-      for (guint i = 1; i < parts->len; i++)
-        longest = ((GPtrArray *) parts->pdata[i])->len >= longest->len ? parts->pdata[i] : longest;
-      g_ptr_array_remove_index (longest, longest->len - 1);
-    }
+    if (!shorten_longest (parts, OTHERS * n_buses, n_buses))
+      shorten_longest (parts, 0, n_buses);
   for (guint i = 0; i < parts->len; i++)
     g_ptr_array_extend (shown, parts->pdata[i], NULL, NULL);
-  g_ptr_array_sort (shown, compare_running);
   print_jobs (self, shown);
   return n_jobs > n_rows;
 }
@@ -365,22 +421,25 @@ hw_cli_list_jobs (HwCli *cli, const HwCliJobQuery *query)
 {
   g_autoptr (GError) error = NULL;
   g_auto (GStrv) buses = hw_cli_select_buses (hw_cli_get_client (cli), query->bus, TRUE, &error);
-  List self = { cli, query, buses, { .has_bus = query->bus == NULL } };
+  g_autoptr (GHashTable) queues = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, free_queue);
+  List self = { cli, query, buses, queues, { .has_bus = query->bus == NULL } };
   struct winsize size = { 0 };
-  guint n_shown = 0;
+  guint n_rows, n_shown = 0;
 
   if (buses == NULL)
     return hw_cli_fail (error);
-  if (ioctl (STDOUT_FILENO, TIOCGWINSZ, &size) == 0 &&
-      (size.ws_row <= OTHER_ROWS || size.ws_col == 0))
+  if (ioctl (STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && (size.ws_row == 0 || size.ws_col == 0))
     size = (struct winsize){ DEFAULT_ROWS, DEFAULT_COLUMNS };
+  n_rows = MAX (size.ws_row, OTHER_ROWS + ROWS_MIN) - OTHER_ROWS;
   self.table.width = size.ws_col;
+  self.table.has_commands =
+    size.ws_col > 0 && buses[0] != NULL && buses[1] == NULL && find_queue (&self, buses[0]) != NULL;
   if (query->n_last > 0)
     print_newest (&self);
   else if (!is_table (&self) || query->all || size.ws_col == 0)
     print_all (&self);
-  else if (print_screen (&self, size.ws_row - OTHER_ROWS))
-    n_shown = size.ws_row - OTHER_ROWS;
+  else if (print_screen (&self, n_rows))
+    n_shown = n_rows;
   if (is_table (&self))
     print_notes (&self, n_shown);
   if (goes_on (&self) && query->group != NULL && !self.has_answer)

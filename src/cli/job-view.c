@@ -11,14 +11,10 @@
 
 #include <glib/gi18n.h>
 
-#define N_COLUMNS HW_CLI_JOB_COLUMNS
-/* The last three columns share the rest of a terminal. */
-#define TOPIC_COLUMN   (N_COLUMNS - 3)
-#define GROUP_COLUMN   2
-#define CELL_WIDTH_MIN 6
-/* In a pipe, a longer cell moves the rest of its own line instead of widening all lines. */
-#define PIPE_WIDTH_MAX 60
-#define INDENT         "\n           "
+#define INDENT "\n           "
+
+/* A shorter duration is shown with a fraction. */
+#define PRECISE_US (10 * G_TIME_SPAN_SECOND)
 
 void
 hw_cli_jobs_add (GPtrArray *jobs, GVariant *list)
@@ -31,6 +27,7 @@ void
 hw_cli_job_append_json (GString *out, GVariant *job)
 {
   const char *bus;
+  gint64 duration_us;
 
   for (const HwField *at = hw_job_fields; at->key != NULL; at++)
     {
@@ -52,6 +49,9 @@ hw_cli_job_append_json (GString *out, GVariant *job)
       else
         g_variant_print_string (value, out, FALSE);
     }
+  if (g_variant_lookup (job, "duration-us", "x", &duration_us))
+    g_string_append_printf (out, ",\"durationMs\":%s",
+                            HW_CLI_NUMBER ((guint64) duration_us / 1000));
   if (g_variant_lookup (job, "bus", "&s", &bus))
     hw_json_slice_append_string (g_string_append (out, ",\"bus\":"), bus, strlen (bus));
   g_string_append (out, "}\n");
@@ -108,6 +108,26 @@ dup_elapsed (gint64 since_us)
                       : g_strdup ("");
 }
 
+/* Returns: (transfer full): "" unless the job is running. */
+static char *
+dup_running_time (GVariant *job)
+{
+  return dup_elapsed (hw_cli_dbus_has_text (job, "state", "running") ? get_time (job, "started-at")
+                                                                     : 0);
+}
+
+/* Returns: (transfer full): the same, or the duration of a finished command. */
+static char *
+dup_run_time (GVariant *job)
+{
+  gint64 duration_us = get_time (job, "duration-us");
+
+  if (duration_us == 0)
+    return dup_running_time (job);
+  return duration_us < PRECISE_US ? g_strdup_printf ("%.2fs", (double) duration_us / G_USEC_PER_SEC)
+                                  : hw_cli_format_age ((guint64) duration_us / 1000);
+}
+
 static char *
 dup_state (GVariant *job)
 {
@@ -161,7 +181,7 @@ hw_cli_job_append_details (GString *out, GVariant *job)
     { _ ("worker"), hw_cli_dbus_dup_text (job, "worker") },
     { _ ("published"), dup_time (job, NULL) },
     { _ ("started"), dup_time (job, "started-at") },
-    { _ ("run time"), dup_elapsed (get_time (job, "started-at")) },
+    { _ ("run time"), dup_run_time (job) },
     { _ ("retry at"), is_held ? g_strdup ("") : dup_time (job, "retry-at") },
     { _ ("finished"), dup_time (job, "finished-at") },
     { _ ("topic"), unquote (dup_of_event (job, "topic")) },
@@ -171,6 +191,7 @@ hw_cli_job_append_details (GString *out, GVariant *job)
     { _ ("progress"), unquote (hw_cli_dbus_dup_text (job, "progress")) },
     { g_str_equal (state, "done") ? _ ("last error") : _ ("reason"),
       hw_cli_dbus_dup_text (job, "reason") },
+    { _ ("stack"), hw_cli_dbus_dup_text (job, "stack") },
     { _ ("result"), g_variant_lookup (job, "result-expired", "b", &is_expired)
                       ? g_strdup (_ ("(no longer kept)"))
                       : unquote (hw_cli_dbus_dup_text (job, "result")) },
@@ -191,41 +212,7 @@ hw_cli_job_append_details (GString *out, GVariant *job)
     }
 }
 
-/* --- The table ------------------------------------------------------------------------------- */
-
-static guint
-measure (gunichar c)
-{
-  return g_unichar_iszerowidth (c) ? 0 : g_unichar_iswide (c) ? 2 : 1;
-}
-
-static guint
-measure_text (const char *text)
-{
-  guint width = 0;
-
-  for (; *text != '\0'; text = g_utf8_next_char (text))
-    width += measure (g_utf8_get_char (text));
-  return width;
-}
-
-/* Appends @text, cut to @limit cells and padded to @width. */
-static void
-append_cell (GString *line, const char *text, guint width, guint limit)
-{
-  guint used = measure_text (text);
-  const char *end = text;
-
-  if (used <= limit)
-    g_string_append (line, text);
-  else
-    {
-      for (used = 1; used + measure (g_utf8_get_char (end)) <= limit; end = g_utf8_next_char (end))
-        used += measure (g_utf8_get_char (end));
-      g_string_append (g_string_append_len (line, text, end - text), "…");
-    }
-  g_string_append_printf (line, "%*s", (int) (width - MIN (used, width)), "");
-}
+/* --- Cells ----------------------------------------------------------------------------------- */
 
 /* Returns: (transfer full): @text, (transfer full), without the matches of @pattern. */
 static char *
@@ -285,11 +272,12 @@ dup_hold (GVariant *job)
   return g_strdup_printf (_ ("waits for job %s"), time);
 }
 
+/* @running_time: (transfer full): is mentioned unless it is empty. */
 static char *
-dup_note (GVariant *job)
+dup_note (GVariant *job, char *running_time)
 {
   static const char *const keys[] = { "progress", "result", "worker" };
-  g_autofree char *elapsed = dup_elapsed (get_time (job, "started-at"));
+  g_autofree char *elapsed = running_time;
   g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
   gint64 wait_us = get_time (job, "retry-at") - g_get_real_time ();
   g_autofree char *note = dup_hold (job);
@@ -328,83 +316,65 @@ add_priority (char *note, int priority)
                        : g_strdup_printf (_ ("priority %d"), priority);
 }
 
-static void
-add_row (GPtrArray *cells, GVariant *job)
+static char *
+dup_outcome (GVariant *job)
+{
+  g_autofree char *state = dup_state (job);
+  const char *exit;
+
+  return g_variant_lookup (job, "exit", "&s", &exit) ? g_strdup_printf ("%s (%s)", state, exit)
+                                                     : g_steal_pointer (&state);
+}
+
+/* Whether the note of a command says more than its outcome. */
+static gboolean
+is_remarkable (GVariant *job)
+{
+  return !g_variant_lookup (job, "exit", "&s", NULL) &&
+         !hw_cli_dbus_has_text (job, "state", "done");
+}
+
+/* Returns: (transfer full). */
+static char *
+dup_cell (GVariant *job, HwCliJobFact fact)
 {
   guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
-  char *row[N_COLUMNS] = {
-    hw_cli_dbus_dup_text (job, "bus"),
-    g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"))),
-    hw_cli_dbus_dup_text (job, "group"),
-    dup_state (job),
-    g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "-"),
-    get_time (job, NULL) > 0 ? dup_elapsed (get_time (job, NULL)) : g_strdup ("-"),
-    unquote (dup_of_event (job, "topic")),
-    unquote (dup_of_event (job, "data")),
-    add_priority (dup_note (job), get_priority (job)),
-  };
 
-  for (gsize i = 0; i < N_COLUMNS; i++)
+  switch (fact)
     {
-      g_ptr_array_add (cells, hw_cli_neutralise (g_strdelimit (row[i], "\n\t", ' '), -1));
-      g_free (row[i]);
+    case HW_CLI_JOB_BUS:
+      return hw_cli_dbus_dup_text (job, "bus");
+    case HW_CLI_JOB_ID:
+      return g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id")));
+    case HW_CLI_JOB_GROUP:
+      return hw_cli_dbus_dup_text (job, "group");
+    case HW_CLI_JOB_STATE:
+      return dup_state (job);
+    case HW_CLI_JOB_TRIES:
+      return g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "-");
+    case HW_CLI_JOB_AGE:
+      return get_time (job, NULL) > 0 ? dup_elapsed (get_time (job, NULL)) : g_strdup ("-");
+    case HW_CLI_JOB_TOPIC:
+      return unquote (dup_of_event (job, "topic"));
+    case HW_CLI_JOB_DATA:
+      return unquote (dup_of_event (job, "data"));
+    case HW_CLI_JOB_NOTE:
+      return add_priority (dup_note (job, dup_running_time (job)), get_priority (job));
+    case HW_CLI_JOB_OUTCOME:
+      return dup_outcome (job);
+    case HW_CLI_JOB_RUN_TIME:
+      return dup_run_time (job);
+    case HW_CLI_JOB_REMARK:
+    default:
+      return add_priority (is_remarkable (job) ? dup_note (job, g_strdup ("")) : g_strdup (""),
+                           get_priority (job));
     }
 }
 
-/* Narrows the widest of the last columns until all fit. The group and the topic give way first,
- * because they are often the same in every row, and the note last. */
-static void
-fit_columns (const HwCliJobTable *self, guint *widths)
+char *
+hw_cli_job_dup_fact (GVariant *job, HwCliJobFact fact)
 {
-  guint total = 0;
+  g_autofree char *text = dup_cell (job, fact);
 
-  for (guint i = self->has_bus ? 0 : 1; i < N_COLUMNS; i++)
-    total +=
-      (widths[i] = MIN (self->widths[i], self->width > 0 ? self->width : PIPE_WIDTH_MAX)) + 2;
-  for (total -= 2; self->width > 0 && total > self->width; total--)
-    {
-      guint widest = widths[N_COLUMNS - 2] > CELL_WIDTH_MIN &&
-                         3 * widths[N_COLUMNS - 2] >= 2 * widths[N_COLUMNS - 1]
-                       ? N_COLUMNS - 2
-                       : N_COLUMNS - 1;
-      guint label = widths[GROUP_COLUMN] > widths[TOPIC_COLUMN] ? GROUP_COLUMN : TOPIC_COLUMN;
-
-      if (widths[label] > CELL_WIDTH_MIN && 3 * widths[label] > widths[widest])
-        widest = label;
-      if (widths[widest] <= CELL_WIDTH_MIN)
-        return;
-      widths[widest]--;
-    }
-}
-
-void
-hw_cli_job_table_append (HwCliJobTable *self, GString *out, GPtrArray *jobs)
-{
-  const char *const headings[N_COLUMNS] = { _ ("BUS"),   _ ("ID"),    _ ("GROUP"),
-                                            _ ("STATE"), _ ("TRIES"), _ ("AGE"),
-                                            _ ("TOPIC"), _ ("DATA"),  _ ("NOTE") };
-  g_autoptr (GPtrArray) cells = g_ptr_array_new_with_free_func (g_free);
-  guint widths[N_COLUMNS] = { 0 };
-
-  for (guint i = 0; i < N_COLUMNS && !self->has_heading; i++)
-    g_ptr_array_add (cells, g_strdup (headings[i]));
-  self->has_heading = TRUE;
-  for (guint i = 0; i < jobs->len; i++)
-    add_row (cells, jobs->pdata[i]);
-  for (guint i = 0; i < cells->len; i++)
-    self->widths[i % N_COLUMNS] = MAX (self->widths[i % N_COLUMNS], measure_text (cells->pdata[i]));
-  fit_columns (self, widths);
-  for (guint first = 0; first < cells->len; first += N_COLUMNS)
-    {
-      g_autoptr (GString) line = g_string_new (NULL);
-
-      for (guint i = self->has_bus ? 0 : 1; i < N_COLUMNS; i++)
-        {
-          append_cell (line, cells->pdata[first + i], widths[i],
-                       self->width > 0 ? widths[i] : G_MAXUINT);
-          g_string_append (line, "  ");
-        }
-      append_cell (out, g_strchomp (line->str), 0, self->width > 0 ? self->width : G_MAXUINT);
-      g_string_append_c (out, '\n');
-    }
+  return hw_cli_neutralise (g_strdelimit (text, "\n\t", ' '), -1);
 }

@@ -11,19 +11,25 @@ void hw_cli_job_append_json (GString *out, GVariant *job);
 /* Appends a line for each fact. */
 void hw_cli_job_append_details (GString *out, GVariant *job);
 
-#define HW_CLI_JOB_COLUMNS 9
-
-/* A table that is printed in parts. Its columns only grow. */
-typedef struct
+typedef enum
 {
-  guint width; /* of the terminal; 0 cuts nothing */
-  gboolean has_bus;
-  gboolean has_heading; /* already */
-  guint widths[HW_CLI_JOB_COLUMNS];
-} HwCliJobTable;
+  HW_CLI_JOB_BUS,
+  HW_CLI_JOB_ID,
+  HW_CLI_JOB_GROUP,
+  HW_CLI_JOB_STATE,
+  HW_CLI_JOB_TRIES,
+  HW_CLI_JOB_AGE,
+  HW_CLI_JOB_TOPIC,
+  HW_CLI_JOB_DATA,
+  HW_CLI_JOB_NOTE,
+  /* These are for the commands of `headway run`. */
+  HW_CLI_JOB_OUTCOME, /* the state, with the exit status of a failure */
+  HW_CLI_JOB_RUN_TIME,
+  HW_CLI_JOB_REMARK, /* the part of the note that these two do not tell */
+} HwCliJobFact;
 
-/* Appends a line for each of @jobs, and the first time a heading. */
-void hw_cli_job_table_append (HwCliJobTable *self, GString *out, GPtrArray *jobs);
+/* Returns: (transfer full): one line without control characters, for a table. */
+char *hw_cli_job_dup_fact (GVariant *job, HwCliJobFact fact);
 /* Returns: when @job was published, in microseconds since 1970, or 0. */
 gint64 hw_cli_job_get_time (GVariant *job);
 

@@ -211,7 +211,8 @@ hw_cli_jobs (HwCli *cli, char **argv)
     cli, argv, "jobs",
     _ ("List the unfinished and failed jobs of one bus or of all, or show everything about some "
        "jobs."),
-    _ ("On a terminal, the table has the running jobs first and fits on the screen. In a pipe it "
+    _ ("On a terminal, the table has the running and failed jobs first and fits on the screen. In "
+       "a pipe it "
        "is complete."),
     list);
 }

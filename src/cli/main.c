@@ -64,6 +64,24 @@ find_command (const char *name)
 }
 
 static char *
+introduce (void)
+{
+  static const char *const examples[][2] = {
+    { "headway run -- sleep 10", N_ ("Run a command in the background") },
+    { "headway jobs", N_ ("See what is running or has failed") },
+    { "headway pub news door '\"open\"'", N_ ("Publish an event on the bus news") },
+  };
+  GString *text = g_string_new (
+    _ ("A bus is a named stream of events, and a queue is a bus that keeps each event\n"
+       "as a job until a worker has done it."));
+
+  g_string_append_printf (text, "\n\n%s", _ ("Examples:"));
+  for (gsize i = 0; i < G_N_ELEMENTS (examples); i++)
+    g_string_append_printf (text, "\n  %-32s %s", examples[i][0], _ (examples[i][1]));
+  return g_string_free (text, FALSE);
+}
+
+static char *
 describe_commands (void)
 {
   GString *text = g_string_new (NULL);
@@ -84,6 +102,7 @@ static gboolean
 parse_global_options (HwCli *cli, char ***argv, gboolean *show_version, GError **error)
 {
   g_autoptr (GOptionContext) context = g_option_context_new (_ ("COMMAND [ARGUMENT...]"));
+  g_autofree char *summary = introduce ();
   g_autofree char *description = describe_commands ();
   const GOptionEntry entries[] = {
     { "version", 0, 0, G_OPTION_ARG_NONE, show_version, N_ ("Print the version"), NULL }, { NULL }
@@ -93,8 +112,7 @@ parse_global_options (HwCli *cli, char ***argv, gboolean *show_version, GError *
   char **rest;
 
   g_option_context_set_strict_posix (context, TRUE);
-  g_option_context_set_summary (context,
-                                _ ("Queue commands and other jobs, and publish and read events."));
+  g_option_context_set_summary (context, summary);
   g_option_context_set_description (context, description);
   g_option_context_add_main_entries (context, entries, GETTEXT_PACKAGE);
   hw_cli_add_global_options (cli, context);

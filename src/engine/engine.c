@@ -479,7 +479,9 @@ report (HwEngine *self, HwInstant now)
     {
       HwBus *bus = g_ptr_array_index (buses, i);
 
-      hw_stats_report (self->stats, bus, &hw_registry_find (self, bus->log)->tally);
+      hw_stats_report (self->stats, bus, &hw_registry_find (self, bus->log)->tally,
+                       hw_timed_count_waiting (bus) +
+                         hw_schedule_count (hw_timed_get_schedule (bus), TRUE));
     }
   hw_stats_end_round (self->stats);
 }

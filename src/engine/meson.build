@@ -34,6 +34,7 @@ engine_lib = static_library('headway-engine', files(
     'groups/queries.c',
     'groups/queue.c',
     'groups/ranking.c',
+    'groups/reasons.c',
     'groups/receipt.c',
     'groups/records.c',
     'groups/reports.c',

@@ -590,40 +590,51 @@ find_schedule (Call *self, HwOwner *own, const HwOwner **owner, GError **error)
   return hw_timed_ensure_schedule (self->bus->hooks.data);
 }
 
-/* @text: (nullable). */
+/* @text: (nullable). @name: of its field. */
 static gboolean
-parse_position (const char *text, HwSchedulePosition *position, GError **error)
+parse_position (const char *text, const char *name, HwSchedulePosition *position, GError **error)
 {
   g_auto (GStrv) parts = g_strsplit (text != NULL ? text : "0-0", "-", 2);
 
   return (g_strv_length (parts) == 2 &&
           g_ascii_string_to_signed (parts[0], 10, 0, G_MAXINT64, &position->at_ms, NULL) &&
           g_ascii_string_to_unsigned (parts[1], 10, 0, G_MAXUINT64, &position->number, NULL)) ||
-         refuse ("invalid value for \"after\"; expected the \"next\" of a page, such as "
-                 "1735689600000-17",
-                 error);
+         HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                    "invalid value for \"%s\"; expected the \"next\" of a page or the "
+                    "\"position\" of an event, such as 1735689600000-17",
+                    name);
+}
+
+static void
+print_position (HwSchedulePosition position, char text[HW_SCHEDULE_POSITION_SIZE])
+{
+  g_snprintf (text, HW_SCHEDULE_POSITION_SIZE, "%" G_GINT64_FORMAT "-%" G_GUINT64_FORMAT,
+              position.at_ms, position.number);
 }
 
 static gboolean
 list_scheduled (Call *self, GError **error)
 {
   g_autoptr (GArray) items = NULL;
-  g_autofree char *next = NULL;
+  char next[HW_SCHEDULE_POSITION_SIZE];
   HwSchedulePosition position;
   g_auto (HwOwner) own = { 0 };
   const HwOwner *owner;
   HwSchedule *schedule;
   HwReply result = { 0 };
 
-  if (!parse_position (self->request->after, &position, error) ||
+  if (!parse_position (self->request->after, "after", &position, error) ||
       (schedule = find_schedule (self, &own, &owner, error)) == NULL)
     return FALSE;
   result.items = items =
     hw_schedule_list (schedule, owner, self->request, position, &result.has_more);
-  if (items->len > 0)
-    position = g_array_index (items, HwScheduled, items->len - 1).position;
-  result.next = next =
-    g_strdup_printf ("%" G_GINT64_FORMAT "-%" G_GUINT64_FORMAT, position.at_ms, position.number);
+  for (guint i = 0; i < items->len; i++)
+    {
+      position = g_array_index (items, HwScheduled, i).position;
+      print_position (position, g_array_index (items, HwScheduled, i).position_text);
+    }
+  print_position (position, next);
+  result.next = next;
   return reply (self, &result);
 }
 
@@ -635,15 +646,18 @@ cancel_scheduled (Call *self, GError **error)
   g_auto (HwOwner) own = { 0 };
   const HwOwner *owner;
   HwSchedule *schedule;
+  HwSchedulePosition position;
 
-  if (self->request->is_all == (key != NULL))
-    return refuse ("expected either a \"key\" or \"all\"", error);
-  if (self->request->owner != NULL && key != NULL)
+  if (self->request->is_all == (key != NULL || self->request->position != NULL))
+    return refuse ("expected either a \"key\" or a \"position\", or \"all\"", error);
+  if (self->request->owner != NULL && !self->request->is_all)
     return refuse ("\"owner\" requires \"all\"", error);
   if ((key != NULL && !hw_key_is_delivery (key) && !hw_key_check (key, error)) ||
+      !parse_position (self->request->position, "position", &position, error) ||
       (schedule = find_schedule (self, &own, &owner, error)) == NULL)
     return FALSE;
-  hw_schedule_cancel (schedule, owner, self->request, self->reply_to->func,
+  hw_schedule_cancel (schedule, owner, self->request,
+                      self->request->position != NULL ? &position : NULL, self->reply_to->func,
                       self->reply_to->user_data);
   return TRUE;
 }

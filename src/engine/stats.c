@@ -633,7 +633,7 @@ add_jobs (const HwStats *self, GString *json, HwBus *bus, const GArray *groups)
 }
 
 void
-hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
+hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_scheduled)
 {
   g_autoptr (GString) json = g_string_new ("{");
   g_autofree char *topic = create_topic (bus->log->name);
@@ -651,6 +651,8 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
   add_handlers (self, json, bus, &sums);
   if (groups != NULL)
     add_jobs (self, json, bus, groups);
+  if (n_scheduled > 0)
+    add_number (json, "scheduled", n_scheduled);
   if (bus->log->store_state != HW_STORE_OK)
     add_text (json, "trouble", hw_store_state_names[bus->log->store_state]);
   else if (groups == NULL)

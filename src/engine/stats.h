@@ -42,8 +42,9 @@ void hw_stats_free (HwStats *self);
 
 /* FALSE: too little time has passed to tell rates, and no round begins. */
 gboolean hw_stats_begin_round (HwStats *self, HwInstant now);
-/* Publishes the report about @bus, and lets @tally count anew. */
-void hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally);
+/* Publishes the report about @bus, and lets @tally count anew. @n_scheduled: its scheduled events,
+ * with the refused ones. */
+void hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_scheduled);
 void hw_stats_end_round (HwStats *self);
 
 G_END_DECLS

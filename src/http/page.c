@@ -31,6 +31,7 @@ static const File files[] = {
   { "/page/page.css", "/org/headway/page/page.css", "text/css; charset=utf-8" },
   { "/page/page.js", "/org/headway/page/page.js", "text/javascript; charset=utf-8" },
   { "/page/jobs.js", "/org/headway/page/jobs.js", "text/javascript; charset=utf-8" },
+  { "/page/schedule.js", "/org/headway/page/schedule.js", "text/javascript; charset=utf-8" },
   { "/openapi.json", "/org/headway/page/openapi.json", "application/json; charset=utf-8" },
 };
 

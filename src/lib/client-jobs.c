@@ -198,11 +198,12 @@ join_pages (GVariant *result)
  *
  * Lists jobs. The selector can have `ids` (`at`), `group` and `principal` (`s`), and `states` and
  * `topics` (`as`). Without `ids` and `states`, it selects unfinished and failed jobs. `limit` (`u`)
- * ends the list early, and `after` (`s`) starts it after that id.
+ * ends the list early, and `after` (`s`) starts it after that id. Since 0.5, an `order` (`s`) of
+ * `newest` lists the highest ids first, and `postponed` (`b`) selects among retrying jobs.
  *
  * Each job has an `id` (`t`) and a `state` (`s`): `waiting`, `running`, `retrying`, `done`,
- * `failed`, `cancelled` or `unknown`. Where they apply, it also has `group`, `worker` and `reason`
- * (`s`), `attempts` (`u`), `started-at`, `progress-at`, `retry-at` and `finished-at` (`x`,
+ * `failed`, `cancelled` or `unknown`. Where they apply, it also has `group`, `worker`, `reason` and
+ * `stack` (`s`), `attempts` (`u`), `started-at`, `progress-at`, `retry-at` and `finished-at` (`x`,
  * microseconds since 1970), `cancelling` and `result-expired` (`b`), and `progress`, `result` and
  * `event` as JSON text
  * (`s`).

@@ -16,7 +16,7 @@ test('cli-arguments', python,
   suite: 'unit',
   protocol: 'tap',
 )
-foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes', 'scheduled', 'sub', 'upgrade', 'wait', 'work']
+foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes', 'scheduled', 'sub', 'table', 'upgrade', 'wait', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,

@@ -82,7 +82,8 @@ class RunCase(Case):
     def call(self, method, path, body=None):
         """A request of a program other than `headway`, such as the live page."""
         token = pathlib.Path(self.ready["tokenFile"]).read_text().strip()
-        request = urllib.request.Request(self.tcp_url + path, body, {"Authorization": f"Bearer {token}"}, method=method)
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        request = urllib.request.Request(self.tcp_url + path, body, headers, method=method)
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
 
     def terminal(self, script):

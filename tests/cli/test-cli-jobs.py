@@ -206,8 +206,8 @@ class Commands(JobCase):
         self.assertRegex(lines[1], r"running .* for \d+s: ")
         self.run_headway("cancel", "b", "30", "31")
         with self.terminal("jobs", "b", status=0) as read_until:
-            self.assertEqual(read_until("these too\r\n").splitlines()[19:],
-                             ["… and 11 more; a pipe gets all", "1 failed; --state=failed lists only these",
+            self.assertEqual(read_until("these too\r\n").splitlines()[-3:],
+                             ["… and 15 more; a pipe gets all", "1 failed; --state=failed lists only these",
                               "2 done or cancelled; --all lists these too"])
 
     def test_the_table_uses_the_width_of_the_terminal_and_a_pipe_cuts_nothing(self):

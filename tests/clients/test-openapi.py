@@ -258,7 +258,7 @@ class OpenApiTest(harness.Case):
         self.call('DELETE', group)
 
     def use_server(self):
-        for path in ('/capabilities', '/health', '/metrics', '/', '/page/page.css', '/page/page.js', '/page/jobs.js'):
+        for path in ('/capabilities', '/health', '/metrics', '/', '/page/page.css', '/page/page.js', '/page/jobs.js', '/page/schedule.js'):
             self.call('GET', path)
         self.assertEqual(self.call('GET', '/openapi.json'), DOCUMENT)
         self.call('GET', '/bus', status=401, headers={'Authorization': 'Bearer wrong'})

@@ -64,7 +64,7 @@ class JobsCase(test_page.PageCase):
             self.add_photos(100 + 30 * second, 112 + 30 * second + second % 7)
             self.work('ack', receipts=self.take((9 if second < 22 else 3) + second * 7 % 4))
             if second == 22:
-                self.work('nack', receipts=self.take(205), retry=False, reason=TRACEBACK)
+                self.work('nack', receipts=self.take(205), retry=False, reason=TRACEBACK.splitlines()[-1], stack=TRACEBACK[15:])
             time.sleep(0.9)
         for number in range(3, 9):
             receipt, = self.take(1, f'resize-{number}')
@@ -73,6 +73,11 @@ class JobsCase(test_page.PageCase):
         self.take_picture('jobs-light', 'light', 1280, 720)
         self.page.click('#tabs [value=running]')
         self.take_picture('jobs-dark', 'dark', 1280, 720)
+        self.shell("headway pub photos cache.sweep null --every=2h --key=sweep; headway pub photos album.share 17 --in=25m\n"
+                   "headway pub photos report.weekly null --cron='0 9 * * mon' --time-zone=Europe/Berlin --key=report")
+        self.work('nack', receipts=self.take(2), release=True, delayMs=900_000, reason='too many requests')
+        self.page.click('#tabs [value=scheduled]')
+        self.take_picture('jobs-scheduled', 'light', 1280, 720)
         self.page.click('#tabs [value=failed]')
         self.page.click('#job-rows .open')
         self.take_picture('jobs-detail', 'light', 1280, 720)
@@ -95,9 +100,9 @@ class JobsTest(JobsCase):
         self.assertRegex(self.page.text('#buses [title^=mail]'), 'no worker')
         self.page.click('#trouble')
         self.page.wait_text('#job-rows',
-                            r'^\s*#1\s+thumbnails · image.new "IMG_0001.jpg"\s+OSError: image file is truncated\s+failed\s+\d+ s')
+                            r'^\s*#3\s+thumbnails · image.new "IMG_0003.jpg"\s+OSError: image file is truncated\s+failed\s+\d+ s')
         self.page.wait_text('#groups', r'(?s)faces.*no worker.*thumbnails.*3 failed')
-        self.assertRegex(self.page.text('#tabs'), r'Waiting 34\s+Running 2\s+Retrying 1\s+Failed 3\s+Done 0\s+Cancelled 0')
+        self.assertRegex(self.page.text('#tabs'), r'Waiting 34\s+Running 2\s+Retrying 1\s+Scheduled 0\s+Failed 3\s+Done 0\s+Cancelled 0')
         self.assertEqual(self.page.text('#backlog b'), '35')
         self.page.click('#tabs [value=running]')
         self.page.wait_text('#job-rows', r'(?s)#5.*40 % · .*resize-1.*running\s+\d+ s.*#6.*"reading".*resize-2')
@@ -121,19 +126,19 @@ class JobsTest(JobsCase):
     def test_a_job_is_opened_retried_and_cancelled_and_its_group_paused(self):
         self.begin(53)
         failed, running = self.take(2)
-        self.work('nack', receipts=[failed], retry=False, reason=TRACEBACK)
+        self.work('nack', receipts=[failed], retry=False, reason=TRACEBACK, stack='<b>at</b>\n  resize()')
         self.open_page()
         self.wait_jobs(1)
         self.page.tab_to('#job-rows .open')
         self.page.press('Enter')
         self.page.wait_text('#job-data', '^"IMG_0001.jpg"$')
-        self.assertEqual(self.page.text('#job-reason'), TRACEBACK)
+        self.assertEqual((self.page.text('#job-reason'), self.page.text('#job-stack')), (TRACEBACK, '<b>at</b>\n  resize()'))
         self.assert_accessible()
         for button, state in ('#retry-job', 'waiting'), ('#cancel-job', 'cancelled'):
             self.page.click(button)
             self.page.wait_text('#job-state', f'^{state}$')
         self.page.click('#job [autofocus]')
-        self.wait_tone('good')
+        self.page.wait_text('#healthy', 'No trouble with jobs')
         self.page.click('#tabs [value=waiting]')
         self.wait_jobs(*range(3, 53))
         self.page.click('#next-jobs')
@@ -163,24 +168,26 @@ class JobsTest(JobsCase):
         self.shell('seq 3 | headway pub photos video.new --lines')
         self.fail_jobs(8)
         self.open_page()
-        self.wait_jobs(*range(1, 9))
-        self.page.click('#job-rows .retry')
-        self.wait_jobs(*range(2, 9))
-        for row in 1, 3:
+        self.wait_jobs(*range(8, 0, -1))
+        self.page.click('#job-rows tr:last-child .retry')
+        self.wait_jobs(*range(8, 1, -1))
+        for row in 5, 7:
             self.page.click(f'#job-rows tr:nth-child({row}) input')
         self.page.wait_text('#job-tools', r'Retry 2 selected\s+Discard 2 selected')
         self.page.click('#cancel-jobs')
-        self.wait_jobs(3, 5, 6, 7, 8)
+        self.page.wait_text('#confirm', r'cannot be undone.\s+#4 #2')
+        self.page.click('#confirmed')
+        self.wait_jobs(8, 7, 6, 5, 3)
         self.page.click('#job-topic')
-        self.page.type('video.*')
+        self.page.type('video')
         self.page.press('Enter')
-        self.wait_jobs(6, 7, 8)
+        self.wait_jobs(8, 7, 6)
         self.page.click('#retry-jobs')
         self.page.click('#confirmed')
         self.page.wait_text('#outcome', 'queued again: 3')
         self.assertEqual(self.states(), 'wcfcfwww')
         self.page.click('#tabs [value=all]')
-        self.wait_jobs(6, 7, 8)
+        self.wait_jobs(8, 7, 6)
         for answer in '[autofocus]', '.primary':
             self.page.click('#cancel-jobs')
             self.assert_accessible()
@@ -201,13 +208,88 @@ class JobsTest(JobsCase):
         self.begin(3)
         self.fail_jobs(3)
         self.open_page()
-        self.wait_jobs(1, 2, 3)
-        self.page.click('#job-rows .cancel')
-        self.wait_jobs(2, 3)
-        self.page.click('#job-rows .cancel', count=2)
-        self.page.click('#job-rows tr:nth-child(2) .retry')
+        self.wait_jobs(3, 2, 1)
+        self.page.click('#job-rows .retry')
+        self.wait_jobs(2, 1)
+        self.page.click('#job-rows .retry', count=2)
+        self.page.click('#job-rows tr:nth-child(2) .cancel')
+        self.page.click('#confirmed')
         self.wait_jobs(2)
         self.assertEqual(self.states(), 'cfw')
+
+    def test_discarding_asks_first(self):
+        self.begin(1)
+        self.fail_jobs(1)
+        self.open_page()
+        self.page.click('#job-rows .cancel')
+        self.page.click('#confirm [autofocus]')
+        self.page.click('#job-rows .open')
+        self.page.click('#cancel-job')
+        self.page.wait_text('#confirm[open]', r'cannot be undone.\s+#1\s+Discard')
+        self.assertEqual(self.states(), 'f')
+        self.page.click('#confirmed')
+        self.page.wait_text('#job-state', 'cancelled')
+
+    def test_ten_failed_jobs_fit_on_a_laptop(self):
+        self.begin(60)
+        self.work('nack', receipts=self.take(30), retry=False, reason='a long reason ' * 40)
+        self.take(2)
+        self.open_page()
+        self.look('light', 1360, 860)
+        self.page.wait_text('#healthy', '^No floods · No slow subscribers · No losses · No hung handlers$')
+        self.page.wait_text('#buses', '2 running · 28 waiting')
+        self.wait_jobs(*range(30, 0, -1))
+        tenth, end = (self.page.run(f'document.querySelector("{selector}").getBoundingClientRect().bottom')
+                      for selector in ('#job-rows tr:nth-child(10)', '#job-list'))
+        self.assertTrue(tenth <= end <= 860, (tenth, end))
+
+    def test_a_name_finds_its_topic_and_those_below(self):
+        self.begin(1)
+        self.shell('for topic in hook hook.a hook.a.b hooks; do headway pub photos $topic 1; done')
+        self.open_page()
+        for text, ids in ('hook', (2, 3, 4)), ('hook.*', (3, 4)), ('hooks', (5,)):
+            self.page.click('#job-topic')
+            self.page.type(text)
+            self.page.press('Enter')
+            self.wait_jobs(*ids)
+
+    def test_what_is_due_later_has_a_tab(self):
+        self.begin(2)
+        self.work('nack', receipts=self.take(1), release=True, delayMs=3 * 3_600_000 + 60_000, reason='busy')
+        self.work('nack', receipts=self.take(1), delayMs=3_600_000)
+        self.shell("headway pub photos '<b>tea' 1 --in=10m; headway pub photos sweep 2 --every=2h --in=2h --key=sweep\n"
+                   "headway pub photos report 3 --cron='0 9 29 feb *' --time-zone=UTC --key=leap")
+        self.open_page()
+        self.page.wait_text('#tabs', r'Retrying 1\s+Scheduled 4')
+        self.wait_jobs(2)
+        self.page.click('#retry-jobs')
+        self.page.click('#confirmed')
+        self.page.wait_text('#outcome', 'queued again: 1')
+        self.page.click('#tabs [value=scheduled]')
+        self.page.wait_text('#schedule-rows', r'(?s)in \d+ min\s+<b>tea 1\s+once.*sweep 2\s+key sweep\s+every 2 h.*'
+                                              r'in 3 h\s+image.new.*#1 · busy\s+postponed job.*Feb 29.*0 9 29 feb \*\s+UTC')
+        for look in ('dark',), ('light', 360, 1500), ():
+            self.look(*look)
+            self.assert_accessible()
+        for left in 'sweep', 'image.new', 'report':
+            self.page.click('#schedule-rows .cancel')
+            self.page.click('#confirmed')
+            self.page.wait_text('#schedule-rows tr:first-child .topic', f'^{left}$')
+        self.assertEqual((self.states(), len(self.shell('headway scheduled photos --json').splitlines())), ('cw', 1))
+
+    def test_a_bus_without_jobs_shows_its_schedule_in_pages(self):
+        self.shell('seq 60 | headway pub news tea --lines --in=1h; headway pub news coffee 1 --in=2h')
+        self.open_page()
+        self.page.wait_text('#to-jobs', 'Scheduled')
+        self.page.click('#to-jobs')
+        self.page.wait_text('#schedule-rows tr:last-child', 'tea "50"')
+        for button, last in ('#next-jobs', 'coffee 1'), ('#previous-jobs', 'tea "50"'):
+            self.page.click(button)
+            self.page.wait_text('#schedule-rows tr:last-child', last)
+        self.page.click('#job-topic')
+        self.page.type('coffee')
+        self.page.press('Enter')
+        self.page.wait_text('#schedule-rows .topic', '^coffee$')
 
     def test_a_dialog_does_not_outlast_its_bus(self):
         self.shell('headway group create mail thumbnails; headway pub mail welcome 1')
@@ -245,16 +327,18 @@ class JobsTest(JobsCase):
         self.begin(60)
         self.fail_jobs(60)
         self.open_page()
-        self.wait_jobs(*range(1, 51))
+        self.wait_jobs(*range(60, 10, -1))
         self.page.tab_to('#select-jobs')
         self.page.press(' ')
         self.page.wait_text('#retry-jobs', '50 selected')
         self.page.press(' ')
         self.page.tab_to('#job-rows .cancel')
         self.page.press('Enter')
-        self.wait_jobs(*range(2, 52))
+        self.page.tab_to('#confirmed')
         self.page.press('Enter')
-        self.page.wait_text('#job-title', '#2$')
+        self.wait_jobs(*range(59, 9, -1))
+        self.page.press('Enter')
+        self.page.wait_text('#job-title', '#59$')
         self.page.tab_to('#retry-job')
         self.page.press('Enter')
         self.page.wait_text('#job-state', 'waiting')
@@ -323,7 +407,7 @@ class JobsTest(JobsCase):
         markup = '\n'.join(test_page.ATTACKS[:10])
         self.shell('headway create photos --queue; headway group create photos thumbnails')
         self.headwayd.publish('photos', '<svg/onload=hacked=1>', markup, meta=json.dumps({'serverTimestamp': {'toString': markup}}))
-        self.work('nack', receipts=self.take(1), delayMs=0, reason=markup)
+        self.work('nack', receipts=self.take(1), delayMs=0, reason=markup + '\a\u202e')
         receipt, = self.take(1, test_page.ATTACKS[1])
         self.work('extend', receipts=[receipt], progress={receipt: markup})
         self.open_page(language='de-DE')
@@ -331,7 +415,7 @@ class JobsTest(JobsCase):
         self.page.load(self.link.partition('#')[0])
         self.page.wait_text('#job-rows', r'(?s)<svg/onload=hacked=1> "<script>.*"<script>.*<img src=x onerror=hacked=1>.*läuft')
         self.page.click('#job-rows .open')
-        self.page.wait_text('#job-reason', f'^{re.escape(markup)}$')
+        self.page.wait_text('#job-reason', '^' + re.escape(markup + r'\u0007\u202e') + '$')
         self.assertEqual([json.loads(self.page.text(selector)) for selector in ('#job-data', '#job-progress')], [markup] * 2)
         self.work('ack', receipts=[receipt], result=markup)
         self.page.wait_text('#job-result', f'^{re.escape(markup)}$')
@@ -343,6 +427,20 @@ class JobsTest(JobsCase):
         self.open_page()
         self.page.wait_text('#jobs-advice', 'headway run --resume')
 
+    def test_a_busy_queue_of_commands_has_no_badge_and_an_idle_one_advice_on_a_retry(self):
+        self.shell('headway group create run headway-run --max-running=1; seq 3 | headway pub run command --lines')
+        group = 'run/groups/headway-run'
+        self.call(f'{group}/nack', receipts=[self.call(f'{group}/take')['jobs'][0]['receipt']], retry=False)
+        receipt = self.call(f'{group}/take', worker='w')['jobs'][0]['receipt']
+        self.open_page()
+        self.page.wait_text('#groups', r'1 waiting · 1 running · 0 done.*\s+1 failed\s+Pause group$')
+        self.assertEqual(self.page.text('#jobs-advice'), '')
+        self.shell('headway cancel run 3')
+        self.call(f'{group}/ack', receipts=[receipt])
+        self.page.wait_text('#jobs-advice', 'After a retry, start one with: headway run --resume')
+        self.page.click('#job-rows .open')
+        self.page.wait_text('#job-advice', 'headway run --resume')
+
 
 class SizeTest(JobsCase):
     def test_the_list_of_a_million_jobs_appears_within_a_second(self):
@@ -351,18 +449,20 @@ class SizeTest(JobsCase):
             self.add_photos(first + 1, first + 101_000)
         for _ in range(10):
             self.fail_jobs(1000)
+        self.work('ack', receipts=self.take(100))
         self.open_page()
-        for state, first in ('failed', 1), ('waiting', 10_001), ('all', 1):
+        for state, first, step in ('failed', 10_000, -1), ('waiting', 10_101, 1), ('done', 10_100, -1), ('all', 1_010_000, -1):
             began = time.monotonic()
             self.page.load(f'{self.link.partition("#")[0]}?bus=photos&state={state}')
-            self.wait_jobs(*range(first, first + 50))
+            self.wait_jobs(*range(first, first + 50 * step, step))
             diagnose(f'{state}: {time.monotonic() - began:.2f} s from loading the page')
             self.assertLess(time.monotonic() - began, limit(1))
 
 
 class SourceTest(unittest.TestCase):
     def test_german_has_every_text_and_no_other(self):
-        script, shared = test_page.read(test_page.PAGE, 'jobs.js'), test_page.read(test_page.PAGE, 'page.js')
+        script = test_page.read(test_page.PAGE, 'jobs.js') + test_page.read(test_page.PAGE, 'schedule.js')
+        shared = test_page.read(test_page.PAGE, 'page.js')
         own, known = (set(re.findall(r"(?m)^  '(.+?)':(?! \[)", text)) for text in (script, shared))
         self.assertEqual(own, set(re.findall(r"\bt\('(.+?)'", script)) - known)
 

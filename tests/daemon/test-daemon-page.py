@@ -27,7 +27,7 @@ class PageTest(AccessCase):
 
     def test_only_the_files_need_no_token(self) -> None:
         self.run_system()
-        for path in ("/", "/page/page.css", "/page/page.js", "/page/jobs.js"):
+        for path in ("/", "/page/page.css", "/page/page.js", "/page/jobs.js", "/page/schedule.js"):
             self.assertIn("default-src 'none'", self.get(path).headers["Content-Security-Policy"])
         self.assertEqual([self.get(path).status for path in ("/page/ticket", "/page/other", "/bus/headway/events")], [401] * 3)
 

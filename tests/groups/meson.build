@@ -50,7 +50,7 @@ foreach name, cases : {
   endforeach
 endforeach
 
-foreach name : ['crashes', 'results', 'states']
+foreach name : ['crashes', 'listing', 'results', 'states']
   test('groups-' + name, python,
     args: files('test-' + name + '.py'),
     depends: [headwayd_exe],

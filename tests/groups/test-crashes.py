@@ -77,12 +77,13 @@ class ReceiptTest(JobsCase):
         self.begin_jobs("aaaaa", retryMs=3_600_000)
         jobs = self.take_and_forget(4)
         for _ in range(2):
-            self.settle(G, "nack", [jobs[3]], retry=False, reason="no such customer")
+            self.settle(G, "nack", [jobs[3]], retry=False, reason="no such customer", stack="at charge()")
             self.settle(G, "nack", [jobs[1]], reason="later")
             self.settle(G, "nack", [jobs[2]], release=True)
             self.assert_counts(G, waiting=3, retrying=1, failed=1)
             self.assertEqual([(job["state"], job["attempts"], job["reason"]) for job in self.jobs("id=2&id=4")],
                              [("retrying", 1, "later"), ("failed", 1, "no such customer")])
+            self.assertEqual(self.jobs("id=4")[0]["stack"], "at charge()")
             self.restart()
         self.assertEqual([each["id"] for each in self.work(G)], [1, 3, 5])
         self.assert_counts(G, retrying=1, failed=1, done=3)

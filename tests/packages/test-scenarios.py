@@ -844,6 +844,25 @@ class Scenarios(rig.Case):
         for text in 'boom', 'first cause', 'root cause':
             self.assertIn(text, reason)
 
+    @needs('package')
+    def test_8_a_stack_names_the_handler_and_the_causes(self):
+        self.start_job({'raise': 'chain'})
+        job = self.wait_job(1, 'failed')
+        self.assertRegex(job['stack'], r'driv\w+(-\w+)?\.(py", line |mjs:)\d+')
+        self.assertIn('root cause', job['stack'])
+        self.assertNotRegex(job['reason'], 'driv')
+        self.assertNotIn('_runners.py', job['stack'])
+
+    @needs('package')
+    def test_8_a_headwayd_that_refuses_the_stack_gets_the_rest(self):
+        self.queue({'raise': 'permanent'})
+        refusal = {'code': 'invalid_option', 'error': 'unknown option "stack"'}
+        self.proxy.spoil('/nack.*"stack"', (400, {'Content-Type': 'application/json'}, json.dumps(refusal)))
+        self.drive().work()
+        job = self.wait_job(1, 'failed')
+        self.assertEqual((job['reason'], job['attempts']), ('hopeless', 1))
+        self.assertEqual(['stack' in each.body for each in self.proxy.seen('/nack')], [True, False])
+
     # 9. Threads and processes
 
     def test_9_calls_run_side_by_side(self):

@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/run/output.h"
+#include "cli/run/times.h"
 
 void
 hw_run_job_begin (HwRunJob *job)
@@ -12,7 +13,10 @@ hw_run_job_begin (HwRunJob *job)
   HwRunMark *mark = &job->row.mark;
 
   if (mark->n_starts > 0)
-    hw_run_output_remove (job);
+    {
+      hw_run_output_remove (job);
+      hw_run_times_save (job, (HwRunTimes){ 0 });
+    }
   mark->n_starts = mark->n_starts % G_MAXUINT16 + 1;
   mark->n_failures = (guint16) hw_run_mark_count_failures (mark);
   mark->state = HW_RUN_STARTED;

@@ -6,7 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* Counts a start in the mark, without writing it, and removes the output of the previous one. */
+/* Counts a start in the mark, without writing it, and removes the output and the times of the
+ * previous one. */
 void hw_run_job_begin (HwRunJob *job);
 /* Records the end of an attempt in the mark. The job is queued again if it has some of its
  * @attempts left. */

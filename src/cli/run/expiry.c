@@ -5,6 +5,7 @@
 
 #include "cli/dbus.h"
 #include "cli/run/queue.h"
+#include "cli/run/times.h"
 
 #include <fcntl.h>
 #include <glib/gstdio.h>
@@ -91,6 +92,8 @@ expire_folder (HwRunExpiry *self, const char *folder)
 
       if (g_cancellable_is_cancelled (self->stop))
         return;
+      if (g_str_has_prefix (entry, HW_RUN_TIMES_PREFIX) && is_older (folder, entry, KEEP_SECONDS))
+        hw_run_record_remove (folder, entry);
       if (strlen (entry) != HW_RUN_REFERENCE_LENGTH)
         continue;
       if (is_older (record, "jobs", KEEP_SECONDS))

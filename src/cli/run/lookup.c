@@ -4,7 +4,7 @@
 #include "cli/run/lookup.h"
 
 #include "cli/dbus.h"
-#include "cli/run/queue.h"
+#include "cli/run/times.h"
 
 #include <glib/gi18n.h>
 
@@ -32,6 +32,38 @@ hw_run_complete_words (HwCli *cli, char ***words)
   g_strv_builder_addv (all, (const char **) *words);
   g_strfreev (*words);
   *words = g_strv_builder_end (all);
+}
+
+/* Returns: (transfer full) (nullable). */
+static char *
+describe_exit (const HwRunMark *mark)
+{
+  if (mark->cause == HW_RUN_KILLED)
+    return g_strdup_printf (_ ("signal %u"), mark->code);
+  return mark->cause == HW_RUN_EXITED && mark->code != 0 ? g_strdup_printf ("%u", mark->code)
+                                                         : NULL;
+}
+
+GVariant *
+hw_run_complete_job (HwRunQueue *queue, GVariant *listed)
+{
+  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (listed);
+  g_autoptr (HwRunJob) job = NULL;
+  g_autofree char *exit = NULL;
+  HwRunTimes times;
+
+  if (!hw_cli_dbus_has_text (listed, "group", HW_RUN_GROUP) || hw_run_is_unfinished (listed))
+    return g_variant_ref (listed);
+  times = hw_run_times_load (queue, hw_cli_dbus_get_number (listed, "id"));
+  if (times.started_us > 0)
+    g_variant_dict_insert (&dict, "started-at", "x", times.started_us);
+  if (times.duration_us > 0)
+    g_variant_dict_insert (&dict, "duration-us", "x", times.duration_us);
+  if (hw_cli_dbus_has_text (listed, "state", "failed") &&
+      (job = hw_run_queue_load_listed (queue, listed)) != NULL &&
+      (exit = describe_exit (&job->row.mark)) != NULL)
+    g_variant_dict_insert (&dict, "exit", "s", exit);
+  return g_variant_ref_sink (g_variant_dict_end (&dict));
 }
 
 void

@@ -24,5 +24,6 @@ run_sources = files(
   'submission.c',
   'summary.c',
   'task.c',
+  'times.c',
   'worker.c',
 )

@@ -8,6 +8,7 @@
 #include "cli/run/attempt.h"
 #include "cli/run/output.h"
 #include "cli/run/place.h"
+#include "cli/run/times.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +30,8 @@ struct _HwRunTask
   HwRunTaskFunc func;
   gpointer user_data; /* borrowed, outlives self */
   int output_fd;
+  HwRunTimes times;
+  gint64 start_us; /* monotonic */
   /* Why the command is being ended, or HW_RUN_EXITED. */
   HwRunCause cause;
   int code;
@@ -137,6 +140,8 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
 {
   HwRunTask *self = user_data;
 
+  self->times.duration_us = MAX (result->exit_us - self->start_us, 0);
+  hw_run_times_save (self->job, self->times);
   /* A program that catches SIGTERM may exit with 0 although its work is not done. */
   if (self->cause != HW_RUN_EXITED)
     finish (self, self->cause, self->code);
@@ -235,10 +240,15 @@ start (HwRunTask *self, int *code, GError **error)
       *code = errno;
       return HW_RUN_NO_FILE;
     }
-  if (spawn (self, item, input_fd, error))
-    return HW_RUN_EXITED;
-  *code = get_errno (*error);
-  return HW_RUN_NO_PROGRAM;
+  self->times.started_us = g_get_real_time ();
+  self->start_us = g_get_monotonic_time ();
+  if (!spawn (self, item, input_fd, error))
+    {
+      *code = get_errno (*error);
+      return HW_RUN_NO_PROGRAM;
+    }
+  hw_run_times_save (self->job, self->times);
+  return HW_RUN_EXITED;
 }
 
 HwRunTask *

@@ -10,7 +10,7 @@ typedef enum
 {
   HW_COST_BACKLOG,  /* nothing */
   HW_COST_QUEUES,   /* their names */
-  HW_COST_JOBS,     /* their reasons */
+  HW_COST_JOBS,     /* their reasons and stacks */
   HW_COST_LEASES,   /* the envelopes */
   HW_COST_CHUNKS,   /* the finished ids in them */
   HW_COST_TEXTS,    /* of results and reports */

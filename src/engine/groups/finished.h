@@ -37,7 +37,15 @@ typedef struct _HwFinished
   struct _HwFinishedChunk *last; /* borrowed, nullable: was looked up last */
   guint64 swept_id;
   guint64 unknown_id; /* up to here, a finished job that is not recorded may have been lost */
+  guint64 last_id;    /* no job above this one has ended */
 } HwFinished;
+
+/* Raises `last_id`. */
+static inline void
+hw_finished_note_id (HwFinished *self, guint64 id)
+{
+  self->last_id = MAX (self->last_id, id);
+}
 
 HwJobEnd hw_finished_get (HwFinished *self, guint64 id);
 /* Remembers how a job has ended, if necessary. Returns: whether it has. */

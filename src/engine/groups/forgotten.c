@@ -6,6 +6,7 @@
 #include "engine/groups/costs.h"
 #include "engine/groups/job.h"
 #include "engine/groups/levels.h"
+#include "engine/groups/reasons.h"
 #include "engine/groups/receipt.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
@@ -15,7 +16,7 @@
 #include <string.h>
 
 /* Bytes that an outcome takes in its tree, beside its text. */
-#define OUTCOME_OVERHEAD 112
+#define OUTCOME_OVERHEAD 120
 /* Beyond these bytes, a group keeps outcomes only while the budget has much room. */
 #define ASSURED_BYTES ((gsize) 1024 * 1024)
 /* A nack reaches this far into a backlog. A job lies deeper only after a restore. */
@@ -29,7 +30,8 @@ typedef struct
   gboolean may_retry;
   gboolean is_release;
   guint delay_ms;
-  char text[]; /* the result or the reason; empty if there is none */
+  gsize size;  /* that is charged */
+  char text[]; /* the result or the reason, and after its NUL the stack; each may be empty */
 } Outcome;
 
 /* A receipt of this run belongs to an attempt that the group has not forgotten. */
@@ -103,17 +105,15 @@ get_text (const Outcome *outcome)
 static void
 drop (HwGroup *self, const Outcome *outcome)
 {
-  gsize size = strlen (outcome->text) + OUTCOME_OVERHEAD;
-
-  self->outcome_bytes -= size;
-  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, -(gint64) size);
+  self->outcome_bytes -= outcome->size;
+  hw_costs_add (self->costs, HW_COST_UNSTORED, 0, -(gint64) outcome->size);
   g_tree_remove (self->outcomes, &(guint64){ outcome->id });
 }
 
 static void
-keep (HwGroup *self, const Outcome *outcome, const char *text)
+keep (HwGroup *self, const Outcome *outcome, const char *text, const char *stack)
 {
-  gsize length = strlen (text), size = length + OUTCOME_OVERHEAD;
+  gsize length = strlen (text) + strlen (stack), size = length + OUTCOME_OVERHEAD;
   HwPriority priority =
     self->outcome_bytes + size <= ASSURED_BYTES ? HW_PRIORITY_LEASE : HW_PRIORITY_OPTIONAL;
   Outcome *kept = g_tree_lookup (self->outcomes, &outcome->id);
@@ -124,9 +124,10 @@ keep (HwGroup *self, const Outcome *outcome, const char *text)
     return;
   if (kept != NULL)
     drop (self, kept);
-  kept = g_malloc (sizeof *kept + length + 1);
+  kept = g_malloc (sizeof *kept + length + 2);
   *kept = *outcome;
-  memcpy (kept->text, text, length + 1);
+  kept->size = size;
+  g_stpcpy (g_stpcpy (kept->text, text) + 1, stack);
   g_tree_insert (self->outcomes, &kept->id, kept);
   self->outcome_bytes += size;
   hw_costs_add (self->costs, HW_COST_UNSTORED, 0, (gint64) size);
@@ -141,6 +142,7 @@ apply_step (HwGroup *self, const Outcome *outcome, const HwEvent *event)
   HwJob *job = hw_job_find (self, outcome->id);
   HwJobLevel *level = job == NULL ? find_level (self, event) : NULL;
   const HwRequest nack = { .reason = get_text (outcome),
+                           .stack = outcome->text + strlen (outcome->text) + 1,
                            .may_retry = outcome->may_retry,
                            .is_release = outcome->is_release,
                            .delay_ms = outcome->delay_ms };
@@ -202,13 +204,14 @@ hw_group_ack_forgotten (HwGroup *self, const char *text, const char *result)
   HwReceipt receipt;
 
   if (parse_earlier_receipt (self, text, &receipt) && may_be_unfinished (self, receipt.id))
-    keep (self, &(Outcome){ receipt.id }, result != NULL ? result : "");
+    keep (self, &(Outcome){ receipt.id }, result != NULL ? result : "", "");
 }
 
 void
 hw_group_nack_forgotten (HwGroup *self, const char *text, const HwRequest *request)
 {
   g_autofree char *reason = NULL;
+  g_autofree char *stack = NULL;
   const HwJob *job;
   HwReceipt receipt;
 
@@ -217,9 +220,10 @@ hw_group_nack_forgotten (HwGroup *self, const char *text, const HwRequest *reque
   job = hw_job_find (self, receipt.id);
   if (job != NULL && !hw_job_has_forgotten (job, (guint32) receipt.token))
     return;
-  reason = hw_group_shorten_reason (self, request->reason != NULL ? request->reason : "");
+  reason = hw_reasons_fit_reason (self, request->reason);
+  stack = hw_reasons_fit_stack (self, request->stack);
   keep (self,
         &(Outcome){ receipt.id, (guint32) receipt.token, TRUE, request->may_retry,
                     request->is_release, request->delay_ms },
-        reason);
+        reason, stack);
 }

@@ -44,7 +44,7 @@ typedef struct
 #define HW_GROUP_NAME_MAX 64
 #define HW_GROUPS_MAX     256
 
-/* Longer reasons of a nack are shortened to this many bytes. */
+/* The reason and the stack of a nack are each shortened to this many bytes. */
 #define HW_REASON_MAX 4096
 
 /* The bytes of all unfinished events, the large backlogs of principals and, with a group by topic,

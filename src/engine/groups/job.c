@@ -8,6 +8,7 @@
 #include "engine/groups/held.h"
 #include "engine/groups/levels.h"
 #include "engine/groups/order.h"
+#include "engine/groups/reasons.h"
 #include "engine/groups/receipt.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
@@ -16,11 +17,6 @@
 #include <string.h>
 
 #define RETRY_FACTOR 4
-
-/* The reasons of a bus share this fraction of its byte limit. Beyond it, a reason keeps only
- * SHORT_REASON_MAX bytes. */
-#define REASONS_DIVISOR  4
-#define SHORT_REASON_MAX 48
 
 /* Bytes that malloc() takes beside a string, and that a GRefString takes besides. */
 #define TEXT_OVERHEAD       24
@@ -34,8 +30,6 @@
 /* Tokens within this distance after the token of a job belong to later attempts in the same run.
  */
 #define LATER_TOKENS (1u << 22)
-
-#define CUT_MARK " […] "
 
 /* --- States ---------------------------------------------------------------------------------- */
 
@@ -319,17 +313,12 @@ hw_job_set_progress (HwJob *self, const char *given)
   report (self, HW_REPORT_PROGRESS, self->progress);
 }
 
-/* @reason: (nullable). */
+/* @reason, @stack: (nullable). */
 static void
-set_reason (HwJob *self, const char *reason, gsize length)
+set_reason (HwJob *self, const char *reason, const char *stack)
 {
-  HwGroup *group = self->queue->group;
-  gint64 growth = (gint64) length - (gint64) (self->reason != NULL ? strlen (self->reason) : 0);
-
-  g_free (self->reason);
-  self->reason = length > 0 ? g_strndup (reason, length) : NULL;
-  hw_costs_add (group->costs, HW_COST_JOBS, 0, growth);
-  group->groups->reason_bytes += growth;
+  hw_reasons_set (self->queue->group, &self->reason, reason);
+  hw_reasons_set (self->queue->group, &self->stack, stack);
 }
 
 static void
@@ -359,7 +348,9 @@ hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, HwLeaseTerms terms)
 
   hw_job_queue_end_turn (self->queue, &self->facts, event);
   if (self->facts.is_postponed)
-    set_reason (self, NULL, 0);
+    set_reason (self, NULL, NULL);
+  if (self->stack != NULL)
+    hw_reasons_set (group, &self->stack, NULL);
   self->token = ++group->jobs->last_token;
   self->signature = hw_receipt_sign (group->key, self->facts.id, self->token);
   self->lease_ms = terms.lease_ms;
@@ -485,7 +476,7 @@ hw_job_load (HwGroup *group, const HwJob *stored)
   HwJob *self;
 
   job.facts.origin = (HwOrigin){ 0 };
-  job.reason = NULL;
+  job.reason = job.stack = NULL;
   job.queue = &group->queues->unassigned;
   job.is_saved = group->groups->is_durable;
   job.is_unconfirmed = TRUE;
@@ -496,7 +487,7 @@ hw_job_load (HwGroup *group, const HwJob *stored)
     job.started_us -= MAX (now.real_us - job.time_ms * 1000, 0);
   self = add_job (job);
   set_origin (self, stored->facts.origin.principal, stored->facts.origin.topic);
-  set_reason (self, stored->reason, strlen (stored->reason));
+  set_reason (self, stored->reason, stored->stack);
   renew (self);
   return self;
 }
@@ -556,7 +547,7 @@ hw_job_remove (HwJob *self)
   g_tree_remove (group->jobs->all, &self->facts.id);
   set_worker (self, NULL);
   hw_tasks_cancel (group->groups->tasks, &self->task);
-  set_reason (self, NULL, 0);
+  set_reason (self, NULL, NULL);
   hw_job_set_progress (self, NULL);
   if (self->facts.origin.topic != NULL)
     {
@@ -590,7 +581,7 @@ ack (HwJob *self, gboolean holds_lease, const char *result)
     {
       hw_group_add_count (group, HW_JOB_DONE, 1);
       if (self->facts.is_postponed)
-        set_reason (self, NULL, 0);
+        set_reason (self, NULL, NULL);
       if (result != NULL || self->reason != NULL || self->facts.attempts > 1)
         hw_group_add_result (group, &self->facts, result, self->reason);
       report (self, HW_REPORT_DONE, result);
@@ -717,36 +708,19 @@ get_pause_ms (const HwJob *self)
   return MIN (pause_ms, HW_GROUP_RETRY_MS_MAX);
 }
 
-/* A traceback names its exception last, so it is the middle that goes. */
-char *
-hw_group_shorten_reason (HwGroup *group, const char *reason)
-{
-  const HwGroups *groups = group->groups;
-  gsize length = strlen (reason);
-  gsize max = MIN (length, HW_REASON_MAX);
-  const char *end, *tail;
-
-  if (max > SHORT_REASON_MAX &&
-      (groups->reason_bytes + max > hw_groups_get_byte_limit (groups) / REASONS_DIVISOR ||
-       !hw_group_afford (group, HW_COST_JOBS, 0, max, HW_PRIORITY_NORMAL, NULL)))
-    max = SHORT_REASON_MAX;
-  if (length <= max)
-    return g_strdup (reason);
-  max = (max - strlen (CUT_MARK)) / 2;
-  g_utf8_validate_len (reason, max, &end);
-  tail = g_utf8_find_next_char (reason + length - max - 1, NULL);
-  return g_strdup_printf ("%.*s" CUT_MARK "%s", (int) (end - reason), reason, tail);
-}
-
-/* @cause: (nullable). */
+/* @cause, @trace: (nullable). */
 static void
-replace_reason (HwJob *self, const char *cause)
+replace_reason (HwJob *self, const char *cause, const char *trace)
 {
+  HwGroup *group = self->queue->group;
   g_autofree char *reason = NULL;
+  g_autofree char *stack = NULL;
 
-  set_reason (self, NULL, 0);
-  reason = hw_group_shorten_reason (self->queue->group, cause != NULL ? cause : "");
-  set_reason (self, reason, strlen (reason));
+  set_reason (self, NULL, NULL);
+  reason = hw_reasons_fit_reason (group, cause);
+  hw_reasons_set (group, &self->reason, reason);
+  stack = hw_reasons_fit_stack (group, trace);
+  hw_reasons_set (group, &self->stack, stack);
 }
 
 /* @cause, @nack: (nullable). */
@@ -760,7 +734,7 @@ fail (HwJob *self, const char *cause, const HwRequest *nack)
       end (self, HW_END_DONE);
       return;
     }
-  replace_reason (self, cause);
+  replace_reason (self, cause, nack != NULL ? nack->stack : NULL);
   self->time_ms = get_time_ms (self);
   if (!self->is_cancelled &&
       ((nack != NULL && !nack->may_retry) || self->facts.attempts >= group->options.attempts))
@@ -789,7 +763,7 @@ postpone (HwJob *self, const HwRequest *request)
   self->facts.attempts--;
   self->facts.is_postponed = TRUE;
   enter (self);
-  replace_reason (self, request->reason);
+  replace_reason (self, request->reason, NULL);
   self->time_ms = get_time_ms (self) + request->delay_ms;
   requeue (self, HW_JOB_RETRYING);
 }

@@ -15,6 +15,7 @@ typedef struct
   gint64 started_us;  /* monotonic, while it has a lease */
   gint64 renewed_us;  /* likewise: when the lease last began */
   char *reason;       /* owned, nullable */
+  char *stack;        /* owned, nullable: of the last failure, until the next start */
   char *progress;     /* owned, nullable: of the attempt in flight */
   gint64 progress_ms; /* since 1970: when that has changed */
   guint32 size;       /* of its envelope; 0 after a start, until the scan has found the event */
@@ -81,8 +82,6 @@ hw_job_find (const HwGroup *group, guint64 id)
 HwJob *hw_job_find_lease (const HwGroup *group, const char *receipt);
 /* Whether @token, which is from an earlier run, belongs to a later attempt than any it knows. */
 gboolean hw_job_has_forgotten (const HwJob *self, guint32 token);
-/* Returns: (transfer full): what the group can keep of @reason. */
-char *hw_group_shorten_reason (HwGroup *group, const char *reason);
 
 /* Makes a waiting job of the first entry of @level, which may be freed. */
 HwJob *hw_job_new (HwJobLevel *level);

@@ -4,7 +4,7 @@
  * it has been allocated. A file includes the parts that it uses, which are all above it here:
  *
  *   receipt, ranking, unfinished, selection   know no group
- *   costs, changes, counters                  bookkeeping
+ *   costs, changes, counters, reasons         bookkeeping
  *   results, held, finished, watches, reports what remains of jobs
  *   workers, order, queue, levels, job,       unfinished jobs
  *   forgotten
@@ -141,8 +141,8 @@ struct _HwGroups
   guint n_news;         /* of watches.c: grows when one of those may have got what it waits for */
   guint64 stored_floor; /* of records.c: for `unclaimed_id` at a start */
   guint64 last_report;  /* of reports.c: the highest number */
-  guint64 reason_bytes; /* of job.c, as is the next */
-  guint64 leased_held_bytes; /* of the jobs in flight that are held */
+  guint64 reason_bytes; /* of reasons.c */
+  guint64 leased_held_bytes; /* of job.c: of the jobs in flight that are held */
 
   /* The parts, as above. */
   HwUnfinished unfinished;

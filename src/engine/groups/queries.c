@@ -36,6 +36,7 @@ info_clear (gpointer data)
 
   g_free ((char *) self->group);
   g_free ((char *) self->reason);
+  g_free ((char *) self->stack);
   g_free ((char *) self->worker);
   g_free ((char *) self->progress);
   g_free ((char *) self->result);
@@ -97,7 +98,7 @@ begin_walk (HwJobQuery *self)
   const HwSelection *selection = &self->selection;
 
   self->phase = HW_QUERY_WALKING;
-  self->id = selection->after_id + (selection->after_group == NULL ? 1 : 0);
+  self->id = selection->after_id + (selection->after_group == NULL ? hw_query_get_step (self) : 0);
   self->index = self->next_listed = 0;
   while (
     selection->after_group != NULL && self->index < selection->groups->len &&
@@ -106,6 +107,11 @@ begin_walk (HwJobQuery *self)
   /* Without ids, the page shows the jobs that have come during a wait too. */
   if (hw_query_is_list (self))
     self->last_id = self->groups->log->last_id;
+  if (selection->is_descending && (selection->after_id == 0 || self->id > self->last_id))
+    {
+      self->id = self->last_id;
+      self->index = 0;
+    }
   hw_tasks_cancel (self->groups->tasks, &self->timeout);
   move_to (self, &self->groups->queries->walking);
 }
@@ -238,7 +244,7 @@ run (HwJobQuery *self, int *work)
   if (step == HW_WALK_ON && self->page_work <= 0 && self->index == 0 && self->selection.ids == NULL)
     {
       self->reply.has_more = TRUE;
-      self->reply.next_id = self->id - 1;
+      self->reply.next_id = self->id - hw_query_get_step (self);
       g_clear_pointer (&self->selection.after_group, g_free);
       step = HW_WALK_END;
     }

@@ -24,7 +24,8 @@
  *   * floor          below this id, a queue has no jobs for a group that is yet to come
  *   NAME head        ack floor, counters and epoch
  *   NAME+ head       further counters, under a name that a leader of version 0.4 just deletes
- *   NAME job ID      numbers, the origin and delivery of a job in flight, and the reason
+ *   NAME job ID      numbers, the origin and delivery of a job in flight or the stack of
+ *                    another, and the reason
  *   NAME marks ID    how the jobs from that id on have ended, see finished.c
  *   NAME queue KEY   the last dispatched id
  *   NAME report N    see reports.c
@@ -124,6 +125,20 @@ print_more (const HwGroup *self)
                           self->counters->n_discarded);
 }
 
+/* A stack is one word of a line, so form feeds and vertical tabs stand for its newlines and tabs.
+ * Older releases ignore that word. */
+static char *
+escape_stack (char *stack)
+{
+  return g_strdelimit (g_strdelimit (stack, "\n", '\f'), "\t", '\v');
+}
+
+static char *
+unescape_stack (char *word)
+{
+  return g_strdelimit (g_strdelimit (word, "\f", '\n'), "\v", '\t');
+}
+
 static char *
 print_job (const HwJob *job)
 {
@@ -139,7 +154,11 @@ print_job (const HwJob *job)
     [JOB_TIME_MS] = (guint64) job->time_ms,
   };
   GString *text = print_numbers (numbers, N_JOB_NUMBERS);
+  g_autofree char *stack = hw_job_has_lease (job) ? NULL : g_strdup (job->stack);
 
+  if (stack != NULL)
+    g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%s\n",
+                            escape_stack (stack));
   /* After a start, its worker may settle it before the scan has found the event. */
   if (hw_job_has_lease (job) && job->facts.origin.topic != NULL)
     g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%s\t%s\n",
@@ -446,6 +465,7 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   hw_queues_load (self->queues, MIN (numbers[HW_HEAD_ACK_FLOOR], log->last_id));
   hw_group_set_seen (self, MIN (numbers[HW_HEAD_SEEN_ID], log->last_id));
   hw_counters_load (self->counters, numbers);
+  hw_finished_note_id (self->finished, log->last_id);
   hw_finished_doubt (self->finished,
                      numbers[n > HW_HEAD_UNKNOWN_ID ? HW_HEAD_UNKNOWN_ID : HW_HEAD_SEEN_ID]);
   hw_results_note_expiry (self->results, numbers[HW_HEAD_EXPIRED_RESULT_ID]);
@@ -455,7 +475,8 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   return TRUE;
 }
 
-/* @words: (nullable): the origin and the delivery follow the first. Returns: (nullable). */
+/* @words: (nullable): the stack, or the origin and the delivery, follow the first. Returns:
+ * (nullable). */
 static HwJob *
 add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *reason)
 {
@@ -469,6 +490,7 @@ add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *
                (guint16) numbers[JOB_ATTEMPTS],
                .is_postponed = (numbers[JOB_FLAGS] & FLAG_POSTPONED) != 0 },
     .reason = reason,
+    .stack = n_words == 2 ? unescape_stack (words[1]) : NULL,
     .state = numbers[JOB_STATE],
     .is_held = (numbers[JOB_FLAGS] & FLAG_HELD) != 0,
     .is_suspect = (numbers[JOB_FLAGS] & FLAG_SUSPECT) != 0,

@@ -84,6 +84,16 @@ get_states (const HwRequest *request, guint *default_states)
   return all;
 }
 
+static gboolean
+parse_postponed (HwSelection *self, const HwRequest *request, GError **error)
+{
+  self->skips_postponed = !request->is_postponed;
+  self->skips_others = request->is_postponed;
+  return self->states == 1u << HW_STATUS_RETRYING ||
+         HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                    "\"postponed\" selects among retrying jobs; give that as the only state");
+}
+
 gboolean
 hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error)
 {
@@ -112,7 +122,13 @@ hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error)
       (request->topics != NULL &&
        (self->topics = hw_filter_new (request->topics, NULL, error)) == NULL))
     return FALSE;
+  if (hw_request_has (request, "postponed") && !parse_postponed (self, request, error))
+    return FALSE;
   self->states &= applicable;
+  self->is_descending = request->order == HW_NEWEST_FIRST;
+  if (self->is_descending && (request->ids != NULL || request->wait != NULL))
+    return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                      "the order \"newest\" cannot be combined with ids or \"wait\"");
   return (request->after == NULL || parse_after (self, request->after, error)) &&
          (request->wait == NULL || parse_wait (self, request->wait, error));
 }

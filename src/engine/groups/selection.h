@@ -16,13 +16,16 @@ typedef struct
   gboolean is_unclaimed; /* the bus has no group, so its events are jobs of the group to come */
   GPtrArray *tracked; /* owned: those of `groups` that show only the caller's own jobs; NULL stands
                          for the group to come */
-  const HwRights *rights; /* borrowed: limits these to some topics */
-  GArray *ids;            /* owned, nullable: of guint64, sorted */
-  guint states;           /* a bit for each HwJobStatus */
-  HwFilter *topics;       /* owned, nullable */
-  char *principal;        /* owned, nullable */
-  guint64 after_id;
-  char *after_group; /* owned, nullable: the list goes on with later groups of `after_id` */
+  const HwRights *rights;   /* borrowed: limits these to some topics */
+  GArray *ids;              /* owned, nullable: of guint64, sorted */
+  guint states;             /* a bit for each HwJobStatus */
+  HwFilter *topics;         /* owned, nullable */
+  char *principal;          /* owned, nullable */
+  gboolean skips_postponed; /* among the retrying jobs, as for the next */
+  gboolean skips_others;
+  gboolean is_descending; /* by id; it has no `ids` then, and does not wait */
+  guint64 after_id;       /* 0: from the start of that order */
+  char *after_group;      /* owned, nullable: the list goes on with later groups of `after_id` */
   gint64 wait_us;
 } HwSelection;
 

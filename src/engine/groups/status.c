@@ -77,6 +77,7 @@ hw_group_describe_job (HwGroup *self, HwJobInfo *info)
     return;
   info->attempts = job->facts.attempts;
   info->reason = job->reason;
+  info->stack = job->stack;
   info->progress = job->progress;
   info->progress_ms = job->progress != NULL ? job->progress_ms : 0;
   info->worker = job->worker != NULL ? job->worker->label : NULL;

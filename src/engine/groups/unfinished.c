@@ -218,6 +218,35 @@ hw_unfinished_next (const HwUnfinished *self, guint64 id)
 }
 
 guint64
+hw_unfinished_previous (const HwUnfinished *self, guint64 id)
+{
+  const Chunk *chunk = hw_id_tree_previous (self->chunks, id);
+  guint64 present = chunk != NULL ? chunk->present : 0;
+
+  if (chunk != NULL && id - chunk->first_id < CHUNK_IDS)
+    present &= (get_bit (id) << 1) - 1;
+  if (chunk != NULL && present == 0)
+    return chunk->first_id > 0 ? hw_unfinished_previous (self, chunk->first_id - 1) : 0;
+  return chunk != NULL ? chunk->first_id + CHUNK_IDS - 1 - (guint) __builtin_clzll (present) : 0;
+}
+
+guint64
+hw_unfinished_skip_down (const HwUnfinished *self, guint64 id, guint64 min_id, guint n_refs)
+{
+  const Chunk *chunk = NULL;
+
+  for (; id > min_id; id--)
+    {
+      if (chunk == NULL || id < chunk->first_id)
+        chunk = g_tree_lookup (self->chunks, &(guint64){ id - id % CHUNK_IDS });
+      if (chunk == NULL || (chunk->present & get_bit (id)) == 0 ||
+          get_entry (chunk, id)->ref_count < n_refs)
+        break;
+    }
+  return id;
+}
+
+guint64
 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal)
 {
   const Backlog *backlog = g_hash_table_lookup (self->backlogs, principal);

@@ -38,6 +38,14 @@ gboolean hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size);
 
 /* Returns: the first event from @id on; its id is G_MAXUINT64 if there is none. */
 HwUnfinishedEvent hw_unfinished_next (const HwUnfinished *self, guint64 id);
+/* Returns: the id of the last event up to @id, or 0. */
+guint64 hw_unfinished_previous (const HwUnfinished *self, guint64 id);
+/* Goes down from @id over the events that have at least @n_refs references. Returns: the first id
+ * that is not one of them, but at least @min_id. */
+guint64 hw_unfinished_skip_down (const HwUnfinished *self,
+                                 guint64 id,
+                                 guint64 min_id,
+                                 guint n_refs);
 /* The bytes that the events of @principal count for keep-bytes, each with its newline. @principal:
  * (nullable): NULL for all. */
 guint64 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal);

@@ -4,6 +4,7 @@
 #include "engine/groups/walk.h"
 
 #include "engine/groups/costs.h"
+#include "engine/groups/finished.h"
 #include "engine/groups/job.h"
 #include "engine/groups/levels.h"
 #include "engine/groups/reports.h"
@@ -19,6 +20,10 @@
 /* The answer takes this many bytes for a unit of work. */
 #define BYTES_PER_WORK 256
 
+/* Passing this many unfinished events is a unit of work, and one step passes at most so many. */
+#define SKIPS_PER_WORK 64
+#define SKIPS_MAX      65536
+
 /* Returns: the first id from the current one on that may have an event. A restore leaves a gap of
  * more ids than a walk could ever visit. */
 static guint64
@@ -26,6 +31,12 @@ find_event_id (const HwJobQuery *self)
 {
   return hw_log_cache_skip_gap (self->cache,
                                 MAX (self->id, hw_groups_get_first_kept (self->groups)));
+}
+
+static GTree *
+get_jobs (const HwSelection *selection, const HwGroup *group)
+{
+  return selection->states == 1u << HW_STATUS_FAILED ? group->jobs->failed : group->jobs->all;
 }
 
 /* Returns: the first id from the current one on that can be a selected job. */
@@ -52,10 +63,7 @@ find_id (HwJobQuery *self)
   for (guint i = 0; i < selection->groups->len && id > self->id; i++)
     {
       const HwGroup *group = selection->groups->pdata[i];
-      const HwJob *job =
-        hw_id_tree_next (selection->states == 1u << HW_STATUS_FAILED ? group->jobs->failed
-                                                                     : group->jobs->all,
-                         self->id);
+      const HwJob *job = hw_id_tree_next (get_jobs (selection, group), self->id);
       const HwResult *result = (selection->states & 1u << HW_STATUS_DONE) != 0
                                  ? hw_id_tree_next (group->results->by_id, self->id)
                                  : NULL;
@@ -66,6 +74,61 @@ find_id (HwJobQuery *self)
   return id;
 }
 
+/* Returns: the highest id up to @id that may have an event, or 0. */
+static guint64
+find_lower_event_id (const HwJobQuery *self, guint64 id)
+{
+  id = hw_log_cache_skip_gap_down (self->cache, id);
+  return id >= hw_groups_get_first_kept (self->groups) ? id : 0;
+}
+
+/* The newest ids are often a long backlog, which this passes without reading its events. Returns:
+ * the highest id up to the current one that may have a finished job, or 0. It need not look below
+ * @min_id. @work: (inout). */
+static guint64
+find_lower_finished_id (const HwJobQuery *self, guint64 min_id, int *work)
+{
+  const HwGroups *groups = self->groups;
+  guint64 start_id = 0, id;
+
+  for (guint i = 0; i < self->selection.groups->len; i++)
+    start_id = MAX (start_id, ((HwGroup *) self->selection.groups->pdata[i])->finished->last_id);
+  start_id = MIN (start_id, self->id);
+  min_id = MAX (min_id, start_id - MIN (start_id, SKIPS_MAX));
+  id = hw_unfinished_skip_down (&groups->unfinished, start_id, min_id,
+                                groups->list->len + groups->deleted->len);
+  *work -= (int) ((start_id - id) / SKIPS_PER_WORK);
+  return find_lower_event_id (self, id);
+}
+
+/* Like find_id() for a descending walk, which has no `ids` and no watches. Returns: 0 if there is
+ * none. @work: (inout). */
+static guint64
+find_lower_id (const HwJobQuery *self, int *work)
+{
+  const HwSelection *selection = &self->selection;
+  gboolean wants_waiting = (selection->states & 1u << HW_STATUS_WAITING) != 0;
+  gboolean wants_finished = (selection->states & HW_STATUSES_WITHOUT_JOB) != 0;
+  guint64 id = wants_waiting ? hw_unfinished_previous (&self->groups->unfinished, self->id) : 0;
+  guint64 event_id = 0;
+
+  if (selection->is_unclaimed && (wants_waiting || wants_finished))
+    event_id = find_lower_event_id (self, self->id);
+  for (guint i = 0; i < selection->groups->len; i++)
+    {
+      const HwGroup *group = selection->groups->pdata[i];
+      const HwJob *job = hw_id_tree_previous (get_jobs (selection, group), self->id);
+      const HwResult *result = (selection->states & 1u << HW_STATUS_DONE) != 0
+                                 ? hw_id_tree_previous (group->results->by_id, self->id)
+                                 : NULL;
+
+      id = MAX (id, MAX (job != NULL ? job->facts.id : 0, result != NULL ? result->job.id : 0));
+    }
+  if (!selection->is_unclaimed && wants_finished)
+    event_id = find_lower_finished_id (self, id, work);
+  return MAX (id, event_id);
+}
+
 /* @event: (out) (nullable): NULL if the bus no longer has it. FALSE until the disk answers. */
 static gboolean
 load_event (HwJobQuery *self, HwEvent **event)
@@ -74,7 +137,10 @@ load_event (HwJobQuery *self, HwEvent **event)
   gboolean is_lost =
     self->id < hw_groups_get_first_kept (groups) && !hw_groups_need (groups, self->id);
 
-  *event = is_lost ? NULL : hw_log_cache_get (self->cache, self->id, 1, &is_lost);
+  *event = is_lost ? NULL
+           : self->selection.is_descending
+             ? hw_log_cache_get_descending (self->cache, self->id, &is_lost)
+             : hw_log_cache_get (self->cache, self->id, 1, &is_lost);
   return *event != NULL || is_lost;
 }
 
@@ -164,13 +230,17 @@ add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
 
   if (group != NULL)
     hw_group_describe_job (group, &info);
+  /* These two reveal the machines and the code of the workers. */
+  if (hw_query_is_tracked (self, group))
+    info.worker = info.stack = NULL;
   self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + get_length (info.reason) +
-                 get_length (info.progress) + get_length (info.result);
+                 get_length (info.stack) + get_length (info.progress) + get_length (info.result);
   if (items->len == self->limit || (items->len > 0 && self->bytes > (gsize) HW_REPLY_BYTES))
     return FALSE;
   info.group = g_strdup (info.group);
   info.reason = g_strdup (info.reason);
-  info.worker = hw_query_is_tracked (self, group) ? NULL : g_strdup (info.worker);
+  info.stack = g_strdup (info.stack);
+  info.worker = g_strdup (info.worker);
   info.progress = g_strdup (info.progress);
   info.result = g_strdup (info.result);
   info.priority = event != NULL ? hw_event_get_priority (event) : 0;
@@ -196,6 +266,14 @@ may_be_selected (const HwJobQuery *self, const HwGroup *group)
   return (self->phase != HW_QUERY_WATCHING &&
           (self->selection.states & HW_STATUSES_WITHOUT_JOB) != 0) ||
          (is_selected (self, HW_STATUS_WAITING) && self->id > group->queues->ack_floor);
+}
+
+/* Precondition: the current job is retrying. */
+static gboolean
+is_skipped_retry (const HwJobQuery *self, const HwGroup *group)
+{
+  return hw_job_find (group, self->id)->facts.is_postponed ? self->selection.skips_postponed
+                                                           : self->selection.skips_others;
 }
 
 /* Saves reading the events of other principals. */
@@ -252,6 +330,7 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
                                : !is_selected (self, status))
     return HW_WALK_ON;
   if (is_of_other_principal (self, group) ||
+      (status == HW_STATUS_RETRYING && is_skipped_retry (self, group)) ||
       (!hw_query_is_list (self) && status == HW_STATUS_FAILED && hw_query_is_tracked (self, group)))
     return HW_WALK_ON;
   if (group != NULL && !hw_query_is_list (self) && group->reports->n_cancelled > 0 &&
@@ -303,6 +382,7 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
 {
   const GPtrArray *groups = self->selection.groups;
   gboolean has_ids = self->selection.ids != NULL;
+  gboolean is_descending = self->selection.is_descending;
   guint n = self->selection.is_unclaimed ? 1 : groups->len;
 
   for (; *work > 0; (*work)--)
@@ -311,8 +391,8 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
       HwWalkStatus step;
 
       if (self->index == 0)
-        self->id = find_id (self);
-      if (self->id > self->last_id || n == 0 ||
+        self->id = is_descending ? find_lower_id (self, work) : find_id (self);
+      if ((is_descending ? self->id == 0 : self->id > self->last_id) || n == 0 ||
           (self->phase == HW_QUERY_WATCHING && !has_ids && self->n_unfinished > 0))
         return HW_WALK_END;
       step = self->index >= n
@@ -324,7 +404,7 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
       if (++self->index < n)
         continue;
       self->index = 0;
-      self->id++;
+      self->id += hw_query_get_step (self);
     }
   return HW_WALK_ON;
 }

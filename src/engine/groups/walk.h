@@ -48,7 +48,7 @@ struct _HwJobQuery
 
   HwQueryPhase phase;
   guint64 last_id;   /* of the log, or the number of the last report, at its arrival */
-  guint64 id;        /* the walk goes on with this one, or a later one */
+  guint64 id;        /* the walk goes on with this one, or a later one in its order */
   guint index;       /* of the next group for that id */
   guint next_listed; /* in the `ids` of the selection */
   guint64 flush;
@@ -68,6 +68,13 @@ static inline gboolean
 hw_query_is_list (const HwJobQuery *self)
 {
   return self->operation == HW_OPERATION_LIST_JOBS || self->operation == HW_OPERATION_LIST_FAILED;
+}
+
+/* Returns: what leads from one id of the walk to the next. */
+static inline gint64
+hw_query_get_step (const HwJobQuery *self)
+{
+  return self->selection.is_descending ? -1 : 1;
 }
 
 /* @group: (nullable). */

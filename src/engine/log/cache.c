@@ -8,6 +8,8 @@
 #define CACHES_MAX     ((gsize) 16 * 1024 * 1024)
 #define MEMORY_DIVISOR 16
 
+#define STRIDE_MIN 16
+
 static void
 drop_oldest (HwLogCache *self)
 {
@@ -118,8 +120,9 @@ is_gone (const HwLogCache *self, guint64 id)
   return (id < log->first_id && !self->reader.reads_held) || hw_log_cache_skip_gap (self, id) > id;
 }
 
-HwEvent *
-hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_lost)
+/* Returns: (transfer none) (nullable). */
+static HwEvent *
+lookup (const HwLogCache *self, guint64 id)
 {
   HwEvent *event = hw_log_lookup (self->reader.log, id);
 
@@ -127,7 +130,22 @@ hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_los
     event = g_tree_lookup (self->reader.log->held, &id);
   if (event == NULL && self->events != NULL)
     event = g_hash_table_lookup (self->events, &id);
-  if (event == NULL && !is_gone (self, id) && !hw_log_reader_is_waiting (&self->reader))
+  return event;
+}
+
+static gboolean
+needs_read (const HwLogCache *self, guint64 id)
+{
+  return lookup (self, id) == NULL && !is_gone (self, id) &&
+         !hw_log_reader_is_waiting (&self->reader);
+}
+
+HwEvent *
+hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_lost)
+{
+  HwEvent *event = lookup (self, id);
+
+  if (event == NULL && needs_read (self, id))
     {
       self->wanted_id = id;
       self->n_queues = n_queues;
@@ -136,6 +154,28 @@ hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_los
   self->was_used = TRUE;
   *is_lost = event == NULL && is_gone (self, id);
   return event;
+}
+
+/* The store reads only upwards. The stride grows while reads reach the wanted event, and shrinks
+ * when one falls short. So it settles near the length of a piece, and crosses a gap of any size. */
+HwEvent *
+hw_log_cache_get_descending (HwLogCache *self, guint64 id, gboolean *is_lost)
+{
+  guint64 first_id = self->reader.log->first_id;
+
+  while (id > first_id && needs_read (self, id))
+    {
+      guint64 stride = id == self->sought_id ? self->stride / 2 : self->stride * 3 / 2 + STRIDE_MIN;
+
+      self->stride = MIN (stride, id - MAX (first_id, 1));
+      self->sought_id = id;
+      if (self->stride == 0)
+        break;
+      self->wanted_id = hw_log_cache_skip_gap (self, id - self->stride);
+      self->n_queues = 1;
+      load (self);
+    }
+  return hw_log_cache_get (self, id, 1, is_lost);
 }
 
 void

@@ -23,6 +23,8 @@ typedef struct
   guint n_queues;       /* likewise */
   guint64 lost_id;      /* the store lacks the events from here to before `found_id` */
   guint64 found_id;
+  guint64 stride;    /* a descending read begins this far below the event that is wanted */
+  guint64 sought_id; /* by the last of these */
   gboolean was_used; /* since the last tick */
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */
@@ -49,11 +51,21 @@ void hw_log_cache_tick (HwLogCache *self);
  */
 HwEvent *hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_lost);
 
+/* The same for a caller that goes on with lower ids. */
+HwEvent *hw_log_cache_get_descending (HwLogCache *self, guint64 id, gboolean *is_lost);
+
 /* Returns: @id, or the first id after it that the store has, if the last read has shown a gap. */
 static inline guint64
 hw_log_cache_skip_gap (const HwLogCache *self, guint64 id)
 {
   return id >= self->lost_id && id < self->found_id ? self->found_id : id;
+}
+
+/* Returns: @id, or the id before the part of its gap that the last read has shown. */
+static inline guint64
+hw_log_cache_skip_gap_down (const HwLogCache *self, guint64 id)
+{
+  return id >= self->lost_id && id < self->found_id ? self->lost_id - 1 : id;
 }
 
 G_END_DECLS

@@ -472,6 +472,8 @@ struct _Cancellation
   HwOwner owner;        /* without a name for all owners */
   char *named;          /* owned, nullable: narrows that */
   gboolean is_refused;
+  gboolean has_position;
+  HwSchedulePosition position;
   guint64 last_number;      /* of the events that existed when it began */
   char *snapshot;           /* owned, nullable: decides instead for those that were rows */
   guint64 delivery;         /* with that: decides for those that the same machine has sent */
@@ -565,6 +567,26 @@ cancel_slice (gpointer owner, HwInstant now)
   commit (schedule, NULL, found, on_cancelled, self);
 }
 
+/* Returns: (transfer container): the items with the key or the position of @self. */
+static GPtrArray *
+find_named (const Cancellation *self)
+{
+  const HwOwner *owner = self->owner.name != NULL ? &self->owner : NULL;
+  const guint except = HW_ITEM_REMOVING | HW_ITEM_PUBLISHING;
+  GPtrArray *found = find (self->schedule, self->key, owner, self->is_refused, except);
+  HwScheduleItem *item =
+    self->key == NULL && self->has_position
+      ? hw_timetable_lookup (&self->schedule->timetable, self->is_refused, self->position)
+      : NULL;
+
+  if (item != NULL && is_selected (item, owner, except))
+    g_ptr_array_add (found, item);
+  for (guint i = found->len; self->has_position && i-- > 0;)
+    if (((HwScheduleItem *) found->pdata[i])->entry.number != self->position.number)
+      g_ptr_array_remove_index (found, i);
+  return found;
+}
+
 /* @refusal: (nullable). */
 static void
 begin_cancellation (Cancellation *self, const GError *refusal)
@@ -580,10 +602,9 @@ begin_cancellation (Cancellation *self, const GError *refusal)
     }
   if (self->snapshot == NULL)
     self->last_number = schedule->timetable.last_number;
-  found = find (schedule, self->key, self->owner.name != NULL ? &self->owner : NULL,
-                self->is_refused, HW_ITEM_REMOVING | HW_ITEM_PUBLISHING);
+  found = find_named (self);
   self->n_in_slice = found->len;
-  if (self->key == NULL)
+  if (self->key == NULL && !self->has_position)
     cancel_slice (self, schedule->tasks->now);
   else
     commit (schedule, NULL, found, on_cancelled, self);
@@ -593,6 +614,7 @@ void
 hw_schedule_cancel (HwSchedule *self,
                     const HwOwner *owner,
                     const HwRequest *request,
+                    const HwSchedulePosition *position,
                     HwReplyFunc done,
                     gpointer user_data)
 {
@@ -605,6 +627,8 @@ hw_schedule_cancel (HwSchedule *self,
     .named = g_strdup (request->owner),
     .is_refused = request->state == HW_SCHEDULED_REFUSED,
     .key = g_strdup (request->key),
+    .has_position = position != NULL,
+    .position = position != NULL ? *position : (HwSchedulePosition){ 0 },
     .last_number = request->last_scheduled,
     .snapshot = g_strdup (request->snapshot),
     .delivery = request->delivery,

@@ -57,10 +57,12 @@ GArray *hw_schedule_list (HwSchedule *self,
                           const HwRequest *request,
                           HwSchedulePosition after,
                           gboolean *has_more);
-/* Calls @done once the change is on the disk, maybe before this returns. */
+/* Calls @done once the change is on the disk, maybe before this returns. @position: (nullable):
+ * only this event. With a key, it is found even if it has recurred since it was there. */
 void hw_schedule_cancel (HwSchedule *self,
                          const HwOwner *owner,
                          const HwRequest *request,
+                         const HwSchedulePosition *position,
                          HwReplyFunc done,
                          gpointer user_data);
 

@@ -62,6 +62,13 @@ hw_timetable_seek (HwTimetable *self, gboolean is_refused, HwSchedulePosition po
                              &(HwScheduleItem){ { position.at_ms, position.number } });
 }
 
+HwScheduleItem *
+hw_timetable_lookup (HwTimetable *self, gboolean is_refused, HwSchedulePosition position)
+{
+  return g_tree_lookup (self->items[is_refused],
+                        &(HwScheduleItem){ { position.at_ms, position.number } });
+}
+
 void
 hw_timetable_find (
   HwTimetable *self, const char *key, const HwOwner *owner, gboolean is_refused, GPtrArray *found)

@@ -96,6 +96,10 @@ guint hw_timetable_unblock (HwTimetable *self, guint n_topics);
 
 /* Returns: (nullable): the first node after @position in one of the two trees of items. */
 GTreeNode *hw_timetable_seek (HwTimetable *self, gboolean is_refused, HwSchedulePosition position);
+/* Returns: (transfer none) (nullable): the item at @position. */
+HwScheduleItem *hw_timetable_lookup (HwTimetable *self,
+                                     gboolean is_refused,
+                                     HwSchedulePosition position);
 HwSchedulePosition hw_timetable_get_position (const HwScheduleItem *item);
 /* Appends the items with @key to @found, newest last. @owner: (nullable): NULL for any. */
 void hw_timetable_find (

@@ -11,6 +11,8 @@ const REASON_CHARACTERS_MAX = 4096;
 const CAUSES_MAX = 256;
 /** Of one AggregateError, so that there is room for their causes. */
 const MEMBERS_MAX = 64;
+/** Of the message in a stack, so that there is room for the frames. */
+const MESSAGE_CHARACTERS_MAX = 400;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 export function isDeliberate(thrown: unknown): thrown is Error {
@@ -43,7 +45,12 @@ function describeOne(value: unknown): string {
   return isError(value) || typeof value === 'string' ? String(value) : inspect(value);
 }
 
-/** A reason must be well-formed text without NUL. */
+/** The result is also well-formed text without NUL, as headwayd requires. */
+function shorten(text: string, length: number): string {
+  const short = text.length > length ? `${text.slice(0, length / 2)}…${text.slice(1 - length / 2)}` : text;
+  return short.replace(/[\0\p{Surrogate}]/gu, '\ufffd');
+}
+
 export function describe(thrown: unknown): string {
   let text = '';
   try {
@@ -58,9 +65,21 @@ export function describe(thrown: unknown): string {
   } catch {
     text = 'the handler threw a value that cannot be shown';
   }
-  if (text.length > REASON_CHARACTERS_MAX)
-    text = `${text.slice(0, REASON_CHARACTERS_MAX / 2)}…${text.slice(1 - REASON_CHARACTERS_MAX / 2)}`;
-  return text.replace(/[\0\p{Surrogate}]/gu, '\ufffd');
+  return shorten(text, REASON_CHARACTERS_MAX);
+}
+
+function stackOfOne({ stack }: Error): string[] {
+  const start = typeof stack === 'string' ? stack.search(/\n +at /) : -1;
+  return stack === undefined || start < 0 ? [] : [shorten(stack.slice(0, start), MESSAGE_CHARACTERS_MAX) + stack.slice(start)];
+}
+
+/** The stacks of `thrown` and its causes. Only errors have one. */
+export function stackOf(thrown: unknown): string | undefined {
+  try {
+    return shorten(withCauses(thrown).filter(isError).flatMap(stackOfOne).join('\nCaused by: '), REASON_CHARACTERS_MAX) || undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /**

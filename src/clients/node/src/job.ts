@@ -2,7 +2,7 @@
 // Runs a handler, and turns whatever it returns or throws into an outcome that headwayd accepts.
 import { completeEvent } from './encoding.js';
 import { type HeadwayError, PermanentFailure, Postpone, Retry } from './errors.js';
-import { describe, isDeliberate, tellsOfAbort, tellsOfStopSignal } from './failures.js';
+import { describe, isDeliberate, stackOf, tellsOfAbort, tellsOfStopSignal } from './failures.js';
 import type { Codec } from './json.js';
 import type { Outcome } from './outbox.js';
 import { pollEvents, sleep } from './retry.js';
@@ -92,7 +92,7 @@ export class Attempt {
     // The work is done, and another attempt would repeat it only to get the same result.
     if (hasReturned || error instanceof PermanentFailure) {
       warn(`job ${id} failed and will not be retried: ${reason}`, error);
-      return { reason, retry: false };
+      return { reason, stack: stackOf(error), retry: false };
     }
     if (this.#controller?.signal.aborted) {
       warn(`job ${id} was stopped: ${this.#controller.signal.reason.message}`, error);
@@ -110,6 +110,6 @@ export class Attempt {
       }
     }
     warn(`job ${id} failed in attempt ${attempt}: ${reason}`, error);
-    return { reason, delayMs: error instanceof Retry ? error.delayMs : undefined };
+    return { reason, stack: stackOf(error), delayMs: error instanceof Retry ? error.delayMs : undefined };
   }
 }

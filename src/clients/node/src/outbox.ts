@@ -12,7 +12,7 @@ export interface Outcome {
   /** JSON text. */
   result?: string;
   /** Absent for an acknowledgment. */
-  nack?: { reason?: string, retry?: false, delayMs?: number, release?: true };
+  nack?: { reason?: string, stack?: string, retry?: false, delayMs?: number, release?: true };
 }
 
 /** The members of a request that acknowledges `batch`, each as JSON text. */

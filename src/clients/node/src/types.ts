@@ -236,6 +236,8 @@ export interface JobInfo {
   result?: Data;
   resultExpired?: boolean;
   reason?: string;
+  /** Of the failure, if its worker has sent one. A caller with only the permission `track` does not get it. */
+  stack?: string;
   event?: Event;
 }
 

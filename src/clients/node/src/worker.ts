@@ -357,8 +357,11 @@ export class Worker {
       this.#outbox.confirm(batch);
       this.#backoffs.deliver.reset();
     } catch (error) {
+      // An older headwayd knows neither postponing nor stacks.
       if (nack?.release && nack.delayMs !== undefined && hasCode(error, 'invalid_option'))
         this.#outbox.hold(batch, Date.now() + nack.delayMs);
+      else if (nack?.stack !== undefined && hasCode(error, 'invalid_option'))
+        this.#outbox.putBack(batch.map(({ receipt }) => ({ receipt, nack: { ...nack, stack: undefined } })));
       else
         await this.#recover('deliver', error, batch, this.#end.signal);
     }

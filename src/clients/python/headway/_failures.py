@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import os
 import signal
 import subprocess
 import traceback
@@ -12,6 +13,7 @@ from ._types import Json, PermanentFailure, Postpone, Retry
 
 REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longer reason too
 CAUSES_MAX = 16
+STACK_PART_MAX = 400  # characters of a frame or a message, so that a long message leaves room for the frames
 STDERR_MAX = 2048  # characters
 
 # As subprocess and as a shell report them, and the status of ffmpeg and ssh, which catch them.
@@ -55,11 +57,27 @@ def _describe(error: BaseException) -> str:
     return text.partition(': ')[2] or text if is_deliberate(error) else text
 
 
+def _shorten(text: str, length: int) -> str:
+    """The result is also valid as a string of headwayd."""
+    if len(text) > length:
+        text = f'{text[:length // 2]}…{text[-length // 2:]}'
+    return text.replace('\0', ' ').encode(errors='replace').decode()
+
+
+def _format_stack(error: BaseException) -> str:
+    """The traceback from the handler on."""
+    frames = error.__traceback__
+    while frames is not None and frames.tb_frame.f_code.co_filename.startswith(os.path.dirname(__file__) + os.sep):
+        frames = frames.tb_next
+    parts = traceback.format_exception(type(error), error, frames) if frames is not None else []
+    return ''.join(_shorten(part, STACK_PART_MAX) for part in parts).rstrip()
+
+
 def to_nack(error: BaseException) -> Json:
     text = error.reason if isinstance(error, Postpone) else '; caused by '.join(map(_describe, _with_causes(error)))
-    if len(text) > REASON_MAX:
-        text = f'{text[:REASON_MAX // 2]}…{text[-REASON_MAX // 2:]}'
-    members: Json = {'reason': text.replace('\0', ' ').encode(errors='replace').decode()}
+    members: Json = {'reason': _shorten(text, REASON_MAX)}
+    if not isinstance(error, Postpone) and (stack := _format_stack(error)):
+        members['stack'] = _shorten(stack, REASON_MAX)
     if isinstance(error, PermanentFailure):
         members['retry'] = False
     elif isinstance(error, Postpone):

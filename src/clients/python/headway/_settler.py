@@ -16,6 +16,11 @@ def _cannot_postpone(error: Error, nack: Json) -> bool:
     return error.code == 'invalid_option' and 'release' in nack and 'delayMs' in nack
 
 
+def _cannot_take_stack(error: Error, nack: Json) -> bool:
+    """An older headwayd refuses the member."""
+    return error.code == 'invalid_option' and 'stack' in nack
+
+
 class Settler:
     """After the last job of a stop, it keeps trying for `retry_for` seconds."""
 
@@ -68,7 +73,7 @@ class Settler:
         try:
             self.group.post(self.connection, action, with_receipts(members, 'results', values))
         except Error as error:
-            if is_temporary(error) or may_refuse_value(error, values) or _cannot_postpone(error, members):
+            if is_temporary(error) or may_refuse_value(error, values) or _cannot_postpone(error, members) or _cannot_take_stack(error, members):
                 raise
             self.leases.give_up(error)
             if not is_closed(error):
@@ -97,6 +102,9 @@ class Settler:
         except Error as error:
             if is_temporary(error):
                 raise
+            if _cannot_take_stack(error, nack):
+                leases.singles[0] = (receipt, {name: value for name, value in nack.items() if name != 'stack'}, b'')
+                return
             if not _cannot_postpone(error, nack):
                 log.error('the result of a job was refused: %s', error)
                 leases.singles[0] = (receipt, {'reason': f'the result cannot be stored: {error}', 'retry': False}, b'')

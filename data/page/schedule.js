@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// The tab of what is due later: scheduled events, postponed jobs, and events that were refused when they were due.
+// headwayd lists each kind by itself, so a page has a part of each, and its position is one for each kind.
+import {$, GERMAN, busPath, clone, dataOf, elementsOf, join, matchesPattern, request, t, write} from './page.js'
+
+const PAGE_ENTRIES = 50
+const PAGE_REQUESTS = 20
+const SCAN_EVENTS = 1000
+const CELL_CHARACTERS = 400
+const END = '-' // of a list, as its position
+
+Object.assign(GERMAN, {
+  'in %': 'in %',
+  'due': 'fällig',
+  'every %': 'alle %',
+  'once': 'einmal',
+  'refused': 'abgelehnt',
+  'postponed job': 'aufgeschobener Auftrag',
+  'key %': 'Schlüssel %',
+})
+
+const UNITS = [[86400, 'd'], [3600, 'h'], [60, 'min']]
+
+export function formatDuration(ms) {
+  const seconds = Math.max(0, ms) / 1000
+  const [size, unit] = UNITS.find(([size]) => seconds >= 2 * size) ?? [1, 's']
+  return `${Math.floor(seconds / size)} ${unit}`
+}
+
+function formatPeriod(ms) {
+  const [size, unit] = UNITS.find(([size]) => ms % (size * 1000) === 0) ?? [1, 's']
+  return `${ms / 1000 / size} ${unit}`
+}
+
+const formatDate = new Intl.DateTimeFormat(navigator.languages, {dateStyle: 'medium', timeStyle: 'medium'}).format
+const topicOf = ({event}) => event?.topic ?? event?.type ?? ''
+
+// Only the page can filter scheduled events by topic.
+async function fetchEvents({bus, patterns}, state, after) {
+  const entries = []
+  let page = {next: after, more: true}
+  for (let count = 0; page.more && entries.length < PAGE_ENTRIES && count < PAGE_REQUESTS; count++) {
+    const text = await request(`${busPath(bus)}/scheduled`, {state, limit: patterns ? SCAN_EVENTS : PAGE_ENTRIES, ...page.next && {after: page.next}})
+    page = JSON.parse(text)
+    entries.push(...elementsOf(text).map((element, index) => ({...page.events[index], text: element}))
+      .filter(entry => patterns?.some(pattern => matchesPattern(pattern, topicOf(entry))) ?? true))
+  }
+  return entries.length > PAGE_ENTRIES ? {entries: entries.slice(0, PAGE_ENTRIES), next: entries[PAGE_ENTRIES - 1].position, more: true}
+    : {...page, entries}
+}
+
+// `fetchPostponed` gets a position, and resolves to a page of jobs.
+export async function loadSchedule(view, fetchPostponed) {
+  const sources = [
+    after => fetchEvents(view, 'waiting', after),
+    after => fetchPostponed(after).then(page => ({...page, entries: page.jobs.map(job => ({job, at: job.retryAt, event: job.event}))})),
+    after => fetchEvents(view, 'refused', after),
+  ]
+  const positions = view.after?.split(' ') ?? []
+  const pages = await Promise.all(sources.map((source, index) => positions[index] === END ? {entries: []} : source(positions[index])))
+  return {
+    entries: pages.flatMap(page => page.entries).sort((a, b) => ('refusedAt' in a) - ('refusedAt' in b) || a.at - b.at),
+    next: pages.map(page => page.more ? page.next : END).join(' '),
+    more: pages.some(page => page.more),
+  }
+}
+
+// The number in a position stays the same when an event recurs.
+const keyOf = ({job, position, at, key}) => job ? `${job.id} ${job.group}` : position?.split('-')[1] ?? `${at} ${key}`
+
+export const describeEntry = entry => join(topicOf(entry), entry.job ? `#${entry.job.id}` : entry.key, formatDate(entry.at))
+
+function drawEntry(row, entry) {
+  const {job, at, key, cron, timeZone, everyMs, reason, refusedAt} = entry
+  const [[date, distance], [title, note], [rule, zone], [button]] = [...row.children].map(cell => cell.children)
+  const envelope = job ? job.texts.event : entry.text.slice(entry.text.indexOf('"event":'))
+  write(date, formatDate(at))
+  write(distance, refusedAt ? t('refused') : at > Date.now() ? t('in %', formatDuration(at - Date.now())) : t('due'))
+  write(title.firstChild, topicOf(entry))
+  write(title.lastChild, envelope ? dataOf(envelope, CELL_CHARACTERS) : '')
+  write(note, join(job && `#${job.id}`, key && t('key %', key), (job?.reason ?? reason)?.slice(0, CELL_CHARACTERS)))
+  write(rule, job ? t('postponed job') : cron ?? (everyMs ? t('every %', formatPeriod(everyMs)) : t('once')))
+  write(zone, timeZone ?? '')
+  write(button, refusedAt ? t('Discard') : t('Cancel'))
+  // The leader of a cluster bus may be too old to tell positions.
+  button.hidden = !job && !entry.position
+  row.dataset.state = reason ? 'failed' : ''
+  row.entry = entry
+}
+
+export function drawSchedule(entries) {
+  const list = $('schedule-rows')
+  const old = new Map([...list.children].map(row => [keyOf(row.entry), row]))
+  const focused = document.activeElement
+  const rows = entries.map(entry => old.get(keyOf(entry)) ?? clone('schedule-row'))
+  rows.forEach((row, index) => drawEntry(row, entries[index]))
+  if (rows.length === list.children.length && rows.every((row, index) => row === list.children[index])) return
+  const hadFocus = list.contains(focused)
+  list.replaceChildren(...rows)
+  if (hadFocus) (focused.isConnected ? focused : $('job-topic')).focus()
+}
+
+// Resolves to the number of events that were cancelled.
+export async function cancelEvent(bus, {position, key, refusedAt}) {
+  const query = {position, ...key && {key}, ...refusedAt && {state: 'refused'}}
+  return JSON.parse(await request(`${busPath(bus)}/scheduled`, query, null, 'DELETE')).count
+}
