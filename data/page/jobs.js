@@ -4,7 +4,7 @@
 // Jobs are requested only after a change has shown up there.
 import {
   $, DEPTH_STEPS, GERMAN, STRING_OR_SIGN, address, busPath, clone, countTrouble, dataOf, dayOrClock, drawCurve, elementsOf,
-  groupPath, join, navigate, number, preferBus, request, showEnvelope, stateOfStore, t, updates, write,
+  elideCommonStart, groupPath, join, navigate, number, preferBus, request, showEnvelope, stateOfStore, t, updates, write,
 } from './page.js'
 import {cancelEvent, describeEntry, drawSchedule, formatDuration, loadSchedule} from './schedule.js'
 
@@ -57,11 +57,11 @@ Object.assign(GERMAN, {
   'Discard all': 'Alle verwerfen',
   'Retry all jobs of % that match, on every page?': 'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
   'Cancel all unfinished jobs of % that match, on every page?': 'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
-  'Discard all failed jobs of % that match, on every page?': 'Alle passenden gescheiterten Aufträge von % verwerfen, auf allen Seiten?',
+  'Discard all failed jobs of % that match, on every page? This cannot be undone.':
+    'Alle passenden gescheiterten Aufträge von % verwerfen, auf allen Seiten? Das lässt sich nicht rückgängig machen.',
   'Discard failed jobs? This cannot be undone.': 'Gescheiterte Aufträge verwerfen? Das lässt sich nicht rückgängig machen.',
   'Remove this from the schedule? This cannot be undone.': 'Aus dem Zeitplan entfernen? Das lässt sich nicht rückgängig machen.',
   'Removed from the schedule: %': 'Aus dem Zeitplan entfernt: %',
-  'Remove': 'Entfernen',
   'Nothing is scheduled': 'Nichts geplant',
   'Nothing matches so far; Next searches on': 'Bisher passt nichts; „Weiter“ sucht danach',
   'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
@@ -245,6 +245,9 @@ function summarizeReason({reason = ''}) {
   return lines.at(Math.max(trace, 0) - 1)
 }
 
+const summarizeData = job => !job.event ? ''
+  : job.group === RUN_GROUP && typeof job.event.data === 'string' ? job.event.data : dataOf(job.texts.event, CELL_CHARACTERS)
+
 function describeStall(job) {
   const since = job.progressAt ?? job.startedAt
   return job.state === 'running' && Date.now() - since >= STUCK_MS && t('no progress for %', formatAge(since))
@@ -268,8 +271,8 @@ function drawRow(row) {
   const text = hasBar ? `${Math.round(percent)} %` : job.texts.progress ?? job.texts.result ?? summarizeReason(job)
   choice.firstChild.setAttribute('aria-label', t('Select job %', `#${job.id}`))
   write(id.firstChild, `#${job.id}`)
-  write(title.firstChild, join(groups.length > 1 && job.group, topicOf(job)))
-  write(title.lastChild, job.event ? dataOf(job.texts.event, CELL_CHARACTERS) : '')
+  write(title.firstChild, join(groups.length > 1 && job.group, job.group !== RUN_GROUP && topicOf(job)))
+  write(title.lastChild, row.summary)
   Object.assign(note.firstChild, {hidden: !hasBar, value: hasBar ? percent : 0})
   note.firstChild.setAttribute('aria-label', t('Progress'))
   write(note.lastChild, join(stall, priorityOf(job), text.slice(0, CELL_CHARACTERS), job.worker,
@@ -289,12 +292,13 @@ const selection = () => rows().filter(row => boxOf(row).checked).map(row => row.
 function drawRows(jobs) {
   const list = $('job-rows')
   const keys = jobs.map(job => `${job.id} ${job.group}`)
+  const summaries = elideCommonStart(jobs.map(summarizeData))
   const focused = rows().findIndex(row => row.contains(document.activeElement))
   for (const row of rows()) if (!keys.includes(row.key)) row.remove()
   jobs.forEach((job, index) => {
     if (list.children[index]?.key !== keys[index])
       list.insertBefore(Object.assign(clone('job-row'), {key: keys[index]}), list.children[index] ?? null)
-    drawRow(Object.assign(list.children[index], {job}))
+    drawRow(Object.assign(list.children[index], {job, summary: summaries[index]}))
   })
   if (focused >= 0 && !list.contains(document.activeElement))
     ((rows()[focused] ?? rows().at(-1))?.querySelector('.open') ?? $('job-topic')).focus()
@@ -501,7 +505,7 @@ function changeMany(action) {
   const selector = {states: state === 'all' ? statesFor(action) : [state], group, topics: patterns,
     ...state === 'retrying' && !view.hasOldLeader && {postponed: false}}
   const question = action === 'retry' ? t('Retry all jobs of % that match, on every page?', bus)
-    : state === 'failed' ? t('Discard all failed jobs of % that match, on every page?', bus)
+    : state === 'failed' ? t('Discard all failed jobs of % that match, on every page? This cannot be undone.', bus)
       : t('Cancel all unfinished jobs of % that match, on every page?', bus)
   ask(question, join(group, patterns?.join(' ')), $(`${action}-jobs`).textContent, () => {
     navigate({after: ''}, true)
@@ -539,7 +543,8 @@ function drawJob(job, bus) {
   showSection('job-progress', texts.progress)
   showSection('job-reason', null, withoutColours(job.reason))
   showSection('job-stack', null, withoutColours(job.stack))
-  showSection('job-output', null, job.group === RUN_GROUP && job.state !== 'waiting' && `headway output ${bus} ${job.id}`)
+  showSection('job-output', null, job.group === RUN_GROUP && job.state !== 'waiting' &&
+    `headway output ${bus} ${job.id}\nheadway jobs ${bus} ${job.id}`)
   showSection('job-result', texts.result, output)
   showActions(job, $('retry-job'), $('cancel-job'), t('Cancel job'))
 }

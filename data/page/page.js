@@ -9,6 +9,7 @@ const SCAN_EVENTS = 1000 // in one request of a search
 const SCAN_REQUESTS = 50 // before a search waits for another click
 const TYPING_MS = 250
 const ROW_CHARACTERS = 160
+const KEPT_START = 12 // characters
 const WRAPPED_CHARACTERS = 50000 // a browser needs seconds to break a megabyte into lines
 const CURVE_ROUNDS = 30
 const BANNER_MS = 60000
@@ -176,7 +177,7 @@ export const GERMAN = {
   'database away': 'Datenbank fehlt',
   'cannot write to the disk': 'kann nicht auf die Platte schreiben',
   'Jobs': 'Aufträge',
-  'To see the output, run': 'Die Ausgabe zeigt',
+  'To see the output and the run time, run': 'Ausgabe und Laufzeit zeigen',
   'Events': 'Ereignisse',
   'Backlog': 'Rückstand',
   'Done per second': 'Erledigt/s',
@@ -1033,6 +1034,19 @@ export function dataOf(envelope, most = Infinity) {
     depth += DEPTH_STEPS[token] ?? 0
   }
   return `${rest}…`
+}
+
+// Where many rows have a long start in common, that gives way to what tells them apart.
+export function elideCommonStart(texts) {
+  const sorted = [...new Set(texts)].sort()
+  const half = Math.floor(sorted.length / 2)
+  const [start] = sorted.slice(0, half && sorted.length - half).map((text, index) => {
+    let length = 0
+    while (length < text.length && text[length] === sorted[index + half][length]) length++
+    return text.slice(0, length).replace(/[^\s/,:[]*$/, '')
+  }).sort((a, b) => b.length - a.length)
+  return texts.map(text => start?.length > 2 * KEPT_START && text.startsWith(start)
+    ? `${[...start].slice(0, KEPT_START).join('')}…${text.slice(start.length)}` : text)
 }
 
 // The text of each object in the first array of a page.

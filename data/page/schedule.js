@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The tab of what is due later: scheduled events, postponed jobs, and events that were refused when they were due.
 // headwayd lists each kind by itself, so a page has a part of each, and its position is one for each kind.
-import {$, GERMAN, busPath, clone, dataOf, elementsOf, join, matchesPattern, request, t, write} from './page.js'
+import {$, GERMAN, busPath, clone, dataOf, elementsOf, elideCommonStart, join, matchesPattern, request, t, write} from './page.js'
 
 const PAGE_ENTRIES = 50
 const PAGE_REQUESTS = 20
 const SCAN_EVENTS = 1000
 const CELL_CHARACTERS = 400
+const QUESTION_CHARACTERS = 120
 const END = '-' // of a list, as its position
 
 Object.assign(GERMAN, {
@@ -17,6 +18,9 @@ Object.assign(GERMAN, {
   'refused': 'abgelehnt',
   'postponed job': 'aufgeschobener Auftrag',
   'key %': 'Schlüssel %',
+  'Remove': 'Entfernen',
+  'Celery will go on showing this task as pending. To tell its caller, use revoke() instead.':
+    'Celery zeigt diese Aufgabe weiter als ausstehend. Damit ihr Aufrufer davon erfährt, verwenden Sie stattdessen revoke().',
 })
 
 const UNITS = [[86400, 'd'], [3600, 'h'], [60, 'min']]
@@ -68,20 +72,23 @@ export async function loadSchedule(view, fetchPostponed) {
 // The number in a position stays the same when an event recurs.
 const keyOf = ({job, position, at, key}) => job ? `${job.id} ${job.group}` : position?.split('-')[1] ?? `${at} ${key}`
 
-export const describeEntry = entry => join(topicOf(entry), entry.job ? `#${entry.job.id}` : entry.key, formatDate(entry.at))
+const summarizeData = ({job, text, event}) => !event ? '' : dataOf(job ? job.texts.event : text.slice(text.indexOf('"event":')), CELL_CHARACTERS)
 
-function drawEntry(row, entry) {
+export const describeEntry = entry => join(topicOf(entry), entry.job && `#${entry.job.id}`, formatDate(entry.at),
+  summarizeData(entry).slice(0, QUESTION_CHARACTERS),
+  entry.event?.data?.headers?.task && t('Celery will go on showing this task as pending. To tell its caller, use revoke() instead.'))
+
+function drawEntry(row, entry, summary) {
   const {job, at, key, cron, timeZone, everyMs, reason, refusedAt} = entry
   const [[date, distance], [title, note], [rule, zone], [button]] = [...row.children].map(cell => cell.children)
-  const envelope = job ? job.texts.event : entry.text.slice(entry.text.indexOf('"event":'))
   write(date, formatDate(at))
   write(distance, refusedAt ? t('refused') : at > Date.now() ? t('in %', formatDuration(at - Date.now())) : t('due'))
   write(title.firstChild, topicOf(entry))
-  write(title.lastChild, envelope ? dataOf(envelope, CELL_CHARACTERS) : '')
+  write(title.lastChild, summary)
   write(note, join(job && `#${job.id}`, key && t('key %', key), (job?.reason ?? reason)?.slice(0, CELL_CHARACTERS)))
   write(rule, job ? t('postponed job') : cron ?? (everyMs ? t('every %', formatPeriod(everyMs)) : t('once')))
   write(zone, timeZone ?? '')
-  write(button, refusedAt ? t('Discard') : t('Cancel'))
+  write(button, t('Remove'))
   // The leader of a cluster bus may be too old to tell positions.
   button.hidden = !job && !entry.position
   row.dataset.state = reason ? 'failed' : ''
@@ -93,7 +100,7 @@ export function drawSchedule(entries) {
   const old = new Map([...list.children].map(row => [keyOf(row.entry), row]))
   const focused = document.activeElement
   const rows = entries.map(entry => old.get(keyOf(entry)) ?? clone('schedule-row'))
-  rows.forEach((row, index) => drawEntry(row, entries[index]))
+  elideCommonStart(entries.map(summarizeData)).forEach((summary, index) => drawEntry(rows[index], entries[index], summary))
   if (rows.length === list.children.length && rows.every((row, index) => row === list.children[index])) return
   const hadFocus = list.contains(focused)
   list.replaceChildren(...rows)

@@ -98,7 +98,7 @@ fetch (List *self, const char *bus, char **states, guint64 after_id, guint limit
   list = headway_client_list_jobs (hw_cli_get_client (self->cli), bus,
                                    g_variant_dict_end (&selector), NULL, &error);
   if (list == NULL && after_id == NEWEST_FIRST &&
-      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_INVALID_OPTION))
+      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NOT_SUPPORTED))
     return FALSE;
   if (list == NULL && (self->query->bus != NULL || !hw_cli_is_unseen (error)))
     self->status = hw_cli_fail (error);

@@ -41,6 +41,7 @@ foreach script, cases : {
   'handle': ['Handle.test_many_lines'],
   'jobs': ['Commands.test_a_pipe_gets_each_job_of_a_busy_queue_once'],
   'sub': bursts,
+  'table': ['OlderDaemon.check_that_the_newest_jobs_are_found_without_its_help'],
   'wait': ['LateDaemon.check_that_a_worker_gives_up_after_a_minute'],
 }
   test('cli-@0@-long'.format(script), python,

@@ -14,9 +14,11 @@ import subprocess
 import sys
 import termios
 import time
+import unittest.mock
 
 sys.dont_write_bytecode = True
 from cli_case import PATIENCE, main
+from releases import build_release, has_release
 from run_case import HOLD, RunCase
 
 WORK = "--until-empty", "--attempts=1", "--", "sh", "-c"
@@ -139,6 +141,23 @@ class Jobs(TableCase):
         self.assertEqual(len(lines), 3)
         subprocess.run(["sh", "-ec", "\n".join([*lines, "headway cancel run --all"])], env=self.env, capture_output=True, check=True,
                        timeout=PATIENCE)
+
+
+class OlderDaemon(TableCase):
+    """Building it takes a minute, so only the suite `long` names this check."""
+
+    def setUp(self):
+        if not has_release("0.4.0"):
+            self.skipTest("no history")
+        self.enterContext(unittest.mock.patch("cli_case.HEADWAYD", str(build_release("0.4.0") / "build/src/daemon/headwayd")))
+        super().setUp()
+
+    def check_that_the_newest_jobs_are_found_without_its_help(self):
+        self.headway("group", "create", "q", "g")
+        self.publish("q", *({"topic": "t", "data": number} for number in range(8)))
+        self.headway("work", "q", "g", *WORK, "false")
+        self.assertEqual([row[0] for row in self.table("q", rows=14)[1:5]], ["5", "6", "7", "8"])
+        self.assertEqual([job["id"] for job in self.jobs("q", "--last=2")], [7, 8])
 
 
 if __name__ == "__main__":

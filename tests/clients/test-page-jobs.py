@@ -427,6 +427,18 @@ class JobsTest(JobsCase):
         self.open_page()
         self.page.wait_text('#jobs-advice', 'headway run --resume')
 
+    def test_the_commands_of_a_batch_show_their_items(self):
+        self.shell('headway group create run headway-run\n'
+                   'seq -f \'sh -c "convert -quiet" /home/me/photos/IMG_%g.jpg\' 3 | headway pub run batch.1 --lines')
+        self.open_page()
+        self.page.wait_text('#job-rows', r'(?s)#1\s+sh -c "conve…IMG_1.jpg\s.*#3\s+sh -c "conve…IMG_3.jpg')
+
+    def test_removing_a_task_of_celery_points_to_revoke(self):
+        self.shell('headway create q --queue; headway group create q g; headway pub q t \'{"headers": {"task": "add"}}\' --in=1h')
+        self.open_page()
+        self.page.click('#schedule-rows .cancel')
+        self.page.wait_text('#confirm', r'"add".*use revoke')
+
     def test_a_busy_queue_of_commands_has_no_badge_and_an_idle_one_advice_on_a_retry(self):
         self.shell('headway group create run headway-run --max-running=1; seq 3 | headway pub run command --lines')
         group = 'run/groups/headway-run'

@@ -106,6 +106,14 @@ class OrderTest(JobsCase):
         page = self.call("GET", "b/jobs?order=newest&state=done")
         self.assertEqual(([job["id"] for job in page["jobs"]], page["more"]), ([30_004, 4, 1], False))
 
+    def test_it_does_so_beside_an_idle_group_after_a_restart(self):
+        self.begin_jobs("a" * 30_000)
+        self.call("PUT", "b/groups/idle", {"topics": ["other"]})
+        self.settle(G, "ack", self.take(G, 2))
+        self.crash_after_commit()
+        page = self.call("GET", "b/jobs?order=newest&state=done")
+        self.assertEqual(([job["id"] for job in page["jobs"]], page["more"]), ([2, 1], False))
+
     def test_it_crosses_the_gap_of_a_restore(self):
         self.begin_jobs("a" * 40, bus={**QUEUE, "ringSize": 1})
         self.work_off(G)
@@ -155,6 +163,15 @@ class PositionTest(JobsCase):
         self.assertEqual([each["event"]["topic"] for each in self.scheduled()], ["a", "c"])
         for query in "position=", "position=7", f"position={position}&all=1", f"position={position}&owner=token:web":
             self.assertEqual(self.ask("DELETE", f"b/scheduled?{query}")[0], 400, query)
+
+    def test_it_does_not_name_a_later_event_with_the_same_number_and_key(self):
+        self.begin_jobs("")
+        self.call("POST", "b/events", event(1, delayMs=DAY_MS, key="k"))
+        position = self.scheduled()[0]["position"]
+        self.unschedule("key=k")
+        self.restart()
+        self.call("POST", "b/events", event(1, delayMs=2 * DAY_MS, key="k"))
+        self.assertEqual(self.unschedule(f"position={position}&key=k"), 0)
 
     def test_with_its_key_it_finds_an_event_that_has_recurred_and_spares_that_of_another_owner(self):
         self.begin_jobs("")

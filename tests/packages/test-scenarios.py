@@ -851,7 +851,7 @@ class Scenarios(rig.Case):
         self.assertRegex(job['stack'], r'driv\w+(-\w+)?\.(py", line |mjs:)\d+')
         self.assertIn('root cause', job['stack'])
         self.assertNotRegex(job['reason'], 'driv')
-        self.assertNotIn('_runners.py', job['stack'])
+        self.assertNotRegex(job['stack'], r'_runners\.py|worker\.js')
 
     @needs('package')
     def test_8_a_headwayd_that_refuses_the_stack_gets_the_rest(self):

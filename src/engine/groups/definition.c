@@ -143,8 +143,7 @@ hw_group_new (const HwGroup *identity, const HwGroupOptions *options)
   self->changes = HW_PART (HwChanges, .job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)));
   self->counters = g_new0 (HwCounters, 1);
   self->results = HW_PART (HwResults, hw_id_tree_new (NULL));
-  self->finished =
-    HW_PART (HwFinished, hw_id_tree_new (g_free), .last_id = self->groups->log->last_id);
+  self->finished = HW_PART (HwFinished, hw_id_tree_new (g_free));
   self->watches = HW_PART (HwWatches, g_hash_table_new (g_int64_hash, g_int64_equal));
   self->reports = HW_PART (HwReports, hw_id_tree_new (NULL), .batch_max = 1);
   self->workers =

@@ -90,7 +90,7 @@ hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, HwNeed need)
 {
   gboolean is_implied = end == (id > self->finished->unknown_id ? HW_END_DONE : HW_END_LOST);
 
-  hw_finished_note_id (self->finished, id);
+  self->finished->last_id = MAX (self->finished->last_id, id);
   if (self->is_deleted || (is_implied && need == HW_NEED_NONE))
     return FALSE;
   if (need != HW_NEED_REQUIRED && find (self->finished, id) == NULL &&

@@ -40,11 +40,11 @@ typedef struct _HwFinished
   guint64 last_id;    /* no job above this one has ended */
 } HwFinished;
 
-/* Raises `last_id`. */
+/* @id: the stored `last_id`, or any higher one. */
 static inline void
-hw_finished_note_id (HwFinished *self, guint64 id)
+hw_finished_load_last_id (HwFinished *self, guint64 id)
 {
-  self->last_id = MAX (self->last_id, id);
+  self->last_id = id;
 }
 
 HwJobEnd hw_finished_get (HwFinished *self, guint64 id);

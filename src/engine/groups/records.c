@@ -117,12 +117,19 @@ print_head (const HwGroup *self, gboolean is_stop)
   return g_string_free (g_string_append (text, self->groups->log->epoch), FALSE);
 }
 
+/* No job above this id has ended. It is rounded up, so that its record seldom changes. */
+static guint64
+get_ended_id (const HwGroup *self)
+{
+  return self->finished->last_id | (HW_SLICE_JOBS - 1);
+}
+
 /* The key tells the group from an earlier one of its name. */
 static char *
 print_more (const HwGroup *self)
 {
-  return g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT, self->key[0],
-                          self->counters->n_discarded);
+  return g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT,
+                          self->key[0], self->counters->n_discarded, get_ended_id (self));
 }
 
 /* A stack is one word of a line, so form feeds and vertical tabs stand for its newlines and tabs.
@@ -195,8 +202,10 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
   hw_group_set_seen (self, self->position->next_id - 1);
   g_snprintf (name, sizeof name, "%s head", self->name);
   put (name, print_head (self, FALSE), user_data);
-  if (self->stored->n_discarded == self->counters->n_discarded)
+  if (self->stored->n_discarded == self->counters->n_discarded &&
+      self->stored->ended_id == get_ended_id (self))
     return;
+  self->stored->ended_id = get_ended_id (self);
   self->stored->n_discarded = self->counters->n_discarded;
   g_snprintf (name, sizeof name, "%s" HW_MORE_RECORD, self->name);
   put (name, print_more (self), user_data);
@@ -215,7 +224,7 @@ touch_slice (HwGroup *self)
       GHashTableIter iter;
       gpointer queue;
 
-      self->stored->n_discarded = 0;
+      self->stored->n_discarded = self->stored->ended_id = 0;
       g_hash_table_iter_init (&iter, self->queues->by_name);
       while (g_hash_table_iter_next (&iter, NULL, &queue))
         hw_group_touch_record (self, queue);
@@ -465,7 +474,7 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   hw_queues_load (self->queues, MIN (numbers[HW_HEAD_ACK_FLOOR], log->last_id));
   hw_group_set_seen (self, MIN (numbers[HW_HEAD_SEEN_ID], log->last_id));
   hw_counters_load (self->counters, numbers);
-  hw_finished_note_id (self->finished, log->last_id);
+  hw_finished_load_last_id (self->finished, log->last_id);
   hw_finished_doubt (self->finished,
                      numbers[n > HW_HEAD_UNKNOWN_ID ? HW_HEAD_UNKNOWN_ID : HW_HEAD_SEEN_ID]);
   hw_results_note_expiry (self->results, numbers[HW_HEAD_EXPIRED_RESULT_ID]);
@@ -584,7 +593,7 @@ load_more (HwGroups *self, const char *name, const char *suffix, const char *tex
   g_autofree char *group_name = g_strndup (name, (gsize) (suffix - name));
   HwGroup *group = hw_groups_find (self, group_name);
   gboolean is_stop = g_str_equal (suffix, MORE_AT_STOP);
-  guint64 numbers[2];
+  guint64 numbers[3];
   gboolean is_valid = group != NULL && (!is_stop || !self->is_durable) &&
                       parse_numbers (text, numbers, G_N_ELEMENTS (numbers)) &&
                       numbers[0] == group->key[0];
@@ -594,6 +603,9 @@ load_more (HwGroups *self, const char *name, const char *suffix, const char *tex
       hw_group_count_discarded (group, numbers[1] - group->counters->n_discarded);
       group->stored->n_discarded = numbers[1];
     }
+  /* This record follows the head, which can only tell that no job ends above the log. */
+  if (is_valid && !is_stop)
+    hw_finished_load_last_id (group->finished, group->stored->ended_id = numbers[2]);
   if (is_stop)
     hw_store_put_record (self->log->store, self->log, HW_RECORD_OF_BUS, name, NULL);
   else if (!is_valid)

@@ -10,7 +10,8 @@ typedef struct _HwStored
   gboolean has_progress; /* a start has found the progress of the group */
   gboolean is_damaged;   /* but could not read one of its records */
   guint64 rewrite_id;    /* the jobs from this id on lack a record in this format; 0: none does */
-  guint64 n_discarded;   /* as its record has it */
+  guint64 n_discarded;   /* as its record has it, as for the next */
+  guint64 ended_id;
 } HwStored;
 
 /* These only prepare the next commit. */

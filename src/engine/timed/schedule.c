@@ -567,6 +567,17 @@ cancel_slice (gpointer owner, HwInstant now)
   commit (schedule, NULL, found, on_cancelled, self);
 }
 
+/* A number alone is not enough, because that of a cancelled event can return after a start. */
+static gboolean
+has_been_at (const HwScheduleItem *item, HwSchedulePosition position)
+{
+  HwSchedulePosition present = hw_timetable_get_position (item);
+  gboolean recurs = item->entry.every_ms != 0 || item->entry.calendar != NULL;
+
+  return present.number == position.number &&
+         (recurs ? present.at_ms >= position.at_ms : present.at_ms == position.at_ms);
+}
+
 /* Returns: (transfer container): the items with the key or the position of @self. */
 static GPtrArray *
 find_named (const Cancellation *self)
@@ -582,7 +593,7 @@ find_named (const Cancellation *self)
   if (item != NULL && is_selected (item, owner, except))
     g_ptr_array_add (found, item);
   for (guint i = found->len; self->has_position && i-- > 0;)
-    if (((HwScheduleItem *) found->pdata[i])->entry.number != self->position.number)
+    if (!has_been_at (found->pdata[i], self->position))
       g_ptr_array_remove_index (found, i);
   return found;
 }

@@ -68,9 +68,11 @@ export function describe(thrown: unknown): string {
   return shorten(text, REASON_CHARACTERS_MAX);
 }
 
+/** Without the frames of the worker, which has called the handler. */
 function stackOfOne({ stack }: Error): string[] {
-  const start = typeof stack === 'string' ? stack.search(/\n +at /) : -1;
-  return stack === undefined || start < 0 ? [] : [shorten(stack.slice(0, start), MESSAGE_CHARACTERS_MAX) + stack.slice(start)];
+  const text = typeof stack === 'string' ? stack.replace(/\n +at (async )?Attempt\.run [^]*/, '') : '';
+  const start = text.search(/\n +at /);
+  return start < 0 ? [] : [shorten(text.slice(0, start), MESSAGE_CHARACTERS_MAX) + text.slice(start)];
 }
 
 /** The stacks of `thrown` and its causes. Only errors have one. */
