@@ -697,7 +697,7 @@ run_model (HwBusOptions options, guint32 seed, guint *seen_statuses)
                       .n_dropped_reports,
                     >=, test_count (&model.m, group_names[1]).done);
   g_assert_cmpuint (test_count_records (&model.m), <=,
-                    options.storage > 0 ? 4 + model.n_scheduled + count_marks (&model) : G_MAXUINT);
+                    options.storage > 0 ? 6 + model.n_scheduled + count_marks (&model) : G_MAXUINT);
   for (guint id = 1; id < model.items->len; id++)
     hw_event_unref (item_at (&model, id)->event);
   test_machine_clear (&model.m);

@@ -5,9 +5,10 @@
 
 #include <string.h>
 
-/* Bytes that a group takes in memory, and that the name and text of its head record take. */
+/* Bytes that a group takes in memory, and that names and texts of its two head records take. */
 #define GROUP_MEMORY 2048
 #define HEAD_RECORD  160
+#define MORE_RECORD  64
 
 #define TYPICAL_JOB_TEXT 48
 
@@ -37,7 +38,7 @@ hw_group_measure_definition (const HwGroup *self)
 
   return (HwCost){ .memory = GROUP_MEMORY + HW_BACKLOG_MIN * sizes[HW_COST_BACKLOG].item_memory +
                              4 * (gint64) size,
-                   .disk = hw_measure_records (1, HEAD_RECORD),
+                   .disk = hw_measure_records (2, HEAD_RECORD + MORE_RECORD),
                    .bus_disk = hw_measure_records (1, HEAD_RECORD + size) };
 }
 
