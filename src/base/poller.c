@@ -87,6 +87,18 @@ enqueue_timed (Poller *self)
   return -1;
 }
 
+static gboolean
+control (HwPolled *self, int operation, GIOCondition condition)
+{
+  /* epoll always reports a closed socket. EPOLLET lets it do that only once. */
+  struct epoll_event event = { .events = condition == 0 ? EPOLLET : 0, .data.ptr = self };
+
+  event.events |= (condition & G_IO_IN) != 0 ? EPOLLIN : 0;
+  event.events |= (condition & G_IO_OUT) != 0 ? EPOLLOUT : 0;
+  self->watched = self->registered = condition;
+  return epoll_ctl (poller->epoll_fd, operation, self->fd, &event) == 0;
+}
+
 static void
 enqueue_ready (Poller *self)
 {
@@ -97,6 +109,12 @@ enqueue_ready (Poller *self)
     {
       HwPolled *polled = events[i].data.ptr;
 
+      /* If the socket is ready for what is still watched, the next dispatch learns of it. */
+      if (polled->registered != polled->watched)
+        {
+          control (polled, EPOLL_CTL_MOD, polled->watched);
+          continue;
+        }
       polled->is_ready = TRUE;
       enqueue (polled);
     }
@@ -111,37 +129,42 @@ prepare (GSource *source, int *timeout)
   return self->due.length > 0;
 }
 
-static gboolean
-dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+static void
+run_due (Poller *self)
 {
-  Poller *self = (Poller *) source;
   guint64 number = ++self->n_dispatches;
   HwPolled *polled;
 
-  if (self->tag != NULL && g_source_query_unix_fd (source, self->tag) != 0)
-    enqueue_ready (self);
   while ((polled = g_queue_peek_head (&self->due)) != NULL && polled->last_dispatch != number)
     {
       polled->last_dispatch = number;
       dequeue (polled);
       polled->take_turn (polled->data);
     }
+}
+
+static gboolean
+dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+{
+  Poller *self = (Poller *) source;
+
+  if (self->tag != NULL && g_source_query_unix_fd (source, self->tag) != 0)
+    enqueue_ready (self);
+  run_due (self);
   return G_SOURCE_CONTINUE;
 }
 
-/* --- Sockets --------------------------------------------------------------------------------- */
-
-static gboolean
-control (HwPolled *self, int operation, GIOCondition condition)
+void
+hw_poller_run_due (void)
 {
-  /* epoll always reports a closed socket. EPOLLET lets it do that only once. */
-  struct epoll_event event = { .events = condition == 0 ? EPOLLET : 0, .data.ptr = self };
+  /* A turn may clear the last HwPolled. */
+  g_autoptr (GSource) source = poller != NULL ? g_source_ref (&poller->source) : NULL;
 
-  event.events |= (condition & G_IO_IN) != 0 ? EPOLLIN : 0;
-  event.events |= (condition & G_IO_OUT) != 0 ? EPOLLOUT : 0;
-  self->watched = condition;
-  return epoll_ctl (poller->epoll_fd, operation, self->fd, &event) == 0;
+  if (source != NULL)
+    run_due ((Poller *) source);
 }
+
+/* --- Sockets --------------------------------------------------------------------------------- */
 
 gboolean
 hw_polled_set_socket (HwPolled *self, int fd, GError **error)
@@ -167,10 +190,14 @@ remove_socket (HwPolled *self)
   close (g_steal_fd (&poller->epoll_fd));
 }
 
+/* A client that waits for an answer seldom sends anything, so epoll is told of a pause in reading
+ * only when something does arrive. That saves two system calls for each request. */
 void
 hw_polled_watch (HwPolled *self, GIOCondition condition)
 {
-  if (condition != self->watched)
+  if (condition == self->registered || (condition == 0 && self->registered == G_IO_IN))
+    self->watched = condition;
+  else
     control (self, EPOLL_CTL_MOD, condition);
 }
 

@@ -18,13 +18,14 @@ G_BEGIN_DECLS
 typedef struct
 {
   void (*take_turn) (gpointer data);
-  gpointer data;         /* borrowed */
-  GList link;            /* among those that are due; its `data` is NULL elsewhere */
-  gint64 due_us;         /* of a later turn; 0: none */
-  guint64 last_dispatch; /* that has given it a turn */
-  int fd;                /* borrowed; -1: none */
-  GIOCondition watched;  /* of `fd` */
-  gboolean is_ready;     /* epoll has reported `fd` since the last read */
+  gpointer data;           /* borrowed */
+  GList link;              /* among those that are due; its `data` is NULL elsewhere */
+  gint64 due_us;           /* of a later turn; 0: none */
+  guint64 last_dispatch;   /* that has given it a turn */
+  int fd;                  /* borrowed; -1: none */
+  GIOCondition watched;    /* of `fd` */
+  GIOCondition registered; /* with epoll; may include more than `watched` */
+  gboolean is_ready;       /* epoll has reported `fd` since the last read */
 } HwPolled;
 
 void hw_polled_init (HwPolled *self, void (*take_turn) (gpointer data), gpointer data);
@@ -33,6 +34,10 @@ void hw_polled_clear (HwPolled *self);
 
 /* Sets the monotonic time of the next turn, which may come 1 ms later. 0: at once. -1: never. */
 void hw_polled_set_due (HwPolled *self, gint64 due_us);
+
+/* Gives the turns that are due without waiting for the next iteration of the main loop. It is for
+ * the end of another source's dispatch. */
+void hw_poller_run_due (void);
 
 /* Watches @fd for input. After FALSE, with HW_ERROR_UNAVAILABLE, the socket causes no turn. */
 gboolean hw_polled_set_socket (HwPolled *self, int fd, GError **error);

@@ -3,17 +3,17 @@
 
 #include "store/disk.h"
 
+#include "base/poller.h"
+#include "store/appends.h"
 #include "store/repair.h"
 #include "store/rewrite.h"
 
 #include <errno.h>
 #include <glib/gstdio.h>
+#include <semaphore.h>
 
 /* A repair copies the whole file, so one that has failed is not repeated sooner. */
 #define REPAIR_PAUSE_US (60 * G_USEC_PER_SEC)
-
-/* The head records lag behind by at most this many rows, which a start has to read. */
-#define DEFERRED_ROWS_MAX 256
 
 /* One of the first three members is set. */
 typedef struct
@@ -28,7 +28,11 @@ typedef struct
 
 struct _HwDisk
 {
-  GThreadPool *thread;   /* owned */
+  GThread *thread;      /* owned */
+  GAsyncQueue *waiting; /* owned, of Job (owned) */
+  /* The thread sleeps on this. The condition of the queue would wake it while the main loop still
+   * holds the lock, and it would sleep again. */
+  sem_t n_waiting;
   GAsyncQueue *finished; /* owned, of Job (owned) */
   GSource *source;       /* owned: answers the finished jobs */
 
@@ -39,8 +43,7 @@ struct _HwDisk
   char *new_path;           /* owned */
   HwRewrite *rewrite;       /* owned, nullable */
   HwCompaction *compaction; /* borrowed, nullable: of the present job */
-  HwRecords *deferred;      /* owned: heads that the next transaction with records writes */
-  guint n_deferred_rows;
+  HwAppends appends;
   gboolean is_replaced; /* the file has a new inode, and the directory is not synced yet */
   gint64 next_repair_us;
   gboolean has_committed;
@@ -92,24 +95,14 @@ commit (HwDisk *self, HwTransaction *transaction, GError **error)
 {
   guint64 serial = self->folder->serial + 1;
 
-  transaction->omits_heads = self->has_committed && self->n_deferred_rows < DEFERRED_ROWS_MAX &&
-                             hw_transaction_is_append (transaction);
-  if (!transaction->omits_heads)
-    {
-      hw_records_complete (transaction->records, self->deferred);
-      hw_records_put_number (transaction->records, "", HW_RECORD_SERIAL, serial);
-    }
+  hw_appends_prepare (&self->appends, transaction, serial, self->has_committed);
   if (!work_or_repair (self, write_transaction, transaction, error))
     {
       transaction->may_use_ids = hw_folder_give_up_marks (self->folder);
       return;
     }
   transaction->may_use_ids = TRUE;
-  self->n_deferred_rows = transaction->omits_heads ? self->n_deferred_rows + 1 : 0;
-  if (transaction->omits_heads)
-    hw_head_save (&((HwPart *) g_ptr_array_index (transaction->parts, 0))->head, self->deferred);
-  else
-    g_tree_remove_all (self->deferred);
+  hw_appends_confirm (&self->appends, transaction);
   if (self->rewrite != NULL)
     hw_rewrite_repeat (self->rewrite, transaction);
   hw_folder_confirm (self->folder, serial);
@@ -165,11 +158,8 @@ compact (HwSqlite *sqlite, gpointer data, GError **error)
 }
 
 static void
-run_job (gpointer data, gpointer user_data)
+run_job (HwDisk *self, Job *job)
 {
-  HwDisk *self = user_data;
-  Job *job = data;
-
   self->compaction = job->compaction;
   if (job->work != NULL)
     work_or_repair (self, job->work, job->data, &job->error);
@@ -177,8 +167,30 @@ run_job (gpointer data, gpointer user_data)
     work_or_repair (self, compact, self, &job->error);
   else
     commit (self, job->transaction, &job->error);
-  g_async_queue_push (self->finished, job);
-  g_source_set_ready_time (self->source, 0);
+}
+
+/* Returns: (transfer full) (nullable): NULL if hw_disk_free() waits, and no job is left. */
+static Job *
+wait_for_job (HwDisk *self)
+{
+  while (sem_wait (&self->n_waiting) < 0 && errno == EINTR)
+    continue;
+  return g_async_queue_try_pop (self->waiting);
+}
+
+static gpointer
+run_jobs (gpointer data)
+{
+  HwDisk *self = data;
+  Job *job;
+
+  while ((job = wait_for_job (self)) != NULL)
+    {
+      run_job (self, job);
+      g_async_queue_push (self->finished, job);
+      g_source_set_ready_time (self->source, 0);
+    }
+  return NULL;
 }
 
 /* --- On the main loop ------------------------------------------------------------------------ */
@@ -205,42 +217,50 @@ answer_jobs (GSource *source, GSourceFunc unused, gpointer user_data)
       job->done (job->error, job->data);
       job_free (job);
     }
+  hw_poller_run_due ();
   return G_SOURCE_CONTINUE;
+}
+
+static void
+add_job (HwDisk *self, Job job)
+{
+  g_async_queue_push (self->waiting, g_memdup2 (&job, sizeof job));
+  sem_post (&self->n_waiting);
 }
 
 void
 hw_disk_run (HwDisk *self, HwDiskWork work, HwStoreDone done, gpointer data)
 {
-  const Job job = { .work = work, .done = done, .data = data };
-
-  g_thread_pool_push (self->thread, g_memdup2 (&job, sizeof job), NULL);
+  add_job (self, (Job){ .work = work, .done = done, .data = data });
 }
 
 void
 hw_disk_commit (HwDisk *self, HwTransaction *transaction, HwStoreDone done, gpointer data)
 {
-  const Job job = { .transaction = transaction, .done = done, .data = data };
-
-  g_thread_pool_push (self->thread, g_memdup2 (&job, sizeof job), NULL);
+  add_job (self, (Job){ .transaction = transaction, .done = done, .data = data });
 }
 
 void
 hw_disk_compact (HwDisk *self, HwCompaction *result, HwStoreDone done, gpointer data)
 {
-  const Job job = { .compaction = result, .done = done, .data = data };
-
-  g_thread_pool_push (self->thread, g_memdup2 (&job, sizeof job), NULL);
+  add_job (self, (Job){ .compaction = result, .done = done, .data = data });
 }
 
 /* --- Start and end --------------------------------------------------------------------------- */
 
+typedef struct
+{
+  HwAppends *appends;  /* borrowed */
+  HwRecords **records; /* (out) */
+} Load;
+
 static gboolean
 read_records (HwSqlite *sqlite, gpointer data, GError **error)
 {
-  HwRecords **records = data;
+  const Load *load = data;
 
-  *records = hw_load_records (sqlite, error);
-  return *records != NULL;
+  *load->records = hw_load_records (sqlite, load->appends, error);
+  return *load->records != NULL;
 }
 
 static gboolean
@@ -251,7 +271,7 @@ load (HwDisk *self, HwRecords **records, GError **error)
   if (g_stat (self->path, &status) < 0 && errno != ENOENT)
     return hw_set_io_error (error, errno, "cannot access the database");
   if (status.st_size > 0)
-    return work_or_repair (self, read_records, records, error);
+    return work_or_repair (self, read_records, &(Load){ &self->appends, records }, error);
   /* The first commit creates the file, so that headwayd starts on a full disk too. */
   *records = hw_records_new ();
   return TRUE;
@@ -266,13 +286,15 @@ hw_disk_open (HwFolder *folder, HwRecords **records, GError **error)
   self->folder = folder;
   self->path = g_build_filename (folder->path, "headway.db", NULL);
   self->new_path = g_strconcat (self->path, ".new", NULL);
-  self->deferred = hw_records_new ();
-  self->thread = g_thread_pool_new (run_job, self, 1, TRUE, NULL);
+  hw_appends_init (&self->appends);
+  self->waiting = g_async_queue_new ();
+  sem_init (&self->n_waiting, FALSE, 0);
   self->finished = g_async_queue_new_full (job_free);
   self->source = g_source_new (&funcs, sizeof (GSource));
   g_source_set_static_name (self->source, "headway store");
   g_source_set_callback (self->source, NULL, self, NULL);
   g_source_attach (self->source, NULL);
+  self->thread = g_thread_new ("store", run_jobs, self);
   if (!load (self, records, error))
     {
       g_prefix_error (error, "%s: ", self->path);
@@ -284,13 +306,16 @@ hw_disk_open (HwFolder *folder, HwRecords **records, GError **error)
 void
 hw_disk_free (HwDisk *self)
 {
-  g_thread_pool_free (self->thread, FALSE, TRUE);
+  sem_post (&self->n_waiting);
+  g_thread_join (self->thread);
+  sem_destroy (&self->n_waiting);
+  g_async_queue_unref (self->waiting);
   g_source_destroy (self->source);
   g_source_unref (self->source);
   g_async_queue_unref (self->finished);
   g_clear_pointer (&self->rewrite, hw_rewrite_free);
   g_clear_pointer (&self->sqlite, hw_sqlite_free);
-  g_tree_unref (self->deferred);
+  hw_appends_clear (&self->appends);
   g_free (self->new_path);
   g_free (self->path);
   g_free (self);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Buses, their ids and their events on the disk, over the end of the daemon.
 store_lib = static_library('headway-store', files(
+    'appends.c',
     'cleanup.c',
     'commits.c',
     'disk.c',

@@ -36,6 +36,8 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
   [6] = "",
   /* The tables stay. An older version would take the record of a calendar event for damaged. */
   [7] = "",
+  /* The tables stay. Idempotency keys may follow the facts of a row, see appends.h. */
+  [8] = "",
 };
 
 gboolean

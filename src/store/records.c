@@ -121,7 +121,7 @@ hw_log_records_put_key (guint64 first_id, char *line, gpointer self)
 {
   const HwLogRecords *to = self;
 
-  hw_records_put (to->records, line, HW_RECORDS_OF_LOG "key/%016" G_GUINT64_FORMAT, to->number,
+  hw_records_put (to->records, line, HW_RECORDS_OF_KEYS "%016" G_GUINT64_FORMAT, to->number,
                   first_id);
 }
 

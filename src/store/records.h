@@ -23,8 +23,9 @@ G_BEGIN_DECLS
  */
 typedef GTree HwRecords;
 
-#define HW_RECORD_SERIAL  "head/serial"
-#define HW_RECORDS_OF_LOG "log/%" G_GUINT64_FORMAT "/"
+#define HW_RECORD_SERIAL   "head/serial"
+#define HW_RECORDS_OF_LOG  "log/%" G_GUINT64_FORMAT "/"
+#define HW_RECORDS_OF_KEYS HW_RECORDS_OF_LOG "key/"
 
 HwRecords *hw_records_new (void);
 /* @text: (transfer full) (nullable). @format: makes the name. */

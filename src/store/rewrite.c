@@ -3,6 +3,8 @@
 
 #include "store/rewrite.h"
 
+#include "store/appends.h"
+
 #include <errno.h>
 #include <glib/gstdio.h>
 #include <sys/statvfs.h>
@@ -45,7 +47,7 @@ hw_rewrite_new (HwSqlite *from, const char *path, GError **error)
 
   self->path = g_strdup (path);
   self->heads = g_array_new (FALSE, FALSE, sizeof (HwHead));
-  if (!check_space (from, path, error) || (records = hw_load_records (from, error)) == NULL)
+  if (!check_space (from, path, error) || (records = hw_load_records (from, NULL, error)) == NULL)
     return NULL;
   for (HwRecordIter at = { records, "head/" }; hw_record_iter_next (&at);)
     {

@@ -29,6 +29,8 @@ row_clear (gpointer data)
 
   g_string_free (self->lines, TRUE);
   g_string_free (self->facts, TRUE);
+  if (self->keys != NULL)
+    g_string_free (self->keys, TRUE);
 }
 
 GArray *
@@ -260,7 +262,9 @@ hw_row_compute_checksum (const HwRow *self)
   guint32 checksum = libdeflate_crc32 (0, numbers, sizeof numbers);
 
   checksum = libdeflate_crc32 (checksum, self->lines->str, self->lines->len);
-  return libdeflate_crc32 (checksum, self->facts->str, self->facts->len);
+  checksum = libdeflate_crc32 (checksum, self->facts->str, self->facts->len);
+  return self->keys != NULL ? libdeflate_crc32 (checksum, self->keys->str, self->keys->len)
+                            : checksum;
 }
 
 /* --- Heads ----------------------------------------------------------------------------------- */

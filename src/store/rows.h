@@ -18,6 +18,7 @@ typedef struct
   guint64 total;  /* bytes of all lines that the log ever had, with these */
   GString *lines; /* owned: an envelope in each line */
   GString *facts; /* owned: a HwEventFacts for each line */
+  GString *keys;  /* owned, nullable: see HwAppends. On the disk it follows the facts */
 } HwRow;
 
 /* The range of the events that a log has in the store. */

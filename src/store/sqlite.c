@@ -606,13 +606,16 @@ hw_sqlite_write_rows (HwSqlite *self, const GArray *rows, GError **error)
     {
       const HwRow *row = &g_array_index (rows, HwRow, i);
       sqlite3_stmt *statement = bind_log (self, ADD_ROW, row->number, row->last_id);
+      g_autoptr (GString) facts = g_string_new_len (row->facts->str, (gssize) row->facts->len);
 
+      if (row->keys != NULL)
+        g_string_append_len (facts, row->keys->str, (gssize) row->keys->len);
       sqlite3_bind_int64 (statement, 3, (gint64) row->count);
       sqlite3_bind_int64 (statement, 4, row->time_us);
       sqlite3_bind_int64 (statement, 5, (gint64) row->total);
       sqlite3_bind_int64 (statement, 6, hw_row_compute_checksum (row));
       sqlite3_bind_blob64 (statement, 7, row->lines->str, row->lines->len, SQLITE_STATIC);
-      sqlite3_bind_blob64 (statement, 8, row->facts->str, row->facts->len, SQLITE_STATIC);
+      sqlite3_bind_blob64 (statement, 8, facts->str, facts->len, SQLITE_STATIC);
       if (!run (self, statement, error))
         return FALSE;
     }
@@ -625,6 +628,17 @@ copy_blob (sqlite3_stmt *statement, int column)
   const char *data = sqlite3_column_blob (statement, column);
 
   return g_string_new_len (data, sqlite3_column_bytes (statement, column));
+}
+
+static void
+split_off_keys (HwRow *row)
+{
+  gsize length = MIN (row->count, row->facts->len) * sizeof (HwEventFacts);
+
+  if (length >= row->facts->len)
+    return;
+  row->keys = g_string_new_len (row->facts->str + length, (gssize) (row->facts->len - length));
+  g_string_truncate (row->facts, length);
 }
 
 gboolean
@@ -645,6 +659,7 @@ hw_sqlite_take_row (sqlite3_stmt *statement, GArray *rows)
   if (sqlite3_column_count (statement) > 8 && sqlite3_column_type (statement, 8) == SQLITE_TEXT)
     checksum = libdeflate_crc32 (checksum, sqlite3_column_text (statement, 8),
                                  (gsize) sqlite3_column_bytes (statement, 8));
+  split_off_keys (&row);
   g_array_append_val (rows, row);
   if (checksum == get_number (statement, 5))
     return TRUE;

@@ -5,6 +5,8 @@
 
 #include "store/topic-index.h"
 
+#include <string.h>
+
 /* Retention removes so much more than it must, so that few small commits have that work. */
 #define TRIM_AHEAD_BYTES (16 * 1024)
 
@@ -63,64 +65,6 @@ hw_part_must_trim (const HwPart *self)
   guint64 bytes = hw_head_get_bytes (&self->head);
 
   return bytes > self->keep_bytes || (bytes > 0 && self->head.first_us < self->expired_us);
-}
-
-gboolean
-hw_transaction_is_append (const HwTransaction *self)
-{
-  const HwPart *part = self->parts->len == 1 ? g_ptr_array_index (self->parts, 0) : NULL;
-
-  return part != NULL && part->rows->len == 1 && !part->must_sweep && !hw_part_must_trim (part) &&
-         part->held_rows->len + part->released->len == 0 && g_tree_nnodes (self->records) == 0;
-}
-
-/* Extends @head to the rows after it. @serial: (inout): counts them. */
-static gboolean
-catch_up (HwSqlite *sqlite, HwHead *head, guint64 *serial, GError **error)
-{
-  for (;;)
-    {
-      g_autoptr (GArray) rows = hw_rows_new ();
-
-      if (!hw_sqlite_read (sqlite, head->number, head->last_id, SWEPT_BYTES, rows, error))
-        return FALSE;
-      if (rows->len == 0)
-        return TRUE;
-      for (guint i = 0; i < rows->len; i++)
-        hw_head_extend (head, &g_array_index (rows, HwRow, i));
-      *serial += rows->len;
-    }
-}
-
-/* A missing or damaged row leaves the serial number too low, which starts new epochs. So its ids
- * are not reused. */
-HwRecords *
-hw_load_records (HwSqlite *sqlite, GError **error)
-{
-  g_autoptr (HwRecords) records = hw_sqlite_read_records (sqlite, error);
-  g_autoptr (HwRecords) heads = hw_records_new ();
-  guint64 serial, number;
-
-  if (records == NULL || !hw_sqlite_check_indexes (sqlite, error))
-    return NULL;
-  serial = hw_records_get_number (records, HW_RECORD_SERIAL);
-  for (HwRecordIter at = { records, "head/" }; hw_record_iter_next (&at);)
-    {
-      HwHead head;
-
-      if (!g_ascii_string_to_unsigned (at.name, 10, 1, G_MAXINT64, &number, NULL) ||
-          !hw_head_is_valid (records, number))
-        continue;
-      head = hw_head_load (records, number);
-      if (!catch_up (sqlite, &head, &serial, error))
-        return NULL;
-      hw_head_save (&head, heads);
-    }
-  for (HwRecordIter at = { heads, "" }; hw_record_iter_next (&at);)
-    hw_records_put (records, g_strdup (at.text), "%s", at.name);
-  if (g_tree_lookup (records, HW_RECORD_SERIAL) != NULL)
-    hw_records_put_number (records, "", HW_RECORD_SERIAL, serial);
-  return g_steal_pointer (&records);
 }
 
 /* Moves the head past the rows that retention no longer keeps. @is_final: FALSE: the new rows are
@@ -264,17 +208,25 @@ has_records (HwRecords *records, const char *prefix)
   return hw_record_iter_next (&(HwRecordIter){ records, prefix });
 }
 
+/* Whether @changes may replace the text of an event. A key has only a hash of it. */
+static gboolean
+may_delete_text (HwRecords *changes)
+{
+  for (HwRecordIter at = { changes, "log/" }; hw_record_iter_next (&at);)
+    if (!g_str_has_prefix (at.name + strspn (at.name, "0123456789"), "/key/"))
+      return TRUE;
+  return has_records (changes, "group/") || has_records (changes, "snapshot/");
+}
+
 /* Returns: the changed heads in @heads. */
 static gboolean
 write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **error)
 {
   gssize budget = (gssize) MIN (SWEPT_BYTES, self->max_bytes / 128);
 
-  if (!hw_sqlite_write_records (sqlite, self->records, error))
+  if (!self->is_append && !hw_sqlite_write_records (sqlite, self->records, error))
     return FALSE;
-  self->has_deleted = has_records (self->records, "log/") ||
-                      has_records (self->records, "group/") ||
-                      has_records (self->records, "snapshot/");
+  self->has_deleted = may_delete_text (self->records);
   for (guint i = 0; i < self->parts->len; i++)
     {
       HwPart *part = g_ptr_array_index (self->parts, i);
@@ -286,7 +238,7 @@ write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **err
   if (self->may_exceed &&
       !hw_sqlite_shed_segments (sqlite, self->drops_index, &self->lacks_index, error))
     return FALSE;
-  return self->omits_heads || hw_sqlite_write_records (sqlite, heads, error);
+  return self->is_append || hw_sqlite_write_records (sqlite, heads, error);
 }
 
 /* A repair may run the transaction again, which must then find its parts as they were. */

@@ -37,7 +37,7 @@ typedef struct
   GPtrArray *parts;     /* owned, of HwPart */
   guint64 max_bytes;    /* of the database and its write-ahead log */
   gboolean may_exceed;  /* the transaction does not fail at that limit */
-  gboolean omits_heads; /* see hw_transaction_is_append() */
+  gboolean is_append;   /* writes no records, see HwAppends */
   gboolean drops_index; /* the oldest part of it, to make room */
 
   /* A commit fills these in. */
@@ -62,14 +62,6 @@ hw_transaction_get_room (const HwTransaction *self)
 
 /* Whether the log of @self is beyond its retention. */
 gboolean hw_part_must_trim (const HwPart *self);
-
-/* Whether @self only adds one row. Such a transaction need not write any record, which halves the
- * pages to sync: hw_load_records() derives head and serial number from the rows after the head. */
-gboolean hw_transaction_is_append (const HwTransaction *self);
-
-/* Returns: (transfer full) (nullable): the records of @sqlite, as if every transaction had written
- * its heads and serial number. */
-HwRecords *hw_load_records (HwSqlite *sqlite, GError **error);
 
 /* Writes rows and records, and applies retention. Blocks until all of it is on the disk. */
 gboolean hw_transaction_commit (HwTransaction *self, HwSqlite *sqlite, GError **error);

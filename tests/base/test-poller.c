@@ -68,6 +68,19 @@ test_closed (Fixture *self, gconstpointer data)
 }
 
 static void
+test_pause (Fixture *self, gconstpointer data)
+{
+  hw_polled_watch (&self->polled, 0);
+  g_assert_no_errno (write (self->fds[1], "x", 1));
+  iterate (3);
+  g_assert_cmpuint (self->turns, ==, 0);
+  g_assert_false (g_main_context_pending (NULL));
+  hw_polled_watch (&self->polled, G_IO_IN);
+  iterate (1);
+  g_assert_cmpuint (self->turns, ==, 1);
+}
+
+static void
 test_greedy (Fixture *self, gconstpointer data)
 {
   self->wakes = &self->polled;
@@ -86,6 +99,15 @@ test_due (Fixture *self, gconstpointer data)
   while (self->turns == 0)
     g_main_context_iteration (NULL, TRUE);
   g_assert_cmpint (g_get_monotonic_time (), >=, due_us);
+}
+
+static void
+test_run_due (Fixture *self, gconstpointer data)
+{
+  self->wakes = &self->polled;
+  hw_polled_set_due (&self->polled, 0);
+  hw_poller_run_due ();
+  g_assert_cmpuint (self->turns, ==, 1);
 }
 
 static void
@@ -149,8 +171,10 @@ main (int argc, char **argv)
   g_test_init (&argc, &argv, NULL);
   ADD ("/poller/input-causes-a-turn", test_input);
   ADD ("/poller/a-closed-socket-that-is-not-watched-causes-one-turn", test_closed);
+  ADD ("/poller/input-during-a-pause-waits-for-its-end", test_pause);
   ADD ("/poller/nobody-gets-two-turns-in-one-dispatch", test_greedy);
   ADD ("/poller/a-turn-comes-no-sooner-than-it-is-due", test_due);
+  ADD ("/poller/another-source-can-give-the-turns-that-are-due", test_run_due);
   ADD ("/poller/two-that-wake-each-other-share-each-dispatch", test_woken);
   g_test_add_func ("/poller/each-keeps-its-own-time", test_times);
   g_test_add_func ("/poller/busy-sockets-starve-no-other", test_crowd);

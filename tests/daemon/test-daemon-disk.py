@@ -101,6 +101,26 @@ class DiskTest(Case):
         self.assertEqual(client.list_buses()["orders"]["FirstEventId"], 1)
         self.assertEqual(ids, list(range(last + 1)))
 
+    def test_a_key_is_as_durable_as_its_event(self) -> None:
+        def publish(key: str) -> int:
+            with contextlib.closing(daemon.http()) as connection:
+                number: int = ask(connection, "POST", "/bus/orders/events", {"topic": "t", "data": "x" * 200}, Idempotency_Key=key)[1]["id"]
+            return number
+
+        daemon, _ = self.begin()
+        self.assertEqual(publish("a"), 2)
+        self.be("unsynced")
+        waiting = start_thread(lambda: self.ids.append(publish("b")))
+        wait_until(lambda: "durable buses cannot accept events" in daemon.errors(), "the warning")
+        self.be("well")
+        waiting.join()
+        self.assertEqual((self.ids, publish("c")), ([3], 4))
+        daemon.close()
+        for name in ("headway.db", "headway.db-wal"):
+            shutil.copy(os.path.join(self.disk, name), os.path.join(self.folder, "state", name))
+        daemon = self.run_daemon()
+        self.assertEqual([publish(key) for key in "cbad"], [4, 3, 2, 5])
+
     def test_an_event_whose_sync_failed_does_not_appear_after_a_crash(self) -> None:
         daemon, client = self.begin()
         self.be("unsynced")

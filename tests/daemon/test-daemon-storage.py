@@ -181,6 +181,86 @@ class ValuesTest(StorageCase):
         self.assertEqual((answer["line"], answer["published"], answer["duplicates"], answer["lastId"]), (5, 4, 1, 3))
 
 
+class KeysTest(StorageCase):
+    """A commit of one row keeps its idempotency keys in that row, and their records follow later."""
+
+    def publish(self, numbers: range, bus: str = "b", size: int = 200) -> list[int]:
+        """Returns the ids. A known key gets that of its first event."""
+        with contextlib.closing(self.daemon.http()) as connection:
+            return [ask(connection, "POST", f"/bus/{bus}/events", {"topic": "t", "data": "x" * size}, Idempotency_Key=f"k{number}")[1]["id"]
+                    for number in numbers]
+
+    def assert_known(self, numbers: range, **arguments: Any) -> None:
+        self.assertEqual(self.publish(numbers, **arguments), list(numbers))
+
+    def crash_and_count_key_records(self) -> int:
+        self.daemon.close()
+        count: int = self.sql("SELECT count (*) FROM records WHERE name LIKE 'log/%/key/%'")[0][0]
+        self.daemon = self.run_daemon(*self.options)
+        return count
+
+    def test_keys_outlive_crashes_before_and_after_their_records_are_written(self) -> None:
+        self.begin(storage="durable")
+        self.call("PUT", "", {"storage": "durable"}, 201, bus="other")
+        epoch = self.call("GET")["epoch"]
+        self.publish(range(1, 301))
+        self.publish(range(1, 4), bus="other")
+        self.assertIn(self.crash_and_count_key_records(), range(256, 300))
+        self.publish(range(301, 304))
+        self.restart(is_crash=True)
+        self.restart(is_crash=True)
+        self.assert_known(range(1, 304))
+        self.assert_known(range(1, 4), bus="other")
+        self.assertEqual((self.replay(), self.call("GET")["epoch"]), (list(range(1, 304)), epoch))
+        self.restart(is_crash=False)
+        self.assertEqual(self.crash_and_count_key_records(), 306)
+
+    def test_a_key_outlives_its_event(self) -> None:
+        self.begin(storage="durable", keepBytes=MIB)
+        self.publish(range(1, 61), size=30_000)
+        self.restart(is_crash=True)
+        self.assertGreater(self.call("GET")["firstEventId"], 20)
+        self.assert_known(range(1, 61), size=30_000)
+
+    def test_a_backup_has_the_latest_keys(self) -> None:
+        self.begin(storage="durable")
+        self.publish(range(1, 6))
+        copy = self.back_up()
+        self.assert_clean(self.daemon)
+        shutil.rmtree(f"{self.folder}/state")
+        os.mkdir(f"{self.folder}/state", 0o700)
+        pathlib.Path(self.folder, "state", "headway.db").write_bytes(copy)
+        self.daemon = self.run_daemon(*self.options)
+        self.assert_known(range(1, 6))
+
+    def test_expired_keys_leave_the_file(self) -> None:
+        self.begin("key-seconds=1\n", storage="durable")
+        self.publish(range(1, 4))
+        time.sleep(1.1)
+        self.assertEqual(self.publish(range(1, 3)), [4, 5])
+        self.restart(is_crash=True)
+        self.restart(is_crash=False)
+        self.assertLessEqual(self.crash_and_count_key_records(), 2)
+
+    def test_a_closed_bus_leaves_no_key(self) -> None:
+        self.begin(storage="durable")
+        self.publish(range(1, 4))
+        self.restart(is_crash=True)
+        self.call("DELETE", status=204)
+        self.restart(is_crash=False)
+        self.assertEqual(self.crash_and_count_key_records(), 0)
+
+    def test_a_damaged_key_goes_with_its_event(self) -> None:
+        self.begin(storage="durable")
+        self.publish(range(1, 4))
+        self.daemon.close()
+        (facts,), = self.sql("SELECT facts FROM commits WHERE last = 3")
+        self.assertIn(b"3 k3 3 ", facts)
+        self.sql("UPDATE commits SET facts = ? WHERE last = 3", facts.replace(b" k3 ", b" k4 "))
+        self.daemon = self.run_daemon(*self.options)
+        self.assertGreater(min(self.publish(range(3, 5))), 3)
+
+
 class RetentionTest(StorageCase):
     def test_events_expire_in_every_storage_and_values_stay(self) -> None:
         self.begin(storage="durable", keepSeconds=2)
@@ -439,7 +519,7 @@ class FilesTest(StorageCase):
     def test_a_later_format_ends_the_start_and_stays_untouched(self) -> None:
         self.begin()
         self.assert_clean(self.daemon)
-        for number in (8, 9):
+        for number in (9, 10):
             with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
                 file.executescript(f"PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version = {number}")
                 after_crash = self.files()
@@ -457,7 +537,7 @@ class FilesTest(StorageCase):
         self.assertGreaterEqual(self.post({})["lastId"], first_new_id)
         self.assertNotIn(b"private-text", self.back_up())
         self.assertFalse(any(b"private-text" in data for data in self.files().values()))
-        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(7,)])
+        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(8,)])
 
     def copy_full_fixture(self, fixture: str = "format-2-full", **targets: str) -> None:
         for name in ("state", "run"):

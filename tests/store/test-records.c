@@ -5,7 +5,7 @@
 
 #include "store/rewrite.h"
 #include "store/sqlite.h"
-#include "store/transaction.h"
+#include "store/appends.h"
 
 #include <glib/gstdio.h>
 #include <sqlite3.h>
@@ -156,7 +156,7 @@ test_damaged_index (gconstpointer damage)
   g_autoptr (HwRecords) stored = hw_sqlite_read_records (sqlite, NULL);
 
   g_assert_nonnull (stored);
-  g_assert_null (hw_load_records (sqlite, &error));
+  g_assert_null (hw_load_records (sqlite, NULL, &error));
   g_assert_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA);
 
   for (int is_removal = 0; is_removal < 2; is_removal++)
