@@ -98,6 +98,24 @@ class Results(Case):
 
 
 class Publishing(Case):
+    def test_arguments_are_encoded_again_only_to_save_room(self):
+        texts = self.client("""
+            from headway.celery._messages import encode, to_data
+            for task, body in (('t', '[[1, "a"], {"b": 2.50}, null]'), ('"args":0,"kwargs":0,"embed":0', '[[1, 2], {}, 3]'),
+                               ('t', '[["\\\\u00e9", 1], {}, 3]'), ('t', f'[{[1] * 200}, {{}}, 3]'), ('t', '[[1, 2],  {}, 3]'),
+                               ('t', '[[1, 2], {}, 3, 4]'), ('t', '[[1, 2], {}, 3] x'), ('t', '[[NaN], {}, 3]'), ('t', '[]')):
+                show(encode({'data': to_data(body, 'application/json', 'utf-8', {'task': task}, {})}).decode())""")
+        self.assertEqual([text[len('{"data":{"task":'):text.index(',"contentType"')] for text in texts], [
+            '"t","args":[1, "a"],"kwargs":{"b": 2.50},"embed":null',
+            r'"\"args\":0,\"kwargs\":0,\"embed\":0","args":[1, 2],"kwargs":{},"embed":3',
+            '"t","args":["é",1],"kwargs":{},"embed":3',
+            f'"t","args":[{",".join("1" * 200)}],"kwargs":{{}},"embed":3',
+            '"t","args":[1,2],"kwargs":{},"embed":3',
+            '"t","body":[[1,2],{},3,4]',
+            '"t","base64":"W1sxLCAyXSwge30sIDNdIHg="',
+            '"t","base64":"W1tOYU5dLCB7fSwgM10="',
+            '"t","body":[]'])
+
     def test_a_task_is_published_once_although_its_answer_is_lost(self):
         proxy = self.start_proxy()
         for pattern in r'"args":\["now"', r'"args":\["later"':

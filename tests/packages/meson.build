@@ -68,8 +68,8 @@ endforeach
 
 # name: program, its classes, suite
 foreach name, parts : {
-  'python': ['python', ['Calls', 'Bounds', 'Programs', 'Workers', 'Addresses'], 'clients'],
-  'python-long': ['python', ['Races'], 'long'],
+  'python': ['python', ['Calls', 'Bounds', 'Programs', 'Workers', 'Addresses', 'Answers'], 'clients'],
+  'python-long': ['python', ['Races', 'CallsWithoutHttptools'], 'long'],
   'wheel': ['wheel', ['Wheel'], 'clients'],
   'wheel-long': ['wheel', ['Elsewhere'], 'long'],
 }

@@ -867,6 +867,62 @@ class Addresses(Case):
         self.assertEqual(len(self.proxy.requests), 1)
 
 
+class Answers(rig.Case):
+    """httptools and http.client must read the same from whatever a proxy sends."""
+
+    def ask(self, *pieces, method='GET', count=1):
+        """Returns the outcome of each request, and the number of connections. The server closes one after a piece None."""
+        def serve():
+            with contextlib.suppress(OSError):
+                while True:
+                    with listener.accept()[0] as connection:
+                        connections.append(connection)
+                        while connection.recv(65536):
+                            for piece in filter(None, pieces):
+                                connection.sendall(piece)
+                                time.sleep(0.01)
+                            if None in pieces:
+                                break
+
+        def outcome():
+            try:
+                return client.request(method, '/health')
+            except headway.Error as error:
+                return error.code, error.status, error.retry_after
+
+        listener, connections = self.enterContext(socket.create_server(('127.0.0.1', 0))), []
+        threading.Thread(target=serve, daemon=True).start()
+        with headway.Client(f'http://127.0.0.1:{listener.getsockname()[1]}', retry_for=0) as client:
+            return [outcome() for _ in range(count)], len(connections)
+
+    def test_both_parsers_agree(self):
+        ok, lost = b'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n', ('unavailable', None, None)
+        self.assertTrue(headway._http.HAS_HTTPTOOLS, 'python3-httptools is not installed')
+        for pieces, expected, connections in (
+                ([ok + b'Content-Length: 3\r\nX-Empty:\r\n\r\n[1]'], [1], 1),
+                ([ok + b'Content-Le', b'ngth: 3\r\n\r\n[', b'1]'], [1], 1),
+                ([ok + b'Transfer-Encoding: chunked\r\n\r\n2\r\n[1\r\n', b'1\r\n]\r\n0\r\n\r\n'], [1], 1),
+                ([b'HTTP/1.1 100 Continue\r\n\r\n', ok + b'Content-Length: 3\r\n\r\n[1]'], [1], 1),
+                ([ok + b'Connection: close\r\nContent-Length: 3\r\n\r\n[1]'], [1], 2),
+                ([b'HTTP/1.0 200 OK\r\n\r\n[1', b']', None], b'[1]', 2),
+                ([b'HTTP/1.1 204 No Content\r\n\r\n'], None, 1),
+                ([b'HTTP/1.1 503 Away\r\nRETRY-AFTER: 7\r\nContent-Length: 0\r\n\r\n'], (None, 503, 7), 1),
+                ([ok + b'Content-Length: 4\r\n\r\n[1]', None], lost, 2),
+                ([ok + b'Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n', None], lost, 2),
+                ([ok + b'Content-Le', None], lost, 2),
+                ([b'SSH-2.0-x\r\n', None], lost, 2)):
+            for has_httptools in True, False:
+                with self.subTest(pieces, has_httptools=has_httptools), unittest.mock.patch('headway._http.HAS_HTTPTOOLS', has_httptools):
+                    self.assertEqual(self.ask(*pieces, count=2), ([expected] * 2, connections))
+        self.assertEqual(self.ask(ok + b'Content-Length: 3\r\n\r\n', method='HEAD', count=2), ([None] * 2, 1))
+
+
+class CallsWithoutHttptools(Calls):
+    def setUp(self):
+        self.enterContext(unittest.mock.patch('headway._http.HAS_HTTPTOOLS', False))
+        super().setUp()
+
+
 class Races(Case):
     def arguments(self):
         return ['--http-address=127.0.0.1:0']

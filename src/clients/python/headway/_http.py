@@ -19,6 +19,12 @@ from typing import Any, ContextManager, Iterator, Mapping, cast
 from ._endpoint import Endpoint
 from ._protocol import Answer, Request
 
+try:
+    from ._httptools import AnswerReader
+    HAS_HTTPTOOLS = True
+except ImportError:
+    HAS_HTTPTOOLS = False
+
 IDLE_MAX = 25  # seconds; headwayd closes an idle connection after 30
 CONNECT_TIMEOUT = 10
 READ_BYTES = 65536
@@ -98,6 +104,9 @@ class _Exchange:
             while rest:
                 rest = rest[self.timed().send(rest):]
 
+    def receive(self) -> bytes:
+        return self.timed().recv(READ_BYTES)
+
     def makefile(self, _mode: str) -> io.BufferedReader:
         return io.BufferedReader(_Reader(self))
 
@@ -156,7 +165,7 @@ class DirectConnection(Connection):
                 raise self.endpoint.explain(cause, was_sent=False) from cause
             raise
 
-    def _begin(self, opened: socket.socket, request: Request) -> http.client.HTTPResponse:
+    def _write(self, opened: socket.socket, request: Request) -> _Exchange:
         self.http.sock = exchange = _Exchange(opened, request)
         self.http.putrequest(request.method, self.endpoint.prefix + request.target, skip_host=True, skip_accept_encoding=True)
         for name, value in (*self.endpoint.headers.items(), *request.headers.items()):
@@ -165,24 +174,36 @@ class DirectConnection(Connection):
             self.http.putheader('Content-Length', str(len(request.body)))
         self.http.endheaders(request.body or None)
         exchange.flush()
+        return exchange
+
+    def _begin(self, opened: socket.socket, request: Request) -> http.client.HTTPResponse:
+        exchange = self._write(opened, request)
         response = self.http.getresponse()
         if exchange.has_ended:  # http.client takes that for the end of the headers
             raise http.client.RemoteDisconnected('the connection ended in the middle of the answer')
         return response
 
+    def _ask(self, opened: socket.socket, request: Request) -> tuple[Answer, bool]:
+        """Also returns whether the connection stays open. httptools cannot be told that the answer to HEAD has no body."""
+        if HAS_HTTPTOOLS and request.method != 'HEAD':
+            exchange, reader = self._write(opened, request), AnswerReader()
+            return reader.read(exchange.receive), reader.keeps_alive
+        response = self._begin(opened, request)
+        return Answer(response.status, cast(Mapping[str, str], response.headers), response.read()), self.http.sock is not None
+
     def send(self, request: Request) -> Answer:
         opened = self._find_socket(request)
         try:
-            response = self._begin(opened, request)
-            answer = Answer(response.status, cast(Mapping[str, str], response.headers), response.read())
+            answer, keeps_alive = self._ask(opened, request)
         except BaseException as cause:
             self.close()
             if isinstance(cause, (OSError, http.client.HTTPException)):
                 raise self.endpoint.explain(cause, was_sent=True) from cause
             raise
-        if self.http.sock is None:  # the answer has "Connection: close"
+        if not keeps_alive:
             self.close()
-        self.http.sock, self.used_at = None, time.monotonic()
+        self.http.close()  # which makes it ready for the next request, and leaves the socket open
+        self.used_at = time.monotonic()
         return self.endpoint.check(answer)
 
     @contextlib.contextmanager

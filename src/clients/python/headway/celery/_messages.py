@@ -17,7 +17,7 @@ from __future__ import annotations
 import base64
 import json
 import zlib
-from typing import Any
+from typing import Any, Callable
 
 import kombu.message
 import kombu.utils.json
@@ -37,12 +37,36 @@ def _refuse_constant(name: str) -> None:
 _decoder = json.JSONDecoder(parse_constant=_refuse_constant)
 
 
-def parse(payload: str | bytes, content_type: str | None) -> Any:
+class _Data(Json):
+    arguments = ''  # the members of _TASK_BODY as kombu has encoded them, so that encode() need not do it again
+
+
+def _decode_task_body(payload: str, texts: list[str]) -> Any:
+    """Also appends the text of each of the three items to `texts`, if `payload` has the form that kombu gives it."""
+    values, end = [], 0
+    for separator in '[', ', ', ', ':
+        if not payload.startswith(separator, end) or payload[(start := end + len(separator)):start + 1] in ' \t\r\n]':
+            break
+        value, end = _decoder.raw_decode(payload, start)
+        values.append(value)
+        texts.append(payload[start:end])
+    if len(values) == len(_TASK_BODY) and payload[end:] == ']':
+        return values
+    texts.clear()
+    return _decoder.decode(payload)
+
+
+def _is_compact(payload: str) -> bool:
+    """kombu escapes all but ASCII, and puts a blank after each comma. Where that takes much room, encoding again is worth its time."""
+    return '\\u' not in payload and payload.count(', ') + payload.count(': ') < 64 + len(payload) // 16
+
+
+def parse(payload: str | bytes, content_type: str | None, decode: Callable[[str], Any] = _decoder.decode) -> Any:
     """Returns None unless `payload` is JSON that headwayd accepts."""
     if content_type != 'application/json' or not isinstance(payload, str):
         return None
     try:
-        value = _decoder.decode(payload)
+        value = decode(payload)
         return None if payload.count('[') + payload.count('{') > DEPTH_MAX and _is_deeper(value, DEPTH_MAX) else value
     except (ValueError, RecursionError):
         return None
@@ -62,14 +86,17 @@ def to_base64(payload: str | bytes) -> str:
 
 
 def to_data(body: str | bytes, content_type: str | None, content_encoding: str | None, headers: Json, properties: Json) -> Json:
-    value = parse(body, content_type)
-    task = headers.get('task')
+    task, texts = headers.get('task'), list[str]()
+    value = parse(body, content_type, lambda payload: _decode_task_body(payload, texts))
     if task is not None and isinstance(value, list) and len(value) == len(_TASK_BODY):
         content = dict(zip(_TASK_BODY, value))
     else:
         content = {'base64': to_base64(body)} if value is None else {'body': value}
-    return {**({} if task is None else {'task': task}), **content, 'contentType': content_type, 'contentEncoding': content_encoding,
-            'headers': headers, 'properties': properties}
+    data = _Data({} if task is None else {'task': task}, **content, contentType=content_type, contentEncoding=content_encoding,
+                 headers=headers, properties=properties)
+    if texts and 'args' in data and isinstance(task, str) and _is_compact(str(body)):
+        data.arguments = ','.join(f'"{name}":{text}' for name, text in zip(_TASK_BODY, texts))
+    return data
 
 
 def _to_body(data: Json) -> bytes:
@@ -88,7 +115,12 @@ def compress(data: Json) -> Json:
 
 def encode(envelope: Json) -> bytes:
     """Headers can have the types that kombu adds to JSON, such as datetime."""
+    if arguments := getattr(envelope.get('data'), 'arguments', ''):
+        envelope = {**envelope, 'data': {**envelope['data'], **dict.fromkeys(_TASK_BODY, 0)}}
     text: str = kombu.utils.json.dumps(envelope, ensure_ascii=False, separators=(',', ':'))
+    if arguments:
+        # Only the topic and the name of the task come before, and a quote in a string is escaped.
+        text = text.replace('"args":0,"kwargs":0,"embed":0', arguments, 1)
     return text.encode(errors='backslashreplace')
 
 
