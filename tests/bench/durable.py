@@ -4,6 +4,7 @@
 The servers have both cores here, because headwayd writes and reads the disk in a second thread.
 """
 import contextlib
+import http.client
 import os
 import socket
 import statistics
@@ -13,7 +14,7 @@ import time
 
 from gi.repository import Gio, GLib
 
-from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, pinned, tool
+from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Missing, Redis, generate, pinned, tool
 from timed import Numbers, Scale, repeat
 
 DATA = 'x' * 200
@@ -108,6 +109,26 @@ def posting(scale: Scale, publishers: int) -> Numbers:
         request = (f'POST /bus/bench/events HTTP/1.1\r\nHost: localhost:{server.port}\r\nAuthorization: Bearer {server.token}\r\n'
                    f'Content-Type: application/json\r\nContent-Length: {len(LINE)}\r\n\r\n{LINE}')
         return publish_and_wait(scale.seconds, sockets, request, 'HTTP/1.1 200')
+
+
+def bytes_written(scale: Scale, has_key: bool) -> Numbers:
+    """What the kernel sends to the disk for each event of one publisher, whose keys are as long as those of the packages."""
+    def read_counter() -> int:
+        with open(f'/proc/{server.daemon.pid}/io', encoding='utf-8') as file:
+            return next(int(line.split()[1]) for line in file if line.startswith('write_bytes:'))
+
+    with Durable() as server, contextlib.closing(http.client.HTTPConnection('localhost', server.port)) as connection:
+        count, before = scale.count(3000), read_counter()
+        for _ in range(count):
+            connection.request('POST', '/bus/bench/events', LINE, {'Authorization': f'Bearer {server.token}', 'Content-Type': 'application/json',
+                                                                   **({'Idempotency-Key': os.urandom(16).hex()} if has_key else {})})
+            with connection.getresponse() as answer:
+                if answer.status != 200:
+                    raise Failed(f'the answer is {answer.read()!r}')
+                answer.read()
+        if read_counter() == before:
+            raise Missing('the temporary directory is on no disk')
+        return {'bytes_per_event': (read_counter() - before) / count}
 
 
 def waiting_for_redis(scale, publishers, kind):

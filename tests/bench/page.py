@@ -56,6 +56,8 @@ SUMMARY = [
     *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', [redis_names(n)])
       for n, who in ((1, '1 publisher socket waiting'), (16, '16 publisher sockets waiting'), (256, '256 publisher sockets waiting'))),
     Figure('Durable bus, 16 HTTP publishers waiting for each sync', 'durable-waiting', *EVENTS, 'posting-16', [redis_names(16)]),
+    *(Figure(f'Durable bus, written to the disk for one event {which} an idempotency key', 'durable-bytes', 'bytes_per_event', 'B', name)
+      for name, which in (('plain', 'without'), ('keyed', 'with'))),
     Figure('Durable bus, streamed publishing', 'durable-streamed', *EVENTS, 'durable'),
     Figure('Durable bus, replay over SSE', 'history-replay', *EVENTS, 'headway'),
     Figure('Replay of the 30 events of one topic among 3000', 'history-topic', 'replay_ms', 'ms', '3000'),

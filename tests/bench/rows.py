@@ -205,7 +205,11 @@ def durable_rows():
     yield Row('durable-waiting', 'publishers that each wait for the disk, 200 B; Redis streams; bare SQLite; a loop that writes and syncs',
               runs, (rate,),
               [Goal(f'Durable, {publishers(n)}, vs. Redis or Valkey', ratio(rate, f'waiting-{n}', redis_names(n)), f'>= {least}')
-               for n, least in ((1, 0.65), (16, 1.4), (256, 1.5))])
+               for n, least in ((1, 0.8), (16, 1.4), (256, 1.5))]
+              + [Goal('Durable, 16 HTTP publishers, vs. Redis or Valkey', ratio(rate, 'posting-16', redis_names(16)), '>= 1')])
+    yield Row('durable-bytes', 'bytes to the disk for an event of 200 B, from one publisher that waits',
+              {name: lambda scale, name=name: durable.bytes_written(scale, name == 'keyed') for name in ('keyed', 'plain')}, ('bytes_per_event',),
+              [Goal('Bytes to the disk with an idempotency key vs. without', ratio('bytes_per_event', 'keyed', 'plain'), '<= 1.1')])
     yield Row('durable-streamed', 'streamed events, 200 B, on a durable bus and in memory',
               {storage: dbus(lambda storage=storage: durable.Durable(storage), 'headway', '--publish=publisher', '--window=16384',
                              '--bytes=200')
