@@ -26,24 +26,24 @@ hw_appends_clear (HwAppends *self)
 
 /* --- Writing --------------------------------------------------------------------------------- */
 
-/* Returns: (transfer none) (nullable): the row of @transaction, if it touches no other. */
-static HwRow *
-get_only_row (const HwTransaction *transaction)
+/* Returns: (transfer none) (nullable): the only part of @transaction, if it just adds one row. */
+static HwPart *
+get_appending_part (const HwTransaction *transaction)
 {
-  const HwPart *part =
-    transaction->parts->len == 1 ? g_ptr_array_index (transaction->parts, 0) : NULL;
+  HwPart *part = transaction->parts->len == 1 ? g_ptr_array_index (transaction->parts, 0) : NULL;
 
   return part != NULL && part->rows->len == 1 && !part->must_sweep && !hw_part_must_trim (part) &&
              part->held_rows->len + part->released->len == 0
-           ? &g_array_index (part->rows, HwRow, 0)
+           ? part
            : NULL;
 }
 
 /* Each line is the id of a key's record and, unless that is deleted, a blank and its text.
  * Retention counts only the events of a row, so the keys may not be larger than those. */
 static gboolean
-put_keys_into_row (HwRecords *records, HwRow *row)
+put_keys_into_row (HwRecords *records, HwPart *part)
 {
+  HwRow *row = &g_array_index (part->rows, HwRow, 0);
   g_autofree char *prefix = g_strdup_printf (HW_RECORDS_OF_KEYS, row->number);
   g_autoptr (GString) keys = g_string_new (NULL);
   int n = 0;
@@ -57,6 +57,7 @@ put_keys_into_row (HwRecords *records, HwRow *row)
     }
   if (n < g_tree_nnodes (records) || keys->len > row->lines->len)
     return FALSE;
+  part->head.key_bytes += keys->len;
   row->keys = g_steal_pointer (&keys);
   return TRUE;
 }
@@ -67,11 +68,11 @@ hw_appends_prepare (HwAppends *self,
                     guint64 serial,
                     gboolean may_append)
 {
-  HwRow *row = get_only_row (transaction);
+  HwPart *part = get_appending_part (transaction);
 
-  transaction->is_append = may_append && row != NULL && self->n_rows < DEFERRED_ROWS_MAX &&
+  transaction->is_append = may_append && part != NULL && self->n_rows < DEFERRED_ROWS_MAX &&
                            g_tree_nnodes (self->deferred) < DEFERRED_RECORDS_MAX &&
-                           put_keys_into_row (transaction->records, row);
+                           put_keys_into_row (transaction->records, part);
   if (transaction->is_append)
     return;
   hw_records_complete (transaction->records, self->deferred);

@@ -427,7 +427,7 @@ estimate_bytes (const Stored *self)
   guint64 bytes = get_trimmable_bytes (self);
   guint64 overhead = (self->head.last_id + 1 - self->head.first_id) * ROW_OVERHEAD;
 
-  return (double) (bytes + MIN (overhead, bytes) +
+  return (double) (bytes + MIN (overhead, bytes) + self->head.key_bytes +
                    (self->log != NULL ? self->log->usage.disk->total : 0));
 }
 
@@ -469,7 +469,7 @@ make_room (HwDurable *self, HwTransaction *transaction)
 {
   Stored *stored, *fullest = NULL, *largest = NULL;
   guint64 most_bytes = 0;
-  /* A row takes at most twice its size in the file. So a bus whose rows reach only half of
+  /* A row takes at most twice its estimate in the file. So a bus whose rows reach only half of
    * keep-bytes cannot exceed it, and is spared. */
   double most = 0.5;
   double sum = 1;

@@ -20,7 +20,7 @@
 #define HEAD_NAME "head/%" G_GUINT64_FORMAT
 #define HEAD_TEXT                                                                                  \
   "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT           \
-  " %" G_GINT64_FORMAT
+  " %" G_GINT64_FORMAT " %" G_GUINT64_FORMAT
 
 static void
 row_clear (gpointer data)
@@ -274,13 +274,14 @@ hw_head_empty (HwHead *self)
 {
   self->first_id = self->last_id + 1;
   self->first_total = self->total;
+  self->key_bytes = 0;
 }
 
 void
 hw_head_save (const HwHead *self, HwRecords *records)
 {
   char *text = g_strdup_printf (HEAD_TEXT, self->first_id, self->last_id, self->first_total,
-                                self->total, self->first_us);
+                                self->total, self->first_us, self->key_bytes);
 
   hw_records_put (records, text, HEAD_NAME, self->number);
 }
@@ -295,8 +296,9 @@ parse_head (HwHead *self, HwRecords *records)
 
   if (text == NULL)
     return TRUE;
+  /* Formats before 8 lack the last number. */
   if (sscanf (text, HEAD_TEXT, &head.first_id, &head.last_id, &head.first_total, &head.total,
-              &head.first_us) != 5)
+              &head.first_us, &head.key_bytes) < 5)
     return FALSE;
   *self = head;
   return TRUE;
@@ -330,4 +332,5 @@ hw_head_extend (HwHead *self, const HwRow *row)
     }
   self->last_id = MAX (self->last_id, row->last_id);
   self->total = MAX (self->total, row->total);
+  self->key_bytes += row->keys != NULL ? row->keys->len : 0;
 }

@@ -30,6 +30,7 @@ typedef struct
   guint64 first_total; /* `total` in front of the first event */
   guint64 total;       /* as in HwRow */
   gint64 first_us;     /* `time_us` of the first row */
+  guint64 key_bytes;   /* of the `keys` in these rows, which `total` leaves out */
   gboolean omits_ids;  /* new lines get the id 0, because the database gives the ids */
   gsize expected;      /* bytes to reserve in the first row, so that it need not grow; may be 0 */
 } HwHead;

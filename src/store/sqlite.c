@@ -92,7 +92,7 @@ static const char *const texts[N_STATEMENTS] = {
     "DELETE FROM segments WHERE rowid IN (SELECT rowid FROM segments"
     " WHERE bus = ? AND last BETWEEN ? AND ? LIMIT " G_STRINGIFY (DELETED_SEGMENTS) ")",
   [READ] = "SELECT * FROM commits WHERE bus = ? AND last > ? ORDER BY last",
-  [OLDEST] = "SELECT last, total - length (envelopes), time FROM commits"
+  [OLDEST] = "SELECT last, total - length (envelopes), time, count, length (facts) FROM commits"
              " WHERE bus = ? AND last >= ? ORDER BY last",
 };
 
@@ -630,15 +630,22 @@ copy_blob (sqlite3_stmt *statement, int column)
   return g_string_new_len (data, sqlite3_column_bytes (statement, column));
 }
 
+/* Returns: how many of the @blob_bytes in the column `facts` follow the facts of @count events. */
+static gsize
+measure_keys (guint64 count, guint64 blob_bytes)
+{
+  return blob_bytes - MIN (blob_bytes, MIN (count, blob_bytes) * sizeof (HwEventFacts));
+}
+
 static void
 split_off_keys (HwRow *row)
 {
-  gsize length = MIN (row->count, row->facts->len) * sizeof (HwEventFacts);
+  gsize length = measure_keys (row->count, row->facts->len);
 
-  if (length >= row->facts->len)
+  if (length == 0)
     return;
-  row->keys = g_string_new_len (row->facts->str + length, (gssize) (row->facts->len - length));
-  g_string_truncate (row->facts, length);
+  row->keys = g_string_new_len (row->facts->str + row->facts->len - length, (gssize) length);
+  g_string_truncate (row->facts, row->facts->len - length);
 }
 
 gboolean
@@ -733,7 +740,7 @@ gboolean
 hw_sqlite_trim (HwSqlite *self, HwHead *head, guint64 max_bytes, gint64 expired_us, GError **error)
 {
   sqlite3_stmt *statement = bind_log (self, OLDEST, head->number, head->first_id);
-  guint64 after = head->first_id - 1;
+  guint64 after = head->first_id - 1, key_bytes = head->key_bytes;
 
   while (sqlite3_step (statement) == SQLITE_ROW)
     {
@@ -745,9 +752,14 @@ hw_sqlite_trim (HwSqlite *self, HwHead *head, guint64 max_bytes, gint64 expired_
           break;
         }
       after = get_number (statement, 0);
+      key_bytes -=
+        MIN (key_bytes, measure_keys (get_number (statement, 3), get_number (statement, 4)));
     }
-  return finish (self, statement, error) &&
-         begin_behind (self, head, MAX (after, head->first_id - 1), error);
+  if (!finish (self, statement, error) ||
+      !begin_behind (self, head, MAX (after, head->first_id - 1), error))
+    return FALSE;
+  head->key_bytes = hw_head_get_bytes (head) > 0 ? key_bytes : 0;
+  return TRUE;
 }
 
 gboolean

@@ -250,6 +250,18 @@ class KeysTest(StorageCase):
         self.restart(is_crash=False)
         self.assertEqual(self.crash_and_count_key_records(), 0)
 
+    def test_keys_in_rows_take_no_room_from_another_bus(self) -> None:
+        self.begin("store-max-bytes=4M\nkey-seconds=1\n", storage="durable", keepBytes=2 * MIB)
+        self.call("PUT", "", {"storage": "durable", "keepBytes": MIB}, 201, bus="other")
+        self.publish(range(30), bus="other", size=32_000)
+        with contextlib.closing(self.daemon.http()) as connection:
+            for number in itertools.count():
+                status, answer = ask(connection, "POST", "/bus/b/events", {"topic": "t", "data": "x" * 90}, Idempotency_Key=f"{number:0128}")
+                self.assertEqual(status, 200, answer)
+                if number % 100 == 0 and self.call("GET")["firstEventId"] > 500:
+                    break
+        self.assertEqual(self.call("GET", bus="other")["firstEventId"], 1)
+
     def test_a_damaged_key_goes_with_its_event(self) -> None:
         self.begin(storage="durable")
         self.publish(range(1, 4))
