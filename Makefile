@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell test coverage check check-long lint bench format install deb packages clean
+.PHONY: build demo shell test coverage check check-long lint bench format install uninstall deb packages clean
 
 # A newer compiler's warnings must not stop an installation, even in a folder that `make check` has used.
 build:
@@ -46,6 +46,10 @@ format:
 
 install: build
 	@meson install -C build
+	@cp build/meson-logs/install-log.txt build/installed-files.txt
+
+uninstall:
+	@scripts/uninstall.sh build build/installed-files.txt
 
 deb:
 	@scripts/deb.sh

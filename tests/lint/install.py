@@ -7,6 +7,7 @@ DOCS is yes or no: lines of installed-files.txt with a second word, `docs`, coun
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -68,6 +69,16 @@ def destdir(out, source, build, prefix, docs):
         out.check('DESTDIR has the promised files', differences(wanted, below(folder, prefix)))
         programs = [os.path.join(folder, prefix[1:], name) for name in ('bin/headway', 'libexec/headwayd')]
         out.check('the programs can be run', [path for path in programs if not os.access(path, os.X_OK)])
+        uninstall(out, source, build, folder, prefix)
+
+
+def uninstall(out, source, build, folder, prefix):
+    """As `make uninstall` does, after an installation that has compiled the schema."""
+    listed = shutil.copy(f'{build}/meson-logs/install-log.txt', f'{folder}/list')
+    with open(f'{folder}{prefix}/bin/foreign', 'w', encoding='utf-8'):
+        done = run('glib-compile-schemas', f'{folder}{prefix}/share/glib-2.0/schemas')
+    done = done and run(f'{source}/scripts/uninstall.sh', build, listed)
+    out.check('uninstalling removes only the installed files', differences({'bin/foreign'}, below(folder, prefix)) if done else ['see above'])
 
 
 def other_prefix(out, source, docs):
