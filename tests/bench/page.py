@@ -15,7 +15,7 @@ import python_jobs
 from contenders import REDIS_KINDS
 from report import bound_text, fastest, is_met
 from rows import Row, redis_names
-from timed import ROUNDS, SECONDS
+from timed import HEADLINE_ROUNDS, ROUNDS, SECONDS
 from versions import label
 
 Results = dict[str, Any]
@@ -131,7 +131,22 @@ def read_tables(text: str) -> dict[str, list[str]]:
     return {cells[0]: cells for line in text.splitlines() if line.startswith('| ') for cells in [line[2:-2].split(' | ')]}
 
 
-def summary(results: Results, figures: list[Figure], has_ranges: bool, before: str) -> str:
+def with_range(values: list[float], text: str) -> str:
+    return f'{text} ({two_digits(min(values))} to {two_digits(max(values))})' if len(values) > 1 else text
+
+
+def find_ratios(results: Results, row: str, number: str, ours: str, peers: str | tuple[str, ...]) -> list[float]:
+    """Headway's figure divided by that of the fastest of @peers, in each round."""
+    contenders = results['rows'][row]['contenders']
+    return [own[number] / other[number] for own, other in zip(contenders[ours]['all'], contenders[fastest(contenders, peers, number)]['all'])]
+
+
+def median_ratio(ratios: list[float]) -> str:
+    """A ratio below 1 is never rounded up to it."""
+    return two_digits(statistics.median(ratios), '>= 1')
+
+
+def summary(results: Results, figures: list[Figure], before: str) -> str:
     """A figure that is not in @results stays as it is in @before."""
     def cell(figure: Figure, names: str | tuple[str, ...], unit: str = '') -> str:
         contenders = results['rows'][figure.row]['contenders']
@@ -139,25 +154,29 @@ def summary(results: Results, figures: list[Figure], has_ranges: bool, before: s
         values = [numbers[figure.number] for numbers in contenders[name]['all']]
         median = contenders[name]['median']
         peer = label(name, results['versions'])
-        words = [peer and f'{peer}:', bound_text(median) + two_digits(median[figure.number]), unit,
-                 has_ranges and len(values) > 1 and f'({two_digits(min(values))} to {two_digits(max(values))})']
-        return ' '.join(filter(None, words))
+        words = [peer and f'{peer}:', bound_text(median) + two_digits(median[figure.number]), unit]
+        return with_range(values, ' '.join(filter(None, words)))
+
+    def ratio_cell(figure: Figure, names: str | tuple[str, ...]) -> str:
+        contenders = results['rows'][figure.row]['contenders']
+        ratios = find_ratios(results, figure.row, figure.number, figure.ours, names)
+        has_given_up = bound_text(contenders[fastest(contenders, names, figure.number)]['median'])
+        return with_range(ratios, ('less than ' if has_given_up else '') + median_ratio(ratios))
 
     kept = read_tables(before)
     if missing := {figure.row for figure in figures if figure.row not in results['rows'] and figure.work not in kept}:
         raise SystemExit(f'bench: some figures are not on the page yet; measure them with --rows={",".join(sorted(missing))}')
-    return table(['workload', 'Headway', 'compared with'], [
-        [figure.work, cell(figure, figure.ours, figure.unit), '; '.join(cell(figure, names) for names in figure.peers)]
+    return table(['workload', 'Headway', 'compared with', 'ratio'], [
+        [figure.work, cell(figure, figure.ours, figure.unit), '; '.join(cell(figure, names) for names in figure.peers),
+         '; '.join(ratio_cell(figure, names) for names in figure.peers)]
         if figure.row in results['rows'] else kept[figure.work] for figure in figures])
 
 
 def headlines(results: Results, before: str) -> str:
     """A figure that is not in @results stays as it is in @before."""
     def cells(work: str, row: str, number: str, ours: str, peers: str | tuple[str, ...]) -> list[str]:
-        contenders = results['rows'][row]['contenders']
-        peer = fastest(contenders, peers, number)
-        ratios = [own[number] / other[number] for own, other in zip(contenders[ours]['all'], contenders[peer]['all'])]
-        return [work, label(peer, results['versions']), two_digits(statistics.median(ratios), '>= 1')]
+        peer = fastest(results['rows'][row]['contenders'], peers, number)
+        return [work, label(peer, results['versions']), median_ratio(find_ratios(results, row, number, ours, peers))]
 
     kept = read_tables(before)
     return table(['workload', 'compared with', 'ratio'],
@@ -183,6 +202,7 @@ def objections(parts: list[Results], merged: dict[str, Any], wanted: list[str]) 
         if row['is_trial']:
             yield f'{name} is from a trial with --size or --keep-dirty'
         rounds = min((figure.rounds for figure in SUMMARY if figure.row == name), default=ROUNDS)
+        rounds = HEADLINE_ROUNDS if any(line[1] == name for line in HEADLINES) else rounds
         if row['rounds'] < rounds or row['seconds'] < SECONDS:
             yield f'{name} has {row["rounds"]} undisturbed rounds of {row["seconds"]:g} s; expected at least {rounds} of {SECONDS:g} s'
         for contender, found in row['contenders'].items():
@@ -201,7 +221,7 @@ def publish(root: str, parts: list[Results], rows: list[Row], is_update: bool = 
     def summarize(before: str) -> str:
         if len(merged) < len(rows) and machine(results) not in before:
             raise SystemExit(f'bench: the other figures of the page are from another machine or platform than this:\n{machine(results)}')
-        return f'{machine(results)}\n\n{summary(results, SUMMARY, True, before)}'
+        return f'{machine(results)}\n\n{summary(results, SUMMARY, before)}'
 
     write(root, {
         'docs/performance.md': {'summary': summarize},

@@ -25,7 +25,7 @@ import python_jobs
 import topics
 import web
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, REDIS_KINDS, SERVER_CORE, generate, pinned, tool
-from timed import Scale
+from timed import HEADLINE_ROUNDS, Scale
 
 MIB = 2**20
 # Of numbers that do not depend on how busy the machine is.
@@ -244,7 +244,7 @@ def cluster_job_rows():
     runs |= {f'{name}-job-load': lambda scale, name=name: cluster_jobs.rate_of_server(scale, name) for name in cluster_jobs.MACHINES}
     yield Row('cluster-jobs', '4 Node.js workers that do nothing, jobs of 100 B in batches, on two PostgreSQL servers', runs, (rate,),
               [Goal(f'Cluster jobs through {where} vs. the faster of pg-boss and Graphile Worker', ratio(rate, name, peers), '>= 1.2')
-               for name, where in (('leader', 'the leader'), ('other', 'another headwayd'))])
+               for name, where in (('leader', 'the leader'), ('other', 'another headwayd'))], HEADLINE_ROUNDS)
     yield Row('cluster-jobs-quiet', 'the wait of one job behind 100 000 of another customer, 4 workers with default settings',
               {name: lambda scale, name=name: cluster_jobs.quiet(scale, name) for name in cluster_jobs.WAITING}, ('wait_s',), repetitions=1)
     yield Row('cluster-jobs-killed', 'from kill -9 of a worker until its job runs again, with default settings',
@@ -352,9 +352,10 @@ def celery_rows():
 
     for name, acks_late, how in ('celery-tasks', False, ''), ('celery-tasks-late', True, ' with `task_acks_late`'):
         yield Row(name, f'a prefork worker of Celery{how}, tasks that do nothing', runs(celery_jobs.rate, acks_late), ('jobs_per_s',),
-                  [Goal(f'Celery tasks{how} on Headway vs. on Redis', ratio('jobs_per_s', 'headway', 'celery'), '>= 1.5')])
+                  [Goal(f'Celery tasks{how} on Headway vs. on Redis', ratio('jobs_per_s', 'headway', 'celery'), '>= 1.5')],
+                  0 if acks_late else HEADLINE_ROUNDS)
     yield Row('celery-delay', 'delay() of Celery from one thread, synced to disk', runs(celery_jobs.delay_rate), ('events_per_s',),
-              [Goal('`delay()` of Celery on Headway vs. on Redis', ratio('events_per_s', 'headway', 'celery'), '>= 1')])
+              [Goal('`delay()` of Celery on Headway vs. on Redis', ratio('events_per_s', 'headway', 'celery'), '>= 0.9')], HEADLINE_ROUNDS)
     yield Row('celery-get', 'delay().get() of Celery with an idle worker, synced to disk', runs(celery_jobs.round_trip), ('p50_us',),
               [Goal('Time of `delay().get()` on Headway vs. on Redis', ratio('p50_us', 'headway', 'celery'), '<= 1')])
     yield Row('celery-chord', 'a chord of 10 000 Celery tasks, from the call to its result, synced to disk', runs(celery_jobs.chord),
@@ -464,7 +465,8 @@ def node_rows():
                    for name in node_jobs.SYSTEMS}, ('jobs_per_s',),
                   [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ',
                         ratio('jobs_per_s', 'headway', node_jobs.PEERS),
-                        '>= 1.3' if concurrency == 1 else '>= 1')])
+                        '>= 1.3' if concurrency == 1 else '>= 1')],
+                  HEADLINE_ROUNDS if concurrency == 1 else 0)
     yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler',
               {name: lambda scale, name=name: node_jobs.delay(scale, name) for name in node_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 

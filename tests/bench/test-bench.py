@@ -154,11 +154,12 @@ def published(*parts: dict, update: dict | None = None) -> tuple[str, str]:
 def the_page(_build):
     results = invented_results()
     text, readme = published(results)
-    line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} |'
+    line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} | {2} |'
     ratio = '| Jobs of a Node.js worker | BullMQ 1.2 on Valkey 1.2 | 0.88 |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
     delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
-    return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)') in text, ratio in readme), (True, True)) +
+    return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, ratio in readme),
+                 (True, True)) +
             same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
             same(max(n_prose, 100), 100))
 
@@ -171,7 +172,8 @@ def only_sound_results_are_published(_build: str) -> list[str]:
         return {**whole, 'rows': {'jobs-1': {**whole['rows']['jobs-1'], **(row or {})}}, **changes}
 
     failed = whole['rows']['jobs-1']['contenders'] | {'redis': {'problem': 'it crashed'}}
-    cases = {'--rows=jobs-1': [first], '4 undisturbed rounds': [first, second({'rounds': 4})],
+    few = {**whole, 'rows': {**whole['rows'], 'celery-delay': {**whole['rows']['celery-delay'], 'rounds': 14}}}
+    cases = {'at least 15': [few], '--rows=jobs-1': [first], '4 undisturbed rounds': [first, second({'rounds': 4})],
              'of 1.9 s': [first, second({'seconds': 1.9})],
              'trial': [first, second({'is_trial': True})], 'it crashed': [first, second({'contenders': failed})],
              'their commit': [first, second(commit='b')], 'their versions': [first, second(versions={'redis': '0.1'})],
