@@ -686,7 +686,7 @@
         InboxRefused:
         @since: 0.3
 
-        The number of rows in that inbox that were set aside. Changes are not signaled.
+        The number of rows in that inbox that were refused. Changes are not signaled.
     -->
     <property name="InboxRefused" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

@@ -30,7 +30,7 @@
         - ``lease-ms`` (u): how long the caller has to settle each job before the attempt counts as failed, 1 to 86400000; default 60000
         - ``ack`` (as): receipts to acknowledge first, as with Ack()
         - ``results`` (a{ss}), since 0.3: receipts to acknowledge first, each with its result as in AckWithResults()
-        - ``isolated`` (b), since 0.4: no job can kill this worker, for example because each runs in a process of its own. If it dies, each of its jobs pays an attempt and none becomes suspect
+        - ``isolated`` (b), since 0.4: no job can kill this worker, for example because each runs in a process of its own. If it dies, each of its jobs uses an attempt and none becomes suspect
         - ``until-empty`` (b): return as soon as no job of the group is waiting, running or retrying
         - ``worker`` (s): any name of 1 to 96 bytes. It declares that the calling connection stays open while the jobs run: if the connection closes, its jobs are delivered again without waiting for their leases to expire. All workers on one connection count as one, because they die together. Omit it with programs such as ``gdbus`` that open a connection for each call
 

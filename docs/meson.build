@@ -28,10 +28,11 @@ settings_reference = [pymod.find_installation('python3'), files('../src/daemon/s
 run_target('renew-settings', command: [settings_reference, '--in-place', schema, files('settings.md')])
 
 if docs_enabled
+  paths = { 'docdir': docdir }
   manuals = {
-    '1': files('man/headway.1.rst'),
+    '1': configure_file(input: 'man/headway.1.rst', output: 'headway.1.rst', configuration: paths),
     '8': custom_target('headwayd.8.rst',
-      input: [schema, 'man/headwayd.8.rst'],
+      input: [schema, configure_file(input: 'man/headwayd.8.rst', output: 'headwayd.8.rst.in', configuration: paths)],
       output: 'headwayd.8.rst',
       command: [settings_reference, '@INPUT@'],
       capture: true,

@@ -105,6 +105,16 @@ class Triggers(RecipeCase):
         self.run_shell('headway pub desktop system.wake null; headway pub desktop system.wake null; sleep 0.01')
         return self.finish(self.start(command))
 
+    def test_the_end_of_a_command_becomes_a_notification(self):
+        desktop = self.start_mock('notification_daemon')
+        self.wait_for_name('org.freedesktop.Notifications')
+        self.environment['XDG_STATE_HOME'] = self.folder
+        self.start(self.install(recipe('A notification when a command ends')[0]))
+        self.run_shell("headway run -- sh -c 'exit 3'; headway run --wait -- sleep 0")
+        for text in (""""Command failed" "sh -c 'exit 3'\"""", '"Command done" "sleep 0"'):
+            desktop.wait(lambda: any(text in line for line in desktop.lines), text)
+        self.assertFalse(any('"true"' in line for line in desktop.lines))
+
     def test_only_the_last_wake_counts(self):
         self.assertEqual(self.wake_twice_while_away('10m'), ['2'])
 
