@@ -138,7 +138,8 @@ def with_range(values: list[float], text: str) -> str:
 def find_ratios(results: Results, row: str, number: str, ours: str, peers: str | tuple[str, ...]) -> list[float]:
     """Headway's figure divided by that of the fastest of @peers, in each round."""
     contenders = results['rows'][row]['contenders']
-    return [own[number] / other[number] for own, other in zip(contenders[ours]['all'], contenders[fastest(contenders, peers, number)]['all'])]
+    peer = fastest(contenders, peers, number)
+    return [own[number] / other[number] for own, other in zip(contenders[ours]['all'], contenders[peer]['all'])]
 
 
 def median_ratio(ratios: list[float]) -> str:

@@ -69,7 +69,8 @@ class Commands(TableCase):
         self.queue("true")
         self.await_starts(1)
         rows = self.table("run")
-        self.assertEqual([row[:2] for row in rows[:6]], [["ID", "STATE"], ["3", "running"], ["1", "failed (3)"], ["2", "failed (signal 15)"],
+        self.assertEqual([row[:2] for row in rows[:6]], [["ID", "STATE"], ["3", "running"], ["1", "failed (3)"],
+                                                         ["2", "failed (signal 15)"],
                                                          ["4", "waiting"], ["5", "waiting"]])
         self.assertEqual((rows[0][2:], rows[2][3]), (["TIME", "COMMAND"], "sh -c 'exit 3'"))
         self.assertRegex(" ".join(row[2] for row in rows[1:4]), r"^\d+s [\d.]+s [\d.]+s$")
@@ -106,21 +107,24 @@ class Jobs(TableCase):
         self.assertEqual([name for name in rows[0] if name != "AGE"], ["ID", "STATE", "TOPIC", "DATA"])
         for row, task in zip(rows[1:], tasks):
             self.assertRegex(row[-2], f"^….*{task}$")
-        self.assertEqual((rows[5][:4], rows[6]), (["every row:", "BUS q", "GROUP celery", "TRIES 1"], ["every row:", "NOTE TypeError: fetch failed"]))
+        self.assertEqual((rows[5][:4], rows[6]),
+                         (["every row:", "BUS q", "GROUP celery", "TRIES 1"], ["every row:", "NOTE TypeError: fetch failed"]))
 
     def test_waiting_jobs_do_not_push_off_the_failed_and_of_those_the_newest_show(self):
         self.headway("group", "create", "q", "g")
         self.publish("q", *({"topic": "t", "data": number} for number in range(30)))
         self.headway("work", "q", "g", *WORK, "false")
         self.headway("retry", "q", "1-27")
-        self.assertEqual([row[:2] for row in self.table("q")[1:5]], [["28", "failed"], ["29", "failed"], ["30", "failed"], ["1", "waiting"]])
+        self.assertEqual([row[:2] for row in self.table("q")[1:5]],
+                         [["28", "failed"], ["29", "failed"], ["30", "failed"], ["1", "waiting"]])
         self.headway("work", "q", "g", *WORK, "false")
         self.assertEqual([row[0] for row in self.table("q", rows=15)[1:6]], ["26", "27", "28", "29", "30"])
 
     def test_the_details_have_the_stack(self):
         self.headway("group", "create", "q", "g")
         self.headway("pub", "q", "t", "1")
-        program = "import headway\ndef pick_codec(job): {}['codec']\nheadway.Client().work('q', 'g', pick_codec, attempts=1, until_empty=True)"
+        program = ("import headway\ndef pick_codec(job): {}['codec']\n"
+                   "headway.Client().work('q', 'g', pick_codec, attempts=1, until_empty=True)")
         package = os.path.join(os.path.dirname(__file__), "../../src/clients/python")
         subprocess.run([sys.executable, "-B", "-c", program], capture_output=True, check=True, timeout=PATIENCE,
                        env={**self.env, "PYTHONPATH": package, "HEADWAY_ADDRESS": self.tcp_url,

@@ -170,6 +170,8 @@ class DiscardTest(JobsCase):
 
     def test_discarded_jobs_are_counted_over_a_crash(self):
         self.check({"storage": "durable"}, is_crash=True)
+        self.call("DELETE", G)
+        self.restart()
         self.assert_clean(self.daemon)
         with closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as database:
             self.assertNotIn("g+ head", "".join(database.iterdump()))

@@ -73,7 +73,8 @@ class Settler:
         try:
             self.group.post(self.connection, action, with_receipts(members, 'results', values))
         except Error as error:
-            if is_temporary(error) or may_refuse_value(error, values) or _cannot_postpone(error, members) or _cannot_take_stack(error, members):
+            is_too_new = _cannot_postpone(error, members) or _cannot_take_stack(error, members)
+            if is_temporary(error) or may_refuse_value(error, values) or is_too_new:
                 raise
             self.leases.give_up(error)
             if not is_closed(error):
