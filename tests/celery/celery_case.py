@@ -61,6 +61,8 @@ class Case(rig.Case):
 
     def stop_worker(self, worker):
         worker.process.terminate()
+        # If the signal meets the end of a task, a process of the prefork pool waits 30 s for Celery to count its result.
+        worker.patience += 35
         self.assertEqual(worker.wait_exit(), 0, worker.err[-20:])
         self.assertEqual([line for line in worker.err if 'Traceback' in line], [], '\n'.join(worker.err[-60:]))
 
