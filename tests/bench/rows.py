@@ -355,7 +355,7 @@ def celery_rows():
                   [Goal(f'Celery tasks{how} on Headway vs. on Redis', ratio('jobs_per_s', 'headway', 'celery'), '>= 1.5')],
                   0 if acks_late else HEADLINE_ROUNDS)
     yield Row('celery-delay', 'delay() of Celery from one thread, synced to disk', runs(celery_jobs.delay_rate), ('events_per_s',),
-              [Goal('`delay()` of Celery on Headway vs. on Redis', ratio('events_per_s', 'headway', 'celery'), '>= 0.9')], HEADLINE_ROUNDS)
+              [Goal('`delay()` of Celery on Headway vs. on Redis', ratio('events_per_s', 'headway', 'celery'), '>= 1')], HEADLINE_ROUNDS)
     yield Row('celery-get', 'delay().get() of Celery with an idle worker, synced to disk', runs(celery_jobs.round_trip), ('p50_us',),
               [Goal('Time of `delay().get()` on Headway vs. on Redis', ratio('p50_us', 'headway', 'celery'), '<= 1')])
     yield Row('celery-chord', 'a chord of 10 000 Celery tasks, from the call to its result, synced to disk', runs(celery_jobs.chord),
