@@ -20,7 +20,8 @@
 /* The answer takes this many bytes for a unit of work. */
 #define BYTES_PER_WORK 256
 
-/* Passing this many unfinished events is a unit of work, and one step passes at most so many. */
+/* A descending walk skips unfinished events without reading them. SKIPS_PER_WORK of them count as
+ * one unit of work, and one step skips at most SKIPS_MAX. */
 #define SKIPS_PER_WORK 64
 #define SKIPS_MAX      65536
 
