@@ -179,7 +179,7 @@
         @count: The number of events.
         @since: 0.3
 
-        Counts the events that a token has scheduled and that are still waiting, on all buses. If the token has been revoked or has expired when they become due, they are refused as refused.
+        Counts the events that a token has scheduled and that are still waiting, on all buses. If the token has been revoked or has expired when they become due, they are refused.
 
         Errors: ``InvalidName``, ``Busy``.
     -->

@@ -132,7 +132,7 @@ describe_store (GVariant *bus, GString *text)
   if (*leader != '\0')
     g_string_append_printf (text, _ ("leader       %s\n"), leader);
   if (n_waiting + n_refused > 0)
-    g_string_append_printf (text, _ ("inbox        %s waiting, %s set aside\n"),
+    g_string_append_printf (text, _ ("inbox        %s waiting, %s refused\n"),
                             HW_CLI_NUMBER (n_waiting), HW_CLI_NUMBER (n_refused));
 }
 

@@ -110,12 +110,11 @@ revoke_token (HwCli *cli, const char *name)
   if (reply != NULL)
     g_variant_get (reply, "(u)", &count);
   if (status == HW_CLI_EXIT_OK && count > 0)
-    hw_cli_say (
-      g_dngettext (
-        GETTEXT_PACKAGE,
-        "%u scheduled event of this token will be set aside as refused when it is due",
-        "%u scheduled events of this token will be set aside as refused when they are due", count),
-      count);
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE,
+                             "%u scheduled event of this token will be refused when it is due",
+                             "%u scheduled events of this token will be refused when they are due",
+                             count),
+                count);
   if (status == HW_CLI_EXIT_OK && has_cluster_bus (cli))
     hw_cli_say (
       _ (

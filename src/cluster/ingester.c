@@ -189,7 +189,7 @@ set_aside (Row *self, const GError *error)
   if (g_get_monotonic_time () < leader->ingester.next_log_us)
     return;
   leader->ingester.next_log_us = g_get_monotonic_time () + LOG_INTERVAL_US;
-  g_warning ("a row in the inbox of bus \"%s\" was set aside with the error %s; the table "
+  g_warning ("a row in the inbox of bus \"%s\" was refused with the error %s; the table "
              "headway.inbox has the reason",
              leader->member->log->name, word);
 }

@@ -95,7 +95,7 @@ class Tokens(Case):
 
     def test_revoke_counts_the_waiting_events_of_that_token(self):
         self.run_headway("pub", "b", "t", "0", "--in=1h")
-        for count, said in (2, "headway: 2 scheduled events of this token will be set aside as refused when they are due\n"), (0, ""):
+        for count, said in (2, "headway: 2 scheduled events of this token will be refused when they are due\n"), (0, ""):
             token = self.create_token()
             for _ in range(count):
                 self.publish(token, "1", "--in=1h")

@@ -93,7 +93,7 @@ class InboxTest(JobsCase):
         self.sql("SELECT headway.publish('jobs', 't', d) FROM unnest(ARRAY[to_jsonb(repeat('é', 2000000)), "
                  "(repeat('[', 200) || repeat(']', 200))::jsonb, '3']) d; "
                  "SELECT headway.publish('jobs', 't', to_jsonb(repeat('4', 900000)), at => now() + '1 h') FROM generate_series(1, 5)")
-        wait_until(lambda: "\ninbox        1 waiting, 2 set aside\n" in b.shell("headway info jobs"), "the counts")
+        wait_until(lambda: "\ninbox        1 waiting, 2 refused\n" in b.shell("headway info jobs"), "the counts")
         self.assertIn('headway_inbox_rows{state="refused"} 2', b.shell("headway metrics"))
         self.assertEqual(self.sql("SELECT split_part(reason, ':', 1) FROM headway.inbox ORDER BY number"), "too_large\ninvalid_json")
         self.assertEqual([event["data"] for event in a.call("GET", "/log")["events"]], [3])

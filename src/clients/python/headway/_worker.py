@@ -128,7 +128,7 @@ class Worker:
         self.stop()
 
     def refuse_handler(self, message: str) -> TypeError:
-        """Ends the worker. Returns the error of the job, which pays an attempt because the handler may work for other jobs."""
+        """Ends the worker. Returns the error of the job, which uses an attempt because the handler may work for other jobs."""
         with self.lock:
             self.refusal = self.refusal or TypeError(message)
             self.fail(self.refusal)
