@@ -200,8 +200,10 @@ hw_http_request_find_route (HwHttpRequest *self, const HwHttpRoute *routes, guin
         continue;
       if (g_str_equal (route->method, method))
         return route;
-      g_string_append_printf (allowed, "%s%s", allowed->len > 0 ? ", " : "",
-                              g_str_equal (route->method, "GET") ? "GET, HEAD" : route->method);
+      /* Several operations can share a method and a path. */
+      if (strstr (allowed->str, route->method) == NULL)
+        g_string_append_printf (allowed, "%s%s", allowed->len > 0 ? ", " : "",
+                                g_str_equal (route->method, "GET") ? "GET, HEAD" : route->method);
     }
   if (allowed->len > 0)
     hw_http_request_answer_method (self, allowed->str);

@@ -89,6 +89,7 @@ class RouteTest(GroupCase):
         self.settle("ack", jobs + [{"receipt": "junk!"}], 400)
         self.assert_counts(inFlight=1)
         self.assertEqual(self.headwayd.http("POST", GROUP).headers["Allow"], "GET, HEAD, PUT, DELETE")
+        self.assertEqual(self.headwayd.http("POST", "/bus/b/scheduled").headers["Allow"], "GET, HEAD, DELETE")
         self.ask("POST", f"{GROUP}/other", status=404)
 
     def test_the_description_of_a_group_can_be_put_back(self):
