@@ -606,10 +606,14 @@ hw_sqlite_write_rows (HwSqlite *self, const GArray *rows, GError **error)
     {
       const HwRow *row = &g_array_index (rows, HwRow, i);
       sqlite3_stmt *statement = bind_log (self, ADD_ROW, row->number, row->last_id);
-      g_autoptr (GString) facts = g_string_new_len (row->facts->str, (gssize) row->facts->len);
+      g_autoptr (GString) with_keys = NULL;
+      const GString *facts = row->facts;
 
       if (row->keys != NULL)
-        g_string_append_len (facts, row->keys->str, (gssize) row->keys->len);
+        {
+          with_keys = g_string_new_len (facts->str, (gssize) facts->len);
+          facts = g_string_append_len (with_keys, row->keys->str, (gssize) row->keys->len);
+        }
       sqlite3_bind_int64 (statement, 3, (gint64) row->count);
       sqlite3_bind_int64 (statement, 4, row->time_us);
       sqlite3_bind_int64 (statement, 5, (gint64) row->total);
