@@ -215,6 +215,14 @@ class Accidents(RunCase):
         self.headway("run", "--wait", "true")
         self.wait(lambda: len(self.files("command")) == 1)
 
+    def test_a_new_queue_does_not_put_off_housekeeping(self):
+        self.headway("run", "--wait", "true")
+        self.wait(lambda: not self.workers())
+        for path in self.files():
+            os.utime(path, (time.time() - 86400 * 8,) * 2)
+        self.headway("run", "--queue=new", "--wait", "true")
+        self.wait(lambda: len(self.files("command")) == 1)
+
     def unshare(self, script, **variables):
         if subprocess.run(["unshare", "--map-current-user", "--mount", "true"], check=False).returncode != 0:
             self.skipTest("no user namespaces")

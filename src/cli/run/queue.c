@@ -236,7 +236,12 @@ hw_run_queue_free (HwRunQueue *self)
 static gboolean
 make_folder (const char *root, const char *folder, GError **error)
 {
-  return (g_mkdir_with_parents (folder, 0700) == 0 || hw_run_set_file_error (folder, error)) &&
+  char first;
+
+  if (g_mkdir_with_parents (folder, 0700) < 0)
+    return hw_run_set_file_error (folder, error);
+  /* The time of this file is that of the last expiry, which writing it again would put off. */
+  return hw_run_record_read (root, "version", 0, &first, 1, NULL) == 1 ||
          hw_run_record_write (root, "version", O_CREAT | O_DSYNC, 0, VERSION, strlen (VERSION),
                               error);
 }
