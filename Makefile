@@ -45,11 +45,10 @@ format:
 	@scripts/format.sh
 
 install: build
-	@meson install -C build
-	@cp build/meson-logs/install-log.txt build/installed-files.txt
+	@scripts/install.sh build
 
 uninstall:
-	@scripts/uninstall.sh build build/installed-files.txt
+	@scripts/install.sh --uninstall build
 
 deb:
 	@scripts/deb.sh

@@ -8,6 +8,11 @@ install_data(
   install_dir: docdir,
 )
 install_data(
+  'images/jobs-dark.png', 'images/jobs-detail.png', 'images/jobs-light.png', 'images/jobs-scheduled.png',
+  'images/page-dark.png', 'images/page-light.png', 'images/page-narrow.png',
+  install_dir: docdir / 'images',
+)
+install_data(
   'examples/busctl-fetch.sh',
   'examples/busctl-publish.sh',
   'examples/c-handler.c',

@@ -7,14 +7,14 @@ DOCS is yes or no: lines of installed-files.txt with a second word, `docs`, coun
 import json
 import os
 import re
-import shutil
+import shlex
 import subprocess
 import sys
 import tempfile
 
 import tap
 
-OTHER_PREFIX = '/opt/other-prefix'
+OTHER_PREFIX = '/opt/other prefix'
 # The message bus reads no policy below /usr/local.
 LOCAL_PLACES = {'share/dbus-1/system.d/org.headway.Headway1.conf': '/etc/dbus-1/system.d/org.headway.Headway1.conf'}
 
@@ -62,7 +62,7 @@ def below(folder, prefix):
 
 def destdir(out, source, build, prefix, docs):
     with tempfile.TemporaryDirectory() as folder:
-        done = run('meson', 'install', '-C', build, '--no-rebuild', '--destdir', folder)
+        done = run('env', f'DESTDIR={folder}', f'{source}/scripts/install.sh', build, '--no-rebuild')
         out.check('meson install with DESTDIR works', [] if done else ['see above'])
         places = LOCAL_PLACES if prefix == '/usr/local' else {}
         wanted = {places.get(path, path) for path in expected(source, docs)}
@@ -73,12 +73,21 @@ def destdir(out, source, build, prefix, docs):
 
 
 def uninstall(out, source, build, folder, prefix):
-    """As `make uninstall` does, after an installation that has compiled the schema."""
-    listed = shutil.copy(f'{build}/meson-logs/install-log.txt', f'{folder}/list')
+    def remove(*settings):
+        return run('env', *settings, f'{source}/scripts/install.sh', '--uninstall', build)
+
+    installed = below(folder, prefix)
+    with tempfile.TemporaryDirectory(prefix='a stage ') as stage:
+        done = run('env', f'DESTDIR={stage}', f'{source}/scripts/install.sh', build, '--no-rebuild') and remove(f'DESTDIR={stage}')
+        out.check('uninstalling leaves no file or folder', os.listdir(stage) if done else ['see above'])
+        accepted = [settings for settings in ([f'DESTDIR={stage}'], [f'DESTDIR={folder}', 'PREFIX=/elsewhere']) if remove(*settings)]
+    out.check('uninstalling fails where nothing is installed', [' '.join(settings) for settings in accepted])
+    out.check('uninstalling leaves other installations alone', sorted(installed ^ below(folder, prefix)))
+
+    # An installation without DESTDIR compiles the schema.
     with open(f'{folder}{prefix}/bin/foreign', 'w', encoding='utf-8'):
-        done = run('glib-compile-schemas', f'{folder}{prefix}/share/glib-2.0/schemas')
-    done = done and run(f'{source}/scripts/uninstall.sh', build, listed)
-    out.check('uninstalling removes only the installed files', differences({'bin/foreign'}, below(folder, prefix)) if done else ['see above'])
+        done = run('glib-compile-schemas', f'{folder}{prefix}/share/glib-2.0/schemas') and remove(f'DESTDIR={folder}')
+    out.check('uninstalling leaves foreign files', differences({'bin/foreign'}, below(folder, prefix)) if done else ['see above'])
 
 
 def other_prefix(out, source, docs):
@@ -96,8 +105,8 @@ def other_prefix(out, source, docs):
         started = []
         for name in sorted(os.listdir(os.path.join(folder, 'data'))):
             if name.endswith('.service'):
-                for line in re.findall(r'(?m)^Exec(?:Start)?=(\S+)', tap.read(folder, f'data/{name}')):
-                    if line not in (f'{OTHER_PREFIX}/libexec/headwayd', f'{OTHER_PREFIX}/bin/headway', 'systemctl'):
+                for line in re.findall(r'(?m)^Exec(?:Start)?=(.*)', tap.read(folder, f'data/{name}')):
+                    if shlex.split(line)[0] not in (f'{OTHER_PREFIX}/libexec/headwayd', f'{OTHER_PREFIX}/bin/headway', 'systemctl'):
                         started.append(f'{name}: {line}')
         out.check('units start what is under the prefix', started)
 

@@ -26,7 +26,7 @@ def main(bindir, launcher, metainfo, icon):
     keys = configparser.ConfigParser(interpolation=None)
     keys.read(launcher, encoding='utf-8')
     entry = keys['Desktop Entry']
-    out.check('the launcher opens the live page', differs(entry['Exec'], f'{bindir}/headway open'))
+    out.check('the launcher opens the live page', differs(entry['Exec'], f'"{bindir}/headway" open'))
     out.check('the launcher names the icon', differs(entry['Icon'] + '.svg', os.path.basename(icon)))
     out.check('the icon is an SVG', differs(ElementTree.parse(icon).getroot().tag, '{http://www.w3.org/2000/svg}svg'))
     launchable = ElementTree.parse(metainfo).findtext('launchable')

@@ -21,10 +21,10 @@ def verify(build, libexecdir, scope, folder):
     for kind in ('service', 'socket'):
         text = tap.read(build, f'data/headwayd.{scope}.{kind}')
         if kind == 'service':
-            text, replaced = re.subn(rf'(?m)^ExecStart={re.escape(libexecdir)}/headwayd ', 'ExecStart=/bin/true ', text)
+            text, replaced = re.subn(rf'(?m)^ExecStart="{re.escape(libexecdir)}/headwayd" ', 'ExecStart=/bin/true ', text)
             if replaced != 1:
                 yield f'headwayd.{scope}.service: ExecStart= is not {libexecdir}/headwayd'
-            text = text.replace(f'ExecReload={libexecdir}/headwayd ', 'ExecReload=/bin/true ')
+            text = text.replace(f'ExecReload="{libexecdir}/headwayd" ', 'ExecReload=/bin/true ')
         with open(os.path.join(folder, f'headwayd.{kind}'), 'w', encoding='utf-8') as file:
             file.write(text)
     environment = dict(os.environ, SYSTEMD_UNIT_PATH=f'{folder}:/usr/lib/systemd/{scope}:/lib/systemd/{scope}',
@@ -55,7 +55,7 @@ def activation(build, libexecdir, scope):
         yield 'SystemdService= is not headwayd.service'
     if service.get('Exec') != unit.get('ExecStart'):
         yield f'Exec={service.get("Exec")} differs from ExecStart={unit.get("ExecStart")}'
-    if not service.get('Exec', '').startswith(f'{libexecdir}/headwayd --{scope} '):
+    if not service.get('Exec', '').startswith(f'"{libexecdir}/headwayd" --{scope} '):
         yield f'Exec= does not start {libexecdir}/headwayd --{scope}'
     if scope == 'system' and (service.get('User') != 'headway' or unit.get('User') != 'headway'):
         yield 'the system instance does not run as the user headway'

@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# install.sh BUILD [MESON-OPTION...]
+# install.sh --uninstall BUILD
+#
+# Installs from the folder BUILD, or removes all that was ever installed from it to the same DESTDIR and prefix. Meson's
+# own log is not enough for that, because each installation replaces it, including those of the tests.
+set -euo pipefail
+
+fail()
+{
+    echo "$*" >&2
+    exit 1
+}
+
+# find_record PREFIX: sets $place and $record. Meson takes a relative DESTDIR from the build folder.
+find_record()
+{
+    place=$(cd "$build" && realpath --canonicalize-missing -- "${DESTDIR:-}$1")
+    record=$build/installed-$(sha256sum <<< "$place" | cut -c 1-16).txt
+}
+
+configured_prefix()
+{
+    /usr/bin/python3 -c 'import json, sys; print(next(o["value"] for o in json.load(sys.stdin) if o["name"] == "prefix"))' \
+        < "$build/meson-info/intro-buildoptions.json"
+}
+
+install_files()
+{
+    local log=$build/meson-logs/install-log.txt status=0
+    find_record "$(configured_prefix)"
+    rm -f "$log"
+    meson install -C "$build" "$@" || status=$?
+    if [[ -f $log ]]; then
+        # An earlier installation may have files that this one lacks. The reverse order puts files before their folders.
+        touch "$record"
+        grep --no-filename '^/' "$log" "$record" | LC_ALL=C sort --unique --reverse --output="$record" || status=1
+    fi
+    return "$status"
+}
+
+uninstall_files()
+{
+    local path hint='to make one, run "make install" with the same PREFIX and DESTDIR'
+    [[ -f $build/build.ninja ]] || fail "uninstall: this source tree has no record of an installation; $hint"
+    find_record "${PREFIX:-$(configured_prefix)}"
+    [[ -s $record ]] || fail "uninstall: this source tree has no record of an installation in $place; $hint"
+    while IFS= read -r path; do
+        if [[ -d $path && ! -L $path ]]; then
+            rmdir --ignore-fail-on-non-empty -- "$path"
+        else
+            rm -f -- "$path"
+        fi || fail "uninstall: some files are left in $place; run this again as the user who has installed them"
+        if [[ $path == *.gschema.xml && -f ${path%/*}/gschemas.compiled ]]; then
+            glib-compile-schemas "${path%/*}" > /dev/null
+        fi
+    done < "$record"
+    rm -f "$record"
+    echo "uninstall: removed Headway from $place"
+}
+
+if [[ $1 == --uninstall ]]; then
+    build=$2
+    uninstall_files
+else
+    build=$1
+    install_files "${@:2}"
+fi
