@@ -177,7 +177,8 @@ def headlines(results: Results, before: str) -> str:
     """A figure that is not in @results stays as it is in @before."""
     def cells(work: str, row: str, number: str, ours: str, peers: str | tuple[str, ...]) -> list[str]:
         peer = fastest(results['rows'][row]['contenders'], peers, number)
-        return [work, label(peer, results['versions']), median_ratio(find_ratios(results, row, number, ours, peers))]
+        ratios = find_ratios(results, row, number, ours, peers)
+        return [work, label(peer, results['versions']), with_range(ratios, median_ratio(ratios))]
 
     kept = read_tables(before)
     return table(['workload', 'compared with', 'ratio'],

@@ -155,7 +155,7 @@ def the_page(_build):
     results = invented_results()
     text, readme = published(results)
     line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} | {2} |'
-    ratio = '| Jobs of a Node.js worker | BullMQ 1.2 on Valkey 1.2 | 0.88 |'
+    ratio = '| Jobs of a Node.js worker | BullMQ 1.2 on Valkey 1.2 | 0.88 (0.88 to 0.88) |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
     delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
     return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, ratio in readme),
@@ -191,7 +191,7 @@ def an_update_changes_only_its_rows(_build: str) -> list[str]:
     update = {**new, 'commit': 'b', 'rows': {name: new['rows'][name] for name in ('node-jobs-1', 'cluster-jobs-killed')}}
     text, readme = published(old, update=update)
     refusal, _ = published(old, update={**update, 'machine': {**old['machine'], 'cores': 99}})
-    return (same((text, readme), published(new)) + same(('| 8.8 |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
+    return (same((text, readme), published(new)) + same(('| 8.8 (8.8 to 8.8) |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
             same('another machine' in refusal, True))
 
 
