@@ -70,7 +70,7 @@ class Triggers(RecipeCase):
         unit, = glob.glob(f'{self.folder}/systemd/user/*.service')
         with open(unit, encoding='utf-8') as file:
             line = re.search('^ExecStart=(.*)', file.read(), re.M)[1]
-        return 'exec ' + shlex.join(shlex.split(line.replace('$$', '$').replace(r'\x0a', '\n')))
+        return 'exec ' + shlex.join(shlex.split(line.replace('$$', '$').replace('%%', '%').replace(r'\x0a', '\n')))
 
     def finish(self, worker):
         """Returns what the scripts have printed."""
@@ -110,8 +110,8 @@ class Triggers(RecipeCase):
         self.wait_for_name('org.freedesktop.Notifications')
         self.environment['XDG_STATE_HOME'] = self.folder
         self.start(self.install(recipe('A notification when a command ends')[0]))
-        self.run_shell("headway run -- sh -c 'exit 3'; headway run --wait -- sleep 0")
-        for text in (""""Command failed" "sh -c 'exit 3'\"""", '"Command done" "sleep 0"'):
+        self.run_shell("headway run -- sh -c 'exit 3'; headway run --wait -- true 'a\\351<'")
+        for text in ('"sh -c \'exit 3\'" "Command failed"', '"true \'a\\351<\'" "Command done"'):
             desktop.wait(lambda: any(text in line for line in desktop.lines), text)
         self.assertFalse(any('"true"' in line for line in desktop.lines))
 

@@ -158,6 +158,17 @@ class SystemTest(container.Case):
             with self.subTest(block):
                 self.machine.run("systemctl reset-failed headwayd || true")
                 self.machine.run(block)
+        self.assertEqual(self.machine.run("stat --format=%a /var/backups/headway-*"), "600\n600\n")
+
+    def test_9_the_restore_of_the_manual_needs_its_backup_before_it_deletes(self) -> None:
+        with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
+            restore, = re.findall(r"^backup=.*?\n(.*?)^```", file.read(), re.MULTILINE | re.DOTALL)
+        self.restart()
+        self.machine.run("headway --system create saved --queue && headway --system pub saved t 1 && headway --system backup /root/one.db")
+        for backup, events in ("typo", ["1", "2"]), ("one", ["1"]):
+            self.machine.run("systemctl reset-failed headwayd; headway --system pub saved t 2 && systemctl kill --signal=KILL headwayd")
+            self.machine.run(f"backup=/root/{backup}.db\n{restore}")
+            self.assertEqual(self.machine.try_run("headway --system log saved --data", "root").stdout.split(), events)
 
 
 if __name__ == "__main__":
