@@ -154,7 +154,7 @@ def summary(results: Results, figures: list[Figure], before: str) -> str:
         name = fastest(contenders, names, figure.number)
         values = [numbers[figure.number] for numbers in contenders[name]['all']]
         median = contenders[name]['median']
-        peer = label(name, results['versions'])
+        peer = '' if name == figure.ours else label(name, results['versions'])
         words = [peer and f'{peer}:', bound_text(median) + two_digits(median[figure.number]), unit]
         return with_range(values, ' '.join(filter(None, words)))
 
