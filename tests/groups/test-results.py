@@ -206,6 +206,11 @@ class ReportTest(JobsCase):
         self.begin_reports([], {**QUEUE, "keepBytes": MIB})
         self.call("DELETE", G)
         self.call("PUT", G, {"reportTo": "r", "newestOnly": True})
+        # While "r" still accepts reports, "b" can get its turn at once.
+        for count in 1000, 100, 10, 1:
+            while (status := self.ask("POST", "r/events", [event(1)] * count)[0]) == 200:
+                pass
+            self.assertEqual(status, 429)
         self.publish("a" * 40_000 + "bb")
         self.assertEqual(self.take(G), [])
         self.call("PATCH", "r", {"storage": "durable", "whenFull": "drop"})
