@@ -37,6 +37,9 @@ class Jobs(ShellCase):
         self.run_shell('headway pub photos image.new 1; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1')
         text = '"image.new failed" "the command exited with status 65: not an image"'
         desktop.wait(lambda: any(text in line for line in desktop.lines), text)
+        self.script('resize.sh', r"printf %s 'C:\351' >&2; exit 65")
+        self.run_shell('headway pub photos image.new 2; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1')
+        desktop.wait(lambda: any(r'65: C:\351"' in line for line in desktop.lines), 'the backslash')
         self.assertEqual(shell.err, [])
 
     def test_the_second_queue_gets_the_result_of_the_first(self):
