@@ -3,7 +3,8 @@
 # What takes minutes is left to the suite `long`.
 cluster_tests = {'cluster': [], 'cluster-jobs': [], 'cluster-suites': []}
 if get_option('b_sanitize') == 'none'
-  cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'LateRequestTest', 'MoveTest.test_a_takeover_during_the_join_loses_no_held_job'],
+  cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'LateRequestTest', 'MoveTest.test_a_takeover_during_the_join_loses_no_held_job',
+      'CeleryTest.test_a_revocation_reaches_a_worker_on_another_machine'],
     'cluster-clocks': [], 'cluster-guarantees': [], 'cluster-docs': [],
     'cluster-setups': ['PoolerTest', 'DumpTest']}
 endif
@@ -27,7 +28,8 @@ foreach name, cases : {
     'cluster-failover': ['AwayTest', 'FailoverTest'],
     'cluster-guarantees': [],
     'cluster-inbox': ['InboxTest', 'RowsAreJobsTest.test_other_topics_pass_a_flood_in_their_order'],
-    'cluster-jobs': ['LeaderTest.test_jobs_that_share_a_row_survive_their_leader', 'LateRequestTest', 'MoveTest', 'BoundsTest', 'LoadBalancerTest'],
+    'cluster-jobs': ['LeaderTest.test_jobs_that_share_a_row_survive_their_leader', 'LateRequestTest', 'MoveTest', 'BoundsTest', 'CeleryTest',
+      'LoadBalancerTest'],
     'cluster-setups': [],
     'cluster-suites': [],
     'cluster-upgrade': [],

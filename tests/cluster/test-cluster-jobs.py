@@ -696,6 +696,49 @@ class BoundsTest(JobsCase):
         self.assertEqual([call for call in large if large[call] > 2 * small[call] + 20], [])
 
 
+class CeleryTest(ClusterCase):
+    def start(self, machine, *words):
+        settings = {"broker_url": "headway+http://%s:%d" % machine.daemon.tcp_address(), "result_backend": None}
+        program = Program([sys.executable, "-B", *words],
+                          {**os.environ, "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python", "SETTINGS": repr(settings),
+                           "HEADWAY_TOKEN": machine.secret}, cwd=self.folder)
+        self.addCleanup(program.stop)
+        return program
+
+    def revoke_on_one_machine_and_work_on_another(self, settings="", rights="manage,publish,subscribe", before=""):
+        """Returns the worker's log and the tasks that have run."""
+        a, b = (Machine(self, name, f"cluster='{self.servers.address()}'\n{settings}", flags=["--http-address=127.0.0.1:0"])
+                for name in "ab")
+        for machine, allowed in (a, "manage,publish,subscribe"), (b, rights):
+            machine.shell("headway create celery --queue --storage=cluster && headway create celery.control --storage=cluster")
+            machine.secret = machine.shell(f"headway token create celery {allowed} 'celery*'").strip()
+        b.shell(before)
+        client = self.start(a, "-c", """
+import shop
+shop.app.control.revoke([f'other-{number}' for number in range(5000)])
+shop.note.apply_async(['revoked'], countdown=0.1).revoke()
+shop.note.apply_async(['wanted'], countdown=0.1)""")
+        self.assertEqual(client.wait_exit(), 0, client.err)
+        worker = self.start(b, "-m", "celery", "-A", "shop", "worker", "--pool=solo", "-linfo")
+        wait_until(lambda: b.request("GET", "/bus/celery/groups/celery")[1]["done"] == 2, "both tasks")
+        worker.wait_error("succeeded")
+        return "\n".join(worker.err), sorted(read_text(f"{self.folder}/runs").split())
+
+    def test_a_revocation_reaches_a_worker_on_another_machine(self):
+        self.assertEqual(self.revoke_on_one_machine_and_work_on_another()[1], ["wanted"])
+
+    def test_a_revocation_reaches_it_where_cluster_is_the_default(self):
+        self.assertEqual(self.revoke_on_one_machine_and_work_on_another("storage='cluster'\n")[1], ["wanted"])
+
+    def test_a_worker_that_may_not_join_the_revocations_says_so(self):
+        log, _ = self.revoke_on_one_machine_and_work_on_another(rights="publish,subscribe,work")
+        self.assertRegex(log, "revoked runs.*headway create celery.revoked --storage=cluster")
+
+    def test_a_worker_says_that_the_revocations_are_local(self):
+        log, _ = self.revoke_on_one_machine_and_work_on_another(before="headway create celery.revoked --storage=durable")
+        self.assertRegex(log, '"celery.revoked" is local.*--storage=cluster')
+
+
 class LoadBalancerTest(ClusterCase):
     def start_machines(self, rights):
         """Returns them, the port of nginx and a token."""
@@ -718,8 +761,9 @@ class LoadBalancerTest(ClusterCase):
 
     def test_celery_carries_on_when_the_leader_is_killed(self):
         machines, port, secret = self.start_machines("manage,publish,subscribe celery*")
+        steps, = re.findall(r"```sh\n(headway create celery .*?)```", read_text(HERE / "../../docs/limits.md"), re.DOTALL)
         for machine in machines:
-            machine.shell("headway create celery --queue --storage=cluster && headway create celery.control --storage=cluster")
+            machine.shell(steps)
         environment = {**os.environ, "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python", "PYTHONDONTWRITEBYTECODE": "1",
                        "HEADWAY_TOKEN": secret, "SETTINGS": repr({"broker_url": f"headway+http://localhost:{port}",
                                                                   "result_backend": None})}
@@ -747,7 +791,7 @@ assert shop.app.control.ping(limit=1, timeout=20)""")
         pathlib.Path(self.folder, "go").touch()
         self.assertEqual(client.wait_exit(), 0, client.err)
         wait_until(lambda: set(read_text(f"{self.folder}/runs").split()) == set(client.out), "all tasks")
-        self.assertNotIn("Connection to broker lost", "\n".join(worker.err))
+        self.assertNotRegex("\n".join(worker.err), "Connection to broker lost|has only")
 
     def test_a_worker_carries_on_when_a_machine_is_frozen(self):
         machines, port, secret = self.start_machines("publish,work jobs")
