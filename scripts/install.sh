@@ -42,9 +42,11 @@ install_files()
 
 uninstall_files()
 {
-    local path hint='to make one, run "make install" with the same PREFIX and DESTDIR'
+    local path prefix hint='to make one, run "make install" with the same PREFIX and DESTDIR'
     [[ -f $build/build.ninja ]] || fail "uninstall: this source tree has no record of an installation; $hint"
-    find_record "${PREFIX:-$(configured_prefix)}"
+    prefix=${PREFIX:-$(configured_prefix)}
+    # Meson expands a tilde that the shell has left alone.
+    find_record "${prefix/#\~\//"$HOME"/}"
     [[ -s $record ]] || fail "uninstall: this source tree has no record of an installation in $place; $hint"
     while IFS= read -r path; do
         if [[ -d $path && ! -L $path ]]; then

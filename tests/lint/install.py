@@ -86,7 +86,8 @@ def uninstall(out, source, build, folder, prefix):
 
     # An installation without DESTDIR compiles the schema.
     with open(f'{folder}{prefix}/bin/foreign', 'w', encoding='utf-8'):
-        done = run('glib-compile-schemas', f'{folder}{prefix}/share/glib-2.0/schemas') and remove(f'DESTDIR={folder}')
+        done = (run('glib-compile-schemas', f'{folder}{prefix}/share/glib-2.0/schemas')
+                and remove(f'DESTDIR={folder}', f'HOME={os.path.dirname(prefix)}', f'PREFIX=~/{os.path.basename(prefix)}'))
     out.check('uninstalling leaves foreign files', differences({'bin/foreign'}, below(folder, prefix)) if done else ['see above'])
 
 
