@@ -191,12 +191,12 @@ class DurableTest(DurableCase):
                         for name in ("idempotency.md", "values.md", "durable.md"))
         commands = "".join(re.findall(r"^```sh\n(.*?)^```$", pages, re.MULTILINE | re.DOTALL))
         output = ""
-        for part in re.split(r"^systemctl --user (stop|start) headwayd\n", commands, flags=re.MULTILINE):
-            if part == "stop":
+        for part in re.split(r"^systemctl --user (mask|unmask|start) .*headwayd\n", commands, flags=re.MULTILINE):
+            if part == "mask":
                 self.assert_clean(daemon)
             elif part == "start":
                 daemon = self.run_daemon(state=state)
-            else:
+            elif part != "unmask":
                 output += subprocess.run(["sh", "-ec", part], env=environment, cwd=self.folder, check=True, stdout=subprocess.PIPE, text=True).stdout
         self.assertEqual(len(re.findall(r'^1 .* sold .*\{"item": 7\}', output, re.MULTILINE)), 2, output)
         self.assertEqual(output.count("Blue in Green"), 2, output)

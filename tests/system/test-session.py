@@ -195,6 +195,13 @@ class SessionTest(container.Case):
         self.wait_for("curl --silent --fail http://127.0.0.1:8787/health")
         self.user(f"headway buses; {request}; if systemctl --user is-active headwayd; then false; fi; systemctl --user stop by-hand")
 
+    def test_9_the_steps_to_restore_keep_clients_from_starting_the_daemon(self):
+        with open(os.path.join(SOURCE, "docs", "durable.md"), encoding="utf-8") as file:
+            stop, rest = re.search(r"(?ms)^(systemctl --user .*?\n)(.*?)^```", file.read()).groups()
+        self.user("headway create orders --storage=durable; headway pub orders sold 1; headway backup orders.db; headway pub orders sold 2")
+        self.user(f"{stop}headway buses || true\n{rest}headway pub orders sold 3")
+        self.assertEqual(self.user("headway log orders --data || true").split(), ["1", "3"])
+
     def test_9_a_logout_releases_a_job_that_takes_too_long(self):
         self.user("headway work long g --attempts=1 --install -- sh -c 'echo $HEADWAY_ATTEMPT >> attempts; [ -e short ] || sleep 600'\n"
                   "headway pub long t 1")
