@@ -371,6 +371,54 @@ test_receipt_cannot_be_made_up (void)
   g_assert_cmpuint (test_count (&m, G).done, ==, 1);
 }
 
+/* Each run picks its tokens at random, so it takes many restarts to meet a close pair. */
+#define TOKEN_ROUNDS 4000
+
+static const TestNack final_failure = { "stale", HW_UNSET, .is_final = TRUE };
+
+static void
+test_forgotten_attempt_cannot_fail_the_next (void)
+{
+  for (guint round = 0; round < test_scale (TOKEN_ROUNDS); round++)
+    {
+      g_auto (TestMachine) m = { 0 };
+      TestJob forgotten;
+
+      test_machine_init (&m, durable);
+      test_group (&m, G, NULL);
+      test_publish (&m, "p", "a", 1);
+      forgotten = take_one (&m, NULL);
+      test_restart (&m, TEST_CRASH, 0);
+      g_assert_cmpuint (take_one (&m, NULL).attempt, ==, 1);
+      test_nack (&m, G, &forgotten, final_failure);
+      test_settle (&m);
+      g_assert_cmpuint (test_count (&m, G).in_flight, ==, 1);
+    }
+}
+
+static void
+test_repeated_nack_cannot_fail_a_later_attempt (void)
+{
+  for (guint round = 0; round < test_scale (TOKEN_ROUNDS); round++)
+    {
+      g_auto (TestMachine) m = { 0 };
+      TestJob first;
+
+      test_machine_init (&m, durable);
+      test_group (&m, G, NULL);
+      test_publish (&m, "p", "a", 1);
+      first = take_one (&m, NULL);
+      test_nack (&m, G, &first, (TestNack){ "broken", 0 });
+      test_restart (&m, TEST_STOP, 0);
+      test_pass (&m, 1);
+      g_assert_cmpuint (take_one (&m, NULL).attempt, ==, 2);
+      test_restart (&m, TEST_STOP, 0);
+      test_nack (&m, G, &first, final_failure);
+      test_settle (&m);
+      g_assert_cmpuint (test_count (&m, G).in_flight, ==, 1);
+    }
+}
+
 static void
 note_code (const HwReply *reply, const GError *error, gpointer code)
 {
@@ -668,6 +716,10 @@ main (int argc, char **argv)
   g_test_add_func ("/groups/suspect/death-with-jobs-of-two-groups",
                    test_death_with_jobs_of_two_groups);
   g_test_add_func ("/groups/lease/receipt-cannot-be-made-up", test_receipt_cannot_be_made_up);
+  g_test_add_func ("/groups/lease/forgotten-attempt-cannot-fail-the-next",
+                   test_forgotten_attempt_cannot_fail_the_next);
+  g_test_add_func ("/groups/lease/repeated-nack-cannot-fail-a-later-attempt",
+                   test_repeated_nack_cannot_fail_a_later_attempt);
   g_test_add_func ("/groups/options/failed-commit-undoes-changes",
                    test_failed_commit_undoes_changes);
   g_test_add_func ("/groups/slices/many-jobs-take-several-turns",

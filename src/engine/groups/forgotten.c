@@ -38,10 +38,8 @@ typedef struct
 static gboolean
 parse_earlier_receipt (const HwGroup *self, const char *text, HwReceipt *receipt)
 {
-  const HwJobs *jobs = self->jobs;
-
   return hw_receipt_parse (receipt, text) && receipt->is_signed &&
-         (guint32) (receipt->token - jobs->base_token - 1) >= jobs->last_token - jobs->base_token &&
+         !hw_jobs_have_issued (self->jobs, (guint32) receipt->token) &&
          receipt->proof == hw_receipt_sign (self->key, receipt->id, receipt->token);
 }
 

@@ -468,6 +468,15 @@ hw_job_new (HwJobLevel *level)
   return add_job (job);
 }
 
+/* If the tokens of this run lay shortly before @stored_token, that attempt would seem to be later
+ * than them after the next restart. */
+static void
+avoid_token (HwJobs *jobs, guint32 stored_token)
+{
+  if (jobs->last_token == jobs->base_token && stored_token - jobs->base_token < 2 * LATER_TOKENS)
+    jobs->last_token = jobs->base_token += 2 * LATER_TOKENS;
+}
+
 HwJob *
 hw_job_load (HwGroup *group, const HwJob *stored)
 {
@@ -485,6 +494,7 @@ hw_job_load (HwGroup *group, const HwJob *stored)
   /* Version 0.2 has not stored when a job started, and the time without a leader does not count. */
   if (!job.has_old_receipt && !hw_log_is_led_here (group->groups->log))
     job.started_us -= MAX (now.real_us - job.time_ms * 1000, 0);
+  avoid_token (group->jobs, job.token);
   self = add_job (job);
   set_origin (self, stored->facts.origin.principal, stored->facts.origin.topic);
   set_reason (self, stored->reason, stored->stack);
@@ -789,7 +799,8 @@ hw_job_nack (HwJob *self, const HwRequest *request)
 gboolean
 hw_job_has_forgotten (const HwJob *self, guint32 token)
 {
-  if (self->state == HW_JOB_FAILED || self->state == HW_JOB_ACKED_LATE)
+  if (self->state == HW_JOB_FAILED || self->state == HW_JOB_ACKED_LATE ||
+      hw_jobs_have_issued (self->queue->group->jobs, self->token))
     return FALSE;
   return self->token != 0 ? token - self->token - 1 < LATER_TOKENS
                           : self->facts.attempts == 0 && self->reason == NULL;

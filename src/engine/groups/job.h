@@ -71,6 +71,12 @@ hw_job_has_lease (const HwJob *self)
   return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_ACKED_LATE;
 }
 
+static inline gboolean
+hw_jobs_have_issued (const HwJobs *self, guint32 token)
+{
+  return token - self->base_token - 1 < self->last_token - self->base_token;
+}
+
 /* Returns: (nullable). */
 static inline HwJob *
 hw_job_find (const HwGroup *group, guint64 id)
