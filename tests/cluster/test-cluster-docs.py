@@ -24,13 +24,13 @@ class DocsTest(Case):
     def setUpClass(cls) -> None:
         cls.files = make_folder()
         cls.addClassCleanup(shutil.rmtree, cls.files)
-        page = read_text(f"{SOURCE}/docs/cluster.md") + read_text(f"{SOURCE}/docs/limits.md")
-        page = page.replace("192.0.2.", NETWORK).replace("/etc/headway", cls.files)
+        page = read_text(f"{SOURCE}/docs/cluster.md").replace("192.0.2.", NETWORK).replace("/etc/headway", cls.files)
         cls.queue, single, *cls.commands, first, second, moving = re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
         cls.commands.append(moving)
         cls.single, cls.settings = re.findall(r"^\[headway\]\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
         cls.create_database = single
-        *cls.publishing, abandon, restored = re.findall(r"^```sql\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+        *cls.publishing, abandon, restored = re.findall(r"^```sql\n(.*?)^```$", page + read_text(f"{SOURCE}/docs/limits.md"),
+                                                        re.MULTILINE | re.DOTALL)
         cls.statements = [abandon, restored]
         for name, commands in ("first", first), ("second", second):
             cls.addClassCleanup(run, "pg_ctl", "stop", "--mode=immediate", "-D", f"{cls.files}/{name}", check=False)
