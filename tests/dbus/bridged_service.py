@@ -78,5 +78,7 @@ class Service:
         self.connection.emit_signal(None, path, interface, member, GLib.Variant(signature, values))
 
     def change(self, path: str, interface: str, **properties: GLib.Variant) -> None:
-        self.objects[path][interface].update(properties)
-        self.emit(path, STANDARD + "Properties", "PropertiesChanged", "(sa{sv}as)", interface, properties, [])
+        # A real service never sends a reply with the old values after the signal with the new ones.
+        with self.lock:
+            self.objects[path][interface].update(properties)
+            self.emit(path, STANDARD + "Properties", "PropertiesChanged", "(sa{sv}as)", interface, properties, [])
