@@ -696,15 +696,17 @@ class BoundsTest(JobsCase):
         self.assertEqual([call for call in large if large[call] > 2 * small[call] + 20], [])
 
 
-class CeleryTest(ClusterCase):
-    def start(self, machine, *words):
-        settings = {"broker_url": "headway+http://%s:%d" % machine.daemon.tcp_address(), "result_backend": None}
-        program = Program([sys.executable, "-B", *words],
-                          {**os.environ, "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python", "SETTINGS": repr(settings),
-                           "HEADWAY_TOKEN": machine.secret}, cwd=self.folder)
-        self.addCleanup(program.stop)
-        return program
+def start_celery(case, address, secret, *words):
+    """Runs Python with the application `shop`, whose broker is at @address."""
+    settings = {"broker_url": "headway+http://%s:%d" % address, "result_backend": None}
+    program = Program([sys.executable, "-B", *words],
+                      {**os.environ, "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python", "SETTINGS": repr(settings),
+                       "HEADWAY_TOKEN": secret}, cwd=case.folder)
+    case.addCleanup(program.stop)
+    return program
 
+
+class CeleryTest(ClusterCase):
     def revoke_on_one_machine_and_work_on_another(self, settings="", rights="manage,publish,subscribe", before=""):
         """Returns the worker's log and the tasks that have run."""
         a, b = (Machine(self, name, f"cluster='{self.servers.address()}'\n{settings}", flags=["--http-address=127.0.0.1:0"])
@@ -713,13 +715,13 @@ class CeleryTest(ClusterCase):
             machine.shell("headway create celery --queue --storage=cluster && headway create celery.control --storage=cluster")
             machine.secret = machine.shell(f"headway token create celery {allowed} 'celery*'").strip()
         b.shell(before)
-        client = self.start(a, "-c", """
+        client = start_celery(self, a.daemon.tcp_address(), a.secret, "-c", """
 import shop
 shop.app.control.revoke([f'other-{number}' for number in range(5000)])
 shop.note.apply_async(['revoked'], countdown=0.1).revoke()
 shop.note.apply_async(['wanted'], countdown=0.1)""")
         self.assertEqual(client.wait_exit(), 0, client.err)
-        worker = self.start(b, "-m", "celery", "-A", "shop", "worker", "--pool=solo", "-linfo")
+        worker = start_celery(self, b.daemon.tcp_address(), b.secret, "-m", "celery", "-A", "shop", "worker", "--pool=solo", "-linfo")
         wait_until(lambda: b.request("GET", "/bus/celery/groups/celery")[1]["done"] == 2, "both tasks")
         worker.wait_error("succeeded")
         return "\n".join(worker.err), sorted(read_text(f"{self.folder}/runs").split())
@@ -764,18 +766,9 @@ class LoadBalancerTest(ClusterCase):
         steps, = re.findall(r"```sh\n(headway create celery .*?)```", read_text(HERE / "../../docs/limits.md"), re.DOTALL)
         for machine in machines:
             machine.shell(steps)
-        environment = {**os.environ, "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python", "PYTHONDONTWRITEBYTECODE": "1",
-                       "HEADWAY_TOKEN": secret, "SETTINGS": repr({"broker_url": f"headway+http://localhost:{port}",
-                                                                  "result_backend": None})}
-
-        def start(*words):
-            program = Program([sys.executable, *words], environment, cwd=self.folder)
-            self.addCleanup(program.stop)
-            return program
-
-        worker = start("-m", "celery", "-A", "shop", "worker", "--pool=threads", "-linfo")
+        worker = start_celery(self, ("localhost", port), secret, "-m", "celery", "-A", "shop", "worker", "--pool=threads", "-linfo")
         worker.wait_error(r"ready\.$")
-        client = start("-uc", """
+        client = start_celery(self, ("localhost", port), secret, "-uc", """
 import os, shop
 for number in range(10 ** 6):
     shop.note.delay(number)
