@@ -96,6 +96,12 @@ class Long(DelayCase):
         self.await_postponed()
         self.assert_due_tasks_go_on()
 
+    def test_a_revocation_needs_no_permission_on_the_queue(self):
+        self.client("add.delay(0, 0).revoke()")
+        self.use_token('publish,subscribe celery.*')
+        self.client("app.control.revoke('other')")
+        self.assertEqual(len(self.events('celery.revoked', 'task.other')), 1)
+
     def test_without_its_bus_a_revocation_warns(self):
         self.client("add.delay(0, 0)")
         self.use_token('publish,work celery\npublish,subscribe celery.control')

@@ -5,6 +5,7 @@ By then, workers may have restarted or forgotten the command. Each is an event o
 """
 from __future__ import annotations
 
+import contextlib
 import time
 from typing import Any, Iterable
 
@@ -38,9 +39,11 @@ def _is_in_cluster(buses: Buses) -> bool:
 def _find_bus(buses: Buses) -> bool:
     """Creates or joins the bus if need be, and returns whether it can be used."""
     bus = buses.find_optional(buses.revoked)
-    if bus is not None and bus['storage'] != 'cluster' and _is_in_cluster(buses):
-        warn_once(f'bus "{buses.revoked}" is local, so a delayed task that was revoked on one machine may run on another; close '
-                  f'it if the cluster has one of that name, or else run: {buses.to_command("set", buses.revoked, "--storage=cluster")}')
+    # Revoking needs no permission on the bus of the tasks.
+    with contextlib.suppress(Error):
+        if bus is not None and bus['storage'] != 'cluster' and _is_in_cluster(buses):
+            warn_once(f'bus "{buses.revoked}" is local, so a delayed task that was revoked on one machine may run on another; close '
+                      f'it if the cluster has one of that name, or else run: {buses.to_command("set", buses.revoked, "--storage=cluster")}')
     return bus is not None
 
 
