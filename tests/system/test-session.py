@@ -22,6 +22,7 @@ SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file_
 FOLDER = "/home/alice/50% of $HOME's \"files\" "
 ARGUMENTS = ["a b", "", "'", '"', "%h", "100%", "$HOME", "${HOME}", "$$", ";", "\\", "\\n", "line\nfeed", "ü", "--install", "#"]
 RECORD = "import json, os, sys; print(json.dumps([os.getcwd(), *sys.argv[1:]]), file=open(os.path.expanduser('~/seen'), 'a'))"
+REQUEST = "curl --silent --fail --unix-socket $XDG_RUNTIME_DIR/headway/http.sock http://localhost/health"
 
 
 class SessionTest(container.Case):
@@ -182,25 +183,26 @@ class SessionTest(container.Case):
     def test_9_the_steps_of_the_manual_give_http_clients_a_daemon(self):
         with open(os.path.join(SOURCE, "docs", "clients.md"), encoding="utf-8") as file:
             steps = "".join(re.findall(r"(?m)^    (systemctl --user .*\n)", file.read()))
-        request = "curl --silent --fail --unix-socket $XDG_RUNTIME_DIR/headway/http.sock http://localhost/health"
-        self.user(f"headway buses; systemctl --user stop headwayd; if {request}; then false; fi")
-        self.user(f"headway buses\n{steps}{request}; systemctl --user stop headwayd; {request}; headway buses")
+        self.user(f"headway buses; systemctl --user stop headwayd; if {REQUEST}; then false; fi")
+        self.user(f"headway buses\n{steps}{REQUEST}; systemctl --user stop headwayd; {REQUEST}; headway buses")
         self.machine.reboot()
         self.log_in()
-        self.user(request)
+        self.user(REQUEST)
 
         with open(os.path.join(SOURCE, "docs", "server.md"), encoding="utf-8") as file:
             start, stop = re.search(r"(?ms)^(/usr/local/libexec/headwayd .*?)$.*?`(systemctl --user stop .*?)`", file.read()).groups()
         self.user(f"{stop}; systemd-run --user --unit=by-hand {start.replace(' --no-dbus', '')}")
         self.wait_for("curl --silent --fail http://127.0.0.1:8787/health")
-        self.user(f"headway buses; {request}; if systemctl --user is-active headwayd; then false; fi; systemctl --user stop by-hand")
+        self.user(f"headway buses; {REQUEST}; if systemctl --user is-active headwayd; then false; fi; systemctl --user stop by-hand")
 
     def test_9_the_steps_to_restore_keep_clients_from_starting_the_daemon(self):
         with open(os.path.join(SOURCE, "docs", "durable.md"), encoding="utf-8") as file:
             stop, rest = re.search(r"(?ms)^(systemctl --user .*?\n)(.*?)^```", file.read()).groups()
         self.user("headway create orders --storage=durable; headway pub orders sold 1; headway backup orders.db; headway pub orders sold 2")
-        self.user(f"{stop}headway buses || true\n{rest}headway pub orders sold 3")
+        self.user("systemctl --user stop headwayd; systemctl --user enable --now headwayd.socket")
+        self.user(f"{stop}headway buses || true\n{REQUEST} --max-time 5 || true\n{rest}headway pub orders sold 3")
         self.assertEqual(self.user("headway log orders --data || true").split(), ["1", "3"])
+        self.user(f"systemctl --user stop headwayd; {REQUEST}")
 
     def test_9_a_logout_releases_a_job_that_takes_too_long(self):
         self.user("headway work long g --attempts=1 --install -- sh -c 'echo $HEADWAY_ATTEMPT >> attempts; [ -e short ] || sleep 600'\n"
