@@ -186,6 +186,13 @@ class Work(Case):
         bus = json.loads(self.run_headway("info", "new", "--json")[0])
         self.assertEqual((bus["storage"], bus["whenFull"], bus["keepBytes"]), ("durable", "refuse", 128 << 20))
 
+    def test_group_create_and_pub_wait_make_a_queue_too(self):
+        self.run_headway("group", "create", "grouped", "g")
+        self.run_headway("pub", "awaited", "t", "1", "--wait", "--timeout=1s", status=4)
+        for name in "grouped", "awaited":
+            bus = json.loads(self.run_headway("info", name, "--json")[0])
+            self.assertEqual((name, bus["storage"], bus["whenFull"]), (name, "durable", "refuse"))
+
     def test_pattern_waits_for_the_bus(self):
         worker = self.start("work", "news", "g", "t", "--", "cat")
         worker.wait_error('bus "news" does not exist yet')

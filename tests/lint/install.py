@@ -110,6 +110,12 @@ def other_prefix(out, source, docs):
                     if shlex.split(line)[0] not in (f'{OTHER_PREFIX}/libexec/headwayd', f'{OTHER_PREFIX}/bin/headway', 'systemctl'):
                         started.append(f'{name}: {line}')
         out.check('units start what is under the prefix', started)
+        if docs:
+            manual = f'{OTHER_PREFIX}/share/doc/headway'
+            cited = {(name, place) for name in ('headway.1.rst', 'headwayd.8.rst.in')
+                     for place in re.findall(r'``([^`]*)/[\w-]+\.md``', tap.read(folder, f'docs/{name}'))}
+            out.check('the man pages cite the manual under the prefix',
+                      sorted(map(str, cited ^ {('headway.1.rst', manual), ('headwayd.8.rst.in', manual)})))
 
 
 def main(source, build, prefix, docs):

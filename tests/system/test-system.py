@@ -7,6 +7,7 @@ Environment: MESON_BUILD: the build folder, configured for the prefix /usr/local
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -159,6 +160,18 @@ class SystemTest(container.Case):
                 self.machine.run("systemctl reset-failed headwayd || true")
                 self.machine.run(block)
         self.assertEqual(self.machine.run("stat --format=%a /var/backups/headway-*"), "600\n600\n")
+
+    def test_9_the_restore_of_an_archive_brings_back_its_events_in_a_new_epoch(self) -> None:
+        with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
+            stop, pack, start = re.search(r"^(systemctl mask .*\n)(\(umask .*\n.*\n)(.*\n.*\n)```", file.read(), re.MULTILINE).groups()
+        self.restart()
+        self.machine.run("headway --system create packed --queue && headway --system pub packed t 1")
+        self.machine.run(stop + pack.replace("/var/backups", "/root") + start)
+        self.machine.run("headway --system pub packed t 2")
+        epoch = json.loads(self.machine.run("headway --system info packed --json"))["epoch"]
+        self.machine.run(f"{stop}mv /var/lib/headway /var/lib/headway.old\ntar --extract --file /root/headway-*.tar -C /var/lib\n{start}")
+        self.assertEqual(self.machine.try_run("headway --system log packed --data", "root").stdout.split(), ["1"])
+        self.assertNotEqual(json.loads(self.machine.run("headway --system info packed --json"))["epoch"], epoch)
 
     def test_9_the_restore_of_the_manual_needs_its_backup_before_it_deletes(self) -> None:
         with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
