@@ -60,6 +60,27 @@ class Delays(DelayCase):
         self.await_group(done=2 + len(old))
         self.assertEqual((self.runs(), len(proxy.seen('celery.revoked/log'))), (['reused'], 2))
 
+    def test_a_revocation_needs_no_permission_on_the_queue(self):
+        self.client("add.delay(0, 0).revoke()")
+        self.use_token('publish,subscribe celery.*')
+        self.client("app.control.revoke('other')")
+        self.assertEqual(len(self.events('celery.revoked', 'task.other')), 1)
+
+    def test_without_its_bus_a_revocation_warns(self):
+        self.client("add.delay(0, 0)")
+        self.use_token('publish,work celery\npublish,subscribe celery.control')
+        self.client("[note.apply_async([1], countdown=0.1).revoke() for _ in 'ab']")
+        self.assertEqual(self.errors.count('without bus "celery.revoked"'), 1)
+        self.worker().wait_error('revoked may run all the same')
+        self.await_runs(2)
+
+    def test_a_refused_broadcast_says_that_the_revocation_is_stored(self):
+        self.client("add.delay(0, 0).revoke()")
+        self.use_token('publish celery.revoked\nsubscribe celery.control')
+        error = self.client("try:\n    app.control.revoke('other')\nexcept Exception as error:\n    show(str(error))")
+        self.assertEqual(len(self.events('celery.revoked', 'task.other')), 1)
+        self.assertIn('the revocation has been stored', error)
+
 
 class Long(DelayCase):
     client_patience = 1400
@@ -95,20 +116,6 @@ class Long(DelayCase):
         self.assertGreater(count, 3000)
         self.await_postponed()
         self.assert_due_tasks_go_on()
-
-    def test_a_revocation_needs_no_permission_on_the_queue(self):
-        self.client("add.delay(0, 0).revoke()")
-        self.use_token('publish,subscribe celery.*')
-        self.client("app.control.revoke('other')")
-        self.assertEqual(len(self.events('celery.revoked', 'task.other')), 1)
-
-    def test_without_its_bus_a_revocation_warns(self):
-        self.client("add.delay(0, 0)")
-        self.use_token('publish,work celery\npublish,subscribe celery.control')
-        self.client("[note.apply_async([1], countdown=0.1).revoke() for _ in 'ab']")
-        self.assertEqual(self.errors.count('without bus "celery.revoked"'), 1)
-        self.worker().wait_error('revoked may run all the same')
-        self.await_runs(2)
 
 
 if __name__ == '__main__':

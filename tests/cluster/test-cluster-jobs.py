@@ -707,7 +707,7 @@ def start_celery(case, address, secret, *words):
 
 
 class CeleryTest(ClusterCase):
-    def revoke_on_one_machine_and_work_on_another(self, settings="", rights="manage,publish,subscribe", before=""):
+    def revoke_on_one_machine_and_work_on_another(self, settings="", rights="manage,publish,subscribe", before="", revoker="celery*"):
         """Returns the worker's log and the tasks that have run."""
         a, b = (Machine(self, name, f"cluster='{self.servers.address()}'\n{settings}", flags=["--http-address=127.0.0.1:0"])
                 for name in "ab")
@@ -715,9 +715,12 @@ class CeleryTest(ClusterCase):
             machine.shell("headway create celery --queue --storage=cluster && headway create celery.control --storage=cluster")
             machine.secret = machine.shell(f"headway token create celery {allowed} 'celery*'").strip()
         b.shell(before)
+        secret = a.shell(f"headway token create revoker manage,publish,subscribe '{revoker}'").strip()
+        first = start_celery(self, a.daemon.tcp_address(), secret, "-c",
+                             "import shop; shop.app.control.revoke([f'other-{number}' for number in range(5000)])")
+        self.assertEqual(first.wait_exit(), 0, first.err)
         client = start_celery(self, a.daemon.tcp_address(), a.secret, "-c", """
 import shop
-shop.app.control.revoke([f'other-{number}' for number in range(5000)])
 shop.note.apply_async(['revoked'], countdown=0.1).revoke()
 shop.note.apply_async(['wanted'], countdown=0.1)""")
         self.assertEqual(client.wait_exit(), 0, client.err)
@@ -731,6 +734,9 @@ shop.note.apply_async(['wanted'], countdown=0.1)""")
 
     def test_a_revocation_reaches_it_where_cluster_is_the_default(self):
         self.assertEqual(self.revoke_on_one_machine_and_work_on_another("storage='cluster'\n")[1], ["wanted"])
+
+    def test_a_revocation_reaches_it_if_the_first_came_from_a_caller_without_the_queue(self):
+        self.assertEqual(self.revoke_on_one_machine_and_work_on_another(revoker="celery.*")[1], ["wanted"])
 
     def test_a_worker_that_may_not_join_the_revocations_says_so(self):
         log, _ = self.revoke_on_one_machine_and_work_on_another(rights="publish,subscribe,work")

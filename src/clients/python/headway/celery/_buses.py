@@ -197,12 +197,24 @@ class Buses:
                       else 'a delayed task that was revoked runs if all workers restart before it is due')
             warn_once(f'without bus "{bus}", {effect}: {error}')
 
+    def is_in_cluster(self, optional_bus: str) -> bool:
+        """Whether all machines have to see the bus for chords or for revocations, like the bus that it belongs to.
+
+        A caller that only revokes may have a permission on the bus of the commands, and none on that of the tasks.
+        """
+        for bus in [self.results] if optional_bus == self.chords else [self.tasks, self.control]:
+            try:
+                if (description := self.describe(bus)) is not None:
+                    return bool(description['storage'] == 'cluster')
+            except Error as error:
+                if is_temporary(error):
+                    raise
+        return False
+
     def _create_optional(self, bus: str) -> None:
-        """Behind a load balancer, all machines have to see it, like the bus that it belongs to."""
         plan = _plan_history(0, *self._limit_sizes(bus, CHORDS_MIB)) if bus == self.chords else _plan_history(REVOKED_SECONDS)
-        with contextlib.suppress(Error):
-            if (self.find(bus_path(self.results if bus == self.chords else self.tasks)) or {}).get('storage') == 'cluster':
-                plan = _Plan({**plan.options, 'storage': 'cluster'}, ('--storage=cluster', *plan.flags[1:]), plan.mebibytes)
+        if self.is_in_cluster(bus):
+            plan = _Plan({**plan.options, 'storage': 'cluster'}, ('--storage=cluster', *plan.flags[1:]), plan.mebibytes)
         self._create(bus, plan, RETRY_FOR)
 
     def find_optional(self, bus: str, is_fresh: bool = False) -> Json | None:
@@ -227,9 +239,9 @@ class Buses:
         self.has_control = True
         return to_position(bus) if bus else '0'
 
-    def describe_tasks(self) -> Json | None:
-        if (look := self.looks.get(self.tasks)) is None or time.monotonic() >= look.valid_until:
-            look = self.looks[self.tasks] = _Look(self.find(bus_path(self.tasks)), time.monotonic() + TRUST_MIN)
+    def describe(self, bus: str) -> Json | None:
+        if (look := self.looks.get(bus)) is None or time.monotonic() >= look.valid_until:
+            look = self.looks[bus] = _Look(self.find(bus_path(bus)), time.monotonic() + TRUST_MIN)
         return look.description
 
     def _check_tasks(self, bus: Json | None) -> None:

@@ -57,7 +57,7 @@ def check_room(buses: Buses, group: Json, due_ms: int) -> None:
     if 'spareJobs' not in group:
         return warn_once(f'the schedule of bus "{buses.tasks}" is full, or a task is due in over a year, so workers hold such tasks '
                          'until headwayd is upgraded')
-    if _count_ms_until(due_ms) <= HOLD_MAX_MS or (bus := buses.describe_tasks()) is None:
+    if _count_ms_until(due_ms) <= HOLD_MAX_MS or (bus := buses.describe(buses.tasks)) is None:
         return
     if group['backlogBytes'] >= bus['keepBytes'] // 2:
         command = buses.to_command('set', buses.tasks, f'--keep-bytes={2 * bus["keepBytes"] >> 20}M')

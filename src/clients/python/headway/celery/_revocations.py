@@ -32,34 +32,32 @@ def _to_topics(task_ids: Any, stamps: Iterable[tuple[Any, Any]]) -> list[str]:
             *(f'stamp.{to_segment(str(name))}.{to_segment(str(value))}' for name, values in stamps for value in _to_list(values))]
 
 
-def _is_in_cluster(buses: Buses) -> bool:
-    return (buses.describe_tasks() or {}).get('storage') == 'cluster'
-
-
 def _find_bus(buses: Buses) -> bool:
     """Creates or joins the bus if need be, and returns whether it can be used."""
     bus = buses.find_optional(buses.revoked)
-    # Revoking needs no permission on the bus of the tasks.
+    # The check for a warning must not keep a revocation from being stored.
     with contextlib.suppress(Error):
-        if bus is not None and bus['storage'] != 'cluster' and _is_in_cluster(buses):
+        if bus is not None and bus['storage'] != 'cluster' and buses.is_in_cluster(buses.revoked):
             warn_once(f'bus "{buses.revoked}" is local, so a delayed task that was revoked on one machine may run on another; close '
                       f'it if the cluster has one of that name, or else run: {buses.to_command("set", buses.revoked, "--storage=cluster")}')
     return bus is not None
 
 
-def record(buses: Buses, method: object, arguments: Json) -> None:
-    """Does nothing unless the command for the workers is a revocation."""
+def record(buses: Buses, method: object, arguments: Json) -> bool:
+    """Returns whether the command for the workers is a revocation, and has been stored."""
     if method == 'revoke':
         topics = _to_topics(arguments.get('task_id'), ())
     elif method == 'revoke_by_stamped_headers':
         headers = arguments.get('headers') or {}
         topics = _to_topics(None, headers.items() if isinstance(headers, dict) else (text.partition('=')[::2] for text in headers))
     else:
-        return
+        return False
     if topics and _find_bus(buses):
         with buses.using_optional(buses.revoked):
             for first in range(0, len(topics), EVENTS_MAX):
                 buses.publish_all(buses.revoked, [(topic, None) for topic in topics[first:first + EVENTS_MAX]])
+            return True
+    return False
 
 
 def is_revoked(buses: Buses, data: Json) -> bool:
@@ -71,7 +69,7 @@ def is_revoked(buses: Buses, data: Json) -> bool:
     since_ms = (sent_at - MEMORY) * 1000 if isinstance(sent_at, (int, float)) else 0
     try:
         # A machine that has not joined the bus answers as if nothing had ever been revoked.
-        if _is_in_cluster(buses):
+        if buses.is_in_cluster(buses.revoked):
             _find_bus(buses)
         pages = (buses.read_page(buses.revoked, topic=topics, last=1)
                  for topics in in_batches(_to_topics(find_header(data, 'id'), stamps.items() if isinstance(stamps, dict) else ())))

@@ -158,7 +158,7 @@ class Channel(base.StdChannel):
         data = to_data(body, content_type, content_encoding, headers or {}, sent)
         return properties.get('_publication') or properties.setdefault('_publication', Publication(is_task(data))), data
 
-    def _notice_command(self, data: Json) -> None:
+    def _notice_command(self, publication: Publication, data: Json) -> None:
         """Two commands for the workers concern delayed tasks, which the workers do not have."""
         buses, message = self.transport.buses, Message(data, self, None, False)
         message.accept = {message.content_type}
@@ -170,7 +170,8 @@ class Channel(base.StdChannel):
             commands = buses.to_command('scheduled', buses.tasks), buses.to_command('jobs', buses.tasks, '--state=retrying')
             warn_once('"inspect scheduled" does not list the delayed tasks, which wait in headwayd; '
                       f'use "{commands[0]}" and "{commands[1]}"')
-        _revocations.record(buses, command.get('method'), command.get('arguments') or {})
+        if _revocations.record(buses, command.get('method'), command.get('arguments') or {}):
+            publication.caveat = publication.caveat or '; the revocation has been stored, and applies to delayed tasks'
 
     def basic_publish(self, message: tuple[Publication, Json], exchange: str = '', routing_key: str = '', **_: Any) -> None:
         (publication, data), transport = message, self.transport
@@ -181,7 +182,7 @@ class Channel(base.StdChannel):
             if queues:
                 publication.enqueue(transport.buses, queues, transport.ordering, data)
             if exchange.endswith('.pidbox') and not exchange.startswith('reply.'):
-                self._notice_command(data)
+                self._notice_command(publication, data)
             if is_broadcast:
                 publication.broadcast(transport.buses, exchange, routing_key, data)
 
