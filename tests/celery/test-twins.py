@@ -3,6 +3,7 @@
 """The same Celery application on Headway and on Redis. twins/scenarios.py has the table, and twins/redis.json what Redis does.
 
 With HEADWAY_LONG, all scenarios run, and on both sides. With HEADWAY_RENEW too, redis.json is written anew.
+Redis plays a racy scenario only if it has no record.
 """
 import json
 import os
@@ -43,13 +44,14 @@ class Twins(rig.Case):
     def compare(self, setup):
         scenarios = [scenario for scenario in SCENARIOS if scenario.setup == setup and (IS_LONG or not scenario.is_slow)]
         record = json.loads(RECORD.read_text())
-        redis = self.play('redis', setup, scenarios) if IS_LONG else record['outcomes']
+        redis = dict(record['outcomes'])
+        if IS_LONG:
+            redis.update(self.play('redis', setup, [each for each in scenarios if not (each.is_racy and each.name in redis)]))
         if 'HEADWAY_RENEW' in os.environ:
-            outcomes = sorted({**record['outcomes'], **redis}.items())
-            lines = ',\n'.join(f'  {json.dumps(name)}: {json.dumps(outcome)}' for name, outcome in outcomes)
+            lines = ',\n'.join(f'  {json.dumps(name)}: {json.dumps(outcome)}' for name, outcome in sorted(redis.items()))
             RECORD.write_text(f'{{"celery": "{celery.__version__}", "outcomes": {{\n{lines}\n}}}}\n')
         elif IS_LONG and celery.__version__ == record['celery']:
-            self.assertEqual(redis, {name: record['outcomes'][name] for name in redis})
+            self.assertEqual(redis, record['outcomes'])
         headway = self.play('headway', setup, scenarios)
         self.assertEqual(headway, {each.name: redis[each.name] if each.phrase is None else each.outcome for each in scenarios})
 
