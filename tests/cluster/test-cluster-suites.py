@@ -33,7 +33,8 @@ LEFT_OUT = {
                              "groups_move_with_their_bus waiting_events_and_values_do_not_wake_the_daemon "
                              "wait_fails_after_each_crash_of_a_bus_in_memory the_replaced_jobs_of_one_topic_do_not_hold_up_another",
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
-                                                     "from_now_includes_the_event_that_creates_the_bus",
+                                                     "from_now_includes_the_event_that_creates_the_bus "
+                                                     "group_create_and_pub_wait_make_a_queue_too",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",
     "the limit of a principal is approximate": "publisher_says_why_it_waits",
 }
