@@ -714,6 +714,7 @@ class FilesTest(StorageCase):
         self.post({**value("secret", "secret"), "key": "secret"})
         self.call("PUT", "/snapshot", {"secret": 1}, 204)
         self.restart(is_crash=False)
+        self.daemon.close()  # a running daemon renames files
         for name in os.listdir(f"{self.folder}/state"):
             with open(f"{self.folder}/state/{name}", "rb") as file:
                 self.assertNotIn(b"secret", file.read())
