@@ -185,9 +185,39 @@ class LastTake(StoppingCase):
             asyncio.run(main())""")
         self.assertEqual(self.output(program), [])
 
+    def test_a_task_that_is_cancelled_after_its_job_has_arrived_returns_it(self):
+        self.publish(3)
+        program = self.script("""
+            async def main():
+                worker = Headway.Worker(client=client, bus='b', group='g', batch=2)
+                call = worker.next_async()
+                await asyncio.wait([call.ready])
+                taking = asyncio.ensure_future(call)
+                taking.cancel()
+                await asyncio.wait([taking])
+                await worker.flush_async()
+                print(taking.cancelled(), *(job['state'] for job in client.list_jobs('b').unpack()))
+                with await worker.next_async() as job: print(job.event.id, job.attempt)
+            asyncio.run(main())""")
+        self.assertEqual(self.output(program), ["True waiting waiting waiting", "1 1"])
 
-class LastTakeOverDBus(StoppingCase):
-    test_no_job_is_lost_in_the_answer_to_a_last_take = LastTake.test_no_job_is_lost_in_the_answer_to_a_last_take
+    def test_a_call_that_is_interrupted_after_its_job_has_arrived_returns_it(self):
+        self.publish(1)
+        program = self.script("""
+            def interrupt(frame, event, argument):
+                if frame.f_code.co_name == '_block' and getattr(frame.f_locals.get('call'), 'results', None): raise KeyboardInterrupt
+                return interrupt
+            worker = Headway.Worker(client=client, bus='b', group='g')
+            sys.settrace(interrupt)
+            try: worker.next()
+            except KeyboardInterrupt: worker.flush(); print(client.list_jobs('b').unpack()[0]['state'])
+            with worker.next() as job: print(job.attempt)""")
+        self.assertEqual(self.output(program), ["waiting", "1"])
+
+
+class LastTakeOverDBus(LastTake):
+    http = False
+    test_a_take_that_outlives_a_stop_behind_a_proxy_costs_no_attempt = None
 
 
 if __name__ == "__main__":

@@ -130,6 +130,13 @@ class _Call:
     def take_result(self) -> Any:
         return self.results.popitem()[1]
 
+    def abandon(self, finish: _Function) -> None:
+        """Cancels the call. If it is already complete, only `finish` tells a worker to return the job that has arrived."""
+        self.cancellable.cancel()
+        if self.results:
+            with contextlib.suppress(GLib.Error):
+                finish(self.take_result())
+
 
 @contextlib.contextmanager
 def _waking_on_signals(context: Any) -> Iterator[Callable[[], None]]:
@@ -180,6 +187,7 @@ def _block(start: _Function, finish: _Function, cancellable: Any = None, shared:
         call.cancellable.cancel()
         while shared is None and not call.results:
             context.iteration(True)
+        call.abandon(finish)
         raise
     return finish(call.take_result())
 
@@ -263,7 +271,7 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         raise error if value is None else value
 
     def close(self) -> None:
-        self.call.cancellable.cancel()
+        self.call.abandon(self.finish)
         self.bridge.forget(self)
 
     def __next__(self) -> Any:
