@@ -38,6 +38,12 @@ class ChordCase(Case):
 
 
 class Chords(ChordCase):
+    def test_the_first_chord_outlasts_a_temporary_error(self):
+        proxy = self.start_proxy()
+        proxy.spoil('GET /bus/celery.results HTTP', (503, {'Content-Type': 'text/plain'}, 'restarting'))
+        self.client("celery.chord([add.s(1, 1), add.s(2, 2)])(total.s())", HEADWAY_ADDRESS=proxy.address)
+        self.assertEqual((proxy.faults, len(self.events('celery', 'celery.shop.add'))), ([], 2))
+
     def test_repeated_parts_count_once_and_repeated_unlock_tasks_call_back_once(self):
         self.worker('-Pthreads', '-c8')
         task_id = self.start_chord("[add.s(1, 1), gated.s('go', 5)], collect.s()")

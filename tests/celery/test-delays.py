@@ -81,6 +81,15 @@ class Delays(DelayCase):
         self.assertEqual(len(self.events('celery.revoked', 'task.other')), 1)
         self.assertIn('the revocation has been stored', error)
 
+    def test_a_repeated_broadcast_stores_its_revocation_once(self):
+        self.client("add.delay(0, 0).revoke()")
+        proxy = self.start_proxy()
+        proxy.spoil('POST /bus/celery.control/events', 'request')
+        self.use_token('publish celery.revoked\nsubscribe celery.control')
+        error = self.client("show(refusal(lambda: app.control.revoke('other')))", HEADWAY_ADDRESS=proxy.address)
+        self.assertEqual((len(proxy.seen('POST /bus/celery.control/events')), len(self.events('celery.revoked', 'task.other'))), (2, 1))
+        self.assertRegex(error, 'the message may have been published; the revocation has been stored')
+
 
 class Long(DelayCase):
     client_patience = 1400

@@ -746,6 +746,13 @@ shop.note.apply_async(['wanted'], countdown=0.1)""")
         log, _ = self.revoke_on_one_machine_and_work_on_another(before="headway create celery.revoked --storage=durable")
         self.assertRegex(log, '"celery.revoked" is local.*--storage=cluster')
 
+    def test_a_caller_on_a_machine_that_has_joined_no_bus_says_that_the_revocations_are_local(self):
+        machine = Machine(self, "a", f"cluster='{self.servers.address()}'\n", flags=["--http-address=127.0.0.1:0"])
+        secret = machine.shell("headway token create celery manage,publish,subscribe 'celery*'").strip()
+        client = start_celery(self, machine.daemon.tcp_address(), secret, "-c", "import shop; shop.app.control.revoke('x')")
+        self.assertEqual(client.wait_exit(), 0, client.err)
+        self.assertRegex("\n".join(client.err), '"celery.revoked" is local.*--storage=cluster')
+
 
 class LoadBalancerTest(ClusterCase):
     def start_machines(self, rights):

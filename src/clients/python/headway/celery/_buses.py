@@ -197,23 +197,27 @@ class Buses:
                       else 'a delayed task that was revoked runs if all workers restart before it is due')
             warn_once(f'without bus "{bus}", {effect}: {error}')
 
-    def is_in_cluster(self, optional_bus: str) -> bool:
+    def has_cluster(self) -> bool:
+        return 'cluster' in self.fetch('GET', '/capabilities')['features']
+
+    def is_in_cluster(self, optional_bus: str, retry_for: float = 0) -> bool | None:
         """Whether all machines have to see the bus for chords or for revocations, like the bus that it belongs to.
 
-        A caller that only revokes may have a permission on the bus of the commands, and none on that of the tasks.
+        A caller that only revokes may have a permission on the bus of the commands, and none on that of the tasks. Returns None if
+        it can see neither.
         """
         for bus in [self.results] if optional_bus == self.chords else [self.tasks, self.control]:
             try:
-                if (description := self.describe(bus)) is not None:
+                if (description := self.describe(bus, retry_for)) is not None:
                     return bool(description['storage'] == 'cluster')
             except Error as error:
                 if is_temporary(error):
                     raise
-        return False
+        return None
 
     def _create_optional(self, bus: str) -> None:
         plan = _plan_history(0, *self._limit_sizes(bus, CHORDS_MIB)) if bus == self.chords else _plan_history(REVOKED_SECONDS)
-        if self.is_in_cluster(bus):
+        if self.is_in_cluster(bus, RETRY_FOR):
             plan = _Plan({**plan.options, 'storage': 'cluster'}, ('--storage=cluster', *plan.flags[1:]), plan.mebibytes)
         self._create(bus, plan, RETRY_FOR)
 
@@ -239,9 +243,9 @@ class Buses:
         self.has_control = True
         return to_position(bus) if bus else '0'
 
-    def describe(self, bus: str) -> Json | None:
+    def describe(self, bus: str, retry_for: float = 0) -> Json | None:
         if (look := self.looks.get(bus)) is None or time.monotonic() >= look.valid_until:
-            look = self.looks[bus] = _Look(self.find(bus_path(bus)), time.monotonic() + TRUST_MIN)
+            look = self.looks[bus] = _Look(self.find(bus_path(bus), retry_for), time.monotonic() + TRUST_MIN)
         return look.description
 
     def _check_tasks(self, bus: Json | None) -> None:

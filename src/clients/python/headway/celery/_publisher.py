@@ -64,6 +64,10 @@ class Publication:
         self.is_compressed = False
         self.is_scheduled: dict[str, bool] = {}  # by queue
         self.caveat = ''  # what earlier attempts have done, for the message of a later error
+        self.has_stored_revocation = False
+
+    def describe_effects(self) -> str:
+        return self.caveat + ('; the revocation has been stored, and applies to delayed tasks' if self.has_stored_revocation else '')
 
     def _post(self, buses: Buses, bus: str, envelope: Json, number: int) -> Json:
         deadline = time.monotonic() + RATE_WAIT

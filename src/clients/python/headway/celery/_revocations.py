@@ -32,12 +32,17 @@ def _to_topics(task_ids: Any, stamps: Iterable[tuple[Any, Any]]) -> list[str]:
             *(f'stamp.{to_segment(str(name))}.{to_segment(str(value))}' for name, values in stamps for value in _to_list(values))]
 
 
+def _may_have_other_machines(buses: Buses) -> bool:
+    is_in_cluster = buses.is_in_cluster(buses.revoked)
+    return buses.has_cluster() if is_in_cluster is None else is_in_cluster
+
+
 def _find_bus(buses: Buses) -> bool:
     """Creates or joins the bus if need be, and returns whether it can be used."""
     bus = buses.find_optional(buses.revoked)
     # The check for a warning must not keep a revocation from being stored.
     with contextlib.suppress(Error):
-        if bus is not None and bus['storage'] != 'cluster' and buses.is_in_cluster(buses.revoked):
+        if bus is not None and bus['storage'] != 'cluster' and _may_have_other_machines(buses):
             warn_once(f'bus "{buses.revoked}" is local, so a delayed task that was revoked on one machine may run on another; close '
                       f'it if the cluster has one of that name, or else run: {buses.to_command("set", buses.revoked, "--storage=cluster")}')
     return bus is not None

@@ -60,7 +60,7 @@ def _retryable(publication: Publication | None = None, is_quota_final: bool = Fa
     try:
         yield
     except Error as error:
-        error.args = (f'{error}{publication.caveat if publication else ""}',)
+        error.args = (f'{error}{publication.describe_effects() if publication else ""}',)
         if not is_temporary(error) and (error.status != 429 or is_quota_final) and error.code not in MISSING:
             raise
         time.sleep(REFUSAL_PAUSE if error.status else 0)
@@ -170,8 +170,9 @@ class Channel(base.StdChannel):
             commands = buses.to_command('scheduled', buses.tasks), buses.to_command('jobs', buses.tasks, '--state=retrying')
             warn_once('"inspect scheduled" does not list the delayed tasks, which wait in headwayd; '
                       f'use "{commands[0]}" and "{commands[1]}"')
-        if _revocations.record(buses, command.get('method'), command.get('arguments') or {}):
-            publication.caveat = publication.caveat or '; the revocation has been stored, and applies to delayed tasks'
+        # kombu repeats a command without limit, and copies of its ids would push earlier revocations out of their bus.
+        if not publication.has_stored_revocation:
+            publication.has_stored_revocation = _revocations.record(buses, command.get('method'), command.get('arguments') or {})
 
     def basic_publish(self, message: tuple[Publication, Json], exchange: str = '', routing_key: str = '', **_: Any) -> None:
         (publication, data), transport = message, self.transport
