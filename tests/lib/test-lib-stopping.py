@@ -201,6 +201,33 @@ class LastTake(StoppingCase):
             asyncio.run(main())""")
         self.assertEqual(self.output(program), ["True waiting waiting waiting", "1 1"])
 
+    def test_a_call_that_has_timed_out_keeps_no_job_while_the_loop_is_blocked(self):
+        program = self.script("""
+            async def main():
+                worker = Headway.Worker(client=client, bus='b', group='g')
+                try:
+                    async with asyncio.timeout(0.1): await worker.next_async()
+                except TimeoutError: print('idle'); input()
+            asyncio.run(main())""")
+        program.wait_lines(1)
+        self.publish(1)
+        self.assertEqual(self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "echo $HEADWAY_ATTEMPT")[0], "1\n")
+        self.proceed(program)
+        self.assertEqual(self.output(program), ["idle"])
+
+    def test_a_call_that_is_interrupted_while_it_starts_is_cancelled(self):
+        self.publish(1)
+        program = self.script("""
+            def interrupt(frame, event, argument):
+                if (frame.f_code.co_name, event) == ('asynchronous', 'return'): raise KeyboardInterrupt
+                return interrupt
+            worker = Headway.Worker(client=client, bus='b', group='g')
+            sys.settrace(interrupt)
+            try: worker.next()
+            except KeyboardInterrupt as error: kept = error
+            with worker.next() as job: print(repr(kept), job.attempt)""")
+        self.assertEqual(self.output(program), ["KeyboardInterrupt() 1"])
+
     def test_a_call_that_is_interrupted_after_its_job_has_arrived_returns_it(self):
         self.publish(1)
         program = self.script("""

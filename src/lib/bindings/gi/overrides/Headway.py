@@ -114,28 +114,25 @@ def _watch_losses(source: Any) -> Callable[[], None]:
 # --- Waiting --------------------------------------------------------------------------------------------------------
 
 class _Call:
-    """An asynchronous call of the library that is under way in `context`."""
+    """An asynchronous call of the library."""
 
-    def __init__(self, context: Any, start: _Function, cancellable: Any) -> None:
+    def __init__(self, cancellable: Any) -> None:
+        self.has_started = False
         self.results: dict[Any, Any] = {}
         self.cancellable = own = Gio.Cancellable()
         if cancellable is not None:
             weakref.finalize(self, cancellable.disconnect, cancellable.connect(lambda *_: own.cancel()))
-        context.push_thread_default()
+
+    def start(self, context: Any, start: _Function) -> None:
         try:
-            start(cancellable=own, callback=self.results.__setitem__)
+            context.push_thread_default()
+            start(cancellable=self.cancellable, callback=self.results.__setitem__)
+            self.has_started = True
         finally:
             context.pop_thread_default()
 
     def take_result(self) -> Any:
         return self.results.popitem()[1]
-
-    def abandon(self, finish: _Function) -> None:
-        """Cancels the call. If it is already complete, only `finish` tells a worker to return the job that has arrived."""
-        self.cancellable.cancel()
-        if self.results:
-            with contextlib.suppress(GLib.Error):
-                finish(self.take_result())
 
 
 @contextlib.contextmanager
@@ -167,8 +164,9 @@ def _waking_on_signals(context: Any) -> Iterator[Callable[[], None]]:
 def _block(start: _Function, finish: _Function, cancellable: Any = None, shared: Any = None, check: Optional[_Function] = None) -> Any:
     """Waits for an asynchronous call in a context of its own, or in the application's context `shared`."""
     context = shared or GLib.MainContext()
-    call = _Call(context, start, cancellable)
+    call = _Call(cancellable)
     try:
+        call.start(context, start)
         # A signal nearly always interrupts poll() by itself, and most calls end before making sure of that has paid off.
         grace = GLib.timeout_source_new(_GRACE_MS)
         grace.set_callback(bool)
@@ -185,9 +183,9 @@ def _block(start: _Function, finish: _Function, cancellable: Any = None, shared:
                     drain()
     except BaseException:
         call.cancellable.cancel()
-        while shared is None and not call.results:
-            context.iteration(True)
-        call.abandon(finish)
+        # After an exception in start(), it is unknown whether a result will come.
+        while shared is None and not call.results and (call.has_started or context.pending()):
+            context.iteration(call.has_started)
         raise
     return finish(call.take_result())
 
@@ -232,12 +230,14 @@ class _AsyncioBridge:
 
 class _Operation(collections.abc.Coroutine[Any, Any, Any]):
     """An asynchronous call as a coroutine. It starts at once, so calls keep their order and need not be awaited. It is
-    finished only when its caller resumes, so a cancelled task does not swallow an event."""
+    finished only when its caller resumes, so a cancelled task does not swallow an event. `abandon` is called if it is
+    closed instead."""
 
     def __init__(self, bridge: _AsyncioBridge, start: _Function, finish: _Function, cancellable: Any = None,
-                 check: Optional[_Function] = None) -> None:
-        self.bridge, self.finish, self.check = bridge, finish, check
-        self.call = _Call(bridge.poller.get_context(), start, cancellable)
+                 check: Optional[_Function] = None, abandon: Optional[_Function] = None) -> None:
+        self.bridge, self.finish, self.check, self.abandon = bridge, finish, check, abandon
+        self.call = _Call(cancellable)
+        self.call.start(bridge.poller.get_context(), start)
         self.ready = bridge.loop.create_future()
         self.waiting = self.ready.__await__()
         bridge.waiters[self] = self.call.results
@@ -264,6 +264,7 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         except BaseException:
             self.close()
             raise
+        self.abandon = None
         raise StopIteration(self.finish(self.call.take_result()))
 
     def throw(self, error: Any, value: Any = None, traceback: Any = None) -> Any:
@@ -271,8 +272,11 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         raise error if value is None else value
 
     def close(self) -> None:
-        self.call.abandon(self.finish)
+        self.call.cancellable.cancel()
         self.bridge.forget(self)
+        abandon, self.abandon = self.abandon, None
+        if abandon:
+            abandon()
 
     def __next__(self) -> Any:
         return self.send(None)
@@ -389,7 +393,10 @@ def _wrap_pair(cls: Any, name: str) -> None:
             return start(self, *map(_convert, names, arguments), *arguments[len(names):],
                          **{name: _convert(name, value) for name, value in keywords.items()})
         keywords = bind(arguments, keywords)
-        return _Operation(bridge, functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
+        # A worker notices a cancellation only when the loop runs again, and not at all once its job has arrived.
+        abandon = self.pause if cls is _module.Worker and name == 'next' else None
+        return _Operation(bridge, functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'],
+                          abandon=abandon)
 
     asynchronous.__doc__ = start.__doc__
     if cls is not _module.Handler:
@@ -546,7 +553,12 @@ def _taking_json(method: _Function) -> _Function:
 def _next(self: Any, cancellable: Any = None) -> Any:
     """Waits for the next event or job. Returns None at the end."""
     ready = None if cancellable is not None and cancellable.is_cancelled() else self.try_next()
-    return ready or _block(self.next_async, self.next_finish, cancellable)
+    try:
+        return ready or _block(self.next_async, self.next_finish, cancellable)
+    except BaseException:
+        if isinstance(self, _module.Worker):
+            self.pause()  # returns a job that has arrived in the meantime
+        raise
 
 
 def _next_or_stop(self: Any) -> Any:
