@@ -32,7 +32,11 @@ append_target (GString *block, const HwHttpHeader *header)
         (*at != '%' || (g_ascii_isxdigit (at[1]) && g_ascii_isxdigit (at[2]))))
       g_string_append_c (block, *at);
     else
-      g_string_append_len (block, (char[]){ '%', digits[(guchar) *at / 16], digits[*at & 15] }, 3);
+      {
+        const char escape[] = { '%', digits[(guchar) *at / 16], digits[*at & 15] };
+
+        g_string_append_len (block, escape, sizeof escape);
+      }
 }
 
 /* SoupServer makes a URI of the host and the target. Clients of a Unix socket send hosts such as
