@@ -6,7 +6,7 @@ if get_option('b_sanitize') == 'none'
   cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'LateRequestTest', 'MoveTest.test_a_takeover_during_the_join_loses_no_held_job',
       'CeleryTest.test_a_revocation_reaches_a_worker_on_another_machine'],
     'cluster-clocks': [], 'cluster-guarantees': [], 'cluster-docs': [],
-    'cluster-setups': ['PoolerTest', 'DumpTest']}
+    'cluster-setups': ['PoolerTest', 'DumpTest', 'LaterStepTest']}
 endif
 foreach name, cases : cluster_tests + {'cluster-inbox': [], 'cluster-joining': [], 'cluster-timed': [], 'cluster-upgrade': [],
   'cluster-when': ['PriorityTest', 'CalendarTest']}

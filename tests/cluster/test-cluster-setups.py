@@ -144,6 +144,24 @@ class TwoCopiesTest(SetupCase):
                 self.assertEqual((here.result()["lastId"], int(there.result())), (number, number))
 
 
+class LaterStepTest(SetupCase):
+    def test_a_later_step_can_add_a_column_to_every_table_of_every_release(self) -> None:
+        last = "  UPDATE headway.revision SET"
+        step = """FOR granted IN SELECT tablename FROM pg_tables WHERE schemaname = 'headway' LOOP
+                    EXECUTE format('ALTER TABLE headway.%I ADD later int DEFAULT 1', granted.tablename);
+                  END LOOP;"""
+        script = Path(self.folder, "later.sql")
+        script.write_text(SCRIPT.read_text().replace(last, step + last))
+        for schema in SCRIPT, *sorted(HERE.glob("schema-*.sql")):
+            with self.subTest(schema.name):
+                self.sql("SET client_min_messages = warning; DROP SCHEMA IF EXISTS headway CASCADE")
+                self.assertEqual(self.run_file(schema).stderr, b"")
+                self.assertEqual(self.run_file(script).stderr, b"")
+                self.assertEqual(self.sql("SELECT later FROM headway.revision"), "1")
+                self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE prosqlbody IS NOT NULL "
+                                          "AND pronamespace = 'headway'::regnamespace"), "")
+
+
 class UpgradeTest(SetupCase):
     def load_fixture(self, name: str = "schema-5.sql") -> None:
         self.assertEqual(self.run_file(HERE / name).stderr, b"")
@@ -160,7 +178,7 @@ class UpgradeTest(SetupCase):
         self.load_fixture()
         self.assert_has_the_fixture(self.machine("a"))
         # Machines of the first release insist on version 5.
-        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|9|6")
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|9|7")
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)

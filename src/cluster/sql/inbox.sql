@@ -31,8 +31,9 @@ BEGIN
   RETURN bytes + size;
 END $$;
 
-CREATE OR REPLACE FUNCTION headway.measure_row(topic text, data text) RETURNS bigint IMMUTABLE
-RETURN 256 + octet_length(topic) + octet_length(data);
+CREATE OR REPLACE FUNCTION headway.measure_row(topic text, data text) RETURNS bigint IMMUTABLE LANGUAGE sql AS $$
+  SELECT 256 + octet_length(topic) + octet_length(data)
+$$;
 
 CREATE OR REPLACE FUNCTION headway.publish_with_priority(bus text, topic text, data jsonb, priority numeric, type text DEFAULT 'message',
                                                          principal text DEFAULT NULL, at timestamptz DEFAULT NULL)

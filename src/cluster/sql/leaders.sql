@@ -3,11 +3,13 @@
 -- writes, and carry the requests of the other machines (decisions 210 to 213).
 
 -- A connection holds a lock for its session, which tells at once that it has ended, also behind a pooler.
-CREATE OR REPLACE FUNCTION headway.is_connected(s headway.session) RETURNS boolean
-RETURN (s).pid = pg_backend_pid() OR NOT pg_try_advisory_xact_lock_shared(hashtextextended((s).id, 0));
+CREATE OR REPLACE FUNCTION headway.is_connected(s headway.session) RETURNS boolean LANGUAGE sql AS $$
+  SELECT (s).pid = pg_backend_pid() OR NOT pg_try_advisory_xact_lock_shared(hashtextextended((s).id, 0))
+$$;
 
-CREATE OR REPLACE FUNCTION headway.is_alive(s headway.session) RETURNS boolean
-RETURN (s).expires > now() AND headway.is_connected(s);
+CREATE OR REPLACE FUNCTION headway.is_alive(s headway.session) RETURNS boolean LANGUAGE sql AS $$
+  SELECT (s).expires > now() AND headway.is_connected(s)
+$$;
 
 CREATE OR REPLACE FUNCTION headway.live_sessions() RETURNS text[] LANGUAGE plpgsql AS $$
 BEGIN
@@ -185,8 +187,9 @@ END $$;
 
 -- The fence. The caller has locked the bus. During a move into the cluster, the machine that copies
 -- the log takes the place of the leader.
-CREATE OR REPLACE FUNCTION headway.is_leader(b headway.bus, term text) RETURNS boolean IMMUTABLE
-RETURN coalesce(CASE (b).state WHEN 'open' THEN (b).term WHEN 'importing' THEN (b).sender END = term, false);
+CREATE OR REPLACE FUNCTION headway.is_leader(b headway.bus, term text) RETURNS boolean IMMUTABLE LANGUAGE sql AS $$
+  SELECT coalesce(CASE (b).state WHEN 'open' THEN (b).term WHEN 'importing' THEN (b).sender END = term, false)
+$$;
 
 -- The next records behind the name `after`. No row is the end.
 CREATE OR REPLACE FUNCTION headway.load(bus_name text, epoch text, after text)

@@ -1,29 +1,35 @@
 -- SPDX-License-Identifier: LGPL-2.1-or-later
 -- The log of a bus: joining, appending, reading and retention.
 
-CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 5;
+CREATE OR REPLACE FUNCTION headway.version() RETURNS int LANGUAGE sql AS $$ SELECT 5 $$;
 
 CREATE OR REPLACE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
-RETURNS headway.answer STABLE
-RETURN (kind, id, number, text, convert_to(data, 'UTF8'), NULL)::headway.answer;
+RETURNS headway.answer STABLE LANGUAGE sql AS $$
+  SELECT (kind, id, number, text, convert_to(data, 'UTF8'), NULL)::headway.answer
+$$;
 
-CREATE OR REPLACE FUNCTION headway.describe(b headway.bus) RETURNS headway.answer STABLE
-RETURN headway.say('bus', (b).last, (b).first, concat_ws(' ', (b).state, (b).epochs[1], (b).start,
-                   (b).total - (b).first_total, (b).first_time, (b).options));
+CREATE OR REPLACE FUNCTION headway.describe(b headway.bus) RETURNS headway.answer STABLE LANGUAGE sql AS $$
+  SELECT headway.say('bus', (b).last, (b).first, concat_ws(' ', (b).state, (b).epochs[1], (b).start,
+                     (b).total - (b).first_total, (b).first_time, (b).options))
+$$;
 
-CREATE OR REPLACE FUNCTION headway.option(options text, name text) RETURNS bigint IMMUTABLE
-RETURN split_part(split_part(options, ' ' || name || '=', 2), ' ', 1)::bigint;
+CREATE OR REPLACE FUNCTION headway.option(options text, name text) RETURNS bigint IMMUTABLE LANGUAGE sql AS $$
+  SELECT split_part(split_part(options, ' ' || name || '=', 2), ' ', 1)::bigint
+$$;
 
-CREATE OR REPLACE FUNCTION headway.refuses(options text) RETURNS boolean IMMUTABLE
-RETURN strpos(options, ' when-full=1') > 0;
+CREATE OR REPLACE FUNCTION headway.refuses(options text) RETURNS boolean IMMUTABLE LANGUAGE sql AS $$
+  SELECT strpos(options, ' when-full=1') > 0
+$$;
 
 -- Whether the session belongs to a headwayd that knows nothing of leaders.
-CREATE OR REPLACE FUNCTION headway.is_old() RETURNS boolean STABLE
-RETURN current_setting('headway.leads', true) IS DISTINCT FROM 'on';
+CREATE OR REPLACE FUNCTION headway.is_old() RETURNS boolean STABLE LANGUAGE sql AS $$
+  SELECT current_setting('headway.leads', true) IS DISTINCT FROM 'on'
+$$;
 
 -- Eighths of a second; see step 8 in tables.sql.
-CREATE OR REPLACE FUNCTION headway.era() RETURNS bigint STABLE
-RETURN date_part('epoch', now()) * 8;
+CREATE OR REPLACE FUNCTION headway.era() RETURNS bigint STABLE LANGUAGE sql AS $$
+  SELECT date_part('epoch', now()) * 8
+$$;
 
 CREATE OR REPLACE FUNCTION headway.find(bus_name text, epoch text) RETURNS bigint STABLE LANGUAGE plpgsql AS $$
 DECLARE
@@ -92,13 +98,15 @@ END $$;
 
 -- Whether a bus that drops has too many events that its leader has not examined. The leader needs the
 -- time of a few large appends to choose which jobs to keep.
-CREATE OR REPLACE FUNCTION headway.is_behind(b headway.bus) RETURNS boolean IMMUTABLE
-RETURN (b).state = 'open' AND NOT headway.refuses((b).options) AND (b).total - (b).hold_total
-       > headway.option((b).options, 'keep-bytes') + greatest(headway.option((b).options, 'keep-bytes'), 16777216);
+CREATE OR REPLACE FUNCTION headway.is_behind(b headway.bus) RETURNS boolean IMMUTABLE LANGUAGE sql AS $$
+  SELECT (b).state = 'open' AND NOT headway.refuses((b).options) AND (b).total - (b).hold_total
+         > headway.option((b).options, 'keep-bytes') + greatest(headway.option((b).options, 'keep-bytes'), 16777216)
+$$;
 
 -- Whether the session belongs to a headwayd that repeats an append after the answer `behind`.
-CREATE OR REPLACE FUNCTION headway.can_wait() RETURNS boolean STABLE
-RETURN current_setting('headway.waits', true) IS NOT DISTINCT FROM 'on';
+CREATE OR REPLACE FUNCTION headway.can_wait() RETURNS boolean STABLE LANGUAGE sql AS $$
+  SELECT current_setting('headway.waits', true) IS NOT DISTINCT FROM 'on'
+$$;
 
 -- Applies keep-bytes and keep-seconds. The caller has locked the bus, and saves the result.
 CREATE OR REPLACE FUNCTION headway.trim(b headway.bus) RETURNS headway.bus LANGUAGE plpgsql AS $$

@@ -13,6 +13,8 @@
 --                       not know, so raise it only for a change that running ones cannot survive.
 --
 -- A string with a backslash needs the form E'', because standard_conforming_strings may be off.
+-- The body of a function must be a string. PostgreSQL stores a RETURN or BEGIN ATOMIC body parsed,
+-- and then refuses most changes to the tables whose row types it uses.
 
 BEGIN;
 
@@ -21,6 +23,7 @@ DECLARE
   step int := 0;
   functions_found int := 0;
   granted record;
+  parsed record;
   added text[] := '{}';
 BEGIN
   -- Machines that start together take turns. Reading pg_class makes the work of the last one visible.
@@ -34,9 +37,18 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 9 OR functions_found > 6 THEN
+  IF step > 9 OR functions_found > 7 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
+
+  -- Up to revision 6 of the functions, some have parsed bodies, which would block the steps below.
+  -- Replacing them, unlike dropping them, keeps their grants and the calls that are in progress.
+  FOR parsed IN SELECT pg_get_functiondef(oid) AS definition, body
+                FROM pg_proc, pg_get_function_sqlbody(oid) body
+                WHERE pronamespace = to_regnamespace('headway') AND body LIKE 'RETURN %' LOOP
+    EXECUTE replace(parsed.definition, parsed.body,
+                    format('AS %L', regexp_replace(parsed.body, '^RETURN', 'SELECT')));
+  END LOOP;
 
   IF step < 5 THEN
     IF to_regnamespace('headway') IS NULL THEN
@@ -260,5 +272,5 @@ BEGIN
     EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
   END LOOP;
 
-  UPDATE headway.revision SET tables = 9, functions = 6;
+  UPDATE headway.revision SET tables = 9, functions = 7;
 END $steps$;
