@@ -698,6 +698,9 @@ look (HwProcess *process, gboolean is_session)
   gboolean is_snap;
   int self;
 
+  /* For a process that has ended, dbus-daemon 1.16 gives a pidfd and no process id. */
+  if (process->fd >= 0 && has_ended (process))
+    return name_gone (process, is_session);
   if (process->pid <= 0)
     return list_names (g_strdup_printf ("uid:%u", process->uid), -1, process->uid, is_session);
   if (process->fd < 0)

@@ -376,6 +376,22 @@ test_ended_process (void)
   assert_found (&process, TRUE, NULL);
 }
 
+static void
+test_ended_with_only_a_pidfd (void)
+{
+  HwProcess process = { .uid = getuid (), .may_hide = TRUE };
+  pid_t child = fork ();
+
+  if (child == 0)
+    _exit (0);
+  process.fd = (int) syscall (SYS_pidfd_open, child, 0);
+  g_assert_cmpint (waitpid (child, NULL, 0), ==, child);
+  if (process.fd < 0)
+    g_test_skip ("this kernel gives no pidfd");
+  else
+    assert_found (&process, FALSE, NULL);
+}
+
 /* A filter stays for the life of its process, so the test runs in another one. */
 static void
 test_ended_without_pidfd (void)
@@ -428,6 +444,7 @@ main (int argc, char **argv)
   g_test_add_func ("/identity/real-process", test_real_process);
   g_test_add_func ("/identity/number-that-was-given-again", test_number_given_again);
   g_test_add_func ("/identity/process-that-has-ended", test_ended_process);
+  g_test_add_func ("/identity/ended-process-with-only-a-pidfd", test_ended_with_only_a_pidfd);
   g_test_add_func ("/identity/process-of-another-namespace", test_other_namespace);
   g_test_add_func ("/identity/an-ended-process-has-no-name-without-pidfds-either",
                    test_ended_without_pidfd);
