@@ -21,7 +21,8 @@ hw_zone_refuse (const char *name, GError **error)
 
   return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                     "the time zone %s is unknown; expected a name from the zone database (tzdata) "
-                    "in its letter case, such as Europe/Berlin or UTC",
+                    "in its letter case, such as Europe/Berlin or UTC; older names such as "
+                    "Asia/Calcutta and US/Eastern may need the package tzdata-legacy",
                     quoted);
 }
 

@@ -69,7 +69,7 @@ class CommandTest(Case):
         self.assertIn("requires --key", self.run_headway("pub", "b", "t", "1", "--cron=@daily", status=2)[1])
         self.env["TZ"] = "Mars/Gale"
         self.assertRegex(self.declare("@daily", status=2)[1], "Mars/Gale.*--time-zone")
-        self.assertIn('"Europe/Bonn" is unknown', self.declare("@daily", "--time-zone=Europe/Bonn", status=1)[1])
+        self.assertRegex(self.declare("@daily", "--time-zone=Europe/Bonn", status=1)[1], '"Europe/Bonn" is unknown.*tzdata-legacy')
         self.assertEqual(self.scheduled(), [])
 
 

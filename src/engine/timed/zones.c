@@ -70,7 +70,9 @@ static void
 set_missing (HwZone *self)
 {
   if (self->trouble == NULL)
-    self->trouble = g_strdup_printf ("the time zone %s is missing; install tzdata", self->name);
+    self->trouble = g_strdup_printf (
+      "the time zone %s is missing; install tzdata, or tzdata-legacy for an older name",
+      self->name);
 }
 
 static void
