@@ -3,22 +3,69 @@
 
 #include "daemon/systemd.h"
 
+#include <fcntl.h>
+#include <gio/gio.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
+
+#define FIRST_SOCKET_FD 3
 
 #if HAVE_SYSTEMD
-#include <fcntl.h>
-#include <stdlib.h>
+
 #include <systemd/sd-daemon.h>
-#endif
 
 void
 hw_service_manager_notify (const char *state)
 {
-#if HAVE_SYSTEMD
   sd_notify (0, state);
-#endif
 }
+
+/* Returns: (transfer full) (nullable): a name for each descriptor from FIRST_SOCKET_FD on. */
+static char **
+take_socket_names (void)
+{
+  char **names = NULL;
+
+  sd_listen_fds_with_names (1, &names);
+  return names;
+}
+
+#else
+
+/* A machine can run systemd and lack the headers of libsystemd. The installed units would never
+ * finish their start there, unless headwayd speaks both protocols itself. */
+
+void
+hw_service_manager_notify (const char *state)
+{
+  const char *path = g_getenv ("NOTIFY_SOCKET");
+  g_autoptr (GSocketAddress) address = NULL;
+  g_autoptr (GSocket) socket = NULL;
+
+  if (path == NULL)
+    return;
+  if (*path == '@')
+    address = g_unix_socket_address_new_with_type (path + 1, -1, G_UNIX_SOCKET_ADDRESS_ABSTRACT);
+  else
+    address = g_unix_socket_address_new (path);
+  socket = g_socket_new (G_SOCKET_FAMILY_UNIX, G_SOCKET_TYPE_DATAGRAM, 0, NULL);
+  if (socket != NULL)
+    g_socket_send_to (socket, address, state, strlen (state), NULL, NULL);
+}
+
+static char **
+take_socket_names (void)
+{
+  g_autofree char *pid = g_strdup_printf ("%d", getpid ());
+  const char *names = g_getenv ("LISTEN_FDNAMES");
+
+  if (names == NULL || g_strcmp0 (g_getenv ("LISTEN_PID"), pid) != 0)
+    return NULL;
+  return g_strsplit (names, ":", -1);
+}
+
+#endif
 
 static const GLogField identifier = { "SYSLOG_IDENTIFIER", "headwayd", -1 };
 
@@ -65,13 +112,11 @@ GArray *
 hw_service_manager_take_sockets (void)
 {
   GArray *sockets = g_array_new (FALSE, FALSE, sizeof (int));
-#if HAVE_SYSTEMD
-  char **names = NULL;
-  int n = sd_listen_fds_with_names (1, &names);
+  g_auto (GStrv) names = take_socket_names ();
 
-  for (int i = 0; i < n; i++)
+  for (int i = 0; names != NULL && names[i] != NULL; i++)
     {
-      int fd = SD_LISTEN_FDS_START + i;
+      int fd = FIRST_SOCKET_FD + i;
 
       fcntl (fd, F_SETFD, FD_CLOEXEC);
       if (strcmp (names[i], "http") == 0)
@@ -79,9 +124,6 @@ hw_service_manager_take_sockets (void)
       else
         g_warning ("ignoring the socket \"%s\" from systemd; expected FileDescriptorName=http",
                    names[i]);
-      free (names[i]);
     }
-  free (names);
-#endif
   return sockets;
 }
