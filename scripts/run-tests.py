@@ -5,7 +5,7 @@
 A test is FOLDER/PROGRAM, such as build/cli-sub, or one of its cases, as in build/cli-run:Batch.test_halt. A GTest
 program takes a random seed as @SEED at the end. The output of each program is kept in FOLDER/test-logs. The summary
 "N passed, N failed" counts cases, and a program that fails as a whole, by a crash or a leak, as one more. With CI=true a
-skipped case is a failed one.
+skipped case is a failed one, unless its reason begins with "only with", and so names another version of a tool.
 """
 import argparse
 import dataclasses
@@ -29,8 +29,12 @@ LOAD_TO_RUN = 1.3
 LOAD_TO_MEASURE = 0.75
 
 
+def may_skip(case: str) -> bool:
+    return os.environ.get('CI') != 'true' or '# SKIP only with ' in case
+
+
 def failures(result: Result) -> list[str]:
-    skipped = [f'{case}: skipped, which is a failure in CI' for case in result.skipped] if os.environ.get('CI') == 'true' else []
+    skipped = [f'{case}: skipped, which is a failure in CI' for case in result.skipped if not may_skip(case)]
     return result.failed + skipped + ([f'the program as a whole: {result.problem}'] if result.problem else [])
 
 
@@ -66,7 +70,7 @@ def summarize(results: list[Result], options: list[str]) -> None:
         for result in sorted(results, key=lambda result: result.processor_seconds, reverse=True)[:10]:
             print(f'{result.processor_seconds:7.1f} s  {result.program.address}')
     bad = [result for result in results if failures(result)]
-    skipped = [f'{result.program.address}: {case}' for result in results for case in result.skipped if os.environ.get('CI') != 'true']
+    skipped = [f'{result.program.address}: {case}' for result in results for case in result.skipped if may_skip(case)]
     for line in skipped:
         print(f'skipped: {line}')
     # A log of CI may be kept from its end only, so the failures come last.
@@ -75,7 +79,7 @@ def summarize(results: list[Result], options: list[str]) -> None:
     print(f'{sum(len(result.passed) for result in results)} passed, {sum(len(failures(result)) for result in bad)} failed'
           + (f', {len(skipped)} skipped' if skipped else ''))
     if bad:
-        needs_ci = any(result.skipped for result in bad) and os.environ.get('CI') == 'true'
+        needs_ci = not all(may_skip(case) for result in bad for case in result.skipped)
         command = ['scripts/run-tests.py', *options, *(address for result in bad for address in addresses_to_repeat(result))]
         print(f'To repeat what failed: {"CI=true " if needs_ci else ""}{shlex.join(command)}')
 

@@ -30,7 +30,7 @@ SANITIZER_SLOWDOWN = 3
 TAP_CASE = re.compile(r'(?m)^(not )?ok\b ?(\d*)(?: (?!#)(?:- )?(.*?))??(?: \([\d.]+ s\))?( # (?i:skip)\b.*)?$')
 TAP_BAIL_OUT = re.compile(r'(?m)^Bail out!')
 GTEST_SEED = re.compile(r'(?m)^# random seed: (\w+)')
-TAP_PLAN = re.compile(r'(?m)^1\.\.(\d+)')
+TAP_PLAN = re.compile(r'(?m)^1\.\.(\d+)(.*)')
 
 
 @dataclasses.dataclass
@@ -86,7 +86,7 @@ def read_cases(result: Result, text: str, status: int) -> None:
     plan, seed = TAP_PLAN.search(text), GTEST_SEED.search(text)
     result.seed = seed[1] if seed else ''
     if status == STATUS_SKIPPED or (status == 0 and plan is not None and plan[1] == '0' and not result.program.case):
-        result.skipped.append('all cases')
+        result.skipped.append('all cases' + (plan[2] if plan else ''))
     elif seed and status == -signal.SIGABRT and (case := find_aborted_case(result.program, len(cases))):
         result.failed.append(case)
     elif status < 0:

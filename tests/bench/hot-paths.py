@@ -64,7 +64,7 @@ def main(program, budgets_file, compiler, *options):
     if shutil.which('valgrind') is None:
         reason = 'valgrind is not installed'
     elif '--renew' not in options and (budgets['compiler'], budgets['machine']) != (compiler, machine):
-        reason = f'budgets are of {budgets["compiler"]} on {budgets["machine"]}, this is {compiler} on {machine}'
+        reason = f'only with {budgets["compiler"]} on {budgets["machine"]}, this is {compiler} on {machine}'
     if reason:
         print(f'1..0 # SKIP {reason}')
         return 0

@@ -37,7 +37,8 @@ def problems(root, program, chosen):
 def main(root, chosen):
     program = formatter()
     if program is None:
-        print('1..0 # SKIP no clang-format 14 (package clang-format-14)')
+        reason = 'only with clang-format 14' if shutil.which('clang-format') else 'no clang-format'
+        print(f'1..0 # SKIP {reason}')
         return 0
     out = tap.Tap()
     out.check('C files have the form of .clang-format', problems(root, program, chosen))

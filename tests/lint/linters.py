@@ -8,6 +8,7 @@ clang-tidy takes its flags and generated headers from the build folder.
 """
 import argparse
 import concurrent.futures
+import functools
 import json
 import os
 import re
@@ -26,6 +27,8 @@ LANGUAGES = {'.c': 'c', '.h': 'c', '.py': 'python', '.sh': 'shell', '.bash': 'sh
              '.ts': 'js'}
 # The analyzer's default of 225 000 nodes per function takes several times as long, almost all of it in loops.
 ANALYZER = ['-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=10000']
+# Each version of these tools has checks of its own. npm installs fixed versions of others.
+VERSIONS = {'clang-tidy': '14', 'mypy': '1.0'}
 
 
 class Missing(Exception):
@@ -65,6 +68,16 @@ def program(*names):
         if shutil.which(name):
             return shutil.which(name)
     raise Missing(os.path.basename(names[0]))
+
+
+@functools.cache
+def reason_to_skip(tool):
+    """Empty unless another version of the tool is installed than the one that judges this code."""
+    wanted = VERSIONS.get(tool)
+    path = wanted and (shutil.which(f'{tool}-{wanted}') or shutil.which(tool))
+    if not path or f' {wanted}.' in subprocess.check_output([path, '--version'], text=True):
+        return ''
+    return f'only with {tool} {wanted}'
 
 
 def compiler_flags(build):
@@ -189,6 +202,9 @@ def main():
     else:
         out.check('the exempt list has only shrunk', exempt_problems(options.root))
     for tool in options.tool or TOOLS:
+        if reason := reason_to_skip(tool):
+            out.skip(f'{tool} accepts the new files', reason)
+            continue
         try:
             out.check(f'{tool} accepts the new files', lint(tool, options.root, os.path.abspath(options.build), paths))
         except Missing as missing:

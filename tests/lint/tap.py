@@ -27,6 +27,10 @@ class Tap:
         sys.stdout.flush()
         return not problems
 
+    def skip(self, name, reason):
+        self.count += 1
+        print(f'ok {self.count} - {name} # SKIP {reason}', flush=True)
+
     def finish(self):
         print(f'1..{self.count}')
         return 1 if self.failed else 0

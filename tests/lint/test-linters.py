@@ -48,6 +48,9 @@ def commit(root):
 def check_tools(out, root):
     write(root, 'build/compile_commands.json', json.dumps([{'directory': root, 'file': 'a.c', 'command': 'cc -c a.c'}]))
     for tool, path, bad, complaint, good in CASES:
+        if reason := linters.reason_to_skip(tool):
+            out.skip(f'{tool} rejects a new file with {complaint}', reason)
+            continue
         write(root, path, bad)
         write(root, linters.EXEMPT, '')
         out.check(f'{tool} rejects a new file with {complaint}', expect(root, tool, complaint))

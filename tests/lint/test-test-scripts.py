@@ -187,6 +187,10 @@ class Running(Project):
         for line in 'ok 1 a # SKIP no browser', 'ok 1 # skip':
             self.assertIn('0 passed, 1 failed\nTo repeat what failed: CI=true ', self.run_one(f'echo 1..1; echo "{line}"', CI='true'))
 
+    def test_a_case_for_another_version_of_a_tool_is_reported_as_skipped_in_ci_too(self):
+        for script in 'echo 1..1; echo "ok 1 a # SKIP only with gcc 12"', 'echo "1..0 # SKIP only with gcc 12"':
+            self.assertIn('only with gcc 12\n0 passed, 0 failed, 1 skipped', self.run_one(script, CI='true'))
+
     def test_a_failed_assertion_of_gtest_is_repeated_with_its_seed(self):
         script = """echo '# random seed: R02Sab'; echo 1..3
             case "$*" in -l) printf '/a\\n/b\\n/c\\n'; exit;; '') echo ok 1 /a;; *) echo "# $*";; esac
