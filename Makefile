@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell test coverage check check-long lint bench format install uninstall deb packages clean
+.PHONY: build demo shell test coverage check check-long check-platform lint bench format install uninstall deb packages clean
 
 # A newer compiler's warnings must not stop an installation, even in a folder that `make check` has used.
 build:
@@ -32,6 +32,12 @@ check:
 # PART is one or more of those that `scripts/list-tests.py --parts` prints. Without it, all run.
 check-long:
 	@scripts/check-long.sh $(PART)
+
+# SUITE is a release of Debian, and GOALS are the targets to make in it.
+SUITE = trixie
+GOALS = demo
+check-platform:
+	@scripts/platform.sh $(SUITE) env WERROR=true make $(GOALS)
 
 bench:
 	@scripts/bench.sh

@@ -13,16 +13,16 @@ if [[ ${1:-} == --configure ]]; then
 fi
 folder=${1:-build}
 
-options=(--buildtype=debugoptimized -Ddocs=enabled -Dsystemd=enabled)
+options=(--buildtype=debugoptimized)
 case $folder in
     build) ;;
     # meson.build uses no link-time optimization at this level.
-    build-test) options=(-Doptimization=g -Ddocs=disabled -Dsystemd=enabled) ;;
+    build-test) options=(-Doptimization=g -Ddocs=disabled) ;;
     # Optimizing instrumented code takes longer than the tests would gain. Reports need only line numbers.
     build-asan) options+=(-Db_sanitize=address,undefined -Doptimization=0 -Dc_args=-g1 -Ddebug=false -Ddocs=disabled) ;;
     build-clang) export CC=clang ;;
-    build-release) options=(--buildtype=release -Ddocs=disabled -Dsystemd=enabled) ;;
-    build-coverage) options=(--buildtype=debug -Ddocs=disabled -Dsystemd=enabled -Db_coverage=true) ;;
+    build-release) options=(--buildtype=release -Ddocs=disabled) ;;
+    build-coverage) options=(--buildtype=debug -Ddocs=disabled -Db_coverage=true) ;;
     *) echo "usage: build.sh [--configure] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;
 esac
 [[ -n ${CI:-} ]] && WERROR=${WERROR:-true}

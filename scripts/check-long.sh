@@ -3,7 +3,8 @@
 # check-long.sh [--renew] [PART...]
 #
 # Runs these parts of the long tests, or all of them, and goes on after a part that fails. It ends with the result of
-# each part and the commands that repeat what failed. --renew is that of run-tests.py.
+# each part and the commands that repeat what failed. --renew is that of run-tests.py. The part `unstable`
+# affects the exit status only if it is named.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -15,7 +16,12 @@ fi
 scripts/install-packages.sh build check packages long
 list=$(scripts/list-tests.py --parts)
 mapfile -t known <<< "$list"
-[[ $# -gt 0 ]] || set -- "${known[@]}"
+advisory=''
+if [[ $# -eq 0 ]]; then
+    set -- "${known[@]}"
+    # Debian unstable can be broken itself on any day.
+    advisory=unstable
+fi
 for part; do
     if [[ " ${known[*]} " != *" $part "* ]]; then
         echo "check-long: there is no part \"$part\"; expected one of: ${known[*]}" >&2
@@ -59,7 +65,7 @@ trap exit INT TERM
 for part; do
     echo "check-long: part $part"
     began=$SECONDS
-    if run_part "$part" | tee "$log"; then
+    if run_part "$part" | tee "$log" || [[ $part == "$advisory" ]]; then
         mapfile -t unfinished < <(printf '%s\n' "${unfinished[@]}" | grep -vxF "$part")
     fi
     count=$(grep -E '^[0-9]+ passed, ' "$log" | tail -n 1) || count='no result; see above'

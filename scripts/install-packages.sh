@@ -3,7 +3,7 @@
 # install-packages.sh SECTION...
 #
 # Installs what is missing of those sections of packages.txt, as root or through sudo. Says nothing and changes
-# nothing where nothing is missing.
+# nothing where nothing is missing. On a system without apt, it runs check-requirements.sh instead.
 set -euo pipefail
 export LC_ALL=C.UTF-8
 list=$(dirname "$0")/packages.txt
@@ -14,21 +14,27 @@ if [[ $# -eq 0 ]]; then
 fi
 
 wanted=()
+optional=()
 for section in "$@"; do
     if ! grep -qxF "[$section]" "$list"; then
         echo "install-packages: no section [$section] in $list" >&2
         exit 2
     fi
     while read -r name substitute; do
-        [[ -n $substitute ]] && command -v "$substitute" > /dev/null || wanted+=("$name")
+        if [[ $name == *\? ]]; then
+            # To apt, a pattern without a match is no error.
+            optional+=("?exact-name(${name%\?})?not(?virtual)")
+        elif [[ -z $substitute ]] || ! command -v "$substitute" > /dev/null; then
+            wanted+=("$name")
+        fi
     done < <(sed -n "/^\[$section\]\$/,/^\[/p" "$list" | grep -v '^\[\|^#\|^[[:space:]]*$')
 done
 
 [[ ${#wanted[@]} -eq 0 ]] && exit 0
 
-if ! command -v dpkg-query > /dev/null; then
-    echo "install-packages: no Debian system; these packages, by whatever name, must be there: ${wanted[*]}" >&2
-    exit 0
+# Other distributions offer dpkg too, with an empty database.
+if ! dpkg-query --show apt &> /dev/null; then
+    exec "$(dirname "$0")/check-requirements.sh" "$@"
 fi
 
 installed=$(dpkg-query --show --showformat='${Package} ${db:Status-Status}\n' "${wanted[@]}" 2> /dev/null |
@@ -50,4 +56,4 @@ fi
 echo "install-packages: installing ${missing[*]}"
 apt=(env DEBIAN_FRONTEND=noninteractive apt-get -q -o Acquire::Retries=3 -o DPkg::Lock::Timeout=300)
 "${as_root[@]}" "${apt[@]}" update < /dev/null
-"${as_root[@]}" "${apt[@]}" install --yes --no-install-recommends "${missing[@]}" < /dev/null
+"${as_root[@]}" "${apt[@]}" install --yes --no-install-recommends "${missing[@]}" "${optional[@]}" < /dev/null

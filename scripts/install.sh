@@ -22,7 +22,7 @@ find_record()
 
 configured_prefix()
 {
-    /usr/bin/python3 -c 'import json, sys; print(next(o["value"] for o in json.load(sys.stdin) if o["name"] == "prefix"))' \
+    python3 -c 'import json, sys; print(next(o["value"] for o in json.load(sys.stdin) if o["name"] == "prefix"))' \
         < "$build/meson-info/intro-buildoptions.json"
 }
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# platform.sh [--fresh] SUITE COMMAND...
+# platform.sh [--fresh] SUITE[-LABEL] COMMAND...
 #
 # Runs a command as root in a release of Debian, such as trixie or sid, in a copy of the sources as they are. That
 # system is created on first use, with its updates, from the package sources of this machine's apt. It is kept with its
 # build folders in $HEADWAY_PLATFORMS/SUITE, by default below /var/cache/headway-platforms. --fresh creates it anew.
+# A label names a further system of the same release.
 set -euo pipefail
 self=$(realpath "$0")
 cd "$(dirname "$self")/.."
@@ -90,8 +91,8 @@ main()
         is_fresh=true
         shift
     fi
-    [[ $# -ge 2 ]] || fail "usage: platform.sh [--fresh] SUITE COMMAND..."
-    [[ $1 =~ ^[a-z]+$ ]] || fail "\"$1\" is no release of Debian; expected a name such as bookworm, trixie or sid"
+    [[ $# -ge 2 ]] || fail "usage: platform.sh [--fresh] SUITE[-LABEL] COMMAND..."
+    [[ $1 =~ ^[a-z]+(-[a-z0-9]+)?$ ]] || fail "\"$1\" is no release of Debian; expected a name such as bookworm, trixie or sid"
     command -v apt-get > /dev/null || fail "this needs a machine with Debian's apt"
     if [[ $(id -u) -ne 0 ]]; then
         command -v sudo > /dev/null || fail "this needs root or sudo"
@@ -102,8 +103,8 @@ main()
     # These systems have set-user-ID programs that get no updates, so other users must not reach them.
     [[ -d $folder ]] || install -d -m 700 "$folder"
     umask 022
-    suite=$1
-    root=$(realpath "$folder")/$suite
+    suite=${1%-*}
+    root=$(realpath "$folder")/$1
     exec 9> "$root.lock"
     if ! flock --nonblock 9; then
         echo "platform: waiting for another command in $root"

@@ -6,9 +6,11 @@ test_env = environment({
   'G_DEBUG': 'gc-friendly,fatal-criticals',
   'G_TEST_SRCDIR': meson.current_source_dir(),
   'G_TEST_BUILDDIR': meson.current_build_dir(),
+  'PYTHONDONTWRITEBYTECODE': '1',
   'HEADWAYD': headwayd_exe.full_path(),
   'HEADWAY': headway_exe.full_path(),
 })
+test_env.prepend('PYTHONPATH', meson.current_source_dir())
 if has_bindings
   # Interpreters and compilers find the library of this build.
   bindings_dir = meson.project_source_root() / 'src/lib/bindings'
@@ -23,13 +25,13 @@ if has_bindings
     test_env.prepend(name, folder)
   endforeach
   test_env.set('LIBRARY_DIR', lib_build_dir)
-  test_env.set('PYTHONDONTWRITEBYTECODE', '1')
 endif
 # G_TEST_OPTION_ISOLATE_DIRS leaks, which scripts/lsan.supp knows by the whole stack only.
 isolated_env = test_env
 isolated_env.set('ASAN_OPTIONS', 'fast_unwind_on_malloc=0:detect_stack_use_after_return=1')
 alone = {'is_parallel': false}
-python = pymod.find_installation('/usr/bin/python3')
+# The python3 in PATH may lack the modules that the system's has.
+python = find_program('/usr/bin/python3', 'python3')
 
 # Test programs take as long to build as the product, unless their own code is optimised less and linked with mold.
 quick_build = declare_dependency(
@@ -69,6 +71,7 @@ subdir('fuzz')
 subdir('lint')
 subdir('portability')
 subdir('system')
+subdir('platforms')
 # Under sanitizers nothing is worth measuring.
 if get_option('b_sanitize') == 'none'
   subdir('bench')

@@ -10,6 +10,7 @@ LONG_AREAS = {
     'cluster': {'cluster'},
     'clients': {'bench', 'celery', 'cli', 'clients', 'lib', 'packages'},
     'system': {'portability', 'system'},
+    'platforms': {'platforms'},
 }
 SANITIZED_CLIENT_AREAS = {'cli', 'cluster', 'lib'}
 
@@ -42,6 +43,10 @@ def sanitized_tests(of_clients: bool) -> list[Program]:
             if (program.area in SANITIZED_CLIENT_AREAS) == of_clients]
 
 
+def platform_tests(*names: str) -> list[Program]:
+    return [programs_in('build')[f'platforms-{name}'] for name in names]
+
+
 PARTS: dict[str, Callable[[], list[Program]]] = {
     'units': lambda: [program for folder in ('build', 'build-asan', 'build-clang') for program in in_suites(folder, UNITS)],
     'daemon': lambda: long_tests('daemon'),
@@ -50,4 +55,8 @@ PARTS: dict[str, Callable[[], list[Program]]] = {
     'system': lambda: long_tests('system'),
     'sanitized-daemon': lambda: sanitized_tests(of_clients=False),
     'sanitized-clients': lambda: sanitized_tests(of_clients=True),
+    'debian-12': lambda: platform_tests('debian-12'),
+    'debian-13': lambda: platform_tests('debian-13'),
+    'other-systems': lambda: platform_tests('without-dpkg', 'arm'),
+    'unstable': lambda: platform_tests('unstable'),
 }

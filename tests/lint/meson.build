@@ -1,9 +1,4 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# The python3 in PATH may lack what the system's has.
-lint_python = pymod.find_installation('/usr/bin/python3', required: false)
-if not lint_python.found()
-  lint_python = pymod.find_installation('python3')
-endif
 lint_root = meson.project_source_root()
 lint_programs = []
 if is_variable('headway_exe') and is_variable('headwayd_exe')
@@ -30,7 +25,7 @@ lint_tests = {
   'test-test-scripts': [],
 }
 foreach name, arguments : lint_tests
-  test('lint-' + name, lint_python,
+  test('lint-' + name, python,
     args: [files(name + '.py')] + arguments,
     env: { 'PYTHONDONTWRITEBYTECODE': '1' },
     protocol: 'tap',

@@ -9,6 +9,7 @@ test('portability-glibc', python,
 )
 
 test('portability-build-depends', python, args: files('test-build-depends.py'), protocol: 'tap', suite: 'lint')
+test('portability-requirements', python, args: files('test-requirements.py'), env: test_env, protocol: 'tap', suite: 'lint')
 test('portability-home-prefix', python, args: files('test-home-prefix.py'), protocol: 'tap', suite: 'long', timeout: 300)
 
 if has_bindings

@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Tests in a fresh release of Debian. After a failure, scripts/platform.sh can still enter it."""
+
+import os
+import pathlib
+import re
+import subprocess
+import unittest
+
+from unittest_tap import diagnose
+
+PLATFORM = pathlib.Path(__file__).resolve().parents[2] / "scripts/platform.sh"
+
+
+@unittest.skipUnless(os.geteuid() == 0, "only root can create another Debian")
+class PlatformCase(unittest.TestCase):
+    """The tests run in the order of their names, in one system."""
+
+    system = ""
+
+    @classmethod
+    def setUpClass(cls):
+        subprocess.run([PLATFORM, "--fresh", cls.system, "true"], stdout=2, check=True)
+
+    def shell(self, script, status=0):
+        """Returns the output. CI=true makes warnings and skipped tests fail."""
+        done = subprocess.run(
+            [PLATFORM, self.system, "env", "CI=true", "bash", "-ec", script],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            errors="replace",
+        )
+        self.assertEqual(done.returncode, status, f"in {self.system}:\n{done.stdout[-20000:]}")
+        return done.stdout
+
+    def assert_installs(self):
+        self.shell("make install")
+        session = "headway pub news t 7 && headway sub news --after=0 --count=1 --data"
+        output = self.shell(f"XDG_RUNTIME_DIR=$(mktemp -d) dbus-run-session sh -c '{session}'")
+        self.assertIn("7", output.splitlines())
+
+    def assert_tests_pass(self, script):
+        output = self.shell(script)
+        self.assertRegex(output, r"(?m)^[1-9]\d* passed, 0 failed")
+        diagnose("\n".join(re.findall(r"(?m)^(?:skipped: |\d+ passed, ).*", output)))
+
+
+class ReadmeChecks:
+    """For a PlatformCase. `make check` is last, because its packages would hide missing ones."""
+
+    def test_1_demo(self):
+        self.shell("make demo")
+
+    def test_2_install(self):
+        self.assert_installs()
+
+    def test_3_deb(self):
+        self.shell("make deb")
+
+    def test_4_check(self):
+        self.assert_tests_pass("make check")

@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The targets of the Makefile do all the set-up on a fresh Debian 13 with its updates."""
+
+from platform_case import PlatformCase, ReadmeChecks
+from unittest_tap import main
+
+
+class Debian13(ReadmeChecks, PlatformCase):
+    system = "trixie-test"
+
+
+if __name__ == "__main__":
+    main()
