@@ -1,435 +1,209 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""demo.py BUILD-FOLDER
+"""Shows what Headway does about floods, stalled subscribers, lost history and crashes.
 
-Runs headwayd and sends real events through it, with three publishers (headway pub, curl, gdbus call) and three
-subscribers (headway sub, curl over SSE, gdbus call Fetch) at the same time. One subscriber is killed halfway and resumes.
-Every subscriber must get every event exactly once and in order. Finally headwayd itself is killed, and a durable bus
-must still have its event afterwards. Two workers then share a queue, one of them is killed in the middle of a job, and every
-job must be done. A job returns a result, and a running one is cancelled. At the end, `headway run` queues a command and a batch.
+Each scene prints the commands that it runs, and checks the figures that it reports.
 """
-
+import argparse
+import contextlib
 import json
-import os
-import shlex
-import shutil
+import pathlib
 import signal
-import subprocess
 import sys
 import tempfile
-import textwrap
-import threading
 import time
+from typing import Any
 
-import gi
+sys.dont_write_bytecode = True
+from demo_session import Command, Failure, Session, say  # noqa: E402
 
-gi.require_version("GLib", "2.0")
-from gi.repository import GLib  # noqa: E402
+Event = dict[str, Any]
 
-BUS = "demo"
-DEST = "org.headway.Headway1"
-BUS_PATH = "/org/headway/Headway1/bus/demo"
-LOG_LINES = 4000
-NDJSON_EVENTS = 3000
-SINGLE_EVENTS = 40
-JOBS = 20
-DEADLINE = 50
-
-
-def say(text):
-    print(text, flush=True)
+CURL = 'curl -fsSN --unix-socket "$S"'
+# Far more than the socket of a stalled subscriber holds, and less than a bus keeps.
+FLOOD = 10_000
+# The most events that one principal sends in its turn.
+TURN = 16
+BUFFER = 1000
+HISTORY = 100
+JOBS = 10
 
 
-def show(command):
-    say("  $ " + " ".join(shlex.quote(str(word)) for word in command))
+def conclude(is_right: bool, finding: str) -> None:
+    if not is_right:
+        raise Failure(f'this result is wrong: {finding}')
+    say(f'=> {finding}', 2)
 
 
-class Failure(Exception):
-    pass
+def sse_events(curl: Command) -> list[Event]:
+    return [json.loads(line.removeprefix('data: '))
+            for line in curl.lines() if line.startswith('data: ')]
 
 
-def wait_for(condition, what, seconds=20):
-    until = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > until:
-            raise Failure(f"timed out after {seconds} s waiting for {what}")
-        time.sleep(0.02)
+def numbers(events: list[Event]) -> list[int]:
+    """The data of the events that seq has supplied. Notices have no id."""
+    return [int(event['data']) for event in events if 'id' in event]
 
 
-def log_lines():
-    """Lines of a real log of this machine: what its package manager did, or what the kernel said."""
-    for path in ("/var/log/dpkg.log", "/var/log/syslog", "/var/log/messages"):
-        try:
-            with open(path, encoding="utf-8", errors="replace") as file:
-                lines = [line.rstrip("\n") for line in file]
-        except OSError:
-            continue
-        if lines:
-            return path, lines[-LOG_LINES:]
-    listing = subprocess.run(["dpkg-query", "-W"], capture_output=True, text=True, check=True).stdout
-    return "dpkg-query -W", listing.splitlines()[:LOG_LINES]
+def find_notice(events: list[Event], kind: str) -> Event:
+    for event in events:
+        if event['type'] == kind:
+            say(f'{kind}: {json.dumps(event["data"])}', 2)
+            return event['data']
+    raise Failure(f'the subscriber has not got the notice {kind}')
 
 
-def package_events():
-    """The packages of this machine as objects of the HTTP contract."""
-    form = '${Package}\t${Version}\t${Installed-Size}\n'
-    listing = subprocess.run(["dpkg-query", "-W", "-f", form], capture_output=True, text=True, check=True).stdout
-    events = []
-    for line in listing.splitlines()[:NDJSON_EVENTS]:
-        name, version, size = line.split("\t")
-        events.append({"topic": "package.installed", "data": {"name": name, "version": version, "size": size}})
-    return events
+def up_to(last: int) -> list[int]:
+    return list(range(1, last + 1))
 
 
-def sse_events(path):
-    """The events of whole frames in a file that curl writes; the unfinished one at its end is left out."""
-    try:
-        with open(path, encoding="utf-8", errors="replace") as file:
-            text = file.read()
-    except FileNotFoundError:
-        return []
-    events = []
-    for frame in text.split("\n\n")[:-1]:
-        for line in frame.split("\n"):
-            if line.startswith("data: "):
-                events.append(json.loads(line[len("data: "):]))
-    return events
+def start_message_bus(session: Session) -> None:
+    message_bus = session.start(
+        'dbus-daemon --session --address=unix:runtime=yes --print-address')
+    session.wait_for(message_bus.lines, 'the address of the message bus')
+    session.export('DBUS_SESSION_BUS_ADDRESS', message_bus.lines()[0].partition(',')[0])
 
 
-def json_lines(path):
-    try:
-        with open(path, encoding="utf-8") as file:
-            return [json.loads(line) for line in file.read().split("\n")[:-1]]
-    except FileNotFoundError:
-        return []
+def start_daemon(session: Session) -> Command:
+    # On a busy machine, the evicted subscriber may stay suspended for more than the default 5 s.
+    daemon = session.start('headwayd --set drain-window-ms=1m')
+    session.wait_for(daemon.lines, 'headwayd to be ready')
+    return daemon
 
 
-class Demo:
-    def __init__(self, build):
-        self.headwayd = os.path.join(build, "src/daemon/headwayd")
-        self.headway = os.path.join(build, "src/cli/headway")
-        self.folder = tempfile.mkdtemp(prefix="headway-demo.")
-        self.processes = []
-        self.env = dict(os.environ, GSETTINGS_SCHEMA_DIR=os.path.join(build, "data"), GSETTINGS_BACKEND="memory", HEADWAY_ADDRESS="")
-
-    def path(self, name):
-        return os.path.join(self.folder, name)
-
-    def start(self, command, stdout=None, quiet=False):
-        if not quiet:
-            show(command)
-        process = subprocess.Popen(command, env=self.env, stdin=subprocess.DEVNULL, stdout=stdout,
-                                   stderr=open(self.path("stderr"), "ab"))
-        self.processes.append(process)
-        return process
-
-    def run(self, command, stdin=None):
-        show(command)
-        source = open(stdin, "rb") if stdin else subprocess.DEVNULL
-        result = subprocess.run(command, env=self.env, stdin=source, capture_output=True, text=True, timeout=DEADLINE)
-        if result.returncode != 0:
-            raise Failure(f"{command[0]} exited with {result.returncode}: {result.stderr.strip()}")
-        return result.stdout.strip()
-
-    def start_bus(self):
-        if self.session_bus_is_usable():
-            say("Using the running session bus.")
-            return
-        say("Starting a private message bus, so that your session is not affected:")
-        process = self.start(["dbus-daemon", "--session", "--nofork", "--print-address=1"], subprocess.PIPE)
-        self.env["DBUS_SESSION_BUS_ADDRESS"] = process.stdout.readline().decode().strip()
-
-    def session_bus_is_usable(self):
-        if not os.environ.get("DBUS_SESSION_BUS_ADDRESS"):
-            return False
-        call = ["gdbus", "call", "--session", "-d", "org.freedesktop.DBus", "-o", "/org/freedesktop/DBus",
-                "-m", "org.freedesktop.DBus.NameHasOwner", DEST]
-        answer = subprocess.run(call, capture_output=True, text=True, check=False)
-        return answer.returncode == 0 and "false" in answer.stdout
-
-    def start_daemon(self):
-        say("\nStarting the daemon:")
-        self.daemon = process = self.start([self.headwayd, "--http-address=127.0.0.1:0", "--state-dir=" + self.path("state"),
-                              "--runtime-dir=" + self.path("run")], subprocess.PIPE)
-        line = process.stdout.readline().decode()
-        if not line:
-            raise Failure("headwayd did not start: " + open(self.path("stderr")).read())
-        say("  " + line.strip())
-        ready = json.loads(line)
-        self.url = next(uri for uri in ready["http"] if uri.startswith("http:"))
-        with open(ready["tokenFile"], encoding="ascii") as file:
-            self.token = file.read().strip()
-        self.curl_config = self.path("curl.conf")
-        with open(self.curl_config, "w", encoding="ascii") as file:
-            file.write(f'header = "Authorization: Bearer {self.token}"\n')
-
-    # --- Readers --------------------------------------------------------------------------------
-
-    def start_curl(self, output, last_event_id):
-        headers = [] if last_event_id is None else ["-H", f"Last-Event-ID: {last_event_id}"]
-        return self.start(["curl", "-sN", "-K", self.curl_config, *headers,
-                           f"{self.url}/bus/{BUS}/events"], open(self.path(output), "wb"))
-
-    def sse(self):
-        """What all the runs of curl have read, in order."""
-        return [event for run in range(1, self.curl_runs + 1) for event in sse_events(self.path(f"sse-{run}"))]
-
-    def resume_curl(self):
-        """As an EventSource does: with the last id, and again whenever the stream ends before everything is there."""
-        while not self.is_over:
-            last = max(event["id"] for event in self.sse() if "id" in event)
-            if last >= self.total:
-                return
-            self.curl_runs += 1
-            say(f"\nThe curl subscriber reconnects with Last-Event-ID: {last}")
-            self.start_curl(f"sse-{self.curl_runs}", last).wait()
-
-    def fetch_all(self, total):
-        """Plain `gdbus call … Fetch`, over and over, each a connection of its own."""
-        self.fetched = []
-        last, first = 0, True
-        until = time.monotonic() + DEADLINE
-        while len(self.fetched) < total and time.monotonic() < until:
-            command = ["gdbus", "call", "--session", "-d", DEST, "-o", BUS_PATH, "-m", DEST + ".Bus.Fetch",
-                       str(last), "1000", "{'timeout-ms': <uint32 2000>}"]
-            if first:
-                show(command)
-                first = False
-            answer = subprocess.run(command, env=self.env, capture_output=True, text=True, check=True)
-            events = GLib.Variant.parse(GLib.VariantType("(a(tsssxsa{sv}))"), answer.stdout, None, None).unpack()[0]
-            for event in events:
-                if event[0] == 0:
-                    raise Failure(f"Fetch reported a gap: {event}")
-                self.fetched.append({"id": event[0], "topic": event[1], "data": json.loads(event[5])})
-                last = event[0]
-
-    # --- The show -------------------------------------------------------------------------------
-
-    def publish_all(self):
-        log_path, lines = log_lines()
-        packages = package_events()
-        with open(self.path("log"), "w", encoding="utf-8") as file:
-            file.write("".join(line + "\n" for line in lines))
-        with open(self.path("ndjson"), "w", encoding="utf-8") as file:
-            file.write("".join(json.dumps(event) + "\n" for event in packages))
-        singles = [{"n": n, "load": os.getloadavg()[0]} for n in range(SINGLE_EVENTS)]
-        self.expected = {"log.package": lines, "package.installed": [event["data"] for event in packages],
-                         "demo.load": singles}
-        self.total = sum(len(events) for events in self.expected.values())
-        say(f"\nThree publishers at once: {len(lines)} lines of {log_path}, {len(packages)} packages as NDJSON, "
-            f"{len(singles)} single calls:")
-
-        def publish_log():
-            self.run([self.headway, "pub", BUS, "log.package", "--lines"], self.path("log"))
-
-        def publish_ndjson():
-            self.run(["curl", "-sS", "--fail-with-body", "-K", self.curl_config, "-H",
-                      "Content-Type: application/x-ndjson", "--data-binary", "@" + self.path("ndjson"),
-                      f"{self.url}/bus/{BUS}/events"])
-
-        def publish_singles():
-            for n, data in enumerate(singles):
-                command = ["gdbus", "call", "--session", "-d", DEST, "-o", BUS_PATH, "-m", DEST + ".Bus.Publish",
-                           "demo.load", json.dumps(data), "{}"]
-                if n == 0:
-                    show(command)
-                subprocess.run(command, env=self.env, check=True, capture_output=True)
-
-        self.in_threads([publish_log, publish_ndjson, publish_singles])
-
-    def in_threads(self, functions):
-        self.failures = []
-
-        def guarded(function):
-            try:
-                function()
-            except (Failure, subprocess.SubprocessError, GLib.Error) as failure:
-                self.failures.append(failure)
-
-        threads = [threading.Thread(target=guarded, args=(function,)) for function in functions]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-        if self.failures:
-            raise Failure(str(self.failures[0]))
-
-    def kill_reader_midway(self, reader):
-        """SIGKILL as soon as some of the events have come; returns the id of the last whole frame."""
-        wait_for(lambda: len(sse_events(self.path("sse-1"))) >= 200, "the first events over SSE")
-        reader.send_signal(signal.SIGKILL)
-        reader.wait()
-        return max(event["id"] for event in sse_events(self.path("sse-1")) if "id" in event)
-
-    def show_flow(self):
-        self.run([self.headway, "create", BUS, "--ring-size=20000"])
-        say("\nThree subscribers:")
-        self.curl_runs, self.is_over = 1, False
-        reader = self.start_curl("sse-1", None)
-        self.start([self.headway, "sub", BUS, "--json", "--after=0", "--max-queued=65536"],
-                   open(self.path("sub"), "wb"))
-        fetcher = threading.Thread(target=self.fetch_guarded)
-        wait_for(lambda: os.path.exists(self.path("sse-1")) and os.path.getsize(self.path("sse-1")) > 0,
-                 "the SSE stream")
-        publisher = threading.Thread(target=self.publish_guarded)
-        self.total, self.fetch_failure, self.publish_failure = 1 << 30, None, None
-        publisher.start()
-        fetcher.start()
-        last = self.kill_reader_midway(reader)
-        say(f"\nThe curl subscriber was killed (SIGKILL) after event {last}.")
-        threading.Thread(target=self.resume_curl, daemon=True).start()
-        publisher.join()
-        if self.publish_failure:
-            raise self.publish_failure
-        return fetcher
-
-    def publish_guarded(self):
-        try:
-            self.publish_all()
-        except Exception as failure:
-            self.publish_failure = failure
-
-    def fetch_guarded(self):
-        try:
-            while self.publish_failure is None and (self.total == 1 << 30):
-                time.sleep(0.01)
-            self.fetch_all(self.total)
-        except Exception as failure:
-            self.fetch_failure = failure
-
-    def readers(self):
-        sse = [event for event in self.sse() if "id" in event]
-        sub = [event for event in json_lines(self.path("sub")) if "id" in event]
-        return {"curl (SSE, killed and resumed)": sse, "headway sub": sub, "gdbus call Fetch": self.fetched}
-
-    def check(self, fetcher):
-        fetcher.join()
-        try:
-            wait_for(lambda: all(len(events) >= self.total for events in self.readers().values()),
-                     "all events to arrive", 10)
-        except Failure as failure:
-            counts = ", ".join(f"{name}: {len(events)}" for name, events in self.readers().items())
-            raise Failure(f"{failure} ({counts} of {self.total}); {open(self.path('stderr')).read()}") from None
-        if self.fetch_failure:
-            raise self.fetch_failure
-        delivered = lost = 0
-        say("")
-        for name, events in self.readers().items():
-            ids = [event["id"] for event in events]
-            in_order = ids == list(range(1, self.total + 1))
-            intact = all([event["data"] for event in events if event["topic"] == topic] == expected
-                         for topic, expected in self.expected.items())
-            delivered += len(set(ids))
-            lost += self.total - len(set(ids))
-            say(f"  {name}: {len(ids)} events, "
-                f"{'each once and in order' if in_order else 'MISSING, REPEATED OR OUT OF ORDER'}, "
-                f"{'data intact' if intact else 'DATA DAMAGED'}")
-            if not in_order or not intact:
-                raise Failure(f"{name} did not get what was published")
-        return delivered, lost
-
-    def show_crash(self):
-        """kill -9, and nothing is lost."""
-        self.is_over = True
-        say("\nA durable bus survives a crash of headwayd:")
-        self.run([self.headway, "create", "orders", "--storage=durable"])
-        self.run([self.headway, "pub", "orders", "sold", '{"item": 7}'])
-        say(f"  $ kill -9 {self.daemon.pid}")
-        self.daemon.kill()
-        self.daemon.wait()
-        self.start_daemon()
-        event = self.run([self.headway, "sub", "orders", "--after=0", "--count=1"])
-        say("  " + event)
-        if '{"item": 7}' not in event:
-            raise Failure("the durable bus lost its event")
-
-    def show_workers(self):
-        say("\nA job queue with two workers. The first one hangs in its first job:")
-        self.run([self.headway, "create", "jobs", "--queue"])
-        with open(self.path("jobs"), "w", encoding="utf-8") as file:
-            file.write("".join(f"photo-{n}.jpg\n" for n in range(JOBS)))
-        self.run([self.headway, "pub", "jobs", "image.new", "--lines"], self.path("jobs"))
-        work = [self.headway, "work", "jobs", "thumbnails"]
-        # The loop ends when its worker is gone.
-        first = self.start([*work, "--", "sh", "-c", "cat; while kill -0 $PPID; do sleep 0.1; done"], subprocess.PIPE)
-        interrupted = first.stdout.readline().decode().strip()
-        second = self.start([*work, "--until-empty", "--", "sh", "-c", 'echo "$(cat) $HEADWAY_ATTEMPT"'], subprocess.PIPE)
-        say(f"  $ kill -9 {first.pid}    # the first worker, in the middle of {interrupted}")
-        first.kill()
-        done = [line.split() for line in second.communicate(timeout=DEADLINE)[0].decode().splitlines()]
-        if sorted(name for name, _ in done) != sorted(f"photo-{n}.jpg" for n in range(JOBS)):
-            raise Failure(f"the second worker did not do each job once: {done}")
-        say(f"  The second worker did all {JOBS} jobs, {interrupted} as attempt {dict(done)[interrupted]}.")
-        say(textwrap.indent(self.run([self.headway, "group", "list", "jobs"]), "  "))
-
-    def show_jobs(self):
-        say("\nA job returns a result, and one that takes too long is cancelled:")
-        script = 'read -r seconds; echo "sleeping for $seconds s" >&3; sleep "$seconds" && echo "slept for $seconds s"'
-        self.start([self.headway, "work", "naps", "sleepers", "--keep-output", "--", "sh", "-c", script], subprocess.PIPE)
-        result = self.run([self.headway, "pub", "naps", "nap", "0.1", "--wait"])
-        say("  " + result)
-        job = self.run([self.headway, "pub", "naps", "nap", "3600"])
-
-        def has(text):
-            return text in subprocess.run([self.headway, "jobs", "naps", job, "--json"], env=self.env, capture_output=True, text=True,
-                                          check=False).stdout
-
-        wait_for(lambda: has('"progress"'), "the progress of the job")
-        say(textwrap.indent(self.run([self.headway, "jobs", "naps"]), "  "))
-        self.run([self.headway, "cancel", "naps", job])
-        wait_for(lambda: has('"cancelled"'), "the job to be cancelled")
-        say(textwrap.indent(self.run([self.headway, "jobs", "naps", "--state=done,cancelled"]), "  "))
-        if result != "slept for 0.1 s":
-            raise Failure(f"the job has the result {result!r}")
-
-    def show_run(self):
-        say("\nA queue of commands and a batch need no set-up:")
-        # A user manager would run the worker as a unit of the real session.
-        self.env.update(XDG_STATE_HOME=self.path("home"), XDG_RUNTIME_DIR=self.folder)
-        job = self.run([self.headway, "run", "--", "uname", "-sr"])
-        say("  " + job)
-        say("  " + self.run([self.headway, "output", "run", job, "--follow"]))
-        with open(self.path("files"), "w", encoding="utf-8") as file:
-            file.write("".join(self.path(name) + "\n" for name in ("log", "ndjson", "jobs")))
-        sums = self.run([self.headway, "run", "--each", "--", "cksum", "{}"], self.path("files"))
-        say(textwrap.indent(sums, "  "))
-        if len(sums.splitlines()) != 3:
-            raise Failure("the batch did not run each of its items")
-
-    def stop(self):
-        self.is_over = True
-        for process in reversed(self.processes):
-            if process.poll() is None:
-                process.terminate()
-        for process in self.processes:
-            try:
-                process.wait(timeout=10)
-            except subprocess.TimeoutExpired:
-                process.kill()
-        shutil.rmtree(self.folder, ignore_errors=True)
+def show_transports(session: Session) -> None:
+    say('\n1. An event goes in over D-Bus, and comes out as Server-Sent Events.')
+    session.run('headway create news')
+    session.show('gdbus call --session -d org.headway.Headway1 -o /org/headway/Headway1/bus/news '
+                 '\\\n    -m org.headway.Headway1.Bus.Publish weather.wind 17 {}')
+    events = sse_events(session.show(
+        f"{CURL} 'http://localhost/bus/news/events?after=0&follow=0' | grep weather"))
+    conclude(numbers(events) == [17], f'headwayd knows that it is from {events[0]["principal"]}.')
 
 
-def main():
-    demo = Demo(os.path.abspath(sys.argv[1]))
+def show_flood(session: Session) -> None:
+    say('\n2. One program floods a bus, and then another has something urgent to say.')
+    session.run(f'seq {FLOOD} | headway pub desktop download.progress --lines --principal=noisy')
+    session.run('headway pub desktop battery.low 5 --principal=quiet')
+    total = FLOOD + 1
+
+    def find_place(command: str) -> int:
+        found = session.show(f'{command} --after=0 --count={total} | grep -n battery')
+        return int(found.lines()[0].partition(':')[0])
+
+    place = find_place('headway sub desktop')
+    conclude(place == total, f'Without --fair, the quiet event is number {place} of {total}.')
+    place = find_place('headway sub desktop --fair')
+    conclude(place <= TURN + 1, f'With --fair, it is number {place}.')
+
+
+def show_stalled_subscriber(session: Session) -> None:
+    say(f'\n3. Of two subscribers, one has a buffer of {BUFFER} events and stops reading.')
+    url = 'http://localhost/bus/sensors/events'
+    session.run('headway create sensors')
+    healthy = session.start(f'{CURL} {url}')
+    stalled = session.start(f"{CURL} '{url}?maxQueued={BUFFER}'")
+    session.wait_for(lambda: sse_events(healthy) and sse_events(stalled), 'both subscriptions')
+    session.send(stalled, signal.SIGSTOP, 'the second curl')
+    session.run(f'seq {FLOOD} | headway pub sensors reading --lines')
+    session.wait_for(lambda: FLOOD in numbers(sse_events(healthy)), 'the last event')
+    got = numbers(sse_events(healthy))
+    conclude(got == up_to(FLOOD), f'The healthy subscriber has got {len(got)} events meanwhile.')
+    session.send(healthy, signal.SIGTERM, 'the first curl')
+    session.finish(healthy, -signal.SIGTERM)
+
+    session.send(stalled, signal.SIGCONT, 'the second curl')
+    events = sse_events(session.finish(stalled))
+    warning = find_notice(events, 'slow_client_warning')
+    position = find_notice(events, 'client_evicted')['lastDeliveredId']
+    before = numbers(events)
+    conclude(warning['queueSize'] < BUFFER and before == up_to(position),
+             f'The stalled one was warned when {warning["queueSize"]} events were waiting, '
+             f'and evicted after event {position}.')
+    resumed = session.run(f"{CURL} -H 'Last-Event-ID: {position}' '{url}?follow=0'")
+    after = numbers(sse_events(resumed))
+    lost = set(up_to(FLOOD)).difference(before, after)
+    conclude(before + after == up_to(FLOOD),
+             f'It has resumed with the other {len(after)} events, and lost {len(lost)}.')
+
+
+def show_gap(session: Session) -> None:
+    position, total = 10, 500
+    say(f'\n4. A subscriber returns from event {position}, but its bus keeps only {HISTORY}.')
+    session.run(f'headway create ticker --ring-size={HISTORY}')
+    session.run(f'seq {total} | headway pub ticker price --lines')
+    url = f'http://localhost/bus/ticker/events?after={position}&follow=0'
+    events = sse_events(session.run(f"{CURL} '{url}'"))
+    gap = find_notice(events, 'gap')
+    gone = list(range(gap['firstId'], gap['lastId'] + 1))
+    kept = numbers(events)
+    conclude(gone + kept == up_to(total)[position:] and gap['count'] == len(gone),
+             f'A gap names the {gap["count"]} events that are gone, and {len(kept)} follow it.')
+
+
+def show_handler(session: Session) -> None:
+    say('\n5. A handler checks each event before anybody can see it.')
+    session.run('headway create chat')
+    handler = session.start(
+        'headway handle chat --name=censor --phase=pre --timeout=1m -- \\\n'
+        '''    sh -c 'if grep -q password; then echo "no secrets here" >&2; exit 1; fi\'''')
+    session.wait_for(lambda: 'censor' in session.ask('headway info chat'), 'the handler')
+    session.show("headway pub chat line --string 'my password is 1234'", status=1)
+    session.run("headway pub chat line --string 'good morning'")
+    stored = session.show('headway log chat --data').lines()
+    conclude(stored == ['good morning'], f'Of 2 events, the bus has accepted {len(stored)}.')
+    session.send(handler, signal.SIGTERM, 'the handler')
+    session.finish(handler)
+
+
+def show_jobs(session: Session, daemon: Command) -> None:
+    say('\n6. On a queue, events are jobs. They survive a crash of headwayd and of a worker.')
+    session.run('headway create photos --queue')
+    session.run(f'seq {JOBS} | headway pub photos image.new --lines')
+    session.crash(daemon, 'headwayd')
+    has_name = ('gdbus call --session -d org.freedesktop.DBus -o /org/freedesktop/DBus '
+                '-m org.freedesktop.DBus.NameHasOwner org.headway.Headway1')
+    session.wait_for(lambda: 'false' in session.ask(has_name), 'the message bus to notice that')
+    start_daemon(session)
+    worker = session.start("headway work photos thumbnails -- sh -c 'cat; sleep 600'")
+    session.wait_for(worker.lines, 'the first job')
+    interrupted = worker.lines()[0]
+    session.crash(worker, f'the worker, in the middle of job {interrupted}')
+    done = session.run('headway work photos thumbnails --until-empty -- cat').lines()
+    conclude(sorted(map(int, done)) == up_to(JOBS),
+             f'The next worker has done {len(done)} of {JOBS} jobs, including job {interrupted}.')
+
+
+def play(session: Session) -> None:
+    say('The demo has its own message bus and folders, so your session is not affected.')
+    start_message_bus(session)
+    daemon = start_daemon(session)
+    session.export('S', '$XDG_RUNTIME_DIR/headway/http.sock')
+    show_transports(session)
+    show_flood(session)
+    show_stalled_subscriber(session)
+    show_gap(session)
+    show_handler(session)
+    show_jobs(session, daemon)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('build', type=pathlib.Path, help='the build folder')
+    build = parser.parse_args().build.resolve()
+    # The commands have sessions of their own, so the demo has to end them.
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
     started = time.monotonic()
     try:
-        demo.start_bus()
-        demo.start_daemon()
-        fetcher = demo.show_flow()
-        delivered, lost = demo.check(fetcher)
-        demo.show_crash()
-        demo.show_workers()
-        demo.show_jobs()
-        demo.show_run()
+        with (tempfile.TemporaryDirectory(prefix='headway-demo.') as folder,
+              contextlib.closing(Session(build, pathlib.Path(folder))) as session):
+            play(session)
     except Failure as failure:
-        say(f"\nThe demo failed: {failure}")
-        return 1
-    finally:
-        demo.stop()
-    say(f"\n{time.monotonic() - started:.1f} s: published {demo.total}, "
-        f"delivered {delivered} (3 subscribers), lost {lost}")
-    return 0 if lost == 0 and delivered == 3 * demo.total else 1
+        sys.exit(f'\nThe demo failed: {failure}')
+    say(f'\nAll scenes passed in {time.monotonic() - started:.1f} s. '
+        'To try their commands yourself, run "make shell".')
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+if __name__ == '__main__':
+    main()
