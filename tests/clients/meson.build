@@ -14,6 +14,22 @@ foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-cl
   )
 endforeach
 
+# test-docs-clients.py builds these examples as their comments say. This target gives clang-tidy
+# their flags and their generated header.
+configure_file(
+  input: dbus_interfaces,
+  output: 'proxies.h',
+  command: [
+    find_program('gdbus-codegen'), '--interface-prefix=org.headway.Headway1.',
+    '--c-namespace=Example', '--c-generate-autocleanup=all', '--header', '--output', '@OUTPUT@',
+    '@INPUT@',
+  ],
+)
+static_library('examples', '../../docs/examples/c-codegen.c', '../../docs/examples/c-sse.c',
+  dependencies: [gio_dep, json_dep, soup_dep],
+  build_by_default: false,
+)
+
 long_browser_env = test_env
 long_browser_env.set('HEADWAY_LONG', '1')
 foreach client, cases : {'chromium': ['SlowPages'], 'openapi': ['OddValuesTest'], 'docs-recipes': ['Waybar'], 'docs-web': [], 'page': ['SpeedTest', 'TabTest', 'HistoryTest'], 'page-jobs': ['SizeTest']}

@@ -4,13 +4,17 @@
 
 Each block of code in that page has a marker in front, `<!-- run NAME INTERPRETER -->`, and each is run here by its name.
 """
+import functools
 import json
 import os
 import pathlib
 import re
 import shutil
+import signal
+import subprocess
 import sys
 import tempfile
+import unittest
 
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
@@ -18,6 +22,7 @@ import harness  # noqa: E402
 EXAMPLES = pathlib.Path(harness.HERE, '..', '..', 'docs', 'examples')
 INTERPRETERS = {'sh': (['sh'], ''), 'node': (['node'], '.mjs')}
 EVENTS = f'{harness.NAME}.Bus'
+IN_C = ('c-codegen', 'c-sse')
 FLOOD = 2000  # events at once; a bounded queue would hold 256
 
 
@@ -25,6 +30,19 @@ def programs():
     """Interpreter and text of each example that publishes or subscribes."""
     return {path.stem: (name, path.read_text('utf-8')) for name, pattern in (('sh', '*-fetch.sh'), ('sh', '*-publish.sh'), ('node', '*.mjs'))
             for path in EXAMPLES.glob(pattern)}
+
+
+@functools.cache
+def build(name):
+    """Runs the commands in the first comment of an example in C, and returns the program."""
+    folder = tempfile.mkdtemp(prefix='headway-docs-')
+    unittest.addModuleCleanup(shutil.rmtree, folder)
+    source = pathlib.Path(shutil.copy(EXAMPLES / f'{name}.c', folder))
+    commands = re.findall(r'(?m)^ \*   (.*)', source.read_text('utf-8'))
+    strict = 'cc() { command cc -Wall -Werror "$@"; }'
+    subprocess.run(['bash', '-ec', '\n'.join([strict, *commands])], cwd=folder, check=True,
+                   env=dict(os.environ, XML=str(EXAMPLES / '../../data')))
+    return f'{folder}/{name}'
 
 
 def principal(name):
@@ -42,6 +60,11 @@ def as_text(event):
     return f'{event[0]} {event[1]} {event[5]}'
 
 
+def as_json_glib(event):
+    data = json.dumps(json.loads(event[5]), separators=(',', ':'), ensure_ascii=False)
+    return f'{event[0]} {event[1]} {data}'
+
+
 def as_node(event):
     """console.log() of the data used here: a string as it is, an object with a number in the manner of node."""
     data = json.loads(event[5])
@@ -56,12 +79,16 @@ READERS = {
     'gdbus-fetch': (as_gdbus, False),
     'busctl-fetch': (as_text, False),
     'node-receive': (as_node, True),
+    'c-codegen': (as_text, True),
+    'c-sse': (as_json_glib, True),
 }
 PUBLISHERS = ('gdbus-publish', 'busctl-publish', 'node-publish')
 
 
 class ClientCase(harness.Case):
     def run_program(self, daemon, name, *arguments):
+        if name in IN_C:
+            return harness.Program(self, [build(name), *arguments], daemon.environment)
         interpreter, text = programs()[name]
         command, suffix = INTERPRETERS[interpreter]
         folder = tempfile.mkdtemp(prefix='headway-docs-')
@@ -85,8 +112,9 @@ class ClientCase(harness.Case):
 
 class Page(ClientCase):
     def test_every_example_is_run(self):
-        self.assertEqual(sorted(programs()), sorted([*READERS, *PUBLISHERS]))
-        self.assertEqual({path.stem for path in EXAMPLES.iterdir()} - set(programs()), {'c-handler', 'http-worker', 'job-page'})
+        self.assertEqual(sorted([*programs(), *IN_C]), sorted([*READERS, *PUBLISHERS]))
+        self.assertEqual({path.stem for path in EXAMPLES.iterdir()} - {*programs(), *IN_C},
+                         {'c-handler', 'http-worker', 'job-page'})
 
 
 class Publishers(ClientCase):
@@ -229,6 +257,23 @@ class Readers(ClientCase):
         self.assertEqual([int(re.search(r'\d+', line.removeprefix('([(uint64 '))[0]) for line in reader.lines], [4, 5, 6])
         self.end(daemon, reader)
 
+    def judge_crash(self, name):
+        """The bus comes back with another epoch."""
+        daemon, reader = self.begin(name)
+        daemon.restart(signal.SIGKILL)
+        daemon.call(harness.ROOT, f'{harness.NAME}.Manager', 'GetBus', '(s)', 'news')
+        daemon.publish('news', 'weather.report', 'Böen')
+        self.catch_up(reader)
+        reader.wait_error('^gap ')
+        self.end(daemon, reader)
+
+    def test_the_examples_in_c_refuse_a_wrong_position(self):
+        daemon = self.daemon()
+        for name in IN_C:
+            reader = self.run_program(daemon, name, 'yesterday')
+            self.assertEqual(reader.wait_exit(), 1)
+            self.assertRegex(''.join(reader.errors), 'yesterday|Last-Event-ID')
+
     def test_gdbus_monitor_sees_buses_and_no_events(self):
         daemon, reader = self.begin('node-receive')
         monitor = harness.Program(self, ['gdbus', 'monitor', '--session', '--dest', harness.NAME], daemon.environment)
@@ -246,9 +291,12 @@ def reader_tests():
         word = name.replace('-', '_')
         setattr(Readers, f'test_{word}_returns_after_a_restart', lambda self, name=name: self.judge_restart(name))
         setattr(Readers, f'test_{word}_waits_for_the_first_headwayd', lambda self, name=name: self.judge_late_daemon(name))
-        if name.endswith('-fetch'):
+        if name in IN_C:
+            setattr(Readers, f'test_{word}_reports_the_gap_of_a_crash',
+                    lambda self, name=name: self.judge_crash(name))
+        if name != 'node-receive':
             setattr(Readers, f'test_{word}_goes_on_with_what_is_left', lambda self, name=name: self.judge_loss(name))
-        else:
+        if not name.endswith('-fetch'):
             setattr(Readers, f'test_{word}_keeps_its_place_in_a_flood', lambda self, name=name: self.judge_flood(name))
             setattr(Readers, f'test_{word}_reads_large_events', lambda self, name=name: self.judge_large(name))
 
