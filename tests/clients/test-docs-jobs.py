@@ -37,9 +37,10 @@ class Jobs(ShellCase):
         self.run_shell('headway pub photos image.new 1; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1')
         text = '"image.new failed" "the command exited with status 65: not an image"'
         desktop.wait(lambda: any(text in line for line in desktop.lines), text)
-        self.script('resize.sh', r"printf %s 'C:\351' >&2; exit 65")
+        self.script('resize.sh', r"printf %s 'C:\351 <b>&' >&2; exit 65")
         self.run_shell('headway pub photos image.new 2; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1')
-        desktop.wait(lambda: any(r'65: C:\351"' in line for line in desktop.lines), 'the backslash')
+        escaped = r'65: C:\351 &lt;b&gt;&amp;"'
+        desktop.wait(lambda: any(escaped in line for line in desktop.lines), escaped)
         self.assertEqual(shell.err, [])
 
     def test_the_second_queue_gets_the_result_of_the_first(self):

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The recipes of docs/recipes.md and the jobs of README.md, run as they stand there."""
+"""The recipes of docs/recipes.md, run as they stand there."""
 import contextlib
 import glob
 import json
@@ -197,8 +197,9 @@ class Recipes(RecipeCase):
         reminder, = recipe('A reminder')
         self.start_worker(worker, 'news', 'notify')
         self.run_shell(alert + '''headway pub news alert.x '"-u $(touch injected)"'\n''' + reminder)
-        self.run_shell(r"headway pub news alert.path --string 'C:\351'")
-        desktop.wait(lambda: any(r'"alert.path" "C:\351"' in line for line in desktop.lines), 'the backslash')
+        self.run_shell(r"headway pub news alert.path --string 'C:\351 <b>&'")
+        escaped = r'"alert.path" "C:\351 &lt;b&gt;&amp;"'
+        desktop.wait(lambda: any(escaped in line for line in desktop.lines), escaped)
         self.assert_scheduled('news', 4 * 60)
         self.run_shell(reminder.replace('=4m', '=50ms'))
         for text in ('"alert.disk" "/home is 95% full"', '"alert.x" "-u $(touch injected)"', '"alert.tea" "Tea is ready"'):
