@@ -3,7 +3,7 @@
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
 # Of these programs only some classes run in every check; the suite `long` has the others.
 short_cases = {'chromium': ['Pages'], 'openapi': ['OpenApiTest'], 'docs-web': ['FirstPageTest', 'ExportTest', 'SiteTest'], 'docs-recipes': ['Recipes', 'Triggers'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest'], 'page-jobs': ['JobsTest', 'SourceTest']}
-foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
+foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: [files('test-@0@.py'.format(client)), short_cases.get(client, [])],
     env: test_env,

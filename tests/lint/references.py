@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""references.py SOURCE-ROOT: comments and documents refer only to what this repository has."""
+"""references.py SOURCE-ROOT: comments and documents refer only to what this repository has.
+
+The lists of folders, pages and limits in the manual are also complete.
+"""
 import io
 import os
 import re
@@ -77,8 +80,18 @@ def found(texts, pattern):
             yield path, f'{path}:{tap.line_of(text, match.start())}', match
 
 
+def decision_numbers(root):
+    page = tap.read(root, 'docs/decisions.md')
+    return [int(number) for number in re.findall(r'(?m)^\*\*(\d+)\. ', page)]
+
+
+def repeated_decisions(root):
+    numbers = decision_numbers(root)
+    return sorted({str(number) for number in numbers if numbers.count(number) > 1})
+
+
 def dead_decisions(root, texts):
-    there = {int(number) for number in re.findall(r'(?m)^\*\*(\d+)\. ', tap.read(root, 'docs/decisions.md'))}
+    there = set(decision_numbers(root))
     for _, where, match in found(texts, DECISIONS):
         wanted = set()
         for first, last in re.findall(r'(\d+)(?:\s+to\s+(\d+))?', match[1]):
@@ -127,10 +140,35 @@ def dead_names(root, texts):
             yield f'{where}: there is no {match[0]}'
 
 
+def unlisted_folders(root):
+    tree = tap.read(root, 'docs/architecture.md').partition('## The source tree')[2].split('```')[1]
+    folders = {os.path.dirname(path) for path in tap.files_under(root, 'src')
+               if path.endswith(('.c', '.h')) and not path.startswith('src/clients/')}
+    return sorted(folder for folder in folders if f' {os.path.basename(folder)}/ ' not in tree)
+
+
+def unlisted_pages(root):
+    linked = {page for page, _ in LINK.findall(tap.read(root, 'docs/README.md'))}
+    there = {name for name in os.listdir(os.path.join(root, 'docs')) if name.endswith('.md')}
+    return sorted(there - linked - {'README.md'})
+
+
+def unlisted_limits(root):
+    """Each setting that is a number is a limit, except for those that only tune."""
+    schema = tap.read(root, 'data/org.headway.Headway1.gschema.xml')
+    numbers = set(re.findall(r'<key name="([\w-]+)" type="[ut]"', schema))
+    named = set(re.findall(r'\w[\w-]*', tap.read(root, 'docs/limits.md')))
+    return sorted(numbers - named - {'handler-idle-grace-ms'})
+
+
 def main(root):
     out = tap.Tap()
     texts = list(pages(root))
     out.check('each decision that is cited is in docs/decisions.md', dead_decisions(root, texts))
+    out.check('no two decisions have the same number', repeated_decisions(root))
+    out.check('docs/architecture.md has each folder of C sources', unlisted_folders(root))
+    out.check('docs/README.md has each page', unlisted_pages(root))
+    out.check('docs/limits.md has each setting that is a limit', unlisted_limits(root))
     out.check('each file that is named is there', dead_paths(root, texts))
     out.check('each page that is named is there', dead_pages(root, texts))
     out.check('each link leads to a page and a section', dead_links(root, texts))
