@@ -2,7 +2,7 @@
 """Writes the figures of docs/performance.md and README.md, between `<!-- bench: NAME -->` and `<!-- end -->`."""
 import dataclasses
 import math
-import os
+import pathlib
 import re
 import statistics
 import textwrap
@@ -15,7 +15,7 @@ import python_jobs
 from contenders import REDIS_KINDS
 from report import bound_text, fastest, is_met
 from rows import Row, redis_names
-from timed import HEADLINE_ROUNDS, ROUNDS, SECONDS
+from timed import ROUNDS, SECONDS
 from versions import label
 
 Results = dict[str, Any]
@@ -95,13 +95,14 @@ SUMMARY = [
       for work, row in (('Cluster jobs with default settings: the wait of a quiet customer behind 100 000 jobs', 'cluster-jobs-quiet'),
                         ('The same: the wait until the job of a killed worker runs again', 'cluster-jobs-killed'))),
 ]
-# The ratios of the README: what, row, number, Headway, its peers.
-HEADLINES = [
-    ('Celery tasks', 'celery-tasks', 'jobs_per_s', 'headway', 'celery'),
-    ('Jobs of a Node.js worker', 'node-jobs-1', 'jobs_per_s', 'headway', node_jobs.PEERS),
-    ('Jobs in a cluster', 'cluster-jobs', 'jobs_per_s', 'leader', ('pg-boss', 'graphile-worker')),
-    ("Celery's `delay()`, synced to disk", 'celery-delay', 'events_per_s', 'headway', 'celery'),
-]
+# The lines of the summary that the README quotes, each with its name there.
+HEADLINES = {
+    'SSE to 1000 subscribers, one event at a time': 'SSE to 1000 subscribers',
+    'Memory per idle SSE subscriber': 'Memory per idle SSE subscriber',
+    'D-Bus calls to 100 subscriber sockets, 64 in flight': 'D-Bus calls to 100 subscriber sockets',
+    'Celery on Headway, tasks through a prefork worker': 'Celery tasks',
+    'Jobs, a worker of the Node.js package, concurrency 1': 'A Node.js worker',
+}
 # These have no place beside a figure, because they affect Headway too.
 PLATFORM = ('GLib', 'libsoup', 'dbus-daemon', 'PostgreSQL', 'Python', 'Node.js')
 
@@ -173,16 +174,12 @@ def summary(results: Results, figures: list[Figure], before: str) -> str:
         if figure.row in results['rows'] else kept[figure.work] for figure in figures])
 
 
-def headlines(results: Results, before: str) -> str:
-    """A figure that is not in @results stays as it is in @before."""
-    def cells(work: str, row: str, number: str, ours: str, peers: str | tuple[str, ...]) -> list[str]:
-        peer = fastest(results['rows'][row]['contenders'], peers, number)
-        ratios = find_ratios(results, row, number, ours, peers)
-        return [work, label(peer, results['versions']), with_range(ratios, median_ratio(ratios))]
-
-    kept = read_tables(before)
-    return table(['workload', 'compared with', 'ratio'],
-                 [cells(*line) if line[1] in results['rows'] else kept[line[0]] for line in HEADLINES])
+def headlines(performance: str) -> str:
+    """Quotes the medians of Headway and of its first peer from the text of docs/performance.md."""
+    lines = read_tables(performance)
+    return table(['workload', 'Headway', 'compared with'],
+                 [[name, *(cell.partition(' (')[0] for cell in lines[work][1:3])]
+                  for work, name in HEADLINES.items()])
 
 
 def machine(results: Results) -> str:
@@ -191,20 +188,22 @@ def machine(results: Results) -> str:
     return textwrap.fill(f'{text}{platform}. The lowest and the highest round are in parentheses.', 120, break_on_hyphens=False)
 
 
-def objections(parts: list[Results], merged: dict[str, Any], wanted: list[str]) -> Iterator[str]:
+def objections(parts: list[Results], merged: dict[str, Any], rows: list[Row],
+               is_update: bool) -> Iterator[str]:
     """Why these results may not be published."""
     if len(parts) > 1 and not all(part['commit'] for part in parts):
         yield 'a part was measured with uncommitted changes or outside a git checkout, so it cannot be merged'
     for key in 'commit', 'machine', 'versions':
         if any(part[key] != parts[0][key] for part in parts):
             yield f'the parts differ in their {key}'
-    if missing := [name for name in wanted if name not in merged]:
+    repetitions = {row.name: row.repetitions for row in rows}
+    if not is_update and (missing := [row.name for row in rows if row.name not in merged]):
         yield f'rows are missing; measure them with --rows={",".join(missing)}'
     for name, row in merged.items():
         if row['is_trial']:
             yield f'{name} is from a trial with --size or --keep-dirty'
         rounds = min((figure.rounds for figure in SUMMARY if figure.row == name), default=ROUNDS)
-        rounds = HEADLINE_ROUNDS if any(line[1] == name for line in HEADLINES) else rounds
+        rounds = max(rounds, repetitions[name])
         if row['rounds'] < rounds or row['seconds'] < SECONDS:
             yield f'{name} has {row["rounds"]} undisturbed rounds of {row["seconds"]:g} s; expected at least {rounds} of {SECONDS:g} s'
         for contender, found in row['contenders'].items():
@@ -216,7 +215,7 @@ def publish(root: str, parts: list[Results], rows: list[Row], is_update: bool = 
     """Merges the @rows of all @parts, and writes them if they are fit to be published. An update may lack rows."""
     found = {name: row for part in parts for name, row in part['rows'].items()}
     merged = {row.name: found[row.name] for row in rows if row.name in found}
-    if problems := list(objections(parts, merged, [] if is_update else [row.name for row in rows])):
+    if problems := list(objections(parts, merged, rows, is_update)):
         raise SystemExit('\n    '.join(['bench: these results cannot be published:', *problems]))
     results = {**parts[0], 'rows': merged}
 
@@ -225,25 +224,19 @@ def publish(root: str, parts: list[Results], rows: list[Row], is_update: bool = 
             raise SystemExit(f'bench: the other figures of the page are from another machine or platform than this:\n{machine(results)}')
         return f'{machine(results)}\n\n{summary(results, SUMMARY, before)}'
 
-    write(root, {
-        'docs/performance.md': {'summary': summarize},
-        'README.md': {'headlines': lambda before: headlines(results, before)},
-    })
+    # No page changes unless both can.
+    page, readme = pathlib.Path(root, 'docs/performance.md'), pathlib.Path(root, 'README.md')
+    page_text = rewritten(page, 'summary', summarize)
+    readme_text = rewritten(readme, 'headlines', lambda _: headlines(page_text))
+    page.write_text(page_text, 'utf-8')
+    readme.write_text(readme_text, 'utf-8')
 
 
-def write(root: str, pages: dict[str, dict[str, Callable[[str], str]]]) -> None:
-    """Each section is a function of its present content. No page changes unless all can."""
-    texts = {}
-    for name, sections in pages.items():
-        path = os.path.join(root, name)
-        with open(path, encoding='utf-8') as file:
-            text = file.read()
-        for mark, rewrite in sections.items():
-            text, count = re.subn(rf'(<!-- bench: {mark} -->\n)(.*?)(<!-- end -->)',
-                                  lambda found: f'{found[1]}\n{rewrite(found[2])}\n\n{found[3]}', text, flags=re.S)
-            if count != 1:
-                raise SystemExit(f'bench: {path} has {count} marks for {mark}; expected one')
-        texts[path] = text
-    for path, text in texts.items():
-        with open(path, 'w', encoding='utf-8') as file:
-            file.write(text)
+def rewritten(path: pathlib.Path, mark: str, rewrite: Callable[[str], str]) -> str:
+    """The text of @path, in which the section @mark has passed through @rewrite."""
+    text, count = re.subn(rf'(<!-- bench: {mark} -->\n)(.*?)(<!-- end -->)',
+                          lambda found: f'{found[1]}\n{rewrite(found[2])}\n\n{found[3]}',
+                          path.read_text('utf-8'), flags=re.S)
+    if count != 1:
+        raise SystemExit(f'bench: {path} has {count} marks for {mark}; expected one')
+    return text

@@ -155,13 +155,19 @@ def the_page(_build):
     results = invented_results()
     text, readme = published(results)
     line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} | {2} |'
-    ratio = '| Jobs of a Node.js worker | BullMQ 1.2 on Valkey 1.2 | 0.88 (0.88 to 0.88) |'
+    quote = '| A Node.js worker | 7.0 jobs/s | BullMQ 1.2 on Valkey 1.2: 8.0 |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
     delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
-    return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, ratio in readme),
+    return (same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)', '0.88 (0.88 to 0.88); 1.0 (1.0 to 1.0)') in text, quote in readme),
                  (True, True)) +
             same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
             same('without an idempotency key | 7.0 B' in text, True) + same(max(n_prose, 100), 100))
+
+
+def the_readme_quotes_the_page(_build: str) -> list[str]:
+    root = os.path.dirname(os.path.dirname(HERE))
+    table = page.headlines(tap.read(root, 'docs/performance.md'))
+    return [] if table in tap.read(root, 'README.md') else [f'README.md lacks:\n{table}']
 
 
 def only_sound_results_are_published(_build: str) -> list[str]:
@@ -191,7 +197,7 @@ def an_update_changes_only_its_rows(_build: str) -> list[str]:
     update = {**new, 'commit': 'b', 'rows': {name: new['rows'][name] for name in ('node-jobs-1', 'cluster-jobs-killed')}}
     text, readme = published(old, update=update)
     refusal, _ = published(old, update={**update, 'machine': {**old['machine'], 'cores': 99}})
-    return (same((text, readme), published(new)) + same(('| 8.8 (8.8 to 8.8) |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
+    return (same((text, readme), published(new)) + same(('| 70 jobs/s |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
             same('another machine' in refusal, True))
 
 
@@ -255,7 +261,7 @@ def main(build):
     out = tap.Tap()
     for check in (goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
                   the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
-                  the_newest_redis_and_valkey_are_found,
+                  the_readme_quotes_the_page, the_newest_redis_and_valkey_are_found,
                   one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, a_backlog_grows_until_it_lasts, real_rows):
         out.check(check.__name__.replace('_', '-'), check(build))
     return out.finish()

@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The examples of README.md and the first one of docs/http-api.md, run as they stand there in the shell that `make shell` opens."""
 import os
+import pathlib
 import re
 import subprocess
 import sys
-import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
@@ -14,6 +14,11 @@ import harness  # noqa: E402
 ROOT = os.path.join(harness.HERE, '..', '..')
 SHELL = os.path.join(ROOT, 'scripts', 'shell.sh')
 BUILD = os.path.join(os.path.dirname(os.environ['HEADWAYD']), '..', '..')
+README = pathlib.Path(ROOT, 'README.md').read_text('utf-8')
+
+
+def examples(language):
+    return re.findall(rf'(?ms)^```{language}\n(.*?)^```$', README)
 
 
 class ReadmeTest(unittest.TestCase):
@@ -29,17 +34,43 @@ class ReadmeTest(unittest.TestCase):
             os.killpg(shell.pid, 15)
             return lines
 
-    def test_the_examples_work_in_their_order(self):
-        """tests/packages/test-wheel.py installs the package, so this uses it from its source, with the Celery of Debian."""
-        with open(os.path.join(ROOT, 'README.md'), encoding='utf-8') as file:
-            examples = [text for text in re.findall(r'(?ms)^```sh\n(.*?)^```$', file.read()) if not text.startswith('make ')]
-        with tempfile.TemporaryDirectory() as folder:
-            setup = f'export TMPDIR={folder} PYTHONPATH=$PWD/src/clients/python PYTHONDONTWRITEBYTECODE=1\n'
-            setup += 'celery() { exec python3 -m celery "$@"; }\n'
-            done = subprocess.run([SHELL, 'bash', '-ec', setup + ''.join(examples) + 'wait'], capture_output=True, text=True, timeout=120,
-                                  env={**os.environ, 'BUILD': BUILD, 'PATH': '/usr/bin:/bin'})
+    def run_shell(self, text, **variables):
+        environment = {**os.environ, 'BUILD': BUILD, 'PATH': '/usr/bin:/bin',
+                       'PYTHONDONTWRITEBYTECODE': '1', **variables}
+        done = subprocess.run([SHELL, 'bash', '-ec', text], capture_output=True, text=True,
+                              timeout=120, env=environment)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stdout, r'(?ms)\A1$.*^hello$.*^\d+ README.md$.*^3$.*"file": ?"cat.jpg".*^Blue in Green$')
+        return done.stdout
+
+    def test_it_is_short(self):
+        self.assertLessEqual(len(README.split()), 950)
+
+    def test_the_examples_work_in_their_order(self):
+        commands = ''.join(text for text in examples('sh') if not text.startswith('make '))
+        # headwayd learns of the new setting a moment after gsettings has returned.
+        output = self.run_shell(commands + """wait
+            until headway create new$((++n)) && headway info new$n | grep '100000 events'; do
+                [ $SECONDS -lt 100 ]
+                sleep 0.1
+            done""")
+        plain, fair = re.findall(r'# line (\d+)', commands)
+        self.assertRegex(output, '(?ms)' + '.*'.join([
+            r'\A\(uint64 1,', r'^data: {"id":1,[^\n]*"knots":17',
+            'interface org.headway.Headway1.Bus', f'^{plain}:10001 ', f'^{fair}:10001 ',
+            '^weather.wind 17$', '^hello$', 'CAT$', '^ring size']))
+
+    def test_the_settings_for_celery_run_a_task(self):
+        """tests/packages/test-wheel.py installs the package, so this uses it from its source."""
+        settings, = examples('python')
+        output = self.run_shell("""
+            export PYTHONPATH=$PWD/src/clients/python
+            cd "$HEADWAY_SHELL"
+            echo "$TASKS" > tasks.py
+            python3 -m celery -A tasks --quiet worker &
+            trap 'kill $!; wait' EXIT
+            python3 -c 'import tasks; print(tasks.add.delay(1, 2).get())'
+            """, TASKS=settings + '@app.task\ndef add(x, y): return x + y')
+        self.assertIn('3', output.splitlines())
 
     def test_the_lines_for_http_publish_and_read(self):
         with open(os.path.join(ROOT, 'docs', 'http-api.md'), encoding='utf-8') as file:
