@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The queues of commands of 0.4.0 open whole, and go on. tests/daemon/state/README.md says what they hold."""
+"""The queues of commands of 0.4.0 and later open whole, and go on. tests/daemon/state/README.md says what they hold."""
 
 import pathlib
 import subprocess
@@ -10,14 +10,17 @@ sys.dont_write_bytecode = True
 from cli_case import main
 from run_case import RunCase
 
-FIXTURE = pathlib.Path(__file__).resolve().with_name("release-0.4.0.tar.gz")
+HERE = pathlib.Path(__file__).resolve().parent
 
 
 class Upgrade(RunCase):
+    fixture, folder_of_commands = HERE / "release-0.4.0.tar.gz", "/usr"
+
     def start_daemon(self):
         if not pathlib.Path(self.folder, "state").exists():
             # With their original times, the files would expire.
-            subprocess.run(["tar", "--extract", "--touch", "--no-same-owner", "--file", FIXTURE], cwd=self.folder, check=True)
+            subprocess.run(["tar", "--extract", "--touch", "--no-same-owner", "--file", self.fixture],
+                           cwd=self.folder, check=True)
             machine = pathlib.Path("/etc/machine-id")
             root = pathlib.Path(self.folder, "headway/run/local")
             root.rename(root.with_name(machine.exists() and machine.read_text().strip() or "local"))
@@ -40,10 +43,40 @@ class Upgrade(RunCase):
         self.assertEqual(self.states("run", 6), ["done", "failed", "failed", "done", "failed", "cancelled"])
         self.assertIn("interrupted", self.job("3")["reason"])
         self.assertEqual(self.headway("output", "run", "3"), b"begun\n")
-        self.assertEqual(self.headway("output", "run", "4").decode(), "grüß dich /usr 0027 two words\n")
+        self.assertEqual(self.headway("output", "run", "4").decode(),
+                         f"grüß dich {self.folder_of_commands} 0027 two words\n")
         self.assertEqual(len(self.files("run@*/*/0.2")), 1, "the output of a second start")
         self.assertEqual(self.states("batch", 5), ["done", "failed", "failed", "done", "done"])
         self.assertEqual(self.headway("output", "batch", "4").decode(), "b/fünf sechs.png fünf sechs\n")
+
+
+class Upgrade05(Upgrade):
+    fixture, folder_of_commands = HERE / "release-0.5.0.tar.gz", "/proc"
+
+    def test_commands_keep_their_input_time_conditions_and_priority(self):
+        self.headway("run", "--resume")
+        self.headway("wait", "terms", *"3456789", status=1)
+        expected = ["retrying"] * 2 + ["failed"] * 2 + ["done"] * 5
+        self.wait(lambda: self.states("terms", 9) == expected)
+        self.assertIn("job 3", self.job("4", "terms")["reason"])
+        self.assertEqual(self.headway("output", "terms", "5"), b"in\n\xff\0put")
+        by_start = sorted("789", key=lambda number: int(self.headway("output", "terms", number)))
+        self.assertEqual(by_start, ["9", "8", "7"])
+        self.headway("retry", "terms", "1")
+        self.headway("wait", "terms", "1", "2")
+        self.assertEqual([self.headway("output", "terms", number) for number in "126"],
+                         [b"late\n", b"after\n", b"due\n"])
+
+    def test_a_waiting_batch_halts(self):
+        self.headway("run", "--resume")
+        self.headway("wait", "halting", "2", "3", "4", status=1)
+        self.assertEqual(self.states("halting", 4), ["failed", "done", "failed", "cancelled"])
+        self.assertEqual(self.headway("output", "halting", "3"), b"2 bad\n")
+
+    def test_a_halted_batch_continues_with_the_item_that_has_failed(self):
+        topic = self.job("2", "halted")["event"]["topic"]
+        self.assertEqual(self.headway("run", "--queue=halted", f"--continue={topic}", status=1),
+                         b"2 bad\n")
 
 
 if __name__ == "__main__":

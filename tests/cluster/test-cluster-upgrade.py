@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The databases of 0.3.0 and 0.4.0 open whole, and their jobs and their inboxes go on.
+"""The databases of 0.3.0 and later open whole, and their jobs and their inboxes go on.
 
 With HEADWAY_LONG in the environment, those releases also run beside this one.
 """
@@ -17,11 +17,14 @@ from releases import has_release, running_release  # noqa: E402
 class Checks(ReleaseChecks):
     """For a JobsCase with the members `release` and `fixture`."""
 
+    buses = "states", "topics", "timed", "inbox"
+
     def setUp(self):
         super().setUp()
         self.assertEqual(self.run_file(HERE / f"{self.fixture}.sql").stderr, b"")
         # The clock of the server has set these times.
         self.sql("""UPDATE headway.key SET expires = now() + interval '1 h';
+                    UPDATE headway.session SET expires = now();
                     UPDATE headway.inbox SET due = now() + interval '1 h' WHERE topic = 'later';
                     UPDATE headway.inbox SET refused = now() WHERE refused IS NOT NULL""")
         self.load_client(HERE / f"{self.fixture}.json")
@@ -30,9 +33,9 @@ class Checks(ReleaseChecks):
         newest = re.search(r"SET tables = (\d+), functions = (\d+)", SCRIPT.read_text())
         self.assertEqual(self.sql("SELECT * FROM headway.revision"), "|".join(newest.groups()))
 
-    def join(self, machine, buses=("states", "topics", "timed", "inbox")):
+    def join(self, machine, buses=None):
         self.daemon = machine.daemon
-        for bus in buses:
+        for bus in buses or self.buses:
             self.call("PUT", bus, {"storage": "cluster"})
             # This waits until the bus has a leader that has loaded it. A migration can make one reconnect.
             wait_until(lambda: machine.request("GET", f"/bus/{bus}/groups")[0] == 200, "the leader")
@@ -52,7 +55,9 @@ class Checks(ReleaseChecks):
         self.assert_published_from_sql(*ready)
         self.assertEqual([(each["event"]["topic"], each["event"]["data"]) for each in self.call("GET", "inbox/scheduled")["events"]],
                          [("later", 3)])
-        self.assertEqual(self.sql("SELECT topic, split_part(reason, ':', 1) FROM headway.inbox"), "deep|invalid_json")
+        left = self.sql("SELECT topic, split_part(reason, ':', 1) FROM headway.inbox "
+                        "WHERE bus = (SELECT number FROM headway.bus WHERE name = 'inbox')")
+        self.assertEqual(left, "deep|invalid_json")
 
     def test_it_migrates_with_backslashes_as_escapes_and_without_a_warning(self):
         self.sql("ALTER DATABASE postgres SET standard_conforming_strings = off")
@@ -67,7 +72,7 @@ class Checks(ReleaseChecks):
                                     "AND application_name = 'headwayd heartbeat'"), "the heartbeat")
         self.assertNotRegex(machine.daemon.errors(), "WARNING|HINT")
 
-    if IS_LONG and has_release("0.4.0"):
+    if IS_LONG and has_release("0.5.0"):
         def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
             with running_release(self.release):
                 old = self.machine("old")
@@ -131,6 +136,33 @@ class Upgrade04Test(Checks, JobsCase):
         self.join(self.machine("a"), ["bundled"])
         self.assert_remaining_jobs("bundled/groups/g", list(range(91, 101)))
         self.assertEqual(self.call("GET", "bundled/groups/g")["done"], 100)
+
+
+class Upgrade05Test(Upgrade04Test):
+    release, fixture = "0.5.0", "schema-9"
+    buses = *Checks.buses, "urgent", "calendar"
+
+    def assert_inbox_has_priorities(self):
+        wait_until(lambda: self.call("GET", "ranked/groups/g")["waiting"] == 3, "the rows")
+        jobs = self.call("POST", "ranked/groups/g/take", {"max": 3})["jobs"]
+        self.assertEqual([job["event"]["data"] for job in jobs], [5, 0, -9])
+
+    def test_priorities_hold(self):
+        self.join(self.machine("a"), ["urgent", "ranked"])
+        self.assert_priorities_hold()
+        self.assert_inbox_has_priorities()
+
+    if IS_LONG and has_release("0.5.0"):
+        def test_that_release_leads_again_after_a_new_one(self):
+            new = self.machine("new")
+            self.join(new)
+            self.assert_migrated()
+            new.stop()
+            with running_release(self.release):
+                self.join(self.machine("old"), [*self.buses, "ranked"])
+            self.assert_same_answers()
+            self.assert_priorities_hold()
+            self.assert_inbox_has_priorities()
 
 
 if __name__ == "__main__":

@@ -43,7 +43,8 @@ foreach name, env : programs
 endforeach
 
 test('daemon-upgrade', python,
-  args: [files('test-daemon-upgrade.py'), get_option('b_sanitize') == 'none' ? [] : ['UpgradeTest', 'Upgrade04Test']],
+  args: [files('test-daemon-upgrade.py'), get_option('b_sanitize') == 'none' ? [] : [
+    'UpgradeTest', 'Upgrade04Test', 'Upgrade05Test', 'Killed05Test']],
   env: test_env,
   depends: headwayd_exe,
   suite: 'integration',

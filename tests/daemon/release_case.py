@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Checks of the data that 0.3.0 and 0.4.0 have stored, in SQLite or in PostgreSQL. state/README.md says what it holds."""
+"""Checks of the data that 0.3.0 and later have stored, in SQLite or in PostgreSQL. state/README.md says what it holds."""
 
 import contextlib
 import json
@@ -7,7 +7,8 @@ import json
 from daemon_harness import ask
 
 # These describe the running process, and are not stored.
-VOLATILE = {"oldestWaitingMs", "workers", "worker", "blocked", "ringBytes", "leader"}
+VOLATILE = {"oldestWaitingMs", "workers", "worker", "blocked", "ringBytes", "leader", "spareJobs",
+            "backlogBytes"}
 
 
 def narrow(actual, expected):
@@ -62,3 +63,20 @@ class ReleaseChecks:
     def assert_keys_hold(self):
         self.assertEqual(self.call("POST", "timed/events", {"topic": "keyed", "data": 1, "principal": "shop"}, Idempotency_Key="order/8"),
                          {"id": 1, "duplicate": True})
+
+    def assert_priorities_hold(self):
+        """For the data of 0.5.0 and later."""
+        def start_all(group):
+            ids, request = [], {"ack": self.saved["receipts"].get(group, [])}
+            for _ in range(self.call("GET", group)["waiting"]):
+                job, = self.call("POST", f"{group}/take", request)["jobs"]
+                ids.append(job["event"]["id"])
+                request = {"ack": [job["receipt"]]}
+            self.call("POST", f"{group}/ack", {"receipts": request["ack"]})
+            return ids
+
+        self.assertEqual(start_all("urgent/groups/g"), [8, 7, 1, 9, 2])
+        ids = start_all("urgent/groups/lanes")
+        self.assertEqual((sorted(ids[:4]), ids[4:]), ([3, 5, 6, 8], [7, 1, 9, 2]))
+        self.call("POST", "urgent/jobs/retry", {"ids": [3], "group": "g"})
+        self.assertEqual(self.work_off("urgent/groups/g"), [(3, "a", 1)])

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The state directories of 0.3.0 and 0.4.0 open whole, and their jobs and timers go on."""
+"""The state directories of 0.3.0 and later open whole, and their jobs and timers go on."""
 
+import datetime
 import glob
 import gzip
 import pathlib
@@ -21,7 +22,9 @@ class FixtureCase(ReleaseChecks, Case):
         super().setUp()
         for folder, name in ("state", "headway.db"), ("run", "rings.db"):
             pathlib.Path(self.folder, folder).mkdir(0o700)
-            pathlib.Path(self.folder, folder, name).write_bytes(gzip.decompress((self.fixture / f"{name}.gz").read_bytes()))
+            for packed in self.fixture.glob(f"{name}*.gz"):
+                content = gzip.decompress(packed.read_bytes())
+                pathlib.Path(self.folder, folder, packed.stem).write_bytes(content)
         for name in "lock", "current":
             shutil.copy(self.fixture / name, f"{self.folder}/state")
         self.load_client(self.fixture / "client.json")
@@ -71,9 +74,12 @@ class UpgradeTest(FixtureCase):
 
 
 class ClockTest(FixtureCase):
-    def test_timers_run_out(self):
+    def setUp(self):
+        super().setUp()
         self.daemon = self.run_daemon(env={"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "TZ": "UTC",
                                            "FAKETIME": "@2100-01-02 12:00:00", "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
+
+    def test_timers_run_out(self):
         wait_until(lambda: len(self.read_log("timed", 3)) >= 5, "the due events")
         self.assertEqual([each["topic"] for each in self.read_log("timed", 3) if each["data"] is not None],
                          ["once", "named", "daily", "of-token"])
@@ -90,6 +96,52 @@ class Upgrade04Test(UpgradeTest):
 
 class Clock04Test(ClockTest):
     fixture = STATES / "release-0.4.0"
+
+
+class Upgrade05Test(Upgrade04Test):
+    fixture = STATES / "format-8"
+
+    def test_priorities_hold(self):
+        self.daemon = self.run_daemon()
+        self.assert_priorities_hold()
+
+
+class Clock05Test(ClockTest):
+    fixture = STATES / "format-8"
+
+    def test_a_postponed_job_becomes_due_without_having_used_an_attempt(self):
+        self.assertIn((3, "a", 1), self.work_off("urgent/groups/g"))
+
+    def test_a_calendar_event_recurs_in_its_zone(self):
+        def to_ms(text):
+            return datetime.datetime.fromisoformat(text).timestamp() * 1000
+
+        def list_times():
+            return [each["at"] for each in self.call("GET", "calendar/scheduled")["events"]]
+
+        times = [to_ms("2100-01-03T08:30+09:00"), to_ms("2101-01-01T00:00Z")]
+        wait_until(lambda: list_times() == times and self.read_log("calendar", 0), "the next time")
+        meta, = (each["_meta"] for each in self.read_log("calendar", 0))
+        self.assertEqual(meta["scheduledAt"], to_ms("2100-01-02T08:30+09:00"))
+        self.assertEqual(meta["jobPriority"], 3)
+
+
+class Killed05Test(FixtureCase):
+    fixture = STATES / "format-8-killed"
+
+    def publish(self, number):
+        event = {"topic": "t", "data": number, "principal": "shop"}
+        return self.call("POST", "keys/events", event, Idempotency_Key=f"order/{number}")
+
+    def test_keys_hold_whose_records_were_deferred(self):
+        for _ in range(2):
+            self.daemon = self.run_daemon()
+            self.assert_same_answers()
+            for number in range(1, 6):
+                self.assertEqual(self.publish(number), {"id": number, "duplicate": True})
+            self.assert_clean(self.daemon)
+        self.daemon = self.run_daemon()
+        self.assertEqual(self.publish(6), {"id": 6})
 
 
 if __name__ == "__main__":
