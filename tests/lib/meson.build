@@ -38,7 +38,7 @@ test('lib-valgrind', find_program('env'),
 )
 
 if has_bindings
-  foreach name : ['doubt', 'history', 'jobs', 'languages', 'programs', 'releases', 'stopping', 'timed', 'transports', 'values', 'workers']
+  foreach name : ['doubt', 'history', 'jobs', 'languages', 'programs', 'properties', 'releases', 'stopping', 'timed', 'transports', 'values', 'workers']
     test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
   endforeach
   lease_test = 'check_that_a_lease_outlasts_a_blocked_application_and_a_restart'

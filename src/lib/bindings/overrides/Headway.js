@@ -23,6 +23,7 @@ function pad(args, length) {
 }
 
 const CAUSES_MAX = 16;
+const ORDINARY = {writable: true, enumerable: true, configurable: true};
 // A BigInt passes through JSON.stringify() and JSON.parse() as a string with this prefix.
 const MARK = `bigint:${Math.random().toString(36).slice(2)}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
@@ -93,6 +94,26 @@ function defineJson(event) {
                 (_, value) => typeof value === 'string' && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value);
         },
     });
+}
+
+// A received event cannot change, but a program for version 0.4 is free to keep values of its own
+// under these names.
+function allowOwnValues(event) {
+    for (const name of ['priority', 'cron', 'time_zone', 'timeZone']) {
+        const property = name.replace('Z', '_z');
+        Object.defineProperty(event, name, {
+            configurable: true,
+            get() {
+                return this[`get_${property}`]();
+            },
+            set(value) {
+                if (this.id || this.timestamp)
+                    Object.defineProperty(this, name, {value, ...ORDINARY});
+                else
+                    this[`set_${property}`](value ?? null);
+            },
+        });
+    }
 }
 
 // Names an error and its causes.
@@ -246,6 +267,7 @@ function _init() {
     wrapJobMethods(Headway.Client.prototype);
     wrapJob(Headway.Job.prototype);
     defineJson(Headway.Event.prototype);
+    allowOwnValues(Headway.Event.prototype);
     Headway.Subscription.prototype[Symbol.asyncIterator] = iterate;
     Headway.Worker.prototype[Symbol.asyncIterator] = iterate;
 }

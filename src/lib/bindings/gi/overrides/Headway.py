@@ -295,7 +295,7 @@ def _to_plain(value: Any) -> Any:
         return os.fsdecode(value)
     if any(isinstance(value, getattr(sys.modules.get(module), name, ())) for module, name in (('uuid', 'UUID'), ('decimal', 'Decimal'))):
         return str(value)
-    if hasattr(type(value), '__dataclass_fields__'):
+    if 'dataclasses' in sys.modules and sys.modules['dataclasses'].is_dataclass(type(value)):
         return {field.name: getattr(value, field.name) for field in sys.modules['dataclasses'].fields(value)}
     raise TypeError(f'Object of type {type(value).__name__} is not JSON serializable')
 
@@ -335,8 +335,6 @@ def _convert(name: str, value: Any) -> Any:
     if name.endswith('_ms') and isinstance(value, (datetime.timedelta, float)):
         ms = value if isinstance(value, float) else value / datetime.timedelta(milliseconds=1)
         return 1 if 0 < ms < 1 else round(ms)  # 0 often means none
-    if name == 'priority' and not (isinstance(value, (int, float)) and value in range(-9, 10)):
-        raise ValueError(f'priority is {value!r}; expected a whole number from -9 to 9')
     if name == 'ids' and isinstance(value, (str, bytes)):
         raise TypeError(f'ids is a {type(value).__name__}; expected a list of numbers')
     if isinstance(value, bytes):
@@ -347,6 +345,19 @@ def _convert(name: str, value: Any) -> Any:
         return bool(value)
     is_single = isinstance(value, str) and name in ('patterns', 'types', 'topics', 'states') or type(value) is int and name == 'ids'
     return [value] if is_single else value
+
+
+def _check_priority(value: Any, least: int, most: int) -> None:
+    """PyGObject would cut off a fraction."""
+    if not (isinstance(value, (int, float)) and least <= value <= most and value == int(value)):
+        raise ValueError(f'priority is {value!r}; expected a whole number from -9 to 9')
+
+
+def _convert_property(instance: Any, name: str, value: Any) -> Any:
+    """As in C, the range of an event's priority is checked when the event is published."""
+    if name == 'priority' and isinstance(instance, _module.Event):
+        _check_priority(value, GLib.MININT, GLib.MAXINT)
+    return _convert(name.replace('-', '_'), value)
 
 
 _CLASSES = (_module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler, _module.Job, _module.Event,
@@ -418,7 +429,22 @@ class _Reader:
 
 class _Accessor(_Reader):
     def __set__(self, instance: Any, value: Any) -> None:
-        instance.set_property(self.name, _convert(self.name.replace('-', '_'), value))
+        instance.set_property(self.name, _convert_property(instance, self.name, value))
+
+
+class _EventOption(_Accessor):
+    """A received event cannot change, but a program may keep a value of its own under this name."""
+
+    def __get__(self, instance: Any, owner: Any = None) -> Any:
+        if instance is not None and self.name in vars(instance):
+            return vars(instance)[self.name]
+        return super().__get__(instance, owner)
+
+    def __set__(self, instance: Any, value: Any) -> None:
+        if instance.get_id() or instance.get_timestamp():
+            vars(instance)[self.name] = value
+        else:
+            super().__set__(instance, value)
 
 
 def _add_attributes(cls: Any) -> None:
@@ -429,7 +455,8 @@ def _add_attributes(cls: Any) -> None:
 
 
 def _init(self: Any, *arguments: Any, **keywords: Any) -> None:
-    GObject.Object.__init__(self, *arguments, **{name: _convert(name, value) for name, value in keywords.items()})
+    properties = {name: _convert_property(self, name, value) for name, value in keywords.items()}
+    GObject.Object.__init__(self, *arguments, **properties)
 
 
 # --- Publishing -----------------------------------------------------------------------------------------------------
@@ -452,6 +479,8 @@ def _take_event(topic: str, data: Any, keywords: dict[str, Any]) -> Any:
     """Makes an event, and removes its options from `keywords`."""
     if unknown := keywords.keys() - {*_EVENT_OPTIONS, 'at', 'cancellable', 'callback', 'user_data'}:
         raise TypeError(f'unknown option {min(unknown)}; expected {", ".join(_EVENT_OPTIONS)} or at')
+    if 'priority' in keywords:
+        _check_priority(keywords['priority'], -9, 9)
     event = _module.Event.new(topic, _to_json(data))
     for name in *_EVENT_OPTIONS, 'at':
         if name in keywords:
@@ -493,8 +522,10 @@ def _init_publisher(self: Any, *arguments: Any, **keywords: Any) -> None:
 
     _init(self, *arguments, **keywords)
     _this_thread.publishers.add(self)
-    if 'multiprocessing.util' in sys.modules and sys.modules['multiprocessing'].parent_process() is not None:
-        sys.modules['multiprocessing.util'].Finalize(self, flush, (weakref.ref(self),), exitpriority=0)
+    if 'multiprocessing' in sys.modules and sys.modules['multiprocessing'].parent_process() is not None:
+        # It is undocumented. If it is gone, an ImportError is better than lost events.
+        from multiprocessing.util import Finalize
+        Finalize(self, flush, (weakref.ref(self),), exitpriority=0)
 
 
 def _send_async(self: Any, topic: str, data: Any, *arguments: Any, **keywords: Any) -> Any:
@@ -582,12 +613,18 @@ class _Interrupts:
             self.previous(number, frame)
 
 
+def _is_of_asyncio_run(handler: Any) -> bool:
+    runner = getattr(sys.modules.get('asyncio'), 'Runner', None)
+    module = getattr(getattr(handler, 'func', handler), '__module__', None)
+    return runner is not None and module == runner.__module__
+
+
 @contextlib.contextmanager
 def _sparing_jobs(source: Any) -> Iterator[None]:
     """Keeps Ctrl-C from raising an exception in a loop over a worker that has `stop_on_signals`."""
     handler = signal.getsignal(signal.SIGINT)
     is_main = threading.current_thread() is threading.main_thread()
-    is_stock = handler is signal.default_int_handler or getattr(getattr(handler, 'func', None), '__module__', '') == 'asyncio.runners'
+    is_stock = handler is signal.default_int_handler or _is_of_asyncio_run(handler)
     if not is_main or not getattr(source, 'stop_on_signals', False) or not (is_stock or isinstance(handler, _Interrupts)):
         yield
         return
@@ -721,7 +758,7 @@ def _exit_job(self: Any, kind: Any, error: Any, traceback: Any) -> bool:
 # --- Installation ---------------------------------------------------------------------------------------------------
 
 for _cls in _module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler:
-    for _name in [name for name in vars(_cls) if name.endswith('_async')]:
+    for _name in [name for name in dir(_cls) if name.endswith('_async')]:
         _wrap_pair(_cls, _name.removesuffix('_async'))
     _cls.__exit__ = lambda self, *_: self.close()
 
@@ -731,6 +768,10 @@ for _cls in (_module.Client, _module.Subscription, _module.Publisher, _module.Wo
 for _cls in _CLASSES:
     _add_attributes(_cls)
     _cls.__init__ = _init
+
+# Programs for version 0.4 are free to use these names.
+for _name in 'priority', 'cron', 'time_zone':
+    setattr(_module.Event, _name, _EventOption(_name))
 
 for _cls in _module.Subscription, _module.Handler, _module.TopicList:
     _wrap_constructor(_cls)
