@@ -374,6 +374,15 @@ export async function theArgumentsOfVersion03AreUnderstood(bus) {
   assert.equal((await other.createBus(`${bus}-2`, { queue: 'enabled' })).whenFull, 'refuse');
 }
 
+export async function anUndefinedOptionCountsAsAbsent(bus) {
+  const names = ['cron', 'timeZone', 'timezone', 'tz', 'priority', 'delayMs', 'at', 'everyMs'];
+  const options = Object.fromEntries(names.map((name) => [name, undefined]));
+  await client.schedule(bus, 't', 1, { ...options, delayMs: 3_600_000 });
+  assert.equal(await client.publish(bus, 't', 1, options), 1);
+  assert.deepEqual(await client.publishMany(bus, [{ topic: 't', data: 1, ...options }]), [2]);
+  await assert.rejects(client.publish(bus, 't', 1, { cron: '* * * * *' }), /use schedule/);
+}
+
 export async function schedulingGuardsAgainstLosses(bus) {
   const [at, everyMs] = [Date.now() + 3_600_000, 7_200_000];
   for (const time of [at, at, at - everyMs])

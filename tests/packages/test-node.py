@@ -152,6 +152,11 @@ class Installed(rig.Case):
             write(f'{folder}/backlog.mjs', program)
             worker = self.launch(['node', f'{folder}/backlog.mjs'], HEADWAY_ADDRESS=address, HEADWAY_TOKEN=token)
             self.assertEqual((worker.wait_exit(), worker.out, worker.err), (0, [f'1500 {is_used} false'], []))
+        os.makedirs(changed := f'{self.folder}/node_modules/undici/lib/dispatcher')
+        write(f'{changed}/client.js', 'module.exports = class {};')
+        worker = self.launch(['node', f'{self.folder}/backlog.mjs'])
+        self.assertEqual((worker.wait_exit(), worker.out), (0, ['1500 false false']), worker.err)
+        self.assertIn('cannot use undici', worker.err[0])
 
     def test_the_tests_of_the_readme(self):
         for name in 'handler-test', 'queue-test':

@@ -20,6 +20,7 @@ import type {
 import { Worker } from './worker.js';
 
 const CLOSING_ATTEMPTS = 25;
+const TIMING = ['delayMs', 'at', 'everyMs', 'cron'] as const;
 /** Below the timeout of common proxies. */
 const POLL_MS = 20_000;
 const POLL_SLACK_MS = 5000;
@@ -101,7 +102,7 @@ export class Client {
   /** Publishes an event once, even if the request has to be repeated, and returns its id. */
   async publish<T = unknown>(bus: string, topic: string, data: T, publishOptions: PublishOptions = {}): Promise<number> {
     const { key, signal, ...options } = checkOptions(publishOptions, arguments);
-    if (['delayMs', 'at', 'everyMs', 'cron'].some((name) => name in options))
+    if (TIMING.some((name) => (options as ScheduleOptions)[name] !== undefined))
       throw new HeadwayError('invalid_option', 'a scheduled event has no id yet; use schedule() instead of publish()');
     return (await this.#publish(bus, checkData({ ...options, topic, data }), key, signal)).id;
   }

@@ -50,7 +50,19 @@ export class FastConnection implements Poll {
     return this.#Client !== undefined && this.#streak > 1 && performance.now() - this.#answeredAt < FRESH_MS;
   }
 
-  post(path: string, body: string): Promise<Data> {
+  /** undici does not document `MODULE`. If that is not as expected, node:http takes over. */
+  async post(path: string, body: string): Promise<Data> {
+    try {
+      return await this.#dispatch(path, body);
+    } catch (cause) {
+      if (cause instanceof HeadwayError)
+        throw cause;
+      this.#Client = this.#client = undefined;
+      throw new HeadwayError('unavailable', `cannot use undici: ${String(cause)}`, { cause });
+    }
+  }
+
+  #dispatch(path: string, body: string): Promise<Data> {
     const { address, authorities, codec, headers } = this.#transport;
     const client = this.#client ??= new this.#Client!(`${address.isTls ? 'https' : 'http'}://${address.host}`, {
       ...'socketPath' in address.target ? address.target : { autoSelectFamily: true },
