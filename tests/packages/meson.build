@@ -47,6 +47,7 @@ npm_cases = [
   'Cases.test_dataThatLosesItsContentCausesAWarning',
   'Cases.test_anErrorIsSentWithItsNameAndMessage',
   'Cases.test_theArgumentsOfVersion03AreUnderstood',
+  'Cases.test_anUndefinedOptionCountsAsAbsent',
   'Cases.test_schedulingGuardsAgainstLosses',
   'Cases.test_guessesNameTheRightWay',
   'Cases.test_theOptionSignalExcusesOnlyAFailureThatAStopCanCause',
@@ -70,6 +71,7 @@ endforeach
 foreach name, parts : {
   'python': ['python', ['Calls', 'Bounds', 'Programs', 'Workers', 'Addresses', 'Answers'], 'clients'],
   'python-long': ['python', ['Races', 'CallsWithoutHttptools'], 'long'],
+  'dependencies': ['dependencies', ['Names'], 'clients'],
   'wheel': ['wheel', ['Wheel'], 'clients'],
   'wheel-long': ['wheel', ['Elsewhere'], 'long'],
 }

@@ -146,6 +146,15 @@ class Calls(Case):
             self.client.schedule('b', 't', 1, delay=2 * HOUR, key='once')
         self.assertRegex('\n'.join(logs.output), r'"report" is unchanged and keeps its time.*\n.*nothing was scheduled.*"once"')
 
+    def test_the_priority_of_an_event_can_be_set(self):
+        self.client.publish('b', 't', priority=2)
+        [event] = self.client.history('b')
+        for priority in 3, 'high':
+            event.priority = priority
+            self.assertEqual(pickle.loads(pickle.dumps(event)).priority, priority)
+        del event.priority
+        self.assertEqual(event.priority, 2)
+
     def test_the_arguments_that_version_0_3_understood(self):
         self.queue(1)
         self.client.publish('q', '7')
@@ -435,6 +444,53 @@ asyncio.run(main())""")
         program.wait_error('job 1 has timed out or lost its lease')
         self.assertEqual((program.wait_exit(), program.out), (1, ['handlers_stuck']))
         self.assertRegex('\n'.join(program.err), r'(?s)(is abandoned.*in hang.*){2}cannot exit')
+
+    def test_a_hung_thread_ends_no_worker_whose_executor_is_free_or_only_busy(self):
+        self.client.create_bus('q', queue=True)
+        for group in 'free', 'busy':
+            self.client.create_group('q', group, attempts=1, timeout_ms=500)
+        self.client.publish('q', 't')
+        programs = [self.start(f"""
+import concurrent.futures, contextvars, logging, threading
+release, abandoned = threading.Event(), asyncio.Event()
+def notice(record):
+    if 'is abandoned' in record.msg:
+        abandoned.set()
+async def handle(job):
+    loop = asyncio.get_running_loop()
+    if {group == 'busy'}:
+        loop.call_soon(loop.run_in_executor, None, release.wait, context=outside)
+    await loop.run_in_executor(None, release.wait)
+async def main():
+    loop = asyncio.get_running_loop()
+    loop.set_default_executor(concurrent.futures.ThreadPoolExecutor(2))
+    try:
+        await headway.AsyncClient().work('q', '{group}', handle, stop=abandoned)
+    finally:
+        release.set()
+    print('run_in_executor' in vars(loop))
+outside = contextvars.copy_context()
+logging.getLogger('headway').addFilter(notice)
+asyncio.run(main())""") for group in ('free', 'busy')]
+        for program in programs:
+            self.assertEqual((program.wait_exit(), program.out), (0, ['False']), program.err)
+
+    def test_celery_stores_a_failure_whose_request_is_immutable(self):
+        program = self.start("""
+import celery, collections, headway.celery
+backend = celery.Celery(backend='headway://').backend
+request = collections.namedtuple('Request', 'chord errbacks')(None, None)
+backend.mark_as_failure('a', KeyError(), request=request)
+print(backend.get_state('a'))""")
+        self.assertEqual((program.wait_exit(), program.out), (0, ['FAILURE']), program.err)
+
+    def test_a_worker_says_if_it_cannot_notice_hung_threads(self):
+        self.queue()
+        program = self.start("""
+class Loop(asyncio.SelectorEventLoop):
+    run_in_executor = property(lambda self: super().run_in_executor)
+Loop().run_until_complete(headway.AsyncClient().work('q', 'g', asyncio.sleep))""")
+        program.wait_error('cannot notice calls of asyncio.to_thread')
 
     def test_closing_the_client_waits_for_a_worker_that_is_stopping(self):
         self.queue(1)

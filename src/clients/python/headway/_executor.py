@@ -1,32 +1,128 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Finds the calls of asyncio.to_thread() that go on after their task was cancelled.
+"""Tracks the calls in the default executor of an event loop, such as those of asyncio.to_thread().
 
-Python has no interface for this, so it reads the stacks of the executor's threads. If they look different, it finds nothing.
+These go on after their task was cancelled. asyncio offers no access to that executor, and a new one
+would displace the program's own, so the loop's run_in_executor() is wrapped while a worker runs.
 """
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
+import contextlib
 import contextvars
-import sys
-import traceback
-from typing import Any
+import functools
+import inspect
+import threading
+from typing import Any, Callable, Iterator
+
+from ._group import TICK
+from ._types import warn_once
+
+PROBE_PATIENCE = 3  # seconds in which a free thread would have run an empty call
+
+# Identifies an attempt in the tasks and threads that its async handler starts. These may live long,
+# so it is not the Job.
+attempt_token: contextvars.ContextVar[object] = contextvars.ContextVar('headway_attempt')
 
 
-def find_calls(variable: contextvars.ContextVar[Any]) -> dict[int, concurrent.futures.Future[Any]]:
-    """Returns the running calls in whose context `variable` has its current value, by the id of their thread."""
-    calls = {}
-    for ident, top in sys._current_frames().items():
-        for frame, _ in traceback.walk_stack(top):
-            if frame.f_code.co_name == 'run' and frame.f_globals.get('__name__') == 'concurrent.futures.thread':
-                item = frame.f_locals.get('self')
-                context = getattr(getattr(getattr(item, 'fn', None), 'func', None), '__self__', None)
-                future = getattr(item, 'future', None)
-                if isinstance(context, contextvars.Context) and context.get(variable) is variable.get() and future is not None:
-                    calls[ident] = future
-    return calls
+class _Call:
+    """A function on its way to a thread of the executor."""
+
+    def __init__(self, tracker: Tracker, function: Callable[..., Any]) -> None:
+        self.tracker, self.function = tracker, function
+        self.attempt = attempt_token.get(None)
+
+    def __call__(self, *arguments: Any) -> Any:
+        self.tracker.running[threading.get_ident()] = self.attempt
+        try:
+            return self.function(*arguments)
+        finally:
+            self.tracker.last_return = object()
+            del self.tracker.running[threading.get_ident()]
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """An InterpreterPoolExecutor pickles its calls, and cannot share the tracker."""
+        return functools.partial, (self.function,)
 
 
-def count_threads(loop: asyncio.AbstractEventLoop) -> int | None:
-    """Returns how many calls of asyncio.to_thread() can run at a time, if that is known."""
-    return getattr(getattr(loop, '_default_executor', None), '_max_workers', None)
+class Tracker:
+    """Stands in for run_in_executor(). The workers of one event loop share it."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self.run_in_executor = loop.run_in_executor
+        self.running: dict[int, object] = {}  # the attempt of each call, or None, by thread id
+        self.abandoned: set[object] = set()  # attempts
+        self.last_return = object()  # is replaced whenever a call ends
+        self.n_workers = 0
+
+    def __call__(self, executor: Any, func: Any, *arguments: Any) -> asyncio.Future[Any]:
+        # The loop must still be able to refuse what is no ordinary function.
+        if executor is None and callable(func) and not inspect.iscoroutinefunction(func):
+            func = _Call(self, func)
+        return self.run_in_executor(executor, func, *arguments)
+
+    async def verify(self) -> None:
+        """Python does not promise that to_thread() uses run_in_executor()."""
+        with contextlib.suppress(Exception):
+            if await asyncio.to_thread(lambda: threading.get_ident() in self.running):
+                return
+        warn_once('with this event loop, a worker cannot notice calls of asyncio.to_thread() that '
+                  'hang; give the blocking calls a timeout')
+
+
+@contextlib.contextmanager
+def tracking(loop: asyncio.AbstractEventLoop) -> Iterator[Tracker]:
+    current: Any = loop.run_in_executor
+    tracker = current if isinstance(current, Tracker) else Tracker(loop)
+    with contextlib.suppress(AttributeError):  # verify() reports it
+        setattr(loop, 'run_in_executor', tracker)
+    tracker.n_workers += 1
+    verification = loop.create_task(tracker.verify())
+    try:
+        yield tracker
+    finally:
+        if not loop.is_closed():
+            verification.cancel()
+        tracker.n_workers -= 1
+        current = loop.run_in_executor
+        if tracker.n_workers == 0 and current is tracker:
+            delattr(loop, 'run_in_executor')
+            if loop.run_in_executor != tracker.run_in_executor:  # the program has wrapped it too
+                setattr(loop, 'run_in_executor', tracker.run_in_executor)
+
+
+class Leftovers:
+    """The calls of the current attempt that have outlived its handler."""
+
+    def __init__(self, tracker: Tracker) -> None:
+        self.tracker = tracker
+        self.attempt = attempt_token.get()
+        self.last_return = tracker.last_return
+        self.probe: asyncio.Future[int] | None = None
+        self.n_ticks = 0  # unlike a clock, it stands still while the loop or the process does
+
+    def list_threads(self) -> list[int]:
+        running = self.tracker.running.copy()
+        return [ident for ident, attempt in running.items() if attempt is self.attempt]
+
+    async def wait_a_tick(self) -> None:
+        if self.n_ticks == 0:
+            with contextlib.suppress(RuntimeError):  # the executor has been shut down
+                self.probe = self.tracker.run_in_executor(None, int)
+        await asyncio.sleep(TICK)
+        self.n_ticks += 1
+
+    def abandon(self) -> None:
+        self.tracker.abandoned.add(self.attempt)
+
+    def is_executor_used_up(self) -> bool:
+        """Its size is private. It is used up if an empty call waits behind abandoned ones only."""
+        if self.probe is None or self.probe.done() or self.n_ticks * TICK < PROBE_PATIENCE:
+            return False
+        attempts = {self.attempt, *self.tracker.running.copy().values()}
+        return attempts <= self.tracker.abandoned and self.tracker.last_return is self.last_return
+
+    def close(self) -> None:
+        self.tracker.abandoned.discard(self.attempt)
+        if self.probe is not None and not self.tracker.loop.is_closed():
+            self.probe.cancel()

@@ -21,9 +21,8 @@ import traceback
 import types
 from typing import Any, Awaitable, Callable, Generator
 
-from ._executor import count_threads, find_calls
+from ._executor import Leftovers, attempt_token, tracking
 from ._failures import is_deliberate, tells_of_stop_signal
-from ._group import TICK
 from ._signals import signals
 from ._types import Job, log
 from ._worker import ABANDON_AFTER, Runner, Worker
@@ -33,9 +32,6 @@ SIGNAL_GRACE = 0.25
 
 _NOT_BLOCKING = 'the handler must be an ordinary function; for an async one, use AsyncClient'
 _NOT_ASYNC = 'the handler must be an async function; for an ordinary one, use Client'
-
-# Identifies an attempt in the tasks and threads that its async handler starts. These may live long, so it is not the Job.
-_attempt_token: contextvars.ContextVar[object] = contextvars.ContextVar('headway_attempt')
 
 
 def _check_handler(handler: object, message: str) -> None:
@@ -141,7 +137,7 @@ class Tasks:
         self.context = contextvars.copy_context()
         self.tasks: dict[Job, asyncio.Task[None]] = {}
         self.awaited: dict[Job, Awaitable[object] | None] = {}  # of the tasks that have started
-        self.threads: dict[Job, list[int]] = {}  # of asyncio.to_thread(), which have outlived a cancelled handler
+        self.leftovers: dict[Job, Leftovers] = {}
         self.has_returned = asyncio.Event()
         self.is_aborted = False
         self.is_over = False
@@ -168,27 +164,35 @@ class Tasks:
             self.loop.call_soon_threadsafe(self._abandon, job)
 
     def _abandon(self, job: Job) -> None:
-        stack = ''.join(map(_format_thread, self.threads.get(job, ()))) or _format_coroutine(self.awaited.get(job))
+        leftovers = self.leftovers.get(job)
+        threads = leftovers.list_threads() if leftovers else []
+        stack = ''.join(map(_format_thread, threads)) or _format_coroutine(self.awaited.get(job))
         if self.worker.abandon(job):
             _log_abandonment(job, stack)
-            n_hung = sum(len(idents) for other, idents in self.threads.items() if other in self.worker.abandoned)
-            if n_hung == count_threads(self.loop):
-                self.worker.fail_as_stuck()
+            if leftovers:
+                leftovers.abandon()
+                self._check_executor(leftovers)
+
+    def _check_executor(self, leftovers: Leftovers) -> None:
+        if self.worker.error is None and leftovers.is_executor_used_up():
+            self.worker.fail_as_stuck()
 
     async def _await_threads(self, job: Job) -> None:
         """A cancellation does not end a call of asyncio.to_thread(), which therefore counts as a part of its handler."""
-        calls = find_calls(_attempt_token)
-        self.threads[job] = list(calls)
+        self.leftovers[job] = leftovers = Leftovers(self.tracker)
+        if job in self.worker.abandoned:
+            leftovers.abandon()
         try:
             with contextlib.suppress(asyncio.CancelledError):
-                while not self.is_aborted and not all(call.done() for call in calls.values()):
-                    await asyncio.sleep(TICK)
+                while not self.is_aborted and leftovers.list_threads():
+                    self._check_executor(leftovers)
+                    await leftovers.wait_a_tick()
         finally:
-            del self.threads[job]
+            self.leftovers.pop(job).close()
 
     async def await_stop(self) -> None:
         """Waits for the end of run() after a signal or a cancellation, unless a handler calls this and would wait for itself."""
-        if self.loop is asyncio.get_running_loop() and _attempt_token.get(None) is None:
+        if self.loop is asyncio.get_running_loop() and attempt_token.get(None) is None:
             await asyncio.sleep(0)  # for a cancellation of run() to arrive
             if self.worker.has_signal or self.is_aborted:
                 await self.has_returned.wait()
@@ -215,7 +219,7 @@ class Tasks:
 
     async def _attempt(self, job: Job) -> None:
         self.awaited[job] = None
-        _attempt_token.set(object())
+        attempt_token.set(object())
         try:
             if self.worker.refusal:
                 raise self.worker.refusal
@@ -264,7 +268,7 @@ class Tasks:
             outcome.set_result(error)
 
         ended = asyncio.wrap_future(outcome)
-        with signals.stopping(self.worker):
+        with signals.stopping(self.worker), tracking(self.loop) as self.tracker:
             threading.Thread(target=run_worker, name='headway-worker', daemon=True).start()
             try:
                 error = await asyncio.shield(ended)
@@ -279,7 +283,7 @@ class Tasks:
             finally:
                 self.is_over = ended.done()
                 self.has_returned.set()
-                if any(self.threads.values()):
+                if self.leftovers:
                     cause = f' ({self.worker.error})' if self.worker.error else ''
                     log.error('the worker has ended%s, but the process cannot exit while its calls of asyncio.to_thread() hang; '
                               'give the blocking calls a timeout, or call os._exit() after work()', cause)

@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import os
 import signal
+import sys
 import threading
 import time
 from types import FrameType
@@ -27,7 +28,17 @@ EXIT_GRACE = 5
 def _is_own_handler_of_host(handler: Any) -> bool:
     """Those of Python and of asyncio.run() would interrupt the running jobs."""
     module = getattr(getattr(handler, 'func', handler), '__module__', None)
-    return callable(handler) and handler is not signal.default_int_handler and module != 'asyncio.runners'
+    if sys.version_info >= (3, 11) and module == asyncio.Runner.__module__:
+        return False
+    return callable(handler) and handler is not signal.default_int_handler
+
+
+def _is_in_event_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
 
 
 class _Signals:
@@ -64,7 +75,7 @@ class _Signals:
                     previous(number, frame)
                 except BaseException as error:
                     # Out of a task, only these two would reach the host.
-                    if asyncio._get_running_loop() is not None and not isinstance(error, (SystemExit, KeyboardInterrupt)):
+                    if _is_in_event_loop() and not isinstance(error, (SystemExit, KeyboardInterrupt)):
                         raise
                     self.raised = error
                 finally:

@@ -109,9 +109,18 @@ class Event:
 
     @property
     def priority(self) -> int:
-        """That of its jobs, from -9 to 9."""
-        priority = self.meta.get('jobPriority')
-        return priority if isinstance(priority, int) else 0
+        """That of its jobs, from -9 to 9. Like the fields, it can be set for this object alone."""
+        given = self.meta.get('jobPriority')
+        priority: int = vars(self).get('priority', given if isinstance(given, int) else 0)
+        return priority
+
+    @priority.setter
+    def priority(self, priority: int) -> None:
+        vars(self)['priority'] = priority
+
+    @priority.deleter
+    def priority(self) -> None:
+        vars(self).pop('priority', None)
 
 
 def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Event:

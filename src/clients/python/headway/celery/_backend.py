@@ -136,8 +136,9 @@ class Backend(KeyValueStoreBackend):
 
     def mark_as_failure(self, task_id: str, exc: Any, traceback: Any = None, request: Any = None, *arguments: Any, **options: Any) -> None:
         """Celery calls this twice for a task that has exceeded its time limit."""
-        if request is None or not (getattr(request, 'is_eager', False) or vars(request).get('headway_has_failed')):
-            if request is not None:
+        notes = getattr(request, '__dict__', {})  # a program may pass any object, or None
+        if not getattr(request, 'is_eager', False) and not notes.get('headway_has_failed'):
+            with contextlib.suppress(AttributeError):
                 request.headway_has_failed = True
             with _logging_errors(task_id):
                 self._announce_failure(task_id, exc, traceback, request)

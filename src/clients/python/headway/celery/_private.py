@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import importlib
+import types
 from typing import Any, Callable
 
 import celery
@@ -15,26 +16,49 @@ import vine
 
 from .._types import Json
 
+# An override of a name that Celery has dropped would have no effect, and cause no error.
+BACKEND_OVERRIDES = (
+    'add_pending_result', 'add_to_chord', 'apply_chord', 'as_uri', 'delete', 'get',
+    'get_key_for_group', 'get_key_for_task', 'iter_native', 'mark_as_failure', 'mark_as_revoked',
+    'mget', 'on_chord_part_return', 'set', 'set_chord_size', 'store_result', 'supports_autoexpire',
+    'supports_native_join', 'wait_for', 'wait_for_pending',
+)
+TRANSPORT_OVERRIDES = 'can_parse_url', 'close_connection', 'register_with_event_loop'
+
 NAMES = (
+    *(f'celery.backends.base:KeyValueStoreBackend.{name}' for name in BACKEND_OVERRIDES),
+    *(f'kombu.transport.base:Transport.{name}' for name in TRANSPORT_OVERRIDES),
     'celery._state:_get_active_apps',
     'celery.backends.base:KeyValueStoreBackend._ensure_not_eager',
     'celery.backends.base:KeyValueStoreBackend.chord_error_from_stack',
-    'celery.backends.base:KeyValueStoreBackend.set_chord_size',
     'celery.result:AsyncResult._maybe_set_cache',
-    'celery.result:AsyncResult._set_cache',
+    'celery.result:AsyncResult()._cache',
+    'celery.result:AsyncResult().on_ready.listeners',
+    'celery.result:GroupResult.supports_native_join',
     'kombu.asynchronous.hub:Hub.call_soon',
+    'kombu.message:Message.decode',
+    'kombu.transport.base:StdChannel.after_reply_message_received',
 )
 # A publisher does not import these modules.
 WORKER_NAMES = (
+    'celery.app.builtins:add_unlock_chord_task',
+    'celery.concurrency:get_implementation',
     'celery.worker.consumer:Gossip.compatible_transports',
     'celery.worker.consumer:Mingle.compatible_transports',
     'celery.worker.state:revoked.add',
 )
 
 
+def _get_member(owner: Any, name: str) -> Any:
+    """Only an instance has some attributes. It must not make Celery create its default app."""
+    if name == 'AsyncResult()':
+        return owner.AsyncResult('', app=types.SimpleNamespace(backend=None))
+    return getattr(owner, name)
+
+
 def _find(name: str) -> Any:
     module, _, path = name.partition(':')
-    return functools.reduce(getattr, path.split('.'), importlib.import_module(module))
+    return functools.reduce(_get_member, path.split('.'), importlib.import_module(module))
 
 
 def check(names: tuple[str, ...]) -> None:
