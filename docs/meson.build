@@ -4,7 +4,7 @@ install_data(
   'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
-  'README.md', 'installing.md', 'limits.md',
+  'README.md', 'events.md', 'installing.md', 'limits.md', 'upgrading.md',
   install_dir: docdir,
 )
 install_data(
@@ -15,7 +15,9 @@ install_data(
 install_data(
   'examples/busctl-fetch.sh',
   'examples/busctl-publish.sh',
+  'examples/c-codegen.c',
   'examples/c-handler.c',
+  'examples/c-sse.c',
   'examples/gdbus-fetch.sh',
   'examples/gdbus-publish.sh',
   'examples/http-worker.sh',

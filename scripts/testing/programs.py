@@ -42,7 +42,7 @@ class Program:
             first, _, rest = path.removeprefix(f'{self.folder}/').partition('/')
             if first == 'tests':
                 return rest.partition('/')[0]
-        return 'clients'  # the demo
+        return 'clients'
 
 
 def introspect(folder: str, subject: str) -> Any:
