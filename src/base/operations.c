@@ -534,7 +534,7 @@ hw_request_changes_selection (const HwRequest *self)
 gboolean
 hw_request_follows (const HwRequest *self, guint64 transaction)
 {
-  char *at = self->snapshot != NULL ? strchr (self->snapshot, ':') : NULL;
+  char *at = self->snapshot != NULL ? (char *) strchr (self->snapshot, ':') : NULL;
 
   if (at != NULL && transaction >= g_ascii_strtoull (at + 1, &at, 10))
     return FALSE;

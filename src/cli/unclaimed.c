@@ -169,7 +169,7 @@ find_strays (HwCliUnclaimed *self, guint first, GVariant *groups, GTree *topics,
                                    NULL, error);
   for (guint i = 0; jobs != NULL && i < n; i++)
     if (!is_taken (&samples[i], jobs, groups))
-      g_tree_insert (topics, strchr (samples[i].kind, ' ') + 1, NULL);
+      g_tree_insert (topics, (char *) strchr (samples[i].kind, ' ') + 1, NULL);
   return jobs != NULL;
 }
 
