@@ -29,8 +29,9 @@ typedef enum
  * the server does not select it. */
 typedef struct
 {
-  SoupMessage *message; /* owned */
-  GBytes *body;         /* owned, nullable */
+  SoupMessage *message;      /* owned */
+  GBytes *body;              /* owned, nullable */
+  GCancellable *cancellable; /* owned: the one that libsoup sees */
   int receive_bytes;
   gboolean is_stream;
   gboolean offers_all;
@@ -179,6 +180,32 @@ hang_up (GCancellable *cancellable)
   shut_down_if_due (task);
 }
 
+static gboolean
+cancel_now (gpointer cancellable)
+{
+  g_cancellable_cancel (cancellable);
+  return G_SOURCE_REMOVE;
+}
+
+/* Up to 3.6.5, libsoup frees a request twice if it is cancelled after its response header has been
+ * read, and before the idle source that reports this has run. A lower priority lets that source
+ * run first. */
+static void
+on_cancelled (GTask *task)
+{
+  Exchange *self = g_task_get_task_data (task);
+  g_autoptr (GSource) later = NULL;
+
+  if (soup_message_get_status (self->message) == 0)
+    {
+      g_cancellable_cancel (self->cancellable);
+      return;
+    }
+  later = g_idle_source_new ();
+  g_source_set_callback (later, cancel_now, g_object_ref (self->cancellable), g_object_unref);
+  g_source_attach (later, g_task_get_context (task));
+}
+
 /* Nothing is sent before the end of the handshake. With GnuTLS, a connection that ends during it
  * gives NOT_TLS. An alert or an HTTP response gives MISC, as a cut record does later. */
 static void
@@ -270,11 +297,11 @@ start (GTask *task)
   if (self->body != NULL)
     soup_message_set_request_body_from_bytes (self->message, "application/json", self->body);
   if (self->is_stream)
-    soup_session_send_async (session, self->message, G_PRIORITY_DEFAULT,
-                             g_task_get_cancellable (task), on_sent, g_object_ref (task));
+    soup_session_send_async (session, self->message, G_PRIORITY_DEFAULT, self->cancellable, on_sent,
+                             g_object_ref (task));
   else
-    soup_session_send_and_read_async (session, self->message, G_PRIORITY_DEFAULT,
-                                      g_task_get_cancellable (task), on_sent, g_object_ref (task));
+    soup_session_send_and_read_async (session, self->message, G_PRIORITY_DEFAULT, self->cancellable,
+                                      on_sent, g_object_ref (task));
 }
 
 static void
@@ -283,6 +310,7 @@ exchange_free (gpointer data)
   Exchange *self = data;
 
   g_object_unref (self->message);
+  g_object_unref (self->cancellable);
   g_clear_pointer (&self->body, g_bytes_unref);
   g_free (self);
 }
@@ -303,11 +331,14 @@ send_request (GObject *session,
   Protocol protocol = get_protocol (SOUP_SESSION (session));
   Exchange exchange = { .message = message,
                         .body = request->body != NULL ? g_bytes_ref (request->body) : NULL,
+                        .cancellable = g_cancellable_new (),
                         .receive_bytes = request->receive_bytes,
                         .is_stream = request->is_stream,
                         .offers_all = protocol == PROTOCOL_NONE };
 
   g_task_set_task_data (task, g_memdup2 (&exchange, sizeof exchange), exchange_free);
+  g_signal_connect_object (cancellable, "cancelled", G_CALLBACK (on_cancelled), task,
+                           G_CONNECT_SWAPPED);
   soup_message_add_flags (message, SOUP_MESSAGE_NO_REDIRECT);
   /* Despite its name, this flag only allows a kept connection. libsoup repeats by the method.
    * With HTTP/2, a kept connection risks a failed write, so libsoup's default stays. */

@@ -5,6 +5,7 @@
 Environment: LIBRARY_DIR: the folder of the built library. The variables of the interpreters lead there too.
 """
 
+import ctypes.util
 import functools
 import os
 import pathlib
@@ -156,10 +157,32 @@ class Bindings(Case):
                               "for event in Headway.Subscription(bus='b'): pass")
         self.assertEqual(program.wait_exit(), -signal.SIGINT, program.err)
 
+    @unittest.skipUnless(ctypes.util.find_library("soup-2.4"), "only with libsoup 2")
     def test_beside_libsoup_2_only_http_fails(self):
         soup = "gi.require_version('Soup', '2.4'); from gi.repository import Soup; Soup.get_major_version()"
         self.assertEqual(self.try_publish("Headway.Client()", soup), ["1"])
         self.assertEqual(self.try_publish(f"Headway.Client(uri='http+{self.unix_url}')", soup), ["not-supported"])
+
+    def test_a_request_can_be_cancelled_at_each_step_of_a_prompt_answer(self):
+        program = self.script(f"""
+            import select, socket
+            listener = socket.create_server('{self.folder}/prompt', family=socket.AF_UNIX)
+            for steps in range(12):
+                client, peers = Headway.Client(uri='http+unix:{self.folder}/prompt'), []
+                subscription = Headway.Subscription(client=client, bus='b')
+                subscription.start()
+                client.describe_bus_async('b', None, lambda *_: None)
+                for _ in range(steps):
+                    GLib.MainContext.default().iteration(False)
+                    while select.select([listener], [], [], 0)[0]:
+                        peers.append(listener.accept()[0])
+                        try: peers[-1].send(b'HTTP/1.1 200 OK\\r\\nContent-Type: text/event-stream\\r\\n\\r\\n')
+                        except BrokenPipeError: pass
+                subscription.close(); client.close()
+                del subscription, client
+                while GLib.MainContext.default().iteration(False): pass
+            print(*sorted(peer.recv(11).decode().strip() for peer in peers))""")
+        self.assertEqual(self.output(program), ["GET /bus/b GET /bus/b/"])
 
     def test_a_publish_whose_answer_is_lost_is_there_once(self):
         line = self.open_line()
