@@ -19,7 +19,7 @@ case $folder in
     # meson.build uses no link-time optimization at this level.
     build-test) options=(-Doptimization=g -Ddocs=disabled) ;;
     # Optimizing instrumented code takes longer than the tests would gain. Reports need only line numbers.
-    build-asan) options+=(-Db_sanitize=address,undefined -Doptimization=0 -Dc_args=-g1 -Ddebug=false -Ddocs=disabled) ;;
+    build-asan) options=(-Db_sanitize=address,undefined -Doptimization=0 -Dc_args=-g1 -Ddebug=false -Ddocs=disabled) ;;
     build-clang) export CC=clang ;;
     build-release) options=(--buildtype=release -Ddocs=disabled) ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Db_coverage=true) ;;

@@ -2,6 +2,7 @@
 """The Celery application of the tests. SETTINGS in the environment is a Python expression with further settings."""
 import ctypes
 import os
+import sys
 import time
 
 import headway.celery  # noqa: F401
@@ -14,6 +15,10 @@ app = Celery('shop', broker='headway://', backend='headway://')
 app.conf.update(eval(os.environ.get('SETTINGS', '{}'), {'Queue': Queue, 'Exchange': Exchange, 'Broadcast': Broadcast}))
 if 'LEASE' in os.environ:
     headway.celery._sources.LEASE = float(os.environ['LEASE'])
+if 'eventlet' in sys.modules:
+    # With any broker, Celery 5.5 fails at SIGTERM, because its signal handler prints through eventlet's os.write().
+    import celery.apps.worker
+    celery.apps.worker.safe_say = lambda *_: None
 
 
 def record(text):

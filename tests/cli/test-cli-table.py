@@ -130,7 +130,8 @@ class Jobs(TableCase):
                        env={**self.env, "PYTHONPATH": package, "HEADWAY_ADDRESS": self.tcp_url,
                             "HEADWAY_TOKEN": pathlib.Path(self.ready["tokenFile"]).read_text().strip()})
         self.assertRegex(self.headway("jobs", "q", "1").decode(),
-                         r"\nreason +KeyError: 'codec'\nstack +Traceback .*\n +File .*, line 2, in pick_codec\n +KeyError: 'codec'\n")
+                         r"\nreason +KeyError: 'codec'\nstack +Traceback .*\n +File .*, line 2, in pick_codec\n"
+                         r"( +.*\n)*? +KeyError: 'codec'\n")
 
     def test_buses_says_which_are_queues(self):
         self.headway("create", "mail", "--queue")

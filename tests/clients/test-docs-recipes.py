@@ -169,10 +169,11 @@ class Recipes(RecipeCase):
     @unittest.skipUnless(shutil.which('mpv') and os.path.exists(MPV_PLUGIN), 'mpv-mpris is missing')
     def test_the_track_module_shows_only_what_is_playing(self):
         def play(title):
-            player = self.start(f'exec mpv --no-config --no-terminal --ao=null --vo=null --script={MPV_PLUGIN} '
-                                f'--force-media-title={title} av://lavfi:sine')
+            """Returns the name of the player, whose suffix depends on the version of mpv-mpris."""
+            self.start(f'exec mpv --no-config --no-terminal --ao=null --vo=null --script={MPV_PLUGIN} '
+                       f'--force-media-title={title} av://lavfi:sine')
             module.wait(lambda: module.lines[-1:] == [title], title)
-            return player
+            return json.loads(self.run_shell('headway get desktop playback --data'))['player']
 
         def pause(name):
             self.run_shell(f'gdbus call --session -d org.mpris.MediaPlayer2.{name} -o /org/mpris/MediaPlayer2 '
@@ -184,10 +185,10 @@ class Recipes(RecipeCase):
         self.run_shell('headway create desktop')
         self.start('exec headway bridge desktop')
         module = self.start_module('custom/track')
-        play('Song')
-        pause(f'mpv.instance{play("Video").process.pid}')
+        music = play('Song')
+        pause(play('Video'))
         module.wait(lambda: module.lines[-1] == 'Song', 'the music')
-        pause('mpv')
+        pause(music)
         module.wait(lambda: module.lines[-1] == '', 'the empty line')
 
     def test_events_and_reminders_become_notifications(self):

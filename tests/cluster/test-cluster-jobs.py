@@ -644,7 +644,8 @@ class BoundsTest(JobsCase):
             settle(machine, "ack", take(machine, waitMs=20_000))
             total += 1
         blocks = self.count_blocks() - blocks
-        diagnose(f"{total / seconds:.0f} jobs a second; blocks for each: { {name: n // total for name, n in blocks.most_common(5)} }")
+        largest = {name: n // total for name, n in blocks.most_common(5)}
+        diagnose(f"{total / seconds:.0f} jobs a second; blocks for each: {largest}")
         return blocks.total() / total
 
     def test_a_long_transaction_does_not_make_jobs_ever_dearer(self):

@@ -172,10 +172,14 @@ class DesktopTest(BridgeCase):
         player = self.spawn("mpv", "--no-config", "--no-terminal", "--ao=null", "--vo=null", f"--script={MPV_PLUGIN}",
                             '--force-media-title=Ä "sine"', "av://lavfi:sine")
         wanted = {"status": "playing", "title": 'Ä "sine"', "artist": "", "album": ""}
-        self.expect(self.values, {"media.mpv": wanted, "playback": {"player": "mpv", **wanted}}, PATIENCE)
-        self.own.call(MPRIS, PLAYER, "Pause", destination="org.mpris.MediaPlayer2.mpv")
+        # Newer versions of mpv-mpris always add a suffix to their name.
+        self.expect(lambda: "playback" in self.values(), True, PATIENCE)
+        name = self.values()["playback"]["player"]
+        self.assertRegex(name, r"^mpv(\.|$)")
+        self.expect(self.values, {f"media.{name}": wanted, "playback": {"player": name, **wanted}}, PATIENCE)
+        self.own.call(MPRIS, PLAYER, "Pause", destination=f"org.mpris.MediaPlayer2.{name}")
         wanted["status"] = "paused"
-        self.expect(self.values, {"media.mpv": wanted, "playback": {"player": "mpv", **wanted}})
+        self.expect(self.values, {f"media.{name}": wanted, "playback": {"player": name, **wanted}})
         player.kill()
         self.expect(self.values, {})
 

@@ -231,8 +231,10 @@ def flatpaks(server):
     """Within it, the machine looks as if a Flatpak had run."""
     folder = os.path.join(server.folder, '.flatpak')
     os.mkdir(folder)
-    yield
-    os.rmdir(folder)
+    try:
+        yield
+    finally:
+        os.rmdir(folder)
 
 
 def without_snapd(test):

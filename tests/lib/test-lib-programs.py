@@ -82,6 +82,7 @@ class Programs(Case):
             events.next()
             job = worker.next()
             for n in range(100): publisher.send('t', n)
+            import warnings; warnings.filterwarnings('ignore', '.*multi-threaded, use of fork')
             if os.fork() == 0:
                 for call in (lambda: client.publish('c', 't', 1), lambda: Headway.Client(uri=client.uri).publish('c', 't', 1),
                              lambda: (publisher.send('t', 1), publisher.flush()), events.next, worker.next):

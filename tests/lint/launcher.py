@@ -3,6 +3,7 @@
 """launcher.py BINDIR DESKTOP-FILE METAINFO ICON: the files for menus and software centers are valid and fit together."""
 import configparser
 import os
+import re
 import subprocess
 import sys
 from xml.etree import ElementTree
@@ -15,6 +16,12 @@ def complaints(*command):
     return [done.stdout + done.stderr] if done.returncode != 0 else []
 
 
+def appstream_complaints(metainfo):
+    """AppStream 1.0 warns of a project without a web site, and Headway has none to name."""
+    return [text for text in complaints('appstreamcli', 'validate', '--no-net', metainfo)
+            if re.findall(r'(?m)^[EW]: \S+ (\S+)', text) != ['url-homepage-missing']]
+
+
 def differs(found, wanted):
     return [] if found == wanted else [f'{found!r} instead of {wanted!r}']
 
@@ -22,7 +29,7 @@ def differs(found, wanted):
 def main(bindir, launcher, metainfo, icon):
     out = tap.Tap()
     out.check('desktop-file-validate accepts the launcher', complaints('desktop-file-validate', launcher))
-    out.check('appstreamcli accepts the AppStream file', complaints('appstreamcli', 'validate', '--no-net', metainfo))
+    out.check('appstreamcli accepts the AppStream file', appstream_complaints(metainfo))
     keys = configparser.ConfigParser(interpolation=None)
     keys.read(launcher, encoding='utf-8')
     entry = keys['Desktop Entry']

@@ -36,6 +36,10 @@ class Installed(rig.Case):
 
     def install_wheel(self):
         self.execute(f'{ROOT}/scripts/packages.sh', 'packages', 'python')
+        # On Debian 13, kombu declares that it needs this package, but uses the zones of the system.
+        zones = next(pathlib.Path(self.python).parents[1].glob('lib/*/site-packages')) / 'tzdata-2100.dist-info'
+        zones.mkdir(exist_ok=True)
+        (zones / 'METADATA').write_text('Metadata-Version: 2.1\nName: tzdata\nVersion: 2100\n')
         self.install(glob.glob(f'{self.folder}/packages/*.whl')[0] + '[celery]')
 
     def run_examples(self, scheme=None):

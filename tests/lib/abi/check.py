@@ -19,6 +19,8 @@ STORED_ABI = HERE / "libheadway-1.abi"
 STORED_GIR = HERE / "Headway-1.gir"
 SYMBOLS = ROOT / "debian/libheadway-1-0.symbols"
 CONTAINERS = "class", "enumeration", "record"
+# Since version 1.80, the scanner links each asynchronous function to its companions.
+INCIDENTAL = re.compile(r"^deprecated|}(async|sync|finish)-func$")
 
 
 def run(*command):
@@ -51,7 +53,7 @@ def members(parent, prefix=""):
         # The class struct of a final type has no comment of its own.
         is_class_struct = any(key.endswith("is-gtype-struct-for") for key in [*element.attrib, *parent.attrib])
         since = element.get("version") or (prefix and parent.get("version")) or is_class_struct
-        element.attrib = {key: value for key, value in element.items() if not key.startswith("deprecated")}
+        element.attrib = {key: value for key, value in element.items() if not INCIDENTAL.search(key)}
         if kind in CONTAINERS:
             yield name, element.attrib, since
             yield from members(element, f"{name}, ")
