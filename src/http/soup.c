@@ -39,17 +39,6 @@ append_target (GString *block, const HwHttpHeader *header)
       }
 }
 
-/* SoupServer makes a URI of the host and the target. Clients of a Unix socket send hosts such as
- * `/run/http.sock` and `localhost:None`. */
-static gboolean
-is_uri_host (const char *host)
-{
-  g_autofree char *uri = g_strconcat ("http://", host, "/", NULL);
-
-  return *host != '\0' && strpbrk (host, "/?#@%") == NULL &&
-         g_uri_is_valid (uri, G_URI_FLAGS_NONE, NULL);
-}
-
 static gboolean
 is_field (const char *line, const char *name)
 {
@@ -61,14 +50,14 @@ is_field (const char *line, const char *name)
 static GBytes *
 build_block (const HwHttpHeader *header)
 {
-  const char *host = soup_message_headers_get_one (header->fields, "Host");
   GString *block = g_string_new (header->method);
   const char *line = strchr (header->block, '\n') + 1;
   guint n_lines = 0;
 
   append_target (g_string_append_c (block, ' '), header);
-  g_string_append_printf (block, " HTTP/1.%d\r\nHost: %s\r\n", header->is_old ? 0 : 1,
-                          host != NULL && is_uri_host (host) ? host : "localhost");
+  /* headwayd has checked the host. Each version of SoupServer refuses others of those that clients
+   * of a Unix socket send, such as `/run/http.sock` and `localhost:None`. */
+  g_string_append_printf (block, " HTTP/1.%d\r\nHost: localhost\r\n", header->is_old ? 0 : 1);
   for (const char *end; (end = strchr (line, '\n')) != NULL && n_lines++ < LINES_MAX;
        line = end + 1)
     if (!is_field (line, "Host") && !is_field (line, "Content-Length") &&
