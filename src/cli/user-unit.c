@@ -144,11 +144,13 @@ append_variable (GString *line, const char *name, const char *value, GError **er
   return TRUE;
 }
 
-/* systemd refuses these characters in the name of an executable, but not in an argument. */
+/* systemd refuses these characters and invalid UTF-8 in the name of an executable, but not in an
+ * argument. */
 static void
 append_program (GString *line, const char *path)
 {
-  gboolean needs_shell = g_regex_match_simple ("[[:cntrl:]\"'\\\\$]", path, G_REGEX_RAW, 0);
+  gboolean needs_shell =
+    !is_valid_text (path) || g_regex_match_simple ("[[:cntrl:]\"'\\\\$]", path, G_REGEX_RAW, 0);
 
   if (needs_shell)
     append_word (g_string_append (line, "/bin/sh -c "), "exec \"$0\" \"$@\"", "$");
