@@ -873,6 +873,8 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const cha
   if (options != NULL || result != NULL)
     {
       /* The signal may have ended a program that the job had started. */
+      if (options != NULL && self->holds_signals)
+        hw_stop_signals_take_pending ();
       if (is_plain_failure (options) && self->holds_signals && hw_stop_signals_have_come ())
         add_release (self, receipt);
       else

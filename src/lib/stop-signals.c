@@ -182,6 +182,16 @@ hw_stop_signals_release (void)
   g_atomic_int_add (&n_holders, -1);
 }
 
+void
+hw_stop_signals_take_pending (void)
+{
+  sigset_t all, mask;
+
+  sigfillset (&all);
+  pthread_sigmask (SIG_BLOCK, &all, &mask);
+  pthread_sigmask (SIG_SETMASK, &mask, NULL);
+}
+
 gboolean
 hw_stop_signals_have_come (void)
 {

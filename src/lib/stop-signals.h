@@ -28,5 +28,8 @@ void hw_stop_signals_release (void);
 void hw_stop_signals_catch (void);
 /* Whether the holders have been asked to stop. This is true before their listeners are called. */
 gboolean hw_stop_signals_have_come (void);
+/* Handles a signal that is still waiting for the main thread to get a processor. The kernel
+ * delivers it to any thread that unblocks it. */
+void hw_stop_signals_take_pending (void);
 
 G_END_DECLS
