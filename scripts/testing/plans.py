@@ -44,7 +44,7 @@ def sanitized_tests(of_clients: bool) -> list[Program]:
 
 
 def platform_tests(*names: str) -> list[Program]:
-    return [programs_in('build')[f'platforms-{name}'] for name in names]
+    return [program for program in long_tests('platforms') if program.name.removeprefix('platforms-') in names]
 
 
 PARTS: dict[str, Callable[[], list[Program]]] = {

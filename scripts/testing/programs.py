@@ -70,7 +70,7 @@ def programs_in(folder: str) -> dict[str, Program]:
         timeout=test['timeout'],
         is_tap=test['protocol'] == 'tap',
         is_alone=not test['is_parallel'],
-        is_sanitized=options['b_sanitize'] != 'none',
+        is_sanitized=options['b_sanitize'] not in ('none', []),  # a list since Meson 1.8
     ) for test in introspect(folder, 'tests')}
 
 

@@ -6,6 +6,7 @@ import os
 import pathlib
 import signal
 from collections.abc import Iterator
+from multiprocessing.context import ForkProcess
 from typing import Any, NamedTuple
 
 from .execution import STOP_SIGNALS, Result, supervise
@@ -48,10 +49,11 @@ def renew_table(results: list[Result]) -> None:
     TABLE.write_text('\n'.join(lines) + '\n')
 
 
-def start(program: Program, patience: float) -> tuple[Any, multiprocessing.Process]:
+def start(program: Program, patience: float) -> tuple[Any, ForkProcess]:
     """Returns the connection on which the result comes, and the supervisor."""
     receiver, sender = multiprocessing.Pipe(duplex=False)
-    supervisor = multiprocessing.Process(target=supervise, args=(program, patience, sender), daemon=True)
+    # The child of a fork server, which is the default since Python 3.14, would outlive this process.
+    supervisor = ForkProcess(target=supervise, args=(program, patience, sender), daemon=True)
     signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
     supervisor.start()
     signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
@@ -68,7 +70,7 @@ def run_all(programs: list[Program], capacity: float, patience: float) -> Iterat
 
     # Long programs go first, so that none is left alone at the end.
     waiting = sorted(programs, key=lambda program: (program.is_alone, find_use(table, program).seconds), reverse=True)
-    running: dict[Any, tuple[Program, multiprocessing.Process]] = {}
+    running: dict[Any, tuple[Program, ForkProcess]] = {}
     while waiting or running:
         for program in list(waiting):
             if not running or sum(load_of(other) for other, _ in running.values()) + load_of(program) <= capacity:

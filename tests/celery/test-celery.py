@@ -408,7 +408,8 @@ class Workers(Case):
 
 class Control(Case):
     def test_a_broadcast_that_is_larger_than_an_event(self):
-        self.worker('-Psolo')
+        # With a backend, Celery 5.6 would first store a state for each of these ids.
+        self.worker('-Psolo', CELERY_RESULT_BACKEND='disabled')
         self.assertEqual(self.client("""
             app.control.revoke([f'{n:0100}' for n in range(12000)], reply=True, limit=1, timeout=20)
             show(len(app.control.inspect(['w1@test'], 20).revoked()['w1@test']))"""), 12000)

@@ -348,7 +348,8 @@ def a_descriptor_that_is_slow_to_close_holds_up_nobody(server, name):
 
 @suite.test
 def a_service_with_nobody_is_idle(server, name):
-    client = server.client()
+    own = Server()
+    client = own.client()
     wait_until(lambda: client.test('IsIdle')[0])
     subscription = client.bus(name).subscribe()
     assert not client.test('IsIdle')[0]
@@ -361,6 +362,7 @@ def a_service_with_nobody_is_idle(server, name):
     pending.wait()
     bus.fetch(1, timeout_ms=1)
     assert client.test('IsIdle')[0]
+    same(own.stop(), 0)
 
 
 suite.main()

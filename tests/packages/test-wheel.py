@@ -79,7 +79,7 @@ class Installed(rig.Case):
 class Wheel(Installed):
     def test_the_examples_run_over_the_socket_and_https(self):
         self.install_wheel()
-        [info] = pathlib.Path(self.folder).glob('venv/lib/*/site-packages/*.dist-info')
+        [info] = pathlib.Path(self.folder).glob('venv/lib/*/site-packages/headway*.dist-info')
         self.assertEqual(info.name, f'headway_client-{self.daemon.call("GET", "/capabilities")["server"]["version"]}.dist-info')
         self.assertTrue((info.parent / 'headway/py.typed').exists() and list(info.rglob('COPYING')))
         self.run_examples()

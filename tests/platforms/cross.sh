@@ -10,7 +10,7 @@ architecture=$1
 triplet=$2
 processor=${triplet%%-*}
 
-libraries=(libc6-dev libdeflate-dev libfaketime libglib2.0-dev libgnutls28-dev libjson-glib-dev libpq-dev libsoup-3.0-dev
+libraries=(libc6-dev libdeflate-dev libglib2.0-dev libgnutls28-dev libjson-glib-dev libpq-dev libsoup-3.0-dev
     libsqlite3-dev libsystemd-dev libzstd-dev pkgconf)
 dpkg --add-architecture "$architecture"
 apt-get -q update
@@ -39,15 +39,17 @@ emulate()
     mv "$1" "$1.elf"
     cat > "$1" << END
 #!/bin/sh
-exec qemu-$processor -0 "\$0" -E LD_PRELOAD=/usr/lib/$triplet/faketime/libfaketimeMT.so.1 \\
-    -E FAKETIME=+$(($(date --date=2040-06-01 +%s) - $(date +%s))) -E DONT_FAKE_MONOTONIC=1 "\$0.elf" "\$@"
+exec qemu-$processor -0 "\$0" -E LD_PRELOAD="$PWD/build/year-2040.so" "\$0.elf" "\$@"
 END
     chmod +x "$1"
 }
 
-"$triplet-gcc" -o build/year -x c - << 'END'
-#include <time.h>
-int main (void) { return gmtime (&(time_t) { time (0) })->tm_year + 1900 != 2040; }
+"$triplet-gcc" -shared -fPIC -o build/year-2040.so tests/platforms/year-2040.c \
+    -DOFFSET_SECONDS=$(($(date --date=2040-06-01 +%s) - $(date +%s)))
+read -ra glib_flags < <("$triplet-pkg-config" --cflags --libs glib-2.0)
+"$triplet-gcc" -o build/year -x c - "${glib_flags[@]}" << 'END'
+#include <glib.h>
+int main (void) { return g_date_time_get_year (g_date_time_new_now_utc ()) != 2040; }
 END
 emulate build/year
 build/year || { echo "cross: the emulated programs do not see the year 2040" >&2; exit 1; }
@@ -58,7 +60,7 @@ list=$(comm -12 <(scripts/list-tests.py --folder build --areas base engine store
     <(meson test -C build --no-rebuild --list --suite unit | sed 's|.* / |build/|' | sort))
 mapfile -t tests <<< "$list"
 mapfile -t programs < <(ninja -C build -t targets rule c_LINKER | grep -E '^tests/(base|engine|store)/')
-ninja -C build programs "${programs[@]}"
+ninja -C build -k 0 programs "${programs[@]}"
 for program in "${programs[@]}"; do
     emulate "build/$program"
 done

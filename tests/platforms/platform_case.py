@@ -31,7 +31,7 @@ class PlatformCase(unittest.TestCase):
             text=True,
             errors="replace",
         )
-        self.assertEqual(done.returncode, status, f"in {self.system}:\n{done.stdout[-20000:]}")
+        self.assertEqual(done.returncode, status, f"in {self.system}:\n{done.stdout[-8000:]}")
         return done.stdout
 
     def assert_installs(self):

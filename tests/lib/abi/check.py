@@ -19,8 +19,8 @@ STORED_ABI = HERE / "libheadway-1.abi"
 STORED_GIR = HERE / "Headway-1.gir"
 SYMBOLS = ROOT / "debian/libheadway-1-0.symbols"
 CONTAINERS = "class", "enumeration", "record"
-# Since version 1.80, the scanner links each asynchronous function to its companions.
-INCIDENTAL = re.compile(r"^deprecated|}(async|sync|finish)-func$")
+# Newer scanners also link asynchronous functions to their companions, and note defaults.
+INCIDENTAL = re.compile(r"^deprecated|}(async|sync|finish)-func$|^default-value$")
 
 
 def run(*command):
@@ -87,7 +87,11 @@ def main(library, gir_path, pc, command, renew=None):
     out.check("the library needs only GLib, GObject and GIO", sorted(needed(library) ^ {"glib", "gobject", "gio", "c"}))
     out.check("pkg-config names no others", sorted(set(run("pkg-config", "--libs-only-l", pc).split()) ^ {"-lheadway-1", "-lgio-2.0", "-lgobject-2.0", "-lglib-2.0"}))
     out.check("the command needs no libsoup", sorted(needed(command) & {"soup"}))
-    out.check("no function or type of C is gone or changed", abi_changes(old_abi, abi))
+    old_format, new_format = (re.search(r"version='(\d+)", text)[1] for text in (old_abi, abi))
+    if old_format == new_format:
+        out.check("no function or type of C is gone or changed", abi_changes(old_abi, abi))
+    else:
+        out.skip("no function or type of C is gone or changed", f"only with an abidw that writes format {old_format}")
     out.check("no part of the bindings is gone, changed, or new without Since:", gir_changes(old_gir, gir))
     out.check("both comparisons see damage", [name for name, found in {
         "a function that is gone": abi_changes(old_abi, old_abi.replace("headway_client_new", "headway_client_make")),
