@@ -71,7 +71,7 @@ def processor_seconds() -> float:
 
 
 def find_aborted_case(program: Program, index: int) -> str:
-    """A GTest program does not name the case whose assertion fails."""
+    """Before GLib 2.76, a GTest program does not name the case whose assertion fails."""
     if program.case:
         return program.case
     with launch(dataclasses.replace(program, command=(*program.command, '-l'))) as process:
@@ -87,6 +87,9 @@ def read_cases(result: Result, text: str, status: int) -> None:
     result.seed = seed[1] if seed else ''
     if status == STATUS_SKIPPED or (status == 0 and plan is not None and plan[1] == '0' and not result.program.case):
         result.skipped.append('all cases' + (plan[2] if plan else ''))
+    elif seed and status == -signal.SIGABRT and cases and cases[-1][:2] == ('not ', ''):
+        # Since GLib 2.76, the line has no number, and the message follows the name.
+        result.failed[-1] = result.failed[-1].partition(' - ')[0]
     elif seed and status == -signal.SIGABRT and (case := find_aborted_case(result.program, len(cases))):
         result.failed.append(case)
     elif status < 0:

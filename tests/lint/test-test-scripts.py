@@ -197,6 +197,8 @@ class Running(Project):
             echo 'Bail out! assertion failed'; kill -ABRT $$"""
         self.assertRegex(self.run_one(script), r'1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$')
         self.assertIn('# --seed=R02Sab -p /b\n', self.call('scripts/run-tests.py', 'build/ring:/b@R02Sab').stdout)
+        newer = script.replace("echo 'Bail out!", "echo 'not ok /b - assertion failed'; echo 'Bail out!")
+        self.assertRegex(self.run_one(newer), r'1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$')
 
     def test_a_signal_to_the_runner_stops_its_programs(self):
         self.write(self.script_of('ring'), 'setsid sleep 600 & echo $! > pid.new; mv pid.new pid; wait')

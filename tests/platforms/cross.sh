@@ -14,7 +14,7 @@ libraries=(libc6-dev libdeflate-dev libglib2.0-dev libgnutls28-dev libjson-glib-
     libsqlite3-dev libsystemd-dev libzstd-dev pkgconf)
 dpkg --add-architecture "$architecture"
 apt-get -q update
-DEBIAN_FRONTEND=noninteractive apt-get -q install --yes --no-install-recommends "gcc-$triplet" gettext libglib2.0-dev-bin \
+DEBIAN_FRONTEND=noninteractive apt-get -q install --yes --no-install-recommends "gcc-$triplet" gettext libglib2.0-dev \
     meson pkgconf python3-croniter qemu-user tzdata tzdata-legacy "${libraries[@]/%/:$architecture}"
 
 rm -rf build
