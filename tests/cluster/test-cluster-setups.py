@@ -156,10 +156,11 @@ class LaterStepTest(SetupCase):
             with self.subTest(schema.name):
                 self.sql("SET client_min_messages = warning; DROP SCHEMA IF EXISTS headway CASCADE")
                 self.assertEqual(self.run_file(schema).stderr, b"")
+                self.sql("CREATE FUNCTION headway.of_a_user() RETURNS int RETURN 1")
                 self.assertEqual(self.run_file(script).stderr, b"")
                 self.assertEqual(self.sql("SELECT later FROM headway.revision"), "1")
                 self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE prosqlbody IS NOT NULL "
-                                          "AND pronamespace = 'headway'::regnamespace"), "")
+                                          "AND pronamespace = 'headway'::regnamespace"), "of_a_user")
 
 
 class UpgradeTest(SetupCase):

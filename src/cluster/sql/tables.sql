@@ -41,11 +41,12 @@ BEGIN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
-  -- Up to revision 6 of the functions, some have parsed bodies, which would block the steps below.
+  -- Up to revision 6 of the functions, these have parsed bodies with row types, which would block the steps.
   -- Replacing them, unlike dropping them, keeps their grants and the calls that are in progress.
   FOR parsed IN SELECT pg_get_functiondef(oid) AS definition, body
                 FROM pg_proc, pg_get_function_sqlbody(oid) body
-                WHERE pronamespace = to_regnamespace('headway') AND body LIKE 'RETURN %' LOOP
+                WHERE pronamespace = to_regnamespace('headway') AND body LIKE 'RETURN %'
+                  AND proname IN ('describe', 'is_alive', 'is_behind', 'is_connected', 'is_leader', 'say') LOOP
     EXECUTE replace(parsed.definition, parsed.body,
                     format('AS %L', regexp_replace(parsed.body, '^RETURN', 'SELECT')));
   END LOOP;
