@@ -460,7 +460,7 @@ async def handle(job):
     loop = asyncio.get_running_loop()
     if {group == 'busy'}:
         loop.call_soon(loop.run_in_executor, None, release.wait, context=outside)
-    await loop.run_in_executor(None, release.wait)
+    await asyncio.to_thread(release.wait)
 async def main():
     loop = asyncio.get_running_loop()
     loop.set_default_executor(concurrent.futures.ThreadPoolExecutor(2))
@@ -474,6 +474,19 @@ logging.getLogger('headway').addFilter(notice)
 asyncio.run(main())""") for group in ('free', 'busy')]
         for program in programs:
             self.assertEqual((program.wait_exit(), program.out), (0, ['False']), program.err)
+
+    def test_a_call_in_any_pool_belongs_to_a_handler_only_if_it_has_its_context(self):
+        self.queue('plain', 'context', attempts=1, timeout_ms=500)
+        program = self.start("""
+import concurrent.futures, contextvars, functools
+async def handle(job):
+    pool, call = None, time.sleep
+    if job.data == 'context':
+        pool, call = concurrent.futures.ThreadPoolExecutor(), functools.partial(contextvars.copy_context().run, call)
+    await asyncio.get_running_loop().run_in_executor(pool, call, 1000)
+asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")
+        program.wait_error('is abandoned')
+        self.assertIn('job 2 ', next(line for line in program.err if 'is abandoned' in line))
 
     def test_celery_stores_a_failure_whose_request_is_immutable(self):
         program = self.start("""

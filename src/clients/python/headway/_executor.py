@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Tracks the calls in the default executor of an event loop, such as those of asyncio.to_thread().
+"""Tracks the calls that an event loop runs in threads, such as those of asyncio.to_thread().
 
-These go on after their task was cancelled. asyncio offers no access to that executor, and a new one
-would displace the program's own, so the loop's run_in_executor() is wrapped while a worker runs.
+These go on after their task was cancelled. asyncio offers no access to its default executor, and a
+new one would displace the program's own, so run_in_executor() is wrapped while a worker runs.
 """
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
 import contextlib
 import contextvars
 import functools
@@ -24,12 +25,18 @@ PROBE_PATIENCE = 3  # seconds in which a free thread would have run an empty cal
 attempt_token: contextvars.ContextVar[object] = contextvars.ContextVar('headway_attempt')
 
 
+def _find_attempt(function: object) -> object:
+    """A call belongs to an attempt if it runs in its context, as that of to_thread() does."""
+    context = getattr(getattr(function, 'func', None), '__self__', None)
+    return context.get(attempt_token) if isinstance(context, contextvars.Context) else None
+
+
 class _Call:
     """A function on its way to a thread of the executor."""
 
     def __init__(self, tracker: Tracker, function: Callable[..., Any]) -> None:
         self.tracker, self.function = tracker, function
-        self.attempt = attempt_token.get(None)
+        self.attempt = _find_attempt(function)
 
     def __call__(self, *arguments: Any) -> Any:
         self.tracker.running[threading.get_ident()] = self.attempt
@@ -56,15 +63,18 @@ class Tracker:
         self.n_workers = 0
 
     def __call__(self, executor: Any, func: Any, *arguments: Any) -> asyncio.Future[Any]:
+        has_threads = isinstance(executor, concurrent.futures.ThreadPoolExecutor)
+        is_tracked = executor is None or (has_threads and _find_attempt(func) is not None)
         # The loop must still be able to refuse what is no ordinary function.
-        if executor is None and callable(func) and not inspect.iscoroutinefunction(func):
+        if is_tracked and callable(func) and not inspect.iscoroutinefunction(func):
             func = _Call(self, func)
         return self.run_in_executor(executor, func, *arguments)
 
     async def verify(self) -> None:
         """Python does not promise that to_thread() uses run_in_executor()."""
+        attempt_token.set(self)
         with contextlib.suppress(Exception):
-            if await asyncio.to_thread(lambda: threading.get_ident() in self.running):
+            if await asyncio.to_thread(lambda: self.running.get(threading.get_ident())) is self:
                 return
         warn_once('with this event loop, a worker cannot notice calls of asyncio.to_thread() that '
                   'hang; give the blocking calls a timeout')
