@@ -170,6 +170,15 @@ class Events(Case):
         for program in python, gjs:
             self.assertEqual(self.output(program), ["2", "high 3 4 2"])
 
+    def test_publishing_such_an_event_warns(self):
+        self.run_headway("pub", "b", "t", "1", "--principal=shop")
+        publish = "event.priority = 7; client.publish_events('c', [event])"
+        python = "event = Headway.Subscription(client=client, bus='b', position='0').next();"
+        gjs = "const event = new Headway.Subscription({client, bus: 'b', position: '0'}).next();"
+        for program in self.script(python + publish), self.gjs(gjs + publish):
+            self.assertEqual(program.wait_exit(), 0, program.err)
+            self.assertIn("published without the priority", str(program.err))
+
     def test_a_bad_priority_is_not_published(self):
         lines = self.output(self.script("""
             for priority in 10, 2.5, 'high':

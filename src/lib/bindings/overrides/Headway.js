@@ -23,6 +23,7 @@ function pad(args, length) {
 }
 
 const CAUSES_MAX = 16;
+const OWN_VALUES = ['priority', 'cron', 'time_zone', 'timeZone'];
 const ORDINARY = {writable: true, enumerable: true, configurable: true};
 // A BigInt passes through JSON.stringify() and JSON.parse() as a string with this prefix.
 const MARK = `bigint:${Math.random().toString(36).slice(2)}:`;
@@ -99,7 +100,7 @@ function defineJson(event) {
 // A received event cannot change, but a program for version 0.4 is free to keep values of its own
 // under these names.
 function allowOwnValues(event) {
-    for (const name of ['priority', 'cron', 'time_zone', 'timeZone']) {
+    for (const name of OWN_VALUES) {
         const property = name.replace('Z', '_z');
         Object.defineProperty(event, name, {
             configurable: true,
@@ -114,6 +115,13 @@ function allowOwnValues(event) {
             },
         });
     }
+}
+
+function warnOfOwnValues(args) {
+    const {Event} = imports.gi.Headway;
+    const events = args.flat().filter(each => each instanceof Event);
+    if (events.some(event => OWN_VALUES.some(name => Object.hasOwn(event, name))))
+        warnOnce('a received event is published without the priority, cron or time_zone that was set on it; create a new event');
 }
 
 // Names an error and its causes.
@@ -135,10 +143,12 @@ function wrapPair(prototype, name, nArguments, isBlockingCancellable) {
 
     if (isBlockingCancellable) {
         prototype[name] = function (...args) {
+            warnOfOwnValues(args);
             return blocking.apply(this, pad(args, nArguments + 1));
         };
     }
     prototype[`${name}_async`] = function (...args) {
+        warnOfOwnValues(args);
         if (args[nArguments + 1] !== undefined)
             return start.apply(this, args);
         return new Promise(resolve => {

@@ -33,6 +33,7 @@ _Code = _module.Error
 _DOMAIN = GLib.quark_to_string(_Code.quark())
 _GRACE_MS = 20
 _PROMPT_MS = 5
+_OWN_VALUES = 'priority', 'cron', 'time_zone'  # programs for version 0.4 are free to use these
 _REPEAT_SECONDS = 0.5  # in which a further stop signal is the same request
 _CAUSES_MAX = 16
 _CONVERTED_KEY = re.compile(r'[{,]"(-?[0-9][0-9.e+-]*|true|false|null)":')
@@ -326,10 +327,20 @@ def _to_microseconds(name: str, moment: Any) -> Any:
     return round(moment.timestamp() * 1e6) if isinstance(moment, datetime.datetime) else moment
 
 
+def _warn_of_own_values(events: Any) -> None:
+    """See _EventOption."""
+    for event in events:
+        if isinstance(event, _module.Event) and not vars(event).keys().isdisjoint(_OWN_VALUES):
+            warnings.warn('a received event is published without the priority, cron or time_zone '
+                          'that was set on it; create a new event', RuntimeWarning)
+
+
 def _convert(name: str, value: Any) -> Any:
     """Understands or refuses what PyGObject would misread as the argument, property or option `name`."""
     if name == 'data' or (name == 'meta' and value is not None):
         return _to_json(value)
+    if name in ('event', 'events'):
+        _warn_of_own_values(value if isinstance(value, (list, tuple)) else [value])
     if name in ('at', 'since', 'until'):
         return _to_microseconds(name, value)
     if name.endswith('_ms') and isinstance(value, (datetime.timedelta, float)):
@@ -533,6 +544,7 @@ def _send_async(self: Any, topic: str, data: Any, *arguments: Any, **keywords: A
 
 
 def _send_event(self: Any, event: Any, cancellable: Any = None) -> Any:
+    _warn_of_own_values([event])
     return (_send_event_later if self.would_block() else _send_event_now)(self, event, cancellable)
 
 
@@ -769,8 +781,7 @@ for _cls in _CLASSES:
     _add_attributes(_cls)
     _cls.__init__ = _init
 
-# Programs for version 0.4 are free to use these names.
-for _name in 'priority', 'cron', 'time_zone':
+for _name in _OWN_VALUES:
     setattr(_module.Event, _name, _EventOption(_name))
 
 for _cls in _module.Subscription, _module.Handler, _module.TopicList:
