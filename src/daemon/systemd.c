@@ -60,9 +60,9 @@ take_socket_names (void)
   g_autofree char *pid = g_strdup_printf ("%d", getpid ());
   const char *names = g_getenv ("LISTEN_FDNAMES");
 
-  if (names == NULL || g_strcmp0 (g_getenv ("LISTEN_PID"), pid) != 0)
+  if (g_getenv ("LISTEN_FDS") == NULL || g_strcmp0 (g_getenv ("LISTEN_PID"), pid) != 0)
     return NULL;
-  return g_strsplit (names, ":", -1);
+  return g_strsplit (names != NULL ? names : "unknown", ":", -1);
 }
 
 #endif
