@@ -12,7 +12,7 @@ build:
 demo:
 	@scripts/install-packages.sh build demo
 	@scripts/build.sh build programs
-	@scripts/demo.py build
+	@python3 scripts/demo.py build
 
 shell:
 	@scripts/install-packages.sh build demo

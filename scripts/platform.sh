@@ -102,6 +102,7 @@ main()
 
     # These systems have set-user-ID programs that get no updates, so other users must not reach them.
     [[ -d $folder ]] || install -d -m 700 "$folder"
+    [[ $(stat --dereference --format=%a "$folder") == *00 ]] || fail "other users can enter $folder; set HEADWAY_PLATFORMS to a new folder"
     umask 022
     suite=${1%-*}
     root=$(realpath "$folder")/$1

@@ -5,13 +5,17 @@ from platform_case import PlatformCase
 from unittest_tap import main
 
 
-class Arm(PlatformCase):
-    system = "trixie-arm"
+class Aarch64(PlatformCase):
+    system = "trixie-arm64"
 
-    def test_aarch64(self):
+    def test_units(self):
         self.assert_tests_pass("tests/platforms/cross.sh arm64 aarch64-linux-gnu")
 
-    def test_armhf(self):
+
+class Armhf(PlatformCase):
+    system = "trixie-armhf"
+
+    def test_units(self):
         self.assert_tests_pass("tests/platforms/cross.sh armhf arm-linux-gnueabihf")
 
 
