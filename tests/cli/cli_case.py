@@ -30,6 +30,7 @@ PATIENCE = 20  # seconds until something that must happen counts as missing
 class Case(unittest.TestCase):
     http = False
     flags = ()  # of headwayd
+    bus_config = f"--config-file={os.path.dirname(os.path.abspath(__file__))}/../session.conf"
     via = None  # of `sub`, where it is not the default
     wait = staticmethod(wait_until)
 
@@ -39,7 +40,7 @@ class Case(unittest.TestCase):
         self.programs = []
         self.addCleanup(self.stop_programs)
         self.bus_socket = f"{self.folder}/session"
-        self.bus = subprocess.Popen(["dbus-daemon", "--session", "--nofork", "--nopidfile", "--print-address", f"--address=unix:path={self.bus_socket}"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        self.bus = subprocess.Popen(["dbus-daemon", self.bus_config, "--nofork", "--nopidfile", "--print-address", f"--address=unix:path={self.bus_socket}"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         self.addCleanup(self.stop_bus)
         self.env = dict(
             os.environ, DBUS_SESSION_BUS_ADDRESS=self.bus.stdout.readline().strip(), LC_ALL="C.UTF-8",

@@ -102,6 +102,8 @@ class Messages(Case):
 
 
 class Activation(Case):
+    bus_config = "--session"
+
     def setUp(self):
         data = self.enterContext(tempfile.TemporaryDirectory())
         self.enterContext(mock.patch.dict(os.environ, XDG_DATA_HOME=data))

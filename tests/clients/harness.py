@@ -95,7 +95,7 @@ class Daemon(Headwayd):
         self.connection = None
         self.listener = None
         self.message_bus = subprocess.Popen(
-            ['dbus-daemon', '--session', '--nofork', '--nopidfile', '--nosyslog', '--print-address',
+            ['dbus-daemon', f'--config-file={HERE}/../session.conf', '--nofork', '--nopidfile', '--nosyslog', '--print-address',
              f'--address=unix:path={self.folder}/bus'], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         self.address = self.message_bus.stdout.readline().strip()
         self.environment = dict(os.environ, DBUS_SESSION_BUS_ADDRESS=self.address, LC_ALL='C.UTF-8', HOME=self.folder,

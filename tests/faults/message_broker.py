@@ -29,7 +29,7 @@ class StockDaemon:
         path = os.path.join(folder, "stock-bus")
         # As root it complains about a limit that it cannot raise.
         self.process = subprocess.Popen(
-            ["dbus-daemon", "--nofork", "--nosyslog", "--print-address", "--session", f"--address=unix:path={path}"],
+            ["dbus-daemon", "--nofork", "--nosyslog", "--print-address", "--config-file", os.path.join(os.path.dirname(__file__), "../session.conf"), f"--address=unix:path={path}"],
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         assert self.process.stdout is not None
         self.address = self.process.stdout.readline().strip()

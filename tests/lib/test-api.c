@@ -1036,6 +1036,7 @@ warm_up (const char *uri)
 int
 main (int argc, char **argv)
 {
+  g_autofree char *bus_config = NULL;
   g_autofree char *settings = NULL;
   GSubprocess *message_bus;
   int status;
@@ -1047,8 +1048,10 @@ main (int argc, char **argv)
                        "[headway]\ndrain-window-ms=100\nprincipal-events-per-second=" G_STRINGIFY (
                          RATE) "\n",
                        -1, NULL);
+  bus_config = g_test_build_filename (G_TEST_DIST, "session.conf", NULL);
   message_bus =
-    spawn ((const char *[]){ "dbus-daemon", "--session", "--print-address", NULL }, &uris[0]);
+    spawn ((const char *[]){ "dbus-daemon", "--config-file", bus_config, "--print-address", NULL },
+           &uris[0]);
   uris[1] = g_strdup_printf ("http+unix:%s/http.sock", folder);
   start_headwayd ();
   warm_up (uris[0]);
