@@ -37,7 +37,7 @@ check-long:
 SUITE = trixie
 GOALS = demo
 check-platform:
-	@scripts/platform.sh $(SUITE) env WERROR=true make $(GOALS)
+	@scripts/platform.sh '$(SUITE)' env WERROR=true make $(GOALS)
 
 bench:
 	@scripts/bench.sh
@@ -50,7 +50,9 @@ lint:
 format:
 	@scripts/format.sh
 
-install: build
+install:
+	@scripts/install-packages.sh build
+	@WERROR=false scripts/build.sh --configure build
 	@scripts/install.sh build
 
 uninstall:

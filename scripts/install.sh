@@ -26,17 +26,45 @@ configured_prefix()
         < "$build/meson-info/intro-buildoptions.json"
 }
 
+# Meson would also build the tests, which takes twice as long.
+build_installed_targets()
+{
+    local list targets
+    list=$(cd "$build" && python3 -c 'import json, os, sys
+for target in json.load(sys.stdin):
+    if target["installed"]: print(os.path.relpath(os.path.realpath(target["filename"][0])))' < meson-info/intro-targets.json)
+    mapfile -t targets <<< "$list"
+    ninja -C "$build" "${targets[@]}"
+}
+
+# The loader searches /usr/local only through its cache, and GObject introspection does not search it at all.
+register_library()
+{
+    local typelib folder
+    [[ $place != /usr && $place != /usr/local ]] || PATH=$PATH:/sbin ldconfig || true
+    typelib=$(grep '\.typelib$' "$1") || return 0
+    folder=$(pkg-config --variable=typelibdir gobject-introspection-1.0)
+    if [[ $place == /usr/local && -w $folder && ! -e $folder/${typelib##*/} ]]; then
+        ln -sf "$typelib" "$folder"
+        echo "$folder/${typelib##*/}" > "$record.link"
+    fi
+    [[ $typelib -ef $folder/${typelib##*/} ]] ||
+        echo "install: for Python and GJS, add ${typelib%/*} to GI_TYPELIB_PATH, and ${typelib%/*/*} to LD_LIBRARY_PATH"
+}
+
 install_files()
 {
     local log=$build/meson-logs/install-log.txt status=0
     find_record "$(configured_prefix)"
     rm -f "$log"
-    meson install -C "$build" "$@" || status=$?
+    [[ " $* " == *" --no-rebuild "* ]] || build_installed_targets
+    meson install -C "$build" --no-rebuild "$@" || status=$?
     if [[ -f $log ]]; then
         # An earlier installation may have files that this one lacks. The reverse order puts files before their folders.
         touch "$record"
         grep --no-filename '^/' "$log" "$record" | LC_ALL=C sort --unique --reverse --output="$record" || status=1
     fi
+    [[ $status -ne 0 || -n ${DESTDIR:-} ]] || register_library "$log"
     return "$status"
 }
 
@@ -58,7 +86,9 @@ uninstall_files()
             glib-compile-schemas "${path%/*}" > /dev/null
         fi
     done < "$record"
-    rm -f "$record"
+    # A package may have replaced the link with its own file.
+    [[ ! -f $record.link || ! -L $(< "$record.link") ]] || rm -- "$(< "$record.link")"
+    rm -f "$record" "$record.link"
     echo "uninstall: removed Headway from $place"
 }
 

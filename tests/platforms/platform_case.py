@@ -54,6 +54,10 @@ class ReadmeChecks:
 
     def test_2_install(self):
         self.assert_installs()
+        self.shell("python3 -c 'from gi.repository import Headway; Headway.Event()'")
+        self.shell("make uninstall; ! find /usr -name Headway-1.typelib | grep .")
+        # The tests must not be disturbed by an installed Headway.
+        self.shell("make install")
 
     def test_3_deb(self):
         self.shell("make deb")
