@@ -30,7 +30,7 @@ from unittest_tap import main  # noqa: E402, F401
 
 NAME = 'org.headway.Headway1'
 ROOT = '/org/headway/Headway1'
-NODE_MAJOR = 20
+NODE_MAJOR = 18
 
 OPTION_TYPES = {'type': 's', 'principal': 's', 'meta': 's', 'seed': 'b', 'ring-size': 'u', 'ring-max-bytes': 't',
                 'max-subscribers': 'u', 'max-queued-bytes': 't', 'replay-budget-bytes': 't'}
@@ -290,7 +290,7 @@ class Node(Program):
 
     def __init__(self, test, script, *arguments):
         environment = {key: value for key, value in os.environ.items() if not key.lower().endswith('_proxy')}
-        super().__init__(test, [shutil.which('node'), os.path.join(HERE, script), *map(str, arguments)], environment)
+        super().__init__(test, [shutil.which('node'), '--import', f'{HERE}/node-18.mjs', os.path.join(HERE, script), *map(str, arguments)], environment)
 
     def take_line(self, line):
         try:

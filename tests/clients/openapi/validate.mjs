@@ -2,7 +2,7 @@
 // validate.mjs < {"document": …, "samples": [{"name", "schema", "value"}], "isOpen": false}
 //
 // Validates an OpenAPI document, and each sample against its schema in that document. Prints one line per problem.
-import { readFileSync } from 'node:fs';
+import { json } from 'node:stream/consumers';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import Ajv from 'ajv/dist/2020.js';
 
@@ -12,7 +12,7 @@ function closed(value) {
         node?.type === 'object' && node.properties ? { additionalProperties: false, ...node } : node));
 }
 
-const { document, samples, isOpen } = JSON.parse(readFileSync(0, 'utf8'));
+const { document, samples, isOpen } = await json(process.stdin);
 const result = await new Validator().validate(structuredClone(document));
 if (!result.valid)
     console.log(`document: ${JSON.stringify(result.errors)}`);
