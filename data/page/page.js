@@ -117,6 +117,9 @@ export const GERMAN = {
   '% behind': '% im Rückstand',
   '% lost': '% verloren',
   '% lost at %': '% verloren um %',
+  'all from %': 'alle von %',
+  '% from %': '% von %',
+  'fair': 'fair',
   '% missed': '% verpasst',
   '% queued': '% wartend',
   '% more': '% weitere',
@@ -434,9 +437,25 @@ onbeforeunload = () => { isLeaving = true }
 const nameOf = row => row.more ? t('% more', row.more) : row.principal || 'system'
 const keyOf = (bus, row) => `${bus} ${'number' in row ? `#${row.number}` : nameOf(row)}`
 const isHung = handler => ['suspended', 'gone'].includes(handler.state)
-const describeLoss = ({lost, lostAt, reason}) =>
-  lostAt ? `${t('% lost at %', lost, clock(lostAt, 5))}: ${REASONS[reason] ?? reason}`
-    : lost > 0 && t('% lost', lost)
+const isLossNamed = ({lost, lostFrom}) => lostFrom?.reduce((sum, part) => sum + part.lost, 0) === lost
+// A fair subscriber loses the events of the heaviest publishers first, as it has asked to.
+const toneOfLoss = row => row.fair && isLossNamed(row) ? 'warn' : 'bad'
+
+function describeCause(row) {
+  if (!row.lostFrom) return REASONS[row.reason] ?? row.reason
+  if (row.lostFrom[0].lost === row.lost) return t('all from %', nameOf(row.lostFrom[0]))
+  return row.lostFrom.map(part => t('% from %', part.lost, nameOf(part))).join(', ')
+}
+
+const describeLoss = row =>
+  row.lostAt ? `${t('% lost at %', row.lost, clock(row.lostAt, 5))}: ${describeCause(row)}`
+    : row.lost > 0 && t('% lost', row.lost)
+
+function stateOfReader(row) {
+  if (!row.fair) return STATES[row.state]
+  const [word, tone] = STATES[row.state]
+  return [`${t('fair')}, ${word}`, row.state === 'loses' ? toneOfLoss(row) : tone]
+}
 
 function extendCurves() {
   const old = curves
@@ -485,29 +504,30 @@ function showFirstLines() {
   ].join('\n'))
 }
 
-// A card names the heaviest of the rows that `pick` finds on any bus.
-function showFinding(id, tone, pick, weigh, describe) {
+// Of the rows that `pick` finds on any bus, a card names the heaviest one with the worst tone.
+function showFinding(id, toneOf, pick, weigh, describe) {
   const found = reports.flatMap(report => pick(report).map(row => ({report, row})))
-  const [worst] = found.sort((a, b) => weigh(b.row) - weigh(a.row))
+  const isBad = ({row}) => toneOf(row) === 'bad'
+  const [worst] = found.sort((a, b) => isBad(b) - isBad(a) || weigh(b.row) - weigh(a.row))
   const [, name, detail] = $(id).children
   $(id).hidden = !worst
-  $(id).dataset.tone = worst ? tone : 'good'
+  $(id).dataset.tone = worst ? toneOf(worst.row) : 'good'
   $(id).onclick = () => preferBus(worst.report)
   write(name, worst ? worst.row.name || nameOf(worst.row) : '')
-  write(detail, !worst ? '' : join(t('on %', worst.report.bus), describe(worst.row),
-    found.length > 1 && t('% more', found.length - 1)))
+  write(detail, !worst ? '' : join(t('on %', worst.report.bus), worst.row.fair && t('fair'),
+    describe(worst.row), found.length > 1 && t('% more', found.length - 1)))
 }
 
 function showFindings() {
-  showFinding('floods', 'warn', report => report.principals.filter(row => row.floods),
+  showFinding('floods', () => 'warn', report => report.principals.filter(row => row.floods),
     row => row.bytes, row => join(eventRate(row.events), row.limited && t('rate-limited')))
   // A reader that loses has a card of its own, so a reader that is only slow comes first.
-  showFinding('slow', 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state)),
+  showFinding('slow', () => 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state)),
     row => row.state === 'slow' ? row.lag : 0, row => t('% behind', row.lag))
-  showFinding('lost', 'bad',
+  showFinding('lost', toneOfLoss,
     report => [...report.readers, ...report.departed, ...report.handlers].filter(row => row.lost || row.missed),
     row => row.lostAt ?? 0, row => describeLoss(row) || t('% missed', row.missed))
-  showFinding('hung', 'bad', report => report.handlers.filter(isHung),
+  showFinding('hung', () => 'bad', report => report.handlers.filter(isHung),
     row => row.missed, row => join(nameOf(row), STATES[row.state][0]))
 }
 
@@ -553,11 +573,13 @@ function showRows(list, rows) {
 
 function stateOfBus({readers, handlers, principals, behind, jobs, trouble}) {
   if (trouble) return stateOfStore({trouble})
-  if (readers.some(row => row.state === 'loses')) return STATES.loses
+  const losing = readers.filter(row => row.state === 'loses')
+  if (losing.some(row => toneOfLoss(row) === 'bad')) return STATES.loses
   if (handlers.some(isHung)) return STATES.suspended
   if (principals.some(row => row.floods)) return [t('flooding'), 'warn']
   if (jobs?.failed) return [t('% failed', jobs.failed), 'bad']
   if (jobs?.withoutWorker) return [t('no worker'), 'bad']
+  if (losing.length > 0) return [t('losing'), 'warn']
   return behind > 0 ? STATES.slow : null
 }
 
@@ -574,7 +596,7 @@ function showParties({bus, principals, readers, departed, handlers}) {
     name: nameOf(row),
     detail: describeLoss(row) || join(row.lag && t('% behind', row.lag),
       WAYS[row.way] ?? row.way, row.patterns?.join(' ')),
-    state: STATES[row.state],
+    state: stateOfReader(row),
     choose: row.more ? null : () => filterByReader(row),
   })
   showRows($('buses'), reports.map(report => ({

@@ -196,7 +196,8 @@ enum
   PRINCIPALS,
   READERS,
   HANDLERS,
-  JOBS, /* this table and the next are shown only if they have rows */
+  LOSSES, /* this table and the following ones are shown only if they have rows */
+  JOBS,
   STALLED,
   N_TABLES
 };
@@ -219,6 +220,11 @@ static const Column reader_columns[] = {
 static const Column handler_columns[] = {
   { N_ ("HANDLER"), FALSE }, { N_ ("PROGRAM"), FALSE }, { N_ ("PHASE"), FALSE },
   { N_ ("QUEUED"), TRUE },   { N_ ("LOST"), TRUE },     { "", FALSE },
+};
+static const Column loss_columns[] = {
+  { N_ ("LOST BY"), FALSE },
+  { N_ ("EVENTS"), TRUE },
+  { N_ ("FROM PRINCIPAL"), FALSE },
 };
 static const Column job_columns[] = {
   { N_ ("JOBS"), FALSE },    { N_ ("WAITING"), TRUE }, { N_ ("RUNNING"), TRUE },
@@ -253,6 +259,23 @@ dup_text (JsonObject *object, const char *name)
 
   return g_strdup (node != NULL && json_node_get_string (node) != NULL ? json_node_get_string (node)
                                                                        : "");
+}
+
+static guint
+count_rows (JsonObject *object, const char *name)
+{
+  JsonNode *list = get_member (object, name, JSON_NODE_ARRAY);
+
+  return list != NULL ? json_array_get_length (json_node_get_array (list)) : 0;
+}
+
+/* Precondition: @index is below count_rows(). */
+static JsonObject *
+get_row (JsonObject *object, const char *name, guint index)
+{
+  JsonNode *node = json_array_get_element (json_object_get_array_member (object, name), index);
+
+  return JSON_NODE_HOLDS_OBJECT (node) ? json_node_get_object (node) : NULL;
 }
 
 static char *
@@ -328,17 +351,72 @@ describe_reader (const char *state)
   return g_str_equal (state, "ended") ? _ ("disconnected") : "";
 }
 
+/* Returns: how many lost events of @reader have no known principal. */
+static guint64
+count_unnamed_losses (JsonObject *reader)
+{
+  guint64 n = get_number (reader, "lost");
+
+  for (guint i = 0; i < count_rows (reader, "lostFrom"); i++)
+    n -= MIN (n, get_number (get_row (reader, "lostFrom", i), "lost"));
+  return n;
+}
+
+static char *
+mark_as_fair (const char *state)
+{
+  return *state != '\0' ? g_strdup_printf ("%s, %s", _ ("fair"), state) : g_strdup (_ ("fair"));
+}
+
 static void
 add_reader (Table *table, const char *bus, JsonObject *row)
 {
   g_autofree char *name = dup_principal (row);
   g_autofree char *state = dup_text (row, "state");
-  char *cells[] = { name_row (bus, row, name), dup_text (row, "way"),
-                    format_count (row, "lag"), format_count (row, "lost"),
-                    dup_text (row, "reason"),  g_strdup (describe_reader (state)) };
+  const char *description = describe_reader (state);
+  gboolean is_fair = get_number (row, "fair") > 0;
+  gboolean is_behind = g_str_equal (state, "loses") || g_str_equal (state, "slow");
+  /* A fair subscriber falls behind the heaviest principals first, as it has asked to. */
+  gboolean is_explained = is_fair && count_unnamed_losses (row) == 0;
+  char *cells[] = {
+    name_row (bus, row, name), dup_text (row, "way"),
+    format_count (row, "lag"), format_count (row, "lost"),
+    dup_text (row, "reason"),  is_fair ? mark_as_fair (description) : g_strdup (description)
+  };
 
-  table_add_row (table, g_str_equal (state, "loses") || g_str_equal (state, "slow"),
+  table_add_row (table, is_behind && !is_explained,
                  get_number (row, "lost") + get_number (row, "lag"), cells);
+}
+
+/* @principal: (transfer full). */
+static void
+add_loss (Table *table, const char *bus, JsonObject *reader, guint64 n, char *principal)
+{
+  g_autofree char *name = dup_principal (reader);
+  char *cells[] = { name_row (bus, reader, name), format_short ((double) n, 1000), principal };
+
+  table_add_row (table, FALSE, n, cells);
+}
+
+static void
+add_losses (Table *table, JsonObject *report, const char *list)
+{
+  g_autofree char *bus = dup_text (report, "bus");
+
+  for (guint i = 0; i < count_rows (report, list); i++)
+    {
+      JsonObject *reader = get_row (report, list, i);
+      guint n_principals = count_rows (reader, "lostFrom");
+
+      for (guint j = 0; j < n_principals; j++)
+        {
+          JsonObject *loss = get_row (reader, "lostFrom", j);
+
+          add_loss (table, bus, reader, get_number (loss, "lost"), dup_principal (loss));
+        }
+      if (n_principals > 0 && count_unnamed_losses (reader) > 0)
+        add_loss (table, bus, reader, count_unnamed_losses (reader), g_strdup (_ ("(not known)")));
+    }
 }
 
 static void
@@ -408,12 +486,10 @@ add_list (Table *table,
           void (*add) (Table *table, const char *bus, JsonObject *row))
 {
   g_autofree char *bus = dup_text (report, "bus");
-  JsonNode *list = get_member (report, name, JSON_NODE_ARRAY);
 
-  for (guint i = 0; list != NULL && i < json_array_get_length (json_node_get_array (list)); i++)
+  for (guint i = 0; i < count_rows (report, name); i++)
     {
-      JsonNode *node = json_array_get_element (json_node_get_array (list), i);
-      JsonObject *row = JSON_NODE_HOLDS_OBJECT (node) ? json_node_get_object (node) : NULL;
+      JsonObject *row = get_row (report, name, i);
 
       table->n_unlisted += (guint) get_number (row, "more");
       if (get_number (row, "more") == 0)
@@ -440,6 +516,8 @@ add_report (Table *tables, JsonObject *report)
   add_list (&tables[PRINCIPALS], report, "principals", add_principal);
   add_list (&tables[READERS], report, "readers", add_reader);
   add_list (&tables[READERS], report, "departed", add_reader);
+  add_losses (&tables[LOSSES], report, "readers");
+  add_losses (&tables[LOSSES], report, "departed");
   add_list (&tables[HANDLERS], report, "handlers", add_handler);
 }
 
@@ -496,30 +574,39 @@ add_hidden (GPtrArray *lines, guint count, guint width)
   hw_cli_top_view_add_note (lines, text, width);
 }
 
+static gboolean
+is_shown (const Table *tables, guint index)
+{
+  return index < LOSSES || tables[index].rows->len > 0;
+}
+
 static void
 add_tables (GPtrArray *lines, Table *tables, guint width, guint height, gboolean colour)
 {
   guint wanted[N_TABLES];
   guint given[N_TABLES] = { 0 };
-  guint n_tables = tables[STALLED].rows->len > 0 ? N_TABLES
-                   : tables[JOBS].rows->len > 0  ? STALLED
-                                                 : JOBS;
-  /* Each table has a blank line and its headings. */
-  guint n_fixed = lines->len + 2 * n_tables;
+  guint n_fixed = lines->len;
 
   for (guint i = 0; i < N_TABLES; i++)
-    wanted[i] = tables[i].rows->len + (tables[i].n_unlisted > 0 ? 1 : 0);
+    {
+      wanted[i] = tables[i].rows->len + (tables[i].n_unlisted > 0 ? 1 : 0);
+      /* Each table has a blank line and its headings. */
+      if (is_shown (tables, i))
+        n_fixed += 2;
+    }
   if (height == 0)
     share_lines (G_MAXUINT, wanted, given);
   else if (height > n_fixed)
     share_lines (height - n_fixed, wanted, given);
-  for (guint i = 0; i < n_tables; i++)
+  for (guint i = 0; i < N_TABLES; i++)
     {
       Table *table = &tables[i];
       /* The last line of a cut table tells how many rows are missing. */
       gboolean is_cut = given[i] > 0 && (given[i] < wanted[i] || table->n_unlisted > 0);
       guint n_shown = given[i] - (is_cut ? 1 : 0);
 
+      if (!is_shown (tables, i))
+        continue;
       g_ptr_array_sort (table->rows, compare_rows);
       g_ptr_array_add (lines, g_strdup (""));
       table_append_lines (table, lines, width, n_shown, colour);
@@ -537,6 +624,7 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
     [PRINCIPALS] = { principal_columns, G_N_ELEMENTS (principal_columns) },
     [READERS] = { reader_columns, G_N_ELEMENTS (reader_columns) },
     [HANDLERS] = { handler_columns, G_N_ELEMENTS (handler_columns) },
+    [LOSSES] = { loss_columns, G_N_ELEMENTS (loss_columns) },
     [JOBS] = { job_columns, G_N_ELEMENTS (job_columns) },
     [STALLED] = { stalled_columns, G_N_ELEMENTS (stalled_columns) },
   };

@@ -15,6 +15,7 @@ engine_lib = static_library('headway-engine', files(
     'fairness/backlog.c',
     'fairness/fair-queues.c',
     'fairness/gap.c',
+    'fairness/loss-tally.c',
     'fairness/route.c',
     'fairness/scheduler.c',
     'fairness/weights.c',

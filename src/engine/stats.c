@@ -12,7 +12,7 @@
 
 /* A list ends at the first of these bounds, which keeps a report under 64 KiB. */
 #define LIST_ROWS          100
-#define LIST_BYTES         (18 * 1024)
+#define LIST_BYTES         (17 * 1024)
 #define HANDLER_NAME_CHARS 80
 #define PATTERNS_BYTES     512
 #define DEPARTED_MAX       5
@@ -51,6 +51,8 @@ typedef struct
   guint64 lag;
   guint64 lost;
   HwLoss loss;
+  HwLossTally lost_from;
+  gboolean is_fair;
   gboolean is_behind;
 } Reader;
 
@@ -169,7 +171,10 @@ reader_new (HwSubscription *subscription)
     .lag = stats.lag,
     .lost = subscription->dropped + stats.overrun,
     .loss = stats.loss,
+    .is_fair = subscription->is_fair,
   };
+  if (stats.lost_from != NULL)
+    self->lost_from = hw_loss_tally_copy (stats.lost_from);
   return self;
 }
 
@@ -178,6 +183,7 @@ reader_free (Reader *self)
 {
   g_clear_pointer (&self->program, hw_principal_unref);
   hw_filter_unref (self->filter);
+  hw_loss_tally_clear (&self->lost_from);
   g_free (self);
 }
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (Reader, reader_free)
@@ -392,6 +398,19 @@ add_patterns (GString *json, const char *const *patterns)
 }
 
 static void
+add_loss_tally (GString *json, const HwLossTally *tally)
+{
+  open_list (json, "lostFrom");
+  for (guint i = 0; i < HW_LOSS_TALLY_SLOTS && tally->slots[i].count > 0; i++)
+    {
+      open_row (json, tally->slots[i].principal, 0);
+      add_number (json, "lost", tally->slots[i].count);
+      close_with (json, "},");
+    }
+  close_with (json, "],");
+}
+
+static void
 add_reader (GString *json, const Reader *row, guint n_more)
 {
   open_row (json, row->program, n_more);
@@ -407,6 +426,10 @@ add_reader (GString *json, const Reader *row, guint n_more)
       add_text (json, "reason", hw_gap_reason_names[row->loss.reason]);
       add_number (json, "lostAt", (guint64) row->loss.real_us / 1000);
     }
+  if (row->is_fair)
+    add_boolean (json, "fair", TRUE);
+  if (row->lost_from.slots[0].count > 0)
+    add_loss_tally (json, &row->lost_from);
   close_with (json, "},");
 }
 

@@ -27,9 +27,8 @@ create_reports (void)
 }
 
 static void
-assert_screen (guint height, const char *pattern)
+assert_screen_of (GPtrArray *reports, guint height, const char *pattern)
 {
-  g_autoptr (GPtrArray) reports = create_reports ();
   g_autoptr (GPtrArray) lines = hw_cli_top_view_create_lines (reports, 80, height, FALSE);
   g_autofree char *text = NULL;
 
@@ -37,6 +36,14 @@ assert_screen (guint height, const char *pattern)
   text = g_strjoinv ("\n", (char **) lines->pdata);
   if (!g_regex_match_simple (pattern, text, 0, 0))
     g_assert_cmpstr (text, ==, pattern);
+}
+
+static void
+assert_screen (guint height, const char *pattern)
+{
+  g_autoptr (GPtrArray) reports = create_reports ();
+
+  assert_screen_of (reports, height, pattern);
 }
 
 static void
@@ -51,6 +58,23 @@ test_hidden_rows (void)
 {
   assert_screen (0, "calm/1 .*\n… 4900 more");
   assert_screen (15, "wild/7 .*\n… 4901 more");
+}
+
+static void
+test_fair (void)
+{
+  g_autoptr (GPtrArray) reports = create_reports ();
+  const char *report = "{'bus':'b','readers':["
+                       "{'number':2,'principal':'p','state':'loses','lost':90,'fair':true,"
+                       "'lostFrom':[{'principal':'noisy','lost':90}]},"
+                       "{'number':3,'principal':'q','state':'loses','lost':8,"
+                       "'lostFrom':[{'principal':'quiet','lost':5}]}]}";
+
+  g_ptr_array_insert (reports, 0, g_strdelimit (g_strdup (report), "'", '"'));
+  assert_screen_of (reports, 0,
+                    "SUBSCRIPTION.*\nb/3 q .*  losing\nwild/7 .*\nb/2 p .*fair, losing");
+  assert_screen_of (reports, 0,
+                    "LOST BY.*\nb/2 p +90 noisy\nb/3 q +5 quiet\nb/3 q +3 \\(not known\\)");
 }
 
 static void
@@ -96,6 +120,7 @@ int
 main (int argc, char **argv)
 {
   g_test_init (&argc, &argv, NULL);
+  g_test_add_func ("/top-view/a-fair-subscriber-is-marked-and-losses-are-named", test_fair);
   g_test_add_func ("/cli/top/the-worst-rows-of-all-buses-come-first", test_worst_first);
   g_test_add_func ("/cli/top/hidden-rows-are-counted", test_hidden_rows);
   g_test_add_func ("/cli/top/lines-fit-and-are-harmless", test_lines_fit_and_are_harmless);

@@ -154,7 +154,7 @@ class BoardTest(PageCase):
         self.page.command('Network.disable')
         self.act('indexer.py', 'read', 'desktop', 100, '')
         self.act('wallboard.py', 'read', 'desktop', 30, 'mode=broadcast')
-        self.act('panel.py', 'read', 'desktop', 1000, 'topic=music.*')
+        self.act('panel.py', 'read', 'desktop', 600, 'fair=1')
         self.act('postbox.py', 'hang', 'mail', 'spam-filter', 'mail.*')
         self.act('fetchmail.py', 'publish', 'mail', 3.4, 'mail.arrived', '{"unread": $}')
         self.act('station.py', 'publish', 'sensors', 12.3, 'weather.wind', '{"knots": $}')
@@ -175,6 +175,20 @@ class BoardTest(PageCase):
         self.assertEqual(self.page.run('document.documentElement.scrollWidth'), 360)
         self.page.click('#hung')
         self.page.wait_text('#readers', r'spam-filter\s+handler of prog:postbox.py')
+
+    def test_a_fair_subscriber_that_loses_only_the_flood_looks_better_than_a_plain_one(self):
+        self.shell('headway create desktop --ring-size=100')
+        self.open_page()
+        self.page.command('Network.disable')
+        self.act('panel.py', 'read', 'desktop', 30, 'fair=1')
+        self.act('power.py', 'publish', 'desktop', 2, 'battery.changed', '$')
+        self.act('downloads.py', 'publish', 'desktop', 300, 'download.progress', f'"{"x" * 4000}"')
+        loss = r'[\d,]+ lost at \d\d:\d\d: all from prog:downloads.py'
+        self.page.wait_text('#lost[data-tone=warn]', rf'prog:panel.py\s+on desktop · fair · {loss}')
+        self.page.wait_text('#readers [data-tone=warn]', rf'prog:panel.py\s+{loss}\s+fair, losing')
+        self.act('indexer.py', 'read', 'desktop', 30, '')
+        self.page.wait_text('#lost[data-tone=bad]', r'prog:indexer.py\s+on desktop · [\d,]+ lost')
+        self.assertRegex(self.shell('headway top --once'), r'prog:panel.py +\S+ prog:downloads.py')
 
     def test_a_click_or_a_text_filters(self):
         self.act('panel.py', 'read', 'news', 1000, 'topic=weather.*')
@@ -372,8 +386,8 @@ class SourceTest(unittest.TestCase):
         words.feed(read(PAGE, 'index.html'))
         self.assertEqual(set(re.findall(r"(?m)^  '(.+?)':", script)), words.found | set(re.findall(r"\bt\('(.+?)'", script)))
 
-    def test_the_page_has_at_most_2600_lines(self):
-        self.assertLessEqual(sum(read(PAGE, name).count('\n') for name in os.listdir(PAGE)), 2600)
+    def test_the_page_has_at_most_100000_characters_besides_white_space(self):
+        self.assertLessEqual(sum(len(''.join(read(PAGE, name).split())) for name in os.listdir(PAGE)), 100000)
 
 
 if __name__ == '__main__':

@@ -214,6 +214,45 @@ test_routed (Fixture *f, gconstpointer data)
 }
 
 static void
+test_fair (Fixture *f, gconstpointer data)
+{
+  const char *const losses = "'fair':true,'lostFrom':[{'principal':'noisy','lost':40}]}";
+  HwSubscribeOptions options;
+
+  hw_subscribe_options_init (&options);
+  hw_subscribe_options_be_fair (&options);
+  options.uses_log = TRUE;
+  options.route.budget_bytes = 20;
+  g_ptr_array_add (f->readers,
+                   hw_engine_subscribe (f->t.table, &root, f->bus, &options, f->t.now, NULL));
+  publish (f, "quiet", 2);
+  pass_ms (f, 1000);
+  assert_has (f, "'lost':0,'fair':true}");
+  publish (f, "noisy", 140);
+  pass_ms (f, 1000);
+  assert_has (f, "'lost':40,'reason'");
+  assert_has (f, losses);
+  g_ptr_array_set_size (f->readers, 0);
+  pass_ms (f, 1000);
+  assert_has (f, "'readers':[]");
+  assert_has (f, losses);
+}
+
+static void
+test_largest_losses (Fixture *f, gconstpointer data)
+{
+  add_reader (f, "panel", HW_MODE_ROUTED, 0);
+  publish (f, "a", 2);
+  publish (f, "b", 1);
+  publish (f, "c", 3);
+  publish (f, "d", 15);
+  pass_ms (f, 1000);
+  assert_has (f, "'lost':11,");
+  assert_has (f, "'lostFrom':[{'principal':'d','lost':5},{'principal':'c','lost':3},"
+                 "{'principal':'a','lost':2}]");
+}
+
+static void
 test_departed (Fixture *f, gconstpointer data)
 {
   for (guint i = 0; i < 6; i++)
@@ -358,6 +397,8 @@ main (int argc, char **argv)
   add ("/stats/a-reader-is-slow-once-it-lags-for-a-round", test_slow);
   add ("/stats/a-loss-counts-once-before-and-after-the-reader-hears-of-it", test_loss);
   add ("/stats/a-routed-reader-tells-whose-events-wait", test_routed);
+  add ("/stats/a-fair-reader-tells-whose-events-it-lost", test_fair);
+  add ("/stats/the-three-largest-losses-are-named", test_largest_losses);
   add ("/stats/a-loss-outlives-its-reader", test_departed);
   add ("/stats/the-loss-of-a-handler-counts-too", test_handler);
   add ("/stats/one-row-sums-up-all-beyond-100", test_rest);

@@ -55,6 +55,7 @@ struct _HwFairQueues
   HwWeights weights;
   HwGap *gap; /* owned, nullable: of queues that are gone */
   HwFairStats stats;
+  HwLossTally lost_from;
 };
 
 /* --- Lanes and queues ------------------------------------------------------------------------ */
@@ -291,6 +292,8 @@ lose_first (HwFairQueues *self, Queue *queue, Lane *lane)
   pop_backlog (self, lane);
   self->stats.count--;
   self->stats.lost[queue->turn.class]++;
+  if (queue->principal != NULL)
+    hw_loss_tally_add (&self->lost_from, queue->principal);
 }
 
 /* Call this after losses. @queue may be gone afterwards. */
@@ -342,6 +345,7 @@ hw_fair_queues_free (HwFairQueues *self)
   g_hash_table_unref (self->queues);
   g_sequence_free (self->by_first_id);
   g_clear_pointer (&self->gap, hw_gap_free);
+  hw_loss_tally_clear (&self->lost_from);
   g_free (self);
 }
 
@@ -474,6 +478,12 @@ hw_fair_queues_get_stats (const HwFairQueues *self)
   stats.index_bytes += stats.n_queues * sizeof (Queue);
   memcpy (stats.starved, self->scheduler.starved, sizeof stats.starved);
   return stats;
+}
+
+const HwLossTally *
+hw_fair_queues_get_loss_tally (const HwFairQueues *self)
+{
+  return &self->lost_from;
 }
 
 void

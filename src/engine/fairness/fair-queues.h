@@ -40,6 +40,8 @@ gboolean hw_fair_queues_is_idle (const HwFairQueues *self);
 /* Everything up to this id was delivered or reported as lost; at most @last_id. */
 guint64 hw_fair_queues_get_resume_id (const HwFairQueues *self, guint64 last_id);
 HwFairStats hw_fair_queues_get_stats (const HwFairQueues *self);
+/* The tally leaves out the losses of shared queues, whose principals are not known. */
+const HwLossTally *hw_fair_queues_get_loss_tally (const HwFairQueues *self);
 /* Appends a HwPrincipalStat for each principal that has its own queue. */
 void hw_fair_queues_list_principals (const HwFairQueues *self, GArray *stats);
 

@@ -373,6 +373,7 @@ count_loss (HwRoute *self, const HwEvent *event, HwGapReason reason)
   self->lost++;
   self->lost_reason = reason;
   self->losses[reason][event->principal->class]++;
+  hw_loss_tally_add (&self->lost_from, event->principal);
 }
 
 /* --- Removing ------------------------------------------------------------------------------- */
@@ -816,6 +817,7 @@ hw_route_clear (HwRoute *self)
     }
   self->n_free_nodes = self->n_free_queues = 0;
   map_clear (&self->queues);
+  hw_loss_tally_clear (&self->lost_from);
   g_clear_pointer (&self->overflowed, g_hash_table_unref);
   g_clear_pointer (&self->weights, g_free);
 }

@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "engine/fairness/gap.h"
+#include "engine/fairness/loss-tally.h"
 #include "engine/fairness/scheduler.h"
 #include "engine/fairness/weights.h"
 
@@ -135,6 +136,7 @@ typedef struct
   HwGapReason lost_reason; /* of the latest loss */
   guint64 losses[HW_N_GAP_REASONS][HW_N_PRINCIPAL_CLASSES];
   guint64 shared_losses[HW_N_PRINCIPAL_CLASSES];
+  HwLossTally lost_from;
   GList *free_nodes;  /* HwQueueNode by `fifo`, single links */
   GList *free_queues; /* HwPrincipalQueue by `turn`, single links */
   guint n_free_nodes;

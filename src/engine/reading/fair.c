@@ -175,6 +175,7 @@ fair_get_stats (HwSubscription *subscription, HwSubscriptionStats *stats)
   stats->queued_bytes = own.held_bytes;
   stats->index_bytes = own.index_bytes;
   stats->lag = end_id + n_last - hw_fair_queues_get_resume_id (self->queues, end_id);
+  stats->lost_from = hw_fair_queues_get_loss_tally (self->queues);
   stats->route = (HwRouteStats){ .active_principals = own.n_queues, .bytes = own.held_bytes };
   for (guint i = 0; i < HW_N_PRINCIPAL_CLASSES; i++)
     {

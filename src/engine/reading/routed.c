@@ -157,6 +157,7 @@ routed_get_stats (HwSubscription *subscription, HwSubscriptionStats *stats)
   stats->queued = route->count + n_last;
   stats->queued_bytes = route->bytes;
   stats->lag = last_id + n_last - hw_route_get_resume_id (route, last_id);
+  stats->lost_from = &route->lost_from;
   stats->route =
     (HwRouteStats){ .active_principals = route->scheduler.ring.length, .bytes = route->bytes };
   memcpy (stats->route.starved, route->scheduler.starved, sizeof stats->route.starved);

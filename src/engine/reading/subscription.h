@@ -76,7 +76,8 @@ typedef struct
   guint64 lag;          /* ids of the bus between what the reader has and the last one */
   guint64 overrun;      /* events that the reader will find lost when it reads on */
   HwLoss loss;
-  HwRouteStats route; /* all 0 in the other modes */
+  const HwLossTally *lost_from; /* borrowed, nullable: only mode `routed` knows the principals */
+  HwRouteStats route;           /* all 0 in the other modes */
 } HwSubscriptionStats;
 
 #define HW_TYPE_SUBSCRIPTION (hw_subscription_get_type ())
