@@ -12,6 +12,9 @@ scripts/install-packages.sh clients || echo "check: the tests with third-party c
 scripts/install-npm.sh || echo "check: the npm packages are missing, so the tests that need them cannot run" >&2 &
 npm_install=$!
 
+# Tests start Python hundreds of times, and write no bytecode themselves.
+/usr/bin/python3 -m compileall -q -x "node_modules|/test-" src/clients/python/headway tests
+
 export WERROR=true
 list=$(scripts/list-tests.py --check)
 mapfile -t tests <<< "$list"

@@ -31,6 +31,11 @@ def check() -> list[Program]:
     return sanitized + [program for program in usual('build') if program.name not in names]
 
 
+def full_units() -> list[Program]:
+    units = [program for folder in ('build', 'build-asan', 'build-clang') for program in in_suites(folder, UNITS)]
+    return units + [programs_in('build')['lint-linters']]
+
+
 def long_tests(part: str) -> list[Program]:
     def part_of(program: Program) -> str:
         return next((name for name, areas in LONG_AREAS.items() if program.area in areas), 'daemon')
@@ -48,7 +53,7 @@ def platform_tests(*names: str) -> list[Program]:
 
 
 PARTS: dict[str, Callable[[], list[Program]]] = {
-    'units': lambda: [program for folder in ('build', 'build-asan', 'build-clang') for program in in_suites(folder, UNITS)],
+    'units': full_units,
     'daemon': lambda: long_tests('daemon'),
     'cluster': lambda: long_tests('cluster'),
     'clients': lambda: long_tests('clients'),

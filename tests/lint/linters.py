@@ -26,7 +26,8 @@ NODE_PACKAGE = 'src/clients/node'
 LANGUAGES = {'.c': 'c', '.h': 'c', '.py': 'python', '.sh': 'shell', '.bash': 'shell', '.js': 'js', '.mjs': 'js',
              '.ts': 'js'}
 # The analyzer's default of 225 000 nodes per function takes several times as long, almost all of it in loops.
-ANALYZER = ['-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=10000']
+ANALYZER_NODES = 1000 if 'HEADWAY_SHORT' in os.environ else 10000
+ANALYZER = ['-Xclang', '-analyzer-config', '-Xclang', f'max-nodes={ANALYZER_NODES}']
 # Each version of these tools has checks of its own. npm installs fixed versions of others.
 VERSIONS = {'clang-tidy': '14', 'mypy': '1.0'}
 
