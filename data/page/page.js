@@ -522,8 +522,9 @@ function showFindings() {
   showFinding('floods', () => 'warn', report => report.principals.filter(row => row.floods),
     row => row.bytes, row => join(eventRate(row.events), row.limited && t('rate-limited')))
   // A reader that loses has a card of its own, so a reader that is only slow comes first.
+  // The lag of a fair one is only that of its heaviest publisher.
   showFinding('slow', () => 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state)),
-    row => row.state === 'slow' ? row.lag : 0, row => t('% behind', row.lag))
+    row => row.state === 'slow' && !row.fair ? row.lag : 0, row => t('% behind', row.lag))
   showFinding('lost', toneOfLoss,
     report => [...report.readers, ...report.departed, ...report.handlers].filter(row => row.lost || row.missed),
     row => row.lostAt ?? 0, row => describeLoss(row) || t('% missed', row.missed))
