@@ -339,6 +339,8 @@ send_request (GObject *session,
   g_task_set_task_data (task, g_memdup2 (&exchange, sizeof exchange), exchange_free);
   g_signal_connect_object (cancellable, "cancelled", G_CALLBACK (on_cancelled), task,
                            G_CONNECT_SWAPPED);
+  if (g_cancellable_is_cancelled (cancellable))
+    on_cancelled (task);
   soup_message_add_flags (message, SOUP_MESSAGE_NO_REDIRECT);
   /* Despite its name, this flag only allows a kept connection. libsoup repeats by the method.
    * With HTTP/2, a kept connection risks a failed write, so libsoup's default stays. */
