@@ -37,11 +37,18 @@ handle_closed (Reader *reader, const char *data)
   g_autoptr (JsonNode) root = json_from_string (data, NULL);
   const char *reason = json_object_get_string_member (json_node_get_object (root), "reason");
 
-  /* After "stop", on_appeared () resumes. After "access", the attempt reports the refusal. */
-  if (g_str_equal (reason, "bus") || g_str_equal (reason, "end"))
-    g_main_loop_quit (reader->loop);
-  else if (!g_str_equal (reason, "stop"))
-    resume (reader);
+  /* After "stop", on_appeared () resumes. */
+  if (g_str_equal (reason, "stop"))
+    return;
+  if (g_str_equal (reason, "dead") || g_str_equal (reason, "limit"))
+    {
+      g_usleep (G_USEC_PER_SEC);
+      resume (reader);
+      return;
+    }
+  if (g_str_equal (reason, "access"))
+    reader->status = EXIT_FAILURE;
+  g_main_loop_quit (reader->loop);
 }
 
 static void
@@ -120,6 +127,11 @@ resume (Reader *reader)
   if (subscribe (reader, &error))
     return;
   g_printerr ("%s\n", error->message);
+  /* headwayd has gone away meanwhile, so on_appeared () tries again. */
+  if (g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NO_REPLY) ||
+      g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
+      g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
+    return;
   reader->status = EXIT_FAILURE;
   g_main_loop_quit (reader->loop);
 }

@@ -31,17 +31,19 @@ handle_envelope (Reader *reader, const char *text, GError **error)
 
   JsonObject *envelope = json_node_get_object (root);
   const char *type = json_object_get_string_member (envelope, "type");
-  JsonNode *data = json_object_get_member (envelope, "data");
-  g_autofree char *data_text = json_to_string (data, FALSE);
 
+  /* The event is printed as it came, because json-glib would change numbers beyond 64 bits. */
   if (json_object_has_member (envelope, "id"))
     {
       g_print ("%" G_GINT64_FORMAT " %s %s\n", json_object_get_int_member (envelope, "id"),
-               json_object_get_string_member_with_default (envelope, "topic", type), data_text);
+               json_object_get_string_member_with_default (envelope, "topic", type), text);
       return TRUE;
     }
 
   /* Without an id, it is a notice, such as a gap. */
+  JsonNode *data = json_object_get_member (envelope, "data");
+  g_autofree char *data_text = json_to_string (data, FALSE);
+
   g_printerr ("%s %s\n", type, data_text);
   if (g_str_equal (type, "closed"))
     {
@@ -136,6 +138,8 @@ main (int argc, char **argv)
       read_stream (&reader, session);
       if (reader.is_bus_closed || reader.is_refused)
         break;
+      /* A headwayd that is stopping waits for its subscribers to hang up. */
+      soup_session_abort (session);
       g_usleep (reader.retry_ms * 1000);
     }
   g_free (reader.position);

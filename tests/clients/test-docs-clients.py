@@ -60,9 +60,11 @@ def as_text(event):
     return f'{event[0]} {event[1]} {event[5]}'
 
 
-def as_json_glib(event):
-    data = json.dumps(json.loads(event[5]), separators=(',', ':'), ensure_ascii=False)
-    return f'{event[0]} {event[1]} {data}'
+class Envelope(tuple):
+    """An event that equals the line with its id, its topic and its envelope."""
+
+    def __eq__(self, line):
+        return line.startswith(f'{self[0]} {self[1]} {{') and f'"data":{self[5]}' in line
 
 
 def as_node(event):
@@ -80,7 +82,7 @@ READERS = {
     'busctl-fetch': (as_text, False),
     'node-receive': (as_node, True),
     'c-codegen': (as_text, True),
-    'c-sse': (as_json_glib, True),
+    'c-sse': (Envelope, True),
 }
 PUBLISHERS = ('gdbus-publish', 'busctl-publish', 'node-publish')
 
