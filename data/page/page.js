@@ -119,6 +119,7 @@ export const GERMAN = {
   '% lost at %': '% verloren um %',
   'all from %': 'alle von %',
   '% from %': '% von %',
+  '% not known': '% nicht bekannt',
   'fair': 'fair',
   '% missed': '% verpasst',
   '% queued': '% wartend',
@@ -437,14 +438,19 @@ onbeforeunload = () => { isLeaving = true }
 const nameOf = row => row.more ? t('% more', row.more) : row.principal || 'system'
 const keyOf = (bus, row) => `${bus} ${'number' in row ? `#${row.number}` : nameOf(row)}`
 const isHung = handler => ['suspended', 'gone'].includes(handler.state)
-const isLossNamed = ({lost, lostFrom}) => lostFrom?.reduce((sum, part) => sum + part.lost, 0) === lost
+const countUnnamed = ({lost, lostFrom}) => lostFrom.reduce((rest, part) => rest - part.lost, lost)
+// A publisher with less than a quarter of the losses is not the one that floods.
+const hasLostOnlyFloods = row =>
+  row.lostFrom?.every(part => 4 * part.lost >= row.lost) && countUnnamed(row) === 0
 // A fair subscriber loses the events of the heaviest publishers first, as it has asked to.
-const toneOfLoss = row => row.fair && isLossNamed(row) ? 'warn' : 'bad'
+const toneOfLoss = row => row.fair && hasLostOnlyFloods(row) ? 'warn' : 'bad'
 
 function describeCause(row) {
-  if (!row.lostFrom) return REASONS[row.reason] ?? row.reason
-  if (row.lostFrom[0].lost === row.lost) return t('all from %', nameOf(row.lostFrom[0]))
-  return row.lostFrom.map(part => t('% from %', part.lost, nameOf(part))).join(', ')
+  const reason = REASONS[row.reason] ?? row.reason
+  if (!row.lostFrom) return reason
+  if (row.lostFrom[0].lost === row.lost) return join(t('all from %', nameOf(row.lostFrom[0])), reason)
+  return join(...row.lostFrom.map(part => t('% from %', part.lost, nameOf(part))),
+    countUnnamed(row) && t('% not known', countUnnamed(row)), reason)
 }
 
 const describeLoss = row =>

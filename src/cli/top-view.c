@@ -362,6 +362,16 @@ count_unnamed_losses (JsonObject *reader)
   return n;
 }
 
+/* A principal with less than a quarter of the losses is not the one that floods. */
+static gboolean
+has_lost_only_floods (JsonObject *reader)
+{
+  for (guint i = 0; i < count_rows (reader, "lostFrom"); i++)
+    if (4 * get_number (get_row (reader, "lostFrom", i), "lost") < get_number (reader, "lost"))
+      return FALSE;
+  return count_unnamed_losses (reader) == 0;
+}
+
 static char *
 mark_as_fair (const char *state)
 {
@@ -377,7 +387,7 @@ add_reader (Table *table, const char *bus, JsonObject *row)
   gboolean is_fair = get_number (row, "fair") > 0;
   gboolean is_behind = g_str_equal (state, "loses") || g_str_equal (state, "slow");
   /* A fair subscriber falls behind the heaviest principals first, as it has asked to. */
-  gboolean is_explained = is_fair && count_unnamed_losses (row) == 0;
+  gboolean is_explained = is_fair && has_lost_only_floods (row);
   char *cells[] = {
     name_row (bus, row, name), dup_text (row, "way"),
     format_count (row, "lag"), format_count (row, "lost"),

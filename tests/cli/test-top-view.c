@@ -67,12 +67,11 @@ test_fair (void)
   const char *report = "{'bus':'b','readers':["
                        "{'number':2,'principal':'p','state':'loses','lost':90,'fair':true,"
                        "'lostFrom':[{'principal':'noisy','lost':90}]},"
-                       "{'number':3,'principal':'q','state':'loses','lost':8,"
+                       "{'number':3,'principal':'q','state':'loses','lost':8,'fair':true,"
                        "'lostFrom':[{'principal':'quiet','lost':5}]}]}";
 
   g_ptr_array_insert (reports, 0, g_strdelimit (g_strdup (report), "'", '"'));
-  assert_screen_of (reports, 0,
-                    "SUBSCRIPTION.*\nb/3 q .*  losing\nwild/7 .*\nb/2 p .*fair, losing");
+  assert_screen_of (reports, 0, "SUBSCRIPTION.*\nb/3 q .*\nwild/7 .*\nb/2 p .*fair, losing");
   assert_screen_of (reports, 0,
                     "LOST BY.*\nb/2 p +90 noisy\nb/3 q +5 quiet\nb/3 q +3 \\(not known\\)");
 }

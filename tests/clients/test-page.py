@@ -183,7 +183,7 @@ class BoardTest(PageCase):
         self.act('panel.py', 'read', 'desktop', 30, 'fair=1')
         self.act('power.py', 'publish', 'desktop', 2, 'battery.changed', '$')
         self.act('downloads.py', 'publish', 'desktop', 300, 'download.progress', f'"{"x" * 4000}"')
-        loss = r'[\d,]+ lost at \d\d:\d\d: all from prog:downloads.py'
+        loss = r'[\d,]+ lost at \d\d:\d\d: all from prog:downloads.py · the buffer was full'
         self.page.wait_text('#lost[data-tone=warn]', rf'prog:panel.py\s+on desktop · fair · {loss}')
         self.page.wait_text('#readers [data-tone=warn]', rf'prog:panel.py\s+{loss}\s+fair, losing')
         self.act('indexer.py', 'read', 'desktop', 30, '')

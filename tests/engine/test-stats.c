@@ -250,6 +250,11 @@ test_largest_losses (Fixture *f, gconstpointer data)
   assert_has (f, "'lost':11,");
   assert_has (f, "'lostFrom':[{'principal':'d','lost':5},{'principal':'c','lost':3},"
                  "{'principal':'a','lost':2}]");
+  for (guint i = 0; i < 100; i++)
+    publish (f, i % 2 == 0 ? "x" : "y", 1);
+  pass_ms (f, 1000);
+  assert_has (f, "{'principal':'x','lost':4");
+  assert_has (f, "{'principal':'y','lost':4");
 }
 
 static void

@@ -13,10 +13,12 @@ hw_loss_tally_add (HwLossTally *self, HwPrincipal *principal)
   if (slot->principal != principal)
     {
       g_clear_pointer (&slot->principal, hw_principal_unref);
-      *slot = (HwLossCount){ .principal = hw_principal_ref (principal) };
+      slot->principal = hw_principal_ref (principal);
+      slot->count = 0;
     }
   slot->count++;
-  for (; slot > self->slots && slot->count > slot[-1].count; slot--)
+  slot->weight++;
+  for (; slot > self->slots && slot->weight > slot[-1].weight; slot--)
     {
       HwLossCount overtaken = slot[-1];
 

@@ -10,19 +10,20 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwPrincipal *principal; /* owned, nullable: NULL in a free slot */
-  guint64 count;
+  guint64 count;          /* since the principal took the slot */
+  guint64 weight;         /* includes the counts of those that had the slot before */
 } HwLossCount;
 
 /**
  * HwLossTally:
  *
- * Counts the lost events of the principals that have lost most, in constant memory. A further
- * principal takes the slot with the smallest count and starts from zero, so a count is never too
- * high. All zeros is empty. Plain, embedded in its owner.
+ * Counts lost events by principal in constant memory, with the Space-Saving algorithm: a further
+ * principal takes over the slot with the least weight. One with more than a third of all losses
+ * therefore has a slot, and no count is too high. All zeros is empty. Plain, embedded in its owner.
  */
 typedef struct
 {
-  HwLossCount slots[HW_LOSS_TALLY_SLOTS]; /* largest first */
+  HwLossCount slots[HW_LOSS_TALLY_SLOTS]; /* by weight, largest first */
 } HwLossTally;
 
 /* Counts one lost event. */
