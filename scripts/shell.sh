@@ -27,7 +27,7 @@ export XDG_RUNTIME_DIR="$HEADWAY_SHELL/run" XDG_STATE_HOME="$HEADWAY_SHELL/state
 export XDG_CONFIG_HOME="$HEADWAY_SHELL/config" GSETTINGS_BACKEND=keyfile
 # Python, GJS and compilers find the library of this build.
 export GI_TYPELIB_PATH="$build/src/lib" LD_LIBRARY_PATH="$build/src/lib" PKG_CONFIG_PATH="$build/meson-uninstalled"
-export CPATH="$PWD/src/lib/include" PYTHONPATH="$PWD/src/lib/bindings" GJS_PATH="$PWD/src/lib/bindings"
+export CPATH="$PWD/src/lib/include" PYTHONPATH="$PWD/src/lib/bindings:$PWD/src/clients/python" GJS_PATH="$PWD/src/lib/bindings"
 export XDG_DATA_DIRS="$HEADWAY_SHELL/share:${XDG_DATA_DIRS:-/usr/local/share:/usr/share}"
 mkdir -p "$HEADWAY_SHELL/share/vala/vapi"
 ln -s "$build/src/lib/headway-1.vapi" "$build/src/lib/headway-1.deps" "$HEADWAY_SHELL/share/vala/vapi"

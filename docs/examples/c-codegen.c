@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Prints the weather events of the bus "news" through proxies from gdbus-codegen, and resumes after
  * a restart of headwayd. An argument is the id after which it starts. Set XML to the folder with
- * the interfaces, such as /usr/local/share/dbus-1/interfaces, and build it in bash with:
+ * the interfaces, such as /usr/local/share/dbus-1/interfaces or data in the source tree, and build
+ * it in bash with:
  *
  *   gdbus-codegen --interface-prefix=org.headway.Headway1. --c-namespace=Example \
  *     --c-generate-autocleanup=all --generate-c-code=proxies \
