@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Runs clang-tidy, flake8, mypy, ShellCheck, ESLint and tsc on the files that tests/lint/exempt.txt does not list.
+"""Runs the linters, Black and Prettier on the files that tests/lint/exempt.txt does not list.
 
-    tests/lint/linters.py [--build FOLDER] [--tool NAME] [FILE...]
+    tests/lint/linters.py [--build FOLDER] [--tool NAME | --format] [FILE...]
 
 clang-tidy takes its flags and generated headers from the build folder.
 """
@@ -29,7 +29,7 @@ LANGUAGES = {'.c': 'c', '.h': 'c', '.py': 'python', '.sh': 'shell', '.bash': 'sh
 ANALYZER_NODES = 1000 if 'HEADWAY_SHORT' in os.environ else 10000
 ANALYZER = ['-Xclang', '-analyzer-config', '-Xclang', f'max-nodes={ANALYZER_NODES}']
 # Each version of these tools has checks of its own. npm installs fixed versions of others.
-VERSIONS = {'clang-tidy': '14', 'mypy': '1.0'}
+VERSIONS = {'black': '23', 'clang-tidy': '14', 'mypy': '1.0'}
 
 
 class Missing(Exception):
@@ -119,6 +119,14 @@ def clang_tidy(root, build, paths):
         return [problem for problems in pool.map(check, sources + alone) for problem in problems]
 
 
+def black(root, build, paths, mode=('--check', '--diff')):
+    return run(root, program('black'), '--quiet', '--fast', '--line-length=100', '--target-version=py310', *mode, *paths)
+
+
+def prettier(root, build, paths, mode=('--check',)):
+    return run(root, program(f'{ROOT}/tests/clients/node_modules/.bin/prettier'), f'--config={ROOT}/.prettierrc.yaml', '--no-editorconfig', *mode, *paths)
+
+
 def flake8(root, build, paths):
     return run(root, program('flake8'), f'--config={ROOT}/.flake8', *paths)
 
@@ -152,21 +160,25 @@ def tsc(root, build, paths):
 
 TOOLS = {
     'clang-tidy': ('c', clang_tidy),
+    'black': ('python', black),
+    'prettier': ('js', prettier),
     'flake8': ('python', flake8),
     'mypy': ('python', mypy),
     'shellcheck': ('shell', shellcheck),
     'eslint': ('js', eslint),
     'tsc': ('js', tsc),
 }
+# The options with which these change the files.
+FORMATTERS = {'black': ('--safe',), 'prettier': ('--write',)}
 
 
-def lint(tool, root, build, paths):
+def lint(tool, root, build, paths, **options):
     """Runs one tool on those of @paths that it applies to, and returns its complaints."""
     wanted, function = TOOLS[tool]
     paths = [path for path in paths if language(root, path) == wanted]
     if tool == 'mypy':
         paths = [path for path in paths if not path.startswith('tests/')]
-    return function(root, build, paths) if paths else []
+    return function(root, build, paths, **options) if paths else []
 
 
 def additions(root):
@@ -187,11 +199,26 @@ def exempt_problems(root):
             yield f'{EXEMPT}: {path} no longer exists; remove its line'
 
 
+def reformat(root, paths):
+    """Returns the problems, or None."""
+    problems = []
+    for tool, mode in FORMATTERS.items():
+        if reason := reason_to_skip(tool):
+            problems.append(f'cannot format the files of {tool}: {reason}')
+            continue
+        try:
+            problems += lint(tool, root, None, paths, mode=mode)
+        except Missing as missing:
+            problems.append(f'{missing} is not installed; `make format` installs it')
+    return '\n'.join(problems) or None
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--root', default=ROOT, help='the source tree')
     parser.add_argument('--build', default=os.path.join(ROOT, 'build'), help='a configured build folder')
     parser.add_argument('--tool', choices=TOOLS, action='append', help='run only this tool')
+    parser.add_argument('--format', action='store_true', help='let Black and Prettier change the files')
     parser.add_argument('files', nargs='*', help='check only these files, unless they are exempt')
     options = parser.parse_args()
 
@@ -200,7 +227,9 @@ def main():
     if options.files:
         chosen = {os.path.relpath(path, options.root) for path in options.files}
         paths = [path for path in paths if path in chosen]
-    else:
+    if options.format:
+        return reformat(options.root, paths)
+    if not options.files:
         out.check('the exempt list has only shrunk', exempt_problems(options.root))
     for tool in options.tool or TOOLS:
         if reason := reason_to_skip(tool):

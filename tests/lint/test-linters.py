@@ -18,6 +18,8 @@ CASES = [
      'int f (int a) { return a; }\n'),
     ('clang-tidy', 'src/number.h', '#include <stdlib.h>\nstatic inline int f (char *s) { return atoi (s); }\n', 'cert-err34-c',
      'int f (char *s);\n'),
+    ('black', 'tests/tight.py', 'a=1\n', '+a = 1', 'a = 1\n'),
+    ('prettier', 'src/tight.ts', 'let a=1\n', 'src/tight.ts', 'let a = 1;\n'),
     ('flake8', 'tests/unused.py', 'import os\n', 'F401', 'print(1)\n'),
     ('mypy', 'scripts/untyped.py', 'def f(a):\n    return a\n', 'no-untyped-def', 'def f(a: int) -> int:\n    return a\n'),
     ('shellcheck', 'scripts/unquoted', '#!/bin/sh\nls $1\n', 'SC2086', '#!/bin/sh\nls "$1"\n'),
