@@ -11,7 +11,7 @@ import textwrap
 import time
 from collections.abc import Callable
 
-TOOLS = ('dbus-daemon', 'gdbus', 'curl')
+TOOLS = ("dbus-daemon", "gdbus", "curl")
 # Only a program that hangs reaches this limit. One that exits is reported at once.
 PATIENCE_SECONDS = 90
 
@@ -21,7 +21,7 @@ class Failure(Exception):
 
 
 def say(text: str, indent: int = 0) -> None:
-    print(textwrap.indent(text, ' ' * indent), flush=True)
+    print(textwrap.indent(text, " " * indent), flush=True)
 
 
 class Command:
@@ -30,24 +30,31 @@ class Command:
     def __init__(self, line: str, folder: pathlib.Path, environment: dict[str, str]) -> None:
         self.line = line
         self.logs = pathlib.Path(tempfile.mkdtemp(dir=folder))
-        with open(self.logs / 'out', 'wb') as out, open(self.logs / 'err', 'wb') as err:
+        with open(self.logs / "out", "wb") as out, open(self.logs / "err", "wb") as err:
             self.process = subprocess.Popen(
-                line, shell=True, cwd=folder, env=environment, stdin=subprocess.DEVNULL,
-                stdout=out, stderr=err, start_new_session=True)
+                line,
+                shell=True,
+                cwd=folder,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=out,
+                stderr=err,
+                start_new_session=True,
+            )
 
     def lines(self) -> list[str]:
         """The complete lines of its output so far."""
-        return (self.logs / 'out').read_text('utf-8', 'replace').split('\n')[:-1]
+        return (self.logs / "out").read_text("utf-8", "replace").split("\n")[:-1]
 
     def errors(self) -> str:
-        return (self.logs / 'err').read_text('utf-8', 'replace').strip()
+        return (self.logs / "err").read_text("utf-8", "replace").strip()
 
     def has_ended(self) -> bool:
         return self.process.poll() is not None
 
     def failure(self) -> Failure:
         status = self.process.returncode
-        end = f'was killed by signal {-status}' if status < 0 else f'exited with status {status}'
+        end = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
         return Failure(f'`{self.line.removeprefix("exec ")}` {end}\n{self.errors()}'.strip())
 
     def kill(self) -> None:
@@ -65,20 +72,24 @@ class Session:
         self.commands: list[Command] = []
         # The commands in the background whose end would be a failure.
         self.watched: list[Command] = []
-        inherited = {name: value for name, value in os.environ.items()
-                     if not name.startswith('HEADWAY_') and not name.lower().endswith('_proxy')}
-        homes = ('HOME', 'CURL_HOME', 'XDG_RUNTIME_DIR', 'XDG_STATE_HOME', 'XDG_CONFIG_HOME')
+        inherited = {
+            name: value
+            for name, value in os.environ.items()
+            if not name.startswith("HEADWAY_") and not name.lower().endswith("_proxy")
+        }
+        homes = ("HOME", "CURL_HOME", "XDG_RUNTIME_DIR", "XDG_STATE_HOME", "XDG_CONFIG_HOME")
         self.environment = {
             **inherited,
             **dict.fromkeys(homes, str(folder)),
-            'PATH': os.pathsep.join([f'{build}/src/daemon', f'{build}/src/cli',
-                                     *os.get_exec_path()]),
-            'GSETTINGS_SCHEMA_DIR': f'{build}/data',
-            'GSETTINGS_BACKEND': 'memory',
-            'LANGUAGE': 'C',
+            "PATH": os.pathsep.join(
+                [f"{build}/src/daemon", f"{build}/src/cli", *os.get_exec_path()]
+            ),
+            "GSETTINGS_SCHEMA_DIR": f"{build}/data",
+            "GSETTINGS_BACKEND": "memory",
+            "LANGUAGE": "C",
         }
         # With their paths, so that an installed Headway does not stand in for the build.
-        needed = [f'{build}/src/daemon/headwayd', f'{build}/src/cli/headway', *TOOLS]
+        needed = [f"{build}/src/daemon/headwayd", f"{build}/src/cli/headway", *TOOLS]
         if missing := [name for name in needed if shutil.which(name) is None]:
             raise Failure(f'these programs are missing: {", ".join(missing)}')
 
@@ -89,15 +100,15 @@ class Session:
 
     def export(self, name: str, word: str) -> None:
         """Sets a variable to the expansion of the shell word @word."""
-        say(f'$ export {name}={word}', 2)
+        say(f"$ export {name}={word}", 2)
         self.environment[name] = self.ask(f'printf "%s\\n" "{word}"')
 
     def ask(self, line: str) -> str:
         """Returns the output of a command that the user is not shown."""
-        return '\n'.join(self.finish(self.spawn(line)).lines())
+        return "\n".join(self.finish(self.spawn(line)).lines())
 
     def run(self, line: str, status: int = 0) -> Command:
-        say(f'$ {line}', 2)
+        say(f"$ {line}", 2)
         return self.finish(self.spawn(line), status)
 
     def show(self, line: str, status: int = 0) -> Command:
@@ -109,8 +120,8 @@ class Session:
 
     def start(self, line: str) -> Command:
         """Starts a simple command, which must keep running until crash() or finish()."""
-        say(f'$ {line} &', 2)
-        command = self.spawn(f'exec {line}')
+        say(f"$ {line} &", 2)
+        command = self.spawn(f"exec {line}")
         self.watched.append(command)
         return command
 
@@ -126,7 +137,7 @@ class Session:
         """Waits until @command exits, which it must do with @status."""
         if command in self.watched:
             self.watched.remove(command)
-        self.wait_for(command.has_ended, f'the end of `{command.line}`')
+        self.wait_for(command.has_ended, f"the end of `{command.line}`")
         if command.process.returncode != status:
             raise command.failure()
         return command
@@ -144,7 +155,7 @@ class Session:
             if time.monotonic() > deadline:
                 running = [command for command in self.commands if not command.has_ended()]
                 messages = filter(None, [command.errors() for command in running])
-                raise Failure('\n'.join([f'waited {PATIENCE_SECONDS} s for {what}', *messages]))
+                raise Failure("\n".join([f"waited {PATIENCE_SECONDS} s for {what}", *messages]))
             time.sleep(0.02)
 
     def close(self) -> None:

@@ -9,8 +9,16 @@ sys.dont_write_bytecode = True
 from testing import changes, plans
 from testing.programs import Program
 
-QUICK_LINTS = {'lint-call-cycles', 'lint-catalogue', 'lint-include-directions', 'lint-install', 'lint-interfaces', 'lint-references',
-               'lint-schema', 'lint-source-rules'}
+QUICK_LINTS = {
+    "lint-call-cycles",
+    "lint-catalogue",
+    "lint-include-directions",
+    "lint-install",
+    "lint-interfaces",
+    "lint-references",
+    "lint-schema",
+    "lint-source-rules",
+}
 
 
 def in_areas(programs: list[Program], areas: list[str]) -> list[Program]:
@@ -18,26 +26,43 @@ def in_areas(programs: list[Program], areas: list[str]) -> list[Program]:
     for area in areas:
         if area not in known:
             sys.exit(f'no tests in the area "{area}"; expected one of: {", ".join(sorted(known))}')
-    return [program for program in programs if program.area in (areas or known - {'lint'})]
+    return [program for program in programs if program.area in (areas or known - {"lint"})]
 
 
 def for_change(programs: list[Program]) -> list[Program]:
     # test.sh runs the linters itself, on the changed files.
-    affected = changes.select([program for program in programs if program.name != 'lint-linters'], changes.changed_files())
+    affected = changes.select(
+        [program for program in programs if program.name != "lint-linters"], changes.changed_files()
+    )
     return [program for program in programs if program in affected or program.name in QUICK_LINTS]
 
 
 def main() -> list[str]:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--folder', default='build-test', help='the build folder for --areas and --changed')
+    parser.add_argument(
+        "--folder", default="build-test", help="the build folder for --areas and --changed"
+    )
     choice = parser.add_mutually_exclusive_group(required=True)
-    choice.add_argument('--areas', nargs='*', metavar='AREA', help='those in these folders below tests/, or in any but lint')
-    choice.add_argument('--changed', action='store_true', help='those that the uncommitted change can break, or else the last commit')
-    choice.add_argument('--changed-files', action='store_true', help='print the files of that change instead')
-    choice.add_argument('--check', action='store_true', help='those of `make check`')
-    choice.add_argument('--lint', action='store_true', help='those of `make lint`')
-    choice.add_argument('--part', choices=plans.PARTS, help='those of this part of `make check-long`')
-    choice.add_argument('--parts', action='store_true', help='print the names of the parts instead')
+    choice.add_argument(
+        "--areas",
+        nargs="*",
+        metavar="AREA",
+        help="those in these folders below tests/, or in any but lint",
+    )
+    choice.add_argument(
+        "--changed",
+        action="store_true",
+        help="those that the uncommitted change can break, or else the last commit",
+    )
+    choice.add_argument(
+        "--changed-files", action="store_true", help="print the files of that change instead"
+    )
+    choice.add_argument("--check", action="store_true", help="those of `make check`")
+    choice.add_argument("--lint", action="store_true", help="those of `make lint`")
+    choice.add_argument(
+        "--part", choices=plans.PARTS, help="those of this part of `make check-long`"
+    )
+    choice.add_argument("--parts", action="store_true", help="print the names of the parts instead")
     arguments = parser.parse_args()
     if arguments.parts:
         return list(plans.PARTS)
@@ -46,7 +71,7 @@ def main() -> list[str]:
     if arguments.check:
         programs = plans.check()
     elif arguments.lint:
-        programs = plans.in_suites('build', {'lint'})
+        programs = plans.in_suites("build", {"lint"})
     elif arguments.part:
         programs = plans.PARTS[arguments.part]()
     elif arguments.changed:
@@ -56,8 +81,8 @@ def main() -> list[str]:
     return [program.address for program in programs]
 
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     try:
-        print('\n'.join(main()))
+        print("\n".join(main()))
     except subprocess.CalledProcessError as error:
         sys.exit(error.returncode)

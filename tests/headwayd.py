@@ -18,14 +18,17 @@ from typing import Any
 PATIENCE = 30  # seconds until something that must happen counts as missing
 
 
-def wait_until(condition: Callable[[], Any], what: str = "a condition", patience: float = PATIENCE) -> Any:
+def wait_until(
+    condition: Callable[[], Any], what: str = "a condition", patience: float = PATIENCE
+) -> Any:
     """For what has no event to wait on: asks until it is so."""
     began = time.monotonic()
     while not (value := condition()):
         waited = time.monotonic() - began
         if waited > patience:
             raise AssertionError(f"{what}: not within {patience} s")
-        # A question can cost a process, and would take the processor from the program that is awaited.
+        # A question can cost a process, and would take the processor from the program that is
+        # awaited.
         time.sleep(min(0.005 + waited / 8, 0.1))
     return value
 
@@ -36,16 +39,31 @@ def read_text(path: str) -> str:
 
 
 class Headwayd:
-    """A subclass chooses the command line. It can launch a new process after the last one has stopped."""
+    """A subclass chooses the command line.
+
+    It can launch a new process after the last one has stopped.
+    """
 
     log = ""  # the file that gets its messages
     socket = ""
 
-    def launch(self, command: list[str], env: Mapping[str, str], pass_fds: Iterable[int] = (), errors: Any = None) -> None:
+    def launch(
+        self,
+        command: list[str],
+        env: Mapping[str, str],
+        pass_fds: Iterable[int] = (),
+        errors: Any = None,
+    ) -> None:
         """@errors: gets its messages if `log` is empty."""
         with open(self.log, "ab") if self.log else contextlib.nullcontext(errors) as stderr:
-            self.process = subprocess.Popen(command, env=env, pass_fds=tuple(pass_fds), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                            stderr=stderr)
+            self.process = subprocess.Popen(
+                command,
+                env=env,
+                pass_fds=tuple(pass_fds),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=stderr,
+            )
         self.ready: dict[str, Any] = {}
         self.output = b""
 
@@ -58,9 +76,13 @@ class Headwayd:
         assert self.process.stdout is not None
         deadline = time.monotonic() + PATIENCE
         while b"\n" not in self.output:
-            readable, _, _ = select.select([self.process.stdout], [], [], max(0.0, deadline - time.monotonic()))
+            readable, _, _ = select.select(
+                [self.process.stdout], [], [], max(0.0, deadline - time.monotonic())
+            )
             if not readable:
-                raise AssertionError(f"headwayd said nothing within {PATIENCE} s: {self.errors()[-2000:]}")
+                raise AssertionError(
+                    f"headwayd said nothing within {PATIENCE} s: {self.errors()[-2000:]}"
+                )
             data = os.read(self.process.stdout.fileno(), 65536)
             if not data:
                 return b""
@@ -71,7 +93,9 @@ class Headwayd:
     def wait_ready(self) -> Headwayd:
         line = self.read_line()
         if not line:
-            raise AssertionError(f"headwayd ended with exit status {self.wait()}: {self.errors()[-2000:]}")
+            raise AssertionError(
+                f"headwayd ended with exit status {self.wait()}: {self.errors()[-2000:]}"
+            )
         self.ready = json.loads(line)
         return self
 
@@ -98,7 +122,11 @@ class Headwayd:
     def end(self, number: int = signal.SIGTERM) -> None:
         """Stops it unless that has been done. A sanitizer reports by the status."""
         assert self.process.stdout is not None
-        if not self.process.stdout.closed and (status := self.stop(number)) != 0 and number == signal.SIGTERM:
+        if (
+            not self.process.stdout.closed
+            and (status := self.stop(number)) != 0
+            and number == signal.SIGTERM
+        ):
             raise AssertionError(f"headwayd ended with {status}")
 
     def close(self) -> None:
@@ -113,7 +141,11 @@ class Headwayd:
         return UnixConnection(self.socket)
 
     def tcp_address(self) -> tuple[str, int]:
-        host, _, port = next(uri for uri in self.ready["http"] if uri.startswith("http://")).removeprefix("http://").rpartition(":")
+        host, _, port = (
+            next(uri for uri in self.ready["http"] if uri.startswith("http://"))
+            .removeprefix("http://")
+            .rpartition(":")
+        )
         return host.strip("[]"), int(port)
 
 

@@ -7,9 +7,9 @@ import os
 import traceback
 import unittest
 
-IS_TIMED = 'HEADWAY_TIMING' in os.environ
+IS_TIMED = "HEADWAY_TIMING" in os.environ
 # The soak tests of the suite `long` have their full length only with it.
-SOAK = 10 if os.environ.get('HEADWAY_SOAK') == '1' else 1
+SOAK = 10 if os.environ.get("HEADWAY_SOAK") == "1" else 1
 
 
 def limit(seconds, guard=None):
@@ -18,14 +18,21 @@ def limit(seconds, guard=None):
 
 
 def stretched(case):
-    """For a case that must act before a timer of the program runs out. It multiplies that time by its last argument,
-    which is 1 at first and grows if the case fails. A fault of the program fails with every factor."""
+    """For a case that must act before a timer of the program runs out.
+
+    It multiplies that time by its last argument,
+    which is 1 at first and grows if the case fails. A fault of the program fails with every factor.
+    """
+
     def run(*arguments):
         for factor in () if IS_TIMED else (1, 4):
             try:
                 return case(*arguments, factor)
             except Exception:
-                print(f'# again with longer times, after: {traceback.format_exc().splitlines()[-1][:200]}', flush=True)
+                print(
+                    f"# again with longer times, after: {traceback.format_exc().splitlines()[-1][:200]}",
+                    flush=True,
+                )
             if arguments and isinstance(arguments[0], unittest.TestCase):
                 arguments[0].doCleanups()
                 arguments[0].setUp()

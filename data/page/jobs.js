@@ -1,10 +1,33 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The jobs of the live page: their card, and the view that replaces the events of the chosen bus.
-// The address says what is shown, and a click only changes the address. page.js announces each round of reports.
+// The address says what is shown, and a click only changes the address. page.js announces each
+// round of reports.
 // Jobs are requested only after a change has shown up there.
 import {
-  $, DEPTH_STEPS, GERMAN, STRING_OR_SIGN, address, busPath, clone, countTrouble, dataOf, dayOrClock, drawCurve, elementsOf,
-  elideCommonStart, groupPath, join, navigate, number, preferBus, request, showEnvelope, stateOfStore, t, updates, write,
+  $,
+  DEPTH_STEPS,
+  GERMAN,
+  STRING_OR_SIGN,
+  address,
+  busPath,
+  clone,
+  countTrouble,
+  dataOf,
+  dayOrClock,
+  drawCurve,
+  elementsOf,
+  elideCommonStart,
+  groupPath,
+  join,
+  navigate,
+  number,
+  preferBus,
+  request,
+  showEnvelope,
+  stateOfStore,
+  t,
+  updates,
+  write,
 } from './page.js'
 import {cancelEvent, describeEntry, drawSchedule, formatDuration, loadSchedule} from './schedule.js'
 
@@ -24,17 +47,17 @@ Object.assign(GERMAN, {
     'Befehle warten ohne Worker. Zum Starten: headway run --resume',
   'No worker is there. After a retry, start one with: headway run --resume':
     'Es ist kein Worker da. Nach dem Wiederholen starten Sie einen mit: headway run --resume',
-  'waiting': 'wartet',
-  'running': 'läuft',
-  'retrying': 'wiederholt',
-  'postponed': 'aufgeschoben',
+  waiting: 'wartet',
+  running: 'läuft',
+  retrying: 'wiederholt',
+  postponed: 'aufgeschoben',
   'priority %': 'Priorität %',
-  'failed': 'gescheitert',
-  'done': 'erledigt',
-  'cancelled': 'abgebrochen',
-  'cancelling': 'bricht ab',
-  'unknown': 'unbekannt',
-  'paused': 'pausiert',
+  failed: 'gescheitert',
+  done: 'erledigt',
+  cancelled: 'abgebrochen',
+  cancelling: 'bricht ab',
+  unknown: 'unbekannt',
+  paused: 'pausiert',
   'at its limit': 'am Limit',
   'reports are stuck': 'Berichte stauen sich',
   'quota is full': 'Kontingent erschöpft',
@@ -47,7 +70,7 @@ Object.assign(GERMAN, {
     'Aufträge erscheinen hier, sobald ein Worker eine Gruppe angelegt hat',
   'This event is not a job': 'Dieses Ereignis ist kein Auftrag',
   'Cancel job': 'Auftrag abbrechen',
-  'Discard': 'Verwerfen',
+  Discard: 'Verwerfen',
   'Select job %': 'Auftrag % auswählen',
   'Retry % selected': '% ausgewählte wiederholen',
   'Cancel % selected': '% ausgewählte abbrechen',
@@ -55,12 +78,16 @@ Object.assign(GERMAN, {
   'Retry all': 'Alle wiederholen',
   'Cancel all': 'Alle abbrechen',
   'Discard all': 'Alle verwerfen',
-  'Retry all jobs of % that match, on every page?': 'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
-  'Cancel all unfinished jobs of % that match, on every page?': 'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
+  'Retry all jobs of % that match, on every page?':
+    'Alle passenden Aufträge von % wiederholen, auf allen Seiten?',
+  'Cancel all unfinished jobs of % that match, on every page?':
+    'Alle passenden unerledigten Aufträge von % abbrechen, auf allen Seiten?',
   'Discard all failed jobs of % that match, on every page? This cannot be undone.':
     'Alle passenden gescheiterten Aufträge von % verwerfen, auf allen Seiten? Das lässt sich nicht rückgängig machen.',
-  'Discard failed jobs? This cannot be undone.': 'Gescheiterte Aufträge verwerfen? Das lässt sich nicht rückgängig machen.',
-  'Remove this from the schedule? This cannot be undone.': 'Aus dem Zeitplan entfernen? Das lässt sich nicht rückgängig machen.',
+  'Discard failed jobs? This cannot be undone.':
+    'Gescheiterte Aufträge verwerfen? Das lässt sich nicht rückgängig machen.',
+  'Remove this from the schedule? This cannot be undone.':
+    'Aus dem Zeitplan entfernen? Das lässt sich nicht rückgängig machen.',
   'Removed from the schedule: %': 'Aus dem Zeitplan entfernt: %',
   'Nothing is scheduled': 'Nichts geplant',
   'Nothing matches so far; Next searches on': 'Bisher passt nichts; „Weiter“ sucht danach',
@@ -90,13 +117,13 @@ const STATES = {
   unknown: [t('unknown'), 'warn'],
 }
 const OBSTACLES = {
-  'paused': [t('paused'), 'warn'],
+  paused: [t('paused'), 'warn'],
   'no-worker': [t('no worker'), 'bad'],
   'max-running': [t('at its limit'), 'good'],
   'max-running-per-queue': [t('at its limit'), 'good'],
-  'rate': [t('at its limit'), 'good'],
-  'reports': [t('reports are stuck'), 'bad'],
-  'quota': [t('quota is full'), 'bad'],
+  rate: [t('at its limit'), 'good'],
+  reports: [t('reports are stuck'), 'bad'],
+  quota: [t('quota is full'), 'bad'],
 }
 
 const RETRIABLE = ['retrying', 'failed']
@@ -105,7 +132,7 @@ const ALL_STATES = [...UNFINISHED, 'failed', 'done', 'cancelled', 'unknown']
 const NEWEST_FIRST = ['failed', 'done', 'cancelled', 'all']
 
 const tabs = [...$('tabs').children]
-const counterOf = state => state === 'running' ? 'inFlight' : state
+const counterOf = state => (state === 'running' ? 'inFlight' : state)
 
 let report = null // of the chosen bus
 let groups = []
@@ -127,7 +154,8 @@ function membersOf(object) {
   let [depth, name, start] = [0, null, 0]
   for (const {0: token, index} of object.matchAll(STRING_OR_SIGN)) {
     if (depth === 1 && token === ':') start = index + 1
-    else if (depth === 1 && (token === ',' || token === '}')) [members[name], name] = [object.slice(start, index), null]
+    else if (depth === 1 && (token === ',' || token === '}'))
+      [members[name], name] = [object.slice(start, index), null]
     else if (depth === 1 && name === null) name = token.slice(1, -1)
     depth += DEPTH_STEPS[token] ?? 0
   }
@@ -137,7 +165,9 @@ function membersOf(object) {
 async function fetchJobs(bus, query) {
   const text = await request(`${busPath(bus)}/jobs`, query)
   const page = JSON.parse(text)
-  elementsOf(text).forEach((job, index) => { page.jobs[index].texts = membersOf(job) })
+  elementsOf(text).forEach((job, index) => {
+    page.jobs[index].texts = membersOf(job)
+  })
   return page
 }
 
@@ -147,7 +177,10 @@ async function fetchJobs(bus, query) {
 const countRetries = counts => counts && counts.retrying - (counts.postponed ?? 0)
 
 function showCard(reports) {
-  const found = reports.filter(each => each.trouble || countTrouble(each) || countRetries(each.jobs) || each.jobs?.pausedGroups)
+  const found = reports.filter(
+    each =>
+      each.trouble || countTrouble(each) || countRetries(each.jobs) || each.jobs?.pausedGroups,
+  )
   const [worst] = found.sort((a, b) => countTrouble(b) - countTrouble(a))
   const {failed, withoutWorker, lost, pausedGroups} = worst?.jobs ?? {}
   const retrying = countRetries(worst?.jobs)
@@ -156,21 +189,40 @@ function showCard(reports) {
   $('trouble').dataset.tone = !worst ? 'good' : countTrouble(worst) ? 'bad' : 'warn'
   $('trouble').onclick = () => preferBus(worst, {view: 'jobs'})
   write(name, worst?.bus ?? '')
-  write(detail, join(worst?.trouble && stateOfStore(worst)[0], failed && t('% failed', failed),
-    withoutWorker && t('% waiting with no worker', withoutWorker),
-    lost && t('% lost', lost), retrying && t('% retrying', retrying), pausedGroups && t('paused'),
-    found.length > 1 && t('other buses: %', found.length - 1)))
+  write(
+    detail,
+    join(
+      worst?.trouble && stateOfStore(worst)[0],
+      failed && t('% failed', failed),
+      withoutWorker && t('% waiting with no worker', withoutWorker),
+      lost && t('% lost', lost),
+      retrying && t('% retrying', retrying),
+      pausedGroups && t('paused'),
+      found.length > 1 && t('other buses: %', found.length - 1),
+    ),
+  )
 }
 
 function extendTrends(reports) {
-  trends = new Map(reports.filter(each => each.jobs).map(({bus, jobs: {waiting, retrying, ...jobs}}) => {
-    const done = jobs.done - jobs.discarded
-    const [rounds, time] = [trends.get(bus) ?? [], performance.now()]
-    const last = rounds.at(-1) ?? {done, time}
-    // The sum falls when a group is deleted, and rounds may arrive in a burst.
-    const throughput = Math.round(Math.max(0, done - last.done) * 1000 / Math.max(1000, time - last.time))
-    return [bus, [...rounds, {backlog: waiting + retrying - jobs.postponed, throughput, done, time}].slice(-TREND_ROUNDS)]
-  }))
+  trends = new Map(
+    reports
+      .filter(each => each.jobs)
+      .map(({bus, jobs: {waiting, retrying, ...jobs}}) => {
+        const done = jobs.done - jobs.discarded
+        const [rounds, time] = [trends.get(bus) ?? [], performance.now()]
+        const last = rounds.at(-1) ?? {done, time}
+        // The sum falls when a group is deleted, and rounds may arrive in a burst.
+        const throughput = Math.round(
+          (Math.max(0, done - last.done) * 1000) / Math.max(1000, time - last.time),
+        )
+        return [
+          bus,
+          [...rounds, {backlog: waiting + retrying - jobs.postponed, throughput, done, time}].slice(
+            -TREND_ROUNDS,
+          ),
+        ]
+      }),
+  )
 }
 
 function showTrends() {
@@ -194,15 +246,25 @@ async function pauseGroup(bus, name, paused) {
 }
 
 // The page cannot start the worker of `headway run`, as `headway retry` does.
-const adviseOnRetry = jobs => jobs.some(job => job.group === RUN_GROUP && RETRIABLE.includes(job.state)) &&
+const adviseOnRetry = jobs =>
+  jobs.some(job => job.group === RUN_GROUP && RETRIABLE.includes(job.state)) &&
   groups.some(group => group.name === RUN_GROUP && group.workers === 0)
-  ? t('No worker is there. After a retry, start one with: headway run --resume') : ''
+    ? t('No worker is there. After a retry, start one with: headway run --resume')
+    : ''
 
 function showAdvice() {
-  const needsResume = groups.some(group => group.name === RUN_GROUP && group.blocked === 'no-worker' &&
-    group.oldestWaitingMs >= WORKER_START_MS)
-  write($('jobs-advice'), needsResume ? t('Commands are waiting without a worker. To start them, run: headway run --resume')
-    : adviseOnRetry(rows().map(row => row.job)))
+  const needsResume = groups.some(
+    group =>
+      group.name === RUN_GROUP &&
+      group.blocked === 'no-worker' &&
+      group.oldestWaitingMs >= WORKER_START_MS,
+  )
+  write(
+    $('jobs-advice'),
+    needsResume
+      ? t('Commands are waiting without a worker. To start them, run: headway run --resume')
+      : adviseOnRetry(rows().map(row => row.job)),
+  )
   write($('job-advice'), adviseOnRetry(opened ? [opened] : []))
 }
 
@@ -220,19 +282,24 @@ function showGroups() {
   showAdvice()
   const [choice, names] = [$('group'), ['', ...groups.map(group => group.name)]]
   choice.hidden = groups.length < 2 && !address().group
-  if (choice.length > 0 && `${names}` === `${[...choice.options].map(option => option.value)}`) return
+  if (choice.length > 0 && `${names}` === `${[...choice.options].map(option => option.value)}`)
+    return
   const chosen = address().group
-  choice.replaceChildren(...names.map(name => new Option(name || t('All groups'), name, false, name === chosen)))
+  choice.replaceChildren(
+    ...names.map(name => new Option(name || t('All groups'), name, false, name === chosen)),
+  )
 }
 
 // --- The list ---
 
-const formatAge = since => Number.isFinite(since) ? formatDuration(Date.now() - since) : ''
+const formatAge = since => (Number.isFinite(since) ? formatDuration(Date.now() - since) : '')
 
-const stateOf = job => STATES[job.cancelling ? 'cancelling' : job.postponed ? 'postponed' : job.state]
+const stateOf = job =>
+  STATES[job.cancelling ? 'cancelling' : job.postponed ? 'postponed' : job.state]
 const priorityOf = job => job.priority && t('priority %', job.priority)
 const topicOf = job => job.event?.topic ?? job.event?.type
-const publishedAt = job => Number.isFinite(job.event?._meta?.serverTimestamp) ? job.event._meta.serverTimestamp : undefined
+const publishedAt = job =>
+  Number.isFinite(job.event?._meta?.serverTimestamp) ? job.event._meta.serverTimestamp : undefined
 
 const formatTime = ms => dayOrClock(ms).split('.')[0]
 // eslint-disable-next-line no-control-regex
@@ -240,23 +307,36 @@ const withoutColours = text => text?.replace(/\x1b\[[0-9;]*[mK]/g, '')
 
 // A traceback names its exception last. Node.js names it above the stack trace.
 function summarizeReason({reason = ''}) {
-  const lines = withoutColours(reason).trim().split(/[\r\n]/)
-  const trace = lines.at(-1).startsWith('Node.js v') ? lines.findIndex(line => line.startsWith('    at ')) : 0
+  const lines = withoutColours(reason)
+    .trim()
+    .split(/[\r\n]/)
+  const trace = lines.at(-1).startsWith('Node.js v')
+    ? lines.findIndex(line => line.startsWith('    at '))
+    : 0
   return lines.at(Math.max(trace, 0) - 1)
 }
 
-const summarizeData = job => !job.event ? ''
-  : job.group === RUN_GROUP && typeof job.event.data === 'string' ? job.event.data : dataOf(job.texts.event, CELL_CHARACTERS)
+const summarizeData = job =>
+  !job.event
+    ? ''
+    : job.group === RUN_GROUP && typeof job.event.data === 'string'
+      ? job.event.data
+      : dataOf(job.texts.event, CELL_CHARACTERS)
 
 function describeStall(job) {
   const since = job.progressAt ?? job.startedAt
-  return job.state === 'running' && Date.now() - since >= STUCK_MS && t('no progress for %', formatAge(since))
+  return (
+    job.state === 'running' &&
+    Date.now() - since >= STUCK_MS &&
+    t('no progress for %', formatAge(since))
+  )
 }
 
 // Shows the buttons that apply to `job`, and hides the others.
 function showActions(job, retry, cancel, cancelLabel) {
   retry.hidden = !RETRIABLE.includes(job.state)
-  cancel.hidden = !job.group || job.cancelling || !(UNFINISHED.includes(job.state) || job.state === 'failed')
+  cancel.hidden =
+    !job.group || job.cancelling || !(UNFINISHED.includes(job.state) || job.state === 'failed')
   write(retry, t('Retry'))
   write(cancel, job.state === 'failed' ? t('Discard') : cancelLabel)
 }
@@ -268,15 +348,33 @@ function drawRow(row) {
   const percent = job.progress?.percent ?? job.progress
   const hasBar = typeof percent === 'number' && percent >= 0 && percent <= 100
   const stall = describeStall(job)
-  const text = hasBar ? `${Math.round(percent)} %` : job.texts.progress ?? job.texts.result ?? summarizeReason(job)
+  const text = hasBar
+    ? `${Math.round(percent)} %`
+    : (job.texts.progress ?? job.texts.result ?? summarizeReason(job))
   choice.firstChild.setAttribute('aria-label', t('Select job %', `#${job.id}`))
   write(id.firstChild, `#${job.id}`)
-  write(title.firstChild, join(groups.length > 1 && job.group, job.group !== RUN_GROUP && topicOf(job)))
+  write(
+    title.firstChild,
+    join(groups.length > 1 && job.group, job.group !== RUN_GROUP && topicOf(job)),
+  )
   write(title.lastChild, row.summary)
   Object.assign(note.firstChild, {hidden: !hasBar, value: hasBar ? percent : 0})
   note.firstChild.setAttribute('aria-label', t('Progress'))
-  write(note.lastChild, join(stall, priorityOf(job), text.slice(0, CELL_CHARACTERS), job.worker,
-    ...job.retryAt ? [job.attempts && t('attempts: %', job.attempts), t('next attempt %', formatTime(job.retryAt))] : []))
+  write(
+    note.lastChild,
+    join(
+      stall,
+      priorityOf(job),
+      text.slice(0, CELL_CHARACTERS),
+      job.worker,
+      ...(job.retryAt
+        ? [
+            job.attempts && t('attempts: %', job.attempts),
+            t('next attempt %', formatTime(job.retryAt)),
+          ]
+        : []),
+    ),
+  )
   showBadge(state.firstChild, stall ? [t('stuck?'), 'warn'] : stateOf(job))
   write(age, formatAge(job.startedAt ?? job.finishedAt ?? publishedAt(job)))
   showActions(job, ...actions.children, t('Cancel'))
@@ -286,7 +384,10 @@ function drawRow(row) {
 
 const rows = () => [...$('job-rows').children]
 const boxOf = row => row.querySelector('input')
-const selection = () => rows().filter(row => boxOf(row).checked).map(row => row.job)
+const selection = () =>
+  rows()
+    .filter(row => boxOf(row).checked)
+    .map(row => row.job)
 
 // A row keeps its element, so that it keeps the focus and stays selected.
 function drawRows(jobs) {
@@ -297,7 +398,10 @@ function drawRows(jobs) {
   for (const row of rows()) if (!keys.includes(row.key)) row.remove()
   jobs.forEach((job, index) => {
     if (list.children[index]?.key !== keys[index])
-      list.insertBefore(Object.assign(clone('job-row'), {key: keys[index]}), list.children[index] ?? null)
+      list.insertBefore(
+        Object.assign(clone('job-row'), {key: keys[index]}),
+        list.children[index] ?? null,
+      )
     drawRow(Object.assign(list.children[index], {job, summary: summaries[index]}))
   })
   if (focused >= 0 && !list.contains(document.activeElement))
@@ -307,15 +411,27 @@ function drawRows(jobs) {
 }
 
 // A name also stands for the topics below it.
-const patternsOf = topic => topic && (topic.endsWith('*') ? [topic] : [topic.replace(/\.$/, ''), topic.replace(/\.?$/, '.*')])
+const patternsOf = topic =>
+  topic && (topic.endsWith('*') ? [topic] : [topic.replace(/\.$/, ''), topic.replace(/\.?$/, '.*')])
 
-// Resolves to a page of the jobs of `shown` that `selector` selects. The leader of a cluster bus may be too old for `newer`.
+// Resolves to a page of the jobs of `shown` that `selector` selects. The leader of a cluster bus
+// may be too old for `newer`.
 async function collectJobs(shown, selector, newer, after = 0) {
   const {bus, group, patterns} = shown
   const jobs = []
   let page = {next: after, more: report.jobs?.groups > 0}
-  for (let count = 0; shown === view && page.more && jobs.length < PAGE_JOBS && count < PAGE_REQUESTS; count++) {
-    const query = {...selector, ...group && {group}, ...patterns && {topic: patterns}, after: page.next, limit: PAGE_JOBS - jobs.length}
+  for (
+    let count = 0;
+    shown === view && page.more && jobs.length < PAGE_JOBS && count < PAGE_REQUESTS;
+    count++
+  ) {
+    const query = {
+      ...selector,
+      ...(group && {group}),
+      ...(patterns && {topic: patterns}),
+      after: page.next,
+      limit: PAGE_JOBS - jobs.length,
+    }
     page = await fetchJobs(bus, {...query, ...newer}).catch(error => {
       if (error.code !== 'invalid_option') throw error
       shown.hasOldLeader = true
@@ -328,9 +444,16 @@ async function collectJobs(shown, selector, newer, after = 0) {
 
 function loadPage(shown) {
   const {state, after} = shown
-  if (state === 'scheduled') return loadSchedule(shown, position => collectJobs(shown, {state: 'retrying'}, {postponed: 1}, position))
-  return collectJobs(shown, {state: state === 'all' ? ALL_STATES.join() : state},
-    state === 'retrying' ? {postponed: 0} : NEWEST_FIRST.includes(state) && {order: 'newest'}, after)
+  if (state === 'scheduled')
+    return loadSchedule(shown, position =>
+      collectJobs(shown, {state: 'retrying'}, {postponed: 1}, position),
+    )
+  return collectJobs(
+    shown,
+    {state: state === 'all' ? ALL_STATES.join() : state},
+    state === 'retrying' ? {postponed: 0} : NEWEST_FIRST.includes(state) && {order: 'newest'},
+    after,
+  )
 }
 
 async function loadRows(shown) {
@@ -338,10 +461,20 @@ async function loadRows(shown) {
   if (shown !== view) return
   if (page.entries) drawSchedule(page.entries)
   else drawRows(page.jobs)
-  write($('no-jobs'), (page.entries ?? page.jobs).length > 0 ? ''
-    : page.entries ? page.more ? t('Nothing matches so far; Next searches on') : t('Nothing is scheduled')
-      : page.more ? t('Nothing matches up to #%; Next searches on', `${parseInt(page.next)}`)
-        : report.jobs?.groups === 0 ? t('Jobs are listed once a worker has created a group') : t('No jobs to show'))
+  write(
+    $('no-jobs'),
+    (page.entries ?? page.jobs).length > 0
+      ? ''
+      : page.entries
+        ? page.more
+          ? t('Nothing matches so far; Next searches on')
+          : t('Nothing is scheduled')
+        : page.more
+          ? t('Nothing matches up to #%; Next searches on', `${parseInt(page.next)}`)
+          : report.jobs?.groups === 0
+            ? t('Jobs are listed once a worker has created a group')
+            : t('No jobs to show'),
+  )
   $('next-jobs').disabled = !page.more
   $('next-jobs').onclick = () => {
     earlier.push(shown.after ?? '')
@@ -351,11 +484,17 @@ async function loadRows(shown) {
 
 async function refreshRows(counts) {
   const shown = view
-  // No counter changes with progress, an event that recurs, or a retry that fails again at once. Finished jobs need a
-  // scan of the log, so they wait for their own counters.
-  const key = shown.state === 'scheduled' || rows().some(row => row.job.state === 'running') ? performance.now()
-    : {done: counts.done, cancelled: counts.cancelled}[shown.state] ??
-      JSON.stringify([counts, report.jobs?.groups, RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS)])
+  // No counter changes with progress, an event that recurs, or a retry that fails again at once.
+  // Finished jobs need a scan of the log, so they wait for their own counters.
+  const key =
+    shown.state === 'scheduled' || rows().some(row => row.job.state === 'running')
+      ? performance.now()
+      : ({done: counts.done, cancelled: counts.cancelled}[shown.state] ??
+        JSON.stringify([
+          counts,
+          report.jobs?.groups,
+          RETRIABLE.includes(shown.state) && Math.floor(performance.now() / RELOAD_MS),
+        ]))
   if (shown.isLoading || shown.key === key) return
   Object.assign(shown, {isLoading: true, key})
   try {
@@ -400,22 +539,37 @@ function showJobs() {
   const {view: wanted, state, group, topic, after} = address()
   hadTrouble ||= countTrouble(report) > 0
   // In a cluster, only the leader counts the scheduled events.
-  const isOffered = Boolean(report.jobs || report.scheduled || report.storage === 'cluster' || view?.state === 'scheduled')
-  const isShown = isOffered && Boolean(wanted ? wanted === 'jobs' : !isRefused && (report.jobs?.queue || report.jobs && hadTrouble))
+  const isOffered = Boolean(
+    report.jobs || report.scheduled || report.storage === 'cluster' || view?.state === 'scheduled',
+  )
+  const isShown =
+    isOffered &&
+    Boolean(
+      wanted
+        ? wanted === 'jobs'
+        : !isRefused && (report.jobs?.queue || (report.jobs && hadTrouble)),
+    )
   $('board').classList.toggle('jobs', isShown)
   $('to-jobs').hidden = !isOffered
   write($('to-jobs'), report.jobs ? t('Jobs') : t('Scheduled'))
   if (!isShown) return
   const counts = countTabs(groups.find(each => each.name === group) ?? report.jobs ?? {})
   if (!Object.hasOwn(counts, state))
-    return navigate({state: ['failed', 'retrying', 'running', 'waiting', 'scheduled', 'done'].find(each => counts[each]) ??
-      (report.jobs ? 'waiting' : 'scheduled')}, true)
+    return navigate(
+      {
+        state:
+          ['failed', 'retrying', 'running', 'waiting', 'scheduled', 'done'].find(
+            each => counts[each],
+          ) ?? (report.jobs ? 'waiting' : 'scheduled'),
+      },
+      true,
+    )
   turnTo({bus: report.bus, state, group, topic, after})
   write($('queue'), report.bus)
   $('job-id').hidden = $('trends').hidden = !report.jobs
   for (const tab of tabs) {
     write(tab.lastChild, number(counts[tab.value]))
-    tab.dataset.tone = counts[tab.value] ? STATES[tab.value]?.[1] ?? 'good' : ''
+    tab.dataset.tone = counts[tab.value] ? (STATES[tab.value]?.[1] ?? 'good') : ''
     tab.setAttribute('aria-pressed', tab.value === state)
     tab.hidden = !report.jobs && tab.value !== 'scheduled'
   }
@@ -427,19 +581,38 @@ function showJobs() {
 // --- Retrying and cancelling ---
 
 // The states keep "Cancel" from discarding a job that has just failed, and the reverse.
-const statesFor = (action, state) => action === 'retry' ? RETRIABLE : state === 'failed' ? [state] : UNFINISHED
+const statesFor = (action, state) =>
+  action === 'retry' ? RETRIABLE : state === 'failed' ? [state] : UNFINISHED
 
 // The buttons apply to the selected jobs, or else to all that match the filters.
 function showTools() {
   const chosen = selection()
-  const states = chosen.length > 0 ? chosen.map(job => job.state) : rows().length === 0 ? [] : view.state === 'all' ? UNFINISHED : [view.state]
+  const states =
+    chosen.length > 0
+      ? chosen.map(job => job.state)
+      : rows().length === 0
+        ? []
+        : view.state === 'all'
+          ? UNFINISHED
+          : [view.state]
   const discards = states.every(state => state === 'failed')
   $('retry-jobs').hidden = !states.some(state => RETRIABLE.includes(state))
   $('cancel-jobs').hidden = !states.some(state => UNFINISHED.includes(state) || state === 'failed')
   write($('retry-jobs'), chosen.length > 0 ? t('Retry % selected', chosen.length) : t('Retry all'))
-  write($('cancel-jobs'), chosen.length === 0 ? discards ? t('Discard all') : t('Cancel all')
-    : discards ? t('Discard % selected', chosen.length) : t('Cancel % selected', chosen.length))
-  Object.assign($('select-jobs'), {checked: chosen.length > 0, indeterminate: chosen.length > 0 && chosen.length < rows().length})
+  write(
+    $('cancel-jobs'),
+    chosen.length === 0
+      ? discards
+        ? t('Discard all')
+        : t('Cancel all')
+      : discards
+        ? t('Discard % selected', chosen.length)
+        : t('Cancel % selected', chosen.length),
+  )
+  Object.assign($('select-jobs'), {
+    checked: chosen.length > 0,
+    indeterminate: chosen.length > 0 && chosen.length < rows().length,
+  })
 }
 
 // `steps` resolve to the number of things that they have changed, which `describe` puts into words.
@@ -458,9 +631,18 @@ async function change(steps, describe, refusal = 'jobs-refusal') {
   if (hadFocus.hidden && !$('job').open) $('job-topic').focus()
 }
 
-const changeSelected = (action, bus, selectors, refusal) => change(
-  selectors.map(selector => async () => JSON.parse(await request(`${busPath(bus)}/jobs/${action}`, {}, selector)).count),
-  count => action === 'retry' ? t('Jobs queued again: %', count) : t('Jobs cancelled or discarded: %', count), refusal)
+const changeSelected = (action, bus, selectors, refusal) =>
+  change(
+    selectors.map(
+      selector => async () =>
+        JSON.parse(await request(`${busPath(bus)}/jobs/${action}`, {}, selector)).count,
+    ),
+    count =>
+      action === 'retry'
+        ? t('Jobs queued again: %', count)
+        : t('Jobs cancelled or discarded: %', count),
+    refusal,
+  )
 
 // Calls `act` if the user agrees.
 function ask(question, subject, label, act) {
@@ -476,8 +658,11 @@ function ask(question, subject, label, act) {
 }
 
 function askIfDiscarding(action, jobs, act) {
-  const ids = jobs.filter(job => action === 'cancel' && job.state === 'failed').map(job => `#${job.id}`)
-  if (ids.length > 0) ask(t('Discard failed jobs? This cannot be undone.'), ids.join(' '), t('Discard'), act)
+  const ids = jobs
+    .filter(job => action === 'cancel' && job.state === 'failed')
+    .map(job => `#${job.id}`)
+  if (ids.length > 0)
+    ask(t('Discard failed jobs? This cannot be undone.'), ids.join(' '), t('Discard'), act)
   else act()
 }
 
@@ -487,7 +672,7 @@ function changeJobs(action, bus, jobs, refusal) {
   for (const {id, group, state} of jobs) {
     const states = statesFor(action, state)
     const key = `${group} ${states}`
-    selectors.set(key, {group, states, ids: [...selectors.get(key)?.ids ?? [], id]})
+    selectors.set(key, {group, states, ids: [...(selectors.get(key)?.ids ?? []), id]})
   }
   for (const row of rows()) boxOf(row).checked &&= !jobs.includes(row.job)
   return changeSelected(action, bus, [...selectors.values()], refusal)
@@ -502,11 +687,18 @@ function changeMany(action) {
   if (selection().length > 0) return changeListed(action, selection())
   const {bus, state, group, patterns} = view
   // An older leader of a cluster bus does not know the member `postponed`.
-  const selector = {states: state === 'all' ? statesFor(action) : [state], group, topics: patterns,
-    ...state === 'retrying' && !view.hasOldLeader && {postponed: false}}
-  const question = action === 'retry' ? t('Retry all jobs of % that match, on every page?', bus)
-    : state === 'failed' ? t('Discard all failed jobs of % that match, on every page? This cannot be undone.', bus)
-      : t('Cancel all unfinished jobs of % that match, on every page?', bus)
+  const selector = {
+    states: state === 'all' ? statesFor(action) : [state],
+    group,
+    topics: patterns,
+    ...(state === 'retrying' && !view.hasOldLeader && {postponed: false}),
+  }
+  const question =
+    action === 'retry'
+      ? t('Retry all jobs of % that match, on every page?', bus)
+      : state === 'failed'
+        ? t('Discard all failed jobs of % that match, on every page? This cannot be undone.', bus)
+        : t('Cancel all unfinished jobs of % that match, on every page?', bus)
   ask(question, join(group, patterns?.join(' ')), $(`${action}-jobs`).textContent, () => {
     navigate({after: ''}, true)
     changeSelected(action, bus, [selector])
@@ -515,9 +707,17 @@ function changeMany(action) {
 
 function unschedule(entry) {
   const {bus} = view
-  ask(t('Remove this from the schedule? This cannot be undone.'), describeEntry(entry), t('Remove'), () =>
-    entry.job ? changeJobs('cancel', bus, [entry.job])
-      : change([() => cancelEvent(bus, entry)], count => t('Removed from the schedule: %', count)))
+  ask(
+    t('Remove this from the schedule? This cannot be undone.'),
+    describeEntry(entry),
+    t('Remove'),
+    () =>
+      entry.job
+        ? changeJobs('cancel', bus, [entry.job])
+        : change([() => cancelEvent(bus, entry)], count =>
+            t('Removed from the schedule: %', count),
+          ),
+  )
 }
 
 // --- One job ---
@@ -533,18 +733,36 @@ function drawJob(job, bus) {
   const {texts} = job
   const [published, time] = [publishedAt(job), formatTime]
   // A result that is a string may be the output of a command, with many lines.
-  const output = job.resultExpired ? t('The result is no longer stored') : typeof job.result === 'string' && job.result
+  const output = job.resultExpired
+    ? t('The result is no longer stored')
+    : typeof job.result === 'string' && job.result
   write($('job-title'), join(topicOf(job), `#${job.id}`))
   showBadge($('job-state'), stateOf(job))
-  write($('job-facts'), join(job.group, priorityOf(job), job.attempts && t('attempts: %', job.attempts), job.worker, describeStall(job),
-    published && t('published %', time(published)), job.startedAt && t('started %', time(job.startedAt)),
-    job.retryAt && t('next attempt %', time(job.retryAt)), job.finishedAt && t('finished %', time(job.finishedAt))))
+  write(
+    $('job-facts'),
+    join(
+      job.group,
+      priorityOf(job),
+      job.attempts && t('attempts: %', job.attempts),
+      job.worker,
+      describeStall(job),
+      published && t('published %', time(published)),
+      job.startedAt && t('started %', time(job.startedAt)),
+      job.retryAt && t('next attempt %', time(job.retryAt)),
+      job.finishedAt && t('finished %', time(job.finishedAt)),
+    ),
+  )
   showSection('job-data', texts.event && dataOf(texts.event))
   showSection('job-progress', texts.progress)
   showSection('job-reason', null, withoutColours(job.reason))
   showSection('job-stack', null, withoutColours(job.stack))
-  showSection('job-output', null, job.group === RUN_GROUP && job.state !== 'waiting' &&
-    `headway output ${bus} ${job.id}\nheadway jobs ${bus} ${job.id}`)
+  showSection(
+    'job-output',
+    null,
+    job.group === RUN_GROUP &&
+      job.state !== 'waiting' &&
+      `headway output ${bus} ${job.id}\nheadway jobs ${bus} ${job.id}`,
+  )
   showSection('job-result', texts.result, output)
   showActions(job, $('retry-job'), $('cancel-job'), t('Cancel job'))
 }
@@ -552,7 +770,9 @@ function drawJob(job, bus) {
 // Resolves to whether the dialog is still meant for that job.
 async function loadJob(wanted) {
   const turn = ++wanted.turn
-  const {jobs: [job]} = await fetchJobs(wanted.bus, {id: wanted.id, ...wanted.group && {group: wanted.group}})
+  const {
+    jobs: [job],
+  } = await fetchJobs(wanted.bus, {id: wanted.id, ...(wanted.group && {group: wanted.group})})
   if (!job) throw new Error(t('This event is not a job'))
   if (wanted !== opened || turn !== wanted.turn) return false
   Object.assign(wanted, {group: job.group, state: job.state})
@@ -564,12 +784,12 @@ async function loadJob(wanted) {
 // In the address, a job is its id, followed by a dot and its group if that is known.
 async function showJob() {
   const {bus, job: name} = address()
-  if (opened?.name === name && opened?.bus === bus || bus !== report.bus) return
+  if ((opened?.name === name && opened?.bus === bus) || bus !== report.bus) return
   opened = name && {name, bus, id: parseInt(name), group: name.replace(/^\d*\.?/, ''), turn: 0}
   if (!name) return $('job').close()
   for (const each of ['job-refusal', 'jobs-refusal']) write($(each), '')
   try {
-    if (await loadJob(opened) && !$('job').open) $('job').showModal()
+    if ((await loadJob(opened)) && !$('job').open) $('job').showModal()
   } catch (error) {
     navigate({job: ''}, true)
     write($('jobs-refusal'), error.message)
@@ -585,23 +805,35 @@ function changeOpened(action) {
   askIfDiscarding(action, [job], async () => {
     await changeJobs(action, wanted.bus, [job], 'job-refusal')
     await loadJob(wanted).catch(() => {})
-    if ($('job').open && !$('job').querySelector(':focus:not([hidden])')) $('job').querySelector('[autofocus]').focus()
+    if ($('job').open && !$('job').querySelector(':focus:not([hidden])'))
+      $('job').querySelector('[autofocus]').focus()
   })
 }
 
 // --- Start ---
 
 // After the first click of a double click, another job or button may be under the pointer.
-addEventListener('click', click => {
-  if (click.detail < 2 || !click.target.closest('tbody, #retry-jobs, #cancel-jobs, #retry-job, #cancel-job, #confirm') ||
-    click.target.matches('input')) return
-  click.stopPropagation()
-  click.preventDefault()
-}, true)
+addEventListener(
+  'click',
+  click => {
+    if (
+      click.detail < 2 ||
+      !click.target.closest(
+        'tbody, #retry-jobs, #cancel-jobs, #retry-job, #cancel-job, #confirm',
+      ) ||
+      click.target.matches('input')
+    )
+      return
+    click.stopPropagation()
+    click.preventDefault()
+  },
+  true,
+)
 
 for (const tab of tabs) tab.onclick = () => navigate({state: tab.value, after: ''})
 $('group').onchange = () => navigate({group: $('group').value, after: ''})
-$('job-topic').onchange = $('job-topic').onsearch = () => navigate({topic: $('job-topic').value.trim(), after: ''})
+$('job-topic').onchange = $('job-topic').onsearch = () =>
+  navigate({topic: $('job-topic').value.trim(), after: ''})
 $('previous-jobs').onclick = () => navigate({after: earlier.at(-1)})
 $('retry-jobs').onclick = () => changeMany('retry')
 $('cancel-jobs').onclick = () => changeMany('cancel')
@@ -623,7 +855,10 @@ $('schedule-rows').onclick = ({target}) => {
   if (target.matches('.cancel')) unschedule(entry)
   else if (entry.job && getSelection().isCollapsed) openJob(entry.job.id, entry.job.group)
 }
-for (const [id, other, wanted] of [['to-jobs', 'to-events', 'jobs'], ['to-events', 'to-jobs', 'events']]) {
+for (const [id, other, wanted] of [
+  ['to-jobs', 'to-events', 'jobs'],
+  ['to-events', 'to-jobs', 'events'],
+]) {
   $(id).onclick = () => {
     navigate({view: wanted})
     $(other).focus()
@@ -638,12 +873,13 @@ updates.addEventListener('round', ({detail: reports}) => {
   showCard(reports)
   extendTrends(reports)
   // The header says so if headwayd is away.
-  if ($('job').open && opened && !['done', 'cancelled'].includes(opened.state)) loadJob(opened).catch(() => {})
+  if ($('job').open && opened && !['done', 'cancelled'].includes(opened.state))
+    loadJob(opened).catch(() => {})
 })
 
 updates.addEventListener('bus', ({detail}) => {
   if (detail.bus !== report?.bus) {
-    [hadTrouble, isRefused, view, groups] = [false, false, null, []]
+    ;[hadTrouble, isRefused, view, groups] = [false, false, null, []]
     $('confirm').close()
     if (address().bus !== detail.bus) $('job').close()
     Object.assign($('group'), {value: '', hidden: true})

@@ -1,7 +1,22 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// The tab of what is due later: scheduled events, postponed jobs, and events that were refused when they were due.
-// headwayd lists each kind by itself, so a page has a part of each, and its position is one for each kind.
-import {$, GERMAN, busPath, clone, dataOf, elementsOf, elideCommonStart, join, matchesPattern, request, t, write} from './page.js'
+// The tab of what is due later: scheduled events, postponed jobs, and events that were refused when
+// they were due.
+// headwayd lists each kind by itself, so a page has a part of each, and its position is one for
+// each kind.
+import {
+  $,
+  GERMAN,
+  busPath,
+  clone,
+  dataOf,
+  elementsOf,
+  elideCommonStart,
+  join,
+  matchesPattern,
+  request,
+  t,
+  write,
+} from './page.js'
 
 const PAGE_ENTRIES = 50
 const PAGE_REQUESTS = 20
@@ -12,18 +27,22 @@ const END = '-' // of a list, as its position
 
 Object.assign(GERMAN, {
   'in %': 'in %',
-  'due': 'fällig',
+  due: 'fällig',
   'every %': 'alle %',
-  'once': 'einmal',
-  'refused': 'abgelehnt',
+  once: 'einmal',
+  refused: 'abgelehnt',
   'postponed job': 'aufgeschobener Auftrag',
   'key %': 'Schlüssel %',
-  'Remove': 'Entfernen',
+  Remove: 'Entfernen',
   'Celery will go on showing this task as pending. To tell its caller, use revoke() instead.':
     'Celery zeigt diese Aufgabe weiter als ausstehend. Damit ihr Aufrufer davon erfährt, verwenden Sie stattdessen revoke().',
 })
 
-const UNITS = [[86400, 'd'], [3600, 'h'], [60, 'min']]
+const UNITS = [
+  [86400, 'd'],
+  [3600, 'h'],
+  [60, 'min'],
+]
 
 export function formatDuration(ms) {
   const seconds = Math.max(0, ms) / 1000
@@ -36,20 +55,41 @@ function formatPeriod(ms) {
   return `${ms / 1000 / size} ${unit}`
 }
 
-const formatDate = new Intl.DateTimeFormat(navigator.languages, {dateStyle: 'medium', timeStyle: 'medium'}).format
+const formatDate = new Intl.DateTimeFormat(navigator.languages, {
+  dateStyle: 'medium',
+  timeStyle: 'medium',
+}).format
 const topicOf = ({event}) => event?.topic ?? event?.type ?? ''
 
 // Only the page can filter scheduled events by topic.
 async function fetchEvents({bus, patterns}, state, after) {
   const entries = []
   let page = {next: after, more: true}
-  for (let count = 0; page.more && entries.length < PAGE_ENTRIES && count < PAGE_REQUESTS; count++) {
-    const text = await request(`${busPath(bus)}/scheduled`, {state, limit: patterns ? SCAN_EVENTS : PAGE_ENTRIES, ...page.next && {after: page.next}})
+  for (
+    let count = 0;
+    page.more && entries.length < PAGE_ENTRIES && count < PAGE_REQUESTS;
+    count++
+  ) {
+    const text = await request(`${busPath(bus)}/scheduled`, {
+      state,
+      limit: patterns ? SCAN_EVENTS : PAGE_ENTRIES,
+      ...(page.next && {after: page.next}),
+    })
     page = JSON.parse(text)
-    entries.push(...elementsOf(text).map((element, index) => ({...page.events[index], text: element}))
-      .filter(entry => patterns?.some(pattern => matchesPattern(pattern, topicOf(entry))) ?? true))
+    entries.push(
+      ...elementsOf(text)
+        .map((element, index) => ({...page.events[index], text: element}))
+        .filter(
+          entry => patterns?.some(pattern => matchesPattern(pattern, topicOf(entry))) ?? true,
+        ),
+    )
   }
-  return entries.length > PAGE_ENTRIES ? {entries: entries.slice(0, PAGE_ENTRIES), next: entries[PAGE_ENTRIES - 1].position, more: true}
+  return entries.length > PAGE_ENTRIES
+    ? {
+        entries: entries.slice(0, PAGE_ENTRIES),
+        next: entries[PAGE_ENTRIES - 1].position,
+        more: true,
+      }
     : {...page, entries}
 }
 
@@ -57,36 +97,79 @@ async function fetchEvents({bus, patterns}, state, after) {
 export async function loadSchedule(view, fetchPostponed) {
   const sources = [
     after => fetchEvents(view, 'waiting', after),
-    after => fetchPostponed(after).then(page => ({...page, entries: page.jobs.map(job => ({job, at: job.retryAt, event: job.event}))})),
+    after =>
+      fetchPostponed(after).then(page => ({
+        ...page,
+        entries: page.jobs.map(job => ({job, at: job.retryAt, event: job.event})),
+      })),
     after => fetchEvents(view, 'refused', after),
   ]
   const positions = view.after?.split(' ') ?? []
-  const pages = await Promise.all(sources.map((source, index) => positions[index] === END ? {entries: []} : source(positions[index])))
+  const pages = await Promise.all(
+    sources.map((source, index) =>
+      positions[index] === END ? {entries: []} : source(positions[index]),
+    ),
+  )
   return {
-    entries: pages.flatMap(page => page.entries).sort((a, b) => ('refusedAt' in a) - ('refusedAt' in b) || a.at - b.at),
-    next: pages.map(page => page.more ? page.next : END).join(' '),
+    entries: pages
+      .flatMap(page => page.entries)
+      .sort((a, b) => ('refusedAt' in a) - ('refusedAt' in b) || a.at - b.at),
+    next: pages.map(page => (page.more ? page.next : END)).join(' '),
     more: pages.some(page => page.more),
   }
 }
 
 // The number in a position stays the same when an event recurs.
-const keyOf = ({job, position, at, key}) => job ? `${job.id} ${job.group}` : position?.split('-')[1] ?? `${at} ${key}`
+const keyOf = ({job, position, at, key}) =>
+  job ? `${job.id} ${job.group}` : (position?.split('-')[1] ?? `${at} ${key}`)
 
-const summarizeData = ({job, text, event}) => !event ? '' : dataOf(job ? job.texts.event : text.slice(text.indexOf('"event":')), CELL_CHARACTERS)
+const summarizeData = ({job, text, event}) =>
+  !event
+    ? ''
+    : dataOf(job ? job.texts.event : text.slice(text.indexOf('"event":')), CELL_CHARACTERS)
 
-export const describeEntry = entry => join(topicOf(entry), entry.job && `#${entry.job.id}`, formatDate(entry.at),
-  summarizeData(entry).slice(0, QUESTION_CHARACTERS),
-  entry.event?.data?.headers?.task && t('Celery will go on showing this task as pending. To tell its caller, use revoke() instead.'))
+export const describeEntry = entry =>
+  join(
+    topicOf(entry),
+    entry.job && `#${entry.job.id}`,
+    formatDate(entry.at),
+    summarizeData(entry).slice(0, QUESTION_CHARACTERS),
+    entry.event?.data?.headers?.task &&
+      t(
+        'Celery will go on showing this task as pending. To tell its caller, use revoke() instead.',
+      ),
+  )
 
 function drawEntry(row, entry, summary) {
   const {job, at, key, cron, timeZone, everyMs, reason, refusedAt} = entry
-  const [[date, distance], [title, note], [rule, zone], [button]] = [...row.children].map(cell => cell.children)
+  const [[date, distance], [title, note], [rule, zone], [button]] = [...row.children].map(
+    cell => cell.children,
+  )
   write(date, formatDate(at))
-  write(distance, refusedAt ? t('refused') : at > Date.now() ? t('in %', formatDuration(at - Date.now())) : t('due'))
+  write(
+    distance,
+    refusedAt
+      ? t('refused')
+      : at > Date.now()
+        ? t('in %', formatDuration(at - Date.now()))
+        : t('due'),
+  )
   write(title.firstChild, topicOf(entry))
   write(title.lastChild, summary)
-  write(note, join(job && `#${job.id}`, key && t('key %', key), (job?.reason ?? reason)?.slice(0, CELL_CHARACTERS)))
-  write(rule, job ? t('postponed job') : cron ?? (everyMs ? t('every %', formatPeriod(everyMs)) : t('once')))
+  write(
+    note,
+    join(
+      job && `#${job.id}`,
+      key && t('key %', key),
+      (job?.reason ?? reason)?.slice(0, CELL_CHARACTERS),
+    ),
+  )
+  write(
+    rule,
+    job
+      ? t('postponed job')
+      : (cron ?? (everyMs ? t('every %', formatPeriod(everyMs)) : t('once'))),
+  )
   write(zone, timeZone ?? '')
   write(button, t('Remove'))
   // The leader of a cluster bus may be too old to tell positions.
@@ -100,8 +183,14 @@ export function drawSchedule(entries) {
   const old = new Map([...list.children].map(row => [keyOf(row.entry), row]))
   const focused = document.activeElement
   const rows = entries.map(entry => old.get(keyOf(entry)) ?? clone('schedule-row'))
-  elideCommonStart(entries.map(summarizeData)).forEach((summary, index) => drawEntry(rows[index], entries[index], summary))
-  if (rows.length === list.children.length && rows.every((row, index) => row === list.children[index])) return
+  elideCommonStart(entries.map(summarizeData)).forEach((summary, index) =>
+    drawEntry(rows[index], entries[index], summary),
+  )
+  if (
+    rows.length === list.children.length &&
+    rows.every((row, index) => row === list.children[index])
+  )
+    return
   const hadFocus = list.contains(focused)
   list.replaceChildren(...rows)
   if (hadFocus) (focused.isConnected ? focused : $('job-topic')).focus()
@@ -109,6 +198,6 @@ export function drawSchedule(entries) {
 
 // Resolves to the number of events that were cancelled.
 export async function cancelEvent(bus, {position, key, refusedAt}) {
-  const query = {position, ...key && {key}, ...refusedAt && {state: 'refused'}}
+  const query = {position, ...(key && {key}), ...(refusedAt && {state: 'refused'})}
   return JSON.parse(await request(`${busPath(bus)}/scheduled`, query, null, 'DELETE')).count
 }

@@ -22,15 +22,17 @@ STOP_SIGNALS = {signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM}
 STATUS_SKIPPED = 77
 SANITIZER_ENV = {
     # Unwinding whole stacks through GLib would take ten times as long.
-    'ASAN_OPTIONS': 'detect_stack_use_after_return=1',
-    'UBSAN_OPTIONS': 'halt_on_error=1:print_stacktrace=1',
-    'LSAN_OPTIONS': f'suppressions={ROOT}/scripts/lsan.supp:print_suppressions=0',
+    "ASAN_OPTIONS": "detect_stack_use_after_return=1",
+    "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
+    "LSAN_OPTIONS": f"suppressions={ROOT}/scripts/lsan.supp:print_suppressions=0",
 }
 SANITIZER_SLOWDOWN = 3
-TAP_CASE = re.compile(r'(?m)^(not )?ok\b ?(\d*)(?: (?!#)(?:- )?(.*?))??(?: \([\d.]+ s\))?( # (?i:skip)\b.*)?$')
-TAP_BAIL_OUT = re.compile(r'(?m)^Bail out!')
-GTEST_SEED = re.compile(r'(?m)^# random seed: (\w+)')
-TAP_PLAN = re.compile(r'(?m)^1\.\.(\d+)(.*)')
+TAP_CASE = re.compile(
+    r"(?m)^(not )?ok\b ?(\d*)(?: (?!#)(?:- )?(.*?))??(?: \([\d.]+ s\))?( # (?i:skip)\b.*)?$"
+)
+TAP_BAIL_OUT = re.compile(r"(?m)^Bail out!")
+GTEST_SEED = re.compile(r"(?m)^# random seed: (\w+)")
+TAP_PLAN = re.compile(r"(?m)^1\.\.(\d+)(.*)")
 
 
 @dataclasses.dataclass
@@ -42,19 +44,19 @@ class Result:
     passed: list[str] = dataclasses.field(default_factory=list)
     failed: list[str] = dataclasses.field(default_factory=list)
     skipped: list[str] = dataclasses.field(default_factory=list)
-    problem: str = ''  # what is wrong with the program as a whole, such as a crash or a leak
-    seed: str = ''  # of a GTest program
+    problem: str = ""  # what is wrong with the program as a whole, such as a crash or a leak
+    seed: str = ""  # of a GTest program
 
 
 def set_process_option(option: int, value: int) -> None:
     if ctypes.CDLL(None, use_errno=True).prctl(option, value, 0, 0, 0) != 0:
-        raise OSError(ctypes.get_errno(), 'prctl')
+        raise OSError(ctypes.get_errno(), "prctl")
 
 
 def kill_descendants() -> None:
     """The children of a killed process are adopted, and so are killed in a later round."""
     while True:
-        for path in pathlib.Path('/proc/self/task').glob('*/children'):
+        for path in pathlib.Path("/proc/self/task").glob("*/children"):
             # A thread may have ended.
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 for pid in path.read_text().split():
@@ -74,51 +76,72 @@ def find_aborted_case(program: Program, index: int) -> str:
     """Before GLib 2.76, a GTest program does not name the case whose assertion fails."""
     if program.case:
         return program.case
-    with launch(dataclasses.replace(program, command=(*program.command, '-l'))) as process:
-        paths = re.findall(r'(?m)^/.*', process.communicate()[0].decode(errors='replace'))
-    return str(paths[index]) if index < len(paths) else ''
+    with launch(dataclasses.replace(program, command=(*program.command, "-l"))) as process:
+        paths = re.findall(r"(?m)^/.*", process.communicate()[0].decode(errors="replace"))
+    return str(paths[index]) if index < len(paths) else ""
 
 
 def read_cases(result: Result, text: str, status: int) -> None:
     cases = TAP_CASE.findall(text) if result.program.is_tap else []
     for is_failed, number, name, skip in cases:
-        (result.failed if is_failed else result.skipped if skip else result.passed).append((name or number) + skip)
+        (result.failed if is_failed else result.skipped if skip else result.passed).append(
+            (name or number) + skip
+        )
     plan, seed = TAP_PLAN.search(text), GTEST_SEED.search(text)
-    result.seed = seed[1] if seed else ''
-    if status == STATUS_SKIPPED or (status == 0 and plan is not None and plan[1] == '0' and not result.program.case):
-        result.skipped.append('all cases' + (plan[2] if plan else ''))
-    elif seed and status == -signal.SIGABRT and cases and cases[-1][:2] == ('not ', ''):
+    result.seed = seed[1] if seed else ""
+    if status == STATUS_SKIPPED or (
+        status == 0 and plan is not None and plan[1] == "0" and not result.program.case
+    ):
+        result.skipped.append("all cases" + (plan[2] if plan else ""))
+    elif seed and status == -signal.SIGABRT and cases and cases[-1][:2] == ("not ", ""):
         # Since GLib 2.76, the line has no number, and the message follows the name.
-        result.failed[-1] = result.failed[-1].partition(' - ')[0]
-    elif seed and status == -signal.SIGABRT and (case := find_aborted_case(result.program, len(cases))):
+        result.failed[-1] = result.failed[-1].partition(" - ")[0]
+    elif (
+        seed
+        and status == -signal.SIGABRT
+        and (case := find_aborted_case(result.program, len(cases)))
+    ):
         result.failed.append(case)
     elif status < 0:
-        result.problem = f'killed by signal {-status} ({signal.strsignal(-status)})'
+        result.problem = f"killed by signal {-status} ({signal.strsignal(-status)})"
     elif status != 0 and not result.failed:
-        result.problem = f'exit status {status}'
+        result.problem = f"exit status {status}"
     elif not result.program.is_tap:
         result.passed.append(result.program.name)
     elif TAP_BAIL_OUT.search(text):
-        result.problem = 'it has bailed out'
+        result.problem = "it has bailed out"
     elif not cases:
-        result.problem = 'no case ran'
+        result.problem = "no case ran"
     elif plan is None or int(plan[1]) != len(cases):
         result.problem = f'{len(cases)} cases ran, but {plan[1] if plan else "none"} were planned'
-    elif not result.failed and any(case[1] not in ('', str(place)) for place, case in enumerate(cases, 1)):
-        result.problem = 'its cases are not numbered in order'
+    elif not result.failed and any(
+        case[1] not in ("", str(place)) for place, case in enumerate(cases, 1)
+    ):
+        result.problem = "its cases are not numbered in order"
 
 
 def launch(program: Program) -> subprocess.Popen[bytes]:
     # As under `meson test`, the C library fills memory that is new or freed.
-    env = {'MALLOC_PERTURB_': str(random.SystemRandom().randint(1, 255)), **(SANITIZER_ENV if program.is_sanitized else {}),
-           **os.environ, **program.env}
-    command = [*program.command, *([f'--seed={program.seed}'] if program.seed else [])]
-    if program.case.startswith('/'):
-        command += ['-p', program.case]
+    env = {
+        "MALLOC_PERTURB_": str(random.SystemRandom().randint(1, 255)),
+        **(SANITIZER_ENV if program.is_sanitized else {}),
+        **os.environ,
+        **program.env,
+    }
+    command = [*program.command, *([f"--seed={program.seed}"] if program.seed else [])]
+    if program.case.startswith("/"):
+        command += ["-p", program.case]
     elif program.case:
-        env['HEADWAY_CASE'] = program.case
-    return subprocess.Popen(command, cwd=f'{ROOT}/{program.folder}', env=env, start_new_session=True,
-                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        env["HEADWAY_CASE"] = program.case
+    return subprocess.Popen(
+        command,
+        cwd=f"{ROOT}/{program.folder}",
+        env=env,
+        start_new_session=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    )
 
 
 def execute(program: Program, patience: float) -> Result:
@@ -127,10 +150,15 @@ def execute(program: Program, patience: float) -> Result:
     began, used = time.monotonic(), processor_seconds()
     with launch(program) as process, concurrent.futures.ThreadPoolExecutor(2) as readers:
         signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
-        texts = [readers.submit(stream.read) for stream in (process.stdout, process.stderr) if stream is not None]
+        texts = [
+            readers.submit(stream.read)
+            for stream in (process.stdout, process.stderr)
+            if stream is not None
+        ]
         timer = threading.Timer(timeout, os.kill, (process.pid, signal.SIGKILL))
         timer.start()
-        # Python runs a handler only in the main thread, which a signal to another one would not wake.
+        # Python runs a handler only in the main thread, which a signal to another one would not
+        # wake.
         signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
         try:
             while (ended := os.wait())[0] != process.pid:
@@ -138,11 +166,11 @@ def execute(program: Program, patience: float) -> Result:
         finally:
             timer.cancel()
             kill_descendants()
-    out, err = (text.result().decode(errors='replace') for text in texts)
+    out, err = (text.result().decode(errors="replace") for text in texts)
     result = Result(program, time.monotonic() - began, processor_seconds() - used, out + err)
     read_cases(result, out, os.waitstatus_to_exitcode(ended[1]))
     if result.problem and result.seconds >= timeout:
-        result.problem = f'not finished after {timeout:g} s'
+        result.problem = f"not finished after {timeout:g} s"
     return result
 
 
@@ -153,11 +181,13 @@ def abandon(*_: object) -> None:
 
 def supervise(program: Program, patience: float, results: Connection) -> None:
     """The body of a new process, in which STOP_SIGNALS are blocked."""
-    # The test also gets the default actions that way, although a shell ignores some for a command in the background.
+    # The test also gets the default actions that way, although a shell ignores some for a command
+    # in the background.
     for number in STOP_SIGNALS:
         signal.signal(number, abandon)
     set_process_option(PR_SET_PDEATHSIG, signal.SIGTERM)
-    # The daemons that a test starts become children of this process, which can then measure them and stop them.
+    # The daemons that a test starts become children of this process, which can then measure them
+    # and stop them.
     set_process_option(PR_SET_CHILD_SUBREAPER, 1)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
     results.send(execute(program, patience))

@@ -1,18 +1,20 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Which test programs `make check` and each part of `make check-long` run, and in which build folder."""
+"""Which test programs `make check` and each part of `make check-long` run, and in which build
+folder.
+"""
 from collections.abc import Callable
 
 from .programs import Program, programs_in
 
-UNITS = {'unit', 'fuzz'}
+UNITS = {"unit", "fuzz"}
 # The part `daemon` has the long tests of all other areas, so that a new area is not left out.
 LONG_AREAS = {
-    'cluster': {'cluster'},
-    'clients': {'bench', 'celery', 'cli', 'clients', 'lib', 'packages'},
-    'system': {'portability', 'system'},
-    'platforms': {'platforms'},
+    "cluster": {"cluster"},
+    "clients": {"bench", "celery", "cli", "clients", "lib", "packages"},
+    "system": {"portability", "system"},
+    "platforms": {"platforms"},
 }
-SANITIZED_CLIENT_AREAS = {'cli', 'cluster', 'lib'}
+SANITIZED_CLIENT_AREAS = {"cli", "cluster", "lib"}
 
 
 def in_suites(folder: str, suites: set[str]) -> list[Program]:
@@ -21,47 +23,60 @@ def in_suites(folder: str, suites: set[str]) -> list[Program]:
 
 def usual(folder: str) -> list[Program]:
     """All that do not take minutes."""
-    return [program for program in programs_in(folder).values() if program.suites != {'long'}]
+    return [program for program in programs_in(folder).values() if program.suites != {"long"}]
 
 
 def check() -> list[Program]:
-    """The unit and fuzz tests are built only with the sanitizers, except those that cannot run under them."""
-    sanitized = in_suites('build-asan', UNITS)
+    """The unit and fuzz tests are built only with the sanitizers, except those that cannot run
+    under them.
+    """
+    sanitized = in_suites("build-asan", UNITS)
     names = {program.name for program in sanitized}
-    return sanitized + [program for program in usual('build') if program.name not in names]
+    return sanitized + [program for program in usual("build") if program.name not in names]
 
 
 def full_units() -> list[Program]:
-    units = [program for folder in ('build', 'build-asan', 'build-clang') for program in in_suites(folder, UNITS)]
-    return units + [programs_in('build')['lint-linters']]
+    units = [
+        program
+        for folder in ("build", "build-asan", "build-clang")
+        for program in in_suites(folder, UNITS)
+    ]
+    return units + [programs_in("build")["lint-linters"]]
 
 
 def long_tests(part: str) -> list[Program]:
     def part_of(program: Program) -> str:
-        return next((name for name, areas in LONG_AREAS.items() if program.area in areas), 'daemon')
+        return next((name for name, areas in LONG_AREAS.items() if program.area in areas), "daemon")
 
-    return [program for program in in_suites('build', {'long'}) if part_of(program) == part]
+    return [program for program in in_suites("build", {"long"}) if part_of(program) == part]
 
 
 def sanitized_tests(of_clients: bool) -> list[Program]:
-    return [program for program in in_suites('build-asan', {'integration', 'cluster'})
-            if (program.area in SANITIZED_CLIENT_AREAS) == of_clients]
+    return [
+        program
+        for program in in_suites("build-asan", {"integration", "cluster"})
+        if (program.area in SANITIZED_CLIENT_AREAS) == of_clients
+    ]
 
 
 def platform_tests(*names: str) -> list[Program]:
-    return [program for program in long_tests('platforms') if program.name.removeprefix('platforms-') in names]
+    return [
+        program
+        for program in long_tests("platforms")
+        if program.name.removeprefix("platforms-") in names
+    ]
 
 
 PARTS: dict[str, Callable[[], list[Program]]] = {
-    'units': full_units,
-    'daemon': lambda: long_tests('daemon'),
-    'cluster': lambda: long_tests('cluster'),
-    'clients': lambda: long_tests('clients'),
-    'system': lambda: long_tests('system'),
-    'sanitized-daemon': lambda: sanitized_tests(of_clients=False),
-    'sanitized-clients': lambda: sanitized_tests(of_clients=True),
-    'debian-12': lambda: platform_tests('debian-12'),
-    'debian-13': lambda: platform_tests('debian-13'),
-    'other-systems': lambda: platform_tests('without-dpkg', 'arm'),
-    'unstable': lambda: platform_tests('unstable'),
+    "units": full_units,
+    "daemon": lambda: long_tests("daemon"),
+    "cluster": lambda: long_tests("cluster"),
+    "clients": lambda: long_tests("clients"),
+    "system": lambda: long_tests("system"),
+    "sanitized-daemon": lambda: sanitized_tests(of_clients=False),
+    "sanitized-clients": lambda: sanitized_tests(of_clients=True),
+    "debian-12": lambda: platform_tests("debian-12"),
+    "debian-13": lambda: platform_tests("debian-13"),
+    "other-systems": lambda: platform_tests("without-dpkg", "arm"),
+    "unstable": lambda: platform_tests("unstable"),
 }

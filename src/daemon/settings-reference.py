@@ -39,18 +39,26 @@ def with_unit(name: str, number: str) -> str:
     elif name.endswith("-ms"):
         units = MILLISECONDS
     value = int(number)
-    return next((f"{value // size}{unit}" for unit, size in units if value > 0 and value % size == 0), number)
+    return next(
+        (f"{value // size}{unit}" for unit, size in units if value > 0 and value % size == 0),
+        number,
+    )
 
 
 def read_setting(key: ElementTree.Element) -> Setting:
     name, default, limits = key.attrib["name"], key.findtext("default", ""), key.find("range")
     if limits is not None:
         low, high = with_unit(name, limits.attrib["min"]), limits.get("max")
-        allowed = f"{low} or more" if high in UNLIMITED else f"{low} to {with_unit(name, str(high))}"
+        allowed = (
+            f"{low} or more" if high in UNLIMITED else f"{low} to {with_unit(name, str(high))}"
+        )
         default = with_unit(name, default)
     else:
         kinds = {"b": "true or false", "s": "text", "as": "list"}
-        allowed = ", ".join(choice.attrib["value"] for choice in key.iter("choice")) or kinds[key.attrib["type"]]
+        allowed = (
+            ", ".join(choice.attrib["value"] for choice in key.iter("choice"))
+            or kinds[key.attrib["type"]]
+        )
         default = default.strip("'[]") or "empty"
     return Setting(name, default, allowed, " ".join(key.findtext("description", "").split()))
 
@@ -83,15 +91,21 @@ def write_rst(sections: dict[str, list[Setting]]) -> Iterator[str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--in-place", action="store_true", help="change PAGE instead of printing the result")
+    parser.add_argument(
+        "--in-place", action="store_true", help="change PAGE instead of printing the result"
+    )
     parser.add_argument("schema", type=Path)
     parser.add_argument("page", type=Path)
     arguments = parser.parse_args()
 
     lines = arguments.page.read_text(encoding="utf-8").splitlines(keepends=True)
-    begin, end = (next(i for i, line in enumerate(lines) if marker in line) for marker in (BEGIN, END))
+    begin, end = (
+        next(i for i, line in enumerate(lines) if marker in line) for marker in (BEGIN, END)
+    )
     write = write_markdown if arguments.page.suffix == ".md" else write_rst
-    text = "".join([*lines[:begin + 1], *write(read_sections(arguments.schema)), "\n", *lines[end:]]).encode()
+    text = "".join(
+        [*lines[: begin + 1], *write(read_sections(arguments.schema)), "\n", *lines[end:]]
+    ).encode()
     if arguments.in_place:
         arguments.page.write_bytes(text)
     else:

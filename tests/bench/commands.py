@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""`headway run` beside GNU parallel and xargs, each with its defaults. Only Headway syncs a mark before each command."""
+"""`headway run` beside GNU parallel and xargs, each with its defaults.
+
+Only Headway syncs a mark before each command.
+"""
 import contextlib
 import ctypes
 import os
@@ -15,14 +18,21 @@ from python_jobs import PR_SET_CHILD_SUBREAPER
 
 BATCH_JOBS = 2000
 SINGLE_RUNS = 40
-PEERS = {'parallel': ['-j2'], 'xargs': ['-P2', '-n1']}
+PEERS = {"parallel": ["-j2"], "xargs": ["-P2", "-n1"]}
 
 
 @contextlib.contextmanager
 def reaping():
-    """Waits for the workers that start meanwhile, whose processor time would otherwise count as a disturbance."""
+    """Waits for the workers that start meanwhile, whose processor time would otherwise count as a
+    disturbance.
+    """
+
     def list_children():
-        return {int(pid) for path in pathlib.Path('/proc/self/task').glob('*/children') for pid in path.read_text().split()}
+        return {
+            int(pid)
+            for path in pathlib.Path("/proc/self/task").glob("*/children")
+            for pid in path.read_text().split()
+        }
 
     prctl, before = ctypes.CDLL(None).prctl, list_children()
     prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
@@ -34,9 +44,14 @@ def reaping():
         prctl(PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0)
 
 
-def run_timed(server, words, items=b''):
-    """Returns its seconds. The runtime directory has no service manager, so a worker is a detached process."""
-    environment = dict(os.environ, HOME=server.folder, XDG_STATE_HOME=server.folder, XDG_RUNTIME_DIR=server.folder)
+def run_timed(server, words, items=b""):
+    """Returns its seconds.
+
+    The runtime directory has no service manager, so a worker is a detached process.
+    """
+    environment = dict(
+        os.environ, HOME=server.folder, XDG_STATE_HOME=server.folder, XDG_RUNTIME_DIR=server.folder
+    )
     with reaping():
         began = time.perf_counter()
         subprocess.run(words, env=environment, input=items, stdout=subprocess.PIPE, check=True)
@@ -46,12 +61,22 @@ def run_timed(server, words, items=b''):
 def batch(scale, system):
     count = scale.count(BATCH_JOBS)
     with Durable() as server:
-        words = [program(system), *PEERS[system]] if system in PEERS else command(server, 'run', '--each', '-j2')
-        return {'jobs_per_s': count / run_timed(server, [*words, 'true'], b''.join(b'%d\n' % n for n in range(count)))}
+        words = (
+            [program(system), *PEERS[system]]
+            if system in PEERS
+            else command(server, "run", "--each", "-j2")
+        )
+        return {
+            "jobs_per_s": count
+            / run_timed(server, [*words, "true"], b"".join(b"%d\n" % n for n in range(count)))
+        }
 
 
 def single(scale):
     """The queue is idle each time, so the command also has to start a worker."""
     with Durable() as server:
-        seconds = [run_timed(server, command(server, 'run', 'true')) for _ in range(scale.count(SINGLE_RUNS))]
-    return {'queue_ms': statistics.median(seconds) * 1000}
+        seconds = [
+            run_timed(server, command(server, "run", "true"))
+            for _ in range(scale.count(SINGLE_RUNS))
+        ]
+    return {"queue_ms": statistics.median(seconds) * 1000}

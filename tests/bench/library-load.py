@@ -3,7 +3,8 @@
 
     library-load.py library|plain ADDRESS COUNT
 
-It acknowledges COUNT jobs, and prints its figures as JSON. The first fifth of the jobs is for warming up.
+It acknowledges COUNT jobs, and prints its figures as JSON. The first fifth of the jobs is for
+warming up.
 """
 import http.client
 import json
@@ -16,15 +17,17 @@ import gi
 from gi.repository import Gio, GLib
 
 way, address, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
-token = os.environ['HEADWAY_TOKEN']
+token = os.environ["HEADWAY_TOKEN"]
 
 
 def library():
     """Like the others, it yields the parsed data of each job."""
-    gi.require_version('Headway', '1')
+    gi.require_version("Headway", "1")
     from gi.repository import Headway
 
-    with Headway.Worker(client=Headway.Client(uri=address, token=token), bus='bench', group='g') as worker:
+    with Headway.Worker(
+        client=Headway.Client(uri=address, token=token), bus="bench", group="g"
+    ) as worker:
         for _, job in zip(range(count), worker):
             with job:
                 yield job.event.json
@@ -42,23 +45,38 @@ def plain(take):
 
 def plain_http():
     def take(receipts, wait_ms):
-        body = {'worker': 'plain', 'waitMs': wait_ms, **({'ack': receipts} if receipts else {})}
-        connection.request('POST', '/bus/bench/groups/g/take', json.dumps(body).encode(), headers)
-        return [(job['receipt'], job['event']['data']) for job in json.loads(connection.getresponse().read())['jobs']]
+        body = {"worker": "plain", "waitMs": wait_ms, **({"ack": receipts} if receipts else {})}
+        connection.request("POST", "/bus/bench/groups/g/take", json.dumps(body).encode(), headers)
+        return [
+            (job["receipt"], job["event"]["data"])
+            for job in json.loads(connection.getresponse().read())["jobs"]
+        ]
 
-    headers = {'Authorization': f'Bearer {token}', 'Content-Type': 'application/json'}
-    connection = http.client.HTTPConnection(address.removeprefix('http://'))
+    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+    connection = http.client.HTTPConnection(address.removeprefix("http://"))
     return plain(take)
 
 
 def plain_dbus():
     def take(receipts, wait_ms):
-        options = {'wait-ms': GLib.Variant('u', wait_ms), 'ack': GLib.Variant('as', receipts)}
-        reply = connection.call_sync('org.headway.Headway1', '/org/headway/Headway1/bus/bench/group/g', 'org.headway.Headway1.Group',
-                                     'Take', GLib.Variant('(a{sv})', (options,)), None, 0, -1, None)
+        options = {"wait-ms": GLib.Variant("u", wait_ms), "ack": GLib.Variant("as", receipts)}
+        reply = connection.call_sync(
+            "org.headway.Headway1",
+            "/org/headway/Headway1/bus/bench/group/g",
+            "org.headway.Headway1.Group",
+            "Take",
+            GLib.Variant("(a{sv})", (options,)),
+            None,
+            0,
+            -1,
+            None,
+        )
         return [(receipt, json.loads(event[5])) for receipt, _, event in reply.unpack()[0]]
 
-    flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+    flags = (
+        Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT
+        | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+    )
     connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
     return plain(take)
 
@@ -69,7 +87,19 @@ def read_meters():
 
 
 first = count // 5
-jobs = library() if way == 'library' else plain_http() if address.startswith('http') else plain_dbus()
+jobs = (
+    library() if way == "library" else plain_http() if address.startswith("http") else plain_dbus()
+)
 before, after = [read_meters() for number, _ in enumerate(jobs) if number in (first, count - 1)]
-seconds, processor_seconds, switches = ((end - start) / (count - 1 - first) for start, end in zip(before, after))
-print(json.dumps({'jobs_per_s': 1 / seconds, 'cpu_us_per_job': processor_seconds * 1e6, 'switches_per_job': switches}))
+seconds, processor_seconds, switches = (
+    (end - start) / (count - 1 - first) for start, end in zip(before, after)
+)
+print(
+    json.dumps(
+        {
+            "jobs_per_s": 1 / seconds,
+            "cpu_us_per_job": processor_seconds * 1e6,
+            "switches_per_job": switches,
+        }
+    )
+)

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // node-jobs.mjs PEER ADDRESS MEASUREMENT CONCURRENCY COUNT [WORKERS]
 //
-// Workers whose handler does nothing, each with its own client. CONCURRENCY is the number of jobs that one of them fetches
-// at once; with 1, it has the defaults of its library. PEER is `bullmq`, `pg-boss`, `graphile-worker`, or the path of the
-// installed headway-client. Prints the numbers as JSON.
+// Workers whose handler does nothing, each with its own client. CONCURRENCY is the number of jobs
+// that one of them fetches at once; with 1, it has the defaults of its library. PEER is `bullmq`,
+// `pg-boss`, `graphile-worker`, or the path of the installed headway-client. Prints the numbers as
+// JSON.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,7 +37,7 @@ async function bullmq() {
   return {
     publish: () => queue.add('t', DATA),
     publishMany: (n) => queue.addBulk(Array.from({ length: n }, () => ({ name: 't', data: DATA }))),
-    isDone: async (n) => await queue.getCompletedCount() >= n,
+    isDone: async (n) => (await queue.getCompletedCount()) >= n,
     work: (handler) => new Worker('bench', handler, { connection, concurrency }),
   };
 }
@@ -47,15 +48,21 @@ async function pgBoss() {
   await boss.createQueue('bench');
   const sql = (text) => boss.getDb().executeSql(text);
   // Without the burst option, a worker sleeps after each batch.
-  const options = concurrency > 1 ? { batchSize: concurrency, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 } : {};
+  const options =
+    concurrency > 1
+      ? { batchSize: concurrency, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 }
+      : {};
   return {
     publish: (data = DATA) => boss.send('bench', { data }),
     publishMany: (n) => boss.insert('bench', Array(n).fill({ data: { data: DATA } })),
     analyze: () => sql('VACUUM ANALYZE pgboss.job'),
-    isDone: async () => (await sql("SELECT FROM pgboss.job WHERE name = 'bench' AND state < 'completed' LIMIT 1")).rows.length === 0,
-    work: (handler) => boss.work('bench', options, async (jobs) => {
-      await Promise.all(jobs.map((job) => handler(job.data)));
-    }),
+    isDone: async () =>
+      (await sql("SELECT FROM pgboss.job WHERE name = 'bench' AND state < 'completed' LIMIT 1"))
+        .rows.length === 0,
+    work: (handler) =>
+      boss.work('bench', options, async (jobs) => {
+        await Promise.all(jobs.map((job) => handler(job.data)));
+      }),
   };
 }
 
@@ -67,27 +74,35 @@ async function graphileWorker() {
   await utils.migrate();
   const sql = (text) => utils.withPgClient((client) => client.query(text));
   const batching = {
-    concurrentJobs: 24, maxPoolSize: 25, localQueue: { size: concurrency }, completeJobBatchDelay: 0, failJobBatchDelay: 0,
+    concurrentJobs: 24,
+    maxPoolSize: 25,
+    localQueue: { size: concurrency },
+    completeJobBatchDelay: 0,
+    failJobBatchDelay: 0,
   };
   return {
     publish: (data = DATA) => utils.addJob('t', { data }),
     publishMany: (n) => utils.addJobs(Array(n).fill({ identifier: 't', payload: { data: DATA } })),
     analyze: () => sql('VACUUM ANALYZE graphile_worker._private_jobs'),
-    isDone: async () => (await sql('SELECT FROM graphile_worker._private_jobs LIMIT 1')).rows.length === 0,
-    work: (handler) => run({ ...shared, taskList: { t: handler }, preset: { worker: concurrency > 1 ? batching : {} } }),
+    isDone: async () =>
+      (await sql('SELECT FROM graphile_worker._private_jobs LIMIT 1')).rows.length === 0,
+    work: (handler) =>
+      run({
+        ...shared,
+        taskList: { t: handler },
+        preset: { worker: concurrency > 1 ? batching : {} },
+      }),
   };
 }
 
 async function fill(queue, total) {
-  for (let left = total; left > 0; left -= CHUNK)
-    await queue.publishMany(Math.min(left, CHUNK));
+  for (let left = total; left > 0; left -= CHUNK) await queue.publishMany(Math.min(left, CHUNK));
   // Claim queries need the statistics that autovacuum would have gathered on a server in use.
   await queue.analyze?.();
 }
 
 function workOnAll(handler) {
-  for (const queue of queues)
-    queue.work(handler);
+  for (const queue of queues) queue.work(handler);
 }
 
 /** The time from `cause()` until `event`, or a lower bound on it. */
@@ -105,15 +120,14 @@ async function rate(queue) {
   await fill(queue, WARM + count);
   let started = 0;
   let begin;
-  await new Promise((resolve) => workOnAll(async () => {
-    if (++started === WARM)
-      begin = performance.now();
-    if (started === WARM + count)
-      resolve();
-  }));
-  while (!await queue.isDone(WARM + count))
-    await sleep(1);
-  return { jobs_per_s: 1000 * count / (performance.now() - begin) };
+  await new Promise((resolve) =>
+    workOnAll(async () => {
+      if (++started === WARM) begin = performance.now();
+      if (started === WARM + count) resolve();
+    }),
+  );
+  while (!(await queue.isDone(WARM + count))) await sleep(1);
+  return { jobs_per_s: (1000 * count) / (performance.now() - begin) };
 }
 
 /** Publishes one job at a time to an idle worker in the same process. */
@@ -124,19 +138,27 @@ async function delay(queue) {
   while (times.length < WARM + count) {
     await sleep(3);
     const begin = performance.now();
-    const [start] = await Promise.all([new Promise((resolve) => onStart = resolve), queue.publish()]);
+    const [start] = await Promise.all([
+      new Promise((resolve) => (onStart = resolve)),
+      queue.publish(),
+    ]);
     times.push(1000 * (start - begin));
   }
   const sorted = times.slice(WARM).sort((a, b) => a - b);
   return { p50_us: sorted[Math.floor(count / 2)], p99_us: sorted[Math.floor(count * 0.99)] };
 }
 
-/** From the publish of another customer's job to its start, once the workers have begun with a backlog. */
+/**
+ * From the publish of another customer's job to its start, once the workers have begun with a
+ * backlog.
+ */
 async function quiet(queue) {
   await fill(queue, count);
   let onQuiet;
-  await new Promise((resolve) => workOnAll(async (job) => job.data === QUIET ? onQuiet() : resolve()));
-  return timeUntil(new Promise((resolve) => onQuiet = resolve), () => queue.publish(QUIET));
+  await new Promise((resolve) =>
+    workOnAll(async (job) => (job.data === QUIET ? onQuiet() : resolve())),
+  );
+  return timeUntil(new Promise((resolve) => (onQuiet = resolve)), () => queue.publish(QUIET));
 }
 
 /** From SIGKILL for a process that runs a job to the start of that job in this one. */
@@ -144,7 +166,9 @@ async function killed(queue) {
   await queue.publish();
   const victim = fork(process.argv[1], [peer, address, 'hold', '1', '1']);
   await once(victim, 'message');
-  return timeUntil(new Promise((resolve) => workOnAll(async () => resolve())), () => victim.kill('SIGKILL'));
+  return timeUntil(new Promise((resolve) => workOnAll(async () => resolve())), () =>
+    victim.kill('SIGKILL'),
+  );
 }
 
 /** The victim of killed(), whose job never ends. */
@@ -155,7 +179,6 @@ async function hold(queue) {
 
 const connect = { bullmq, 'pg-boss': pgBoss, 'graphile-worker': graphileWorker }[peer] ?? headway;
 const queues = [];
-while (queues.length < workers)
-  queues.push(await connect());
+while (queues.length < workers) queues.push(await connect());
 console.log(JSON.stringify(await { rate, delay, quiet, killed, hold }[measurement](queues[0])));
 process.exit(0);

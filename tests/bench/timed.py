@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""How long and how often a run is timed, and two ways to make work of a fixed size last that long."""
+"""How long and how often a run is timed, and two ways to make work of a fixed size last that long.
+"""
 import dataclasses
 import statistics
 import time
@@ -7,13 +8,14 @@ from collections.abc import Callable, Hashable
 from typing import TypeVar
 
 Numbers = dict[str, float]
-Result = TypeVar('Result')
+Result = TypeVar("Result")
 
 # A published figure needs at least this many rounds of at least this length.
 ROUNDS = 5
 HEADLINE_ROUNDS = 15  # of the close comparisons with other job queues
 SECONDS = 2.0
-# A backlog is this much larger than the highest rate so far requires, so that few runs end too early.
+# A backlog is this much larger than the highest rate so far requires, so that few runs end too
+# early.
 MARGIN = 1.15
 highest_rates: dict[Hashable, float] = {}
 
@@ -49,17 +51,26 @@ def median_ms(seconds: float, action: Callable[[], object]) -> float:
     return 1000 * statistics.median(repeat(seconds, lambda: duration(action)))
 
 
-def drain_long_enough(scale: Scale, contender: Hashable, expected_rate: float, drain: Callable[[int], Numbers],
-                      least: int = 100) -> Numbers:
-    """Calls @drain with a number of jobs that takes `scale.seconds`, and again with more if they took less.
+def drain_long_enough(
+    scale: Scale,
+    contender: Hashable,
+    expected_rate: float,
+    drain: Callable[[int], Numbers],
+    least: int = 100,
+) -> Numbers:
+    """Calls @drain with a number of jobs that takes `scale.seconds`, and again with more if they
+    took less.
 
-    The contenders of a row can differ fiftyfold, so one size would be too short for some and take minutes for others.
+    The contenders of a row can differ fiftyfold, so one size would be too short for some and take
+    minutes for others.
     """
     if not scale.adapts_backlogs:
         return drain(max(int(scale.seconds * expected_rate), least))
     while True:
-        count = max(int(MARGIN * scale.seconds * highest_rates.get(contender, expected_rate)) + 1, least)
+        count = max(
+            int(MARGIN * scale.seconds * highest_rates.get(contender, expected_rate)) + 1, least
+        )
         numbers = drain(count)
-        highest_rates[contender] = max(highest_rates.get(contender, 0), numbers['jobs_per_s'])
-        if count / numbers['jobs_per_s'] >= scale.seconds:
+        highest_rates[contender] = max(highest_rates.get(contender, 0), numbers["jobs_per_s"])
+        if count / numbers["jobs_per_s"] >= scale.seconds:
             return numbers

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The Celery application of the tests. SETTINGS in the environment is a Python expression with further settings."""
+"""The Celery application of the tests.
+
+SETTINGS in the environment is a Python expression with further settings.
+"""
 import ctypes
 import os
 import sys
@@ -11,19 +14,26 @@ from celery.exceptions import Reject
 from kombu import Exchange, Queue
 from kombu.common import Broadcast
 
-app = Celery('shop', broker='headway://', backend='headway://')
-app.conf.update(eval(os.environ.get('SETTINGS', '{}'), {'Queue': Queue, 'Exchange': Exchange, 'Broadcast': Broadcast}))
-if 'LEASE' in os.environ:
-    headway.celery._sources.LEASE = float(os.environ['LEASE'])
-if 'eventlet' in sys.modules:
-    # With any broker, Celery 5.5 fails at SIGTERM, because its signal handler prints through eventlet's os.write().
+app = Celery("shop", broker="headway://", backend="headway://")
+app.conf.update(
+    eval(
+        os.environ.get("SETTINGS", "{}"),
+        {"Queue": Queue, "Exchange": Exchange, "Broadcast": Broadcast},
+    )
+)
+if "LEASE" in os.environ:
+    headway.celery._sources.LEASE = float(os.environ["LEASE"])
+if "eventlet" in sys.modules:
+    # With any broker, Celery 5.5 fails at SIGTERM, because its signal handler prints through
+    # eventlet's os.write().
     import celery.apps.worker
+
     celery.apps.worker.safe_say = lambda *_: None
 
 
 def record(text):
-    with open('runs', 'a') as file:
-        file.write(f'{text}\n')
+    with open("runs", "a") as file:
+        file.write(f"{text}\n")
 
 
 def noise(size):
@@ -58,7 +68,7 @@ def fail(size, is_noise=False):
 
 @app.task
 def make(size, is_noise=False):
-    return noise(size) if is_noise else 'x' * size
+    return noise(size) if is_noise else "x" * size
 
 
 @app.task(ignore_result=True)
@@ -76,15 +86,15 @@ def other(text):
 def hold(text):
     """Runs until there is a file `go`."""
     record(text)
-    await_file('go')
+    await_file("go")
 
 
 @app.task(bind=True)
 def steps(self):
     for number in 1, 2:
-        self.update_state(state='PROGRESS', meta={'step': number})
-        await_file(f'step{number}')
-    return 'done'
+        self.update_state(state="PROGRESS", meta={"step": number})
+        await_file(f"step{number}")
+    return "done"
 
 
 @app.task(bind=True)
@@ -96,9 +106,9 @@ def flaky(self):
 
 @app.task(bind=True, acks_late=True)
 def reject(self, requeue):
-    if os.path.exists('rejected'):
-        return self.request.delivery_info['redelivered']
-    open('rejected', 'w').close()
+    if os.path.exists("rejected"):
+        return self.request.delivery_info["redelivered"]
+    open("rejected", "w").close()
     raise Reject(requeue=requeue)
 
 
@@ -120,12 +130,12 @@ def gated_retry(self, name, size=0):
     if self.request.retries == 0:
         gated.run(name)
         raise self.retry(args=[name, noise(size)], countdown=0.05)
-    return getattr(self.request, 'tenant', None)
+    return getattr(self.request, "tenant", None)
 
 
 @app.task
 def collect(values):
-    record(f'collected {len(values)}')
+    record(f"collected {len(values)}")
     return len(values)
 
 
@@ -140,7 +150,7 @@ def block(text, seconds):
 def dispatch(self, count):
     """Celery notes the children in the same way when they are sent."""
     self.request.children.extend(app.AsyncResult(os.urandom(16).hex()) for _ in range(count))
-    return 'sent'
+    return "sent"
 
 
 @app.task(bind=True)

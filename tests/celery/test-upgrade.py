@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The tasks and results of 0.4.0 and later open whole, and their workflows go on. tests/daemon/state/README.md says what they are."""
+"""The tasks and results of 0.4.0 and later open whole, and their workflows go on.
+tests/daemon/state/README.md says what they are.
+"""
 import gzip
 import json
 import os
@@ -18,67 +20,98 @@ import releases
 
 
 class Upgrade(Case):
-    fixture = HERE / 'release-0.4.0'
+    fixture = HERE / "release-0.4.0"
 
     def setUp(self):
         super().setUp()
-        self.configure({'accept_content': ['json', 'msgpack'], 'result_expires': None})
-        self.ids = json.loads((self.fixture / 'ids.json').read_text())
+        self.configure({"accept_content": ["json", "msgpack"], "result_expires": None})
+        self.ids = json.loads((self.fixture / "ids.json").read_text())
 
     def client(self, script):
-        prelude = f'ids = {self.ids}; find = lambda name: app.AsyncResult(ids.get(name, name))\n'
+        prelude = f"ids = {self.ids}; find = lambda name: app.AsyncResult(ids.get(name, name))\n"
         return super().client(prelude + textwrap.dedent(script))
 
     def assert_other_tasks_end(self):
         """For those that only a later fixture has."""
 
     def start_daemon(self):
-        state = shutil.copytree(self.fixture, f'{self.folder}/state', ignore=shutil.ignore_patterns('*.gz', '*.json'))
-        with open(f'{state}/headway.db', 'wb') as database:
-            database.write(gzip.decompress((self.fixture / 'headway.db.gz').read_bytes()))
-        super().start_daemon(f'--state-dir={state}')
+        state = shutil.copytree(
+            self.fixture, f"{self.folder}/state", ignore=shutil.ignore_patterns("*.gz", "*.json")
+        )
+        with open(f"{state}/headway.db", "wb") as database:
+            database.write(gzip.decompress((self.fixture / "headway.db.gz").read_bytes()))
+        super().start_daemon(f"--state-dir={state}")
 
     def test_results_stay_and_tasks_run_once(self):
-        self.assertEqual(self.client("""
+        self.assertEqual(
+            self.client(
+                """
 show([[find(name).state, repr(find(name).result)] for name in ('succeeded', 'failed', 'forgotten', 'progress', 'chord')])
-show(app.GroupResult.restore(ids['group']).get(timeout=60))"""), [
-            [['SUCCESS', '3'], ['FAILURE', "ValueError('xxx')"], ['PENDING', 'None'], ['PROGRESS', "{'step': 1}"], ['PENDING', 'None']],
-            [2, 5]])
-        worker = self.worker('-Q', 'celery,slow')
-        names = 'chord', 'chain', 'waiting', 'msgpack', 'delayed'
-        self.assertEqual(self.client(f'show([find(name).get(timeout=60) for name in {names}])'),
-                         [21, 1111, {'é': [1, None]}, 42, 15])
+show(app.GroupResult.restore(ids['group']).get(timeout=60))"""
+            ),
+            [
+                [
+                    ["SUCCESS", "3"],
+                    ["FAILURE", "ValueError('xxx')"],
+                    ["PENDING", "None"],
+                    ["PROGRESS", "{'step': 1}"],
+                    ["PENDING", "None"],
+                ],
+                [2, 5],
+            ],
+        )
+        worker = self.worker("-Q", "celery,slow")
+        names = "chord", "chain", "waiting", "msgpack", "delayed"
+        self.assertEqual(
+            self.client(f"show([find(name).get(timeout=60) for name in {names}])"),
+            [21, 1111, {"é": [1, None]}, 42, 15],
+        )
         self.assert_other_tasks_end()
         self.await_group(postponed=1)
         self.stop_worker(worker)
-        self.assertEqual([sum(f'{self.ids[name]}] succeeded' in line for line in worker.err) for name in (*names, 'held')],
-                         [1, 1, 1, 1, 1, 0])
-        left = [job for job in self.jobs('waiting,retrying') if job['group'] in ('celery', 'slow')]
-        self.assertEqual([job['event']['data']['headers']['id'] for job in left], [self.ids['held']])
+        self.assertEqual(
+            [
+                sum(f"{self.ids[name]}] succeeded" in line for line in worker.err)
+                for name in (*names, "held")
+            ],
+            [1, 1, 1, 1, 1, 0],
+        )
+        left = [job for job in self.jobs("waiting,retrying") if job["group"] in ("celery", "slow")]
+        self.assertEqual(
+            [job["event"]["data"]["headers"]["id"] for job in left], [self.ids["held"]]
+        )
 
 
 class Upgrade05(Upgrade):
-    fixture = HERE / 'release-0.5.0'
+    fixture = HERE / "release-0.5.0"
 
     def assert_other_tasks_end(self):
-        self.assertEqual(self.client("""
+        self.assertEqual(
+            self.client(
+                """
             show([find(name).get(60) for name in ('wide', 'extended', 'large')])
             show([type(find(name).get(60, propagate=False)).__name__
-                  for name in ('broken', 'revoked')])"""),
-                         [[24310, [None, 2, 1], 100_000], ['ChordError', 'TaskRevokedError']])
+                  for name in ('broken', 'revoked')])"""
+            ),
+            [[24310, [None, 2, 1], 100_000], ["ChordError", "TaskRevokedError"]],
+        )
 
     def test_large_results_are_whole(self):
-        self.assertEqual(self.client("""
+        self.assertEqual(
+            self.client(
+                """
             show(find('compressed').result == 'x' * 2_000_000, len(find('children').children),
-                 [member.id for member in app.GroupResult.restore('large-group')])"""),
-                         [True, 1000, [f'member-{number}' for number in range(2000)]])
+                 [member.id for member in app.GroupResult.restore('large-group')])"""
+            ),
+            [True, 1000, [f"member-{number}" for number in range(2000)]],
+        )
 
     def test_priorities_hold(self):
-        self.worker('-Q', 'ranked', '--pool=solo')
-        self.assertEqual(self.await_runs(3), ['0', '3', '9'])
+        self.worker("-Q", "ranked", "--pool=solo")
+        self.assertEqual(self.await_runs(3), ["0", "3", "9"])
 
 
-@unittest.skipUnless(releases.has_release('0.5.0'), 'the history of the repository is missing')
+@unittest.skipUnless(releases.has_release("0.5.0"), "the history of the repository is missing")
 class Deploy(Case):
     """Workers, publishers and headwayd of both versions."""
 
@@ -87,13 +120,13 @@ class Deploy(Case):
         results += [celery.chord([add.s(1, 1) | add.s(1), add.s(1, 1) | celery.group(add.s(1), add.s(2))], echo.s())(),
                     celery.chord([add.s(1, 1), fail.s(1)], total.s())(), add.apply_async([1, 2], countdown=0.5), flaky.delay()]
         show([repr(app.AsyncResult(result.id).get(100, propagate=False))[:12] for result in results])"""
-    OUTCOME = ['3', '11175', '[3, [3, 4]]', 'ChordError("', '3', '2']
-    release, n_warnings = '0.4.0', 1
+    OUTCOME = ["3", "11175", "[3, [3, 4]]", 'ChordError("', "3", "2"]
+    release, n_warnings = "0.4.0", 1
 
     def setUp(self):
         super().setUp()
         package = releases.extract_python_package(self.release, self.folder)
-        self.old = {'PYTHONPATH': f'{self.folder}:{package}'}
+        self.old = {"PYTHONPATH": f"{self.folder}:{package}"}
 
     def test_chords_end_with_workers_and_publishers_of_either_version(self):
         for versions in [self.old], [{}], [self.old, {}]:
@@ -106,28 +139,38 @@ class Deploy(Case):
 
     def test_an_older_worker_and_reader_cope_with_what_is_large(self):
         worker = self.worker(**self.old)
-        self.assertEqual(self.client("show(total.delay([1] * 10 ** 6).get(20))"), 10 ** 6)
+        self.assertEqual(self.client("show(total.delay([1] * 10 ** 6).get(20))"), 10**6)
         self.stop_worker(worker)
         self.worker()
-        self.assertEqual(self.client("show(dispatch.delay(100_000).get(20))", **self.old), 'sent')
+        self.assertEqual(self.client("show(dispatch.delay(100_000).get(20))", **self.old), "sent")
 
     def test_an_older_headwayd(self):
-        build = releases.build_release(self.release) / 'build'
+        build = releases.build_release(self.release) / "build"
         self.daemon.end()
-        self.daemon.arguments.append(f'--state-dir={self.folder}/older')
-        self.daemon.environment['GSETTINGS_SCHEMA_DIR'] = str(build / 'data')
-        with mock.patch.dict(os.environ, HEADWAYD=str(build / 'src/daemon/headwayd')):
+        self.daemon.arguments.append(f"--state-dir={self.folder}/older")
+        self.daemon.environment["GSETTINGS_SCHEMA_DIR"] = str(build / "data")
+        with mock.patch.dict(os.environ, HEADWAYD=str(build / "src/daemon/headwayd")):
             self.daemon.start()
         self.worker()
-        self.assertEqual(self.client("note.apply_async([1], countdown=400 * 86400, priority=5)" + textwrap.dedent(self.WORKFLOWS)),
-                         self.OUTCOME)
-        self.assertEqual([self.errors.count(text) for text in ('ignores the priority', 'workers hold such tasks')],
-                         [self.n_warnings] * 2)
+        self.assertEqual(
+            self.client(
+                "note.apply_async([1], countdown=400 * 86400, priority=5)"
+                + textwrap.dedent(self.WORKFLOWS)
+            ),
+            self.OUTCOME,
+        )
+        self.assertEqual(
+            [
+                self.errors.count(text)
+                for text in ("ignores the priority", "workers hold such tasks")
+            ],
+            [self.n_warnings] * 2,
+        )
 
 
 class Deploy05(Deploy):
-    release, n_warnings = '0.5.0', 0
+    release, n_warnings = "0.5.0", 0
 
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     rig.main()

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What the tests of `headway run` share. Their runtime directory has no service manager, so each worker is a detached process."""
+"""What the tests of `headway run` share.
+
+Their runtime directory has no service manager, so each worker is a detached process.
+"""
 
 import contextlib
 import fcntl
@@ -30,14 +33,24 @@ class Terminal:
         self.screen = b""
         # The tests may run under nohup, or in the background of a shell.
         command = ["env", "--default-signal=HUP,INT", *command]
-        self.process = subprocess.Popen(command, env={**env, "TERM": "xterm"}, cwd=cwd, stdin=theirs, stdout=theirs, stderr=theirs,
-                                        start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+        self.process = subprocess.Popen(
+            command,
+            env={**env, "TERM": "xterm"},
+            cwd=cwd,
+            stdin=theirs,
+            stdout=theirs,
+            stderr=theirs,
+            start_new_session=True,
+            preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),
+        )
         os.close(theirs)
 
     def read_until(self, text):
         deadline = time.monotonic() + PATIENCE
         while text.encode() not in self.screen:
-            assert time.monotonic() < deadline and select.select([self.fd], [], [], PATIENCE)[0], self.screen
+            assert (
+                time.monotonic() < deadline and select.select([self.fd], [], [], PATIENCE)[0]
+            ), self.screen
             try:
                 self.screen += os.read(self.fd, 4096)
             except OSError:
@@ -69,8 +82,14 @@ class RunCase(Case):
     def headway(self, *arguments, status=0, stdin=b"", **options):
         # Each line can be a job, whose forks are slow under the sanitizers on a busy machine.
         timeout = 3 * PATIENCE + 0.3 * len(stdin.splitlines())
-        done = subprocess.run(self.command(*arguments), **{"env": self.env, **options}, input=stdin, capture_output=True,
-                              timeout=timeout, check=False)
+        done = subprocess.run(
+            self.command(*arguments),
+            **{"env": self.env, **options},
+            input=stdin,
+            capture_output=True,
+            timeout=timeout,
+            check=False,
+        )
         self.assertEqual(done.returncode, status, done)
         self.errors = done.stderr.decode(errors="replace")
         return done.stdout
@@ -92,7 +111,9 @@ class RunCase(Case):
         return terminal
 
     def jobs(self, *arguments):
-        return [json.loads(line) for line in self.headway("jobs", "--json", *arguments).splitlines()]
+        return [
+            json.loads(line) for line in self.headway("jobs", "--json", *arguments).splitlines()
+        ]
 
     def job(self, number, bus="run"):
         return self.jobs(bus, number)[0]
@@ -114,8 +135,10 @@ class RunCase(Case):
         found = []
         for entry in pathlib.Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):
-                if (words in (entry / "cmdline").read_bytes()
-                        and f"XDG_STATE_HOME={self.folder}".encode() in (entry / "environ").read_bytes()):
+                if (
+                    words in (entry / "cmdline").read_bytes()
+                    and f"XDG_STATE_HOME={self.folder}".encode() in (entry / "environ").read_bytes()
+                ):
                     found.append(int(entry.name))
         return found
 
@@ -126,6 +149,7 @@ class RunCase(Case):
 
     def kill_workers(self):
         """As a power cut does: no watchdog starts a successor."""
+
         def kill():
             for pid in self.workers(b"\0run\0--resume\0"):
                 with contextlib.suppress(OSError):

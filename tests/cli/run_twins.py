@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Scripts for bash that run once with the usual tools and once with `headway run`. What they print is compared.
+"""Scripts for bash that run once with the usual tools and once with `headway run`.
 
-They come from the manuals of xargs, GNU parallel and nohup, and from disturbances of these uses. SIDES defines their commands.
+What they print is compared.
+
+They come from the manuals of xargs, GNU parallel and nohup, and from disturbances of these uses.
+SIDES defines their commands.
 """
 import dataclasses
 
@@ -53,64 +56,119 @@ class Scenario:
 SCENARIOS = {
     # A command in the foreground
     "both streams": Scenario("one sh -c 'echo out; echo err >&2'; cat errors"),
-    "both streams in one place": Scenario("one sh -c 'for n in 1 2 3; do echo $n; echo e$n >&2; done' 2>&1"),
-    "exit statuses": Scenario("for n in 0 1 77 255; do one sh -c \"exit $n\"; echo $?; done"),
+    "both streams in one place": Scenario(
+        "one sh -c 'for n in 1 2 3; do echo $n; echo e$n >&2; done' 2>&1"
+    ),
+    "exit statuses": Scenario('for n in 0 1 77 255; do one sh -c "exit $n"; echo $?; done'),
     "killed by a signal": Scenario("one sh -c 'kill -TERM $$'; echo $?"),
-    "a program that cannot start": Scenario("touch plain; one ./missing; echo $?; one ./plain; echo $?"),
-    "a script without a first line": Scenario("echo 'echo ran' > script; chmod +x script; one ./script"),
-    "odd arguments": Scenario(r"""one printf '[%s]' '' ' a b ' '*' '$HOME' '{}' '{#}' -- --wait $'x\ny'"""),
-    "variables, folder and umask": Scenario("""mkdir d; cd d; umask 027; A='x y' one sh -c 'echo "$A ${PWD##*/}"; umask'"""),
+    "a program that cannot start": Scenario(
+        "touch plain; one ./missing; echo $?; one ./plain; echo $?"
+    ),
+    "a script without a first line": Scenario(
+        "echo 'echo ran' > script; chmod +x script; one ./script"
+    ),
+    "odd arguments": Scenario(
+        r"""one printf '[%s]' '' ' a b ' '*' '$HOME' '{}' '{#}' -- --wait $'x\ny'"""
+    ),
+    "variables, folder and umask": Scenario(
+        """mkdir d; cd d; umask 027; A='x y' one sh -c 'echo "$A ${PWD##*/}"; umask'"""
+    ),
     "binary output without a newline": Scenario(r"one printf 'a\0\377' | od -An -tx1"),
     "large output": Scenario("one seq 300000 | cksum"),
     "set -e stops the script": Scenario("(set -e; one false; echo went on); echo $?"),
     "a log through tee": Scenario("one bash -c 'exec > >(sleep 0.3; tee log); seq 3' | cat"),
-    "a program left in the background": Scenario("one sh -c '(sleep 0.1; touch late) > /dev/null 2>&1 &'; await test -e late; ls late"),
-    "a redirected file": Scenario("seq 50000 > dump; feed gzip < dump > dump.gz; zcat dump.gz | cmp - dump && echo same"),
+    "a program left in the background": Scenario(
+        "one sh -c '(sleep 0.1; touch late) > /dev/null 2>&1 &'; await test -e late; ls late"
+    ),
+    "a redirected file": Scenario(
+        "seq 50000 > dump; feed gzip < dump > dump.gz; zcat dump.gz | cmp - dump && echo same"
+    ),
     "a pipeline": Scenario("printf 'b\\na\\n' | feed sort | feed tr a-z A-Z", is_slow=True),
     "empty input": Scenario(": | feed wc -c"),
-    "a loop that reads lines": Scenario("seq 3 > list; while read -r n; do one echo $n; done < list; cat errors"),
-    "input that is not passed on": Scenario("echo data > dump; one cat < dump; said --stdin; echo data | one cat; said --stdin",
-                                            "`--stdin`", "told\ntold\n"),
+    "a loop that reads lines": Scenario(
+        "seq 3 > list; while read -r n; do one echo $n; done < list; cat errors"
+    ),
+    "input that is not passed on": Scenario(
+        "echo data > dump; one cat < dump; said --stdin; echo data | one cat; said --stdin",
+        "`--stdin`",
+        "told\ntold\n",
+    ),
     "a closed pipe": Scenario("one yes | head -n1; echo ${PIPESTATUS[0]}"),
     "a closed output": Scenario("one echo a >&- || echo failed"),
-    "Ctrl-C stops the script": Scenario("""export -f one; setsid -w bash -c 'echo $$ > group
+    "Ctrl-C stops the script": Scenario(
+        """export -f one; setsid -w bash -c 'echo $$ > group
                                            one sh -c "touch begun; sleep 20"; echo went on' \\
-                                           | { await test -e begun; kill -INT -- -$(cat group); cat; }; echo ended"""),
-    "only the last attempt counts": Scenario("thrice sh -c 'echo try >> tries; wc -l < tries; [ $(wc -l < tries) = 2 ]'"),
-
+                                           | { await test -e begun; kill -INT -- -$(cat group); cat; }; echo ended"""
+    ),
+    "only the last attempt counts": Scenario(
+        "thrice sh -c 'echo try >> tries; wc -l < tries; [ $(wc -l < tries) = 2 ]'"
+    ),
     # A command in the background
     "its output is kept": Scenario("later sh -c 'echo out; sleep 0.1; echo err >&2'; result"),
-    "it outlives a hangup": Scenario("""export -f later; setsid -w bash -c 'later sh -c "touch begun; sleep 0.5; touch done"
-                                        until [ -e begun ]; do sleep 0.02; done; kill -HUP 0'; await test -e done; ls done"""),
-
+    "it outlives a hangup": Scenario(
+        """export -f later; setsid -w bash -c 'later sh -c "touch begun; sleep 0.5; touch done"
+                                        until [ -e begun ]; do sleep 0.02; done; kill -HUP 0'; await test -e done; ls done"""
+    ),
     # xargs
     "one job for each line": Scenario("seq 3 | each 1 echo item"),
-    "spaces, quotes and dashes": Scenario(r"""printf '%s\n' 'a b' "it's" '"q"' '\n' -x | each 1 printf '[%s]'"""),
+    "spaces, quotes and dashes": Scenario(
+        r"""printf '%s\n' 'a b' "it's" '"q"' '\n' -x | each 1 printf '[%s]'"""
+    ),
     "no newline at the end": Scenario(r"printf 'a\nb' | each 1 echo"),
-    "find -print0": Scenario(r"touch $'a\nb.c' 'c d.c'; find . -name '*.c' -print0 | sort -z | each0 1 printf '[%s]'"),
+    "find -print0": Scenario(
+        r"touch $'a\nb.c' 'c d.c'; find . -name '*.c' -print0 | sort -z | each0 1 printf '[%s]'"
+    ),
     "the limit holds": Scenario(f"seq 6 | each 3 {OVERLAP}"),
-    "the limit holds beside another batch": Scenario(f"(await test -e trace; seq 3 | each 3 true) & seq 4 | each 1 {OVERLAP}; wait"),
-    "a failure does not stop the others": Scenario("""seq 3 | ok each 1 sh -c 'echo $0; [ $0 != 2 ]'"""),
+    "the limit holds beside another batch": Scenario(
+        f"(await test -e trace; seq 3 | each 3 true) & seq 4 | each 1 {OVERLAP}; wait"
+    ),
+    "a failure does not stop the others": Scenario(
+        """seq 3 | ok each 1 sh -c 'echo $0; [ $0 != 2 ]'"""
+    ),
     "a job reads no items": Scenario("""seq 2 | each 1 sh -c 'cat; echo "$0"'"""),
     "a slow writer": Scenario("{ echo a; await test -e a; echo b; } | each 2 touch; ls a b"),
-    "a batch with a closed pipe": Scenario("seq 300 | each 1 sh -c 'echo $0; echo >> ran; sleep 0.02' | head -n1; sleep 0.5; "
-                                           "[ $(wc -l < ran) -lt 200 ] && echo stopped", is_slow=True),
+    "a batch with a closed pipe": Scenario(
+        "seq 300 | each 1 sh -c 'echo $0; echo >> ran; sleep 0.02' | head -n1; sleep 0.5; "
+        "[ $(wc -l < ran) -lt 200 ] && echo stopped",
+        is_slow=True,
+    ),
     "thousands of items": Scenario("seq 3000 | each 4 echo | sort -n | cksum", is_slow=True),
-    "output in one piece": Scenario("""seq 2 | each 2 sh -c 'echo a; touch $0; until [ -e 1 -a -e 2 ]; do sleep 0.02; done; echo b'""",
-                                    "in one piece", "a\nb\na\nb\n"),
-    "no items": Scenario(": | ok each 1 echo ran; said 'no items'", "without items", "failed\ntold\n"),
-    "a list from Windows": Scenario(r"printf '\357\273\277a\r\n\r\nb\r\n' | each 1 printf '%s|' | od -An -c", "CR",
-                                    "   a   |   b   |\n"),
+    "output in one piece": Scenario(
+        """seq 2 | each 2 sh -c 'echo a; touch $0; until [ -e 1 -a -e 2 ]; do sleep 0.02; done; echo b'""",
+        "in one piece",
+        "a\nb\na\nb\n",
+    ),
+    "no items": Scenario(
+        ": | ok each 1 echo ran; said 'no items'", "without items", "failed\ntold\n"
+    ),
+    "a list from Windows": Scenario(
+        r"printf '\357\273\277a\r\n\r\nb\r\n' | each 1 printf '%s|' | od -An -c",
+        "CR",
+        "   a   |   b   |\n",
+    ),
     "status 255": Scenario("seq 2 | ok each 1 sh -c 'echo $0; exit 255'", "255", "1\n2\nfailed\n"),
-
     # GNU parallel
-    "placeholders": Scenario("printf '%s\\n' d/a.b.c plain /x/y.z 'd e/f g.h' | par -k echo {} {.} {/} {//} {/.} out/{/.}.x"),
-    "keeping the order": Scenario("printf '%s\\n' 0.4 0 0.2 | par -k -j3 sh -c 'sleep $0; echo $0'"),
+    "placeholders": Scenario(
+        "printf '%s\\n' d/a.b.c plain /x/y.z 'd e/f g.h' | par -k echo {} {.} {/} {//} {/.} out/{/.}.x"
+    ),
+    "keeping the order": Scenario(
+        "printf '%s\\n' 0.4 0 0.2 | par -k -j3 sh -c 'sleep $0; echo $0'"
+    ),
     "the number of the item": Scenario("printf '%s\\n' a b c | par -k echo {#}:{}"),
-    "slots": Scenario("seq 6 | par -j2 sh -c 'mkdir slot{%} && sleep 0.2 && rmdir slot{%} && echo {%}' | sort -u"),
+    "slots": Scenario(
+        "seq 6 | par -j2 sh -c 'mkdir slot{%} && sleep 0.2 && rmdir slot{%} && echo {%}' | sort -u"
+    ),
     "halting": Scenario("seq 5 | ok halting -j1 sh -c 'echo $0; [ $0 != 2 ]'"),
-    "an item in a script": Scenario("echo a | ok par sh -c 'echo {}'; said 'as code'", "in a shell script", "failed\ntold\n"),
-    "hidden files and folders": Scenario("printf '%s\\n' .rc d/ | par -k echo {.} {/}", "`.rc`", ".rc .rc\nd d\n"),
+    "an item in a script": Scenario(
+        "echo a | ok par sh -c 'echo {}'; said 'as code'", "in a shell script", "failed\ntold\n"
+    ),
+    "hidden files and folders": Scenario(
+        "printf '%s\\n' .rc d/ | par -k echo {.} {/}", "`.rc`", ".rc .rc\nd d\n"
+    ),
     "a column": Scenario("echo a | par echo {1}; said columns", "`{1}`", "{1} a\ntold\n"),
-    "a pipeline as one word": Scenario("echo a | ok whole 'echo {} | cat'; said 'without a shell'", "without a shell", "failed\ntold\n"),
+    "a pipeline as one word": Scenario(
+        "echo a | ok whole 'echo {} | cat'; said 'without a shell'",
+        "without a shell",
+        "failed\ntold\n",
+    ),
 }

@@ -42,8 +42,15 @@ class Messages(Case):
         self.serve({"/one": THING})
         self.wait_value("S.one.Thing")
         self.wait_value("all.one.Thing")
-        self.assertEqual(self.stop(by_name), [f"waiting for {NAME} to appear on the session bus; use --from=system for a system service"])
-        self.assertEqual(self.stop(by_prefix), ["waiting for org.example.* to appear on the system bus"])
+        self.assertEqual(
+            self.stop(by_name),
+            [
+                f"waiting for {NAME} to appear on the session bus; use --from=system for a system service"
+            ],
+        )
+        self.assertEqual(
+            self.stop(by_prefix), ["waiting for org.example.* to appear on the system bus"]
+        )
 
     def test_each_path_without_an_object_is_reported_once(self):
         # sd-bus lists the standard interfaces for the parents of an object.
@@ -51,16 +58,32 @@ class Messages(Case):
         bridge = self.start("bridge", "b", NAME, "/a/onw", "/a/one", "/a")
         bridge.wait_error("nothing to publish", 2)
         self.wait_value("S.one.Thing")
-        self.assertEqual(sorted(self.stop(bridge)),
-                         [f"{NAME} has nothing to publish at {path}; PATH must be the full path of an object" for path in ("/a/onw", "/a")])
+        self.assertEqual(
+            sorted(self.stop(bridge)),
+            [
+                f"{NAME} has nothing to publish at {path}; PATH must be the full path of an object"
+                for path in ("/a/onw", "/a")
+            ],
+        )
 
     def test_second_desktop_bridge_for_a_bus_is_refused(self):
         self.env["DBUS_SYSTEM_BUS_ADDRESS"] = self.env["DBUS_SESSION_BUS_ADDRESS"]
-        self.serve({"/org/mpris/MediaPlayer2": {"org.mpris.MediaPlayer2.Player": {"PlaybackStatus": GLib.Variant("s", "Playing")}}},
-                   "org.mpris.MediaPlayer2.p")
+        self.serve(
+            {
+                "/org/mpris/MediaPlayer2": {
+                    "org.mpris.MediaPlayer2.Player": {
+                        "PlaybackStatus": GLib.Variant("s", "Playing")
+                    }
+                }
+            },
+            "org.mpris.MediaPlayer2.p",
+        )
         other, first = self.start("bridge", "other"), self.start("bridge", "b")
         self.wait_value("media.p")
-        self.assertIn('another bridge is already publishing to bus "b"', self.run_headway("bridge", "b", status=1)[1])
+        self.assertIn(
+            'another bridge is already publishing to bus "b"',
+            self.run_headway("bridge", "b", status=1)[1],
+        )
         self.assertEqual(len(self.run_headway("log", "b", "media.p", "--data")[0].splitlines()), 1)
         self.assertEqual(self.stop(first) + self.stop(other), [])
 
@@ -80,7 +103,9 @@ class Messages(Case):
         asked = queue.Queue()
 
         def refuse(call):
-            service.connection.send_message(call.new_method_error_literal(STANDARD + errors[call.get_path()], "no"), 0)
+            service.connection.send_message(
+                call.new_method_error_literal(STANDARD + errors[call.get_path()], "no"), 0
+            )
             asked.put(call.get_path())
 
         service.reply = refuse
@@ -96,9 +121,13 @@ class Messages(Case):
         self.serve({"/a/one": THING, "/b/one": THING})
         bridge = self.start("bridge", "b", NAME, "/a/one", "/b/one")
         bridge.wait_error("ignoring")
-        self.assertEqual(self.stop(bridge), [
-            f"ignoring org.example.Thing at /b/one of {NAME}, because org.example.Thing at /a/one of {NAME} "
-            "already has the topic S.one.Thing; use a separate bridge with PATH and --as"])
+        self.assertEqual(
+            self.stop(bridge),
+            [
+                f"ignoring org.example.Thing at /b/one of {NAME}, because org.example.Thing at /a/one of {NAME} "
+                "already has the topic S.one.Thing; use a separate bridge with PATH and --as"
+            ],
+        )
 
 
 class Activation(Case):
@@ -109,7 +138,9 @@ class Activation(Case):
         self.enterContext(mock.patch.dict(os.environ, XDG_DATA_HOME=data))
         os.makedirs(f"{data}/dbus-1/services")
         with open(f"{data}/dbus-1/services/{NAME}.service", "w", encoding="utf-8") as file:
-            file.write(f"[D-BUS Service]\nName={NAME}\nExec={sys.executable} {os.path.abspath(__file__)} --serve\n")
+            file.write(
+                f"[D-BUS Service]\nName={NAME}\nExec={sys.executable} {os.path.abspath(__file__)} --serve\n"
+            )
         super().setUp()
 
     def test_service_that_can_be_started_is_not_missing(self):

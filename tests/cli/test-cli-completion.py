@@ -41,13 +41,20 @@ CASES = [
 class Completion(Case):
     def setUp(self):
         super().setUp()
-        self.env.update(PATH=os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"], HOME=self.folder, ZDOTDIR=self.folder,
-                        XDG_DATA_HOME=self.folder, TERM="xterm")
+        self.env.update(
+            PATH=os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"],
+            HOME=self.folder,
+            ZDOTDIR=self.folder,
+            XDG_DATA_HOME=self.folder,
+            TERM="xterm",
+        )
         self.run_headway("create", "news")
         self.run_headway("work", "news", "thumbnails", "--until-empty", "--", "true")
 
     def output(self, *command):
-        done = subprocess.run(command, env=self.env, capture_output=True, text=True, timeout=PATIENCE, check=True)
+        done = subprocess.run(
+            command, env=self.env, capture_output=True, text=True, timeout=PATIENCE, check=True
+        )
         self.assertEqual(done.stderr, "")
         return done.stdout
 
@@ -55,20 +62,41 @@ class Completion(Case):
         script = 'source "$1"; COMP_LINE=$2; COMP_POINT=${#2}; _headway; echo "${COMPREPLY[@]}"'
         for line, expected in CASES:
             # Bash replaces only the part after "=".
-            self.assertEqual(self.output("bash", "-c", script, "bash", f"{DATA}/headway", line), re.sub(r".*=(?=.)", "", expected) + "\n")
+            self.assertEqual(
+                self.output("bash", "-c", script, "bash", f"{DATA}/headway", line),
+                re.sub(r".*=(?=.)", "", expected) + "\n",
+            )
 
     def test_fish(self):
         for line, expected in CASES:
-            out = self.output("fish", "--no-config", "-c", "source $argv[1]; complete -C $argv[2]", f"{DATA}/completion/headway.fish", line)
-            self.assertEqual(sorted({row.split("\t")[0] for row in out.splitlines()}), [expected], line)
+            out = self.output(
+                "fish",
+                "--no-config",
+                "-c",
+                "source $argv[1]; complete -C $argv[2]",
+                f"{DATA}/completion/headway.fish",
+                line,
+            )
+            self.assertEqual(
+                sorted({row.split("\t")[0] for row in out.splitlines()}), [expected], line
+            )
 
     def test_zsh(self):
         with open(f"{self.folder}/.zshrc", "w", encoding="utf-8") as file:
-            file.write(f"fpath=({DATA}/completion $fpath); autoload compinit; compinit -u -D\n"
-                       'show() { print -r "<<$BUFFER>>"; BUFFER= }; zle -N show; bindkey -e "^T" show; PS1=ready\n')
+            file.write(
+                f"fpath=({DATA}/completion $fpath); autoload compinit; compinit -u -D\n"
+                'show() { print -r "<<$BUFFER>>"; BUFFER= }; zle -N show; bindkey -e "^T" show; PS1=ready\n'
+            )
         master, slave = pty.openpty()
         self.addCleanup(os.close, master)
-        shell = subprocess.Popen(["zsh", "-d", "-i"], env=self.env, stdin=slave, stdout=slave, stderr=slave, start_new_session=True)
+        shell = subprocess.Popen(
+            ["zsh", "-d", "-i"],
+            env=self.env,
+            stdin=slave,
+            stdout=slave,
+            stderr=slave,
+            start_new_session=True,
+        )
         os.close(slave)
         self.addCleanup(shell.wait)
         self.addCleanup(shell.kill)
@@ -83,7 +111,9 @@ class Completion(Case):
         read_until(b"ready")
         for line, expected in CASES:
             os.write(master, line.encode() + b"\t\x14")
-            self.assertEqual(read_until(b"<<(.*)>>").group(1).decode().split(), [*line.split()[:-1], expected])
+            self.assertEqual(
+                read_until(b"<<(.*)>>").group(1).decode().split(), [*line.split()[:-1], expected]
+            )
 
 
 if __name__ == "__main__":

@@ -35,15 +35,25 @@ class Input(Case):
         for encoding in "utf-16", "utf-16-le", "utf-16-be":
             for form in [], ["--string"], ["--lines"], ["--json-lines"], ["--ndjson"]:
                 for text in '{"data":1}\r\n', "1\n2\n3\n", "你好\n":
-                    err = self.run_headway("pub", "b", "t", *form, stdin=text.encode(encoding), status=2)[1]
+                    err = self.run_headway(
+                        "pub", "b", "t", *form, stdin=text.encode(encoding), status=2
+                    )[1]
                     self.assertIn("iconv -f UTF-16", err)
         self.assertEqual(self.data(), [])
 
     def test_output_of_jq(self):
-        values = [{"data": {"s": 'a } " [ b\\', "list": [1, [], {}]}}, {"data": list(range(40))}, {"data": 3}]
+        values = [
+            {"data": {"s": 'a } " [ b\\', "list": [1, [], {}]}},
+            {"data": list(range(40))},
+            {"data": 3},
+        ]
         compact = "".join(json.dumps(value, separators=(",", ":")) + "\n" for value in values)
-        pretty = subprocess.run(["jq", "."], input=compact, text=True, capture_output=True, check=True).stdout
-        self.assertEqual(self.run_headway("pub", "b", "t", "--json-lines", stdin=pretty)[0], "1-3 3\n")
+        pretty = subprocess.run(
+            ["jq", "."], input=compact, text=True, capture_output=True, check=True
+        ).stdout
+        self.assertEqual(
+            self.run_headway("pub", "b", "t", "--json-lines", stdin=pretty)[0], "1-3 3\n"
+        )
         self.assertEqual(self.run_headway("log", "b", "--data")[0], compact)
         self.run_headway("pub", "c", "t", "--ndjson", stdin=pretty)
         self.assertEqual(self.data("c"), [value["data"] for value in values])
@@ -51,14 +61,30 @@ class Input(Case):
     def test_errors_have_line_and_column(self):
         for form, text, message in (
             ([], '{\n  "ä": tru\n}', "expected true at line 2, column 11"),
-            (["--json-lines"], '1\n\n{\n  "a": 1\n  "b": 2\n}\n', "expected ',' or '}' at line 5, column 3"),
+            (
+                ["--json-lines"],
+                '1\n\n{\n  "a": 1\n  "b": 2\n}\n',
+                "expected ',' or '}' at line 5, column 3",
+            ),
             (["--json-lines"], '1\n{"a": 1\n{"a": 2}\n', "expected ',' or '}' at line 3, column 1"),
-            (["--json-lines"], '[\n1,\n', "expected a value at line 2, column 3, found the end of the text"),
+            (
+                ["--json-lines"],
+                "[\n1,\n",
+                "expected a value at line 2, column 3, found the end of the text",
+            ),
             ([], "[" * 129 + "]" * 129, "at most 128 levels of nesting at line 1, column 129"),
-            (["--ndjson"], '{"data":' + "[" * 129 + "]" * 129 + "}", "at most 128 levels of nesting"),
+            (
+                ["--ndjson"],
+                '{"data":' + "[" * 129 + "]" * 129 + "}",
+                "at most 128 levels of nesting",
+            ),
         ):
-            self.assertIn(message, self.run_headway("pub", "b", "t", *form, stdin=text, status=2)[1])
-        self.run_headway("pub", "b", "t", "--ndjson", stdin='{"data":' + "[" * 128 + "]" * 128 + "}")
+            self.assertIn(
+                message, self.run_headway("pub", "b", "t", *form, stdin=text, status=2)[1]
+            )
+        self.run_headway(
+            "pub", "b", "t", "--ndjson", stdin='{"data":' + "[" * 128 + "]" * 128 + "}"
+        )
 
     def test_a_broken_line_does_not_swallow_a_live_stream(self):
         writer = self.start("pub", "b", "t", "--json-lines")
@@ -70,22 +96,63 @@ class Input(Case):
         self.run_headway("pub", "b", "t", "-5")
         self.run_headway("pub", "b", "-1", "-0.5e1", "--client", "-7")
         self.run_headway("pub", "b", "t", "--string", "-5 degrees")
-        self.assertEqual([(event["topic"], event["data"], event.get("originatorClientId")) for event in self.events()],
-                         [("t", -5, None), ("-1", -5.0, "-7"), ("t", "-5 degrees", None)])
+        self.assertEqual(
+            [
+                (event["topic"], event["data"], event.get("originatorClientId"))
+                for event in self.events()
+            ],
+            [("t", -5, None), ("-1", -5.0, "-7"), ("t", "-5 degrees", None)],
+        )
 
     def test_output_can_be_published_again(self):
-        subprocess.run(["sh", "-c", 'printf "%s\\n" "$@" > other.sh; sh other.sh', "sh", f"{HEADWAY} pub a x 1 --retain", "true"],
-                       cwd=self.folder, env=self.env, check=True, stdout=subprocess.DEVNULL)
-        self.run_headway("pub", "a", "--ndjson", stdin='{"data":2,"type":"y","principal":"agent:q","_meta":{"k":1}}')
+        subprocess.run(
+            [
+                "sh",
+                "-c",
+                'printf "%s\\n" "$@" > other.sh; sh other.sh',
+                "sh",
+                f"{HEADWAY} pub a x 1 --retain",
+                "true",
+            ],
+            cwd=self.folder,
+            env=self.env,
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
+        self.run_headway(
+            "pub",
+            "a",
+            "--ndjson",
+            stdin='{"data":2,"type":"y","principal":"agent:q","_meta":{"k":1}}',
+        )
         own = f"prog:{os.path.basename(__file__)}"
         for connection, copy in ([], "dbus"), ([f"--http={self.unix_url}"], "http"):
-            self.run_headway("pub", copy, "--ndjson", *connection, stdin=self.run_headway("get", "a", "--json", *connection)[0])
+            self.run_headway(
+                "pub",
+                copy,
+                "--ndjson",
+                *connection,
+                stdin=self.run_headway("get", "a", "--json", *connection)[0],
+            )
             self.assertEqual(self.run_headway("get", copy, "--data")[0], "1\n")
-            self.run_headway("pub", copy, "--ndjson", *connection, stdin=self.run_headway("log", "a", "--json", *connection)[0])
-            self.assertEqual([(event["data"], event["principal"], event["_meta"].get("copiedFrom")) for event in self.events(copy)],
-                             [(1, own, "prog:other.sh")] * 2 + [(2, "agent:q", None)])
+            self.run_headway(
+                "pub",
+                copy,
+                "--ndjson",
+                *connection,
+                stdin=self.run_headway("log", "a", "--json", *connection)[0],
+            )
+            self.assertEqual(
+                [
+                    (event["data"], event["principal"], event["_meta"].get("copiedFrom"))
+                    for event in self.events(copy)
+                ],
+                [(1, own, "prog:other.sh")] * 2 + [(2, "agent:q", None)],
+            )
         for form in ["1"], ["--ndjson"]:
-            err = self.run_headway("pub", "a", "t", *form, "--principal=unit:x.service", stdin='{"data":1}', status=1)[1]
+            err = self.run_headway(
+                "pub", "a", "t", *form, "--principal=unit:x.service", stdin='{"data":1}', status=1
+            )[1]
             self.assertIn("InvalidPrincipal", err)
 
     def test_notices_of_sub_are_skipped(self):
@@ -94,13 +161,22 @@ class Input(Case):
         reader = self.subscribe("a", "--after=1", "--json")
         self.run_headway("close", "a")
         self.assertEqual(reader.wait_exit(), 0)
-        self.assertIn("the input has a gap: 1 event lost", self.run_headway("pub", "b", "--ndjson", stdin="\n".join(reader.out))[1])
+        self.assertIn(
+            "the input has a gap: 1 event lost",
+            self.run_headway("pub", "b", "--ndjson", stdin="\n".join(reader.out))[1],
+        )
         self.assertEqual(self.data(), [3])
 
     def test_units(self):
-        bus = json.loads(self.run_headway("create", "b", "--storage=durable", "--keep-bytes=1G", "--keep-seconds=7d", "--json")[0])
-        self.assertEqual((bus["keepBytes"], bus["keepSeconds"]), (2 ** 30, 7 * 86400))
-        self.assertIn("from 1M to 1T", self.run_headway("set", "b", "--keep-bytes=much", status=2)[1])
+        bus = json.loads(
+            self.run_headway(
+                "create", "b", "--storage=durable", "--keep-bytes=1G", "--keep-seconds=7d", "--json"
+            )[0]
+        )
+        self.assertEqual((bus["keepBytes"], bus["keepSeconds"]), (2**30, 7 * 86400))
+        self.assertIn(
+            "from 1M to 1T", self.run_headway("set", "b", "--keep-bytes=much", status=2)[1]
+        )
         for timeout in "20ms", "0.02", "2e-2":
             self.run_headway("sub", "b", "--count=1", f"--timeout={timeout}", status=4)
 
@@ -108,10 +184,24 @@ class Input(Case):
         for connection, name in ([], "dbus"), ([f"--http={self.unix_url}"], "http"):
             self.run_headway("create", name, "--if-missing", "--ring-size=5", *connection)
             self.run_headway("pub", name, "t", "1")
-            self.assertEqual(self.run_headway("create", name, "--if-missing", "--ring-size=5", *connection), ("", ""))
+            self.assertEqual(
+                self.run_headway("create", name, "--if-missing", "--ring-size=5", *connection),
+                ("", ""),
+            )
             self.run_headway("create", name, "--if-missing", *connection)
-            out = self.run_headway("create", name, "--if-missing", "--ring-size=6", "--storage=durable", "--json", *connection)[0]
-            self.assertEqual([json.loads(out)[key] for key in ("storage", "ringSize", "lastEventId")], ["durable", 6, 1])
+            out = self.run_headway(
+                "create",
+                name,
+                "--if-missing",
+                "--ring-size=6",
+                "--storage=durable",
+                "--json",
+                *connection,
+            )[0]
+            self.assertEqual(
+                [json.loads(out)[key] for key in ("storage", "ringSize", "lastEventId")],
+                ["durable", 6, 1],
+            )
 
     def test_create_if_missing_keeps_the_size_of_a_queue(self):
         self.run_headway("create", "q", "--queue", "--keep-bytes=512M")
@@ -121,17 +211,29 @@ class Input(Case):
     def test_set_changes_limits(self):
         for connection, name in ([], "dbus"), ([f"--http={self.unix_url}"], "http"):
             self.run_headway("pub", name, "t", "--json-lines", stdin="1\n2\n3\n")
-            self.run_headway("set", name, "--ring-size=2", "--ring-max-bytes=1M", "--max-subscribers=9", *connection)
+            self.run_headway(
+                "set",
+                name,
+                "--ring-size=2",
+                "--ring-max-bytes=1M",
+                "--max-subscribers=9",
+                *connection,
+            )
             self.assertEqual(self.data(name), [2, 3])
 
     def test_array_instead_of_lines(self):
-        self.assertIn("jq -c", self.run_headway("pub", "b", "t", "--ndjson", stdin='[{"data":1}]', status=2)[1])
+        self.assertIn(
+            "jq -c",
+            self.run_headway("pub", "b", "t", "--ndjson", stdin='[{"data":1}]', status=2)[1],
+        )
 
     def test_get_mentions_retain_on_a_terminal(self):
         master, slave = pty.openpty()
         self.addCleanup(os.close, master)
         self.run_headway("pub", "b", "t", "1")
-        subprocess.run([HEADWAY, "get", "b"], env=self.env, stderr=slave, timeout=PATIENCE, check=True)
+        subprocess.run(
+            [HEADWAY, "get", "b"], env=self.env, stderr=slave, timeout=PATIENCE, check=True
+        )
         os.close(slave)
         self.assertIn(b"--retain", os.read(master, 4096))
         self.assertEqual(self.run_headway("get", "b"), ("", ""))
@@ -145,7 +247,10 @@ class Input(Case):
         self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("buses", status=1)[1])
         os.symlink(f"{self.folder}/run", f"{runtime}/headway")
         self.assertEqual(self.data(), [1])
-        self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("handle", "b", "--", "true", status=1)[1])
+        self.assertIn(
+            "DBUS_SESSION_BUS_ADDRESS is not set",
+            self.run_headway("handle", "b", "--", "true", status=1)[1],
+        )
 
     def test_a_worker_finds_a_socket_that_appears_later(self):
         self.run_headway("pub", "b", "t", "7")
@@ -162,34 +267,67 @@ class Input(Case):
         for name in "DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "XDG_CACHE_HOME":
             self.env.pop(name, None)
         script = 'mount -t tmpfs none /run; "$1" --no-dbus | { read -r ready; "$2" pub b t 1; pkill -P $$ -x headwayd; }'
-        done = subprocess.run(["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh", HEADWAYD, HEADWAY],
-                              env={**self.env, "HOME": self.folder}, capture_output=True, text=True, timeout=PATIENCE, check=False)
+        done = subprocess.run(
+            ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh", HEADWAYD, HEADWAY],
+            env={**self.env, "HOME": self.folder},
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+            check=False,
+        )
         self.assertEqual(done.stdout, "1\n", done.stderr)
 
     def test_headway_address_selects_the_daemon_unless_a_flag_does(self):
         self.run_headway("pub", "b", "t", "1")
         session = self.env.pop("DBUS_SESSION_BUS_ADDRESS")
-        for address in f"http+unix:{self.folder}/run/http.sock", f"unix:{self.folder}/run/http.sock", session:
+        for address in (
+            f"http+unix:{self.folder}/run/http.sock",
+            f"unix:{self.folder}/run/http.sock",
+            session,
+        ):
             self.env["HEADWAY_ADDRESS"] = address
             self.assertEqual(self.data(), [1])
-        self.assertIn(f"HEADWAY_ADDRESS={session}", self.run_headway("work", "b", "g", "--print-unit", "--", "true")[0])
+        self.assertIn(
+            f"HEADWAY_ADDRESS={session}",
+            self.run_headway("work", "b", "g", "--print-unit", "--", "true")[0],
+        )
         self.env.update(DBUS_SESSION_BUS_ADDRESS=session, HEADWAY_ADDRESS="localhost:8787")
-        self.assertIn("HEADWAY_ADDRESS=localhost:8787: expected", self.run_headway("buses", status=2)[1])
+        self.assertIn(
+            "HEADWAY_ADDRESS=localhost:8787: expected", self.run_headway("buses", status=2)[1]
+        )
         self.env["HEADWAY_ADDRESS"] = f"http+unix:{self.folder}/none"
         self.run_headway("info", "b", status=1)
         self.run_headway("info", "b", "--session")
-        self.assertNotIn("HEADWAY_ADDRESS", self.run_headway("--session", "work", "b", "g", "--print-unit", "--", "true")[0])
+        self.assertNotIn(
+            "HEADWAY_ADDRESS",
+            self.run_headway("--session", "work", "b", "g", "--print-unit", "--", "true")[0],
+        )
         self.assertIn("HEADWAY_ADDRESS", self.run_headway("handle", "b", "--", "true", status=2)[1])
 
     def test_under_cron(self):
         """cron sets no XDG_RUNTIME_DIR either. The test has a /run of its own."""
         self.run_headway("create", "b")
         private = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
-        if subprocess.run([*private, "mount -t tmpfs none /run"], capture_output=True, check=False).returncode != 0:
+        if (
+            subprocess.run(
+                [*private, "mount -t tmpfs none /run"], capture_output=True, check=False
+            ).returncode
+            != 0
+        ):
             self.skipTest("no mount namespace")
         script = 'mount -t tmpfs none /run; mkdir -p /run/user/0; ln -s "$1" /run/user/0/bus; exec "$2" info b'
-        env = {key: value for key, value in self.env.items() if key not in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR")}
-        done = subprocess.run([*private, script, "sh", self.bus_socket, HEADWAY], env=env, capture_output=True, text=True, check=False)
+        env = {
+            key: value
+            for key, value in self.env.items()
+            if key not in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR")
+        }
+        done = subprocess.run(
+            [*private, script, "sh", self.bus_socket, HEADWAY],
+            env=env,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         self.assertEqual((done.stdout, done.stderr), self.run_headway("info", "b"))
 
 

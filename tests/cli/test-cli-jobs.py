@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""`headway jobs`, `wait`, `cancel`, `retry` and `pub --wait`, and what a command of `work` can say and hear."""
+"""`headway jobs`, `wait`, `cancel`, `retry` and `pub --wait`, and what a command of `work` can say
+and hear.
+"""
 
 import contextlib
 import fcntl
@@ -37,10 +39,15 @@ class JobCase(Case):
         self.publish(count)
 
     def publish(self, count, topic="t"):
-        self.run_headway("pub", "b", topic, "--json-lines", stdin="".join(f"{n}\n" for n in range(1, count + 1)))
+        self.run_headway(
+            "pub", "b", topic, "--json-lines", stdin="".join(f"{n}\n" for n in range(1, count + 1))
+        )
 
     def jobs(self, *arguments):
-        return [json.loads(line) for line in self.run_headway("jobs", "b", "--json", *arguments)[0].splitlines()]
+        return [
+            json.loads(line)
+            for line in self.run_headway("jobs", "b", "--json", *arguments)[0].splitlines()
+        ]
 
     @contextlib.contextmanager
     def terminal(self, *arguments, status=None, columns=0):
@@ -52,11 +59,19 @@ class JobCase(Case):
         def read_until(text):
             deadline = time.monotonic() + PATIENCE
             while text.encode() not in screen:
-                self.assertTrue(time.monotonic() < deadline and select.select([ours], [], [], PATIENCE)[0], screen)
+                self.assertTrue(
+                    time.monotonic() < deadline and select.select([ours], [], [], PATIENCE)[0],
+                    screen,
+                )
                 screen.extend(os.read(ours, 4096))
             return screen.decode()
 
-        with subprocess.Popen(self.command(*arguments), env={**self.env, "TERM": "xterm"}, stdout=theirs, stderr=theirs) as process:
+        with subprocess.Popen(
+            self.command(*arguments),
+            env={**self.env, "TERM": "xterm"},
+            stdout=theirs,
+            stderr=theirs,
+        ) as process:
             os.close(theirs)
             self.on_terminal = process
             try:
@@ -73,13 +88,21 @@ class Jobs(JobCase):
         script = 'read n; [ $n != 2 ] || { printf "one\\ntwo\\n" >&2; exit 65; }; [ $n = 4 ] || echo "got $n"'
         worker = self.work(script, "--keep-output", "--parallel=3")
         self.assertEqual(self.run_headway("pub", "b", "t", "1", "--wait"), ("got 1\n", ""))
-        self.assertEqual(self.run_headway("pub", "b", "t", "--lines", "--wait", stdin="1\n2\n3\n4\n", status=1),
-                         ("got 1\ngot 3\n", 'headway: job 3 of group "g" failed: the command exited with status 65: one\nheadway:   two\n'
-                          "headway: 4 events were published, the first with id 2 and the last with id 5\n"))
+        self.assertEqual(
+            self.run_headway("pub", "b", "t", "--lines", "--wait", stdin="1\n2\n3\n4\n", status=1),
+            (
+                "got 1\ngot 3\n",
+                'headway: job 3 of group "g" failed: the command exited with status 65: one\nheadway:   two\n'
+                "headway: 4 events were published, the first with id 2 and the last with id 5\n",
+            ),
+        )
         self.assertEqual(sorted(worker.wait_lines(3)), ["got 1", "got 1", "got 3"])
         worker.wait_error("^two$")
-        self.assertRegex(self.run_headway("jobs", "b", "3")[0], r"(?s)\Ajob +3\ngroup +g\nstate +failed\n.*\nreason +.*: one\n +two\n\Z")
-        job, = self.jobs("1")
+        self.assertRegex(
+            self.run_headway("jobs", "b", "3")[0],
+            r"(?s)\Ajob +3\ngroup +g\nstate +failed\n.*\nreason +.*: one\n +two\n\Z",
+        )
+        (job,) = self.jobs("1")
         self.assertEqual((job["state"], job["result"], job["event"]["data"]), ("done", "got 1", 1))
         self.assertAlmostEqual(job["finishedAt"] / 1000, time.time(), delta=600)
         self.run_headway("wait", "b", "1", "2")
@@ -90,13 +113,23 @@ class Jobs(JobCase):
     def test_selectors(self):
         self.queue(3)
         self.publish(2, "other")
-        self.assertEqual([job["id"] for job in self.jobs("--topic=other", "--topic=x.*", "--state=waiting,failed")], [4, 5])
+        self.assertEqual(
+            [
+                job["id"]
+                for job in self.jobs("--topic=other", "--topic=x.*", "--state=waiting,failed")
+            ],
+            [4, 5],
+        )
         self.assertEqual(self.jobs("--principal=nobody"), [])
         self.assertEqual(self.run_headway("cancel", "b", "--topic=other")[0], "2\n")
-        self.assertEqual(self.run_headway("cancel", "b", "1", "4", "--json", status=1)[0], '{"count":1}\n')
+        self.assertEqual(
+            self.run_headway("cancel", "b", "1", "4", "--json", status=1)[0], '{"count":1}\n'
+        )
         self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false")
         self.assertEqual(self.run_headway("retry", "b", "2")[0], "1\n")
-        self.assertEqual([job["state"] for job in self.jobs("1", "2", "3")], ["cancelled", "waiting", "failed"])
+        self.assertEqual(
+            [job["state"] for job in self.jobs("1", "2", "3")], ["cancelled", "waiting", "failed"]
+        )
         self.run_headway("wait", "b", "--timeout=50ms", status=4)
         self.assertEqual(self.run_headway("retry", "b", "--all", "--group=g")[0], "1\n")
         self.assertEqual(self.run_headway("cancel", "b", "--all")[0], "2\n")
@@ -106,11 +139,17 @@ class Jobs(JobCase):
 
     def test_progress_and_cancelling_a_running_job(self):
         self.queue(2)
-        worker = self.work('trap "echo term; exit 1" TERM; [ $HEADWAY_ID = 1 ] && echo 40 >&3 || echo "a b" >&3; ' + HOLD, "--parallel=2")
+        worker = self.work(
+            'trap "echo term; exit 1" TERM; [ $HEADWAY_ID = 1 ] && echo 40 >&3 || echo "a b" >&3; '
+            + HOLD,
+            "--parallel=2",
+        )
         self.wait(lambda: [job.get("progress") for job in self.jobs()] == [40, "a b"])
         waiter = self.start("wait", "b", "1")
         self.assertEqual(self.run_headway("cancel", "b", "1")[0], "1\n")
-        self.assertEqual((waiter.wait_exit(), waiter.err), (1, ['headway: job 1 of group "g" was cancelled']))
+        self.assertEqual(
+            (waiter.wait_exit(), waiter.err), (1, ['headway: job 1 of group "g" was cancelled'])
+        )
         self.assertEqual(worker.wait_lines(3), ["start", "start", "term"])
         self.assertEqual([job["state"] for job in self.jobs("1", "2")], ["cancelled", "running"])
 
@@ -118,7 +157,8 @@ class Jobs(JobCase):
         self.run_headway("group", "create", "b", "g")
         waiter = self.start("pub", "b", "t", "7", "--wait")
         self.wait(self.jobs)
-        # The event is stored before its publisher has the answer, which it would not get from a killed daemon.
+        # The event is stored before its publisher has the answer, which it would not get from a
+        # killed daemon.
         self.restart_daemon()
         with self.terminal("wait", "b") as read_until:
             read_until("0 done, 0 failed, 0 running, 0 retrying, 1 waiting")
@@ -147,20 +187,36 @@ class JobsOverHttp(Jobs):
         self.queue(4200)
         self.run_headway("group", "create", "b", "h")
         self.run_headway("group", "create", "b", "i")
-        self.assertEqual([(job["id"], job["group"]) for job in self.jobs()], [(n, group) for n in range(1, 4201) for group in "ghi"])
-        self.assertEqual([job["id"] for job in self.jobs("--group=g", *map(str, range(4200, 0, -1)))], list(range(1, 4201)))
+        self.assertEqual(
+            [(job["id"], job["group"]) for job in self.jobs()],
+            [(n, group) for n in range(1, 4201) for group in "ghi"],
+        )
+        self.assertEqual(
+            [job["id"] for job in self.jobs("--group=g", *map(str, range(4200, 0, -1)))],
+            list(range(1, 4201)),
+        )
 
     def test_a_token_that_only_tracks(self):
         self.queue(1)
         self.work("cat", "--keep-output")
-        self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", "web", "publish,track", "b", plain=True)[0].strip()
+        self.env["HEADWAY_TOKEN"] = self.run_headway(
+            "token", "create", "web", "publish,track", "b", plain=True
+        )[0].strip()
         tracker = [HEADWAY, f"--http={self.tcp_url}"]
-        done = subprocess.run([*tracker, "pub", "b", "t", "5", "--wait"], env=self.env, capture_output=True, timeout=PATIENCE, check=False)
+        done = subprocess.run(
+            [*tracker, "pub", "b", "t", "5", "--wait"],
+            env=self.env,
+            capture_output=True,
+            timeout=PATIENCE,
+            check=False,
+        )
         self.assertEqual((done.returncode, done.stdout, done.stderr), (0, b"5\n", b""))
         subprocess.run([*tracker, "wait", "b"], env=self.env, timeout=PATIENCE, check=True)
 
     def use_token(self, verbs):
-        self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", "web", verbs, "b", plain=True)[0].strip()
+        self.env["HEADWAY_TOKEN"] = self.run_headway(
+            "token", "create", "web", verbs, "b", plain=True
+        )[0].strip()
         self.unix_url = self.tcp_url
 
     def test_a_token_that_only_tracks_waits_for_the_first_worker(self):
@@ -168,7 +224,9 @@ class JobsOverHttp(Jobs):
         self.use_token("publish,track")
         self.run_headway("wait", "b", "--timeout=0")
         self.publish(1)
-        self.assertIn("no worker has come", self.run_headway("wait", "b", "--timeout=0", status=4)[1])
+        self.assertIn(
+            "no worker has come", self.run_headway("wait", "b", "--timeout=0", status=4)[1]
+        )
         self.assertEqual([job["id"] for job in self.jobs()], [2])
 
     def test_a_token_that_only_tracks_hears_of_its_cancelled_jobs(self):
@@ -184,13 +242,21 @@ class JobsOverHttp(Jobs):
             read_until('job 2 of group "h" was cancelled')
             read_until("4 waiting")
             self.run_headway("cancel", "b", "3", "4")
-            self.assertEqual(read_until('job 4 of group "h" was cancelled').count("was cancelled"), 6)
+            self.assertEqual(
+                read_until('job 4 of group "h" was cancelled').count("was cancelled"), 6
+            )
 
     def test_a_token_that_cannot_wait_hears_what_it_has_published(self):
         self.queue(1)
         self.use_token("publish")
-        self.assertRegex(self.run_headway("pub", "b", "t", "1", "--wait", status=1)[1], "NotAuthorized.*\n.*was published with id 2\n")
-        self.assertRegex(self.run_headway("pub", "b", "t", "--lines", "--wait", stdin="a\nb\n", status=1)[1], "2 events .* id 3 .* id 4\n")
+        self.assertRegex(
+            self.run_headway("pub", "b", "t", "1", "--wait", status=1)[1],
+            "NotAuthorized.*\n.*was published with id 2\n",
+        )
+        self.assertRegex(
+            self.run_headway("pub", "b", "t", "--lines", "--wait", stdin="a\nb\n", status=1)[1],
+            "2 events .* id 3 .* id 4\n",
+        )
 
 
 class Commands(JobCase):
@@ -200,57 +266,123 @@ class Commands(JobCase):
         self.publish(30)
         self.work(HOLD).wait_lines(1)
         lines = self.run_headway("jobs", "b")[0].splitlines()
-        self.assertEqual([line.split()[:3] for line in lines[:4]],
-                         [["ID", "GROUP", "STATE"], ["2", "g", "running"], ["1", "g", "failed"], ["3", "g", "waiting"]])
+        self.assertEqual(
+            [line.split()[:3] for line in lines[:4]],
+            [
+                ["ID", "GROUP", "STATE"],
+                ["2", "g", "running"],
+                ["1", "g", "failed"],
+                ["3", "g", "waiting"],
+            ],
+        )
         self.assertEqual(len(lines), 32)
         self.assertRegex(lines[1], r"running .* for \d+s: ")
         self.run_headway("cancel", "b", "30", "31")
         with self.terminal("jobs", "b", status=0) as read_until:
-            self.assertEqual(read_until("these too\r\n").splitlines()[-3:],
-                             ["… and 15 more; a pipe gets all", "1 failed; --state=failed lists only these",
-                              "2 done or cancelled; --all lists these too"])
+            self.assertEqual(
+                read_until("these too\r\n").splitlines()[-3:],
+                [
+                    "… and 15 more; a pipe gets all",
+                    "1 failed; --state=failed lists only these",
+                    "2 done or cancelled; --all lists these too",
+                ],
+            )
 
     def test_the_table_uses_the_width_of_the_terminal_and_a_pipe_cuts_nothing(self):
         self.run_headway("group", "create", "b", "g")
         self.run_headway("pub", "b", "t" * 100, "--string", "界" * 150)
-        self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", f"echo {'r' * 300} >&2; exit 65")
+        self.run_headway(
+            "work", "b", "g", "--until-empty", "--", "sh", "-c", f"echo {'r' * 300} >&2; exit 65"
+        )
         self.assertRegex(self.run_headway("jobs", "b")[0], "t{100}  界{150}  r{300}\n")
         for columns, shown in (200, 24), (80, 5):
             with self.terminal("jobs", "b", status=0, columns=columns) as read_until:
                 row = read_until("these too").splitlines()[1]
-            self.assertEqual((len(row) + row.count("界"), row.count("界") >= shown, row.count("…")), (columns, True, 3), row)
+            self.assertEqual(
+                (len(row) + row.count("界"), row.count("界") >= shown, row.count("…")),
+                (columns, True, 3),
+                row,
+            )
 
     def test_the_note_is_the_line_with_the_error(self):
         self.queue(4)
-        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "sh", "-c", r"""case $HEADWAY_ID in
-            1) node -e 'throw new Error("gone")';; 2) printf '10%%\r\033[31mbroken\033[0m\n' >&2; false;; 3) exit 7;; esac""")
-        self.assertEqual([re.split("  +", line)[-1] for line in self.run_headway("jobs", "b")[0].splitlines()[1:4]],
-                         ["Error: gone", "broken", "status 7"])
+        self.run_headway(
+            "work",
+            "b",
+            "g",
+            "--until-empty",
+            "--attempts=1",
+            "--",
+            "sh",
+            "-c",
+            r"""case $HEADWAY_ID in
+            1) node -e 'throw new Error("gone")';; 2) printf '10%%\r\033[31mbroken\033[0m\n' >&2; false;; 3) exit 7;; esac""",
+        )
+        self.assertEqual(
+            [
+                re.split("  +", line)[-1]
+                for line in self.run_headway("jobs", "b")[0].splitlines()[1:4]
+            ],
+            ["Error: gone", "broken", "status 7"],
+        )
 
     def test_finished_and_newest_jobs(self):
         self.queue(3)
-        self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 2 ] || exit 65")
+        self.run_headway(
+            "work", "b", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 2 ] || exit 65"
+        )
         self.publish(9000)
         self.run_headway("cancel", "b", "9002")
         self.run_headway("group", "create", "c", "g")
         self.run_headway("pub", "c", "t", "1")
-        for arguments, ids in ((["--all", "-n3"], [9001, 9002, 9003]), (["-n", "2"], [9001, 9003]), (["--state=done", "--last=1"], [3]),
-                               (["--state=failed", "-n5"], [2]), (["--state=all"], list(range(1, 9004)))):
+        for arguments, ids in (
+            (["--all", "-n3"], [9001, 9002, 9003]),
+            (["-n", "2"], [9001, 9003]),
+            (["--state=done", "--last=1"], [3]),
+            (["--state=failed", "-n5"], [2]),
+            (["--state=all"], list(range(1, 9004))),
+        ):
             self.assertEqual([job["id"] for job in self.jobs(*arguments)], ids)
-            self.assertEqual(list(map(int, re.findall(r"(?m)^\d+", self.run_headway("jobs", "b", *arguments)[0]))), ids)
-        self.assertEqual([line.split()[:2] for line in self.run_headway("jobs", "-n2")[0].splitlines()[1:3]], [["b", "9003"], ["c", "1"]])
+            self.assertEqual(
+                list(
+                    map(int, re.findall(r"(?m)^\d+", self.run_headway("jobs", "b", *arguments)[0]))
+                ),
+                ids,
+            )
+        self.assertEqual(
+            [line.split()[:2] for line in self.run_headway("jobs", "-n2")[0].splitlines()[1:3]],
+            [["b", "9003"], ["c", "1"]],
+        )
 
     def test_lists_of_all_buses(self):
         for bus, delay in ("b", "2h"), ("c", "1h"):
             self.run_headway("group", "create", bus, "g")
             self.run_headway("pub", bus, "t", "1", f"--in={delay}")
-        self.assertEqual([line.split()[:2] for line in self.run_headway("group", "list")[0].splitlines()],
-                         [["BUS", "GROUP"], ["b", "g"], ["c", "g"]])
+        self.assertEqual(
+            [line.split()[:2] for line in self.run_headway("group", "list")[0].splitlines()],
+            [["BUS", "GROUP"], ["b", "g"], ["c", "g"]],
+        )
         self.assertLess(len(self.run_headway("group", "list")[0].splitlines()[0]), 70)
-        self.assertEqual([group["bus"] for group in json.loads(self.run_headway("group", "list", "--json")[0])], ["b", "c"])
-        self.assertEqual([line.split()[0] for line in self.run_headway("scheduled")[0].splitlines()], ["c", "b"])
-        self.assertEqual([json.loads(line)["bus"] for line in self.run_headway("scheduled", "--json")[0].splitlines()], ["c", "b"])
-        for arguments in ["scheduled", "--cancel-all"], ["group", "pause"], ["group", "delete"], ["jobs", "b", "5", "-n1"]:
+        self.assertEqual(
+            [group["bus"] for group in json.loads(self.run_headway("group", "list", "--json")[0])],
+            ["b", "c"],
+        )
+        self.assertEqual(
+            [line.split()[0] for line in self.run_headway("scheduled")[0].splitlines()], ["c", "b"]
+        )
+        self.assertEqual(
+            [
+                json.loads(line)["bus"]
+                for line in self.run_headway("scheduled", "--json")[0].splitlines()
+            ],
+            ["c", "b"],
+        )
+        for arguments in (
+            ["scheduled", "--cancel-all"],
+            ["group", "pause"],
+            ["group", "delete"],
+            ["jobs", "b", "5", "-n1"],
+        ):
             self.run_headway(*arguments, status=2)
         self.run_headway("jobs", "--group=g")
         self.assertIn('no bus has a group "h"', self.run_headway("jobs", "--group=h", status=1)[1])
@@ -265,16 +397,23 @@ class Commands(JobCase):
 
     def test_counts_read_as_counts(self):
         self.queue(6, "--retry-delay=1h")
-        self.work(f"case $HEADWAY_ID in 1) ;; 2) exit 65;; 3) exit 1;; *) {HOLD};; esac").wait_lines(1)
+        self.work(
+            f"case $HEADWAY_ID in 1) ;; 2) exit 65;; 3) exit 1;; *) {HOLD};; esac"
+        ).wait_lines(1)
         with self.terminal("wait", "b", *"123456") as read_until:
             read_until("1 done, 1 failed, 1 running, 1 retrying, 2 waiting")
             with self.terminal("cancel", "b", "5", "6", status=0) as read_answer:
                 read_answer("2\r\nheadway: 2 jobs were cancelled")
             read_until("1 done, 1 failed, 1 running, 1 retrying, 0 waiting, 2 cancelled")
         for arguments in ["retry", "b", "1", "5"], ["group", "retry", "b", "g", "1", "5"]:
-            self.assertRegex(self.run_headway(*arguments, status=1)[1], "job 1 cannot be retried.* done\n.*job 5 .* cancelled\n")
+            self.assertRegex(
+                self.run_headway(*arguments, status=1)[1],
+                "job 1 cannot be retried.* done\n.*job 5 .* cancelled\n",
+            )
         for arguments in ["retry", "b", "3", "--state=failed"], ["group", "retry", "b", "g", "3"]:
-            self.assertRegex(self.run_headway(*arguments, status=1)[1], "job 3 cannot be retried.* retrying\n")
+            self.assertRegex(
+                self.run_headway(*arguments, status=1)[1], "job 3 cannot be retried.* retrying\n"
+            )
         with self.terminal("retry", "b", "2", status=0) as read_until:
             read_until("1 job will run again")
 
@@ -285,16 +424,34 @@ class Commands(JobCase):
         self.run_headway("group", "create", "b", "h", "b.*", "--type=special")
         for topic in "a", "a.b", "a.b.c", "ab.c", "b.c", "b.x", "b.x.y", "b.x.y.z":
             number, warning = self.run_headway("pub", "b", topic, "1")
-            self.assertEqual("is not a job" in warning, self.run_headway("jobs", "b", number.strip(), "--json", status=None)[0] == "",
-                             topic)
-        for arguments, stdin, count in ((["b.c", "1", "--type=special"], "", 0), (["b.c", "1", "--in=1h"], "", 1),
-                                        (["b.c", "--lines"], "a\nb\n", 1),
-                                        (["--ndjson"], '{"topic":"a","data":1}\n' + '{"topic":"b.c","data":1}\n' * 2, 1)):
-            self.assertEqual(self.run_headway("pub", "b", *arguments, stdin=stdin)[1].count('topic "b.c"'), count)
-        for name, rights, count in ("all", ["publish,work", "b"], 1), ("some", ["publish,work", "b", "b.*"], 0), ("none", ["publish", "b"],
-                                                                                                                  0):
-            self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", name, *rights)[0].strip()
-            self.assertEqual(self.run_headway(f"--http={self.tcp_url}", "pub", "b", "b.c", "1", plain=True)[1].count("\n"), count)
+            self.assertEqual(
+                "is not a job" in warning,
+                self.run_headway("jobs", "b", number.strip(), "--json", status=None)[0] == "",
+                topic,
+            )
+        for arguments, stdin, count in (
+            (["b.c", "1", "--type=special"], "", 0),
+            (["b.c", "1", "--in=1h"], "", 1),
+            (["b.c", "--lines"], "a\nb\n", 1),
+            (["--ndjson"], '{"topic":"a","data":1}\n' + '{"topic":"b.c","data":1}\n' * 2, 1),
+        ):
+            self.assertEqual(
+                self.run_headway("pub", "b", *arguments, stdin=stdin)[1].count('topic "b.c"'), count
+            )
+        for name, rights, count in (
+            ("all", ["publish,work", "b"], 1),
+            ("some", ["publish,work", "b", "b.*"], 0),
+            ("none", ["publish", "b"], 0),
+        ):
+            self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", name, *rights)[
+                0
+            ].strip()
+            self.assertEqual(
+                self.run_headway(f"--http={self.tcp_url}", "pub", "b", "b.c", "1", plain=True)[
+                    1
+                ].count("\n"),
+                count,
+            )
 
     def test_texts_cannot_control_a_terminal(self):
         self.work(r'printf "\033[31m"; printf "\033[32m" >&2; exit $(cat)', "--keep-output")
@@ -308,7 +465,9 @@ class Commands(JobCase):
         worker = self.work(r'yes "ä\"" | head -n 50000; echo end', "--keep-output")
         output = self.run_headway("pub", "b", "t", "1", "--wait")[0]
         self.assertTrue(('ä"\n' * 50000 + "end\n").endswith(output))
-        self.assertIn(len(json.dumps(output[:-1], ensure_ascii=False).encode()), range(65500, 65537))
+        self.assertIn(
+            len(json.dumps(output[:-1], ensure_ascii=False).encode()), range(65500, 65537)
+        )
         worker.wait_error("output of job 1 is too long")
 
     def test_only_an_output_that_is_cut_gets_a_warning(self):
@@ -321,25 +480,37 @@ class Commands(JobCase):
         self.queue(3)
         script = 'case $(cat) in 1) echo "cp: no space";; 2) printf "Traceback\\nKeyError: 7\\n";; esac >&2; exit 65'
         self.work(script, "--keep-output", "--until-empty").wait_exit()
-        self.assertEqual([re.split("  +", line)[-1] for line in self.run_headway("jobs", "b")[0].splitlines()],
-                         ["NOTE", "cp: no space", "KeyError: 7", "status 65"])
+        self.assertEqual(
+            [re.split("  +", line)[-1] for line in self.run_headway("jobs", "b")[0].splitlines()],
+            ["NOTE", "cp: no space", "KeyError: 7", "status 65"],
+        )
 
     def test_a_carriage_return_ends_a_line_of_progress(self):
         self.queue(2)
-        self.work(r"""[ $HEADWAY_ID = 1 ] && printf '1\r2\r' >&3 || printf 'a\r\n' >&3; """ + HOLD, "--parallel=2")
+        self.work(
+            r"""[ $HEADWAY_ID = 1 ] && printf '1\r2\r' >&3 || printf 'a\r\n' >&3; """ + HOLD,
+            "--parallel=2",
+        )
         self.wait(lambda: [job.get("progress") for job in self.jobs()] == [2, "a"])
 
     def test_waiting_says_why_nothing_starts(self):
         self.run_headway("group", "create", "b", "g")
-        self.assertRegex(self.run_headway("pub", "b", "t", "1", "--wait", "--timeout=10ms", status=4)[1],
-                         'in time\n.*group "g": .*no worker\n.*published with id 1\n')
+        self.assertRegex(
+            self.run_headway("pub", "b", "t", "1", "--wait", "--timeout=10ms", status=4)[1],
+            'in time\n.*group "g": .*no worker\n.*published with id 1\n',
+        )
         with self.terminal("wait", "b", "1") as read_until:
             read_until("no worker")
             self.run_headway("group", "pause", "b")
             self.assertEqual(read_until('group "g": paused').count("no worker"), 1)
         self.run_headway("group", "create", "b", "h")
-        self.assertRegex(self.run_headway("jobs", "b")[0], '\ngroup "g": paused; group "h": .*no worker\n$')
-        self.assertRegex(self.run_headway("wait", "b", "--group=g", "--timeout=0", status=4)[1], 'group "g": paused\n$')
+        self.assertRegex(
+            self.run_headway("jobs", "b")[0], '\ngroup "g": paused; group "h": .*no worker\n$'
+        )
+        self.assertRegex(
+            self.run_headway("wait", "b", "--group=g", "--timeout=0", status=4)[1],
+            'group "g": paused\n$',
+        )
 
     def test_events_wait_for_the_first_worker(self):
         for options in [], ["--queue"]:
@@ -347,12 +518,27 @@ class Commands(JobCase):
                 self.run_headway("create", "b", *options)
                 self.run_headway("wait", "b", "--timeout=0")
                 self.publish(3)
-                self.assertEqual([(job["state"], job["group"]) for job in self.jobs()], [("waiting", None)] * 3)
+                self.assertEqual(
+                    [(job["state"], job["group"]) for job in self.jobs()], [("waiting", None)] * 3
+                )
                 self.assertEqual(self.jobs("--state=failed"), [])
-                self.assertRegex(self.run_headway("jobs", "b")[0], '(\n.* waiting .*){3}\nno worker has come to bus "b"')
+                self.assertRegex(
+                    self.run_headway("jobs", "b")[0],
+                    '(\n.* waiting .*){3}\nno worker has come to bus "b"',
+                )
                 with self.terminal("wait", "b", status=1) as read_until:
                     read_until("no worker has come")
-                    self.start("work", "b", "g", "--until-empty", "--", "sh", "-c", HOLD + "; exit 65", f"{self.folder}/go")
+                    self.start(
+                        "work",
+                        "b",
+                        "g",
+                        "--until-empty",
+                        "--",
+                        "sh",
+                        "-c",
+                        HOLD + "; exit 65",
+                        f"{self.folder}/go",
+                    )
                     read_until("1 running, 0 retrying, 2 waiting")
                     self.run_headway("cancel", "b", "--state=waiting")
                     self.let_go()
@@ -389,7 +575,10 @@ class Commands(JobCase):
                     self.publish(1)
                     try:
                         self.assertEqual(self.wait_for_first_worker(option), outcome)
-                        self.assertEqual(self.run_headway("wait", "b")[1].split("\n")[0], "" if outcome is some else unmatched)
+                        self.assertEqual(
+                            self.run_headway("wait", "b")[1].split("\n")[0],
+                            "" if outcome is some else unmatched,
+                        )
                     finally:
                         self.run_headway("close", "b")
 
@@ -402,20 +591,33 @@ class Commands(JobCase):
     def test_wait_mentions_events_that_were_dropped_before_it(self):
         self.run_headway("create", "b", "--ring-size=2")
         self.publish(5)
-        self.assertEqual(self.wait_for_first_worker(),
-                         (0, 'headway: bus "b" no longer has its first 3 events, so the new group misses them'))
+        self.assertEqual(
+            self.wait_for_first_worker(),
+            (0, 'headway: bus "b" no longer has its first 3 events, so the new group misses them'),
+        )
 
     def test_the_script_of_the_manual_keeps_its_input_after_a_failure(self):
-        script = re.search(r"(?ms)^## Scripts$.*?^```sh\n(.*?)^```$", (ROOT / "docs/jobs.md").read_text("utf-8"))[1]
+        script = re.search(
+            r"(?ms)^## Scripts$.*?^```sh\n(.*?)^```$", (ROOT / "docs/jobs.md").read_text("utf-8")
+        )[1]
         originals = pathlib.Path(self.folder, "originals")
         self.env["PATH"] = os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]
         self.run_headway("create", "photos", "--queue")
         for command, is_kept in ("true", False), ("false", True):
             originals.mkdir()
-            with subprocess.Popen(["sh", "-c", script], env=self.env, cwd=self.folder, stdout=subprocess.PIPE,
-                                  stderr=subprocess.STDOUT) as shell:
-                self.wait(lambda: self.run_headway("jobs", "photos", "--state=waiting", "--json")[0])
-                self.run_headway("work", "photos", "g", "--until-empty", "--attempts=1", "--", command)
+            with subprocess.Popen(
+                ["sh", "-c", script],
+                env=self.env,
+                cwd=self.folder,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+            ) as shell:
+                self.wait(
+                    lambda: self.run_headway("jobs", "photos", "--state=waiting", "--json")[0]
+                )
+                self.run_headway(
+                    "work", "photos", "g", "--until-empty", "--attempts=1", "--", command
+                )
                 shell.communicate(timeout=PATIENCE)
             self.assertEqual(originals.exists(), is_kept)
 
@@ -423,7 +625,9 @@ class Commands(JobCase):
         self.queue(1, "--retry-delay=1h")
         self.work('[ -e "$0" ]')
         self.wait(lambda: self.jobs("--state=retrying"))
-        notice = 'jobs are retrying after a failed attempt; "headway jobs b --state=retrying" shows why'
+        notice = (
+            'jobs are retrying after a failed attempt; "headway jobs b --state=retrying" shows why'
+        )
         self.assertIn(notice, self.run_headway("wait", "b", "--timeout=0", status=4)[1])
         with self.terminal("wait", "b", status=0) as read_until:
             read_until(notice)
@@ -431,7 +635,9 @@ class Commands(JobCase):
             self.assertEqual(read_until("2 retrying").count(notice), 1)
             self.let_go()
             self.wait(lambda: self.run_headway("retry", "b", "--all") and not self.jobs())
-        self.assertIn("\nlast error the command exited with status 1\n", self.run_headway("jobs", "b", "1")[0])
+        self.assertIn(
+            "\nlast error the command exited with status 1\n", self.run_headway("jobs", "b", "1")[0]
+        )
 
     def test_pub_says_on_a_terminal_that_it_waits_for_the_first_worker(self):
         with self.terminal("pub", "fresh", "t", "1", "--wait", status=0) as read_until:
@@ -440,7 +646,10 @@ class Commands(JobCase):
 
     def test_status_0_mentions_failed_jobs(self):
         self.queue(2)
-        self.assertIn("2 jobs have failed", self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")[1])
+        self.assertIn(
+            "2 jobs have failed",
+            self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")[1],
+        )
         self.assertIn("2 jobs have failed", self.run_headway("wait", "b")[1])
         self.assertIn("\nheadway_jobs_failed_total 2\n", self.run_headway("metrics")[0])
 
@@ -449,7 +658,9 @@ class Commands(JobCase):
         self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")
         self.publish(1)
         self.assertIn("--newest-only", self.run_headway("retry", "b", "1", status=1)[1])
-        self.assertIn("--newest-only", self.run_headway("group", "retry", "b", "g", "1", status=1)[1])
+        self.assertIn(
+            "--newest-only", self.run_headway("group", "retry", "b", "g", "1", status=1)[1]
+        )
         self.assertEqual(self.run_headway("retry", "b", "--all")[0], "0\n")
         self.assertEqual([job["state"] for job in self.jobs()], ["failed", "waiting"])
 
@@ -489,16 +700,32 @@ class Commands(JobCase):
         self.assertIn("cancelled", self.run_headway("wait", "b", "1", status=1)[1])
 
     def test_newest_only_and_reports(self):
-        self.assertIn('bus "out" does not exist', self.run_headway("group", "create", "b", "g", "--newest-only", "--report-to=out")[1])
+        self.assertIn(
+            'bus "out" does not exist',
+            self.run_headway("group", "create", "b", "g", "--newest-only", "--report-to=out")[1],
+        )
         self.publish(3)
-        self.assertEqual(self.run_headway("work", "b", "g", "--newest-only", "--until-empty", "--", "cat")[0], "3\n")
-        self.assertRegex(self.run_headway("group", "list", "b")[0], "2 cancelled, reports .*, --newest-only, --report-to=out")
+        self.assertEqual(
+            self.run_headway("work", "b", "g", "--newest-only", "--until-empty", "--", "cat")[0],
+            "3\n",
+        )
+        self.assertRegex(
+            self.run_headway("group", "list", "b")[0],
+            "2 cancelled, reports .*, --newest-only, --report-to=out",
+        )
         self.assertEqual(self.run_headway("group", "set", "b", "g", "--report-to="), ("", ""))
 
     def test_mistakes(self):
-        for arguments in (["cancel", "b"], ["retry", "b", "--group=g"], ["cancel", "b", "1", "--all"], ["jobs", "b", "x"],
-                          ["jobs", "b", "--state=odd"], ["wait", "b", "0"], ["pub", "b", "t", "1", "--wait", "--in=1"],
-                          ["pub", "b", "t", "1", "--timeout=1"]):
+        for arguments in (
+            ["cancel", "b"],
+            ["retry", "b", "--group=g"],
+            ["cancel", "b", "1", "--all"],
+            ["jobs", "b", "x"],
+            ["jobs", "b", "--state=odd"],
+            ["wait", "b", "0"],
+            ["pub", "b", "t", "1", "--wait", "--in=1"],
+            ["pub", "b", "t", "1", "--timeout=1"],
+        ):
             self.run_headway(*arguments, status=2)
         self.queue(1)
         self.run_headway("cancel", "b", "--state=", status=1)

@@ -21,7 +21,14 @@ PADDING = "x" * 500
 class Log(Case):
     def publish(self, numbers, bus="b"):
         """Even numbers have the topic `even`, and multiples of three the type `third`."""
-        events = ({"data": n, "topic": "odd" if n % 2 else "even", "type": "message" if n % 3 else "third"} for n in numbers)
+        events = (
+            {
+                "data": n,
+                "topic": "odd" if n % 2 else "even",
+                "type": "message" if n % 3 else "third",
+            }
+            for n in numbers
+        )
         self.run_headway("pub", bus, "--ndjson", stdin="\n".join(map(json.dumps, events)))
 
     def log(self, *arguments, status=0, bus="b"):
@@ -33,15 +40,23 @@ class Log(Case):
         """Starts a command whose output is larger than all buffers, and reads its first line only."""
         self.run_headway("create", "b", "--ring-size=5000")
         self.run_headway("pub", "b", "t", "--lines", stdin=f"{PADDING}\n" * 4000)
-        process = subprocess.Popen(self.command(*arguments, "--data"), env=self.env, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                   bufsize=0)
+        process = subprocess.Popen(
+            self.command(*arguments, "--data"),
+            env=self.env,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            bufsize=0,
+        )
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
         self.assertEqual(process.stdout.readline().decode(), PADDING + "\n")
         return process
 
     def test_selection(self):
-        for bus, storage in ("b", ["--storage=memory"]), ("d", ["--storage=durable", "--ring-size=2"]):
+        for bus, storage in ("b", ["--storage=memory"]), (
+            "d",
+            ["--storage=durable", "--ring-size=2"],
+        ):
             self.run_headway("create", bus, *storage)
             self.assertEqual(self.log(bus=bus), [])
             self.publish(range(1, 7), bus)
@@ -50,10 +65,19 @@ class Log(Case):
             time.sleep(0.002)
             self.publish(range(7, 11), bus)
             for arguments, expected in (
-                ([], range(1, 11)), (["-n", "3"], [8, 9, 10]), (["-n3", "odd"], [5, 7, 9]), (["--last=2", "--type=third"], [6, 9]),
-                (["-n", "0"], []), (["-n", "99", "even"], range(2, 11, 2)), (["--after=8"], [9, 10]), (["nothing"], []),
-                (["--since", middle], range(7, 11)), (["--until", middle], range(1, 7)), (["--until", middle, "-n2"], [5, 6]),
-                (["--since", "-10m"], range(1, 11)), (["--until=yesterday"], []),
+                ([], range(1, 11)),
+                (["-n", "3"], [8, 9, 10]),
+                (["-n3", "odd"], [5, 7, 9]),
+                (["--last=2", "--type=third"], [6, 9]),
+                (["-n", "0"], []),
+                (["-n", "99", "even"], range(2, 11, 2)),
+                (["--after=8"], [9, 10]),
+                (["nothing"], []),
+                (["--since", middle], range(7, 11)),
+                (["--until", middle], range(1, 7)),
+                (["--until", middle, "-n2"], [5, 6]),
+                (["--since", "-10m"], range(1, 11)),
+                (["--until=yesterday"], []),
             ):
                 self.assertEqual(self.log(*arguments, bus=bus), list(expected), (bus, arguments))
 
@@ -64,7 +88,14 @@ class Log(Case):
         self.assertEqual(self.log("-n", "3"), [2, 3])
 
     def test_data(self):
-        self.run_headway("pub", "b", "t", "--json-lines", "--retain", stdin='{"a": 1}\nnull\n""\n"\\u00e4\\n\\"\\u0000 "\n')
+        self.run_headway(
+            "pub",
+            "b",
+            "t",
+            "--json-lines",
+            "--retain",
+            stdin='{"a": 1}\nnull\n""\n"\\u00e4\\n\\"\\u0000 "\n',
+        )
         self.assertEqual(self.run_headway("log", "b", "--data")[0], '{"a": 1}\nnull\n\nä\n"\0 \n')
         self.assertEqual(self.run_headway("get", "b", "--data")[0], 'ä\n"\0 \n')
 
@@ -90,15 +121,26 @@ class Log(Case):
         reader.process.send_signal(signal.SIGCONT)
 
         def values():
-            return [(event["topic"], event["data"]) for event in map(json.loads, reader.out) if "topic" in event][3:]
+            return [
+                (event["topic"], event["data"])
+                for event in map(json.loads, reader.out)
+                if "topic" in event
+            ][3:]
 
         reader.wait_until(lambda: len(values()) >= 2, "the changes")
         self.assertEqual(values(), [("v.changed", 2), ("v.removed", None)])
 
     def test_follow(self):
         self.publish(range(1, 4))
-        cases = ((["log", "-f"], "1234"), (["log", "-fn1"], "34"), (["sub", "-n", "2"], "234"), (["sub", "--since=1h"], "1234"))
-        readers = [(self.start(*arguments, "b", "--data"), list(expected)) for arguments, expected in cases]
+        cases = (
+            (["log", "-f"], "1234"),
+            (["log", "-fn1"], "34"),
+            (["sub", "-n", "2"], "234"),
+            (["sub", "--since=1h"], "1234"),
+        )
+        readers = [
+            (self.start(*arguments, "b", "--data"), list(expected)) for arguments, expected in cases
+        ]
         for reader, expected in readers:
             reader.wait_lines(len(expected) - 1)
         self.restart_daemon()
@@ -110,7 +152,13 @@ class Log(Case):
         self.run_headway("create", "b", "--ring-size=2")
         self.publish(range(1, 6))
         self.assertEqual(self.log(), [4, 5])
-        for arguments, err in ([], TRUNCATED), (["--since=1h"], TRUNCATED), (["-n3"], TRUNCATED), (["-n1"], ""), (["--after=3"], ""):
+        for arguments, err in (
+            ([], TRUNCATED),
+            (["--since=1h"], TRUNCATED),
+            (["-n3"], TRUNCATED),
+            (["-n1"], ""),
+            (["--after=3"], ""),
+        ):
             self.assertEqual(self.run_headway("log", "b", *arguments)[1], err, arguments)
         self.assertEqual(self.log("--after=3"), [4, 5])
         self.assertEqual(self.log("--after=2", status=3), [4, 5])
@@ -173,13 +221,20 @@ class Log(Case):
     def test_cursor_waits_for_a_pipe_and_is_locked(self):
         cursor = f"--cursor-file={self.folder}/pos"
         self.publish([1, 2])
-        with subprocess.Popen(self.command("log", "b", cursor), env=self.env, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        with subprocess.Popen(
+            self.command("log", "b", cursor),
+            env=self.env,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+        ) as process:
             self.assertTrue(select.select([process.stdout], [], [], PATIENCE)[0])
             self.assertIn("is using it", self.run_headway("log", "b", cursor, status=1)[1])
             process.stdout.close()
             self.assertEqual(process.wait(PATIENCE), 1)
         self.assertEqual(self.log(cursor), [1, 2])
-        self.assertEqual([name for name in os.listdir(self.folder) if name.startswith("pos")], ["pos"])
+        self.assertEqual(
+            [name for name in os.listdir(self.folder) if name.startswith("pos")], ["pos"]
+        )
 
     def test_slow_pipe_gets_what_was_there_at_the_start(self):
         process = self.start_unread("log", "b")
@@ -198,14 +253,20 @@ class Log(Case):
         process = self.start_unread("sub", "b", "--after=0", "--timeout=700ms")
         self.assertEqual(process.wait(PATIENCE), 0)
         self.assertIn(b"before the end of the replay", process.stderr.read())
-        self.assertNotIn("before the end", self.run_headway("sub", "b", "-n1", f"--timeout={500 * stretch}ms")[1])
+        self.assertNotIn(
+            "before the end", self.run_headway("sub", "b", "-n1", f"--timeout={500 * stretch}ms")[1]
+        )
 
 
 class HttpLog(Log):
     http = True
     # These do not depend on the transport.
-    test_cursor_file_that_cannot_be_used = test_cursor_stays_when_the_reader_exits = test_data = test_status_bar = None
-    test_timeout_says_that_the_replay_is_incomplete = test_cursor_waits_for_a_pipe_and_is_locked = None
+    test_cursor_file_that_cannot_be_used = (
+        test_cursor_stays_when_the_reader_exits
+    ) = test_data = test_status_bar = None
+    test_timeout_says_that_the_replay_is_incomplete = (
+        test_cursor_waits_for_a_pipe_and_is_locked
+    ) = None
 
 
 if __name__ == "__main__":

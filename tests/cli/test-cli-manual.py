@@ -23,8 +23,16 @@ class Manual(Case):
         script = "".join(block for block in blocks if not any(text in block for text in NOT_RUN))
         self.run_headway("pub", "demo", "state", '"on"', "--retain")
         self.env["PATH"] = os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]
-        done = subprocess.run(["bash", "-eo", "pipefail", "-c", script], cwd=self.folder, env=self.env, stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=PATIENCE, check=False)
+        done = subprocess.run(
+            ["bash", "-eo", "pipefail", "-c", script],
+            cwd=self.folder,
+            env=self.env,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+            check=False,
+        )
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         self.assertIn('\n{"seconds": 812}\n', done.stdout)
         self.assertEqual(self.run_headway("get", "copy", "--data")[0], "on\n")

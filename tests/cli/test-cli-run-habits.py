@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""`headway run`: commands that are held back, batches that go on, and what happens to workers and files meanwhile."""
+"""`headway run`: commands that are held back, batches that go on, and what happens to workers and
+files meanwhile.
+"""
 
 import contextlib
 import getpass
@@ -27,7 +29,9 @@ class Holds(RunCase):
         self.assertIn("--resume", self.errors)
         follower = self.queue(f"--after={late}", *RECORD, "follower")
         self.headway("run", "--wait", *RECORD, "now")
-        self.assertRegex(self.headway("jobs", "run").decode(), rf"(?s)waits until.*waits for job {late}")
+        self.assertRegex(
+            self.headway("jobs", "run").decode(), rf"(?s)waits until.*waits for job {late}"
+        )
         self.headway("retry", "run", "--all", status=0)
         self.run_headway("retry", follower, status=1, plain=True)
         self.headway("run", "--wait", "--at=+1s", *RECORD, "soon")
@@ -40,13 +44,20 @@ class Holds(RunCase):
 
     def test_a_command_fails_without_running_if_its_predecessor_does(self):
         self.headway("run", "-j3")
-        first, cancelled = self.queue("sh", "-c", "until [ -e go ]; do sleep 0.02; done; false"), self.queue("--in=1h", "true")
-        followers = [self.queue(f"--after={first}", *RECORD, "a"), self.queue(f"--after={cancelled}", *RECORD, "b")]
+        first, cancelled = self.queue(
+            "sh", "-c", "until [ -e go ]; do sleep 0.02; done; false"
+        ), self.queue("--in=1h", "true")
+        followers = [
+            self.queue(f"--after={first}", *RECORD, "a"),
+            self.queue(f"--after={cancelled}", *RECORD, "b"),
+        ]
         followers.append(self.queue(f"--after={followers[0]}", *RECORD, "c"))
         self.let_go()
         self.headway("cancel", cancelled)
         self.headway("wait", *followers, status=1)
-        self.assertEqual(([self.job(each)["state"] for each in followers], self.starts()), (["failed"] * 3, []))
+        self.assertEqual(
+            ([self.job(each)["state"] for each in followers], self.starts()), (["failed"] * 3, [])
+        )
         self.assertIn(f"job {first}", self.job(followers[0])["reason"])
         self.headway("run", f"--again={followers[0]}", "--wait", status=1)
         self.assertEqual((self.headway("output", followers[0]), self.starts()), (b"", []))
@@ -74,8 +85,14 @@ class Holds(RunCase):
     def test_a_lone_number_is_a_job_of_the_default_queue(self):
         for word in "one", "two":
             self.headway("run", "--wait", "--stdin", "cat", stdin=word.encode())
-        self.assertEqual([self.headway("output"), self.headway("output", "1"), self.headway("run", "--again=1", "--wait")],
-                         [b"two", b"one", b"one"])
+        self.assertEqual(
+            [
+                self.headway("output"),
+                self.headway("output", "1"),
+                self.headway("run", "--again=1", "--wait"),
+            ],
+            [b"two", b"one", b"one"],
+        )
         self.assertEqual([job["id"] for job in self.jobs("2")], [2])
         self.headway("create", "2", "--queue")
         self.assertEqual(self.jobs("2"), [])
@@ -85,8 +102,12 @@ class Holds(RunCase):
 
 class Batches(RunCase):
     def test_an_interrupted_batch_goes_on(self):
-        script = 'echo "$0" >> starts; [ "$0" = 1 ] || until [ -e go ]; do sleep 0.02; done; echo "$0"'
-        terminal = self.terminal(f"(seq 4; sleep 100) | headway run --each -k -j1 sh -c {shlex.quote(script)}")
+        script = (
+            'echo "$0" >> starts; [ "$0" = 1 ] || until [ -e go ]; do sleep 0.02; done; echo "$0"'
+        )
+        terminal = self.terminal(
+            f"(seq 4; sleep 100) | headway run --each -k -j1 sh -c {shlex.quote(script)}"
+        )
         self.await_starts(2)
         terminal.press_ctrl_c()
         terminal.read_until("--continue=")
@@ -95,24 +116,51 @@ class Batches(RunCase):
             terminal.read_until("the end")
         self.assertIn(b"the input after item 4", terminal.screen)
         self.let_go()
-        self.assertEqual(self.headway(*re.search(r"headway (run --continue=\S+)", terminal.screen.decode())[1].split(), status=1),
-                         b"2\n3\n4\n")
+        self.assertEqual(
+            self.headway(
+                *re.search(r"headway (run --continue=\S+)", terminal.screen.decode())[1].split(),
+                status=1,
+            ),
+            b"2\n3\n4\n",
+        )
         self.assertIn("the input after item 4", self.errors)
         self.assertEqual(self.starts(), list("12234"))
 
     def test_ctrl_c_leaves_the_output_in_order(self):
-        batch = self.start("run", "--each", "-k", "-j2", "sh", "-c", '[ "$0" != 2 -o -e go ] || sleep 100; echo "$0" | tee -a starts')
+        batch = self.start(
+            "run",
+            "--each",
+            "-k",
+            "-j2",
+            "sh",
+            "-c",
+            '[ "$0" != 2 -o -e go ] || sleep 100; echo "$0" | tee -a starts',
+        )
         batch.process.stdin.write("1\n2\n3\n4\n")
         batch.process.stdin.close()
         self.wait(lambda: len(self.starts()) == 3 and len(self.jobs("batch")) == 1)
         batch.process.terminate()
         self.assertEqual((batch.wait_exit(), batch.out), (1, ["1"]))
         self.let_go()
-        self.assertEqual(self.headway(*re.search(r"headway (run --continue=\S+)", "\n".join(batch.err))[1].split()), b"2\n3\n4\n")
+        self.assertEqual(
+            self.headway(
+                *re.search(r"headway (run --continue=\S+)", "\n".join(batch.err))[1].split()
+            ),
+            b"2\n3\n4\n",
+        )
 
     def test_a_halted_batch_goes_on_with_the_failed_item(self):
-        self.headway("run", "--each", "--halt", "-j1", "sh", "-c", 'echo "$0$HEADWAY_SLOT${#}" >> starts; [ "$0" != b -o -e go ]',
-                     stdin=b"a\nb\nc\n", status=1)
+        self.headway(
+            "run",
+            "--each",
+            "--halt",
+            "-j1",
+            "sh",
+            "-c",
+            'echo "$0$HEADWAY_SLOT${#}" >> starts; [ "$0" != b -o -e go ]',
+            stdin=b"a\nb\nc\n",
+            status=1,
+        )
         self.let_go()
         topic = re.search(r"headway run --continue=(\S+)", self.errors)[1]
         self.headway("run", f"--continue={topic}")
@@ -131,7 +179,10 @@ class Batches(RunCase):
         cut.process.wait()
         self.let_go()
         self.headway("wait", "batch", "--strict", status=1)
-        self.assertEqual([job["reason"] for job in self.jobs("batch")], ["the input of the batch was cut off after item 1"])
+        self.assertEqual(
+            [job["reason"] for job in self.jobs("batch")],
+            ["the input of the batch was cut off after item 1"],
+        )
 
     def test_the_bar_shows_the_time_left(self):
         terminal = self.terminal("printf '0\\n100\\n' | headway run --each -j1 sleep")
@@ -143,7 +194,12 @@ class Batches(RunCase):
         self.assertIn("UTF-16", self.errors)
         self.headway("run", "--each", "echo", stdin=b"a\rb\r\n  \n")
         self.assertRegex(self.errors, r"(?s)line 1 has a CR.*line 2 has only white space")
-        self.assertEqual(self.headway("run", "--each", "-k", "echo", stdin="\ufeffa\n\ufeffb\n".encode()).decode(), "a\n\ufeffb\n")
+        self.assertEqual(
+            self.headway(
+                "run", "--each", "-k", "echo", stdin="\ufeffa\n\ufeffb\n".encode()
+            ).decode(),
+            "a\n\ufeffb\n",
+        )
 
 
 class Accidents(RunCase):
@@ -157,7 +213,7 @@ class Accidents(RunCase):
     def test_a_cancel_does_not_wait_for_the_next_heartbeat(self):
         number = self.queue(*HOLD, "a")
         self.await_starts(1)
-        worker, = self.workers()
+        (worker,) = self.workers()
         bell = os.open(self.files("worker.bell")[0], os.O_RDONLY | os.O_NONBLOCK)
         self.addCleanup(os.close, bell)
         os.kill(worker, signal.SIGSTOP)
@@ -167,12 +223,18 @@ class Accidents(RunCase):
         self.wait(lambda: self.job(number)["state"] == "cancelled")
 
     def test_each_command_that_waits_or_resumes_makes_sure_of_a_worker(self):
-        for count, command in enumerate([("wait", "run"), ("output", "--follow"), ("group", "resume", "run")], 1):
+        for count, command in enumerate(
+            [("wait", "run"), ("output", "--follow"), ("group", "resume", "run")], 1
+        ):
             self.headway("run", "-j1")
             self.headway("group", "pause", "run")
             self.queue(*RECORD, "a")
             self.kill_workers()
-            self.call("PUT", "/bus/run/groups/headway-run", json.dumps({"paused": command[0] == "group"}).encode())
+            self.call(
+                "PUT",
+                "/bus/run/groups/headway-run",
+                json.dumps({"paused": command[0] == "group"}).encode(),
+            )
             self.headway(*command)
             self.await_starts(count)
 
@@ -185,7 +247,9 @@ class Accidents(RunCase):
         self.assertEqual(self.headway("run", "--wait", "echo", "fine"), b"fine\n")
 
     def test_following_the_output_never_cancels(self):
-        number = self.queue("sh", "-c", "echo begun; until [ -e go ]; do sleep 0.02; done; echo end")
+        number = self.queue(
+            "sh", "-c", "echo begun; until [ -e go ]; do sleep 0.02; done; echo end"
+        )
         terminal = self.terminal(f"headway output {number} --follow")
         terminal.read_until("begun")
         terminal.press_ctrl_c()
@@ -196,7 +260,7 @@ class Accidents(RunCase):
     def test_run_fails_if_no_worker_can_start(self):
         self.headway("run", "--wait", "true")
         self.wait(lambda: not self.workers())
-        lock, = self.files("worker.lock")
+        (lock,) = self.files("worker.lock")
         lock.unlink()
         lock.mkdir()
         self.headway("run", "true", status=1)
@@ -204,8 +268,19 @@ class Accidents(RunCase):
 
     def test_a_remote_login_without_linger_gets_a_warning(self):
         os.makedirs("runtime/systemd/private")
-        self.headway("run", "true", env={**self.env, "XDG_RUNTIME_DIR": f"{self.home}/runtime", "SSH_CONNECTION": "::1 1 ::1 22"})
-        self.assertEqual("loginctl enable-linger" in self.errors, not os.path.exists(f"/var/lib/systemd/linger/{getpass.getuser()}"))
+        self.headway(
+            "run",
+            "true",
+            env={
+                **self.env,
+                "XDG_RUNTIME_DIR": f"{self.home}/runtime",
+                "SSH_CONNECTION": "::1 1 ::1 22",
+            },
+        )
+        self.assertEqual(
+            "loginctl enable-linger" in self.errors,
+            not os.path.exists(f"/var/lib/systemd/linger/{getpass.getuser()}"),
+        )
 
     def test_a_wrong_clock_does_not_put_off_housekeeping(self):
         self.headway("run", "--wait", "true")
@@ -224,14 +299,26 @@ class Accidents(RunCase):
         self.wait(lambda: len(self.files("command")) == 1)
 
     def unshare(self, script, **variables):
-        if subprocess.run(["unshare", "--map-current-user", "--mount", "true"], check=False).returncode != 0:
+        if (
+            subprocess.run(
+                ["unshare", "--map-current-user", "--mount", "true"], check=False
+            ).returncode
+            != 0
+        ):
             self.skipTest("no user namespaces")
-        return subprocess.run(["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec", script], capture_output=True,
-                              env={**self.env, **variables}, text=True, timeout=PATIENCE, check=False)
+        return subprocess.run(
+            ["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec", script],
+            capture_output=True,
+            env={**self.env, **variables},
+            text=True,
+            timeout=PATIENCE,
+            check=False,
+        )
 
     def test_output_leaves_room_on_the_disk(self):
         os.mkdir("small")
-        done = self.unshare("""mount -t tmpfs -o size=8m none "$XDG_STATE_HOME"
+        done = self.unshare(
+            """mount -t tmpfs -o size=8m none "$XDG_STATE_HOME"
                                headway run --wait --attempts=2 yes > /dev/null || echo $?
                                [ $(stat -f -c %a "$XDG_STATE_HOME") -ge 102 ]
                                headway run -- touch later
@@ -240,15 +327,21 @@ class Accidents(RunCase):
                                cat /dev/zero > "$XDG_STATE_HOME/rest" || ls
                                headway run true 2>&1 | grep -o 'No space left'
                                headway output run --remove
-                               headway wait 2; ls later""", XDG_STATE_HOME=f"{self.home}/small")
-        self.assertEqual(done.stdout, "1\n2\n4\ndisk is almost full\nsmall\nNo space left\nlater\n", done.stderr)
+                               headway wait 2; ls later""",
+            XDG_STATE_HOME=f"{self.home}/small",
+        )
+        self.assertEqual(
+            done.stdout, "1\n2\n4\ndisk is almost full\nsmall\nNo space left\nlater\n", done.stderr
+        )
         self.assertRegex(done.stderr, r"(?s)job 1: .*disk.*no command starts")
 
     def test_another_folder_of_the_same_name_is_refused(self):
         os.mkdir("shared")
         self.queue("-j2", *HOLD, "outside")
         self.await_starts(1)
-        done = self.unshare("headway run --wait echo same; mount -t tmpfs none shared; cd shared; headway run touch wrong")
+        done = self.unshare(
+            "headway run --wait echo same; mount -t tmpfs none shared; cd shared; headway run touch wrong"
+        )
         self.assertEqual((done.stdout, done.returncode, os.listdir("shared")), ("same\n", 1, []))
         self.assertIn("another mount namespace", done.stderr)
 
@@ -256,7 +349,7 @@ class Accidents(RunCase):
 class Long(RunCase):
     def test_a_command_that_has_exited_keeps_its_status_while_its_output_is_awaited(self):
         number = self.queue("sh", "-c", "sleep 3 & echo $$ >> starts")
-        pid, = self.await_starts(1)
+        (pid,) = self.await_starts(1)
         self.wait(lambda: not os.path.exists(f"/proc/{pid}"))
         self.signal_workers(signal.SIGTERM)
         self.headway("wait", number)
@@ -277,8 +370,13 @@ class Long(RunCase):
         self.assertEqual(self.await_starts(200), list(map(str, range(200))))
 
     def test_a_signal_that_cuts_the_output_short_is_an_error(self):
-        with subprocess.Popen(self.command("run", "--wait", "seq", "300000"), env=self.env, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiter:
+        with subprocess.Popen(
+            self.command("run", "--wait", "seq", "300000"),
+            env=self.env,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+        ) as waiter:
             waiter.stdout.read(1)
             self.headway("wait", "1")
             waiter.terminate()
@@ -297,10 +395,20 @@ class Long(RunCase):
         if not has_release("0.4.0"):
             self.skipTest("no history")
         old = build_release("0.4.0") / "build"
-        subprocess.run([old / "src/cli/headway", "run", *HOLD, "old"], env={**self.env, "LD_LIBRARY_PATH": str(old / "src/lib")},
-                       capture_output=True, check=True)
+        subprocess.run(
+            [old / "src/cli/headway", "run", *HOLD, "old"],
+            env={**self.env, "LD_LIBRARY_PATH": str(old / "src/lib")},
+            capture_output=True,
+            check=True,
+        )
         self.await_starts(1)
-        for options in ["--stdin"], ["--in=1s"], ["--after=1"], ["--each", "--halt"], ["--each", "echo", "{#}"]:
+        for options in (
+            ["--stdin"],
+            ["--in=1s"],
+            ["--after=1"],
+            ["--each", "--halt"],
+            ["--each", "echo", "{#}"],
+        ):
             self.headway("run", "--queue=run", *options, "true", stdin=b"a\n", status=1)
             self.assertIn("older version", self.errors)
         number = self.queue("echo", "new")

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What `headway jobs`, `buses` and `--help` show on a terminal, and the times of finished commands."""
+"""What `headway jobs`, `buses` and `--help` show on a terminal, and the times of finished commands.
+"""
 
 import contextlib
 import fcntl
@@ -29,7 +30,9 @@ class TableCase(RunCase):
         ours, theirs = pty.openpty()
         fcntl.ioctl(ours, termios.TIOCSWINSZ, struct.pack("4H", rows, columns, 0, 0))
         text = b""
-        with subprocess.Popen(self.command(*arguments), env=self.env, stdout=theirs) as process, open(ours, "rb", 0) as reader:
+        with subprocess.Popen(
+            self.command(*arguments), env=self.env, stdout=theirs
+        ) as process, open(ours, "rb", 0) as reader:
             os.close(theirs)
             with contextlib.suppress(OSError):
                 while part := reader.read(65536):
@@ -54,9 +57,18 @@ class Commands(TableCase):
         self.headway("wait", "run", "1", status=1)
         for bus, shortest in ("run", 300), ("batch", 200):
             job = self.job("1", bus)
-            self.assertTrue(before * 1000 <= job["startedAt"] <= job["startedAt"] + shortest <= job["startedAt"] + job["durationMs"] <=
-                            time.time() * 1000, job)
-            self.assertRegex(self.headway("jobs", bus, "1").decode(), r"\nstarted +\S.*\nrun time +\d+(\.\d\d)?s\n")
+            self.assertTrue(
+                before * 1000
+                <= job["startedAt"]
+                <= job["startedAt"] + shortest
+                <= job["startedAt"] + job["durationMs"]
+                <= time.time() * 1000,
+                job,
+            )
+            self.assertRegex(
+                self.headway("jobs", bus, "1").decode(),
+                r"\nstarted +\S.*\nrun time +\d+(\.\d\d)?s\n",
+            )
         self.headway("group", "pause", "run", "headway-run")
         self.headway("retry", "run", "1")
         self.assertEqual({"startedAt", "durationMs"} & set(self.job("1")), set())
@@ -69,15 +81,26 @@ class Commands(TableCase):
         self.queue("true")
         self.await_starts(1)
         rows = self.table("run")
-        self.assertEqual([row[:2] for row in rows[:6]], [["ID", "STATE"], ["3", "running"], ["1", "failed (3)"],
-                                                         ["2", "failed (signal 15)"],
-                                                         ["4", "waiting"], ["5", "waiting"]])
+        self.assertEqual(
+            [row[:2] for row in rows[:6]],
+            [
+                ["ID", "STATE"],
+                ["3", "running"],
+                ["1", "failed (3)"],
+                ["2", "failed (signal 15)"],
+                ["4", "waiting"],
+                ["5", "waiting"],
+            ],
+        )
         self.assertEqual((rows[0][2:], rows[2][3]), (["TIME", "COMMAND"], "sh -c 'exit 3'"))
         self.assertRegex(" ".join(row[2] for row in rows[1:4]), r"^\d+s [\d.]+s [\d.]+s$")
         self.assertGreater(min(len(rows[1][3]), len(rows[4][2])), 36)
         self.assertEqual(self.table("run", columns=200)[4][-1], "# waits for job 3")
         self.assertNotRegex(str(rows) + self.headway("jobs", "run").decode(), "max-running|\x1b")
-        self.assertRegex(self.headway("jobs", "run").decode(), "^ID +GROUP +STATE +TRIES +AGE +TOPIC +DATA +NOTE\n")
+        self.assertRegex(
+            self.headway("jobs", "run").decode(),
+            "^ID +GROUP +STATE +TRIES +AGE +TOPIC +DATA +NOTE\n",
+        )
         self.let_go()
 
     def test_several_queues_have_their_column_and_other_jobs_their_table(self):
@@ -87,56 +110,111 @@ class Commands(TableCase):
         self.headway("group", "create", "mail", "g")
         self.headway("pub", "mail", "welcome", "1")
         rows = self.table()
-        self.assertEqual((rows[0], rows[4]), (["QUEUE", "ID", "STATE", "TIME", "COMMAND"], ["ID", "STATE", "TOPIC", "DATA"]))
+        self.assertEqual(
+            (rows[0], rows[4]),
+            (["QUEUE", "ID", "STATE", "TIME", "COMMAND"], ["ID", "STATE", "TOPIC", "DATA"]),
+        )
         self.assertGreater(min(len(rows[1][-1]), len(rows[2][-1])), 36)
 
     def test_a_long_common_start_gives_way_to_the_item(self):
-        self.headway("run", "--each", "false", "-hide_banner", "-loglevel", "error", "-threads", "4", "-nostdin", "-y", "-i",
-                     stdin=b"one.mp4\ntwo.mp4\n", status=1)
-        self.assertEqual([re.sub(" .*….* ", "…", row[-1]) for row in self.table("batch")[1:3]], ["false…one.mp4", "false…two.mp4"])
+        self.headway(
+            "run",
+            "--each",
+            "false",
+            "-hide_banner",
+            "-loglevel",
+            "error",
+            "-threads",
+            "4",
+            "-nostdin",
+            "-y",
+            "-i",
+            stdin=b"one.mp4\ntwo.mp4\n",
+            status=1,
+        )
+        self.assertEqual(
+            [re.sub(" .*….* ", "…", row[-1]) for row in self.table("batch")[1:3]],
+            ["false…one.mp4", "false…two.mp4"],
+        )
 
 
 class Jobs(TableCase):
     def test_what_the_rows_have_in_common_goes_first(self):
         self.headway("group", "create", "q", "celery")
         tasks = "send_invoice", "charge_card", "refund"
-        self.publish("q", *({"topic": f"celery.shop.billing.tasks.{task}", "data": {"args": [17], "embed": "x" * 80}} for task in tasks),
-                     {"topic": "odd", "data": 0})
+        self.publish(
+            "q",
+            *(
+                {
+                    "topic": f"celery.shop.billing.tasks.{task}",
+                    "data": {"args": [17], "embed": "x" * 80},
+                }
+                for task in tasks
+            ),
+            {"topic": "odd", "data": 0},
+        )
         self.headway("work", "q", "celery", *WORK, "echo 'TypeError: fetch failed' >&2; false")
         rows = [row for row in self.table(columns=50)]
-        self.assertEqual([name for name in rows[0] if name != "AGE"], ["ID", "STATE", "TOPIC", "DATA"])
+        self.assertEqual(
+            [name for name in rows[0] if name != "AGE"], ["ID", "STATE", "TOPIC", "DATA"]
+        )
         for row, task in zip(rows[1:], tasks):
             self.assertRegex(row[-2], f"^….*{task}$")
-        self.assertEqual((rows[5][:4], rows[6]),
-                         (["every row:", "BUS q", "GROUP celery", "TRIES 1"], ["every row:", "NOTE TypeError: fetch failed"]))
+        self.assertEqual(
+            (rows[5][:4], rows[6]),
+            (
+                ["every row:", "BUS q", "GROUP celery", "TRIES 1"],
+                ["every row:", "NOTE TypeError: fetch failed"],
+            ),
+        )
 
     def test_waiting_jobs_do_not_push_off_the_failed_and_of_those_the_newest_show(self):
         self.headway("group", "create", "q", "g")
         self.publish("q", *({"topic": "t", "data": number} for number in range(30)))
         self.headway("work", "q", "g", *WORK, "false")
         self.headway("retry", "q", "1-27")
-        self.assertEqual([row[:2] for row in self.table("q")[1:5]],
-                         [["28", "failed"], ["29", "failed"], ["30", "failed"], ["1", "waiting"]])
+        self.assertEqual(
+            [row[:2] for row in self.table("q")[1:5]],
+            [["28", "failed"], ["29", "failed"], ["30", "failed"], ["1", "waiting"]],
+        )
         self.headway("work", "q", "g", *WORK, "false")
-        self.assertEqual([row[0] for row in self.table("q", rows=15)[1:6]], ["26", "27", "28", "29", "30"])
+        self.assertEqual(
+            [row[0] for row in self.table("q", rows=15)[1:6]], ["26", "27", "28", "29", "30"]
+        )
 
     def test_the_details_have_the_stack(self):
         self.headway("group", "create", "q", "g")
         self.headway("pub", "q", "t", "1")
-        program = ("import headway\ndef pick_codec(job): {}['codec']\n"
-                   "headway.Client().work('q', 'g', pick_codec, attempts=1, until_empty=True)")
+        program = (
+            "import headway\ndef pick_codec(job): {}['codec']\n"
+            "headway.Client().work('q', 'g', pick_codec, attempts=1, until_empty=True)"
+        )
         package = os.path.join(os.path.dirname(__file__), "../../src/clients/python")
-        subprocess.run([sys.executable, "-B", "-c", program], capture_output=True, check=True, timeout=PATIENCE,
-                       env={**self.env, "PYTHONPATH": package, "HEADWAY_ADDRESS": self.tcp_url,
-                            "HEADWAY_TOKEN": pathlib.Path(self.ready["tokenFile"]).read_text().strip()})
-        self.assertRegex(self.headway("jobs", "q", "1").decode(),
-                         r"\nreason +KeyError: 'codec'\nstack +Traceback .*\n +File .*, line 2, in pick_codec\n"
-                         r"( +.*\n)*? +KeyError: 'codec'\n")
+        subprocess.run(
+            [sys.executable, "-B", "-c", program],
+            capture_output=True,
+            check=True,
+            timeout=PATIENCE,
+            env={
+                **self.env,
+                "PYTHONPATH": package,
+                "HEADWAY_ADDRESS": self.tcp_url,
+                "HEADWAY_TOKEN": pathlib.Path(self.ready["tokenFile"]).read_text().strip(),
+            },
+        )
+        self.assertRegex(
+            self.headway("jobs", "q", "1").decode(),
+            r"\nreason +KeyError: 'codec'\nstack +Traceback .*\n +File .*, line 2, in pick_codec\n"
+            r"( +.*\n)*? +KeyError: 'codec'\n",
+        )
 
     def test_buses_says_which_are_queues(self):
         self.headway("create", "mail", "--queue")
         self.headway("create", "news")
-        self.assertEqual([line.split()[::5] for line in self.screen("buses")], [["NAME", "KIND"], ["mail", "queue"], ["news", "bus"]])
+        self.assertEqual(
+            [line.split()[::5] for line in self.screen("buses")],
+            [["NAME", "KIND"], ["mail", "queue"], ["news", "bus"]],
+        )
         self.assertEqual({len(line.split()) for line in self.headway("buses").splitlines()}, {5})
 
     def test_the_help_explains_itself_with_examples_that_work(self):
@@ -144,8 +222,13 @@ class Jobs(TableCase):
         self.assertRegex(introduction, r"(?s)^A bus is [^.]*a queue is [^.]*\.$")
         lines = [re.split("  +", line.strip())[0] for line in examples.splitlines()[1:]]
         self.assertEqual(len(lines), 3)
-        subprocess.run(["sh", "-ec", "\n".join([*lines, "headway cancel run --all"])], env=self.env, capture_output=True, check=True,
-                       timeout=PATIENCE)
+        subprocess.run(
+            ["sh", "-ec", "\n".join([*lines, "headway cancel run --all"])],
+            env=self.env,
+            capture_output=True,
+            check=True,
+            timeout=PATIENCE,
+        )
 
 
 class OlderDaemon(TableCase):
@@ -154,7 +237,11 @@ class OlderDaemon(TableCase):
     def setUp(self):
         if not has_release("0.4.0"):
             self.skipTest("no history")
-        self.enterContext(unittest.mock.patch("cli_case.HEADWAYD", str(build_release("0.4.0") / "build/src/daemon/headwayd")))
+        self.enterContext(
+            unittest.mock.patch(
+                "cli_case.HEADWAYD", str(build_release("0.4.0") / "build/src/daemon/headwayd")
+            )
+        )
         super().setUp()
 
     def check_that_the_newest_jobs_are_found_without_its_help(self):

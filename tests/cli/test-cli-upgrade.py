@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The queues of commands of 0.4.0 and later open whole, and go on. tests/daemon/state/README.md says what they hold."""
+"""The queues of commands of 0.4.0 and later open whole, and go on. tests/daemon/state/README.md
+says what they hold.
+"""
 
 import pathlib
 import subprocess
@@ -19,8 +21,11 @@ class Upgrade(RunCase):
     def start_daemon(self):
         if not pathlib.Path(self.folder, "state").exists():
             # With their original times, the files would expire.
-            subprocess.run(["tar", "--extract", "--touch", "--no-same-owner", "--file", self.fixture],
-                           cwd=self.folder, check=True)
+            subprocess.run(
+                ["tar", "--extract", "--touch", "--no-same-owner", "--file", self.fixture],
+                cwd=self.folder,
+                check=True,
+            )
             machine = pathlib.Path("/etc/machine-id")
             root = pathlib.Path(self.folder, "headway/run/local")
             root.rename(root.with_name(machine.exists() and machine.read_text().strip() or "local"))
@@ -30,8 +35,12 @@ class Upgrade(RunCase):
         return [job["state"] for job in self.jobs(queue, *map(str, range(1, count + 1)))]
 
     def test_finished_commands_keep_their_output(self):
-        self.assertEqual(self.states("run", 6), ["done", "failed", "running", "waiting", "waiting", "cancelled"])
-        self.assertEqual((self.headway("output", "run", "1"), self.errors), (b"out\n\xff\0end", "err\n"))
+        self.assertEqual(
+            self.states("run", 6), ["done", "failed", "running", "waiting", "waiting", "cancelled"]
+        )
+        self.assertEqual(
+            (self.headway("output", "run", "1"), self.errors), (b"out\n\xff\0end", "err\n")
+        )
         self.assertEqual(self.headway("output", "run", "2"), b"failing\n")
         self.assertEqual(self.headway("output", "batch", "2"), b"bad.txt bad\n")
         self.assertEqual(self.headway("run", "--again=2", "--wait", status=3), b"failing\n")
@@ -40,14 +49,20 @@ class Upgrade(RunCase):
         self.headway("run", "--resume")
         self.headway("wait", "run", "3", "4", "5", status=1)
         self.headway("wait", "batch", "3", "4", "5", status=1)
-        self.assertEqual(self.states("run", 6), ["done", "failed", "failed", "done", "failed", "cancelled"])
+        self.assertEqual(
+            self.states("run", 6), ["done", "failed", "failed", "done", "failed", "cancelled"]
+        )
         self.assertIn("interrupted", self.job("3")["reason"])
         self.assertEqual(self.headway("output", "run", "3"), b"begun\n")
-        self.assertEqual(self.headway("output", "run", "4").decode(),
-                         f"grüß dich {self.folder_of_commands} 0027 two words\n")
+        self.assertEqual(
+            self.headway("output", "run", "4").decode(),
+            f"grüß dich {self.folder_of_commands} 0027 two words\n",
+        )
         self.assertEqual(len(self.files("run@*/*/0.2")), 1, "the output of a second start")
         self.assertEqual(self.states("batch", 5), ["done", "failed", "failed", "done", "done"])
-        self.assertEqual(self.headway("output", "batch", "4").decode(), "b/fünf sechs.png fünf sechs\n")
+        self.assertEqual(
+            self.headway("output", "batch", "4").decode(), "b/fünf sechs.png fünf sechs\n"
+        )
 
 
 class Upgrade05(Upgrade):
@@ -64,8 +79,10 @@ class Upgrade05(Upgrade):
         self.assertEqual(by_start, ["9", "8", "7"])
         self.headway("retry", "terms", "1")
         self.headway("wait", "terms", "1", "2")
-        self.assertEqual([self.headway("output", "terms", number) for number in "126"],
-                         [b"late\n", b"after\n", b"due\n"])
+        self.assertEqual(
+            [self.headway("output", "terms", number) for number in "126"],
+            [b"late\n", b"after\n", b"due\n"],
+        )
 
     def test_a_waiting_batch_halts(self):
         self.headway("run", "--resume")
@@ -75,8 +92,9 @@ class Upgrade05(Upgrade):
 
     def test_a_halted_batch_continues_with_the_item_that_has_failed(self):
         topic = self.job("2", "halted")["event"]["topic"]
-        self.assertEqual(self.headway("run", "--queue=halted", f"--continue={topic}", status=1),
-                         b"2 bad\n")
+        self.assertEqual(
+            self.headway("run", "--queue=halted", f"--continue={topic}", status=1), b"2 bad\n"
+        )
 
 
 if __name__ == "__main__":

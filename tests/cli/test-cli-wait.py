@@ -65,14 +65,20 @@ class Wait(Case):
 
     def test_strict_fails_until_the_failed_jobs_are_dealt_with(self):
         self.publish("good", "bad")
-        self.run_headway("work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID = 1 ] || exit 65")
+        self.run_headway(
+            "work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID = 1 ] || exit 65"
+        )
         self.assertRegex(self.run_headway("wait", "q")[1], rf"1 job has failed.*\n.*{HINT}\n$")
         self.assertEqual(self.run_headway("wait", "q", "1")[1], "")
         for ids in [], ["1"]:
-            self.assertIn("1 job has failed", self.run_headway("wait", "q", *ids, "--strict", status=1)[1])
+            self.assertIn(
+                "1 job has failed", self.run_headway("wait", "q", *ids, "--strict", status=1)[1]
+            )
         self.run_headway("group", "discard", "q", "g")
         self.assertEqual(self.run_headway("wait", "q", "--strict")[1], "")
-        self.assertRegex(self.run_headway("group", "list", "q")[0], r"(?m)^g +0 +0 +0 +1 +0 +0 +- +1 discarded$")
+        self.assertRegex(
+            self.run_headway("group", "list", "q")[0], r"(?m)^g +0 +0 +0 +1 +0 +0 +- +1 discarded$"
+        )
 
     def test_strict_counts_an_earlier_failure_of_a_command(self):
         self.env["XDG_STATE_HOME"] = self.folder
@@ -83,11 +89,21 @@ class Wait(Case):
     def test_it_takes_the_range_that_pub_prints(self):
         self.publish("bad")
         ids = self.publish("good", "good").split()[0]
-        self.run_headway("work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 1 ] || exit 65")
+        self.run_headway(
+            "work", "q", "g", "--until-empty", "--", "sh", "-c", "[ $HEADWAY_ID != 1 ] || exit 65"
+        )
         self.assertEqual((ids, self.run_headway("wait", "q", ids, "3-3")), ("2-3", ("", "")))
         self.assertEqual(self.run_headway("wait", "q", "2-3 2\n3"), ("", ""))
-        self.assertIn('job 1 of group "g" failed', self.run_headway("wait", "q", "1-3", status=1)[1])
-        for word, message in ("3-2", "valid ID"), ("2-", "valid ID"), ("1-2-3", "valid ID"), ("", "valid ID"), ("1-2000000", "1000000"):
+        self.assertIn(
+            'job 1 of group "g" failed', self.run_headway("wait", "q", "1-3", status=1)[1]
+        )
+        for word, message in (
+            ("3-2", "valid ID"),
+            ("2-", "valid ID"),
+            ("1-2-3", "valid ID"),
+            ("", "valid ID"),
+            ("1-2000000", "1000000"),
+        ):
             self.assertIn(message, self.run_headway("wait", "q", word, status=2)[1])
 
 
@@ -100,7 +116,10 @@ class LateDaemon(Case):
 
     def test_a_worker_waits_for_headwayd_and_then_creates_its_queue(self):
         self.stop_daemon()
-        self.assertIn("not connect", self.run_headway("work", "q", "g", "--until-empty", "--", "cat", status=1)[1])
+        self.assertIn(
+            "not connect",
+            self.run_headway("work", "q", "g", "--until-empty", "--", "cat", status=1)[1],
+        )
         worker = self.start("work", "q", "g", "--", "cat")
         worker.wait_error("waiting up to 60 s")
         self.start_daemon()
@@ -110,7 +129,12 @@ class LateDaemon(Case):
 
     def test_a_worker_does_not_wait_after_a_refused_token(self):
         self.env["HEADWAY_TOKEN"] = "wrong"
-        self.assertNotIn("waiting", self.run_headway(f"--http={self.tcp_url}", "work", "q", "g", "--", "cat", plain=True, status=1)[1])
+        self.assertNotIn(
+            "waiting",
+            self.run_headway(
+                f"--http={self.tcp_url}", "work", "q", "g", "--", "cat", plain=True, status=1
+            )[1],
+        )
 
     def check_that_a_worker_gives_up_after_a_minute(self):
         self.stop_daemon()

@@ -4,5 +4,5 @@ import { Buffer, File } from 'node:buffer';
 
 globalThis.File ??= File;
 String.prototype.toWellFormed ??= function () {
-    return Buffer.from(String(this)).toString();
+  return Buffer.from(String(this)).toString();
 };

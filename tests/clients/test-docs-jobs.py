@@ -11,44 +11,59 @@ import harness  # noqa: E402
 from shell_case import ROOT, ShellCase, blocks  # noqa: E402
 
 
-@unittest.skipIf(*[harness.missing(('curl', 'curl'), ('jq', 'jq'), ('notify-send', 'libnotify-bin'))] * 2)
+@unittest.skipIf(
+    *[harness.missing(("curl", "curl"), ("jq", "jq"), ("notify-send", "libnotify-bin"))] * 2
+)
 class Jobs(ShellCase):
     def start_recipe(self, text, bus, group):
         """The last command of @text starts the worker of @group."""
-        shell = self.start(f'set -e\n{text}')
-        harness.wait_for(lambda: self.server.http('GET', f'/bus/{bus}/groups/{group}').status == 200, f'the group {group}')
+        shell = self.start(f"set -e\n{text}")
+        harness.wait_for(
+            lambda: self.server.http("GET", f"/bus/{bus}/groups/{group}").status == 200,
+            f"the group {group}",
+        )
         return shell
 
     def test_the_first_commands_and_their_routes(self):
-        commands = re.search(r'(?ms)^```sh\n(.*?)^```$', pathlib.Path(ROOT, 'docs', 'jobs.md').read_text('utf-8'))[1]
-        routes, = blocks('docs/http-api.md', 'Jobs')
-        self.script('resize.sh', 'echo "small-$(cat)"')
-        shell = self.start(f'set -e\n{commands}echo end; wait')
-        shell.wait(lambda: 'end' in shell.lines, 'the last command')
-        self.assertEqual((shell.lines.count('small-cat.jpg'), shell.err), (2, []))
-        self.assertIn('result     small-cat.jpg', shell.lines)
-        self.assertRegex(self.run_shell(routes), r'(?s)"jobs":\[\].*"count":0.*"result":"small-cat.jpg"')
+        commands = re.search(
+            r"(?ms)^```sh\n(.*?)^```$", pathlib.Path(ROOT, "docs", "jobs.md").read_text("utf-8")
+        )[1]
+        (routes,) = blocks("docs/http-api.md", "Jobs")
+        self.script("resize.sh", 'echo "small-$(cat)"')
+        shell = self.start(f"set -e\n{commands}echo end; wait")
+        shell.wait(lambda: "end" in shell.lines, "the last command")
+        self.assertEqual((shell.lines.count("small-cat.jpg"), shell.err), (2, []))
+        self.assertIn("result     small-cat.jpg", shell.lines)
+        self.assertRegex(
+            self.run_shell(routes), r'(?s)"jobs":\[\].*"count":0.*"result":"small-cat.jpg"'
+        )
 
     def test_a_dead_letter_becomes_a_notification(self):
-        desktop = self.start_mock('notification_daemon')
-        self.wait_for_name('org.freedesktop.Notifications')
-        shell = self.start_recipe(blocks('docs/jobs.md', 'Reports')[0], 'reports', 'notify')
-        self.script('resize.sh', 'echo "not an image" >&2; exit 65')
-        self.run_shell('headway pub photos image.new 1; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1')
+        desktop = self.start_mock("notification_daemon")
+        self.wait_for_name("org.freedesktop.Notifications")
+        shell = self.start_recipe(blocks("docs/jobs.md", "Reports")[0], "reports", "notify")
+        self.script("resize.sh", 'echo "not an image" >&2; exit 65')
+        self.run_shell(
+            "headway pub photos image.new 1; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1"
+        )
         text = '"image.new failed" "the command exited with status 65: not an image"'
         desktop.wait(lambda: any(text in line for line in desktop.lines), text)
-        self.script('resize.sh', r"printf %s 'C:\351 <b>&' >&2; exit 65")
-        self.run_shell('headway pub photos image.new 2; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1')
+        self.script("resize.sh", r"printf %s 'C:\351 <b>&' >&2; exit 65")
+        self.run_shell(
+            "headway pub photos image.new 2; headway work photos thumbnails --until-empty -- ./resize.sh 2>&1"
+        )
         escaped = r'65: C:\351 &lt;b&gt;&amp;"'
         desktop.wait(lambda: any(escaped in line for line in desktop.lines), escaped)
         self.assertEqual(shell.err, [])
 
     def test_the_second_queue_gets_the_result_of_the_first(self):
-        self.script('encode.sh', 'echo "$(cat).webm"')
-        self.script('upload.sh', 'echo "uploading $1"')
-        shell = self.start_recipe(blocks('docs/jobs.md', 'Reports')[1], 'encoded', 'upload')
+        self.script("encode.sh", 'echo "$(cat).webm"')
+        self.script("upload.sh", 'echo "uploading $1"')
+        shell = self.start_recipe(blocks("docs/jobs.md", "Reports")[1], "encoded", "upload")
         self.run_shell('headway pub videos video.new --string "my cat"')
-        self.assertEqual((shell.wait_lines(2), shell.err), (['my cat.webm', 'uploading my cat.webm'], []))
+        self.assertEqual(
+            (shell.wait_lines(2), shell.err), (["my cat.webm", "uploading my cat.webm"], [])
+        )
 
 
 harness.main()

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""docs/server.md from top to bottom, with Chromium and Prometheus. tests/system runs its container."""
+"""docs/server.md from top to bottom, with Chromium and Prometheus. tests/system runs its container.
+"""
 import os
 import pathlib
 import re
@@ -19,54 +20,84 @@ ROOT = pathlib.Path(DOCS).parent
 
 def is_listening(port):
     with socket.socket() as probe:
-        return probe.connect_ex(('127.0.0.1', port)) == 0
+        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 class ServerTest(BrowserCase):
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith(('DBUS_', 'XDG_', 'DISPLAY'))}
-        self.environment.update(HOME=self.folder, XDG_RUNTIME_DIR=self.folder, PYTHONPATH=str(ROOT / 'src/clients/python'),
-                                PYTHONDONTWRITEBYTECODE='1', PATH=f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}')
+        self.environment = {
+            name: value
+            for name, value in os.environ.items()
+            if not name.startswith(("DBUS_", "XDG_", "DISPLAY"))
+        }
+        self.environment.update(
+            HOME=self.folder,
+            XDG_RUNTIME_DIR=self.folder,
+            PYTHONPATH=str(ROOT / "src/clients/python"),
+            PYTHONDONTWRITEBYTECODE="1",
+            PATH=f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}',
+        )
         self.port, self.site = harness.free_port(), harness.free_port()
-        self.run_block('headwayd --no-dbus', self.port)
+        self.run_block("headwayd --no-dbus", self.port)
 
-    def block(self, part, page='docs/server.md'):
-        text, = (block for block in re.findall(r'(?ms)^```\w+\n(.*?)^```', (ROOT / page).read_text(encoding='utf-8')) if part in block)
-        changes = {'8787': self.port, '8000': self.site, '/usr/local/share/headway': ROOT / 'data/prometheus',
-                   '/usr/local/libexec/headwayd': os.environ['HEADWAYD']}
-        return re.sub('|'.join(changes), lambda match: str(changes[match[0]]), text)
+    def block(self, part, page="docs/server.md"):
+        (text,) = (
+            block
+            for block in re.findall(
+                r"(?ms)^```\w+\n(.*?)^```", (ROOT / page).read_text(encoding="utf-8")
+            )
+            if part in block
+        )
+        changes = {
+            "8787": self.port,
+            "8000": self.site,
+            "/usr/local/share/headway": ROOT / "data/prometheus",
+            "/usr/local/libexec/headwayd": os.environ["HEADWAYD"],
+        }
+        return re.sub("|".join(changes), lambda match: str(changes[match[0]]), text)
 
     def save(self, name, text):
-        pathlib.Path(self.folder, name).write_text(text, encoding='utf-8')
+        pathlib.Path(self.folder, name).write_text(text, encoding="utf-8")
 
     def run_block(self, part, port=None):
-        self.start('sh', '-c', self.block(part))
-        harness.wait_for(lambda: port is None or is_listening(port), f'listening of {part}')
+        self.start("sh", "-c", self.block(part))
+        harness.wait_for(lambda: port is None or is_listening(port), f"listening of {part}")
 
     def test_an_export_from_its_button_to_its_result(self):
-        self.shell(self.block('token create worker'))
-        self.save('app.py', self.block('make_server'))
-        self.run_block('python3 app.py', self.site)
-        self.open(f'http://localhost:{self.site}')
-        with self.page.loading('the page of the export'):
-            self.page.click('button')
-        self.page.wait_text('body', 'Waiting')
-        self.save('worker.py', self.block('def render'))
-        self.run_block('python3 worker.py')
-        self.page.wait_text('#state', r'^\d+ %$')
-        self.page.wait_text('#state', r'^Ready: /files/1\.csv$')
+        self.shell(self.block("token create worker"))
+        self.save("app.py", self.block("make_server"))
+        self.run_block("python3 app.py", self.site)
+        self.open(f"http://localhost:{self.site}")
+        with self.page.loading("the page of the export"):
+            self.page.click("button")
+        self.page.wait_text("body", "Waiting")
+        self.save("worker.py", self.block("def render"))
+        self.run_block("python3 worker.py")
+        self.page.wait_text("#state", r"^\d+ %$")
+        self.page.wait_text("#state", r"^Ready: /files/1\.csv$")
 
     def test_prometheus_loads_the_alerts_and_gets_the_jobs(self):
-        self.shell(self.block('token create worker') + self.block('token create prometheus',
-                                                                  'docs/monitoring.md') + 'headway pub exports t 1')
-        self.save('prometheus.yml', self.block('scrape_configs', 'docs/monitoring.md'))
-        self.assertRegex(self.shell('promtool check config prometheus.yml'), r'[1-9]\d* rules found')
-        token = self.shell('cat prometheus.token')
-        request = urllib.request.Request(f'http://127.0.0.1:{self.port}/metrics', headers={'Authorization': f'Bearer {token}'})
+        self.shell(
+            self.block("token create worker")
+            + self.block("token create prometheus", "docs/monitoring.md")
+            + "headway pub exports t 1"
+        )
+        self.save("prometheus.yml", self.block("scrape_configs", "docs/monitoring.md"))
+        self.assertRegex(
+            self.shell("promtool check config prometheus.yml"), r"[1-9]\d* rules found"
+        )
+        token = self.shell("cat prometheus.token")
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{self.port}/metrics", headers={"Authorization": f"Bearer {token}"}
+        )
         with urllib.request.urlopen(request) as answer:
-            self.assertRegex(answer.read().decode(), r'headway_group_jobs\{.*"render".*"waiting"\} 1')
+            self.assertRegex(
+                answer.read().decode(), r'headway_group_jobs\{.*"render".*"waiting"\} 1'
+            )
 
 
-if __name__ == '__main__':
-    harness.main(harness.missing((chromium.find() or 'chromium', 'chromium'), ('promtool', 'prometheus')))
+if __name__ == "__main__":
+    harness.main(
+        harness.missing((chromium.find() or "chromium", "chromium"), ("promtool", "prometheus"))
+    )

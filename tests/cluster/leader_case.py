@@ -19,7 +19,12 @@ def take(machine, most=1, **members):
 
 
 def settle(machine, action, jobs, **members):
-    machine.call("POST", f"/groups/g/{action}", {"receipts": [job["receipt"] for job in jobs], **members}, 204)
+    machine.call(
+        "POST",
+        f"/groups/g/{action}",
+        {"receipts": [job["receipt"] for job in jobs], **members},
+        204,
+    )
 
 
 def work_off(machine):
@@ -31,7 +36,11 @@ def work_off(machine):
 
 
 def count(machine):
-    return {name: value for name, value in machine.ask("GET", "/groups/g")[1].items() if value and name in COUNTERS}
+    return {
+        name: value
+        for name, value in machine.ask("GET", "/groups/g")[1].items()
+        if value and name in COUNTERS
+    }
 
 
 class JobsCase(ClusterCase):
@@ -49,8 +58,15 @@ class JobsCase(ClusterCase):
     def open_session(self, user="postgres"):
         """Returns a function that runs a statement in it, and returns the output with any error."""
         address = self.servers.address(user=user) + "?target_session_attrs=primary"
-        psql = self.enterContext(subprocess.Popen([f"{PROGRAMS}/psql", "-XAtq", address],
-                                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        psql = self.enterContext(
+            subprocess.Popen(
+                [f"{PROGRAMS}/psql", "-XAtq", address],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+            )
+        )
 
         def run(statement):
             print(f"{statement};\n\\echo END", file=psql.stdin, flush=True)

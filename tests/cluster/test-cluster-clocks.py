@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A machine whose wall clock differs from that of the database. libfaketime leaves its monotonic clock alone."""
+"""A machine whose wall clock differs from that of the database. libfaketime leaves its monotonic
+clock alone.
+"""
 import contextlib
 import glob
 import os
@@ -21,7 +23,12 @@ SUSPEND = os.path.join(os.environ["G_TEST_BUILDDIR"], "daemon", "libsuspend.so")
 def get_offset(machine):
     with contextlib.closing(machine.daemon.http()) as connection:
         connection.request("GET", "/metrics")
-        return int(re.search(rb"(?m)^headway_cluster_clock_offset_seconds (-?\d+)$", connection.getresponse().read())[1])
+        return int(
+            re.search(
+                rb"(?m)^headway_cluster_clock_offset_seconds (-?\d+)$",
+                connection.getresponse().read(),
+            )[1]
+        )
 
 
 class ClockTest(JobsCase):
@@ -31,8 +38,13 @@ class ClockTest(JobsCase):
 
     def wrong_machine(self, offset):
         self.set_clock(offset)
-        wrapper = ["env", f"LD_PRELOAD={glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0]}", "FAKETIME_NO_CACHE=1",
-                   f"FAKETIME_TIMESTAMP_FILE={self.folder}/clock", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+        wrapper = [
+            "env",
+            f"LD_PRELOAD={glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0]}",
+            "FAKETIME_NO_CACHE=1",
+            f"FAKETIME_TIMESTAMP_FILE={self.folder}/clock",
+            "FAKETIME_DONT_FAKE_MONOTONIC=1",
+        ]
         return Machine(self, "wrong", f"cluster='{self.servers.address()}'\n", wrapper)
 
     def lead(self, machine):
@@ -48,16 +60,27 @@ class ClockTest(JobsCase):
         last_id = machine.call("GET")["lastEventId"]
         machine.call("POST", "/events", {"topic": "t", "data": "soon", "delayMs": 100})
         machine.wait_for(last_id + 1)
-        self.assertEqual([each["data"] for each in machine.call("GET", f"/log?after={last_id}")["events"]], ["soon"])
+        self.assertEqual(
+            [each["data"] for each in machine.call("GET", f"/log?after={last_id}")["events"]],
+            ["soon"],
+        )
 
     def test_a_delay_through_a_machine_that_is_behind(self):
         leader, wrong = self.lead(self.machine("a")), self.wrong_machine("-1h").join()
         for members in {"delayMs": HALF_HOUR_MS}, {"everyMs": HALF_HOUR_MS, "key": "k"}:
-            self.assert_due_in(HALF_HOUR_MS, lambda: wrong.call("POST", "/events", {"topic": "t", "data": 1, **members})["at"])
+            self.assert_due_in(
+                HALF_HOUR_MS,
+                lambda: wrong.call("POST", "/events", {"topic": "t", "data": 1, **members})["at"],
+            )
         at = round(time.time() * 1000) + HALF_HOUR_MS
-        self.assertEqual(wrong.call("POST", "/events", {"topic": "t", "data": 1, "at": at})["at"], at)
+        self.assertEqual(
+            wrong.call("POST", "/events", {"topic": "t", "data": 1, "at": at})["at"], at
+        )
         self.assert_only_a_short_delay_ends(wrong)
-        self.assertRegex(wrong.daemon.errors(), r'the clock of machine "wrong" is 3\d\d\d s behind that of the database')
+        self.assertRegex(
+            wrong.daemon.errors(),
+            r'the clock of machine "wrong" is 3\d\d\d s behind that of the database',
+        )
         self.assertAlmostEqual(get_offset(wrong), -3600, delta=5)
         self.assertEqual(get_offset(leader), 0)
 
@@ -74,13 +97,19 @@ class ClockTest(JobsCase):
         seconds.write_text("...")
         os.kill(laptop.daemon.pid, signal.SIGCONT)
         before = time.time()
-        due = laptop.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": HALF_HOUR_MS})["at"]
+        due = laptop.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": HALF_HOUR_MS})[
+            "at"
+        ]
         self.assertGreater((due - HALF_HOUR_MS) / 1000, before - 1)
 
     def test_a_local_bus_keeps_the_clock_of_its_machine(self):
         wrong = self.lead(self.wrong_machine("-1h"))
-        self.assert_due_in(-HALF_HOUR_MS,
-                           lambda: wrong.request("POST", "/bus/local/events", {"topic": "t", "data": 1, "delayMs": HALF_HOUR_MS})[1]["at"])
+        self.assert_due_in(
+            -HALF_HOUR_MS,
+            lambda: wrong.request(
+                "POST", "/bus/local/events", {"topic": "t", "data": 1, "delayMs": HALF_HOUR_MS}
+            )[1]["at"],
+        )
 
     def test_a_leader_whose_clock_jumps_either_way(self):
         wrong, other = self.lead(self.wrong_machine("+0")), self.machine("b").join()
@@ -90,7 +119,9 @@ class ClockTest(JobsCase):
             self.assert_only_a_short_delay_ends(other)
         wait_until(lambda: "the clock of machine" in wrong.daemon.errors(), "the warning")
         self.set_clock("+0")
-        wait_until(lambda: "agrees with that of the database again" in wrong.daemon.errors(), "the message")
+        wait_until(
+            lambda: "agrees with that of the database again" in wrong.daemon.errors(), "the message"
+        )
 
     def test_a_retry_keeps_its_time_under_the_next_leader(self):
         wrong, other = self.lead(self.wrong_machine("-1h")), self.machine("b").join()

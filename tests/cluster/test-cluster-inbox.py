@@ -15,22 +15,39 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, main, read_text, wait_until  # noqa: E402
-from leader_case import IS_LONG, IS_SHORT, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
+from leader_case import (
+    IS_LONG,
+    IS_SHORT,
+    MIB,
+    JobsCase,
+    count,
+    settle,
+    take,
+    work_off,
+)  # noqa: E402
 from servers import PROGRAMS  # noqa: E402
 
 
 class InboxTest(JobsCase):
     def data(self, machine, total):
-        wait_until(lambda: self.sql("SELECT count(*) - count(refused) FROM headway.inbox") == "0", "an empty inbox")
+        wait_until(
+            lambda: self.sql("SELECT count(*) - count(refused) FROM headway.inbox") == "0",
+            "an empty inbox",
+        )
         machine.wait_for(total)
-        return [event["data"] for event in map(json.loads, machine.shell("headway log jobs --json").splitlines())]
+        return [
+            event["data"]
+            for event in map(json.loads, machine.shell("headway log jobs --json").splitlines())
+        ]
 
     def test_only_what_commits_is_published_however_late(self):
         a, b = self.pair()
         slow = self.open_session()
         slow("BEGIN; SELECT headway.publish('jobs', 't', '\"late\"')")
         self.sql("BEGIN; SELECT headway.publish('jobs', 't', '\"never\"'); ROLLBACK")
-        self.sql("SELECT headway.publish('jobs', 't', '\"soon\"', at => now() + '1 s'), headway.publish('jobs', 't', NULL)")
+        self.sql(
+            "SELECT headway.publish('jobs', 't', '\"soon\"', at => now() + '1 s'), headway.publish('jobs', 't', NULL)"
+        )
         self.assertEqual(self.data(b, 2), [None, "soon"])
         time.sleep(60 if IS_LONG else 0)
         a.post({})
@@ -43,11 +60,19 @@ class InboxTest(JobsCase):
         publish = "SELECT headway.publish('jobs', 't', to_jsonb(repeat('x', 300000)), at => now() + '1 h')"
         for statement in "BEGIN ISOLATION LEVEL SERIALIZABLE", publish, publish, "COMMIT":
             self.assertEqual([session(statement) for session in sessions], ["", ""])
-        wait_until(lambda: "is full" in sessions[0](f"BEGIN ISOLATION LEVEL SERIALIZABLE; {publish}; ROLLBACK"), "the limit")
+        wait_until(
+            lambda: "is full"
+            in sessions[0](f"BEGIN ISOLATION LEVEL SERIALIZABLE; {publish}; ROLLBACK"),
+            "the limit",
+        )
         self.sql("UPDATE headway.inbox SET refused = now()")
         wait_until(lambda: sessions[0](publish) == "", "room")
         self.sql("UPDATE headway.inbox SET refused = now()")
-        wait_until(lambda: self.sql("SELECT FROM headway.sweep(); SELECT count(*) FROM headway.inbox") == "4", "the sweep")
+        wait_until(
+            lambda: self.sql("SELECT FROM headway.sweep(); SELECT count(*) FROM headway.inbox")
+            == "4",
+            "the sweep",
+        )
 
     def test_a_role_needs_only_its_permission(self):
         a = self.machine("a").join()
@@ -65,64 +90,114 @@ class InboxTest(JobsCase):
         self.assertEqual(shop(publish("'customer'")), "")
         for name in "sql:postgres", "token:web", "prog:x@a", "", "a b":
             self.assertRegex(shop(publish(f"'{name}'")), "may not publish as|invalid principal")
-        for statement in ("SELECT * FROM headway.inbox", "SELECT headway.allow('shop', 'x')", "SELECT headway.end_sessions(NULL)",
-                          "SELECT headway.put_reports('x', '{\"jobs\": []}')"):
+        for statement in (
+            "SELECT * FROM headway.inbox",
+            "SELECT headway.allow('shop', 'x')",
+            "SELECT headway.end_sessions(NULL)",
+            "SELECT headway.put_reports('x', '{\"jobs\": []}')",
+        ):
             self.assertIn("permission denied", shop(statement))
         self.sql("SELECT headway.disallow('shop', 'jobs')")
         self.assertIn("may not publish to", shop(publish("NULL")))
         self.data(a, 2)
-        self.assertEqual(sorted(event["principal"] for event in a.call("GET", "/log")["events"]), ["customer", "sql:shop"])
+        self.assertEqual(
+            sorted(event["principal"] for event in a.call("GET", "/log")["events"]),
+            ["customer", "sql:shop"],
+        )
 
     def test_sql_refuses_what_headwayd_refuses(self):
         a = self.machine("a").join()
         session = self.open_session()
         source = read_text(HERE / "../../src/engine/event/topic.c")
         types = re.findall(r'"(\w+)",', source.partition("reserved_types[]")[2].partition("}")[0])
-        topics = ["", "a.", ".a", "a..b", "a*", "headway.x", "headway", "ü x'\"\\", "a\tb", "a\x7f", "a\x85", "a\n", "é" * 128, "é" * 129,
-                  "a." * 19 + "a", "a." * 20 + "a"]
+        topics = [
+            "",
+            "a.",
+            ".a",
+            "a..b",
+            "a*",
+            "headway.x",
+            "headway",
+            "ü x'\"\\",
+            "a\tb",
+            "a\x7f",
+            "a\x85",
+            "a\n",
+            "é" * 128,
+            "é" * 129,
+            "a." * 19 + "a",
+            "a." * 20 + "a",
+        ]
         types += ["", "é", "headway.x", "a:b/c", "x" * 129]
         for topic, kind in [*((topic, "x") for topic in topics), *(("t", kind) for kind in types)]:
             output = session(f"SELECT headway.publish('jobs', $q${topic}$q$, '1', $q${kind}$q$)")
             status = a.ask("POST", "/events", {"topic": topic, "type": kind, "data": 1})[0]
             self.assertEqual(output == "", status == 200, (topic, kind, output))
         self.assertIn("no cluster bus", session("SELECT headway.publish('other', 't', '1')"))
-        self.assertEqual((len(self.data(a, 10)), self.sql("SELECT count(*) FROM headway.inbox")), (10, "0"))
+        self.assertEqual(
+            (len(self.data(a, 10)), self.sql("SELECT count(*) FROM headway.inbox")), (10, "0")
+        )
 
     def test_a_row_that_cannot_be_published_is_set_aside(self):
         a, b = self.pair()
-        self.sql("SELECT headway.publish('jobs', 't', d) FROM unnest(ARRAY[to_jsonb(repeat('é', 2000000)), "
-                 "(repeat('[', 200) || repeat(']', 200))::jsonb, '3']) d; "
-                 "SELECT headway.publish('jobs', 't', to_jsonb(repeat('4', 900000)), at => now() + '1 h') FROM generate_series(1, 5)")
-        wait_until(lambda: "\ninbox        1 waiting, 2 refused\n" in b.shell("headway info jobs"), "the counts")
+        self.sql(
+            "SELECT headway.publish('jobs', 't', d) FROM unnest(ARRAY[to_jsonb(repeat('é', 2000000)), "
+            "(repeat('[', 200) || repeat(']', 200))::jsonb, '3']) d; "
+            "SELECT headway.publish('jobs', 't', to_jsonb(repeat('4', 900000)), at => now() + '1 h') FROM generate_series(1, 5)"
+        )
+        wait_until(
+            lambda: "\ninbox        1 waiting, 2 refused\n" in b.shell("headway info jobs"),
+            "the counts",
+        )
         self.assertIn('headway_inbox_rows{state="refused"} 2', b.shell("headway metrics"))
-        self.assertEqual(self.sql("SELECT split_part(reason, ':', 1) FROM headway.inbox ORDER BY number"), "too_large\ninvalid_json")
+        self.assertEqual(
+            self.sql("SELECT split_part(reason, ':', 1) FROM headway.inbox ORDER BY number"),
+            "too_large\ninvalid_json",
+        )
         self.assertEqual([event["data"] for event in a.call("GET", "/log")["events"]], [3])
-        self.sql("UPDATE headway.inbox SET refused = refused - interval '7 days'; SELECT headway.sweep()")
+        self.sql(
+            "UPDATE headway.inbox SET refused = refused - interval '7 days'; SELECT headway.sweep()"
+        )
         self.assertEqual(self.sql("SELECT left(data, 2) FROM headway.inbox"), '"4')
 
     def test_on_a_full_queue_rows_wait_in_order_and_others_go_on(self):
         _, b = self.queue(keepBytes=MIB)
-        flood = ("SELECT headway.publish('jobs', 't', jsonb_build_array(n, repeat('x', n * 7919 % 3000)), principal => 'flood') "
-                 "FROM generate_series({}, {}) n").format
+        flood = (
+            "SELECT headway.publish('jobs', 't', jsonb_build_array(n, repeat('x', n * 7919 % 3000)), principal => 'flood') "
+            "FROM generate_series({}, {}) n"
+        ).format
         self.sql(flood(1, 500))
         wait_until(lambda: count(b).get("waiting", 0) > 200, "a full queue")
         self.assertIn("is full for role", self.open_session()(flood(1, 600)))
         self.sql("SELECT headway.publish('jobs', 't', '[0]', principal => 'quiet')")
-        wait_until(lambda: b.call("GET", "/jobs?principal=quiet")["jobs"], "the job of the other principal")
+        wait_until(
+            lambda: b.call("GET", "/jobs?principal=quiet")["jobs"], "the job of the other principal"
+        )
         events = []
         wait_until(lambda: events.extend(work_off(b)) or len(events) > 500, "all jobs")
-        self.assertEqual([event["data"][0] for event in events if event["principal"] == "flood"], list(range(1, 501)))
+        self.assertEqual(
+            [event["data"][0] for event in events if event["principal"] == "flood"],
+            list(range(1, 501)),
+        )
 
     def test_a_leader_that_is_killed_while_it_drains_publishes_each_row_once(self):
         machines = dict(zip("ab", self.pair(keepBytes=64 * MIB)))
         batch = 50_000 if IS_LONG else 3000 if IS_SHORT else 10_000
         total = n_kills = 0
-        while (is_draining := self.sql("SELECT EXISTS (SELECT FROM headway.inbox)") == "t") or n_kills < 2 or total < 2 * batch:
+        while (
+            (is_draining := self.sql("SELECT EXISTS (SELECT FROM headway.inbox)") == "t")
+            or n_kills < 2
+            or total < 2 * batch
+        ):
             if not is_draining:
-                self.sql(f"SELECT count(headway.publish('jobs', 't', to_jsonb(n))) FROM generate_series({total + 1}, {total + batch}) n")
+                self.sql(
+                    f"SELECT count(headway.publish('jobs', 't', to_jsonb(n))) FROM generate_series({total + 1}, {total + batch}) n"
+                )
                 total += batch
             time.sleep(random.uniform(0.1, 0.4) if IS_LONG else random.uniform(0, 0.2))
-            if leader := machines.get(self.sql("SELECT node FROM headway.bus JOIN headway.session ON id = leader")):
+            if leader := machines.get(
+                self.sql("SELECT node FROM headway.bus JOIN headway.session ON id = leader")
+            ):
                 leader.daemon.stop(signal.SIGKILL)
                 leader.start()
                 n_kills += 1
@@ -132,8 +207,10 @@ class InboxTest(JobsCase):
 class RowsAreJobsTest(JobsCase):
     def publish(self, total=1, topic="'t'", size=0, **arguments):
         more = "".join(f", {name} => {value}" for name, value in arguments.items())
-        self.sql(f"SELECT count(headway.publish('jobs', {topic}, jsonb_build_array(n, repeat('x', {size})){more})) "
-                 f"FROM generate_series(1, {total}) n")
+        self.sql(
+            f"SELECT count(headway.publish('jobs', {topic}, jsonb_build_array(n, repeat('x', {size})){more})) "
+            f"FROM generate_series(1, {total}) n"
+        )
 
     def count_rows(self):
         return int(self.sql("SELECT count(*) FROM headway.inbox"))
@@ -157,8 +234,16 @@ class RowsAreJobsTest(JobsCase):
             elif turn % 3 == 1:
                 self.assertEqual(machine.call("POST", "/jobs/cancel", {"all": True})["count"], 1)
             else:
-                self.assertNotIn("empty", machine.call("POST", "/groups/g/take", {"untilEmpty": True, "waitMs": 0}))
-                self.assertEqual(machine.call("POST", "/jobs/cancel", {"states": ["waiting", "running"]})["count"], 1)
+                self.assertNotIn(
+                    "empty",
+                    machine.call("POST", "/groups/g/take", {"untilEmpty": True, "waitMs": 0}),
+                )
+                self.assertEqual(
+                    machine.call("POST", "/jobs/cancel", {"states": ["waiting", "running"]})[
+                        "count"
+                    ],
+                    1,
+                )
                 machine.call("DELETE", "/groups/g", None, 204)
                 machine.call("PUT", "/groups/g", {"from": "now"}, 201)
         machines[1].shell("headway wait jobs --timeout=20")
@@ -166,13 +251,23 @@ class RowsAreJobsTest(JobsCase):
     def test_the_commands_wait_for_the_row_that_a_job_commits(self):
         a, b = self.queue()
         self.publish()
-        chain = (f"n=$HEADWAY_ID; echo $n; [ $n = 6 ] || {PROGRAMS}/psql -Xqt {self.servers.first.address()} "
-                 "-c \"DO 'BEGIN PERFORM headway.publish(''jobs'', ''t'', ''1''); END'\"")
+        chain = (
+            f"n=$HEADWAY_ID; echo $n; [ $n = 6 ] || {PROGRAMS}/psql -Xqt {self.servers.first.address()} "
+            "-c \"DO 'BEGIN PERFORM headway.publish(''jobs'', ''t'', ''1''); END'\""
+        )
         with ThreadPoolExecutor() as pool:
             waiter = pool.submit(a.shell, "headway wait jobs; headway group list jobs --json")
-            done = subprocess.run(["headway", "work", "jobs", "g", "--until-empty", "--", "sh", "-c", chain], env=b.environment,
-                                  capture_output=True, text=True, timeout=60, check=True)
-            self.assertEqual((done.stdout.split(), json.loads(waiter.result())[0]["done"]), (list("123456"), 6))
+            done = subprocess.run(
+                ["headway", "work", "jobs", "g", "--until-empty", "--", "sh", "-c", chain],
+                env=b.environment,
+                capture_output=True,
+                text=True,
+                timeout=60,
+                check=True,
+            )
+            self.assertEqual(
+                (done.stdout.split(), json.loads(waiter.result())[0]["done"]), (list("123456"), 6)
+            )
 
     def test_rows_for_another_group_keep_nobody_waiting(self):
         a, _ = self.queue()
@@ -203,7 +298,9 @@ class RowsAreJobsTest(JobsCase):
         a, _ = self.queue(keepBytes=MIB)
         a.call("PUT", "/groups/slow", {}, 201)
         self.flood(a)
-        self.assertIn("still has rows in its inbox", a.shell("headway cancel jobs --all --group=g", 1))
+        self.assertIn(
+            "still has rows in its inbox", a.shell("headway cancel jobs --all --group=g", 1)
+        )
         self.assertFalse(a.call("GET", "/jobs?group=g&wait=300ms")["finished"])
         a.shell("headway cancel jobs --all; headway wait jobs")
         self.assertEqual((count(a), self.count_rows()), ({"cancelled": 690}, 0))
@@ -213,13 +310,25 @@ class RowsAreJobsTest(JobsCase):
         a.call("PUT", "/groups/g", {"by": "topic"}, 201)
         self.flood(a, total=1400)
         self.publish(2100 if IS_LONG else 600, "'quiet.' || n * 7919 % 2099")
-        wait_until(lambda: self.sql("SELECT count(*) FROM headway.inbox WHERE topic <> 'flood'") == "0", "the quiet topics")
+        wait_until(
+            lambda: self.sql("SELECT count(*) FROM headway.inbox WHERE topic <> 'flood'") == "0",
+            "the quiet topics",
+        )
         self.assertGreater(self.count_rows(), 100)
         events = []
-        wait_until(lambda: events.extend(work_off(a)) or a.call("GET", "/jobs?wait=1s")["finished"], "all jobs")
+        wait_until(
+            lambda: events.extend(work_off(a)) or a.call("GET", "/jobs?wait=1s")["finished"],
+            "all jobs",
+        )
         for is_flood in True, False:
-            numbers = [each["data"][0] for each in sorted(events, key=lambda each: each["id"]) if (each["topic"] == "flood") == is_flood]
-            self.assertEqual(numbers, list(range(1, 1 + (1400 if is_flood else 2100 if IS_LONG else 600))))
+            numbers = [
+                each["data"][0]
+                for each in sorted(events, key=lambda each: each["id"])
+                if (each["topic"] == "flood") == is_flood
+            ]
+            self.assertEqual(
+                numbers, list(range(1, 1 + (1400 if is_flood else 2100 if IS_LONG else 600)))
+            )
 
     def test_without_a_group_by_topic_no_row_passes(self):
         a, _ = self.queue(keepBytes=MIB)
@@ -230,10 +339,19 @@ class RowsAreJobsTest(JobsCase):
     def test_a_row_with_a_time_is_a_scheduled_event(self):
         a, b = self.queue()
         self.publish(2, at="now() + '1 day'")
-        self.assertEqual([each["event"]["principal"] for each in b.call("GET", "/scheduled")["events"]], ["sql:postgres"] * 2)
+        self.assertEqual(
+            [each["event"]["principal"] for each in b.call("GET", "/scheduled")["events"]],
+            ["sql:postgres"] * 2,
+        )
         self.publish(at="now() + '1 day'")
         b.post({"delayMs": 3_600_000})
-        self.assertEqual((b.shell("headway scheduled jobs --cancel-all --owner=sql:postgres"), self.count_rows()), ("3\n", 0))
+        self.assertEqual(
+            (
+                b.shell("headway scheduled jobs --cancel-all --owner=sql:postgres"),
+                self.count_rows(),
+            ),
+            ("3\n", 0),
+        )
         self.publish(at="now() + '3 s'")
         self.assertEqual(len(b.call("GET", "/scheduled")["events"]), 2)
         a.daemon.stop(signal.SIGKILL)
@@ -248,7 +366,9 @@ class RowsAreJobsTest(JobsCase):
         self.publish(1, "'soon'", 1100, at="now() + '1 s'")
         self.assertEqual(take(a, waitMs=20_000)[0]["event"]["topic"], "soon")
         self.assertEqual(a.shell("headway scheduled jobs --cancel-all --owner=sql:shop"), "0\n")
-        self.assertEqual((a.shell("headway scheduled jobs --cancel-all"), self.count_rows()), ("501\n", 0))
+        self.assertEqual(
+            (a.shell("headway scheduled jobs --cancel-all"), self.count_rows()), ("501\n", 0)
+        )
         self.assertNotIn("security", a.daemon.errors())
 
     def test_a_cancellation_by_topic_follows_the_rows_that_take_its_room(self):
@@ -294,12 +414,21 @@ class RowsAreJobsTest(JobsCase):
 
     def test_rows_from_before_the_migration_and_of_a_removed_bus_are_no_exception(self):
         a = self.machine("a").join()
-        self.sql("BEGIN; SELECT headway.publish('jobs', topic, '1') FROM unnest('{first,second,lost}'::text[]) topic;"
-                 "UPDATE headway.inbox SET due = '-infinity' WHERE topic = 'second';"
-                 "UPDATE headway.inbox SET bus = 99 WHERE topic = 'lost'; COMMIT")
+        self.sql(
+            "BEGIN; SELECT headway.publish('jobs', topic, '1') FROM unnest('{first,second,lost}'::text[]) topic;"
+            "UPDATE headway.inbox SET due = '-infinity' WHERE topic = 'second';"
+            "UPDATE headway.inbox SET bus = 99 WHERE topic = 'lost'; COMMIT"
+        )
         a.wait_for(2)
-        self.assertEqual([event["topic"] for event in a.call("GET", "/log")["events"]], ["first", "second"])
-        self.assertEqual(self.sql("SELECT headway.sweep_inbox(); SELECT left(reason, 6) FROM headway.inbox").split()[-1], "closed")
+        self.assertEqual(
+            [event["topic"] for event in a.call("GET", "/log")["events"]], ["first", "second"]
+        )
+        self.assertEqual(
+            self.sql(
+                "SELECT headway.sweep_inbox(); SELECT left(reason, 6) FROM headway.inbox"
+            ).split()[-1],
+            "closed",
+        )
 
     def test_a_due_row_goes_before_the_rows_that_wait_for_room(self):
         a, _ = self.queue(keepBytes=MIB)

@@ -22,7 +22,15 @@ from concurrent.futures import ThreadPoolExecutor
 from gi.repository import Gio, GLib
 
 sys.dont_write_bytecode = True
-from cluster_harness import HERE, ClusterCase, Machine, diagnose, main, read_text, wait_until  # noqa: E402
+from cluster_harness import (
+    HERE,
+    ClusterCase,
+    Machine,
+    diagnose,
+    main,
+    read_text,
+    wait_until,
+)  # noqa: E402
 from leader_case import DAY_MS, IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
 from program import Program  # noqa: E402
 
@@ -46,19 +54,27 @@ class LeaderTest(JobsCase):
 
     def test_a_close_on_another_machine_waits_for_the_reports_of_the_leader(self):
         a, b = self.queue()
-        a.shell("headway create reports --storage=cluster && headway group set jobs g --report-to=reports")
+        a.shell(
+            "headway create reports --storage=cluster && headway group set jobs g --report-to=reports"
+        )
         for _ in range(4):
             a.call("POST", "/events", [{"topic": "t", "data": 1}] * 1000)
         self.assertEqual(b.call("POST", "/jobs/cancel", {"all": True})["count"], 4000)
         b.call("DELETE", "", None, 204)
-        wait_until(lambda: a.shell("headway log reports --type=job_cancelled | wc -l").strip() == "4000", "the reports")
+        wait_until(
+            lambda: a.shell("headway log reports --type=job_cancelled | wc -l").strip() == "4000",
+            "the reports",
+        )
 
     def test_a_close_does_not_end_the_reports_of_a_leader_that_stops(self):
         a, b = self.queue()
         a.shell("headway create reports --storage=cluster --when-full=refuse --keep-bytes=1M")
         a.shell("headway group set jobs g --report-to=reports")
         b.shell("headway create reports --storage=cluster")
-        while a.request("POST", "/bus/reports/events", [{"topic": "fill", "data": "x" * 4000}] * 5)[0] < 300:
+        while (
+            a.request("POST", "/bus/reports/events", [{"topic": "fill", "data": "x" * 4000}] * 5)[0]
+            < 300
+        ):
             pass
         a.post(*[{}] * 500)
         for jobs in [take(a, 100) for _ in range(5)]:
@@ -70,14 +86,19 @@ class LeaderTest(JobsCase):
             self.assertIn("stays open", str(answer.result()))
         b.shell("headway set reports --keep-bytes=16M")
         wait_until(lambda: b.ask("DELETE")[0] == 204, "the close")
-        wait_until(lambda: b.shell("headway log reports --type=job_done | wc -l").strip() == "500", "the reports")
+        wait_until(
+            lambda: b.shell("headway log reports --type=job_done | wc -l").strip() == "500",
+            "the reports",
+        )
 
     def test_a_close_that_is_refused_does_not_deny_an_acknowledgement(self):
         a, b = self.queue()
         a.post({})
         receipts = [job["receipt"] for job in take(b)]
         with ThreadPoolExecutor() as pool:
-            answer = pool.submit(b.ask, "POST", "/groups/g/take", {"waitMs": 20_000, "ack": receipts})
+            answer = pool.submit(
+                b.ask, "POST", "/groups/g/take", {"waitMs": 20_000, "ack": receipts}
+            )
             self.assert_counts(a, done=1)
             self.sql("UPDATE headway.bus SET state = 'imported', holder = 'x'")
             a.ask("DELETE")
@@ -89,8 +110,12 @@ class LeaderTest(JobsCase):
         a, b = self.queue(keepBytes=64 * MIB)
         a.call("PUT", "/groups/idle", {"topics": ["none"]}, 201)
         with ThreadPoolExecutor() as pool:
-            answers = [pool.submit(machine.ask, "POST", "/groups/idle/take", {"waitMs": 20_000, "worker": name})
-                       for name, machine in (("a", a), ("b", b))]
+            answers = [
+                pool.submit(
+                    machine.ask, "POST", "/groups/idle/take", {"waitMs": 20_000, "worker": name}
+                )
+                for name, machine in (("a", a), ("b", b))
+            ]
             wait_until(lambda: a.call("GET", "/groups/idle")["workers"] == 2, "the workers")
             a.daemon.process.send_signal(signal.SIGSTOP)
             try:
@@ -110,7 +135,9 @@ class LeaderTest(JobsCase):
         self.servers.first.signal_all(signal.SIGSTOP)
         time.sleep(3)
         self.servers.first.signal_all(signal.SIGCONT)
-        self.assertEqual(b.call("POST", "/groups/g/extend", {"receipts": [jobs[0]["receipt"]]})["expired"], [])
+        self.assertEqual(
+            b.call("POST", "/groups/g/extend", {"receipts": [jobs[0]["receipt"]]})["expired"], []
+        )
         self.assertEqual([job["attempt"] for job in take(b, waitMs=20_000)], [2])
 
     def test_a_dead_letter_keeps_only_its_own_event(self):
@@ -124,12 +151,17 @@ class LeaderTest(JobsCase):
         a.stop()
         wait_until(lambda: b.ask("POST", "/jobs/retry", {"all": True})[0] == 200, "the next leader")
         self.assertEqual([int(event["data"].split()[0]) for event in work_off(b)], list(range(40)))
-        wait_until(lambda: self.sql("SELECT count(*) FROM headway.held") == "0", "the release of the events")
+        wait_until(
+            lambda: self.sql("SELECT count(*) FROM headway.held") == "0",
+            "the release of the events",
+        )
 
     def test_another_machine_refuses_a_flood_and_takes_the_jobs_of_others(self):
         _, b = self.queue(keepBytes=MIB)
         flood = {"topic": "t", "data": "x" * 5000, "principal": "flood"}
-        wait_until(lambda: b.ask("POST", "/events", flood)[1].get("code") == "bus_full", "the refusal")
+        wait_until(
+            lambda: b.ask("POST", "/events", flood)[1].get("code") == "bus_full", "the refusal"
+        )
         b.post({"principal": "quiet"})
         work_off(b)
         wait_until(lambda: b.ask("POST", "/events", flood)[0] == 200, "room")
@@ -139,7 +171,16 @@ class LeaderTest(JobsCase):
         b.post({})
         wait_until(lambda: self.sql("SELECT backlogs FROM headway.bus"), "the backlogs")
         with ThreadPoolExecutor(16) as pool:
-            list(pool.map(lambda _: b.ask("POST", "/events", {"topic": "t", "data": "x" * 500_000, "principal": "flood"}), range(64)))
+            list(
+                pool.map(
+                    lambda _: b.ask(
+                        "POST",
+                        "/events",
+                        {"topic": "t", "data": "x" * 500_000, "principal": "flood"},
+                    ),
+                    range(64),
+                )
+            )
         self.assertLessEqual(count(b)["waiting"], 7)
         b.post({"principal": "quiet"})
 
@@ -148,7 +189,10 @@ class LeaderTest(JobsCase):
         a.daemon.kill(signal.SIGSTOP)
         self.addCleanup(a.daemon.close)
         self.sql("UPDATE headway.bus SET backlogs = NULL; NOTIFY headway, 'jobs'")
-        codes = [b.ask("POST", "/events", {"topic": "t", "data": "x" * 200_000})[1].get("code") for _ in range(20)]
+        codes = [
+            b.ask("POST", "/events", {"topic": "t", "data": "x" * 200_000})[1].get("code")
+            for _ in range(20)
+        ]
         self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 2.3 * MIB)
         a.daemon.stop(signal.SIGKILL)
         wait_until(lambda: count(b), "the next leader")
@@ -161,7 +205,9 @@ class LeaderTest(JobsCase):
         self.addCleanup(a.daemon.close)
         b.post(*[{"principal": "quiet"}] * 5)
         with ThreadPoolExecutor() as pool:
-            flood = pool.submit(lambda: [b.post({"data": "x" * 200_000, "principal": "flood"}) for _ in range(150)])
+            flood = pool.submit(
+                lambda: [b.post({"data": "x" * 200_000, "principal": "flood"}) for _ in range(150)]
+            )
             wait_until(lambda: b.call("GET")["lastEventId"] > 90, "the flood")
             time.sleep(0.5)
             if b.call("GET")["leader"] == "a":
@@ -178,24 +224,49 @@ class LeaderTest(JobsCase):
         b.call("PUT", "/groups/slow", {"rate": "1/h"}, 201)
         b.call("PUT", "/groups/paused", {"paused": True, "newestOnly": True}, 201)
         b.post(*[{"topic": f"t{number}", "principal": "ab"[number % 2]} for number in range(8)])
-        for action, members in ("ack", {"result": [1]}), ("nack", {"retry": False, "reason": "bad"}), ("nack", {"delayMs": DAY_MS}):
+        for action, members in (
+            ("ack", {"result": [1]}),
+            ("nack", {"retry": False, "reason": "bad"}),
+            ("nack", {"delayMs": DAY_MS}),
+        ):
             settle(b, action, take(b, worker="w"), **members)
         running = take(b, 2, worker="w", leaseMs=DAY_MS)
         b.call("POST", "/jobs/cancel", {"ids": [running[1]["event"]["id"], 8], "group": "g"})
-        slow, starts = b.call("POST", "/groups/slow/take", {"leaseMs": DAY_MS, "worker": "w"})["jobs"], []
+        slow, starts = (
+            b.call("POST", "/groups/slow/take", {"leaseMs": DAY_MS, "worker": "w"})["jobs"],
+            [],
+        )
         later = {"topic": "t", "data": 1, "principal": "p", "delayMs": DAY_MS, "key": "k"}
         b.call("POST", "/events", later)
         b.call("POST", "/events", {**later, "key": "daily", "everyMs": DAY_MS, "replace": True})
         wait_until(lambda: b.call("GET", "/groups/g")["reportsWaiting"] == 0, "the reports")
 
         def answers():
-            heartbeats = [b.call("POST", f"/groups/{group}/extend", {"receipts": [job["receipt"] for job in jobs], "worker": "w"})
-                          for group, jobs in (("g", running), ("slow", slow))]
-            groups = [{**each, "oldestWaitingMs": 0, "backlogBytes": 0, "spareJobs": 0} for each in b.call("GET", "/groups")]
-            jobs = b.call("GET", "/jobs?state=waiting,running,retrying,done,failed,cancelled")["jobs"]
+            heartbeats = [
+                b.call(
+                    "POST",
+                    f"/groups/{group}/extend",
+                    {"receipts": [job["receipt"] for job in jobs], "worker": "w"},
+                )
+                for group, jobs in (("g", running), ("slow", slow))
+            ]
+            groups = [
+                {**each, "oldestWaitingMs": 0, "backlogBytes": 0, "spareJobs": 0}
+                for each in b.call("GET", "/groups")
+            ]
+            jobs = b.call("GET", "/jobs?state=waiting,running,retrying,done,failed,cancelled")[
+                "jobs"
+            ]
             starts.append([job.pop("startedAt", 0) for job in jobs])
-            return (heartbeats, groups, jobs, b.call("GET", "/scheduled"), b.call("POST", "/events", later)["at"], take(b, worker="w"),
-                    b.call("POST", "/groups/slow/take", {"waitMs": 0, "worker": "w"})["jobs"])
+            return (
+                heartbeats,
+                groups,
+                jobs,
+                b.call("GET", "/scheduled"),
+                b.call("POST", "/events", later)["at"],
+                take(b, worker="w"),
+                b.call("POST", "/groups/slow/take", {"waitMs": 0, "worker": "w"})["jobs"],
+            )
 
         self.maxDiff = None
         before = answers()
@@ -220,22 +291,31 @@ class LeaderTest(JobsCase):
             settle(other, "ack", jobs[90:95])
             settle(other, "ack", jobs[95:])
             before = count(other)
-            self.assertEqual((before["inFlight"], self.sql("SELECT count(*) FROM headway.bundle") == "0"), (40, pause > 0))
+            self.assertEqual(
+                (before["inFlight"], self.sql("SELECT count(*) FROM headway.bundle") == "0"),
+                (40, pause > 0),
+            )
             leader.daemon.stop(signal.SIGKILL)
             self.assert_counts(other, **before)
             settle(other, "ack", jobs[50:90])
             other.call("POST", "/groups/g/failed/discard", {"all": True})
-            self.assertEqual(self.sql("SELECT count(*) FROM headway.record WHERE name LIKE '% job %'"), "0")
+            self.assertEqual(
+                self.sql("SELECT count(*) FROM headway.record WHERE name LIKE '% job %'"), "0"
+            )
             leader.start()
             machines.reverse()
 
     def test_a_cycle_of_reports_is_found_across_leaders(self):
         a, b = self.queue()
-        b.shell("headway create other --queue --storage=cluster; headway group create other g --report-to=jobs")
+        b.shell(
+            "headway create other --queue --storage=cluster; headway group create other g --report-to=jobs"
+        )
         a.shell("headway create other --queue --storage=cluster")
         self.assertIn("cycle", a.shell("headway group set jobs g --report-to=other", 1))
         # As after two requests at the same moment.
-        a.shell("headway create third --storage=cluster; headway group set jobs g --report-to=third")
+        a.shell(
+            "headway create third --storage=cluster; headway group set jobs g --report-to=third"
+        )
         a.stop()
         b.stop()
         self.sql("UPDATE headway.record SET text = replace(text, '''third''', '''other''')")
@@ -250,15 +330,23 @@ class LeaderTest(JobsCase):
         settle(a, "nack", take(a), retry=False)
 
         def await_report(machine, condition):
-            with contextlib.closing(self.stream(machine.daemon, "headway", root="bus", query="?topic=stats.jobs")) as stream:
-                return next(frame["data"] for frame in itertools.islice(stream.follow(), 30) if "id" in frame and condition(frame["data"]))
+            with contextlib.closing(
+                self.stream(machine.daemon, "headway", root="bus", query="?topic=stats.jobs")
+            ) as stream:
+                return next(
+                    frame["data"]
+                    for frame in itertools.islice(stream.follow(), 30)
+                    if "id" in frame and condition(frame["data"])
+                )
 
         for machine in a, b:
             report = await_report(machine, lambda data: "trouble" not in data)
             self.assertEqual((report["jobs"]["waiting"], report["jobs"]["failed"]), (1, 1))
         self.addCleanup(self.servers.first.signal_all, signal.SIGCONT)
         self.servers.first.signal_all(signal.SIGSTOP)
-        self.assertNotIn("jobs", await_report(b, lambda data: data.get("trouble") == "cluster_away"))
+        self.assertNotIn(
+            "jobs", await_report(b, lambda data: data.get("trouble") == "cluster_away")
+        )
         self.assertIn("cannot store events: cluster_away", b.shell("headway top --once"))
 
     def test_a_clean_stop_strands_no_job(self):
@@ -269,7 +357,10 @@ class LeaderTest(JobsCase):
         lock("BEGIN; SELECT FROM headway.bus FOR UPDATE")
         with contextlib.closing(a.daemon.http()) as connection:
             connection.request("POST", "/bus/jobs/groups/g/take", json.dumps({"leaseMs": DAY_MS}))
-            wait_until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"), "the commit")
+            wait_until(
+                lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"),
+                "the commit",
+            )
             a.daemon.kill(signal.SIGTERM)
             time.sleep(0.2)
         lock("COMMIT")
@@ -284,19 +375,27 @@ class LeaderTest(JobsCase):
                 connection.request("GET", "/bus/jobs/scheduled")
         self.assertEqual(take(b), [])
         peak_kib = int(re.search(r"VmHWM:\s*(\d+)", read_text(f"/proc/{a.daemon.pid}/status"))[1])
-        self.assertTrue(peak_kib < 100_000 or "libasan" in read_text(f"/proc/{a.daemon.pid}/maps"), peak_kib)
+        self.assertTrue(
+            peak_kib < 100_000 or "libasan" in read_text(f"/proc/{a.daemon.pid}/maps"), peak_kib
+        )
 
     def test_a_take_whose_caller_has_left_costs_no_attempt(self):
         a, b = self.queue()
         for _ in range(20):
             with contextlib.closing(b.daemon.http()) as connection:
-                connection.request("POST", "/bus/jobs/groups/g/take", json.dumps({"waitMs": 20_000, "max": 100}))
+                connection.request(
+                    "POST", "/bus/jobs/groups/g/take", json.dumps({"waitMs": 20_000, "max": 100})
+                )
                 a.post({})
-        wait_until(lambda: count(a).get("waiting", 0) + count(a).get("inFlight", 0) == 20, "the jobs")
+        wait_until(
+            lambda: count(a).get("waiting", 0) + count(a).get("inFlight", 0) == 20, "the jobs"
+        )
         self.assertEqual({job["attempt"] for job in take(a, 100)} - {1}, set())
 
     def test_a_take_whose_answer_is_lost_costs_no_attempt(self):
-        """The commit of the take waits for the standby, and takes effect when its server process ends."""
+        """The commit of the take waits for the standby, and takes effect when its server process
+        ends.
+        """
         machines = self.queue()
         self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
         machines[0].post({}, {})
@@ -306,8 +405,13 @@ class LeaderTest(JobsCase):
             self.servers.second.signal_all(signal.SIGSTOP)
             with ThreadPoolExecutor() as pool:
                 answer = pool.submit(machine.ask, "POST", "/groups/g/take", {"leaseMs": DAY_MS})
-                wait_until(lambda: self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-                                            "WHERE wait_event = 'SyncRep' AND query = 'COMMIT'"), "the commit")
+                wait_until(
+                    lambda: self.sql(
+                        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                        "WHERE wait_event = 'SyncRep' AND query = 'COMMIT'"
+                    ),
+                    "the commit",
+                )
                 self.servers.second.signal_all(signal.SIGCONT)
                 self.assertEqual(answer.result()[0], 503)
         self.assert_counts(machines[0], waiting=1, inFlight=1)
@@ -319,8 +423,15 @@ class LeaderTest(JobsCase):
         for machine, name in (b, "web"), (b, "web2"), (a, "web"):
             token = machine.shell(f"headway token create {name} publish jobs").strip()
             for delay_ms in 1500, DAY_MS:
-                machine.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": delay_ms}, Authorization=f"Bearer {token}")
-        self.assertEqual(len(a.call("GET", "/scheduled", Authorization=f"Bearer {token}")["events"]), 2)
+                machine.call(
+                    "POST",
+                    "/events",
+                    {"topic": "t", "data": 1, "delayMs": delay_ms},
+                    Authorization=f"Bearer {token}",
+                )
+        self.assertEqual(
+            len(a.call("GET", "/scheduled", Authorization=f"Bearer {token}")["events"]), 2
+        )
         self.assertIn("--owner=token:web", a.shell("headway token revoke web 2>&1"))
         self.assert_counts(a, waiting=3)
         self.assertEqual(b.shell("headway scheduled jobs --cancel-all --owner=token:web"), "2\n")
@@ -347,66 +458,117 @@ class LateRequestTest(JobsCase):
         late(f"BEGIN; {publish('late')}")
         self.sql(publish("older"))
         with ThreadPoolExecutor() as pool:
-            answers = [pool.submit(b.shell, f"headway {command}") for command in ("cancel jobs --all", "scheduled jobs --cancel-all")]
-            wait_until(lambda: self.sql("SELECT sum(regexp_count(encode(body, 'escape'), '[0-9]:[0-9]+:')) FROM headway.mail") == "2",
-                       "the requests")
+            answers = [
+                pool.submit(b.shell, f"headway {command}")
+                for command in ("cancel jobs --all", "scheduled jobs --cancel-all")
+            ]
+            wait_until(
+                lambda: self.sql(
+                    "SELECT sum(regexp_count(encode(body, 'escape'), '[0-9]:[0-9]+:')) FROM headway.mail"
+                )
+                == "2",
+                "the requests",
+            )
             late("COMMIT")
             self.sql(publish("newer"))
             a.daemon.kill(signal.SIGCONT)
             self.assertEqual([answer.result() for answer in answers], ["1\n", "1\n"])
-        self.assertEqual([each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]], ["late", "newer"])
+        self.assertEqual(
+            [each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]],
+            ["late", "newer"],
+        )
         self.assertEqual([event["topic"] for event in work_off(b)], ["late", "newer"])
 
     def test_a_cancellation_spares_the_events_that_are_scheduled_later(self):
         a, b = self.queue()
         c = self.machine("c").join()
-        # The leader reads its mail sender by sender, so one of the first two orders lets the newer event overtake.
+        # The leader reads its mail sender by sender, so one of the first two orders lets the newer
+        # event overtake.
         for asking, scheduling in (b, c), (c, b), (b, a):
             for _ in range(11):
                 asking.post({"delayMs": DAY_MS})
             a.daemon.kill(signal.SIGSTOP)
             with ThreadPoolExecutor() as pool:
                 answer = pool.submit(asking.shell, "headway scheduled jobs --cancel-all")
-                wait_until(lambda: self.sql("SELECT count(*) FROM headway.mail") == "1", "the request")
+                wait_until(
+                    lambda: self.sql("SELECT count(*) FROM headway.mail") == "1", "the request"
+                )
                 newer = pool.submit(scheduling.post, {"topic": "newer", "delayMs": DAY_MS})
                 if scheduling is a:
                     time.sleep(0.3)
                 else:
-                    wait_until(lambda: self.sql("SELECT count(*) FROM headway.mail") == "2", "the event")
+                    wait_until(
+                        lambda: self.sql("SELECT count(*) FROM headway.mail") == "2", "the event"
+                    )
                 a.daemon.kill(signal.SIGCONT)
                 self.assertEqual(answer.result(), "11\n")
                 newer.result()
-            self.assertEqual([each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]], ["newer"])
+            self.assertEqual(
+                [each["event"]["topic"] for each in b.call("GET", "/scheduled")["events"]],
+                ["newer"],
+            )
             self.assertEqual(a.shell("headway scheduled jobs --cancel-all"), "1\n")
 
     def test_a_cancellation_keeps_its_place_among_the_calls_of_a_connection(self):
         options = {"delay-ms": GLib.Variant("t", DAY_MS), "key": GLib.Variant("s", "k")}
-        calls = {"schedule": ("Publish", GLib.Variant("(ssa{sv})", ("t", "1", options))),
-                 "cancel": ("CancelScheduled", GLib.Variant("(sa{sv})", ("", {"all": GLib.Variant("b", True)})))}
+        calls = {
+            "schedule": ("Publish", GLib.Variant("(ssa{sv})", ("t", "1", options))),
+            "cancel": (
+                "CancelScheduled",
+                GLib.Variant("(sa{sv})", ("", {"all": GLib.Variant("b", True)})),
+            ),
+        }
         for machine in self.queue():
-            flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
-            connection = Gio.DBusConnection.new_for_address_sync(machine.message_bus.address, flags, None, None)
+            flags = (
+                Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT
+                | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+            )
+            connection = Gio.DBusConnection.new_for_address_sync(
+                machine.message_bus.address, flags, None, None
+            )
             self.addCleanup(connection.close_sync, None)
-            for order in 5 * [("schedule", "cancel"), ("cancel", "schedule"), ("schedule", "cancel", "schedule")]:
+            for order in 5 * [
+                ("schedule", "cancel"),
+                ("cancel", "schedule"),
+                ("schedule", "cancel", "schedule"),
+            ]:
                 results = []
                 for name in order:
-                    connection.call("org.headway.Headway1", "/org/headway/Headway1/bus/jobs", "org.headway.Headway1.Bus",
-                                    *calls[name], None, 0, -1, None, lambda _, result, kept: kept.append(result), results)
+                    connection.call(
+                        "org.headway.Headway1",
+                        "/org/headway/Headway1/bus/jobs",
+                        "org.headway.Headway1.Bus",
+                        *calls[name],
+                        None,
+                        0,
+                        -1,
+                        None,
+                        lambda _, result, kept: kept.append(result),
+                        results,
+                    )
                 while len(results) < len(order):
                     GLib.MainContext.default().iteration(True)
                 for result in results:
                     connection.call_finish(result)
-                self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], int(order[-1] == "schedule"), order)
+                self.assertEqual(
+                    machine.call("DELETE", "/scheduled?all=1")["count"],
+                    int(order[-1] == "schedule"),
+                    order,
+                )
 
     @contextlib.contextmanager
     def late_cancellation(self, machine):
-        """Keeps a request to cancel all scheduled events from the leader until the block ends, and expects its refusal."""
+        """Keeps a request to cancel all scheduled events from the leader until the block ends, and
+        expects its refusal.
+        """
         machine.call("GET", "/groups/g")
         session = self.open_session()
         session("SELECT pg_advisory_lock(1)")
-        self.sql("""CREATE FUNCTION headway.hold() RETURNS trigger LANGUAGE plpgsql
+        self.sql(
+            """CREATE FUNCTION headway.hold() RETURNS trigger LANGUAGE plpgsql
                     AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN NEW; END';
-                    CREATE TRIGGER hold BEFORE INSERT ON headway.mail FOR EACH ROW EXECUTE FUNCTION headway.hold()""")
+                    CREATE TRIGGER hold BEFORE INSERT ON headway.mail FOR EACH ROW EXECUTE FUNCTION headway.hold()"""
+        )
         with ThreadPoolExecutor() as pool:
             answer = pool.submit(machine.ask, "DELETE", "/scheduled?all=1")
             wait_until(lambda: self.sql("SELECT 1 FROM pg_locks WHERE NOT granted"), "the request")
@@ -457,13 +619,17 @@ class LateRequestTest(JobsCase):
         self.sql("ALTER USER away NOLOGIN")
         self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'away'")
         b.wait_for_state("cluster_away")
-        self.assertIn("database is unavailable", b.shell("timeout 10 headway wait jobs --timeout=1", 4))
+        self.assertIn(
+            "database is unavailable", b.shell("timeout 10 headway wait jobs --timeout=1", 4)
+        )
         with ThreadPoolExecutor() as pool:
             waiter = pool.submit(b.shell, "headway wait jobs 1")
             worker = pool.submit(b.shell, "headway work jobs g --until-empty -- true 2>&1")
             time.sleep(17 if IS_LONG else 1)
             self.sql("ALTER USER away LOGIN")
-            self.assertEqual((waiter.result(), "waiting to reconnect" in worker.result()), ("", IS_LONG))
+            self.assertEqual(
+                (waiter.result(), "waiting to reconnect" in worker.result()), ("", IS_LONG)
+            )
 
     def test_what_a_caller_has_given_up_is_not_sent_later(self):
         a = self.machine("a").join(whenFull="refuse")
@@ -476,8 +642,10 @@ class LateRequestTest(JobsCase):
         b.wait_for_state("cluster_away")
         with contextlib.closing(b.daemon.http()) as connection:
             connection.request("DELETE", "/bus/jobs/groups/g")
-        b.shell("gdbus call --session --timeout=1 -d org.headway.Headway1 -o /org/headway/Headway1/bus/jobs "
-                "-m org.headway.Headway1.Bus.CreateGroup g \"{'paused': <true>}\" 2>&1 | grep -i timeout")
+        b.shell(
+            "gdbus call --session --timeout=1 -d org.headway.Headway1 -o /org/headway/Headway1/bus/jobs "
+            "-m org.headway.Headway1.Bus.CreateGroup g \"{'paused': <true>}\" 2>&1 | grep -i timeout"
+        )
         self.assertIn("none was changed", b.shell("headway cancel jobs --all", 1))
         a.post({})
         self.sql("ALTER USER cut LOGIN")
@@ -487,8 +655,20 @@ class LateRequestTest(JobsCase):
 
 class MoveTest(JobsCase):
     def fill(self, machine, storage="durable"):
-        """Returns the running job. Retention has passed it, the dead letter and the retrying job."""
-        machine.call("PUT", "", {"storage": storage, "ringSize": 100, **({"keepBytes": MIB} if storage == "durable" else {})}, 201)
+        """Returns the running job.
+
+        Retention has passed it, the dead letter and the retrying job.
+        """
+        machine.call(
+            "PUT",
+            "",
+            {
+                "storage": storage,
+                "ringSize": 100,
+                **({"keepBytes": MIB} if storage == "durable" else {}),
+            },
+            201,
+        )
         machine.call("PUT", "/groups/g", {}, 201)
         machine.post(*({"data": name} for name in ("running", "failed", "retrying")))
         running, failed, retrying = take(machine, 3, leaseMs=DAY_MS)
@@ -498,33 +678,52 @@ class MoveTest(JobsCase):
             machine.post(*[{"data": "x" * 1000}] * 100)
             work_off(machine)
         machine.post(*[{"data": "waiting"}] * 50)
-        machine.post(*({"delayMs": DAY_MS, "principal": "ab"[number % 2]} for number in range(1500)))
+        machine.post(
+            *({"delayMs": DAY_MS, "principal": "ab"[number % 2]} for number in range(1500))
+        )
         return running
 
     def assert_whole(self, machine, running):
         self.assert_counts(machine, waiting=50, inFlight=1, retrying=1, failed=1, done=1200)
         settle(machine, "ack", [running])
         self.assertEqual(machine.call("POST", "/jobs/retry", {"all": True})["count"], 2)
-        self.assertEqual([event["data"] for event in work_off(machine)], ["failed", "retrying", *["waiting"] * 50])
+        self.assertEqual(
+            [event["data"] for event in work_off(machine)],
+            ["failed", "retrying", *["waiting"] * 50],
+        )
         self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], 1500)
 
     def test_a_takeover_during_the_join_loses_no_held_job(self):
         a = self.machine("a")
-        b = Machine(self, "b", f"cluster='{self.servers.address()}'\n", ("env", f"LD_PRELOAD={SLOW_DISK}", f"HEADWAY_DISK={self.folder}"))
+        b = Machine(
+            self,
+            "b",
+            f"cluster='{self.servers.address()}'\n",
+            ("env", f"LD_PRELOAD={SLOW_DISK}", f"HEADWAY_DISK={self.folder}"),
+        )
         running = self.fill(a, "memory")
         a.shell("headway set jobs --storage=cluster")
         a.stop()
-        # The records come in two pages, and the disk confirms the join between the group's definition and its jobs.
-        self.sql("ALTER FUNCTION headway.load RENAME TO load_now;"
-                 "CREATE FUNCTION headway.load(text, text, text) RETURNS SETOF headway.answer LANGUAGE sql "
-                 "AS $$SELECT pg_sleep(1.5) WHERE $3 = 'g';"
-                 "SELECT * FROM headway.load_now($1, $2, $3) a WHERE $3 >= 'g' OR a.text <= 'g' COLLATE \"C\"$$")
+        # The records come in two pages, and the disk confirms the join between the group's
+        # definition and its jobs.
+        self.sql(
+            "ALTER FUNCTION headway.load RENAME TO load_now;"
+            "CREATE FUNCTION headway.load(text, text, text) RETURNS SETOF headway.answer LANGUAGE sql "
+            "AS $$SELECT pg_sleep(1.5) WHERE $3 = 'g';"
+            "SELECT * FROM headway.load_now($1, $2, $3) a WHERE $3 >= 'g' OR a.text <= 'g' COLLATE \"C\"$$"
+        )
         mode = pathlib.Path(self.folder, "mode")
         mode.write_text("slow")
         with ThreadPoolExecutor() as pool:
             joined = pool.submit(b.join)
             try:
-                wait_until(lambda: self.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") != "0", "the load")
+                wait_until(
+                    lambda: self.sql(
+                        "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+                    )
+                    != "0",
+                    "the load",
+                )
             finally:
                 mode.unlink()
         self.assert_whole(joined.result(), running)
@@ -540,7 +739,9 @@ class MoveTest(JobsCase):
             running = self.fill(a, storage)
             a.shell("headway set jobs --storage=cluster")
             a.stop()
-            self.assertIn("cannot leave the cluster", b.join().shell("headway set jobs --storage=durable", 1))
+            self.assertIn(
+                "cannot leave the cluster", b.join().shell("headway set jobs --storage=durable", 1)
+            )
             self.assert_whole(b, running)
             a.start()
             a.shell("headway group delete jobs g; headway set jobs --storage=durable")
@@ -553,20 +754,31 @@ class MoveTest(JobsCase):
     def test_a_move_gives_no_permission(self):
         a = self.machine("a")
         a.shell("headway create jobs --queue; headway create payments --storage=cluster")
-        token = {"Authorization": "Bearer " + a.shell("headway token create low publish,work,manage jobs").strip()}
+        token = {
+            "Authorization": "Bearer "
+            + a.shell("headway token create low publish,work,manage jobs").strip()
+        }
         a.call("PUT", "/groups/g", {"reportTo": "payments"}, 201, **token)
         a.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": DAY_MS}, **token)
         self.assertIn('reports of group "g"', a.shell("headway set jobs --storage=cluster", 1))
         a.shell("headway group delete jobs g; headway token revoke low")
         self.assertIn("was revoked", a.shell("headway set jobs --storage=cluster", 1))
-        a.shell("headway scheduled jobs --cancel-all --owner=token:low; headway set jobs --storage=cluster")
+        a.shell(
+            "headway scheduled jobs --cancel-all --owner=token:low; headway set jobs --storage=cluster"
+        )
         self.assertEqual(a.ask("PUT", "/groups/g", {"reportTo": "payments"})[0], 201)
 
     def test_a_worker_stays_connected(self):
         a = self.machine("a")
         a.shell("headway create jobs --queue; seq 300 | headway pub jobs t --json-lines")
-        worker = self.enterContext(subprocess.Popen("headway work jobs g --parallel=4 --until-empty -- cat".split(), env=a.environment,
-                                                    stdout=subprocess.PIPE, text=True))
+        worker = self.enterContext(
+            subprocess.Popen(
+                "headway work jobs g --parallel=4 --until-empty -- cat".split(),
+                env=a.environment,
+                stdout=subprocess.PIPE,
+                text=True,
+            )
+        )
         first = worker.stdout.readline()
         a.shell("headway set jobs --storage=cluster")
         self.assertEqual(sorted(map(int, [first, *worker.stdout])), list(range(1, 301)))
@@ -574,27 +786,50 @@ class MoveTest(JobsCase):
 
     def test_a_crash_after_any_step_loses_nothing(self):
         """A trigger holds up one write of the move, until headwayd or its connection is killed."""
-        steps = ["bus", "commit", "held", "record", "bus WHEN (NEW.state = 'imported')", "bus WHEN (NEW.state = 'open')"]
+        steps = [
+            "bus",
+            "commit",
+            "held",
+            "record",
+            "bus WHEN (NEW.state = 'imported')",
+            "bus WHEN (NEW.state = 'open')",
+        ]
         self.machine("b").join().shell("headway close jobs")
-        self.sql("CREATE FUNCTION headway.stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1); RETURN NULL; END'")
+        self.sql(
+            "CREATE FUNCTION headway.stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1); RETURN NULL; END'"
+        )
         a = self.machine("a")
         for number, step in enumerate(steps * (2 if IS_LONG else 1)):
             table, _, condition = step.partition(" ")
             running = self.fill(a)
-            self.sql(f"CREATE TRIGGER stall AFTER INSERT OR UPDATE ON headway.{table} FOR EACH ROW {condition} "
-                     "EXECUTE FUNCTION headway.stall()")
+            self.sql(
+                f"CREATE TRIGGER stall AFTER INSERT OR UPDATE ON headway.{table} FOR EACH ROW {condition} "
+                "EXECUTE FUNCTION headway.stall()"
+            )
             with ThreadPoolExecutor() as pool:
                 pool.submit(a.ask, "PATCH", "", {"storage": "cluster"})
-                pid = wait_until(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), step)
+                pid = wait_until(
+                    lambda: self.sql(
+                        "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+                    ),
+                    step,
+                )
                 if number < len(steps):
                     a.daemon.stop(signal.SIGKILL)
-                self.sql(f"SELECT pg_terminate_backend({pid}) WHERE {number} >= {len(steps)}; DROP TRIGGER stall ON headway.{table}")
+                self.sql(
+                    f"SELECT pg_terminate_backend({pid}) WHERE {number} >= {len(steps)}; DROP TRIGGER stall ON headway.{table}"
+                )
             if number < len(steps):
                 a.start()
-            wait_until(lambda: a.ask("PATCH", "", {"storage": "cluster"})[0] == 200, "the second move")
+            wait_until(
+                lambda: a.ask("PATCH", "", {"storage": "cluster"})[0] == 200, "the second move"
+            )
             self.assert_whole(a, running)
             a.shell("headway close jobs")
-            wait_until(lambda: self.sql("SELECT count(*) FROM headway.bus WHERE state = 'open'") == "0", "the end of the bus")
+            wait_until(
+                lambda: self.sql("SELECT count(*) FROM headway.bus WHERE state = 'open'") == "0",
+                "the end of the bus",
+            )
 
 
 class BoundsTest(JobsCase):
@@ -602,8 +837,12 @@ class BoundsTest(JobsCase):
         machines = [self.machine(name) for name in "ab"]
         for number in range(1000 if IS_LONG else 30):
             for machine in machines:
-                machine.request("PUT", f"/bus/q{number}", {"storage": "cluster", "whenFull": "refuse"})
-            self.assertEqual(machines[number % 2].request("PUT", f"/bus/q{number}/groups/g", {})[0], 201)
+                machine.request(
+                    "PUT", f"/bus/q{number}", {"storage": "cluster", "whenFull": "refuse"}
+                )
+            self.assertEqual(
+                machines[number % 2].request("PUT", f"/bus/q{number}/groups/g", {})[0], 201
+            )
         time.sleep(1)
         self.addCleanup(self.sql, "SELECT pg_reload_conf()")
         self.addCleanup(self.sql, "ALTER SYSTEM RESET log_statement")
@@ -611,7 +850,11 @@ class BoundsTest(JobsCase):
         began, before = time.monotonic(), len(read_text(f"{self.servers.first.folder}.log"))
         self.sql("SELECT pg_reload_conf()")
         time.sleep(35 if IS_LONG else 2)
-        rate = read_text(f"{self.servers.first.folder}.log")[before:].count("LOG:  execute") / (time.monotonic() - began) / 2
+        rate = (
+            read_text(f"{self.servers.first.folder}.log")[before:].count("LOG:  execute")
+            / (time.monotonic() - began)
+            / 2
+        )
         diagnose(f"{rate:.1f} queries a second for each machine")
         self.assertTrue(0 < rate <= 10, rate)
 
@@ -621,10 +864,23 @@ class BoundsTest(JobsCase):
         for number in range(rounds):
             self.sql("SELECT count(headway.publish('jobs', 't', '1')) FROM generate_series(1, 100)")
             b.post(*[{}] * 900)
-            wait_until(lambda: work_off(b) is None or count(b) == {"done": 1000 * (number + 1)}, "the jobs")
+            wait_until(
+                lambda: work_off(b) is None or count(b) == {"done": 1000 * (number + 1)}, "the jobs"
+            )
             if IS_LONG and number % 50 == 49:
-                sizes.append(int(self.sql("SELECT sum(pg_total_relation_size(relid)) FROM pg_stat_user_tables")))
-        self.assertEqual(self.sql("SELECT count(*) FROM headway.mail UNION ALL SELECT count(*) FROM headway.inbox"), "0\n0")
+                sizes.append(
+                    int(
+                        self.sql(
+                            "SELECT sum(pg_total_relation_size(relid)) FROM pg_stat_user_tables"
+                        )
+                    )
+                )
+        self.assertEqual(
+            self.sql(
+                "SELECT count(*) FROM headway.mail UNION ALL SELECT count(*) FROM headway.inbox"
+            ),
+            "0\n0",
+        )
         self.assertLess(int(self.sql("SELECT count(*) FROM headway.record")), 10)
         self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 4.5 * MIB)
         if IS_LONG:
@@ -632,9 +888,13 @@ class BoundsTest(JobsCase):
             self.assertLess(sizes[-1], 1.5 * sizes[len(sizes) // 2])
 
     def count_blocks(self):
-        rows = self.sql("SELECT relname, heap_blks_read + heap_blks_hit + coalesce(idx_blks_read + idx_blks_hit, 0) "
-                        "FROM pg_statio_user_tables")
-        return collections.Counter({row.split("|")[0]: int(row.split("|")[1]) for row in rows.splitlines()})
+        rows = self.sql(
+            "SELECT relname, heap_blks_read + heap_blks_hit + coalesce(idx_blks_read + idx_blks_hit, 0) "
+            "FROM pg_statio_user_tables"
+        )
+        return collections.Counter(
+            {row.split("|")[0]: int(row.split("|")[1]) for row in rows.splitlines()}
+        )
 
     def measure_jobs(self, machine, seconds):
         """Returns the blocks that the database has read for each job."""
@@ -664,34 +924,64 @@ class BoundsTest(JobsCase):
         a.stop()
         session = self.open_session()
         rows = 5_000_000 if IS_LONG else 200_000
-        session("SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off; SET plan_cache_mode = force_generic_plan; "
-                "SELECT FROM headway.begin_session('s', 'psql', NULL)")
-        jobs, full = (self.sql(f"SELECT format('%L, %L', name, epochs[1]) FROM headway.bus WHERE name = '{name}'")
-                      for name in ("jobs", "full"))
-        calls = ["exchange('s', '{}', '{}', '', '{}', true)", "look()", f"follow({jobs}, 0, 9)", f"claim({jobs}, 's', 't', true)",
-                 f"commit_jobs({jobs}, 't', '{{}}', 1, 1, '{{}}', NULL, '{{\"full\": []}}')", f"load({jobs}, '')",
-                 "publish('jobs', 't', '1')", "publish('full', 't', '1')", "beat('s')",
-                 *(f"fetch_inbox({bus}, '', 9999, {ready}, '{skipped}')" for bus in (jobs, full)
-                   for ready, skipped in (("true", "{}"), ("true", '{"p ": 0, "p t": 0}'), ("false", "{}")))]
+        session(
+            "SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off; SET plan_cache_mode = force_generic_plan; "
+            "SELECT FROM headway.begin_session('s', 'psql', NULL)"
+        )
+        jobs, full = (
+            self.sql(
+                f"SELECT format('%L, %L', name, epochs[1]) FROM headway.bus WHERE name = '{name}'"
+            )
+            for name in ("jobs", "full")
+        )
+        calls = [
+            "exchange('s', '{}', '{}', '', '{}', true)",
+            "look()",
+            f"follow({jobs}, 0, 9)",
+            f"claim({jobs}, 's', 't', true)",
+            f"commit_jobs({jobs}, 't', '{{}}', 1, 1, '{{}}', NULL, '{{\"full\": []}}')",
+            f"load({jobs}, '')",
+            "publish('jobs', 't', '1')",
+            "publish('full', 't', '1')",
+            "beat('s')",
+            *(
+                f"fetch_inbox({bus}, '', 9999, {ready}, '{skipped}')"
+                for bus in (jobs, full)
+                for ready, skipped in (
+                    ("true", "{}"),
+                    ("true", '{"p ": 0, "p t": 0}'),
+                    ("false", "{}"),
+                )
+            ),
+        ]
 
         def measure(call):
             """The first call reads the catalogs."""
             for _ in range(2):
-                session("BEGIN; SET LOCAL headway.survey = ''; UPDATE headway.session SET expires = now() + '1 h' WHERE id = 's'")
-                output = session(f"EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM headway.{call}; ROLLBACK")
+                session(
+                    "BEGIN; SET LOCAL headway.survey = ''; UPDATE headway.session SET expires = now() + '1 h' WHERE id = 's'"
+                )
+                output = session(
+                    f"EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM headway.{call}; ROLLBACK"
+                )
             plan = json.loads(output)[0]["Plan"]
             return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
 
         def grow(total, n_closed):
-            self.sql(f"""INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, is_ready, used, refused)
+            self.sql(
+                f"""INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, is_ready, used, refused)
                 SELECT number, 'r', 'p', 't', 'message', '1', CASE n % 3 WHEN 0 THEN now() + '1 day' ELSE 'infinity' END, n % 3 > 0, 0,
                        CASE n % 30 WHEN 1 THEN now() END FROM headway.bus, generate_series(1, {total}) n WHERE name = 'full';
                 INSERT INTO headway.bus (name, state, epochs, options, start, first, last, is_swept)
-                SELECT 'old' || n, 'closed', '{{e}}', '', 0, 1, 0, true FROM generate_series(1, {n_closed}) n; ANALYZE""")
+                SELECT 'old' || n, 'closed', '{{e}}', '', 0, 1, 0, true FROM generate_series(1, {n_closed}) n; ANALYZE"""
+            )
             return {call: measure(call) for call in calls}
 
         small, large = grow(3000, 0), grow(rows, 5000)
-        diagnose("blocks: " + ", ".join(f"{call.partition('(')[0]} {small[call]}/{large[call]}" for call in calls))
+        diagnose(
+            "blocks: "
+            + ", ".join(f"{call.partition('(')[0]} {small[call]}/{large[call]}" for call in calls)
+        )
         # The heartbeat counts for a fixed time.
         self.assertLess(large.pop("beat('s')"), 50_000)
         self.assertEqual([call for call in large if large[call] > 2 * small[call] + 20], [])
@@ -700,33 +990,79 @@ class BoundsTest(JobsCase):
 def start_celery(case, address, secret, *words):
     """Runs Python with the application `shop`, whose broker is at @address."""
     settings = {"broker_url": "headway+http://%s:%d" % address, "result_backend": None}
-    program = Program([sys.executable, "-B", *words],
-                      {**os.environ, "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python", "SETTINGS": repr(settings),
-                       "HEADWAY_TOKEN": secret}, cwd=case.folder)
+    program = Program(
+        [sys.executable, "-B", *words],
+        {
+            **os.environ,
+            "PYTHONPATH": f"{HERE}/../celery:{HERE}/../../src/clients/python",
+            "SETTINGS": repr(settings),
+            "HEADWAY_TOKEN": secret,
+        },
+        cwd=case.folder,
+    )
     case.addCleanup(program.stop)
     return program
 
 
 class CeleryTest(ClusterCase):
-    def revoke_on_one_machine_and_work_on_another(self, settings="", rights="manage,publish,subscribe", before="", revoker="celery*"):
+    def revoke_on_one_machine_and_work_on_another(
+        self, settings="", rights="manage,publish,subscribe", before="", revoker="celery*"
+    ):
         """Returns the worker's log and the tasks that have run."""
-        a, b = (Machine(self, name, f"cluster='{self.servers.address()}'\n{settings}", flags=["--http-address=127.0.0.1:0"])
-                for name in "ab")
+        a, b = (
+            Machine(
+                self,
+                name,
+                f"cluster='{self.servers.address()}'\n{settings}",
+                flags=["--http-address=127.0.0.1:0"],
+            )
+            for name in "ab"
+        )
         for machine, allowed in (a, "manage,publish,subscribe"), (b, rights):
-            machine.shell("headway create celery --queue --storage=cluster && headway create celery.control --storage=cluster")
-            machine.secret = machine.shell(f"headway token create celery {allowed} 'celery*'").strip()
+            machine.shell(
+                "headway create celery --queue --storage=cluster && headway create celery.control --storage=cluster"
+            )
+            machine.secret = machine.shell(
+                f"headway token create celery {allowed} 'celery*'"
+            ).strip()
         b.shell(before)
-        secret = a.shell(f"headway token create revoker manage,publish,subscribe '{revoker}'").strip()
-        first = start_celery(self, a.daemon.tcp_address(), secret, "-c",
-                             "import shop; shop.app.control.revoke([f'other-{number}' for number in range(5000)])")
+        secret = a.shell(
+            f"headway token create revoker manage,publish,subscribe '{revoker}'"
+        ).strip()
+        first = start_celery(
+            self,
+            a.daemon.tcp_address(),
+            secret,
+            "-c",
+            "import shop; shop.app.control.revoke([f'other-{number}' for number in range(5000)])",
+        )
         self.assertEqual(first.wait_exit(), 0, first.err)
-        client = start_celery(self, a.daemon.tcp_address(), a.secret, "-c", """
+        client = start_celery(
+            self,
+            a.daemon.tcp_address(),
+            a.secret,
+            "-c",
+            """
 import shop
 shop.note.apply_async(['revoked'], countdown=0.1).revoke()
-shop.note.apply_async(['wanted'], countdown=0.1)""")
+shop.note.apply_async(['wanted'], countdown=0.1)""",
+        )
         self.assertEqual(client.wait_exit(), 0, client.err)
-        worker = start_celery(self, b.daemon.tcp_address(), b.secret, "-m", "celery", "-A", "shop", "worker", "--pool=solo", "-linfo")
-        wait_until(lambda: b.request("GET", "/bus/celery/groups/celery")[1]["done"] == 2, "both tasks")
+        worker = start_celery(
+            self,
+            b.daemon.tcp_address(),
+            b.secret,
+            "-m",
+            "celery",
+            "-A",
+            "shop",
+            "worker",
+            "--pool=solo",
+            "-linfo",
+        )
+        wait_until(
+            lambda: b.request("GET", "/bus/celery/groups/celery")[1]["done"] == 2, "both tasks"
+        )
         worker.wait_error("succeeded")
         return "\n".join(worker.err), sorted(read_text(f"{self.folder}/runs").split())
 
@@ -734,23 +1070,39 @@ shop.note.apply_async(['wanted'], countdown=0.1)""")
         self.assertEqual(self.revoke_on_one_machine_and_work_on_another()[1], ["wanted"])
 
     def test_a_revocation_reaches_it_where_cluster_is_the_default(self):
-        self.assertEqual(self.revoke_on_one_machine_and_work_on_another("storage='cluster'\n")[1], ["wanted"])
+        self.assertEqual(
+            self.revoke_on_one_machine_and_work_on_another("storage='cluster'\n")[1], ["wanted"]
+        )
 
     def test_a_revocation_reaches_it_if_the_first_came_from_a_caller_without_the_queue(self):
-        self.assertEqual(self.revoke_on_one_machine_and_work_on_another(revoker="celery.*")[1], ["wanted"])
+        self.assertEqual(
+            self.revoke_on_one_machine_and_work_on_another(revoker="celery.*")[1], ["wanted"]
+        )
 
     def test_a_worker_that_may_not_join_the_revocations_says_so(self):
         log, _ = self.revoke_on_one_machine_and_work_on_another(rights="publish,subscribe,work")
         self.assertRegex(log, "revoked runs.*headway create celery.revoked --storage=cluster")
 
     def test_a_worker_says_that_the_revocations_are_local(self):
-        log, _ = self.revoke_on_one_machine_and_work_on_another(before="headway create celery.revoked --storage=durable")
+        log, _ = self.revoke_on_one_machine_and_work_on_another(
+            before="headway create celery.revoked --storage=durable"
+        )
         self.assertRegex(log, '"celery.revoked" is local.*--storage=cluster')
 
     def test_a_caller_on_a_machine_that_has_joined_no_bus_says_that_the_revocations_are_local(self):
-        machine = Machine(self, "a", f"cluster='{self.servers.address()}'\n", flags=["--http-address=127.0.0.1:0"])
-        secret = machine.shell("headway token create celery manage,publish,subscribe 'celery*'").strip()
-        client = start_celery(self, machine.daemon.tcp_address(), secret, "-c", "import shop; shop.app.control.revoke('x')")
+        machine = Machine(
+            self, "a", f"cluster='{self.servers.address()}'\n", flags=["--http-address=127.0.0.1:0"]
+        )
+        secret = machine.shell(
+            "headway token create celery manage,publish,subscribe 'celery*'"
+        ).strip()
+        client = start_celery(
+            self,
+            machine.daemon.tcp_address(),
+            secret,
+            "-c",
+            "import shop; shop.app.control.revoke('x')",
+        )
         self.assertEqual(client.wait_exit(), 0, client.err)
         self.assertRegex("\n".join(client.err), '"celery.revoked" is local.*--storage=cluster')
 
@@ -758,38 +1110,80 @@ shop.note.apply_async(['wanted'], countdown=0.1)""")
 class LoadBalancerTest(ClusterCase):
     def start_machines(self, rights):
         """Returns them, the port of nginx and a token."""
-        secret, *lines = subprocess.check_output([os.environ["HEADWAY"], "token", "generate", "web"], text=True).splitlines()
+        secret, *lines = subprocess.check_output(
+            [os.environ["HEADWAY"], "token", "generate", "web"], text=True
+        ).splitlines()
         digest = next(line for line in lines if "sha256:" in line)
-        settings = (f"cluster='{self.servers.address()}'\nhttp-host-names=['localhost']\n"
-                    f"[tokens]\n{digest}\n[access]\nweb = token:web {rights}\n")
-        machines = [Machine(self, name, settings, flags=["--http-address=127.0.0.1:0"]) for name in "ab"]
-        upstream = re.search(r"```nginx\n(.*?)```", read_text(HERE / "../../docs/cluster.md"), re.DOTALL)[1]
+        settings = (
+            f"cluster='{self.servers.address()}'\nhttp-host-names=['localhost']\n"
+            f"[tokens]\n{digest}\n[access]\nweb = token:web {rights}\n"
+        )
+        machines = [
+            Machine(self, name, settings, flags=["--http-address=127.0.0.1:0"]) for name in "ab"
+        ]
+        upstream = re.search(
+            r"```nginx\n(.*?)```", read_text(HERE / "../../docs/cluster.md"), re.DOTALL
+        )[1]
         for machine in machines:
-            upstream = re.sub(r"192\.0\.2\.\d+:8080", "%s:%d" % machine.daemon.tcp_address(), upstream, count=1)
-        folders = "".join(f"{kind}_temp_path temp;" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+            upstream = re.sub(
+                r"192\.0\.2\.\d+:8080", "%s:%d" % machine.daemon.tcp_address(), upstream, count=1
+            )
+        folders = "".join(
+            f"{kind}_temp_path temp;"
+            for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+        )
         with socket.create_server(("127.0.0.1", 0)) as listener:
             port = listener.getsockname()[1]
         with open(f"{self.folder}/nginx.conf", "w", encoding="utf-8") as file:
-            file.write(f"daemon off; master_process off; pid pid; error_log log; events {{}} http {{ access_log off; {folders}"
-                       f"{upstream.replace('listen 8000', f'listen 127.0.0.1:{port}')} }}")
-        self.addCleanup(self.enterContext(subprocess.Popen(["/usr/sbin/nginx", "-p", self.folder, "-c", "nginx.conf", "-e", "log"])).kill)
+            file.write(
+                f"daemon off; master_process off; pid pid; error_log log; events {{}} http {{ access_log off; {folders}"
+                f"{upstream.replace('listen 8000', f'listen 127.0.0.1:{port}')} }}"
+            )
+        self.addCleanup(
+            self.enterContext(
+                subprocess.Popen(
+                    ["/usr/sbin/nginx", "-p", self.folder, "-c", "nginx.conf", "-e", "log"]
+                )
+            ).kill
+        )
         return machines, port, secret
 
     def test_celery_carries_on_when_the_leader_is_killed(self):
         machines, port, secret = self.start_machines("manage,publish,subscribe celery*")
-        steps, = re.findall(r"```sh\n(headway create celery .*?)```", read_text(HERE / "../../docs/limits.md"), re.DOTALL)
+        (steps,) = re.findall(
+            r"```sh\n(headway create celery .*?)```",
+            read_text(HERE / "../../docs/limits.md"),
+            re.DOTALL,
+        )
         for machine in machines:
             machine.shell(steps)
-        worker = start_celery(self, ("localhost", port), secret, "-m", "celery", "-A", "shop", "worker", "--pool=threads", "-linfo")
+        worker = start_celery(
+            self,
+            ("localhost", port),
+            secret,
+            "-m",
+            "celery",
+            "-A",
+            "shop",
+            "worker",
+            "--pool=threads",
+            "-linfo",
+        )
         worker.wait_error(r"ready\.$")
-        client = start_celery(self, ("localhost", port), secret, "-uc", """
+        client = start_celery(
+            self,
+            ("localhost", port),
+            secret,
+            "-uc",
+            """
 import os, shop
 for number in range(10 ** 6):
     shop.note.delay(number)
     print(number)
     if os.path.exists('go'):
         break
-assert shop.app.control.ping(limit=1, timeout=20)""")
+assert shop.app.control.ping(limit=1, timeout=20)""",
+        )
         client.patience = 60
         client.wait_lines(100)
         leader = machines[0].request("GET", "/bus/celery")[1]["leader"]
@@ -797,7 +1191,9 @@ assert shop.app.control.ping(limit=1, timeout=20)""")
         client.wait_lines(len(client.out) + 100)
         pathlib.Path(self.folder, "go").touch()
         self.assertEqual(client.wait_exit(), 0, client.err)
-        wait_until(lambda: set(read_text(f"{self.folder}/runs").split()) == set(client.out), "all tasks")
+        wait_until(
+            lambda: set(read_text(f"{self.folder}/runs").split()) == set(client.out), "all tasks"
+        )
         self.assertNotRegex("\n".join(worker.err), "Connection to broker lost|has only")
 
     def test_a_worker_carries_on_when_a_machine_is_frozen(self):
@@ -806,8 +1202,14 @@ assert shop.app.control.ping(limit=1, timeout=20)""")
             machine.join(whenFull="refuse").ask("PUT", "/groups/g", {})
         machines[0].call("POST", "/events", [{"topic": "t", "data": 1}] * 4000)
         script = f"import headway, time; headway.Client('http://localhost:{port}').work('jobs', 'g', lambda job: time.sleep(0.05))"
-        worker = Program([sys.executable, "-Bc", script],
-                         {**os.environ, "PYTHONPATH": f"{HERE}/../../src/clients/python", "HEADWAY_TOKEN": secret})
+        worker = Program(
+            [sys.executable, "-Bc", script],
+            {
+                **os.environ,
+                "PYTHONPATH": f"{HERE}/../../src/clients/python",
+                "HEADWAY_TOKEN": secret,
+            },
+        )
         self.addCleanup(worker.stop)
         wait_until(lambda: count(machines[1]).get("done", 0) > 10, "the first jobs")
         machines[0].daemon.kill(signal.SIGSTOP)
@@ -828,10 +1230,20 @@ assert shop.app.control.ping(limit=1, timeout=20)""")
         for machine in machines:
             machine.join(whenFull="refuse")
         machines[0].call("PUT", "/groups/g", {}, 201)
-        client, seen = self.enterContext(headway.Client(f"http://localhost:{port}", token=secret)), set()
+        client, seen = (
+            self.enterContext(headway.Client(f"http://localhost:{port}", token=secret)),
+            set(),
+        )
         stop = threading.Event()
-        worker = self.enterContext(ThreadPoolExecutor()).submit(client.work, "jobs", "g", lambda job: seen.add(job.data), concurrency=4,
-                                                                lease=2, stop=stop)
+        worker = self.enterContext(ThreadPoolExecutor()).submit(
+            client.work,
+            "jobs",
+            "g",
+            lambda job: seen.add(job.data),
+            concurrency=4,
+            lease=2,
+            stop=stop,
+        )
         self.addCleanup(worker.result)
         self.addCleanup(stop.set)
         killer = threading.Timer(0.2, machines[0].daemon.stop, [signal.SIGKILL])

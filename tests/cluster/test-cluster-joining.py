@@ -25,23 +25,38 @@ class JoiningTest(ClusterCase):
 
     def test_the_commands_and_the_package_follow_the_setting(self):
         for machine, expected in (self.preferring("a"), "cluster"), (self.machine("b"), "durable"):
-            machine.shell("headway create one --queue; headway work two g --until-empty -- true; headway pub three t 1 --in=1h; "
-                          "headway pub four t 1 --wait --timeout=0.1 || true; headway create one --queue --if-missing")
+            machine.shell(
+                "headway create one --queue; headway work two g --until-empty -- true; headway pub three t 1 --in=1h; "
+                "headway pub four t 1 --wait --timeout=0.1 || true; headway create one --queue --if-missing"
+            )
             with headway.Client(f"http+unix:{machine.daemon.socket}") as client:
                 for _ in range(2):
                     client.create_bus("five", queue=True)
                 client.work("six", "g", print, until_empty=True)
-            self.assertEqual({storage(machine, bus) for bus in "one two three four five six".split()}, {expected})
+            self.assertEqual(
+                {storage(machine, bus) for bus in "one two three four five six".split()}, {expected}
+            )
 
     def test_a_durable_bus_is_local_while_the_database_is_away(self):
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))
-        machine = Machine(self, "a", f"cluster='postgresql://postgres@127.0.0.1:{closed.getsockname()[1]}/postgres'\nstorage='cluster'\n")
-        self.assertIn('bus "spool" is local to this machine', machine.shell("headway create spool --storage=durable 2>&1"))
-        self.assertEqual((machine.shell("headway pub spool t 1"), storage(machine, "spool")), ("1\n", "durable"))
+        machine = Machine(
+            self,
+            "a",
+            f"cluster='postgresql://postgres@127.0.0.1:{closed.getsockname()[1]}/postgres'\nstorage='cluster'\n",
+        )
+        self.assertIn(
+            'bus "spool" is local to this machine',
+            machine.shell("headway create spool --storage=durable 2>&1"),
+        )
+        self.assertEqual(
+            (machine.shell("headway pub spool t 1"), storage(machine, "spool")), ("1\n", "durable")
+        )
         self.assertIn('the new bus "spool" is local', machine.daemon.errors())
         machine.shell("headway create jobs --queue", 1)
-        with headway.Client(f"http+unix:{machine.daemon.socket}") as client, self.assertLogs("headway") as logs:
+        with headway.Client(f"http+unix:{machine.daemon.socket}") as client, self.assertLogs(
+            "headway"
+        ) as logs:
             client.create_bus("other", storage="durable")
         self.assertIn('bus "other" is local to this machine', logs.output[0])
 
@@ -69,10 +84,17 @@ class JoiningTest(ClusterCase):
 
     def test_whoever_asks_for_a_bus_of_the_cluster_makes_the_machine_join(self):
         a, b = self.preferring("a"), self.preferring("b")
-        a.shell("headway create jobs --queue; headway group create jobs g; headway pub jobs t 1; headway pub news t 2; headway pub x t 3")
+        a.shell(
+            "headway create jobs --queue; headway group create jobs g; headway pub jobs t 1; headway pub news t 2; headway pub x t 3"
+        )
         b.shell(f"headway token create worker --allow='work jobs' > {b.folder}/token")
-        self.assertEqual(b.shell(f"headway --http=unix:{b.daemon.socket} --token-file={b.folder}/token work jobs g --until-empty -- "
-                                 "sh -c 'cat >&2' 2>&1 | tail -1").strip(), "1")
+        self.assertEqual(
+            b.shell(
+                f"headway --http=unix:{b.daemon.socket} --token-file={b.folder}/token work jobs g --until-empty -- "
+                "sh -c 'cat >&2' 2>&1 | tail -1"
+            ).strip(),
+            "1",
+        )
         self.assertIn('"data":2', b.shell("headway sub news --after=0 --count=1 --json"))
         wait_until(lambda: b.shell("headway info x 2>&1 || true").count("cluster"), "the bus")
         self.assertEqual([b.request("GET", "/bus/missing")[0] for _ in range(2)], [404, 404])
@@ -82,7 +104,9 @@ class JoiningTest(ClusterCase):
         b.shell("headway create jobs --storage=durable --keep-bytes=8M --if-missing")
         # A released command sends this for `create --queue --if-missing`.
         b.call("PATCH", "", {"storage": "durable", "whenFull": "refuse"})
-        self.assertEqual((storage(a), storage(b), b.call("GET")["keepBytes"]), ("cluster", "cluster", 8 << 20))
+        self.assertEqual(
+            (storage(a), storage(b), b.call("GET")["keepBytes"]), ("cluster", "cluster", 8 << 20)
+        )
 
     def test_a_machine_with_only_local_buses_leaves_the_database_alone(self):
         self.machine("a").shell("headway create other; sleep 1")
@@ -92,36 +116,62 @@ class JoiningTest(ClusterCase):
         a, b = self.preferring("a").join(), self.preferring("b")
         a.post({})
         self.assertIn("already exists", b.shell("headway create jobs --queue", 1))
-        self.assertRegex(b.shell("headway work jobs g --until-empty -- cat 2>&1"), r"(?s)--storage=cluster --when-full=refuse.*1")
+        self.assertRegex(
+            b.shell("headway work jobs g --until-empty -- cat 2>&1"),
+            r"(?s)--storage=cluster --when-full=refuse.*1",
+        )
 
     def test_a_queue_whose_size_was_changed_can_be_joined(self):
-        self.machine("a").shell("headway create jobs --queue --storage=cluster; headway set jobs --keep-bytes=1G")
+        self.machine("a").shell(
+            "headway create jobs --queue --storage=cluster; headway set jobs --keep-bytes=1G"
+        )
         b = self.machine("b")
-        self.assertIn("omit that option", b.shell("headway create jobs --queue --storage=cluster --keep-bytes=2G", 1))
-        self.assertEqual(json.loads(b.shell("headway create jobs --queue --storage=cluster --json"))["keepBytes"], 1 << 30)
+        self.assertIn(
+            "omit that option",
+            b.shell("headway create jobs --queue --storage=cluster --keep-bytes=2G", 1),
+        )
+        self.assertEqual(
+            json.loads(b.shell("headway create jobs --queue --storage=cluster --json"))[
+                "keepBytes"
+            ],
+            1 << 30,
+        )
 
     def test_a_queue_of_commands_stays_local(self):
         a = self.preferring("a")
         self.preferring("b").shell("headway create run")
         a.environment.update(XDG_STATE_HOME=f"{a.folder}/home", XDG_RUNTIME_DIR=a.folder)
-        self.assertEqual((a.shell("headway run --wait echo here"), storage(a, "run")), ("here\n", "durable"))
+        self.assertEqual(
+            (a.shell("headway run --wait echo here"), storage(a, "run")), ("here\n", "durable")
+        )
         a.shell("headway close run")
 
     def test_a_local_bus_with_the_name_of_a_cluster_bus_is_pointed_out(self):
         a, b = self.machine("a").join(), self.machine("b")
         b.shell("headway create other; headway create jobs --queue")
         for n_starts in 1, 2:
-            wait_until(lambda: "this bus is local, but the cluster has one" in b.shell("headway info jobs"), "the conflict")
+            wait_until(
+                lambda: "this bus is local, but the cluster has one"
+                in b.shell("headway info jobs"),
+                "the conflict",
+            )
             self.assertEqual(b.daemon.errors().count("shares nothing"), n_starts)
             b.stop()
             b.start()
-        self.assertNotIn("conflict", a.shell("headway info jobs --json") + b.shell("headway info other"))
+        self.assertNotIn(
+            "conflict", a.shell("headway info jobs --json") + b.shell("headway info other")
+        )
 
     def test_two_machines_with_one_name_are_pointed_out(self):
         a = self.machine("a").join()
-        twin = Machine(self, "b", f"cluster='{self.servers.address()}'\n", flags=["--set=cluster-node=a"]).join()
+        twin = Machine(
+            self, "b", f"cluster='{self.servers.address()}'\n", flags=["--set=cluster-node=a"]
+        ).join()
         for machine in a, twin:
-            wait_until(lambda: "the same setting cluster-node" in machine.shell("headway info jobs"), "the conflict")
+            wait_until(
+                lambda: "the same setting cluster-node" in machine.shell("headway info jobs"),
+                "the conflict",
+            )
             self.assertIn('is named "a" too', machine.daemon.errors())
         twin.stop()
         wait_until(lambda: "conflict" not in a.call("GET"), "the end of the conflict")
@@ -138,8 +188,14 @@ class JoiningTest(ClusterCase):
             a.shell("headway close jobs")
             wait_until(lambda: a.ask("PUT", "", {"storage": "cluster"})[0] == 201, "the next bus")
         a.shell("headway close jobs")
-        wait_until(lambda: self.sql("UPDATE headway.bus SET touched = now() - interval '1 h'; SELECT FROM headway.look(); "
-                                    "SELECT count(*), bool_and(is_swept) FROM headway.bus") == "1|t", "the sweep")
+        wait_until(
+            lambda: self.sql(
+                "UPDATE headway.bus SET touched = now() - interval '1 h'; SELECT FROM headway.look(); "
+                "SELECT count(*), bool_and(is_swept) FROM headway.bus"
+            )
+            == "1|t",
+            "the sweep",
+        )
         b.start()
         wait_until(lambda: b.ask("GET")[0] == 404, "the end of the bus")
         self.assertEqual(self.sql("SELECT state FROM headway.bus"), "closed")

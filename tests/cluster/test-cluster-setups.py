@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Cluster buses on the databases that people have: one server, upgrades, poolers, proxies and other consumers.
+"""Cluster buses on the databases that people have: one server, upgrades, poolers, proxies and other
+consumers.
 
 Environment: HEADWAYD, HEADWAY: the programs.
 """
@@ -22,7 +23,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from cluster_harness import SCRIPT, ClusterCase, Machine, main, start_thread, wait_until  # noqa: E402
+from cluster_harness import (
+    SCRIPT,
+    ClusterCase,
+    Machine,
+    main,
+    start_thread,
+    wait_until,
+)  # noqa: E402
 from releases import has_release, running_release  # noqa: E402
 from servers import AS_OWNER, HOST, PROGRAMS, Server, run  # noqa: E402
 
@@ -36,7 +44,9 @@ NOTIFIED_SECONDS = 20
 
 class SetupCase(ClusterCase):
     def single(self, name: str, address: str | None = None) -> Machine:
-        return Machine(self, name, f"cluster={address or self.servers.address()}\ncluster-copies=1\n")
+        return Machine(
+            self, name, f"cluster={address or self.servers.address()}\ncluster-copies=1\n"
+        )
 
     def refusal(self, machine: Machine) -> str:
         return machine.call("PUT", "", {"storage": "cluster"}, 503)["error"]
@@ -89,15 +99,24 @@ class OneCopyTest(SetupCase):
 
 class TwoCopiesTest(SetupCase):
     def assert_waits_for_the_standby(self, machine: Machine, release: str = "") -> None:
-        """With @release, the test ends the wait of the commit. Otherwise a logical consumer does."""
+        """With @release, the test ends the wait of the commit.
+
+        Otherwise a logical consumer does.
+        """
         last = machine.post({})["lastId"]
         with ThreadPoolExecutor() as pool:
             with self.frozen_standby():
                 answer = pool.submit(machine.post, {})
                 if release:
-                    wait_until(lambda: self.sql(f"SELECT pid {OURS} AND wait_event = 'SyncRep'"), "the commit")
+                    wait_until(
+                        lambda: self.sql(f"SELECT pid {OURS} AND wait_event = 'SyncRep'"),
+                        "the commit",
+                    )
                     self.use_standby_names("")
-                wait_until(lambda: self.sql("SELECT last FROM headway.bus") == str(last + 1), "the commit on one server")
+                wait_until(
+                    lambda: self.sql("SELECT last FROM headway.bus") == str(last + 1),
+                    "the commit on one server",
+                )
                 machine.wait_for_state("cluster_away")
                 self.assertFalse(answer.done())
                 self.assertEqual(machine.call("GET")["lastEventId"], last)
@@ -110,9 +129,26 @@ class TwoCopiesTest(SetupCase):
         command = ["-d", self.servers.first.address(), "--slot=changes"]
         run("pg_recvlogical", *command, "--create-slot")
         self.addCleanup(self.sql, "SELECT pg_drop_replication_slot('changes')")
-        self.addCleanup(wait_until, lambda: self.sql("SELECT active FROM pg_replication_slots") == "f", "the end of the consumer")
-        self.spawn(f"{PROGRAMS}/pg_recvlogical", *command, "--start", "--no-loop", "-F1", "-s1", "-f", f"{self.servers.folder}/changes")
-        wait_until(lambda: self.sql("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "2", "the consumer")
+        self.addCleanup(
+            wait_until,
+            lambda: self.sql("SELECT active FROM pg_replication_slots") == "f",
+            "the end of the consumer",
+        )
+        self.spawn(
+            f"{PROGRAMS}/pg_recvlogical",
+            *command,
+            "--start",
+            "--no-loop",
+            "-F1",
+            "-s1",
+            "-f",
+            f"{self.servers.folder}/changes",
+        )
+        wait_until(
+            lambda: self.sql("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'")
+            == "2",
+            "the consumer",
+        )
 
     def test_clearing_the_standby_names_during_a_commit_accepts_nothing(self) -> None:
         self.assert_waits_for_the_standby(self.machine("a").join(), release="*")
@@ -139,7 +175,9 @@ class TwoCopiesTest(SetupCase):
         for number in 1, 2:
             with ThreadPoolExecutor() as pool:
                 with self.frozen_standby():
-                    here, there = pool.submit(a.post, {}), pool.submit(b.shell, "headway pub other t 1")
+                    here, there = pool.submit(a.post, {}), pool.submit(
+                        b.shell, "headway pub other t 1"
+                    )
                     wait_until(lambda: self.sql(waiting) == "2", "both commits", 12)
                 self.assertEqual((here.result()["lastId"], int(there.result())), (number, number))
 
@@ -159,8 +197,13 @@ class LaterStepTest(SetupCase):
                 self.sql("CREATE FUNCTION headway.of_a_user() RETURNS int RETURN 1")
                 self.assertEqual(self.run_file(script).stderr, b"")
                 self.assertEqual(self.sql("SELECT later FROM headway.revision"), "1")
-                self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE prosqlbody IS NOT NULL "
-                                          "AND pronamespace = 'headway'::regnamespace"), "of_a_user")
+                self.assertEqual(
+                    self.sql(
+                        "SELECT proname FROM pg_proc WHERE prosqlbody IS NOT NULL "
+                        "AND pronamespace = 'headway'::regnamespace"
+                    ),
+                    "of_a_user",
+                )
 
 
 class UpgradeTest(SetupCase):
@@ -169,11 +212,23 @@ class UpgradeTest(SetupCase):
         self.sql("UPDATE headway.key SET expires = now() + interval '1 h'")
 
     def assert_has_the_fixture(self, machine: Machine) -> None:
-        self.assertEqual((machine.join().replay(), machine.values()), ([1, 2, 3], {"track": (1, "Blue")}))
-        self.assertEqual(machine.shell("headway sub jobs --after=2 --count=1 --json").count("x" * 3000), 1)
-        self.assertEqual((machine.call("GET")["ringSize"], machine.post({"key": "k", "principal": "shop"})["lastId"]), (77, 2))
+        self.assertEqual(
+            (machine.join().replay(), machine.values()), ([1, 2, 3], {"track": (1, "Blue")})
+        )
+        self.assertEqual(
+            machine.shell("headway sub jobs --after=2 --count=1 --json").count("x" * 3000), 1
+        )
+        self.assertEqual(
+            (
+                machine.call("GET")["ringSize"],
+                machine.post({"key": "k", "principal": "shop"})["lastId"],
+            ),
+            (77, 2),
+        )
         self.assertEqual([machine.post({})["lastId"] for _ in range(2)], [4, 5])
-        self.assertEqual(machine.shell("headway create closed --storage=cluster; headway pub closed t 1"), "3\n")
+        self.assertEqual(
+            machine.shell("headway create closed --storage=cluster; headway pub closed t 1"), "3\n"
+        )
 
     def test_schema_5_is_migrated_once(self) -> None:
         self.load_fixture()
@@ -206,8 +261,13 @@ class UpgradeTest(SetupCase):
         self.assert_has_the_fixture(a)
         self.assertEqual(a.shell("headway scheduled jobs; headway group list jobs --json"), "[]\n")
         a.shell("headway group create local g")
-        for command in ("group create jobs g", "set jobs --when-full=refuse", "pub jobs t 1 --in=1h", "set local --storage=cluster",
-                        "create new --queue --storage=cluster"):
+        for command in (
+            "group create jobs g",
+            "set jobs --when-full=refuse",
+            "pub jobs t 1 --in=1h",
+            "set local --storage=cluster",
+            "create new --queue --storage=cluster",
+        ):
             self.assertIn("run schema.sql", a.shell(f"headway {command}", 1), command)
         self.assertEqual(self.run_file(SCRIPT).stderr, b"")
         if "HEADWAY_LONG" not in os.environ:
@@ -220,7 +280,10 @@ class UpgradeTest(SetupCase):
         self.sql("CREATE FUNCTION headway.sweep() RETURNS int RETURN 1")
         functions = self.sql(FUNCTIONS)
         self.assertIn("return type", self.refusal(self.machine("a")))
-        self.assertEqual((self.sql(FUNCTIONS), self.sql("SELECT to_regclass('headway.revision')")), (functions, ""))
+        self.assertEqual(
+            (self.sql(FUNCTIONS), self.sql("SELECT to_regclass('headway.revision')")),
+            (functions, ""),
+        )
 
     def test_functions_are_replaced_apart_from_the_tables(self) -> None:
         a = self.machine("a").join()
@@ -251,11 +314,14 @@ class UpgradeTest(SetupCase):
         """Such a machine sends only this call. The test repeats the first event through it."""
         a = self.machine("a").join()
         a.post({})
-        self.sql("""SELECT count(*) FROM headway.bus b, headway.commit c, headway.append('jobs', epochs[1], 1, 'old', 1, 1,
-                    ARRAY[1, 1, time, checksum, bytes, length(envelopes)], envelopes, facts, '{}', 1, 'open', 'open')""")
+        self.sql(
+            """SELECT count(*) FROM headway.bus b, headway.commit c, headway.append('jobs', epochs[1], 1, 'old', 1, 1,
+                    ARRAY[1, 1, time, checksum, bytes, length(envelopes)], envelopes, facts, '{}', 1, 'open', 'open')"""
+        )
         wait_until(lambda: a.call("GET")["lastEventId"] == 2, "the notification", NOTIFIED_SECONDS)
 
     if has_release("0.2.0"):
+
         def assert_the_old_machine_keeps_off_jobs(self, new: Machine, old: Machine) -> None:
             for machine in new, old:
                 machine.shell("headway create work --storage=cluster")
@@ -263,9 +329,15 @@ class UpgradeTest(SetupCase):
             old.shell("headway pub work t 1")
             self.assertEqual(new.shell("headway work work g --until-empty -- cat"), "1\n")
             self.assertIn("needs Headway 0.3", old.shell("headway set work --keep-seconds=60", 1))
-            new.shell("headway set work --when-full=refuse; headway create queue --queue --storage=cluster")
-            self.assertEqual(old.request("POST", "/bus/work/events", {"topic": "t", "data": 2})[0], 503)
-            self.assertIn("needs Headway 0.3", old.shell("headway create queue --storage=cluster", 1))
+            new.shell(
+                "headway set work --when-full=refuse; headway create queue --queue --storage=cluster"
+            )
+            self.assertEqual(
+                old.request("POST", "/bus/work/events", {"topic": "t", "data": 2})[0], 503
+            )
+            self.assertIn(
+                "needs Headway 0.3", old.shell("headway create queue --storage=cluster", 1)
+            )
             self.assertEqual(self.sql("SELECT last FROM headway.bus WHERE name = 'work'"), "1")
 
         def test_machines_are_upgraded_one_at_a_time(self) -> None:
@@ -278,7 +350,11 @@ class UpgradeTest(SetupCase):
                     self.assert_the_old_machine_keeps_off_jobs(a, b)
                 for here, there in (a, b), (a, b), (b, a), (b, a):
                     last = here.post({})["lastId"]
-                    wait_until(lambda: there.call("GET")["lastEventId"] == last, "the notification", NOTIFIED_SECONDS)
+                    wait_until(
+                        lambda: there.call("GET")["lastEventId"] == last,
+                        "the notification",
+                        NOTIFIED_SECONDS,
+                    )
             self.assertEqual((a.replay(), b.replay()), (list(range(1, 9)),) * 2)
 
 
@@ -305,12 +381,20 @@ class ServerListTest(SetupCase):
         address = self.address(former.port, self.servers.first.port)
         for machine in self.machine("b", address), self.single("c", address):
             last = machine.join().post({})["lastId"]
-            self.assertEqual((self.sql("SELECT last FROM headway.bus"), former.sql("SELECT last FROM headway.bus")), (str(last), "0"))
+            self.assertEqual(
+                (
+                    self.sql("SELECT last FROM headway.bus"),
+                    former.sql("SELECT last FROM headway.bus"),
+                ),
+                (str(last), "0"),
+            )
 
     def test_attempts_back_off(self) -> None:
         a, listener, times = self.machine("a").join(), self.listen(), []
         listener.settimeout(30)
-        Path(a.folder, "conf").write_text(f"[headway]\ncluster='{self.address(listener.getsockname()[1])}'\n", encoding="utf-8")
+        Path(a.folder, "conf").write_text(
+            f"[headway]\ncluster='{self.address(listener.getsockname()[1])}'\n", encoding="utf-8"
+        )
         while len(times) < 6:
             with listener.accept()[0]:
                 times.append(time.monotonic())
@@ -319,20 +403,32 @@ class ServerListTest(SetupCase):
 
 class PoolerTest(SetupCase):
     def pooler(self, mode: str, size: int = 20) -> str:
-        program = shutil.which("pgbouncer", path="/usr/sbin:/usr/bin") or self.skipTest("PgBouncer is not installed")
-        port, users, settings = 6432 + len(mode) + 20 * size, Path(self.servers.folder, "users"), Path(self.servers.folder, "pooler.ini")
+        program = shutil.which("pgbouncer", path="/usr/sbin:/usr/bin") or self.skipTest(
+            "PgBouncer is not installed"
+        )
+        port, users, settings = (
+            6432 + len(mode) + 20 * size,
+            Path(self.servers.folder, "users"),
+            Path(self.servers.folder, "pooler.ini"),
+        )
         users.write_text('"postgres" ""\n', encoding="ascii")
-        settings.write_text(f"[databases]\npostgres = host={HOST} port={self.servers.first.port}\n[pgbouncer]\nlisten_addr={HOST}\n"
-                            f"listen_port={port}\nunix_socket_dir=\nauth_type=trust\nauth_file={users}\npool_mode={mode}\n"
-                            f"default_pool_size={size}\n")
+        settings.write_text(
+            f"[databases]\npostgres = host={HOST} port={self.servers.first.port}\n[pgbouncer]\nlisten_addr={HOST}\n"
+            f"listen_port={port}\nunix_socket_dir=\nauth_type=trust\nauth_file={users}\npool_mode={mode}\n"
+            f"default_pool_size={size}\n"
+        )
         self.spawn(program, str(settings))
         address = f"postgresql://postgres@{HOST}:{port}/postgres"
-        wait_until(lambda: "accepting" in run("pg_isready", "-d", address, check=False), "the pooler")
+        wait_until(
+            lambda: "accepting" in run("pg_isready", "-d", address, check=False), "the pooler"
+        )
         return address
 
     def test_a_transaction_pooler_is_refused_and_left_as_it_was(self) -> None:
         address = self.pooler("transaction")
-        self.assertRegex(self.refusal(self.machine("a", address)), "transaction mode.*pool_mode=session")
+        self.assertRegex(
+            self.refusal(self.machine("a", address)), "transaction mode.*pool_mode=session"
+        )
         self.assertEqual(run("psql", "-XAtc", "SHOW enable_seqscan", address), "on")
 
     def test_a_session_pooler_works(self) -> None:
@@ -346,8 +442,15 @@ class PoolerTest(SetupCase):
 
         def keep_busy() -> None:
             while not is_over.is_set():
-                seen.add(run("psql", "-XAtc", "SELECT current_setting('enable_seqscan'), current_setting('synchronous_commit'), "
-                             "(SELECT count(*) FROM pg_listening_channels()) FROM pg_sleep(1.1)", address))
+                seen.add(
+                    run(
+                        "psql",
+                        "-XAtc",
+                        "SELECT current_setting('enable_seqscan'), current_setting('synchronous_commit'), "
+                        "(SELECT count(*) FROM pg_listening_channels()) FROM pg_sleep(1.1)",
+                        address,
+                    )
+                )
 
         with ThreadPoolExecutor() as pool:
             clients = [pool.submit(keep_busy) for _ in range(2)]
@@ -367,8 +470,13 @@ class PoolerTest(SetupCase):
             machine.call("PUT", "/groups/g", {}, 201 if size == 1 else 200)
             machine.post({})
             if size == 2:
-                wait_until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE query LIKE '%headway.beat%' "
-                                            "AND application_name = 'headwayd heartbeat'"), "the heartbeat")
+                wait_until(
+                    lambda: self.sql(
+                        "SELECT 1 FROM pg_stat_activity WHERE query LIKE '%headway.beat%' "
+                        "AND application_name = 'headwayd heartbeat'"
+                    ),
+                    "the heartbeat",
+                )
             machine.stop()
 
 
@@ -377,33 +485,52 @@ class DumpTest(SetupCase):
         machine = self.machine("a").join(whenFull="refuse")
         machine.call("PUT", "/groups/g", {}, 201)
         machine.stop()
-        self.sql("""SELECT headway.publish('jobs', 't', '1'), headway.publish('jobs', 't', '2', at => now() + interval '1 h');
-                    UPDATE headway.inbox SET xact = (xact::text::bigint + 1000000)::text::xid8""")
+        self.sql(
+            """SELECT headway.publish('jobs', 't', '1'), headway.publish('jobs', 't', '2', at => now() + interval '1 h');
+                    UPDATE headway.inbox SET xact = (xact::text::bigint + 1000000)::text::xid8"""
+        )
         machine.start()
         wait_until(lambda: machine.call("GET", "/scheduled")["events"], "the scheduled event")
-        self.assertEqual(machine.shell("headway cancel jobs --all; headway scheduled jobs --cancel-all").split(), ["1", "1"])
+        self.assertEqual(
+            machine.shell("headway cancel jobs --all; headway scheduled jobs --cancel-all").split(),
+            ["1", "1"],
+        )
 
 
 class ProxyTest(SetupCase):
     def relay(self, listener: socket.socket, context: ssl.SSLContext) -> None:
-        """Ends TLS for each client. The pause fills the records to 16 KiB, which PostgreSQL itself never does."""
+        """Ends TLS for each client.
+
+        The pause fills the records to 16 KiB, which PostgreSQL itself never does.
+        """
         with contextlib.suppress(OSError), listener.accept()[0] as plain:
             start_thread(lambda: self.relay(listener, context))
             plain.recv(8)
             plain.sendall(b"S")
-            with context.wrap_socket(plain, server_side=True) as client, \
-                    socket.create_connection((HOST, self.servers.first.port)) as server:
+            with context.wrap_socket(plain, server_side=True) as client, socket.create_connection(
+                (HOST, self.servers.first.port)
+            ) as server:
                 while True:
-                    source = client if client.pending() else select.select([client, server], [], [])[0][0]
+                    source = (
+                        client
+                        if client.pending()
+                        else select.select([client, server], [], [])[0][0]
+                    )
                     time.sleep(0.004 if source is server else 0)
                     if not (data := source.recv(1 << 20)):
                         return
                     (client if source is server else server).sendall(data)
 
     def listen_for_tls(self) -> tuple[socket.socket, ssl.SSLContext]:
-        subprocess.run("openssl req -x509 -newkey ed25519 -noenc -subj /CN=proxy -keyout key -out certificate".split(),
-                       cwd=self.folder, check=True, capture_output=True)
-        context, listener = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.enterContext(socket.create_server((HOST, 0)))
+        subprocess.run(
+            "openssl req -x509 -newkey ed25519 -noenc -subj /CN=proxy -keyout key -out certificate".split(),
+            cwd=self.folder,
+            check=True,
+            capture_output=True,
+        )
+        context, listener = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.enterContext(
+            socket.create_server((HOST, 0))
+        )
         context.load_cert_chain(f"{self.folder}/certificate", f"{self.folder}/key")
         self.addCleanup(listener.shutdown, socket.SHUT_RDWR)
         return listener, context
@@ -413,11 +540,19 @@ class ProxyTest(SetupCase):
         listener.settimeout(20)
         trace = Path(self.folder, "trace")
         # The pause comes after any exit handlers, and lets the other threads run on.
-        slow_exit = ["strace", "-D", f"-o{trace}", "-etrace=exit_group", "-einject=exit_group:delay_enter=1s"]
+        slow_exit = [
+            "strace",
+            "-D",
+            f"-o{trace}",
+            "-etrace=exit_group",
+            "-einject=exit_group:delay_enter=1s",
+        ]
         address = f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require&connect_timeout=60"
         a = Machine(self, "a", f"cluster='{address}'\n", slow_exit)
         caller = self.enterContext(contextlib.closing(a.daemon.http()))
-        caller.request("PUT", "/bus/jobs", '{"storage":"cluster"}', {"Content-Type": "application/json"})
+        caller.request(
+            "PUT", "/bus/jobs", '{"storage":"cluster"}', {"Content-Type": "application/json"}
+        )
         with listener.accept()[0] as plain:
             plain.recv(8)
             plain.sendall(b"S")
@@ -431,7 +566,10 @@ class ProxyTest(SetupCase):
         listener, context = self.listen_for_tls()
         start_thread(lambda: self.relay(listener, context))
         a = self.machine("a").join()
-        b = self.machine("b", f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require")
+        b = self.machine(
+            "b",
+            f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require",
+        )
         # The fault needs a new connection, and an answer of just under two full records.
         for count in range(1, 21):
             a.post({"data": "x" * (1700 if count <= 16 else 200)})
@@ -448,22 +586,35 @@ class ProxyTest(SetupCase):
 class DeletionTest(SetupCase):
     def slow_down_deletes(self) -> None:
         """A few hundred rows then take as long as a few hundred thousand."""
-        self.sql("""CREATE FUNCTION headway.slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.002); RETURN OLD; END';
-                    CREATE TRIGGER slow BEFORE DELETE ON headway.commit FOR EACH ROW EXECUTE FUNCTION headway.slow()""")
+        self.sql(
+            """CREATE FUNCTION headway.slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.002); RETURN OLD; END';
+                    CREATE TRIGGER slow BEFORE DELETE ON headway.commit FOR EACH ROW EXECUTE FUNCTION headway.slow()"""
+        )
 
     def test_a_closed_bus_is_deleted_in_batches(self) -> None:
         a = self.machine("a").join()
         a.stop()
-        self.sql("""INSERT INTO headway.bus (name, state, epochs, options, start, first, last, touched)
+        self.sql(
+            """INSERT INTO headway.bus (name, state, epochs, options, start, first, last, touched)
                     SELECT 'old', 'closed', '{e}', options, 0, 1, 320, now() - interval '2 min' FROM headway.bus;
                     INSERT INTO headway.commit (bus, last) SELECT 2, generate_series(1, 320);
-                    INSERT INTO headway.value SELECT 2, generate_series(1, 3000), ''""")
+                    INSERT INTO headway.value SELECT 2, generate_series(1, 3000), ''"""
+        )
         self.slow_down_deletes()
         a.start()
         a.post({})
         self.assertNotEqual(self.sql("SELECT count(*) FROM headway.commit WHERE bus = 2"), "0")
-        wait_until(lambda: self.sql("SELECT is_swept FROM headway.bus WHERE number = 2") == "t", "the last batch", 20)
-        self.assertEqual(self.sql("SELECT array_agg(bus), (SELECT count(*) FROM headway.value) FROM headway.commit"), "{1}|0")
+        wait_until(
+            lambda: self.sql("SELECT is_swept FROM headway.bus WHERE number = 2") == "t",
+            "the last batch",
+            20,
+        )
+        self.assertEqual(
+            self.sql(
+                "SELECT array_agg(bus), (SELECT count(*) FROM headway.value) FROM headway.commit"
+            ),
+            "{1}|0",
+        )
 
     def test_a_lower_limit_hides_at_once_what_is_deleted_later(self) -> None:
         a = self.machine("a").join(ringSize=1)
@@ -471,7 +622,10 @@ class DeletionTest(SetupCase):
             a.post({"data": "x" * 600_000})
         a.call("PATCH", "", {"keepBytes": 1 << 20})
         self.assertGreater(int(self.sql("SELECT count(*) FROM headway.commit")), 1)
-        self.assertEqual((self.sql("SELECT id FROM headway.read(1, 0, 17, 1)"), a.replay("?after=1")), ("16", ["retention", 16]))
+        self.assertEqual(
+            (self.sql("SELECT id FROM headway.read(1, 0, 17, 1)"), a.replay("?after=1")),
+            ("16", ["retention", 16]),
+        )
         a.stop()
         a.start()
         wait_until(lambda: self.sql("SELECT count(*) FROM headway.commit") == "1", "the rest")

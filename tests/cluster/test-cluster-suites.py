@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Runs the tests of groups, jobs and scheduled events on cluster buses, through a machine that is not the leader.
+"""Runs the tests of groups, jobs and scheduled events on cluster buses, through a machine that is
+not the leader.
 
-A bus that a test wants on the disk goes into the cluster instead, and a restart is one of both machines. With
-HEADWAY_LONG in the environment, all the tests run.
+A bus that a test wants on the disk goes into the cluster instead, and a restart is one of both
+machines. With HEADWAY_LONG in the environment, all the tests run.
 """
 import contextlib
 import importlib.util
@@ -16,25 +17,32 @@ import sys
 sys.dont_write_bytecode = True
 TESTS = pathlib.Path(__file__).resolve().parent.parent
 sys.path[1:1] = [str(TESTS / name) for name in ("groups", "cli")]
-from cluster_harness import NO_RATES, Machine, get_servers, main, read_text, wait_until  # noqa: E402
+from cluster_harness import (
+    NO_RATES,
+    Machine,
+    get_servers,
+    main,
+    read_text,
+    wait_until,
+)  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 
 LEFT_OUT = {
     "they make the local disk fail": "a_failed_commit_says_that_the_outcome_is_unknown an_outcome_that_is_not_stored_is_not_reported "
-                                     "reports_are_accepted_although_they_fill_the_quota",
+    "reports_are_accepted_although_they_fill_the_quota",
     "reports wait in the inbox of their target": "a_close_counts_the_reports_that_a_full_target_refuses "
-                                                 "a_close_goes_on_waiting_when_another_group_is_deleted "
-                                                 "reports_have_arrived_when_the_end_of_their_group_is_confirmed",
+    "a_close_goes_on_waiting_when_another_group_is_deleted "
+    "reports_have_arrived_when_the_end_of_their_group_is_confirmed",
     "only the leader has the state of groups": "results_give_way_to_the_state_of_other_buses status_0_mentions_failed_jobs",
     "permissions are checked only once": "a_revoked_token_publishes_nothing "
-                                         "the_permissions_of_whoever_set_the_option_apply_to_each_report",
+    "the_permissions_of_whoever_set_the_option_apply_to_each_report",
     "they need a local bus": "values_expire_across_a_restart a_schedule_moves_with_its_bus a_cycle_is_refused ttl "
-                             "groups_move_with_their_bus waiting_events_and_values_do_not_wake_the_daemon "
-                             "wait_fails_after_each_crash_of_a_bus_in_memory the_replaced_jobs_of_one_topic_do_not_hold_up_another",
+    "groups_move_with_their_bus waiting_events_and_values_do_not_wake_the_daemon "
+    "wait_fails_after_each_crash_of_a_bus_in_memory the_replaced_jobs_of_one_topic_do_not_hold_up_another",
     "they are about the bus that a command creates": "missing_bus_becomes_a_queue pattern_waits_for_the_bus every "
-                                                     "from_now_includes_the_event_that_creates_the_bus "
-                                                     "group_create_and_pub_wait_make_a_queue_too",
+    "from_now_includes_the_event_that_creates_the_bus "
+    "group_create_and_pub_wait_make_a_queue_too",
     "the leader refuses such answers sooner": "unread_answers_count_against_their_caller_alone",
     "the limit of a principal is approximate": "publisher_says_why_it_waits",
 }
@@ -45,7 +53,9 @@ class Led:
 
     def add_leader(self, settings):
         servers = get_servers()
-        servers.first.sql("SET client_min_messages = warning; DROP SCHEMA IF EXISTS headway CASCADE")
+        servers.first.sql(
+            "SET client_min_messages = warning; DROP SCHEMA IF EXISTS headway CASCADE"
+        )
         self.cluster_flags = (f"--set=cluster={servers.address()}", "--set=cluster-node=other")
         self.leader = Machine(self, "leader", f"{settings}cluster='{servers.address()}'\n")
         self.led, self.seen = set(), set()
@@ -85,7 +95,11 @@ class OverHttp(Led):
             body = {**body, "storage": "cluster"}
             self.leader.request(method, f"/bus/{path}", body)
             self.lead(path)
-        elif method == "GET" and path in self.led and (seconds := super().ask(method, path)[1].get("keepSeconds")):
+        elif (
+            method == "GET"
+            and path in self.led
+            and (seconds := super().ask(method, path)[1].get("keepSeconds"))
+        ):
             # The database applies keep-seconds to an idle bus only twice a minute.
             super().ask("PATCH", path, {"keepSeconds": seconds})
         elif method == "GET" and "/log" in path:
@@ -134,7 +148,9 @@ class OverCommand(Led):
         if arguments[0] != "create":
             self.run_headway(*self.create(words[1], *["--queue"] * is_queue), plain=True)
         elif {"--queue", "--storage=durable"} & set(arguments):
-            arguments = self.create(*(word for word in arguments[1:] if word != "--storage=durable"))
+            arguments = self.create(
+                *(word for word in arguments[1:] if word != "--storage=durable")
+            )
         return super().command(*arguments)
 
 
@@ -145,7 +161,12 @@ def adopt(path, mixin, *names):
     module.IS_LONG = False
     for name in names:
         base = getattr(module, name)
-        left_out = [test for tests in LEFT_OUT.values() for test in tests.split() if hasattr(base, f"test_{test}")]
+        left_out = [
+            test
+            for tests in LEFT_OUT.values()
+            for test in tests.split()
+            if hasattr(base, f"test_{test}")
+        ]
         globals()[name] = type(name, (mixin, base), {f"test_{test}": None for test in left_out})
 
 

@@ -13,7 +13,9 @@ from cluster_harness import ClusterCase, Machine, main, wait_until  # noqa: E402
 
 
 def schedule(machine, delay_ms, status=200, **members):
-    return machine.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": delay_ms, **members}, status)
+    return machine.call(
+        "POST", "/events", {"topic": "t", "data": 1, "delayMs": delay_ms, **members}, status
+    )
 
 
 def read_data(machine):
@@ -23,7 +25,10 @@ def read_data(machine):
 class TimedTest(ClusterCase):
     def led_pair(self, settings=""):
         """Returns the leader and another machine."""
-        a, b = (Machine(self, name, f"cluster='{self.servers.address()}'\n{settings}").join() for name in "ab")
+        a, b = (
+            Machine(self, name, f"cluster='{self.servers.address()}'\n{settings}").join()
+            for name in "ab"
+        )
         a.call("DELETE", "/scheduled?key=none")
         return a, b
 
@@ -35,16 +40,28 @@ class TimedTest(ClusterCase):
         a.stop()
         wait_until(lambda: b.ask("DELETE", "/scheduled?key=none")[0] == 200, "the new leader")
         for key in "due", "plain":
-            self.assertEqual(schedule(b, 1, 422, key=key, principal="shop", data=2)["code"], "key_reused")
+            self.assertEqual(
+                schedule(b, 1, 422, key=key, principal="shop", data=2)["code"], "key_reused"
+            )
             self.assertTrue(schedule(b, 1, key=key, principal="shop")["duplicate"])
         self.assertNotIn("duplicate", schedule(b, 1, key="due", principal="other"))
 
     def test_a_time_in_seconds_is_refused(self):
         _, b = self.led_pair()
-        self.assertIn("milliseconds", b.call("POST", "/events", {"topic": "t", "data": 1, "at": int(time.time())}, 400)["error"])
+        self.assertIn(
+            "milliseconds",
+            b.call("POST", "/events", {"topic": "t", "data": 1, "at": int(time.time())}, 400)[
+                "error"
+            ],
+        )
         publish = "SELECT headway.publish('jobs', 't', '{0}', at => to_timestamp({0} / 1000.0));"
         script = pathlib.Path(self.folder, "script.sql")
-        for at_ms, is_refused in (10**9 - 1, False), (10**9, True), (10**10 - 1, True), (10**10, False):
+        for at_ms, is_refused in (
+            (10**9 - 1, False),
+            (10**9, True),
+            (10**10 - 1, True),
+            (10**10, False),
+        ):
             script.write_text(publish.format(at_ms), encoding="utf-8")
             self.assertEqual(b"milliseconds" in self.run_file(script).stderr, is_refused, at_ms)
         b.wait_for(2)
@@ -84,12 +101,19 @@ class TimedTest(ClusterCase):
             for _ in range(count):
                 schedule(a, 3_600_000)
             # The schedule has no room for the last of these.
-            self.sql("SELECT headway.publish('jobs', 't', to_jsonb(repeat('x', 900000)), at => now() + '1 h') FROM generate_series(1, 5)")
-            wait_until(lambda: machine.call("GET").get("inboxWaiting") == 1, "the count of the inbox")
+            self.sql(
+                "SELECT headway.publish('jobs', 't', to_jsonb(repeat('x', 900000)), at => now() + '1 h') FROM generate_series(1, 5)"
+            )
+            wait_until(
+                lambda: machine.call("GET").get("inboxWaiting") == 1, "the count of the inbox"
+            )
             said = machine.shell("headway close jobs 2>&1")
             self.assertIn(f"{count + 4} scheduled events were deleted", said)
             self.assertIn("1 row in the inbox", said)
-            wait_until(lambda: f"was closed with {count + 4} scheduled events" in a.daemon.errors(), "the line in the journal")
+            wait_until(
+                lambda: f"was closed with {count + 4} scheduled events" in a.daemon.errors(),
+                "the line in the journal",
+            )
             for each in a, b:
                 wait_until(lambda: each.ask("GET")[0] == 404, "the end of the bus")
             a.join()
@@ -99,12 +123,29 @@ class TimedTest(ClusterCase):
         a = self.machine("a")
         a.call("PUT", "", {"storage": "durable"}, 201)
         script = f"touch {self.folder}/asked; until [ -e {self.folder}/moved ]; do sleep 0.01; done"
-        handler = self.enterContext(subprocess.Popen(["headway", "handle", "jobs", "--phase=pre", "--timeout=1m", "--", "sh", "-c", script],
-                                                     env=a.environment, stderr=subprocess.PIPE))
+        handler = self.enterContext(
+            subprocess.Popen(
+                [
+                    "headway",
+                    "handle",
+                    "jobs",
+                    "--phase=pre",
+                    "--timeout=1m",
+                    "--",
+                    "sh",
+                    "-c",
+                    script,
+                ],
+                env=a.environment,
+                stderr=subprocess.PIPE,
+            )
+        )
         self.addCleanup(handler.terminate)
         self.assertIn(b"registered", handler.stderr.readline())
         with ThreadPoolExecutor() as pool:
-            publish = pool.submit(a.ask, "POST", "/events", {"topic": "t", "data": 1, "retain": True, "ttlMs": 60_000})
+            publish = pool.submit(
+                a.ask, "POST", "/events", {"topic": "t", "data": 1, "retain": True, "ttlMs": 60_000}
+            )
             wait_until(pathlib.Path(self.folder, "asked").exists, "the call of the handler")
             a.call("PATCH", "", {"storage": "cluster"})
             pathlib.Path(self.folder, "moved").touch()

@@ -23,10 +23,12 @@ class Checks(ReleaseChecks):
         super().setUp()
         self.assertEqual(self.run_file(HERE / f"{self.fixture}.sql").stderr, b"")
         # The clock of the server has set these times.
-        self.sql("""UPDATE headway.key SET expires = now() + interval '1 h';
+        self.sql(
+            """UPDATE headway.key SET expires = now() + interval '1 h';
                     UPDATE headway.session SET expires = now();
                     UPDATE headway.inbox SET due = now() + interval '1 h' WHERE topic = 'later';
-                    UPDATE headway.inbox SET refused = now() WHERE refused IS NOT NULL""")
+                    UPDATE headway.inbox SET refused = now() WHERE refused IS NOT NULL"""
+        )
         self.load_client(HERE / f"{self.fixture}.json")
 
     def assert_migrated(self):
@@ -37,13 +39,20 @@ class Checks(ReleaseChecks):
         self.daemon = machine.daemon
         for bus in buses or self.buses:
             self.call("PUT", bus, {"storage": "cluster"})
-            # This waits until the bus has a leader that has loaded it. A migration can make one reconnect.
+            # This waits until the bus has a leader that has loaded it. A migration can make one
+            # reconnect.
             wait_until(lambda: machine.request("GET", f"/bus/{bus}/groups")[0] == 200, "the leader")
 
     def assert_published_from_sql(self, *expected):
-        wait_until(lambda: self.call("GET", "inbox")["lastEventId"] >= len(expected), "the rows of the inbox")
+        wait_until(
+            lambda: self.call("GET", "inbox")["lastEventId"] >= len(expected),
+            "the rows of the inbox",
+        )
         events = self.call("GET", "inbox/log?after=0")["events"]
-        self.assertCountEqual([(each["topic"], each["type"], each["principal"], each["data"]) for each in events], expected)
+        self.assertCountEqual(
+            [(each["topic"], each["type"], each["principal"], each["data"]) for each in events],
+            expected,
+        )
 
     def test_everything_loads_and_goes_on(self):
         self.join(self.machine("a"))
@@ -53,10 +62,17 @@ class Checks(ReleaseChecks):
         self.assert_keys_hold()
         ready = ("first", "message", "sql:postgres", "é"), ("second", "order", "shop", {"a": 2})
         self.assert_published_from_sql(*ready)
-        self.assertEqual([(each["event"]["topic"], each["event"]["data"]) for each in self.call("GET", "inbox/scheduled")["events"]],
-                         [("later", 3)])
-        left = self.sql("SELECT topic, split_part(reason, ':', 1) FROM headway.inbox "
-                        "WHERE bus = (SELECT number FROM headway.bus WHERE name = 'inbox')")
+        self.assertEqual(
+            [
+                (each["event"]["topic"], each["event"]["data"])
+                for each in self.call("GET", "inbox/scheduled")["events"]
+            ],
+            [("later", 3)],
+        )
+        left = self.sql(
+            "SELECT topic, split_part(reason, ':', 1) FROM headway.inbox "
+            "WHERE bus = (SELECT number FROM headway.bus WHERE name = 'inbox')"
+        )
         self.assertEqual(left, "deep|invalid_json")
 
     def test_it_migrates_with_backslashes_as_escapes_and_without_a_warning(self):
@@ -67,12 +83,20 @@ class Checks(ReleaseChecks):
         self.assert_migrated()
         self.sql("SELECT headway.publish('inbox', 'u0001-x', '1')")
         wait_until(lambda: self.call("GET", "inbox")["lastEventId"] == 3, "the rows of the inbox")
-        self.assertIn("invalid topic", self.open_session()("SELECT headway.publish('inbox', chr(9), '1')"))
-        wait_until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE query LIKE '%headway.beat%' "
-                                    "AND application_name = 'headwayd heartbeat'"), "the heartbeat")
+        self.assertIn(
+            "invalid topic", self.open_session()("SELECT headway.publish('inbox', chr(9), '1')")
+        )
+        wait_until(
+            lambda: self.sql(
+                "SELECT 1 FROM pg_stat_activity WHERE query LIKE '%headway.beat%' "
+                "AND application_name = 'headwayd heartbeat'"
+            ),
+            "the heartbeat",
+        )
         self.assertNotRegex(machine.daemon.errors(), "WARNING|HINT")
 
     if IS_LONG and has_release("0.5.0"):
+
         def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
             with running_release(self.release):
                 old = self.machine("old")
@@ -88,7 +112,9 @@ class Checks(ReleaseChecks):
             self.join(old)
             self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
             self.sql("SELECT headway.publish('topics', 't', '1')")
-            wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
+            wait_until(
+                lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL"
+            )
             self.assert_migrated()
 
 
@@ -112,7 +138,9 @@ class UpgradeTest(Checks, JobsCase):
         application = self.open_session()
         application("BEGIN; SELECT headway.publish('inbox', 'third', '3')")
         machine = self.machine("a")
-        wait_until(lambda: machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[0] < 300, "the bus")
+        wait_until(
+            lambda: machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[0] < 300, "the bus"
+        )
         self.assertIn("given way", machine.daemon.errors())
         self.assertEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
         application("COMMIT")
@@ -125,8 +153,17 @@ class UpgradeTest(Checks, JobsCase):
         self.open_session()("BEGIN; SELECT pg_advisory_xact_lock(hashtext('headway schema'))")
         machine = self.machine("a")
         for _ in range(2):
-            self.assertIn("is locked", machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[1]["error"])
-        wait_until(lambda: self.sql("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'headwayd'") == "0", "no connection")
+            self.assertIn(
+                "is locked",
+                machine.request("PUT", "/bus/inbox", {"storage": "cluster"})[1]["error"],
+            )
+        wait_until(
+            lambda: self.sql(
+                "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'headwayd'"
+            )
+            == "0",
+            "no connection",
+        )
 
 
 class Upgrade04Test(Checks, JobsCase):
@@ -153,6 +190,7 @@ class Upgrade05Test(Upgrade04Test):
         self.assert_inbox_has_priorities()
 
     if IS_LONG and has_release("0.5.0"):
+
         def test_that_release_leads_again_after_a_new_one(self):
             new = self.machine("new")
             self.join(new)

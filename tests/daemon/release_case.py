@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Checks of the data that 0.3.0 and later have stored, in SQLite or in PostgreSQL. state/README.md says what it holds."""
+"""Checks of the data that 0.3.0 and later have stored, in SQLite or in PostgreSQL. state/README.md
+says what it holds.
+"""
 
 import contextlib
 import json
@@ -7,14 +9,26 @@ import json
 from daemon_harness import ask
 
 # These describe the running process, and are not stored.
-VOLATILE = {"oldestWaitingMs", "workers", "worker", "blocked", "ringBytes", "leader", "spareJobs",
-            "backlogBytes"}
+VOLATILE = {
+    "oldestWaitingMs",
+    "workers",
+    "worker",
+    "blocked",
+    "ringBytes",
+    "leader",
+    "spareJobs",
+    "backlogBytes",
+}
 
 
 def narrow(actual, expected):
     """Leaves out the volatile members, and those that later versions have added."""
     if isinstance(actual, dict) and isinstance(expected, dict):
-        return {key: narrow(actual[key], expected[key]) for key in expected if key in actual and key not in VOLATILE}
+        return {
+            key: narrow(actual[key], expected[key])
+            for key in expected
+            if key in actual and key not in VOLATILE
+        }
     if isinstance(actual, list) and isinstance(expected, list) and len(actual) == len(expected):
         return [narrow(*pair) for pair in zip(actual, expected)]
     return actual
@@ -30,46 +44,77 @@ class ReleaseChecks:
 
     def call(self, method, path, body=None, **headers):
         with contextlib.closing(self.daemon.http()) as connection:
-            status, answer = ask(connection, method, path if path.startswith("/") else f"/bus/{path}", body, **headers)
+            status, answer = ask(
+                connection,
+                method,
+                path if path.startswith("/") else f"/bus/{path}",
+                body,
+                **headers,
+            )
         self.assertLess(status, 300, (path, answer))
         return answer
 
     def assert_same_answers(self):
         for path, expected in self.saved["answers"].items():
-            self.assertEqual(narrow(self.call("GET", path), expected), narrow(expected, expected), path)
+            self.assertEqual(
+                narrow(self.call("GET", path), expected), narrow(expected, expected), path
+            )
 
     def work_off(self, group):
-        """Acknowledges the running jobs, and then all that it gets. Returns the id, topic and attempt of those."""
+        """Acknowledges the running jobs, and then all that it gets.
+
+        Returns the id, topic and attempt of those.
+        """
         receipts, jobs = self.saved["receipts"].get(group, []), []
-        while taken := self.call("POST", f"{group}/take", {"max": 99, "waitMs": 300, "untilEmpty": True, "ack": receipts})["jobs"]:
+        while taken := self.call(
+            "POST", f"{group}/take", {"max": 99, "waitMs": 300, "untilEmpty": True, "ack": receipts}
+        )["jobs"]:
             receipts = [job["receipt"] for job in taken]
             jobs += [(job["event"]["id"], job["event"]["topic"], job["attempt"]) for job in taken]
-        self.assertEqual([self.call("GET", group)[counter] for counter in ("waiting", "inFlight")], [0, 0], group)
+        self.assertEqual(
+            [self.call("GET", group)[counter] for counter in ("waiting", "inFlight")], [0, 0], group
+        )
         return jobs
 
     def assert_remaining_jobs(self, group, ids):
         jobs = self.work_off(group)
         self.assertEqual(sorted(job[0] for job in jobs), ids, group)
-        self.assertEqual(sorted(jobs, key=lambda job: job[1]), sorted(jobs, key=lambda job: (job[1], job[0])), group)
+        self.assertEqual(
+            sorted(jobs, key=lambda job: job[1]),
+            sorted(jobs, key=lambda job: (job[1], job[0])),
+            group,
+        )
 
     def assert_jobs_go_on(self):
-        self.assertEqual(self.call("POST", "states/jobs/retry", {"ids": [3, 4], "group": "g"})["count"], 2)
-        self.assertEqual(sorted((id, attempt) for id, _, attempt in self.work_off("states/groups/g")),
-                         [(3, 1), (4, 2), (8, 2), (9, 1), (11, 1), (12, 1), (13, 1)])
+        self.assertEqual(
+            self.call("POST", "states/jobs/retry", {"ids": [3, 4], "group": "g"})["count"], 2
+        )
+        self.assertEqual(
+            sorted((id, attempt) for id, _, attempt in self.work_off("states/groups/g")),
+            [(3, 1), (4, 2), (8, 2), (9, 1), (11, 1), (12, 1), (13, 1)],
+        )
         self.assert_remaining_jobs("states/groups/late", [13])
         self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
         self.assertEqual(self.call("GET", "topics/groups/g")["done"], 15)
 
     def assert_keys_hold(self):
-        self.assertEqual(self.call("POST", "timed/events", {"topic": "keyed", "data": 1, "principal": "shop"}, Idempotency_Key="order/8"),
-                         {"id": 1, "duplicate": True})
+        self.assertEqual(
+            self.call(
+                "POST",
+                "timed/events",
+                {"topic": "keyed", "data": 1, "principal": "shop"},
+                Idempotency_Key="order/8",
+            ),
+            {"id": 1, "duplicate": True},
+        )
 
     def assert_priorities_hold(self):
         """For the data of 0.5.0 and later."""
+
         def start_all(group):
             ids, request = [], {"ack": self.saved["receipts"].get(group, [])}
             for _ in range(self.call("GET", group)["waiting"]):
-                job, = self.call("POST", f"{group}/take", request)["jobs"]
+                (job,) = self.call("POST", f"{group}/take", request)["jobs"]
                 ids.append(job["event"]["id"])
                 request = {"ack": [job["receipt"]]}
             self.call("POST", f"{group}/ack", {"receipts": request["ack"]})

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""How an operator sees trouble with jobs: the metrics of each group, their alert rules, and `headway top`."""
+"""How an operator sees trouble with jobs: the metrics of each group, their alert rules, and
+`headway top`.
+"""
 import contextlib
 import os
 import pathlib
@@ -23,13 +25,17 @@ RULES = HERE.parent.parent / "data" / "prometheus" / "alerts.yml"
 class MetricsTest(JobsCase):
     def scrape(self, token=None):
         with contextlib.closing(self.daemon.http()) as connection:
-            connection.request("GET", "/metrics", headers={"Authorization": f"Bearer {token}"} if token else {})
+            connection.request(
+                "GET", "/metrics", headers={"Authorization": f"Bearer {token}"} if token else {}
+            )
             answer = connection.getresponse()
             self.assertEqual(answer.status, 200)
             return answer.read().decode()
 
     def labeled(self, token=None):
-        return set(re.findall(r'(?m)^headway_group_paused{bus="(.+)",group="(.+)"}', self.scrape(token)))
+        return set(
+            re.findall(r'(?m)^headway_group_paused{bus="(.+)",group="(.+)"}', self.scrape(token))
+        )
 
     def test_each_group_has_its_series_on_both_transports(self):
         self.begin_jobs("a" * 21)
@@ -39,15 +45,30 @@ class MetricsTest(JobsCase):
         self.take(G, 2)
         self.cancel(ids=[21])
         self.call("PUT", G, {"paused": True})
-        wait_until(lambda: 'headway_group_oldest_waiting_seconds{bus="b",group="g"} 0' not in self.scrape(), "a second")
+        wait_until(
+            lambda: 'headway_group_oldest_waiting_seconds{bus="b",group="g"} 0'
+            not in self.scrape(),
+            "a second",
+        )
         text, listed = self.scrape(), self.client().metrics()
-        for name, label, values in (("jobs", "state", {"waiting": 6, "running": 2, "retrying": 3, "failed": 4}),
-                                    ("jobs_finished_total", "outcome", {"done": 5, "cancelled": 1, "lost": 0})):
+        for name, label, values in (
+            ("jobs", "state", {"waiting": 6, "running": 2, "retrying": 3, "failed": 4}),
+            ("jobs_finished_total", "outcome", {"done": 5, "cancelled": 1, "lost": 0}),
+        ):
             for word, value in values.items():
-                self.assertIn(f'\nheadway_group_{name}{{bus="b",group="g",{label}="{word}"}} {value}\n', text)
-                self.assertEqual(listed[f"headway_group_{name}", ("bus", "b"), ("group", "g"), (label, word)], value)
-        for line in ('group_workers{bus="b",group="g"} 1', 'group_paused{bus="b",group="g"} 1', "groups_unlabeled 0",
-                     'jobs{state="in_flight"} 2'):
+                self.assertIn(
+                    f'\nheadway_group_{name}{{bus="b",group="g",{label}="{word}"}} {value}\n', text
+                )
+                self.assertEqual(
+                    listed[f"headway_group_{name}", ("bus", "b"), ("group", "g"), (label, word)],
+                    value,
+                )
+        for line in (
+            'group_workers{bus="b",group="g"} 1',
+            'group_paused{bus="b",group="g"} 1',
+            "groups_unlabeled 0",
+            'jobs{state="in_flight"} 2',
+        ):
             self.assertIn(f"\nheadway_{line}\n", text)
         self.call("DELETE", G)
         self.assertEqual(self.labeled(), set())
@@ -57,8 +78,12 @@ class MetricsTest(JobsCase):
         for bus in "headquarters", "secret":
             self.call("PUT", bus, {})
             self.call("PUT", f"{bus}/groups/g", {})
-        self.assertEqual(self.labeled(self.token("all", "subscribe *")), {("headquarters", "g"), ("secret", "g")})
-        self.assertEqual(self.labeled(self.token("some", "subscribe head*")), {("headquarters", "g")})
+        self.assertEqual(
+            self.labeled(self.token("all", "subscribe *")), {("headquarters", "g"), ("secret", "g")}
+        )
+        self.assertEqual(
+            self.labeled(self.token("some", "subscribe head*")), {("headquarters", "g")}
+        )
         text = self.scrape(self.token("none", "subscribe headway"))
         self.assertNotIn("bus=", text)
         self.assertIn("\nheadway_groups_unlabeled 0\n", text)
@@ -73,9 +98,16 @@ class MetricsTest(JobsCase):
         for number, n_unlabeled in (1, 0), (2, 1):
             self.call("PUT", f"z/groups/g{number}", {}, token)
             self.assertIn(f"\nheadway_groups_unlabeled {n_unlabeled}\n", self.scrape())
-        self.assertEqual(self.labeled(), {("a", f"g{number:03}") for number in range(238)} | {("z", "g1"), ("z", "g2")})
-        checked = subprocess.run([sys.executable, HERE.parent / "wire" / "check-prometheus.py"], input=self.scrape(),
-                                 capture_output=True, text=True)
+        self.assertEqual(
+            self.labeled(),
+            {("a", f"g{number:03}") for number in range(238)} | {("z", "g1"), ("z", "g2")},
+        )
+        checked = subprocess.run(
+            [sys.executable, HERE.parent / "wire" / "check-prometheus.py"],
+            input=self.scrape(),
+            capture_output=True,
+            text=True,
+        )
         self.assertEqual(checked.returncode, 0, checked.stdout)
 
     @unittest.skipUnless(shutil.which("promtool"), "needs the package prometheus")
@@ -84,14 +116,26 @@ class MetricsTest(JobsCase):
         text = self.scrape()
         for name in re.findall(r"headway_\w+", RULES.read_text()):
             self.assertIn(f"# TYPE {name} ", text)
-        for arguments in ["check", "metrics"], ["check", "rules", RULES], ["test", "rules", HERE / "alerts-test.yml"]:
-            done = subprocess.run(["promtool", *arguments], input=text, capture_output=True, text=True)
+        for arguments in (
+            ["check", "metrics"],
+            ["check", "rules", RULES],
+            ["test", "rules", HERE / "alerts-test.yml"],
+        ):
+            done = subprocess.run(
+                ["promtool", *arguments], input=text, capture_output=True, text=True
+            )
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_top_says_which_jobs_have_no_worker_and_which_groups_are_paused(self):
         def top():
-            environment = {**os.environ, "LC_ALL": "C.UTF-8", "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address}
-            return subprocess.check_output([os.environ["HEADWAY"], "top", "--once"], text=True, env=environment)
+            environment = {
+                **os.environ,
+                "LC_ALL": "C.UTF-8",
+                "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address,
+            }
+            return subprocess.check_output(
+                [os.environ["HEADWAY"], "top", "--once"], text=True, env=environment
+            )
 
         self.begin_jobs("aaa")
         for bus in "new", "paused", "served":
@@ -100,8 +144,11 @@ class MetricsTest(JobsCase):
         self.call("PUT", "paused/groups/g", {"paused": True})
         self.take("served/groups/g")
         wait_until(lambda: self.call("GET", G)["blocked"] == "no-worker", "the absence of a worker")
-        self.assertRegex(top(), r"(?s)\nnew +1( +0){4} +\ds\n.*\nSTALLED +WHY\nb +3 jobs are waiting with no worker\n"
-                                r"new +1 job is waiting with no worker\npaused +1 group is paused\n\Z")
+        self.assertRegex(
+            top(),
+            r"(?s)\nnew +1( +0){4} +\ds\n.*\nSTALLED +WHY\nb +3 jobs are waiting with no worker\n"
+            r"new +1 job is waiting with no worker\npaused +1 group is paused\n\Z",
+        )
 
 
 if __name__ == "__main__":

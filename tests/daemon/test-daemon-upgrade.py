@@ -34,8 +34,14 @@ class FixtureCase(ReleaseChecks, Case):
 
 
 class UpgradeTest(FixtureCase):
-    remaining = {"options/groups/every": [4], "options/groups/newest": [8, 9], "shared/groups/g": [4, 6, 7, 8],
-                 "merged/groups/g": [5, 6, 7, 8], "lossy/groups/g": [1, 2, 3, 4, *range(14, 31)], "ungrouped/groups/new": [1, 2, 3]}
+    remaining = {
+        "options/groups/every": [4],
+        "options/groups/newest": [8, 9],
+        "shared/groups/g": [4, 6, 7, 8],
+        "merged/groups/g": [5, 6, 7, 8],
+        "lossy/groups/g": [1, 2, 3, 4, *range(14, 31)],
+        "ungrouped/groups/new": [1, 2, 3],
+    }
 
     def test_everything_loads_and_survives_a_restart(self):
         for _ in range(2):
@@ -49,49 +55,83 @@ class UpgradeTest(FixtureCase):
         self.daemon = self.run_daemon()
         self.assert_remaining_jobs("chat/groups/g", [2])
         self.call("PUT", "options/groups/every", {"paused": False})
-        # After a crash, the queues are rebuilt from whatever the first start has made of their records.
+        # After a crash, the queues are rebuilt from whatever the first start has made of their
+        # records.
         self.daemon.close()
         self.daemon = self.run_daemon()
         self.assert_jobs_go_on()
         for group, ids in self.remaining.items():
             self.assert_remaining_jobs(group, ids)
-        self.assertEqual(sorted(self.work_off("suspects/groups/g")), [(1, "t", 2), (2, "t", 2), (3, "t", 1)])
+        self.assertEqual(
+            sorted(self.work_off("suspects/groups/g")), [(1, "t", 2), (2, "t", 2), (3, "t", 1)]
+        )
 
     def test_waiting_reports_arrive(self):
         self.daemon = self.run_daemon()
         last_id = self.saved["answers"]["/bus/reports"]["lastEventId"]
         self.call("PATCH", "reports", {"keepBytes": 2 << 20})
         wait_until(lambda: len(self.read_log("reports", last_id)) >= 3, "the reports")
-        self.assertEqual([(each["type"], each["topic"], each["data"].get("result"), each["data"].get("reason"))
-                          for each in self.read_log("reports", last_id)],
-                         [("job_done", "job.a", "ok", None), ("job_failed", "job.b", None, "bad"), ("job_cancelled", "job.c", None, None)])
+        self.assertEqual(
+            [
+                (
+                    each["type"],
+                    each["topic"],
+                    each["data"].get("result"),
+                    each["data"].get("reason"),
+                )
+                for each in self.read_log("reports", last_id)
+            ],
+            [
+                ("job_done", "job.a", "ok", None),
+                ("job_failed", "job.b", None, "bad"),
+                ("job_cancelled", "job.c", None, None),
+            ],
+        )
 
     def test_keys_and_tokens_hold(self):
         self.daemon = self.run_daemon()
         self.assert_keys_hold()
-        own = self.call("GET", "timed/scheduled", Authorization=f"Bearer {self.saved['token']}")["events"]
+        own = self.call("GET", "timed/scheduled", Authorization=f"Bearer {self.saved['token']}")[
+            "events"
+        ]
         self.assertEqual([each["event"]["topic"] for each in own], ["of-token"])
 
 
 class ClockTest(FixtureCase):
     def setUp(self):
         super().setUp()
-        self.daemon = self.run_daemon(env={"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "TZ": "UTC",
-                                           "FAKETIME": "@2100-01-02 12:00:00", "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
+        self.daemon = self.run_daemon(
+            env={
+                "LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+                "TZ": "UTC",
+                "FAKETIME": "@2100-01-02 12:00:00",
+                "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+            }
+        )
 
     def test_timers_run_out(self):
         wait_until(lambda: len(self.read_log("timed", 3)) >= 5, "the due events")
-        self.assertEqual([each["topic"] for each in self.read_log("timed", 3) if each["data"] is not None],
-                         ["once", "named", "daily", "of-token"])
-        self.assertEqual([each["topic"] for each in self.call("GET", "timed/values")], ["lasting", "named"])
-        self.assertEqual([each["key"] for each in self.call("GET", "timed/scheduled")["events"]], ["daily"])
+        self.assertEqual(
+            [each["topic"] for each in self.read_log("timed", 3) if each["data"] is not None],
+            ["once", "named", "daily", "of-token"],
+        )
+        self.assertEqual(
+            [each["topic"] for each in self.call("GET", "timed/values")], ["lasting", "named"]
+        )
+        self.assertEqual(
+            [each["key"] for each in self.call("GET", "timed/scheduled")["events"]], ["daily"]
+        )
         self.assertEqual([each["topic"] for each in self.read_log("chat", 2)], ["later"])
         self.assertIn((4, "t", 2), self.work_off("states/groups/g"))
 
 
 class Upgrade04Test(UpgradeTest):
     fixture = STATES / "release-0.4.0"
-    remaining = {group: ids for group, ids in UpgradeTest.remaining.items() if not group.startswith("merged/")}
+    remaining = {
+        group: ids
+        for group, ids in UpgradeTest.remaining.items()
+        if not group.startswith("merged/")
+    }
 
 
 class Clock04Test(ClockTest):
@@ -121,7 +161,7 @@ class Clock05Test(ClockTest):
 
         times = [to_ms("2100-01-03T08:30+09:00"), to_ms("2101-01-01T00:00Z")]
         wait_until(lambda: list_times() == times and self.read_log("calendar", 0), "the next time")
-        meta, = (each["_meta"] for each in self.read_log("calendar", 0))
+        (meta,) = (each["_meta"] for each in self.read_log("calendar", 0))
         self.assertEqual(meta["scheduledAt"], to_ms("2100-01-02T08:30+09:00"))
         self.assertEqual(meta["jobPriority"], 3)
 

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Private message buses with the policy and limits of a stock system bus, and the policy file that Headway installs."""
+"""Private message buses with the policy and limits of a stock system bus, and the policy file that
+Headway installs.
+"""
 
 from __future__ import annotations
 
@@ -18,14 +20,21 @@ SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "data" / "org.headway.He
 
 
 def write_config(folder: str, path: str) -> str:
-    """The user of the tests gets the policy of the user `headway`, and not the one that Headway installs for root.
+    """The user of the tests gets the policy of the user `headway`, and not the one that Headway
+    installs for root.
 
     The message bus can activate the services in the subfolder `system-services`.
     """
-    config = ElementTree.fromstring("<busconfig><type>system</type><auth>EXTERNAL</auth></busconfig>")
+    config = ElementTree.fromstring(
+        "<busconfig><type>system</type><auth>EXTERNAL</auth></busconfig>"
+    )
     ElementTree.SubElement(config, "listen").text = f"unix:path={path}"
     ElementTree.SubElement(config, "servicedir").text = os.path.join(folder, "system-services")
-    config.extend(element for element in ElementTree.parse(STOCK).getroot() if element.tag in ("policy", "limit"))
+    config.extend(
+        element
+        for element in ElementTree.parse(STOCK).getroot()
+        if element.tag in ("policy", "limit")
+    )
     for policy in ElementTree.parse(SHIPPED).getroot():
         if policy.get("user") != "root":
             config.append(policy)
@@ -43,8 +52,16 @@ class SystemDaemon:
         self.socket = os.path.join(folder, "system-bus")
         self.address = f"unix:path={self.socket}"
         self.process = subprocess.Popen(
-            ["dbus-daemon", "--nofork", "--nosyslog", "--print-address", f"--config-file={write_config(folder, self.socket)}"],
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+            [
+                "dbus-daemon",
+                "--nofork",
+                "--nosyslog",
+                "--print-address",
+                f"--config-file={write_config(folder, self.socket)}",
+            ],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        )
         with self.process.stdout as output:
             assert output.readline(), "dbus-daemon did not start"
 
@@ -58,10 +75,15 @@ class SystemDaemon:
 
 
 class SystemBroker:
-    """dbus-broker under its real launcher, which reads the policy. That needs a journal, so it gets a /run of its own."""
+    """dbus-broker under its real launcher, which reads the policy.
 
-    LAUNCH = ('mount --bind "$1" /run && LISTEN_PID=$$ LISTEN_FDS=1 '
-              'exec dbus-broker-launch --scope system --config-file "$2" 3<&0 </dev/null')
+    That needs a journal, so it gets a /run of its own.
+    """
+
+    LAUNCH = (
+        'mount --bind "$1" /run && LISTEN_PID=$$ LISTEN_FDS=1 '
+        'exec dbus-broker-launch --scope system --config-file "$2" 3<&0 </dev/null'
+    )
 
     def __init__(self, folder: str):
         self.socket = os.path.join(folder, "system-bus")
@@ -75,15 +97,32 @@ class SystemBroker:
             listener.listen(512)
             os.chmod(self.socket, 0o666)
             self.process = subprocess.Popen(
-                ["unshare", "--mount", "sh", "-c", self.LAUNCH, "sh", run, write_config(folder, self.socket)],
-                stdin=listener, stderr=subprocess.DEVNULL, env={**os.environ, "DBUS_SYSTEM_BUS_ADDRESS": self.address})
+                [
+                    "unshare",
+                    "--mount",
+                    "sh",
+                    "-c",
+                    self.LAUNCH,
+                    "sh",
+                    run,
+                    write_config(folder, self.socket),
+                ],
+                stdin=listener,
+                stderr=subprocess.DEVNULL,
+                env={**os.environ, "DBUS_SYSTEM_BUS_ADDRESS": self.address},
+            )
         threading.Thread(target=self.discard, args=(journal,), daemon=True).start()
 
     @staticmethod
     def missing() -> str | None:
         if shutil.which("dbus-broker-launch") is None:
             return "dbus-broker is missing"
-        if subprocess.run(["unshare", "--mount", "true"], stderr=subprocess.DEVNULL, check=False).returncode != 0:
+        if (
+            subprocess.run(
+                ["unshare", "--mount", "true"], stderr=subprocess.DEVNULL, check=False
+            ).returncode
+            != 0
+        ):
             return "no mount namespace can be created"
         return SystemDaemon.missing()
 

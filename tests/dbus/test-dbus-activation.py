@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""When the message bus cannot start headwayd, the command and the library report its reason. On both system message buses."""
+"""When the message bus cannot start headwayd, the command and the library report its reason.
+
+On both system message buses.
+"""
 
 from __future__ import annotations
 
@@ -17,8 +20,11 @@ from system_bus import KINDS
 
 suite = Suite()
 
-# No systemd is on these message buses, so dbus-broker cannot start the unit, and dbus-daemon runs the program itself.
-SERVICE = f"[D-BUS Service]\nName={NAME}\nExec=/bin/false\nUser=root\nSystemdService=headwayd.service\n"
+# No systemd is on these message buses, so dbus-broker cannot start the unit, and dbus-daemon runs
+# the program itself.
+SERVICE = (
+    f"[D-BUS Service]\nName={NAME}\nExec=/bin/false\nUser=root\nSystemdService=headwayd.service\n"
+)
 PROGRAM = """
 import gi, sys
 gi.require_version('Headway', '1')
@@ -32,10 +38,15 @@ except Headway.Error as error:
 
 def ask_for_the_reason(address: str) -> str:
     """What the message bus says to a plain D-Bus client."""
-    flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+    flags = (
+        Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT
+        | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+    )
     connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
     try:
-        connection.call_sync(NAME, ROOT, "org.freedesktop.DBus.Peer", "Ping", None, None, 0, DEADLINE * 1000, None)
+        connection.call_sync(
+            NAME, ROOT, "org.freedesktop.DBus.Peer", "Ping", None, None, 0, DEADLINE * 1000, None
+        )
     except GLib.Error as error:
         return refused_from(error).message
     finally:
@@ -44,7 +55,14 @@ def ask_for_the_reason(address: str) -> str:
 
 
 def run(*command: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE, check=False, env={**os.environ, "LC_ALL": "C.UTF-8"})
+    return subprocess.run(
+        command,
+        capture_output=True,
+        text=True,
+        timeout=DEADLINE,
+        check=False,
+        env={**os.environ, "LC_ALL": "C.UTF-8"},
+    )
 
 
 def by_command(address: str) -> str:
@@ -83,7 +101,10 @@ CLIENTS = (by_command, by_library) if "LIBRARY_DIR" in os.environ else (by_comma
 
 for title, message_bus_kind in KINDS.items():
     for client in CLIENTS:
-        for what, has_service in ("a_failed_activation_keeps_the_reason", True), ("a_missing_service_is_no_failed_activation", False):
+        for what, has_service in ("a_failed_activation_keeps_the_reason", True), (
+            "a_missing_service_is_no_failed_activation",
+            False,
+        ):
             case = functools.partial(check, message_bus_kind, client, has_service)
             case.__name__ = f"{what}_{client.__name__}_under_{title}"
             suite.test(case)

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""`headway bridge` on private message buses: against python3-dbusmock, mpv, and services that misbehave."""
+"""`headway bridge` on private message buses: against python3-dbusmock, mpv, and services that
+misbehave.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,16 @@ from typing import Any
 sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "daemon"))
-from daemon_harness import PATIENCE, Case, Client, GLib, MessageBus, Refused, main, wait_until  # noqa: E402
+from daemon_harness import (
+    PATIENCE,
+    Case,
+    Client,
+    GLib,
+    MessageBus,
+    Refused,
+    main,
+    wait_until,
+)  # noqa: E402
 from bridged_service import STANDARD, Service  # noqa: E402
 from raw import MIB, Raw, is_sanitized, memory  # noqa: E402
 
@@ -30,12 +41,16 @@ from raw import MIB, Raw, is_sanitized, memory  # noqa: E402
 SECOND = 1.0 if "HEADWAY_LONG" in os.environ else PATIENCE
 V = GLib.Variant
 MOCK = "org.freedesktop.DBus.Mock"
-UPOWER, LOGIND, NETWORK = (f"org.freedesktop.{name}" for name in ("UPower", "login1", "NetworkManager"))
+UPOWER, LOGIND, NETWORK = (
+    f"org.freedesktop.{name}" for name in ("UPower", "login1", "NetworkManager")
+)
 DISPLAY = "/org/freedesktop/UPower/devices/DisplayDevice"
 MPRIS, PLAYER = "/org/mpris/MediaPlayer2", "org.mpris.MediaPlayer2.Player"
 THING = "org.example.Thing"
 MPV_PLUGIN = "/usr/lib/mpv-mpris/mpris.so"
-needs_mocks = unittest.skipUnless(importlib.util.find_spec("dbusmock"), "python3-dbusmock is missing")
+needs_mocks = unittest.skipUnless(
+    importlib.util.find_spec("dbusmock"), "python3-dbusmock is missing"
+)
 
 
 class BridgeCase(Case):
@@ -44,8 +59,14 @@ class BridgeCase(Case):
         os.mkdir(f"{self.folder}/system")
         self.system_bus = MessageBus(f"{self.folder}/system")
         self.addCleanup(self.system_bus.stop)
-        self.environment = {**os.environ, "LC_ALL": "C.UTF-8", "HOME": self.folder, "XDG_SESSION_ID": "",
-                            "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address, "DBUS_SYSTEM_BUS_ADDRESS": self.system_bus.address}
+        self.environment = {
+            **os.environ,
+            "LC_ALL": "C.UTF-8",
+            "HOME": self.folder,
+            "XDG_SESSION_ID": "",
+            "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address,
+            "DBUS_SYSTEM_BUS_ADDRESS": self.system_bus.address,
+        }
         self.daemon = self.run_daemon()
         self.own = self.client()
         self.system = Client(self.system_bus.address)
@@ -54,14 +75,22 @@ class BridgeCase(Case):
         self.bus = "b"
 
     def spawn(self, *command: str, errors: Any = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
-        process = subprocess.Popen(command, env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
+        process = subprocess.Popen(
+            command,
+            env=self.environment,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=errors,
+        )
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
 
     def start_bridge(self, *words: str) -> subprocess.Popen[bytes]:
         with self.log.open("ab") as errors:
-            self.bridge = bridge = self.spawn(os.environ["HEADWAY"], "bridge", self.bus, *words, errors=errors)
+            self.bridge = bridge = self.spawn(
+                os.environ["HEADWAY"], "bridge", self.bus, *words, errors=errors
+            )
         self.addCleanup(lambda: bridge.poll() is not None or self.stop_bridge(bridge))
         return bridge
 
@@ -69,14 +98,20 @@ class BridgeCase(Case):
         bridge.terminate()
         self.assertEqual(bridge.wait(PATIENCE), 0, self.log.read_text())
 
-    def service(self, name: str, objects: dict[str, Any], address: str | None = None, **more: Any) -> Service:
+    def service(
+        self, name: str, objects: dict[str, Any], address: str | None = None, **more: Any
+    ) -> Service:
         service = Service(address or self.message_bus.address, name, objects, **more)
         self.addCleanup(service.stop)
         return service
 
     def fetch(self, after: int = 0, **options: GLib.Variant) -> list[Any]:
         try:
-            return [event for event in self.own.bus(self.bus, "Fetch", "(tua{sv})", after, 1024, options)[0] if event[0]]
+            return [
+                event
+                for event in self.own.bus(self.bus, "Fetch", "(tua{sv})", after, 1024, options)[0]
+                if event[0]
+            ]
         except Refused as refused:
             self.assertEqual(refused.word, "NoSuchBus")
             return []
@@ -85,11 +120,14 @@ class BridgeCase(Case):
         return {event[1]: json.loads(event[5]) for event in self.fetch(values=V("b", True))}
 
     def events(self, *patterns: str) -> list[tuple[str, Any]]:
-        return [(event[1], json.loads(event[5])) for event in self.fetch(patterns=V("as", patterns))]
+        return [
+            (event[1], json.loads(event[5])) for event in self.fetch(patterns=V("as", patterns))
+        ]
 
     def expect(self, look: Any, wanted: Any, patience: float = SECOND) -> None:
         deadline = time.monotonic() + patience
-        # A second look could differ: a restarted headwayd removes the saved values before the bridge restores them.
+        # A second look could differ: a restarted headwayd removes the saved values before the
+        # bridge restores them.
         while (seen := look()) != wanted and time.monotonic() < deadline:
             time.sleep(0.01)
         self.assertEqual(seen, wanted, self.log.read_text())
@@ -98,15 +136,43 @@ class BridgeCase(Case):
 class DesktopTest(BridgeCase):
     def mock(self, template: str, name: str) -> subprocess.Popen[bytes]:
         process = self.spawn(sys.executable, "-m", "dbusmock", "--system", "--template", template)
-        wait_until(lambda: self.system.call("/", "org.freedesktop.DBus", "NameHasOwner", "(s)", name,
-                                            destination="org.freedesktop.DBus")[0], name)
+        wait_until(
+            lambda: self.system.call(
+                "/",
+                "org.freedesktop.DBus",
+                "NameHasOwner",
+                "(s)",
+                name,
+                destination="org.freedesktop.DBus",
+            )[0],
+            name,
+        )
         return process
 
-    def control(self, name: str, method: str, signature: str, *values: Any, path: str | None = None) -> Any:
-        return self.system.call(path or "/" + name.replace(".", "/"), MOCK, method, signature, *values, destination=name)
+    def control(
+        self, name: str, method: str, signature: str, *values: Any, path: str | None = None
+    ) -> Any:
+        return self.system.call(
+            path or "/" + name.replace(".", "/"), MOCK, method, signature, *values, destination=name
+        )
 
     def set_battery(self, percent: float, state: int) -> None:
-        self.control(UPOWER, "SetupDisplayDevice", "(uuddddxxbsu)", 2, state, percent, 1.0, 2.0, 1.0, 60, 0, True, "battery", 1)
+        self.control(
+            UPOWER,
+            "SetupDisplayDevice",
+            "(uuddddxxbsu)",
+            2,
+            state,
+            percent,
+            1.0,
+            2.0,
+            1.0,
+            60,
+            0,
+            True,
+            "battery",
+            1,
+        )
 
     @needs_mocks
     def test_power_follows_upower_through_restarts_of_both_sides(self) -> None:
@@ -115,13 +181,26 @@ class DesktopTest(BridgeCase):
         self.expect(self.values, {"power.source": "ac"})
         self.set_battery(41.4, 2)
         self.control(UPOWER, "UpdateProperties", "(sa{sv})", UPOWER, {"OnBattery": V("b", True)})
-        wanted = {"power.source": "battery", "power.battery": {"percent": 41, "state": "discharging"}}
+        wanted = {
+            "power.source": "battery",
+            "power.battery": {"percent": 41, "state": "discharging"},
+        }
         self.expect(self.values, wanted)
         before = self.events("power.battery")
         for percent in (41.2, 40.6, 39.5):
-            self.control(UPOWER, "UpdateProperties", "(sa{sv})", UPOWER + ".Device", {"Percentage": V("d", percent)}, path=DISPLAY)
+            self.control(
+                UPOWER,
+                "UpdateProperties",
+                "(sa{sv})",
+                UPOWER + ".Device",
+                {"Percentage": V("d", percent)},
+                path=DISPLAY,
+            )
         wanted["power.battery"]["percent"] = 40
-        self.expect(lambda: self.events("power.battery"), [*before, ("power.battery", wanted["power.battery"])])
+        self.expect(
+            lambda: self.events("power.battery"),
+            [*before, ("power.battery", wanted["power.battery"])],
+        )
         for number in (signal.SIGTERM, signal.SIGKILL):
             self.daemon.stop(number)
             self.daemon = self.run_daemon()
@@ -136,29 +215,52 @@ class DesktopTest(BridgeCase):
     def test_lock_sleep_and_network(self) -> None:
         self.mock("logind", LOGIND)
         self.mock("networkmanager", NETWORK)
-        sessions = [self.control(LOGIND, "AddSession", "(ssusb)", name, "seat0", uid, "user", True)[0]
-                    for name, uid in (("c1", os.getuid() + 1), ("c2", os.getuid()))]
+        sessions = [
+            self.control(LOGIND, "AddSession", "(ssusb)", name, "seat0", uid, "user", True)[0]
+            for name, uid in (("c1", os.getuid() + 1), ("c2", os.getuid()))
+        ]
 
         def lock(session: str, is_locked: bool) -> None:
-            self.system.call(session, LOGIND + ".Session", "SetLockedHint", "(b)", is_locked, destination=LOGIND)
+            self.system.call(
+                session, LOGIND + ".Session", "SetLockedHint", "(b)", is_locked, destination=LOGIND
+            )
 
         def emit(member: str, signature: str, *values: GLib.Variant) -> None:
-            self.control(LOGIND, "EmitSignal", "(sssav)", LOGIND + ".Manager", member, signature, values)
+            self.control(
+                LOGIND, "EmitSignal", "(sssav)", LOGIND + ".Manager", member, signature, values
+            )
 
         lock(sessions[0], True)
         self.start_bridge()
         self.expect(self.values, {"session.locked": False, "network.state": "online"})
         lock(sessions[1], True)
-        for state, word in ((60, "limited"), (20, "offline"), (50, "limited"), (40, "offline"), (70, "online")):
+        for state, word in (
+            (60, "limited"),
+            (20, "offline"),
+            (50, "limited"),
+            (40, "offline"),
+            (70, "online"),
+        ):
             self.control(NETWORK, "SetGlobalConnectionState", "(u)", state, path="/org/freedesktop")
             self.expect(self.values, {"session.locked": True, "network.state": word})
         emit("PrepareForSleep", "s", V("s", "wrong type"))
         for is_starting in (True, False):
             emit("PrepareForSleep", "b", V("b", is_starting))
-        self.expect(lambda: self.events("system.*"), [("system.sleep", None), ("system.wake", None)])
+        self.expect(
+            lambda: self.events("system.*"), [("system.sleep", None), ("system.wake", None)]
+        )
         # A graphical session that starts later is the one that counts, for as long as it lasts.
-        later = self.control(LOGIND, "AddSession", "(ssusb)", "c3", "seat0", os.getuid(), "user", True)[0]
-        self.control(LOGIND, "UpdateProperties", "(sa{sv})", LOGIND + ".Session", {"Type": V("s", "wayland")}, path=later)
+        later = self.control(
+            LOGIND, "AddSession", "(ssusb)", "c3", "seat0", os.getuid(), "user", True
+        )[0]
+        self.control(
+            LOGIND,
+            "UpdateProperties",
+            "(sa{sv})",
+            LOGIND + ".Session",
+            {"Type": V("s", "wayland")},
+            path=later,
+        )
         for member, is_locked in (("SessionNew", False), ("SessionRemoved", True)):
             emit(member, "so", V("s", "c3"), V("o", later))
             self.expect(lambda: self.values()["session.locked"], is_locked)
@@ -166,17 +268,27 @@ class DesktopTest(BridgeCase):
     @unittest.skipUnless(shutil.which("mpv") and os.path.exists(MPV_PLUGIN), "mpv-mpris is missing")
     def test_a_real_player(self) -> None:
         self.start_bridge()
-        # If mpv-mpris needs more than 100 ms to connect, it emits a signal without a connection. GLib logs that as
-        # critical, which the G_DEBUG of the tests would make fatal.
+        # If mpv-mpris needs more than 100 ms to connect, it emits a signal without a connection.
+        # GLib logs that as critical, which the G_DEBUG of the tests would make fatal.
         self.environment.pop("G_DEBUG", None)
-        player = self.spawn("mpv", "--no-config", "--no-terminal", "--ao=null", "--vo=null", f"--script={MPV_PLUGIN}",
-                            '--force-media-title=Ä "sine"', "av://lavfi:sine")
+        player = self.spawn(
+            "mpv",
+            "--no-config",
+            "--no-terminal",
+            "--ao=null",
+            "--vo=null",
+            f"--script={MPV_PLUGIN}",
+            '--force-media-title=Ä "sine"',
+            "av://lavfi:sine",
+        )
         wanted = {"status": "playing", "title": 'Ä "sine"', "artist": "", "album": ""}
         # Newer versions of mpv-mpris always add a suffix to their name.
         self.expect(lambda: "playback" in self.values(), True, PATIENCE)
         name = self.values()["playback"]["player"]
         self.assertRegex(name, r"^mpv(\.|$)")
-        self.expect(self.values, {f"media.{name}": wanted, "playback": {"player": name, **wanted}}, PATIENCE)
+        self.expect(
+            self.values, {f"media.{name}": wanted, "playback": {"player": name, **wanted}}, PATIENCE
+        )
         self.own.call(MPRIS, PLAYER, "Pause", destination=f"org.mpris.MediaPlayer2.{name}")
         wanted["status"] = "paused"
         self.expect(self.values, {f"media.{name}": wanted, "playback": {"player": name, **wanted}})
@@ -187,50 +299,104 @@ class DesktopTest(BridgeCase):
         players: dict[str, Service] = {}
         self.start_bridge()
         for name, status, wanted in (
-                ("idle", "Stopped", None), ("music", "Paused", "music paused"), ("music", "Playing", "music playing"),
-                ("video", "Playing", "video playing"), ("music", "Playing", "video playing"), ("video", "Paused", "music playing"),
-                ("music", "Stopped", "music stopped"), ("video", "Stopped", "music stopped"), ("late", "Paused", "music stopped"),
-                ("music", None, "video stopped"), ("late", None, "video stopped"), ("video", None, None)):
+            ("idle", "Stopped", None),
+            ("music", "Paused", "music paused"),
+            ("music", "Playing", "music playing"),
+            ("video", "Playing", "video playing"),
+            ("music", "Playing", "video playing"),
+            ("video", "Paused", "music playing"),
+            ("music", "Stopped", "music stopped"),
+            ("video", "Stopped", "music stopped"),
+            ("late", "Paused", "music stopped"),
+            ("music", None, "video stopped"),
+            ("late", None, "video stopped"),
+            ("video", None, None),
+        ):
             if name not in players:
-                players[name] = self.service(f"org.mpris.MediaPlayer2.{name}", {MPRIS: {PLAYER: {}}}).start()
+                players[name] = self.service(
+                    f"org.mpris.MediaPlayer2.{name}", {MPRIS: {PLAYER: {}}}
+                ).start()
             if status is None:
                 players[name].stop()
             else:
                 players[name].change(MPRIS, PLAYER, PlaybackStatus=V("s", status))
-            self.expect(lambda: self.values().get(f"media.{name}", {}).get("status"), status and status.lower())
-            self.expect(lambda: (now := self.values().get("playback")) and f"{now['player']} {now['status']}", wanted)
+            self.expect(
+                lambda: self.values().get(f"media.{name}", {}).get("status"),
+                status and status.lower(),
+            )
+            self.expect(
+                lambda: (now := self.values().get("playback"))
+                and f"{now['player']} {now['status']}",
+                wanted,
+            )
 
     def test_a_player_without_properties_is_named_once_and_published_when_it_has_them(self) -> None:
         objects: dict[str, Any] = {}
         self.service("org.mpris.MediaPlayer2.late", objects).start()
         self.start_bridge()
-        wait_until(lambda: "org.mpris.MediaPlayer2.late" in self.log.read_text(), "a word about the player")
+        wait_until(
+            lambda: "org.mpris.MediaPlayer2.late" in self.log.read_text(), "a word about the player"
+        )
         objects[MPRIS] = {PLAYER: {"PlaybackStatus": V("s", "Paused")}}
         self.expect(lambda: sorted(self.values()), ["media.late", "playback"], PATIENCE)
         self.assertRegex(self.log.read_text(), r"\A.*cannot read the properties of .*: unknown\n\Z")
 
     def test_a_player_that_hangs_or_has_no_properties_yet_is_named_and_then_found(self) -> None:
         stopped = {"PlaybackStatus": V("s", "Stopped")}
-        hanging = self.service("org.mpris.MediaPlayer2.hangs", {MPRIS: {PLAYER: stopped}}).hang().start()
+        hanging = (
+            self.service("org.mpris.MediaPlayer2.hangs", {MPRIS: {PLAYER: stopped}}).hang().start()
+        )
         empty = self.service("org.mpris.MediaPlayer2.empty", {MPRIS: {PLAYER: {}}}).start()
         self.start_bridge()
-        wait_until(lambda: "MediaPlayer2.empty: it has none" in self.log.read_text(), "a word about the empty player")
+        wait_until(
+            lambda: "MediaPlayer2.empty: it has none" in self.log.read_text(),
+            "a word about the empty player",
+        )
         empty.objects[MPRIS][PLAYER] = stopped
-        wait_until(lambda: "MediaPlayer2.hangs: it does not reply" in self.log.read_text(), "a word about the hanging player")
+        wait_until(
+            lambda: "MediaPlayer2.hangs: it does not reply" in self.log.read_text(),
+            "a word about the hanging player",
+        )
         hanging.resume()
         self.expect(lambda: sorted(self.values()), ["media.empty", "media.hangs"], PATIENCE)
         self.assertEqual(len(self.log.read_text().splitlines()), 2)
 
     def test_values_of_the_wrong_type_count_as_missing(self) -> None:
         device = {"IsPresent": V("b", True), "Percentage": V("s", "41"), "State": V("u", 99)}
-        upower = self.service(UPOWER, {"/org/freedesktop/UPower": {UPOWER: {"OnBattery": V("i", 1)}},
-                                       DISPLAY: {UPOWER + ".Device": device}}, self.system_bus.address).start()
-        self.service(NETWORK, {"/org/freedesktop/NetworkManager": {NETWORK: {"State": V("s", "70")}}}, self.system_bus.address).start()
-        metadata = {"xesam:title": V("i", 5), "xesam:artist": V("as", ["A", "B"]), "xesam:album": V("s", "C")}
-        player = self.service("org.mpris.MediaPlayer2.odd.instance7",
-                              {MPRIS: {PLAYER: {"PlaybackStatus": V("u", 1), "Metadata": V("a{sv}", metadata)}}}).start()
+        upower = self.service(
+            UPOWER,
+            {
+                "/org/freedesktop/UPower": {UPOWER: {"OnBattery": V("i", 1)}},
+                DISPLAY: {UPOWER + ".Device": device},
+            },
+            self.system_bus.address,
+        ).start()
+        self.service(
+            NETWORK,
+            {"/org/freedesktop/NetworkManager": {NETWORK: {"State": V("s", "70")}}},
+            self.system_bus.address,
+        ).start()
+        metadata = {
+            "xesam:title": V("i", 5),
+            "xesam:artist": V("as", ["A", "B"]),
+            "xesam:album": V("s", "C"),
+        }
+        player = self.service(
+            "org.mpris.MediaPlayer2.odd.instance7",
+            {MPRIS: {PLAYER: {"PlaybackStatus": V("u", 1), "Metadata": V("a{sv}", metadata)}}},
+        ).start()
         self.start_bridge()
-        self.expect(self.values, {"media.odd.instance7": {"status": "stopped", "title": "", "artist": "A, B", "album": "C"}})
+        self.expect(
+            self.values,
+            {
+                "media.odd.instance7": {
+                    "status": "stopped",
+                    "title": "",
+                    "artist": "A, B",
+                    "album": "C",
+                }
+            },
+        )
         player.emit(MPRIS, STANDARD + "Properties", "PropertiesChanged", "(i)", 1)
         player.change(MPRIS, PLAYER, Metadata=V("s", "none"), PlaybackStatus=V("s", "Playing"))
         upower.change(DISPLAY, UPOWER + ".Device", Percentage=V("d", 1e300))
@@ -242,7 +408,9 @@ class DesktopTest(BridgeCase):
 
     def test_values_go_when_the_bridge_is_killed_and_it_needs_no_system_bus(self) -> None:
         self.environment["DBUS_SYSTEM_BUS_ADDRESS"] = f"unix:path={self.folder}/missing"
-        self.service("org.mpris.MediaPlayer2.p", {MPRIS: {PLAYER: {"PlaybackStatus": V("s", "Paused")}}}).start()
+        self.service(
+            "org.mpris.MediaPlayer2.p", {MPRIS: {PLAYER: {"PlaybackStatus": V("s", "Paused")}}}
+        ).start()
         self.start_bridge()
         self.expect(lambda: sorted(self.values()), ["media.p", "playback"], PATIENCE)
         self.bridge.kill()
@@ -256,8 +424,14 @@ class DesktopTest(BridgeCase):
         self.mock("upower", UPOWER)
         self.set_battery(41, 2)
         self.start_bridge(*words)
-        self.expect(lambda: self.values().get("UPower.DisplayDevice.Device", {}).get("Percentage"), 41, PATIENCE)
-        mouse = self.control(UPOWER, "AddDischargingBattery", "(ssdx)", "mouse", "Mouse", 30.0, 60)[0]
+        self.expect(
+            lambda: self.values().get("UPower.DisplayDevice.Device", {}).get("Percentage"),
+            41,
+            PATIENCE,
+        )
+        mouse = self.control(UPOWER, "AddDischargingBattery", "(ssdx)", "mouse", "Mouse", 30.0, 60)[
+            0
+        ]
         self.expect(lambda: self.values().get("UPower.mouse.Device", {}).get("Model"), "Mouse")
         self.control(UPOWER, "RemoveDevice", "(o)", mouse)
         self.expect(lambda: "UPower.mouse.Device" in self.values(), False)
@@ -273,15 +447,31 @@ class LockTest(BridgeCase):
 
     def start_logind(self) -> None:
         self.logind = self.service(LOGIND, self.objects, self.system_bus.address)
-        self.logind.methods["ListSessions"] = lambda: V("(a(susso))", (
-            [(path.rpartition("/")[2], os.getuid(), "user", "", path) for path in list(self.objects) if path != self.ROOT],))
+        self.logind.methods["ListSessions"] = lambda: V(
+            "(a(susso))",
+            (
+                [
+                    (path.rpartition("/")[2], os.getuid(), "user", "", path)
+                    for path in list(self.objects)
+                    if path != self.ROOT
+                ],
+            ),
+        )
         self.logind.start()
 
     def log_in(self, name: str, kind: str = "wayland", is_locked: bool = False) -> str:
         path = f"{self.ROOT}/session/{name}"
-        self.objects[path] = {self.SESSION: {
-            "Id": V("s", name), "User": V("(uo)", (os.getuid(), "/user")), "Type": V("s", kind), "Class": V("s", "user"),
-            "Active": V("b", True), "State": V("s", "active"), "LockedHint": V("b", is_locked)}}
+        self.objects[path] = {
+            self.SESSION: {
+                "Id": V("s", name),
+                "User": V("(uo)", (os.getuid(), "/user")),
+                "Type": V("s", kind),
+                "Class": V("s", "user"),
+                "Active": V("b", True),
+                "State": V("s", "active"),
+                "LockedHint": V("b", is_locked),
+            }
+        }
         self.logind.emit(self.ROOT, LOGIND + ".Manager", "SessionNew", "(so)", name, path)
         return path
 
@@ -290,14 +480,25 @@ class LockTest(BridgeCase):
         self.objects[path][self.SESSION]["State"] = V("s", "closing")
 
     def change(self, path: str, **properties: bool) -> None:
-        self.logind.change(path, self.SESSION, **{name: V("b", value) for name, value in properties.items()})
+        self.logind.change(
+            path, self.SESSION, **{name: V("b", value) for name, value in properties.items()}
+        )
 
     def expect_history(self, *wanted: bool | str | None) -> None:
         """The values of `session.locked` and the events between them, since the bridge started."""
-        self.expect(lambda: [data if topic == "session.locked" else topic for topic, data in self.events("session.*")], list(wanted))
+        self.expect(
+            lambda: [
+                data if topic == "session.locked" else topic
+                for topic, data in self.events("session.*")
+            ],
+            list(wanted),
+        )
 
     def expect_events(self, *wanted: str) -> None:
-        self.expect(lambda: self.events("session.lock", "session.unlock"), [(f"session.{word}", None) for word in wanted])
+        self.expect(
+            lambda: self.events("session.lock", "session.unlock"),
+            [(f"session.{word}", None) for word in wanted],
+        )
 
     def test_each_change_is_an_event_and_the_start_is_none(self) -> None:
         self.log_in("ssh", "tty")
@@ -366,24 +567,50 @@ class LockTest(BridgeCase):
 class AnyServiceTest(BridgeCase):
     def test_every_type_becomes_plain_json(self) -> None:
         cases = {
-            "y": (255, 255), "b": (True, True), "n": (-32768, -32768), "q": (65535, 65535), "i": (-2 ** 31, -2 ** 31),
-            "u": (2 ** 32 - 1, 2 ** 32 - 1), "x": (-2 ** 63, -2 ** 63), "t": (2 ** 64 - 1, 2 ** 64 - 1), "h": (0, None),
-            "s": ('"\\\n\x01ü😀', '"\\\n\x01ü😀'), "o": ("/a", "/a"), "g": ("a{sv}", "a{sv}"), "ay": (b"a\0", [97, 0]), "as": ([], []),
-            "ad": ([0.1, 1 / 3, 1e308, float("inf"), float("nan")], [0.1, 1 / 3, 1e308, None, None]), "(sb)": (("a", False), ["a", False]),
-            "v": (V("v", V("i", 1)), 1), "a{sv}": ({}, {}), "a{tb}": ({2 ** 63: True}, {str(2 ** 63): True}),
+            "y": (255, 255),
+            "b": (True, True),
+            "n": (-32768, -32768),
+            "q": (65535, 65535),
+            "i": (-(2**31), -(2**31)),
+            "u": (2**32 - 1, 2**32 - 1),
+            "x": (-(2**63), -(2**63)),
+            "t": (2**64 - 1, 2**64 - 1),
+            "h": (0, None),
+            "s": ('"\\\n\x01ü😀', '"\\\n\x01ü😀'),
+            "o": ("/a", "/a"),
+            "g": ("a{sv}", "a{sv}"),
+            "ay": (b"a\0", [97, 0]),
+            "as": ([], []),
+            "ad": (
+                [0.1, 1 / 3, 1e308, float("inf"), float("nan")],
+                [0.1, 1 / 3, 1e308, None, None],
+            ),
+            "(sb)": (("a", False), ["a", False]),
+            "v": (V("v", V("i", 1)), 1),
+            "a{sv}": ({}, {}),
+            "a{tb}": ({2**63: True}, {str(2**63): True}),
             "a{ba{oi}}": ({False: {"/": 1}}, {"false": {"/": 1}}),
         }
         properties = {kind: V(kind, value) for kind, (value, _) in cases.items() if kind != "h"}
         self.service("org.example.Types", {"/": {THING: {**properties, "h": V("h", 0)}}}).start()
         self.start_bridge("org.example.Types")
-        self.expect(self.values, {"Types.root.Thing": {kind: wanted for kind, (_, wanted) in cases.items()}}, PATIENCE)
-        event, = self.fetch()
+        self.expect(
+            self.values,
+            {"Types.root.Thing": {kind: wanted for kind, (_, wanted) in cases.items()}},
+            PATIENCE,
+        )
+        (event,) = self.fetch()
         self.assertIn("[0.1,", event[5])
-        self.assertEqual(json.loads(event[6]["meta"])["dbus"], {"service": "org.example.Types", "path": "/", "interface": THING})
+        self.assertEqual(
+            json.loads(event[6]["meta"])["dbus"],
+            {"service": "org.example.Types", "path": "/", "interface": THING},
+        )
 
     def test_properties_and_signals_of_the_named_objects(self) -> None:
-        signals = '<signal name="Named"><arg name="a" type="i"/><arg name="b" type="s"/></signal><signal name="Empty"/>' \
-                  '<signal name="Bare"><arg type="i"/></signal>'
+        signals = (
+            '<signal name="Named"><arg name="a" type="i"/><arg name="b" type="s"/></signal><signal name="Empty"/>'
+            '<signal name="Bare"><arg type="i"/></signal>'
+        )
         objects = {path: {THING: {"A": V("i", 1), "B": V("i", 2)}} for path in ("/x/one", "/x/two")}
         service = self.service("org.example.S", objects, signals=signals).start()
         self.start_bridge("--as=my.s", "org.example.S", "/x/one")
@@ -391,20 +618,33 @@ class AnyServiceTest(BridgeCase):
         service.change("/x/two", THING, A=V("i", 5))
         service.change("/x/one", THING, A=V("i", 3))
         objects["/x/one"][THING]["B"] = V("i", 4)
-        service.emit("/x/one", STANDARD + "Properties", "PropertiesChanged", "(sa{sv}as)", THING, {}, ["B"])
+        service.emit(
+            "/x/one", STANDARD + "Properties", "PropertiesChanged", "(sa{sv}as)", THING, {}, ["B"]
+        )
         self.expect(self.values, {"my.s.one.Thing": {"A": 3, "B": 4}})
         service.emit("/x/two", THING, "Empty")
-        sent = (("Named", "(is)", (1, "x"), {"a": 1, "b": "x"}), ("Named", "(i)", (1,), [1]), ("Named", "(iii)", (1, 2, 3), [1, 2, 3]),
-                ("Bare", "(i)", (1,), [1]), ("Empty", "()", (), {}), ("Undeclared", "(b)", (True,), [True]))
+        sent = (
+            ("Named", "(is)", (1, "x"), {"a": 1, "b": "x"}),
+            ("Named", "(i)", (1,), [1]),
+            ("Named", "(iii)", (1, 2, 3), [1, 2, 3]),
+            ("Bare", "(i)", (1,), [1]),
+            ("Empty", "()", (), {}),
+            ("Undeclared", "(b)", (True,), [True]),
+        )
         for member, signature, values, _ in sent:
             service.emit("/x/one", THING, member, signature, *values)
-        self.expect(lambda: self.events("my.s.*.Thing.*"), [(f"my.s.one.Thing.{member}", wanted) for member, _, _, wanted in sent])
+        self.expect(
+            lambda: self.events("my.s.*.Thing.*"),
+            [(f"my.s.one.Thing.{member}", wanted) for member, _, _, wanted in sent],
+        )
 
     def test_a_named_object_that_is_exported_late_is_found(self) -> None:
         objects: dict[str, Any] = {}
         self.service("org.example.S", objects).start()
         self.start_bridge("org.example.S", "/o")
-        wait_until(lambda: "nothing to publish at /o" in self.log.read_text(), "a word about the object")
+        wait_until(
+            lambda: "nothing to publish at /o" in self.log.read_text(), "a word about the object"
+        )
         objects["/o"] = {THING: {"A": V("i", 1)}}
         self.expect(self.values, {"S.o.Thing": {"A": 1}}, PATIENCE)
 
@@ -416,27 +656,46 @@ class AnyServiceTest(BridgeCase):
         self.expect(self.values, {"S.one.Thing": {"A": 1}}, PATIENCE)
         for path in ("/deep/two", "/other/one"):
             objects[path] = {THING: {"A": V("i", 2)}}
-            service.emit("/", STANDARD + "ObjectManager", "InterfacesAdded", "(oa{sa{sv}})", path, objects[path])
-        wait_until(lambda: "/other/one" in self.log.read_text(), "a word about the second object with one topic")
+            service.emit(
+                "/",
+                STANDARD + "ObjectManager",
+                "InterfacesAdded",
+                "(oa{sa{sv}})",
+                path,
+                objects[path],
+            )
+        wait_until(
+            lambda: "/other/one" in self.log.read_text(),
+            "a word about the second object with one topic",
+        )
         self.expect(self.values, {"S.one.Thing": {"A": 1}, "S.two.Thing": {"A": 2}})
         for path in ("/other/one", "/deep/two"):
             del objects[path]
-            service.emit("/", STANDARD + "ObjectManager", "InterfacesRemoved", "(oas)", path, [THING])
+            service.emit(
+                "/", STANDARD + "ObjectManager", "InterfacesRemoved", "(oas)", path, [THING]
+            )
         self.expect(self.values, {"S.one.Thing": {"A": 1}})
         objects["/unannounced"] = {"org.example.New": {}}
         service.emit("/unannounced", "org.example.New", "Hello", "(i)", 7)
-        self.expect(lambda: [data in ({"n": 7}, [7]) for _, data in self.events("S.unannounced.*")], [True])
+        self.expect(
+            lambda: [data in ({"n": 7}, [7]) for _, data in self.events("S.unannounced.*")], [True]
+        )
 
     def test_an_object_is_found_whatever_signal_names_it(self) -> None:
         objects: dict[str, Any] = {"/manager": {THING: {"A": V("i", 0)}}}
         service = self.service("org.example.S", objects).start()
         self.start_bridge("org.example.S")
         self.expect(self.values, {"S.manager.Thing": {"A": 0}}, PATIENCE)
-        # As logind, systemd, NetworkManager, AccountsService and ModemManager send them, and a path inside a container.
+        # As logind, systemd, NetworkManager, AccountsService and ModemManager send them, and a path
+        # inside a container.
         for new, gone, signature, values in (
-                ("SessionNew", "SessionRemoved", "(so)", ("2", "/new")), ("JobNew", "JobRemoved", "(uos)", (1, "/new", "a.service")),
-                ("NewConnection", "ConnectionRemoved", "(o)", ("/new",)), ("UserAdded", "UserDeleted", "(o)", ("/new",)),
-                ("Added", "Deleted", "(o)", ("/new",)), ("Changed", "Changed", "(oa{sv})", ("/", {"path": V("o", "/new")}))):
+            ("SessionNew", "SessionRemoved", "(so)", ("2", "/new")),
+            ("JobNew", "JobRemoved", "(uos)", (1, "/new", "a.service")),
+            ("NewConnection", "ConnectionRemoved", "(o)", ("/new",)),
+            ("UserAdded", "UserDeleted", "(o)", ("/new",)),
+            ("Added", "Deleted", "(o)", ("/new",)),
+            ("Changed", "Changed", "(oa{sv})", ("/", {"path": V("o", "/new")})),
+        ):
             objects["/new"] = {THING: {"A": V("s", new)}}
             service.emit("/manager", THING, new, signature, *values)
             self.expect(self.values, {"S.manager.Thing": {"A": 0}, "S.new.Thing": {"A": new}})
@@ -452,7 +711,9 @@ class AnyServiceTest(BridgeCase):
         self.expect(lambda: list(self.values()), ["S.modem.Thing"], PATIENCE)
         objects.update({path: {THING: {"A": V("i", 1)}} for path in ("/gone", "/stays")})
         service.change("/modem", THING, Bearers=V("ao", ["/gone", "/stays", "/of/another/service"]))
-        self.expect(lambda: sorted(self.values()), ["S.gone.Thing", "S.modem.Thing", "S.stays.Thing"])
+        self.expect(
+            lambda: sorted(self.values()), ["S.gone.Thing", "S.modem.Thing", "S.stays.Thing"]
+        )
         del objects["/gone"]
         service.change("/modem", THING, Bearers=V("ao", []))
         self.expect(lambda: sorted(self.values()), ["S.modem.Thing", "S.stays.Thing"])
@@ -484,13 +745,17 @@ class AnyServiceTest(BridgeCase):
         self.assertIn(len(asked), (1, 2))
 
     def test_a_service_that_hangs_delays_no_other(self) -> None:
-        hanging = self.service("org.example.Hangs", {"/o": {THING: {"A": V("i", 1)}}}).hang().start()
+        hanging = (
+            self.service("org.example.Hangs", {"/o": {THING: {"A": V("i", 1)}}}).hang().start()
+        )
         self.service("org.example.Works", {"/o": {THING: {"A": V("i", 2)}}}).start()
         self.start_bridge("org.example.*")
         self.expect(self.values, {"Works.o.Thing": {"A": 2}}, PATIENCE)
         for number in range(20):
             hanging.emit(f"/o{number}", THING, "Alive", "(i)", number)
-        self.expect(lambda: [data for _, data in self.events("Hangs.*")], [[number] for number in range(20)])
+        self.expect(
+            lambda: [data for _, data in self.events("Hangs.*")], [[number] for number in range(20)]
+        )
         self.assertEqual(len(hanging.unanswered or []), 2)
         hanging.resume()
         self.expect(self.values, {"Works.o.Thing": {"A": 2}, "Hangs.o.Thing": {"A": 1}})
@@ -502,7 +767,15 @@ class AnyServiceTest(BridgeCase):
         before = memory(self.bridge, "VmRSS")
         flooder = Raw(types.SimpleNamespace(socket=f"{self.folder}/message-bus"))
         self.addCleanup(flooder.leave)
-        flooder.call("org.freedesktop.DBus", "/", "org.freedesktop.DBus", "RequestName", "(su)", "org.example.Floods", 0)
+        flooder.call(
+            "org.freedesktop.DBus",
+            "/",
+            "org.freedesktop.DBus",
+            "RequestName",
+            "(su)",
+            "org.example.Floods",
+            0,
+        )
         # The bridge has subscribed once it calls.
         while flooder.read().get_member() != "Introspect":
             pass
@@ -526,7 +799,9 @@ class AnyServiceTest(BridgeCase):
         self.assertRegex(self.log.read_text(), r"not published: 1.*S\.o\.Thing")
 
     def test_it_waits_for_headwayd_and_exits_without_its_message_bus(self) -> None:
-        self.service("org.example.S", {"/o": {THING: {"A": V("i", 1)}}}, self.system_bus.address).start()
+        self.service(
+            "org.example.S", {"/o": {THING: {"A": V("i", 1)}}}, self.system_bus.address
+        ).start()
         self.assert_clean(self.daemon)
         self.start_bridge("--from=system", "org.example.S")
         self.assertRaises(subprocess.TimeoutExpired, self.bridge.wait, 0.3)
@@ -536,9 +811,16 @@ class AnyServiceTest(BridgeCase):
         self.assertEqual(self.bridge.wait(PATIENCE), 1)
 
     def test_bad_arguments_are_named(self) -> None:
-        for says, *words in (("--from", "--from=system"), ("--from=both", "--from=both", "a.b"), ('"UPower"', "UPower"), ('"a*"', "a*"),
-                             ('"o"', "a.b", "o"), ("--as=a..b", "--as=a..b", "a.b"), ("--as=", "--as=", "a.b"),
-                             ("--http", f"--http=unix:{self.daemon.socket}")):
+        for says, *words in (
+            ("--from", "--from=system"),
+            ("--from=both", "--from=both", "a.b"),
+            ('"UPower"', "UPower"),
+            ('"a*"', "a*"),
+            ('"o"', "a.b", "o"),
+            ("--as=a..b", "--as=a..b", "a.b"),
+            ("--as=", "--as=", "a.b"),
+            ("--http", f"--http=unix:{self.daemon.socket}"),
+        ):
             self.log.write_text("")
             self.assertEqual(self.start_bridge(*words).wait(PATIENCE), 2, words)
             self.assertIn(says, self.log.read_text())

@@ -18,7 +18,19 @@ sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "daemon"))
 from access_case import AccessCase  # noqa: E402
-from daemon_harness import BUS, MANAGER, NAME, ROOT, Case, Client, Gio, GLib, main, path_of_bus, wait_until  # noqa: E402
+from daemon_harness import (
+    BUS,
+    MANAGER,
+    NAME,
+    ROOT,
+    Case,
+    Client,
+    Gio,
+    GLib,
+    main,
+    path_of_bus,
+    wait_until,
+)  # noqa: E402
 from raw import Raw  # noqa: E402
 
 GROUP = NAME + ".Group"
@@ -27,7 +39,10 @@ TYPES = {bool: "b", int: "u", str: "s", list: "as"}
 
 
 def options(**given: Any) -> dict[str, GLib.Variant]:
-    return {key.replace("_", "-"): GLib.Variant(TYPES[type(value)], value) for key, value in given.items()}
+    return {
+        key.replace("_", "-"): GLib.Variant(TYPES[type(value)], value)
+        for key, value in given.items()
+    }
 
 
 class Group:
@@ -59,7 +74,9 @@ class Group:
             return answers[0]
 
         arguments = GLib.Variant("(a{sv})", (options(**given),))
-        self.client.connection.call(NAME, self.path, GROUP, "Take", arguments, None, 0, -1, None, on_reply)
+        self.client.connection.call(
+            NAME, self.path, GROUP, "Take", arguments, None, 0, -1, None, on_reply
+        )
         self.client.manager("ListTokens")
         return wait
 
@@ -69,7 +86,11 @@ class Group:
     def counts(self) -> dict[str, int]:
         """Those that are not 0."""
         found = self.client.call(self.path, PROPERTIES, "GetAll", "(s)", GROUP)[0]
-        return {key: found[key] for key in ("Waiting", "InFlight", "Retrying", "Done", "Failed", "Lost") if found[key]}
+        return {
+            key: found[key]
+            for key in ("Waiting", "InFlight", "Retrying", "Done", "Failed", "Lost")
+            if found[key]
+        }
 
 
 def receipts(jobs: list[Any]) -> list[str]:
@@ -95,49 +116,97 @@ class GroupTest(Case):
 
     def test_the_commands_of_the_page_work(self) -> None:
         page = (HERE.parents[1] / "docs" / "dbus-api.md").read_text("utf-8")
-        calls = "".join(textwrap.dedent(block) for block in re.findall(r"(?m)^    gdbus .*\n      .*\n", page))
+        calls = "".join(
+            textwrap.dedent(block) for block in re.findall(r"(?m)^    gdbus .*\n      .*\n", page)
+        )
         script = re.search(r"(?s)```sh\n(.*?)```", page)[1]
         environment = {**os.environ, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address}
         output = subprocess.check_output(["sh", "-ec", calls + script], text=True, env=environment)
         self.assertEqual(output.count('{"seconds":812}'), 3, output)
-        self.assertEqual([(entry["name"], entry["done"]) for entry in self.own.bus("demo", "ListGroups")[0]], [("builders", 1)])
+        self.assertEqual(
+            [(entry["name"], entry["done"]) for entry in self.own.bus("demo", "ListGroups")[0]],
+            [("builders", 1)],
+        )
 
     def test_create_returns_an_existing_group_unless_it_differs(self) -> None:
-        path, info = create_group(self.own, "1st.try", topics=["a.*"], by="topic", ordered=True, attempts=3)
-        self.assertEqual((path, info["created"], info["retry-ms"]), (Group(self.own, "_31st_2etry").path, True, 1000))
+        path, info = create_group(
+            self.own, "1st.try", topics=["a.*"], by="topic", ordered=True, attempts=3
+        )
+        self.assertEqual(
+            (path, info["created"], info["retry-ms"]),
+            (Group(self.own, "_31st_2etry").path, True, 1000),
+        )
         info = create_group(self.own, "1st.try", retry_ms=5)[1]
-        self.assertEqual([info[key] for key in ("created", "topics", "by", "ordered", "attempts", "retry-ms")],
-                         [False, ["a.*"], "topic", True, 3, 5])
+        self.assertEqual(
+            [info[key] for key in ("created", "topics", "by", "ordered", "attempts", "retry-ms")],
+            [False, ["a.*"], "topic", True, 3, 5],
+        )
         del info["created"]
         self.assertEqual(self.own.bus("jobs", "ListGroups"), ([info],))
         self.assertEqual(self.own.get(path, GROUP, "Topics"), ["a.*"])
-        self.assertIn('<node name="_31st_2etry"/>', self.own.call(path.rpartition("/")[0], "org.freedesktop.DBus.Introspectable",
-                                                                  "Introspect")[0])
-        for word, given in (("GroupExists", {"topics": ["b"]}), ("GroupExists", {"ordered": False}), ("InvalidOption", {"by": "color"}),
-                            ("InvalidOption", {"attempts": 1001}), ("InvalidOption", {"color": "red"})):
+        self.assertIn(
+            '<node name="_31st_2etry"/>',
+            self.own.call(
+                path.rpartition("/")[0], "org.freedesktop.DBus.Introspectable", "Introspect"
+            )[0],
+        )
+        for word, given in (
+            ("GroupExists", {"topics": ["b"]}),
+            ("GroupExists", {"ordered": False}),
+            ("InvalidOption", {"by": "color"}),
+            ("InvalidOption", {"attempts": 1001}),
+            ("InvalidOption", {"color": "red"}),
+        ):
             self.assert_refused(word, lambda: create_group(self.own, "1st.try", **given))
         self.assert_refused("InvalidName", create_group, self.own, "x" * 65)
 
     def test_only_take_creates_a_group(self) -> None:
-        for call in (self.group.counts, lambda: self.group.call("Ack", "(as)", []), lambda: self.group.call("Delete"),
-                     lambda: self.group.take(worker="w")):
+        for call in (
+            self.group.counts,
+            lambda: self.group.call("Ack", "(as)", []),
+            lambda: self.group.call("Delete"),
+            lambda: self.group.take(worker="w"),
+        ):
             self.assert_refused("NoSuchGroup", call)
-        for given in ({"max": 0}, {"max": 1025}, {"wait_ms": 20001}, {"lease_ms": 0}, {"worker": ""}):
+        for given in (
+            {"max": 0},
+            {"max": 1025},
+            {"wait_ms": 20001},
+            {"lease_ms": 0},
+            {"worker": ""},
+        ):
             self.assert_refused("InvalidOption", lambda: self.group.take(**given))
         self.assertEqual(self.own.bus("jobs", "ListGroups"), ([],))
-        self.assert_refused("NoSuchBus", self.own.call, path_of_bus("none") + "/group/g", GROUP, "Take", "(a{sv})", {})
-        self.assertEqual(self.group.call("Take", "(a{sv})", options(until_empty=True)),
-                         ([], {"lost": 0, "lost-unknown": False, "empty": True}))
+        self.assert_refused(
+            "NoSuchBus",
+            self.own.call,
+            path_of_bus("none") + "/group/g",
+            GROUP,
+            "Take",
+            "(a{sv})",
+            {},
+        )
+        self.assertEqual(
+            self.group.call("Take", "(a{sv})", options(until_empty=True)),
+            ([], {"lost": 0, "lost-unknown": False, "empty": True}),
+        )
 
     def test_jobs_are_taken_in_batches_and_settled_from_any_connection(self) -> None:
         self.own.publish_many("jobs", 5)
         first = self.group.take(max=2)
         second = self.group.take(max=2, ack=receipts(first))
-        self.assertEqual((attempts(first + second), self.group.counts()),
-                         ([(1, 1), (2, 1), (3, 1), (4, 1)], {"Waiting": 1, "InFlight": 2, "Done": 2}))
+        self.assertEqual(
+            (attempts(first + second), self.group.counts()),
+            ([(1, 1), (2, 1), (3, 1), (4, 1)], {"Waiting": 1, "InFlight": 2, "Done": 2}),
+        )
         other = Group(self.client())
-        self.assert_refused("InvalidOption", other.call, "Ack", "(as)", [second[0][0], "not a receipt"])
-        self.assertEqual(other.call("Extend", "(asa{sv})", receipts(first[:1] + second), {}), (receipts(first[:1]),))
+        self.assert_refused(
+            "InvalidOption", other.call, "Ack", "(as)", [second[0][0], "not a receipt"]
+        )
+        self.assertEqual(
+            other.call("Extend", "(asa{sv})", receipts(first[:1] + second), {}),
+            (receipts(first[:1]),),
+        )
         other.call("Ack", "(as)", receipts(second))
         self.assertEqual(self.group.counts(), {"Waiting": 1, "Done": 4})
 
@@ -152,8 +221,10 @@ class GroupTest(Case):
         self.assert_refused("NoSuchJob", call, "ListJobs", 4)
         self.assertEqual(call("CancelJobs", 2), (1,))
         jobs, info = call("ListJobs", 1, 2, wait="20s")
-        self.assertEqual([(job["id"], job["state"], job.get("reason")) for job in jobs],
-                         [(1, "failed", "kaputt ü"), (2, "cancelled", None)])
+        self.assertEqual(
+            [(job["id"], job["state"], job.get("reason")) for job in jobs],
+            [(1, "failed", "kaputt ü"), (2, "cancelled", None)],
+        )
         self.assertTrue(info["finished"])
         self.assertEqual(call("RetryJobs", all=True), (1,))
         self.assertEqual(sorted(attempts(self.group.take(max=3))), [(1, 1), (3, 1)])
@@ -165,12 +236,16 @@ class GroupTest(Case):
         self.assertEqual(attempts(jobs), [(1, 1), (2, 1), (3, 1)])
         self.group.nack(self.group.take(max=3, wait_ms=20000), retry=False, reason="kaputt ü")
         letters = self.group.call("ListFailed", "(tu)", 1, 1)[0]
-        self.assertEqual([(count, reason, event[0]) for count, reason, _, event in letters], [(2, "kaputt ü", 2)])
+        self.assertEqual(
+            [(count, reason, event[0]) for count, reason, _, event in letters], [(2, "kaputt ü", 2)]
+        )
         self.assertAlmostEqual(letters[0][2] / 1e6, time.time(), delta=600)
         # An empty list, as from an unset variable, must not mean all.
         for method in ("RetryFailed", "DiscardFailed"):
             self.assertEqual(self.group.call(method, "(ata{sv})", [], {}), (0,))
-            self.assert_refused("InvalidOption", self.group.call, method, "(ata{sv})", [1], options(all=True))
+            self.assert_refused(
+                "InvalidOption", self.group.call, method, "(ata{sv})", [1], options(all=True)
+            )
         self.assertEqual(self.group.call("RetryFailed", "(ata{sv})", [2, 99], {}), (1,))
         self.assertEqual(self.group.call("DiscardFailed", "(ata{sv})", [], options(all=True)), (2,))
         self.assertEqual(attempts(self.group.take(max=3)), [(2, 1)])
@@ -236,15 +311,19 @@ class GroupTest(Case):
         self.assertEqual(wait(), "Unavailable")
         self.run_daemon()
         self.assertEqual((self.group.take(), self.group.counts()), ([], {"InFlight": 1}))
-        self.assertEqual(worker.call("Extend", "(asa{sv})", receipts(jobs), options(worker="w")), ([],))
+        self.assertEqual(
+            worker.call("Extend", "(asa{sv})", receipts(jobs), options(worker="w")), ([],)
+        )
         worker.client.leave()
         self.assertEqual(attempts(self.group.take(wait_ms=20000)), [(1, 2)])
 
     def test_a_full_bus_refuses_or_drops(self) -> None:
-        self.own.bus("jobs", "SetStorage", "(a{sv})", {"keep-bytes": GLib.Variant("t", 2 ** 20)})
+        self.own.bus("jobs", "SetStorage", "(a{sv})", {"keep-bytes": GLib.Variant("t", 2**20)})
         create_group(self.own)
         data = '"' + "x" * 200000 + '"'
-        error = self.assert_refused("QuotaExceeded", lambda: [self.own.publish("jobs", data) for _ in range(5)])
+        error = self.assert_refused(
+            "QuotaExceeded", lambda: [self.own.publish("jobs", data) for _ in range(5)]
+        )
         self.assertRegex(error.message, r"keep-bytes.*retry-after-ms=\d+$")
         self.assertEqual(self.own.get(path_of_bus("jobs"), BUS, "WhenFull"), "refuse")
         self.own.bus("jobs", "SetStorage", "(a{sv})", options(when_full="drop"))
@@ -262,14 +341,32 @@ class PermissionTest(AccessCase):
         create_group(self.root, "all", topics=[])
         self.root.publish("jobs")
         subscriber, worker, stranger = (Group(self.client_of(user)) for user in (1, 2, 3))
-        for group in (subscriber, stranger, Group(worker.client, "all"), Group(worker.client, "new")):
+        for group in (
+            subscriber,
+            stranger,
+            Group(worker.client, "all"),
+            Group(worker.client, "new"),
+        ):
             self.assert_refused("NotAuthorized", group.take)
         for group in (subscriber, stranger):
             self.assert_refused("NotAuthorized", group.counts)
             self.assert_refused("NotAuthorized", group.call, "ListFailed", "(tu)", 0, 1)
-        self.assert_refused("NotAuthorized", stranger.client.call, path_of_bus("none") + "/group/g", GROUP, "Ack", "(as)", [])
-        self.assertEqual([[entry["name"] for entry in group.client.bus("jobs", "ListGroups")[0]] for group in (subscriber, worker)],
-                         [[], ["g"]])
+        self.assert_refused(
+            "NotAuthorized",
+            stranger.client.call,
+            path_of_bus("none") + "/group/g",
+            GROUP,
+            "Ack",
+            "(as)",
+            [],
+        )
+        self.assertEqual(
+            [
+                [entry["name"] for entry in group.client.bus("jobs", "ListGroups")[0]]
+                for group in (subscriber, worker)
+            ],
+            [[], ["g"]],
+        )
         worker.nack(worker.take(), retry=False)
         self.assert_refused("NotAuthorized", worker.call, "DiscardFailed", "(ata{sv})", [1], {})
         self.assert_refused("NotAuthorized", worker.call, "Delete")

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Clients that stop reading or answering, on both system message buses with their stock policy and limits."""
+"""Clients that stop reading or answering, on both system message buses with their stock policy and
+limits.
+"""
 import contextlib
 import ctypes
 import functools
@@ -9,26 +11,46 @@ import resource
 import select
 import socket
 
-from harness import (BUS, DEADLINE, MANAGER, NAME, OBJECT_MANAGER, ROOT, Gio, GLib, Server, Suite, expect, same, settle,
-                     variants, wait_until)
+from harness import (
+    BUS,
+    DEADLINE,
+    MANAGER,
+    NAME,
+    OBJECT_MANAGER,
+    ROOT,
+    Gio,
+    GLib,
+    Server,
+    Suite,
+    expect,
+    same,
+    settle,
+    variants,
+    wait_until,
+)
 from raw import DRIVER, MIB, Raw
 from system_bus import KINDS
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
 suite = Suite()
-PAYLOAD = '"' + 'x' * 500000 + '"'
-HANDLER = Gio.DBusNodeInfo.new_for_xml(f'''<node><interface name="{NAME}.Handler"><method name="HandleEvent">
+PAYLOAD = '"' + "x" * 500000 + '"'
+HANDLER = Gio.DBusNodeInfo.new_for_xml(
+    f"""<node><interface name="{NAME}.Handler"><method name="HandleEvent">
 <arg type="(tsssxsa{{sv}})"/><arg type="a{{sv}}"/><arg type="s" direction="out"/><arg type="s" direction="out"/>
-<arg type="a{{sv}}" direction="out"/></method></interface></node>''').interfaces[0]
+<arg type="a{{sv}}" direction="out"/></method></interface></node>"""
+).interfaces[0]
 
 
 def on(*titles, is_long=False):
     """Registers a test once for each of these message buses."""
+
     def run(test, kind, server, name):
-        if problem := kind.missing() or (os.getuid() != 0 and 'only root can be other users'):
+        if problem := kind.missing() or (os.getuid() != 0 and "only root can be other users"):
             return problem
-        own = Server('--system', '--rule=everyone publish,subscribe *', '--max-buses=20000', message_bus=kind)
+        own = Server(
+            "--system", "--rule=everyone publish,subscribe *", "--max-buses=20000", message_bus=kind
+        )
         try:
             test(own, own.client().bus(name))
         except Exception:
@@ -42,7 +64,7 @@ def on(*titles, is_long=False):
     def register(test):
         for title in titles:
             case = functools.partial(run, test, KINDS[title])
-            case.__name__ = f'{test.__name__}_under_{title}'
+            case.__name__ = f"{test.__name__}_under_{title}"
             (suite.long_test if is_long else suite.test)(case)
 
     return register
@@ -66,14 +88,14 @@ def raw_of(server, user):
     with as_user(user):
         raw = Raw(server)
         raw.socket.settimeout(DEADLINE)
-        raw.call(NAME, ROOT, MANAGER, 'ListTokens')
+        raw.call(NAME, ROOT, MANAGER, "ListTokens")
     return raw
 
 
 def client_of(server, user):
     with as_user(user):
         client = server.client()
-        client.manager('ListTokens')
+        client.manager("ListTokens")
     return client
 
 
@@ -84,16 +106,28 @@ def stall(raw, bus):
 
 def publish_through_a_socket(bus):
     reply, fds = bus.client.connection.call_with_unix_fd_list_sync(
-        NAME, bus.path, BUS, 'OpenPublisher', GLib.Variant('(sa{sv})', ('ndjson', {})), None, 0, 10000, None, None)
+        NAME,
+        bus.path,
+        BUS,
+        "OpenPublisher",
+        GLib.Variant("(sa{sv})", ("ndjson", {})),
+        None,
+        0,
+        10000,
+        None,
+        None,
+    )
     with socket.socket(fileno=fds.get(reply.unpack()[0])) as end:
         end.sendall(b'{"topic":"a","data":1}\n')
         assert end.recv(100).startswith(b'{"id":')
 
 
 def ask_for_descriptors(raw, bus, times):
-    """Returns when headwayd has seen the calls, which a publish of another connection after them shows."""
+    """Returns when headwayd has seen the calls, which a publish of another connection after them
+    shows.
+    """
     stall(raw, bus)
-    raw.send(NAME, bus.path, BUS, 'OpenPublisher', '(sa{sv})', 'ndjson', {}, times=times)
+    raw.send(NAME, bus.path, BUS, "OpenPublisher", "(sa{sv})", "ndjson", {}, times=times)
     bus.publish()
 
 
@@ -102,18 +136,29 @@ def held_by_dbus_daemon(bus, quiet_ms=200):
     before, now = -1, 0
     while now > before:
         settle(quiet_ms)
-        stats = bus.client.connection.call_sync(DRIVER, '/org/freedesktop/DBus', f'{DRIVER}.Debug.Stats', 'GetConnectionStats',
-                                                GLib.Variant('(s)', (NAME,)), None, 0, -1, None)
-        before, now = now, stats.unpack()[0]['IncomingBytes']
+        stats = bus.client.connection.call_sync(
+            DRIVER,
+            "/org/freedesktop/DBus",
+            f"{DRIVER}.Debug.Stats",
+            "GetConnectionStats",
+            GLib.Variant("(s)", (NAME,)),
+            None,
+            0,
+            -1,
+            None,
+        )
+        before, now = now, stats.unpack()[0]["IncomingBytes"]
     return now
 
 
 def stall_with_large_replies(server, bus, user):
-    """Returns the connections of @user, which have asked for more than all users together may leave unread."""
+    """Returns the connections of @user, which have asked for more than all users together may leave
+    unread.
+    """
     stalled = [raw_of(server, user) for _ in range(40)]
     for raw in stalled:
         raw.fetch(bus.path, times=8)
-        bus.get('Name')
+        bus.get("Name")
     return stalled
 
 
@@ -157,33 +202,49 @@ def unread_descriptors_of_one_user_hold_up_no_other(server, bus):
 def unanswered_handler_calls_of_one_user_hold_up_no_other(server, bus):
     stalled = [raw_of(server, 1) for _ in range(40)]
     for raw in stalled:
-        raw.call(NAME, bus.path, BUS, 'RegisterHandler', '(asoa{sv})', ['flood'], '/h', variants({'timeout-ms': 20}))
-    bus.publish_many([('flood', '1', {'principal': f'p{number}'}) for number in range(32)])
-    wait_until(lambda: all(entry['dropped'] > 0 or entry['state'] == 'suspended' for entry in bus.call('ListHandlers')[0]))
+        raw.call(
+            NAME,
+            bus.path,
+            BUS,
+            "RegisterHandler",
+            "(asoa{sv})",
+            ["flood"],
+            "/h",
+            variants({"timeout-ms": 20}),
+        )
+    bus.publish_many([("flood", "1", {"principal": f"p{number}"}) for number in range(32)])
+    wait_until(
+        lambda: all(
+            entry["dropped"] > 0 or entry["state"] == "suspended"
+            for entry in bus.call("ListHandlers")[0]
+        )
+    )
 
     def deny(connection, sender, path, interface, method, arguments, invocation):
-        invocation.return_value(GLib.Variant('(ssa{sv})', ('deny', 'asked', {})))
+        invocation.return_value(GLib.Variant("(ssa{sv})", ("deny", "asked", {})))
 
     guard = server.client()
-    guard.connection.register_object('/h', HANDLER, deny, None, None)
-    bus.of(guard).call('RegisterHandler', '(asoa{sv})', ['checked'], '/h', {'phase': GLib.Variant('s', 'pre')})
-    expect('Denied', bus.publish, 'checked', says='asked')
+    guard.connection.register_object("/h", HANDLER, deny, None, None)
+    bus.of(guard).call(
+        "RegisterHandler", "(asoa{sv})", ["checked"], "/h", {"phase": GLib.Variant("s", "pre")}
+    )
+    expect("Denied", bus.publish, "checked", says="asked")
     for raw in stalled:
         raw.leave()
 
 
-@on('dbus-broker')
+@on("dbus-broker")
 def a_connection_gets_512_descriptors_until_it_answers_a_ping(server, bus):
     """Raw closes the descriptors that it receives, so it never has too many publishers."""
     raw = raw_of(server, 1)
     for _ in range(512):
-        same(raw.call(NAME, bus.path, BUS, 'OpenPublisher', '(sa{sv})', 'ndjson', {}), (0,))
-    serial = raw.send(NAME, bus.path, BUS, 'OpenPublisher', '(sa{sv})', 'ndjson', {})
+        same(raw.call(NAME, bus.path, BUS, "OpenPublisher", "(sa{sv})", "ndjson", {}), (0,))
+    serial = raw.send(NAME, bus.path, BUS, "OpenPublisher", "(sa{sv})", "ndjson", {})
     if not raw.calls:
         raw.read()
-    same([call.get_member() for call in raw.calls], ['Ping'])
+    same([call.get_member() for call in raw.calls], ["Ping"])
     publish_through_a_socket(bus.of(client_of(server, 1)))
-    same((raw.buffer, select.select([raw.socket], [], [], 0.1)[0]), (b'', []))
+    same((raw.buffer, select.select([raw.socket], [], [], 0.1)[0]), (b"", []))
     while (message := raw.calls.pop() if raw.calls else raw.read()).get_reply_serial() != serial:
         raw.calls.clear()
         raw.reply(message)
@@ -203,7 +264,7 @@ def unread_replies_of_one_user_hold_up_no_other(server, bus):
         raw.leave()
 
 
-@on('dbus-daemon')
+@on("dbus-daemon")
 def small_events_count_with_their_size_on_the_wire(server, bus):
     bus.publish_count(1024)
     stalled = raw_of(server, 1)
@@ -214,24 +275,24 @@ def small_events_count_with_their_size_on_the_wire(server, bus):
     stalled.leave()
 
 
-@on('dbus-daemon', is_long=True)
+@on("dbus-daemon", is_long=True)
 def small_unread_replies_of_many_users_hold_up_no_reader(server, bus):
     bus.publish(data=PAYLOAD)
-    small = bus.client.bus('small')
-    small.publish(data='"' + 'x' * 15000 + '"')
+    small = bus.client.bus("small")
+    small.publish(data='"' + "x" * 15000 + '"')
     stalled = [raw for user in range(1, 7) for raw in stall_with_large_replies(server, bus, user)]
     many = [raw_of(server, user) for user in range(1, 7) for _ in range(180)]
     for raw in many:
         # A signal to itself fills its socket, which takes much less time than small replies would.
-        filler = Gio.DBusMessage.new_signal('/a', 'a.b', 'c')
+        filler = Gio.DBusMessage.new_signal("/a", "a.b", "c")
         filler.set_destination(raw.name)
-        raw.repeat(filler, '(s)', ('x' * 300000,), 1)
+        raw.repeat(filler, "(s)", ("x" * 300000,), 1)
         raw.fetch(small.path, times=10)
-        bus.get('Name')
+        bus.get("Name")
     # Calls that have waited for 20 s fail, and their errors take room too.
-    expect('QuotaExceeded', bus.fetch, says='other clients are not reading')
+    expect("QuotaExceeded", bus.fetch, says="other clients are not reading")
     held = held_by_dbus_daemon(bus, 2500)
-    print(f'# dbus-daemon holds {held / MIB:.1f} MiB')
+    print(f"# dbus-daemon holds {held / MIB:.1f} MiB")
     assert held < 73.5 * MIB, held
 
     reader = small.of(client_of(server, 7))
@@ -252,7 +313,7 @@ def small_unread_replies_of_many_users_hold_up_no_reader(server, bus):
 def create_buses(client, numbers):
     """Each takes more than 1 KiB in a listing."""
     for number in numbers:
-        client.bus(f'{number}'.rjust(255, '-'))
+        client.bus(f"{number}".rjust(255, "-"))
 
 
 @on(*KINDS, is_long=True)
@@ -260,29 +321,41 @@ def unread_listings_hold_up_nobody(server, bus):
     create_buses(bus.client, range(800))
     stalled = [raw_of(server, 1) for _ in range(200)]
     for raw in stalled:
-        raw.send(NAME, ROOT, OBJECT_MANAGER, 'GetManagedObjects')
+        raw.send(NAME, ROOT, OBJECT_MANAGER, "GetManagedObjects")
         bus.publish()
     neighbor = client_of(server, 1)
-    expect('QuotaExceeded', neighbor.call, ROOT, OBJECT_MANAGER, 'GetManagedObjects', says='not reading')
-    same(len(bus.client.call(ROOT, OBJECT_MANAGER, 'GetManagedObjects')[0]), 801)
+    expect(
+        "QuotaExceeded",
+        neighbor.call,
+        ROOT,
+        OBJECT_MANAGER,
+        "GetManagedObjects",
+        says="not reading",
+    )
+    same(len(bus.client.call(ROOT, OBJECT_MANAGER, "GetManagedObjects")[0]), 801)
     for raw in stalled:
         raw.leave()
-    wait_until(lambda: bus.client.test('PeerCount')[0] == 2)
-    same(len(neighbor.call(ROOT, OBJECT_MANAGER, 'GetManagedObjects')[0]), 801)
+    wait_until(lambda: bus.client.test("PeerCount")[0] == 2)
+    same(len(neighbor.call(ROOT, OBJECT_MANAGER, "GetManagedObjects")[0]), 801)
 
 
-@on('dbus-daemon', is_long=True)
+@on("dbus-daemon", is_long=True)
 def a_reply_is_at_most_20_mib(server, bus):
     """The message bus would disconnect headwayd for a message of 32 MiB."""
+
     def list_buses():
-        return bus.client.connection.call_sync(NAME, ROOT, OBJECT_MANAGER, 'GetManagedObjects', None, None, 0, DEADLINE * 1000, None)
+        return bus.client.connection.call_sync(
+            NAME, ROOT, OBJECT_MANAGER, "GetManagedObjects", None, None, 0, DEADLINE * 1000, None
+        )
 
     create_buses(bus.client, range(200))
     fitting = 200 * 20 * MIB // list_buses().get_size()
     create_buses(bus.client, range(200, fitting - 200))
     assert list_buses().get_size() > 19 * MIB
     create_buses(bus.client, range(fitting - 200, fitting + 200))
-    expect('TooLarge', bus.client.call, ROOT, OBJECT_MANAGER, 'GetManagedObjects', says=str(20 * MIB))
+    expect(
+        "TooLarge", bus.client.call, ROOT, OBJECT_MANAGER, "GetManagedObjects", says=str(20 * MIB)
+    )
     bus.publish()
 
 

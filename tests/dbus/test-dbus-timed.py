@@ -13,13 +13,26 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "daemon"))
-from daemon_harness import BUS, NAME, PATIENCE, Case, Client, GLib, main, path_of_bus, wait_until  # noqa: E402
+from daemon_harness import (
+    BUS,
+    NAME,
+    PATIENCE,
+    Case,
+    Client,
+    GLib,
+    main,
+    path_of_bus,
+    wait_until,
+)  # noqa: E402
 
 HOUR_MS = 3600 * 1000
 
 
 def options(**given: Any) -> dict[str, GLib.Variant]:
-    return {key.replace("_", "-"): GLib.Variant({bool: "b", int: "t", str: "s"}[type(value)], value) for key, value in given.items()}
+    return {
+        key.replace("_", "-"): GLib.Variant({bool: "b", int: "t", str: "s"}[type(value)], value)
+        for key, value in given.items()
+    }
 
 
 def publish(client: Client, topic: str, **given: Any) -> Any:
@@ -40,7 +53,11 @@ class TimedTest(Case):
         return self.own.bus("b", "Fetch", "(tua{sv})", 0, 100, options(**given))[0]
 
     def removals(self) -> dict[str, str]:
-        return {event[1]: json.loads(event[6]["meta"])["expired"] for event in self.fetch() if event[5] == "null"}
+        return {
+            event[1]: json.loads(event[6]["meta"])["expired"]
+            for event in self.fetch()
+            if event[5] == "null"
+        }
 
     def scheduled(self, after: str = "", limit: int = 100) -> Any:
         return self.own.bus("b", "ListScheduled", "(su)", after, limit)
@@ -50,7 +67,17 @@ class TimedTest(Case):
 
     def open_publisher(self, client: Client) -> Any:
         reply, fds = client.connection.call_with_unix_fd_list_sync(
-            NAME, path_of_bus("b"), BUS, "OpenPublisher", GLib.Variant("(sa{sv})", ("ndjson", {})), None, 0, -1, None, None)
+            NAME,
+            path_of_bus("b"),
+            BUS,
+            "OpenPublisher",
+            GLib.Variant("(sa{sv})", ("ndjson", {})),
+            None,
+            0,
+            -1,
+            None,
+            None,
+        )
         with socket.socket(fileno=fds.steal_fds()[reply.unpack()[0]]) as end:
             end.settimeout(PATIENCE)
             return self.enterContext(end.makefile("rwb", buffering=0))
@@ -61,7 +88,13 @@ class TimedTest(Case):
         publish(self.own, "stays", retain=True, transient=True)
         publish(leaving, "long", retain=True, ttl_ms=HOUR_MS)
         publish(leaving, "one", retain=True, transient=True)
-        leaving.bus("b", "PublishMany", "(a(ssa{sv})a{sv})", [("many", "1", options(retain=True, transient=True))], {})
+        leaving.bus(
+            "b",
+            "PublishMany",
+            "(a(ssa{sv})a{sv})",
+            [("many", "1", options(retain=True, transient=True))],
+            {},
+        )
         stream = self.open_publisher(self.own)
         stream.write(b'{"topic":"line","data":1,"retain":true,"transient":true}\n')
         self.assertIn(b'"id"', stream.readline())
@@ -69,7 +102,10 @@ class TimedTest(Case):
         leaving.leave()
         stream.close()
         wait_until(lambda: len(self.removals()) == 4, "the removal of transient values")
-        self.assertEqual(self.removals(), {"ttl": "ttl", **dict.fromkeys(("one", "many", "line"), "disconnected")})
+        self.assertEqual(
+            self.removals(),
+            {"ttl": "ttl", **dict.fromkeys(("one", "many", "line"), "disconnected")},
+        )
         self.assertEqual([event[1] for event in self.fetch(values=True)], ["stays", "long"])
 
     def test_an_event_is_published_when_it_is_due(self) -> None:
@@ -78,32 +114,63 @@ class TimedTest(Case):
         self.assertEqual((event_id, outcome["at"] >= before_ms + 49), (0, True))
         self.own.bus("b", "PublishMany", "(a(ssa{sv})a{sv})", [("past", "1", {})], options(at=0))
         wait_until(lambda: len(self.fetch()) == 2, "both events")
-        self.assertGreaterEqual({event[1]: event[4] for event in self.fetch()}["soon"], outcome["at"] * 1000)
+        self.assertGreaterEqual(
+            {event[1]: event[4] for event in self.fetch()}["soon"], outcome["at"] * 1000
+        )
 
     def test_replace_list_and_cancel(self) -> None:
         at = int(time.time() * 1000) + HOUR_MS
         publish(self.own, "old", at=at, key="k", replace=True)
         publish(self.own, "new", at=at + 2, key="k", replace=True)
-        self.assertEqual([publish(self.own, "once", at=at + 1, key="j")[1] for _ in range(2)],
-                         [{"at": at + 1, "in-memory": True}, {"at": at + 1, "duplicate": True, "in-memory": True}])
+        self.assertEqual(
+            [publish(self.own, "once", at=at + 1, key="j")[1] for _ in range(2)],
+            [
+                {"at": at + 1, "in-memory": True},
+                {"at": at + 1, "duplicate": True, "in-memory": True},
+            ],
+        )
         stream = self.open_publisher(self.own)
         stream.write(b'{"topic":"line","data":1,"at":%d}\n' % (at + 3))
         self.assertEqual(json.loads(stream.readline()), {"at": at + 3, "inMemory": True})
         first, after = self.scheduled(limit=2)
         rest, end = self.scheduled(after)
-        self.assertEqual(([(when - at, key, event[1]) for when, key, event in first + rest], end),
-                         ([(1, "j", "once"), (2, "k", "new"), (3, "", "line")], ""))
+        self.assertEqual(
+            ([(when - at, key, event[1]) for when, key, event in first + rest], end),
+            ([(1, "j", "once"), (2, "k", "new"), (3, "", "line")], ""),
+        )
         # An empty key, as from an unset variable, must not mean all.
         self.assert_refused("InvalidOption", self.cancel, "")
         self.assert_refused("InvalidOption", lambda: self.cancel("k", all=True))
-        self.assertEqual([self.cancel("k"), self.cancel("k"), self.cancel("", all=True), self.scheduled()], [1, 0, 2, ([], "")])
+        self.assertEqual(
+            [self.cancel("k"), self.cancel("k"), self.cancel("", all=True), self.scheduled()],
+            [1, 0, 2, ([], "")],
+        )
 
     def test_bad_options_publish_nothing(self) -> None:
-        for given in ({"retain": True, "ttl_ms": 0}, {"ttl_ms": 5}, {"transient": True}, {"delay_ms": 1, "at": 1}, {"replace": True},
-                      {"delay_ms": 2 ** 64 - 1}, {"at": 2 ** 53 - 1}, {"delay_ms": 1, "replace": True}):
+        for given in (
+            {"retain": True, "ttl_ms": 0},
+            {"ttl_ms": 5},
+            {"transient": True},
+            {"delay_ms": 1, "at": 1},
+            {"replace": True},
+            {"delay_ms": 2**64 - 1},
+            {"at": 2**53 - 1},
+            {"delay_ms": 1, "replace": True},
+        ):
             self.assert_refused("InvalidOption", lambda: publish(self.own, "a", **given))
-        for events, given in (([("a", "1", options(delay_ms=1))], {}), ([("a", "1", {})] * 2, options(delay_ms=1))):
-            self.assert_refused("InvalidOption", self.own.bus, "b", "PublishMany", "(a(ssa{sv})a{sv})", events, given)
+        for events, given in (
+            ([("a", "1", options(delay_ms=1))], {}),
+            ([("a", "1", {})] * 2, options(delay_ms=1)),
+        ):
+            self.assert_refused(
+                "InvalidOption",
+                self.own.bus,
+                "b",
+                "PublishMany",
+                "(a(ssa{sv})a{sv})",
+                events,
+                given,
+            )
         for arguments in (("x", 1), ("1-", 1), ("", 0)):
             self.assert_refused("InvalidOption", self.scheduled, *arguments)
         self.assertEqual((self.fetch(), self.scheduled()), ([], ([], "")))

@@ -17,7 +17,9 @@ class JobsCase(LimitsCase):
 
     def publish(self, topics, size=1):
         for first in range(0, len(topics), 1000):
-            self.call("POST", "b/events", [event(size, topic) for topic in topics[first:first + 1000]])
+            self.call(
+                "POST", "b/events", [event(size, topic) for topic in topics[first : first + 1000]]
+            )
 
     def crash_after_commit(self):
         """Outcomes are committed after their answer, but a cancellation waits for that commit."""
@@ -35,5 +37,9 @@ class JobsCase(LimitsCase):
 
     def start_waiting(self, query, token=None):
         connection = self.enterContext(contextlib.closing(self.daemon.http()))
-        connection.request("GET", f"/bus/b/jobs?wait=60&{query}", headers={"Authorization": f"Bearer {token}"} if token else {})
+        connection.request(
+            "GET",
+            f"/bus/b/jobs?wait=60&{query}",
+            headers={"Authorization": f"Bearer {token}"} if token else {},
+        )
         return lambda: json.load(connection.getresponse())

@@ -42,7 +42,10 @@ class ReceiptTest(JobsCase):
         self.begin_jobs("abab", by="topic")
         jobs = self.take_and_forget(3)
         self.settle(G, "ack", jobs[1:])
-        self.assertCountEqual([each["id"] for each in self.work(G)], {1, 2, 3, 4} - {job["event"]["id"] for job in jobs[1:]})
+        self.assertCountEqual(
+            [each["id"] for each in self.work(G)],
+            {1, 2, 3, 4} - {job["event"]["id"] for job in jobs[1:]},
+        )
         self.assert_counts(G, done=4)
 
     def test_such_a_job_is_done_without_a_further_take(self):
@@ -53,11 +56,17 @@ class ReceiptTest(JobsCase):
         self.assertEqual(self.states(1, 2), ["done", "done"])
 
     def test_repeated_receipts_of_finished_jobs_keep_no_memory(self):
-        self.begin_jobs("pp" + "a" * 600, settings={"memory_max_bytes": 32 << 20}, by="topic", ordered=True)
+        self.begin_jobs(
+            "pp" + "a" * 600, settings={"memory_max_bytes": 32 << 20}, by="topic", ordered=True
+        )
         self.call("PUT", "b/groups/behind", {})
         done = []
         while len(done) < 600:
-            jobs = [job for job in self.take(G, 2, waitMs=1000, leaseMs=600_000) if job["event"]["topic"] == "a"]
+            jobs = [
+                job
+                for job in self.take(G, 2, waitMs=1000, leaseMs=600_000)
+                if job["event"]["topic"] == "a"
+            ]
             self.settle(G, "ack", jobs)
             done += jobs
         self.restart()
@@ -77,12 +86,16 @@ class ReceiptTest(JobsCase):
         self.begin_jobs("aaaaa", retryMs=3_600_000)
         jobs = self.take_and_forget(4)
         for _ in range(2):
-            self.settle(G, "nack", [jobs[3]], retry=False, reason="no such customer", stack="at charge()")
+            self.settle(
+                G, "nack", [jobs[3]], retry=False, reason="no such customer", stack="at charge()"
+            )
             self.settle(G, "nack", [jobs[1]], reason="later")
             self.settle(G, "nack", [jobs[2]], release=True)
             self.assert_counts(G, waiting=3, retrying=1, failed=1)
-            self.assertEqual([(job["state"], job["attempts"], job["reason"]) for job in self.jobs("id=2&id=4")],
-                             [("retrying", 1, "later"), ("failed", 1, "no such customer")])
+            self.assertEqual(
+                [(job["state"], job["attempts"], job["reason"]) for job in self.jobs("id=2&id=4")],
+                [("retrying", 1, "later"), ("failed", 1, "no such customer")],
+            )
             self.assertEqual(self.jobs("id=4")[0]["stack"], "at charge()")
             self.restart()
         self.assertEqual([each["id"] for each in self.work(G)], [1, 3, 5])
@@ -117,7 +130,9 @@ class ReceiptTest(JobsCase):
         self.settle(G, "nack", first, retry=False, reason="first")
         self.settle(G, "nack", second, retry=False, reason="second")
         self.assert_counts(G, failed=1)
-        self.assertEqual([(job["attempts"], job["reason"]) for job in self.jobs("id=1")], [(2, "second")])
+        self.assertEqual(
+            [(job["attempts"], job["reason"]) for job in self.jobs("id=1")], [(2, "second")]
+        )
         self.call("POST", f"{G}/failed/retry", {"all": True})
         self.settle(G, "nack", self.take(G), delayMs=0)
         self.restart()
@@ -145,7 +160,7 @@ class ReceiptTest(JobsCase):
 
     def test_a_receipt_for_another_id_is_ignored(self):
         self.begin_jobs("aa")
-        job, = self.take_and_forget(1)
+        (job,) = self.take_and_forget(1)
         self.settle(G, "ack", [{"receipt": job["receipt"].replace("-1-", "-2-")}])
         self.settle(G, "nack", [{"receipt": job["receipt"].replace("-1-", "-2-")}], retry=False)
         self.assertEqual(self.work_off(G), 2)
@@ -160,7 +175,9 @@ class DiscardTest(JobsCase):
         self.cancel(ids=[3])
         for _ in range(2):
             for counts in self.call("GET", G), self.call("GET", "b")["jobs"]:
-                self.assertEqual((counts["done"], counts["discarded"], counts["cancelled"]), (3, 2, 0))
+                self.assertEqual(
+                    (counts["done"], counts["discarded"], counts["cancelled"]), (3, 2, 0)
+                )
             self.assertEqual(self.metric("headway_group_jobs_discarded_total"), 2)
             self.restart(is_crash)
         self.call("DELETE", G)
@@ -187,7 +204,9 @@ class OwnerTest(JobsCase):
             os.chmod(path, 0o600)
 
     def copy(self, source, target):
-        subprocess.run(["cp", "-aT", f"{self.folder}/{source}", f"{self.folder}/{target}"], check=True)
+        subprocess.run(
+            ["cp", "-aT", f"{self.folder}/{source}", f"{self.folder}/{target}"], check=True
+        )
 
     def test_a_change_of_owner_after_a_stop_changes_nothing(self):
         self.begin_jobs("a")
@@ -228,7 +247,9 @@ class OwnerTest(JobsCase):
             self.publish("a")
             self.assert_counts(G, waiting=count, lostUnknown=True)
         self.assertEqual(self.work_off(G), 4)
-        self.assertEqual([gap["reason"] for gap in self.call("GET", "b/log?after=0")["gaps"]], ["restart"] * 3)
+        self.assertEqual(
+            [gap["reason"] for gap in self.call("GET", "b/log?after=0")["gaps"]], ["restart"] * 3
+        )
         self.assertIn("may have been restored", self.daemon.errors())
         self.assertNotRegex(self.daemon.errors(), "damaged|lost")
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Jobs, scheduled events, values and keys in a real headwayd: they stay within its limits, keep their owner, and are not lost.
+"""Jobs, scheduled events, values and keys in a real headwayd: they stay within its limits, keep
+their owner, and are not lost.
 
 With HEADWAY_LONG in the environment, the limits and the loads are four times as large.
 """
@@ -33,11 +34,16 @@ class StoreTest(LimitsCase):
         self.call("PUT", "spare/groups/g", {})
 
     def assert_usable(self, bus, group=None, after_restart=lambda: None):
-        """The store works for others although @bus holds all that it can, and @bus can be removed after a restart."""
+        """The store works for others although @bus holds all that it can, and @bus can be removed
+        after a restart.
+        """
+
         def check(bus_to_close, group_to_delete):
             for _ in range(3):
                 self.call("POST", "orders/events", [event(1000)] * 100)
-            self.call("PATCH", bus, {"keepSeconds": 3600 + self.call("GET", "orders")["lastEventId"]})
+            self.call(
+                "PATCH", bus, {"keepSeconds": 3600 + self.call("GET", "orders")["lastEventId"]}
+            )
             if group_to_delete is not None:
                 self.call("DELETE", f"{bus_to_close}/groups/{group_to_delete}")
             self.call("DELETE", bus_to_close)
@@ -56,15 +62,23 @@ class StoreTest(LimitsCase):
     def check_stalled_queue(self, count):
         def check_jobs():
             self.assert_counts("jobs/groups/g", waiting=count)
-            self.assertEqual([job["event"]["id"] for job in self.take("jobs/groups/g", waitMs=20_000)], [1])
+            self.assertEqual(
+                [job["event"]["id"] for job in self.take("jobs/groups/g", waitMs=20_000)], [1]
+            )
 
         self.assert_usable("jobs", "g", check_jobs)
 
     def test_jobs_that_outlive_keep_seconds(self):
         self.begin_stalled_queue(keepSeconds=1)
         count = self.fill_queue("jobs", 100)
-        wait_until(lambda: not self.call("GET", "jobs/log?limit=1")["events"], "the end of the history")
-        wait_until(lambda: (bus := self.call("GET", "jobs"))["storeBytes"] == 0 or bus["storeState"] != "ok", "retention")
+        wait_until(
+            lambda: not self.call("GET", "jobs/log?limit=1")["events"], "the end of the history"
+        )
+        wait_until(
+            lambda: (bus := self.call("GET", "jobs"))["storeBytes"] == 0
+            or bus["storeState"] != "ok",
+            "retention",
+        )
         self.check_stalled_queue(count)
 
     def test_jobs_that_other_events_push_out_of_the_history(self):
@@ -73,7 +87,9 @@ class StoreTest(LimitsCase):
         # The bus is above its reservation, so it may be refused until the store has trimmed it.
         others = [event(1000, "other", principal="c")] * 100
         for _ in range(50 * SCALE):
-            wait_until(lambda: self.ask("POST", "jobs/events", others)[0] == 200, "room in the history")
+            wait_until(
+                lambda: self.ask("POST", "jobs/events", others)[0] == 200, "room in the history"
+            )
         self.check_stalled_queue(count)
 
     def test_a_queue_that_retention_has_passed_can_be_emptied(self):
@@ -81,7 +97,9 @@ class StoreTest(LimitsCase):
         self.call("PUT", "jobs", {**QUEUE, "keepBytes": 3 * UNIT})
         count = self.fill_queue("jobs", 1)
         self.call("PATCH", "jobs", {"keepSeconds": 1})
-        wait_until(lambda: not self.call("GET", "jobs/log?limit=1")["events"], "the end of the history")
+        wait_until(
+            lambda: not self.call("GET", "jobs/log?limit=1")["events"], "the end of the history"
+        )
         self.restart()
         jobs = self.take("jobs/groups/g", 1000, waitMs=20_000)
         self.assertEqual(len(jobs), 1000)
@@ -94,13 +112,18 @@ class StoreTest(LimitsCase):
         self.call("PUT", "app.a", {**QUEUE, "keepBytes": 10 * UNIT}, token)
         self.fill_queue("app.a", 20_000)
         self.call("PATCH", "app.a", {"keepBytes": MIB}, token)
-        self.assertEqual(self.ask("PUT", "app.b", {**QUEUE, "keepBytes": 10 * UNIT}, token)[1].get("code"), "quota_exceeded")
+        self.assertEqual(
+            self.ask("PUT", "app.b", {**QUEUE, "keepBytes": 10 * UNIT}, token)[1].get("code"),
+            "quota_exceeded",
+        )
 
     def test_the_overdraft_of_one_token_does_not_count_for_another(self):
         self.begin(store_max_bytes=32 * UNIT)
         self.call("PUT", "plain", DURABLE)
         self.call("PUT", "large", {**DURABLE, "keepBytes": 8 * UNIT})
-        greedy, modest = self.token("greedy", "publish plain"), self.token("modest", "manage,publish *")
+        greedy, modest = self.token("greedy", "publish plain"), self.token(
+            "modest", "manage,publish *"
+        )
         self.call("PUT", "jobs", {**QUEUE, "keepBytes": 10 * UNIT}, modest)
         self.fill_queue("jobs", 20_000)
         for size in (100_000, 5000, 100):
@@ -120,15 +143,20 @@ class StoreTest(LimitsCase):
 
     def check_dead_letters(self, size, reason):
         """Returns the reasons that were kept."""
+
         def check_file():
             for group in groups:
                 self.assert_counts(group, failed=count)
                 letters = self.pages(f"{group}/failed", "jobs")
-                self.assertEqual([(each["event"]["id"], each["event"]["data"]) for each in letters],
-                                 [(n + 1, "x" * size) for n in range(count)])
+                self.assertEqual(
+                    [(each["event"]["id"], each["event"]["data"]) for each in letters],
+                    [(n + 1, "x" * size) for n in range(count)],
+                )
                 reasons.extend(each["reason"] for each in letters)
             # The events of `orders` may take twice their size.
-            bound = 3 * UNIT + 512 * count * len(groups) + 2 * self.call("GET", "orders")["storeBytes"]
+            bound = (
+                3 * UNIT + 512 * count * len(groups) + 2 * self.call("GET", "orders")["storeBytes"]
+            )
             diagnose(f"{len(self.database())} of {bound} bytes")
             wait_until(lambda: len(self.database()) <= bound, f"a file of at most {bound} bytes")
 
@@ -157,7 +185,10 @@ class StoreTest(LimitsCase):
     def check_groups_of_a_worker(self, size, count):
         def check_counters():
             for group in groups:
-                wait_until(lambda group=group: sum(self.counts(group).values()) == count, f"all jobs of {group} in its counters")
+                wait_until(
+                    lambda group=group: sum(self.counts(group).values()) == count,
+                    f"all jobs of {group} in its counters",
+                )
 
         self.begin_store(4 * UNIT)
         self.call("PUT", "news", {**DURABLE, "keepBytes": UNIT})
@@ -165,7 +196,10 @@ class StoreTest(LimitsCase):
             self.call("POST", "news/events", [event(size)] * (count // (10 * SCALE)))
         token = self.token("worker", "work news")
         groups = []
-        while len(groups) < 16 and self.ask("PUT", group := f"news/groups/g{len(groups)}", {}, token)[0] == 201:
+        while (
+            len(groups) < 16
+            and self.ask("PUT", group := f"news/groups/g{len(groups)}", {}, token)[0] == 201
+        ):
             groups.append(group)
             # No further job starts once the dead letters have used up the quota of the token.
             while jobs := self.take(group, 1024, token):
@@ -180,6 +214,7 @@ class StoreTest(LimitsCase):
 
     def check_many_buses(self, events, count_stored=None):
         """A token offers @events to each of its buses, together more than the store can hold."""
+
         def check_stored():
             if count_stored is not None:
                 self.assertEqual({bus: count_stored(bus) for bus in accepted}, accepted)
@@ -187,10 +222,16 @@ class StoreTest(LimitsCase):
         self.begin_store(4 * UNIT)
         token, accepted = self.token("app", "publish,manage app.*"), {}
         for first in range(0, 64 * SCALE, 8):
-            buses = [f"app.{n}" for n in range(first, first + 8) if self.ask("PUT", f"app.{n}", DURABLE, token)[0] == 201]
+            buses = [
+                f"app.{n}"
+                for n in range(first, first + 8)
+                if self.ask("PUT", f"app.{n}", DURABLE, token)[0] == 201
+            ]
             # Concurrent publishers share their commits.
             with ThreadPoolExecutor(8) as pool:
-                accepted.update(zip(buses, pool.map(lambda bus: self.offer(bus, events, token), buses)))
+                accepted.update(
+                    zip(buses, pool.map(lambda bus: self.offer(bus, events, token), buses))
+                )
             if not any(accepted[bus] for bus in buses):
                 break
         diagnose(f"{sum(accepted.values())} accepted on {len(accepted)} buses")
@@ -198,17 +239,28 @@ class StoreTest(LimitsCase):
         self.assert_usable("app.0", after_restart=check_stored)
 
     def test_large_scheduled_events_on_many_buses(self):
-        self.check_many_buses([event(30_000, delayMs=DAY_MS)] * 4, lambda bus: len(self.scheduled(bus)))
+        self.check_many_buses(
+            [event(30_000, delayMs=DAY_MS)] * 4, lambda bus: len(self.scheduled(bus))
+        )
 
     def test_scheduled_events_that_overflow_a_page_on_many_buses(self):
-        """A record of about 1.1 KB is just too large for its page of an index, and takes a second one."""
-        self.check_many_buses([event(1000, delayMs=DAY_MS)] * 100, lambda bus: len(self.scheduled(bus)))
+        """A record of about 1.1 KB is just too large for its page of an index, and takes a second
+        one.
+        """
+        self.check_many_buses(
+            [event(1000, delayMs=DAY_MS)] * 100, lambda bus: len(self.scheduled(bus))
+        )
 
     def test_small_scheduled_events_on_many_buses(self):
-        self.check_many_buses([event(1, delayMs=DAY_MS)] * 250, lambda bus: len(self.scheduled(bus)))
+        self.check_many_buses(
+            [event(1, delayMs=DAY_MS)] * 250, lambda bus: len(self.scheduled(bus))
+        )
 
     def test_values_on_many_buses(self):
-        self.check_many_buses([event(1000, f"t{n}", retain=True) for n in range(100)], lambda bus: len(self.call("GET", f"{bus}/values")))
+        self.check_many_buses(
+            [event(1000, f"t{n}", retain=True) for n in range(100)],
+            lambda bus: len(self.call("GET", f"{bus}/values")),
+        )
 
     def test_keys_on_many_buses(self):
         self.check_many_buses([event(1, key=f"{n:0128}") for n in range(250)])
@@ -232,7 +284,9 @@ class StoreTest(LimitsCase):
             group = f"jobs/groups/{name}"
             self.restart()
             self.assertEqual([text for text in texts if text.encode() in self.database()], texts)
-            self.assertEqual([each["event"]["data"] for each in self.pages(f"{group}/failed", "jobs")], texts[:1])
+            self.assertEqual(
+                [each["event"]["data"] for each in self.pages(f"{group}/failed", "jobs")], texts[:1]
+            )
             self.assertEqual([each["data"] for each in self.work(group)], texts[2:])
             self.settle(group, "ack", [retrying[name]])
             self.call("POST", f"{group}/failed/discard", {"all": True})
@@ -240,7 +294,10 @@ class StoreTest(LimitsCase):
         # The next cleanup is 20 s away, and a restart brings it forward.
         if not IS_LONG:
             self.restart()
-        wait_until(lambda: not re.search(b"<(failed|retrying|waiting|reason)>", self.database()), "the erasing of the jobs")
+        wait_until(
+            lambda: not re.search(b"<(failed|retrying|waiting|reason)>", self.database()),
+            "the erasing of the jobs",
+        )
 
 
 class MemoryTest(LimitsCase):
@@ -261,24 +318,41 @@ class MemoryTest(LimitsCase):
         """0 under AddressSanitizer, which keeps freed memory."""
         if "libasan" in read_text(f"/proc/{self.daemon.pid}/maps"):
             return 0
-        return int(re.search(r"RssAnon:\s*(\d+)", read_text(f"/proc/{self.daemon.pid}/status"))[1]) * 1024
+        return (
+            int(re.search(r"RssAnon:\s*(\d+)", read_text(f"/proc/{self.daemon.pid}/status"))[1])
+            * 1024
+        )
 
     def assert_within_limit(self):
-        diagnose(f"{self.metric('headway_memory_bytes'):.0f} bytes counted, {self.resident() - self.resident_before} more resident")
+        diagnose(
+            f"{self.metric('headway_memory_bytes'):.0f} bytes counted, {self.resident() - self.resident_before} more resident"
+        )
         # A publish after the load gives headwayd a reason to free memory.
         self.call("POST", "other/events", [event(1000)] * 100)
-        wait_until(lambda: self.metric("headway_memory_bytes") <= self.LIMIT, "counted memory within the limit")
-        self.assertEqual(self.call("GET", "other")["firstEventId"], 1, "the history of another account was freed")
-        wait_until(lambda: self.resident() - self.resident_before <= self.LIMIT + self.OVERHEAD, "resident memory near the limit")
+        wait_until(
+            lambda: self.metric("headway_memory_bytes") <= self.LIMIT,
+            "counted memory within the limit",
+        )
+        self.assertEqual(
+            self.call("GET", "other")["firstEventId"], 1, "the history of another account was freed"
+        )
+        wait_until(
+            lambda: self.resident() - self.resident_before <= self.LIMIT + self.OVERHEAD,
+            "resident memory near the limit",
+        )
 
     def test_scheduled_events_on_many_buses(self):
         token = self.token("publisher", "publish app.*")
         accepted = 0
         for number in range(480 * SCALE):
-            status, answer = self.ask("POST", f"app.{number % (24 * SCALE)}/events", event(100_000, delayMs=DAY_MS), token)
+            status, answer = self.ask(
+                "POST", f"app.{number % (24 * SCALE)}/events", event(100_000, delayMs=DAY_MS), token
+            )
             self.assertIn(status, (200, 413, 429), answer)
             accepted += status == 200
-        self.assertTrue(0 < accepted * 100_000 <= self.LIMIT, f"{accepted} events of 100 kB were accepted")
+        self.assertTrue(
+            0 < accepted * 100_000 <= self.LIMIT, f"{accepted} events of 100 kB were accepted"
+        )
         self.assert_within_limit()
         self.assertEqual(self.metric("headway_scheduled_events"), accepted)
 
@@ -310,19 +384,28 @@ class MemoryTest(LimitsCase):
             self.call("PUT", group, {"by": "topic"}, self.app)
         count = 0
         for first in range(0, 6000 * SCALE, 1000):
-            status, answer = self.ask("POST", "app.jobs/events", [event(1, f"t.{first + n}") for n in range(1000)], self.app)
+            status, answer = self.ask(
+                "POST",
+                "app.jobs/events",
+                [event(1, f"t.{first + n}") for n in range(1000)],
+                self.app,
+            )
             self.assertIn(status, (200, 429), answer)
             count += 1000 * (status == 200)
         for group in groups:
             self.assert_counts(group, waiting=count)
         self.assert_within_limit()
-        self.assertEqual(sorted(each["id"] for each in self.work(groups[-1])), list(range(1, count + 1)))
+        self.assertEqual(
+            sorted(each["id"] for each in self.work(groups[-1])), list(range(1, count + 1))
+        )
 
     def test_keys_on_many_buses(self):
         for bus in (f"app.{n}" for n in range(24)):
             self.call("PUT", bus, {"ringSize": 1}, self.app)
         for n in range(240 * SCALE):
-            self.offer(f"app.{n % 24}", [event(1, key=f"{500 * n + k:0128}") for k in range(500)], self.app)
+            self.offer(
+                f"app.{n % 24}", [event(1, key=f"{500 * n + k:0128}") for k in range(500)], self.app
+            )
         self.assert_within_limit()
 
 
@@ -356,24 +439,31 @@ class AccountTest(LimitsCase):
             deadline, requests = time.monotonic() + 30, [pool.submit(time.sleep, 0.3)]
             repeaters = [pool.submit(repeat) for _ in range(4)]
             time.sleep(0.1)
-            requests += [pool.submit(self.call, "POST", "b/groups/z/failed/retry", {"all": True}),
-                         pool.submit(self.call, "DELETE", "b/groups/y")]
+            requests += [
+                pool.submit(self.call, "POST", "b/groups/z/failed/retry", {"all": True}),
+                pool.submit(self.call, "DELETE", "b/groups/y"),
+            ]
             for each in requests + repeaters:
                 each.result()
         self.assertLess(time.monotonic(), deadline)
 
     def test_keys_stay_with_their_publisher_over_a_restart(self):
         self.begin(memory_max_bytes=8 * MIB)
-        creator, publisher = self.token("creator", "manage,publish app.*"), self.token("publisher", "publish app.*")
+        creator, publisher = self.token("creator", "manage,publish app.*"), self.token(
+            "publisher", "publish app.*"
+        )
         for number in range(40):
             self.call("PUT", f"app.{number}", {**DURABLE, "ringSize": 1}, creator)
-            self.offer(f"app.{number}", [event(1, key=f"{key:0120}") for key in range(250)], publisher)
+            self.offer(
+                f"app.{number}", [event(1, key=f"{key:0120}") for key in range(250)], publisher
+            )
         self.restart()
         self.call("POST", "app.0/events", event(1, delayMs=DAY_MS), creator)
 
 
 class NewerValueTest(LimitsCase):
-    """The store lets principals take turns, so an event of B passes those that the busy A has queued.
+    """The store lets principals take turns, so an event of B passes those that the busy A has
+    queued.
 
     The pauses only aim at that moment. The value of B must stay whatever the order.
     """
@@ -405,19 +495,34 @@ class NewerValueTest(LimitsCase):
         return {"topic": topic, "data": "old", "principal": "A", "retain": True, **members}
 
     def replace(self, topic):
-        self.call("POST", "b/events", {"topic": topic, "data": "new", "principal": "B", "retain": True})
+        self.call(
+            "POST", "b/events", {"topic": topic, "data": "new", "principal": "B", "retain": True}
+        )
 
     def assert_new_values(self):
         # This is stored after everything that A has queued.
         self.call("POST", "b/events", event(1, principal="A"))
-        self.assertEqual({each["topic"]: each["data"] for each in self.call("GET", "b/values")}, dict.fromkeys(self.TOPICS, "new"))
+        self.assertEqual(
+            {each["topic"]: each["data"] for each in self.call("GET", "b/values")},
+            dict.fromkeys(self.TOPICS, "new"),
+        )
 
     def test_a_time_to_live_ends(self):
         def replace_when_expired(value):
-            time.sleep(max(0, (value["_meta"]["serverTimestamp"] + value["_meta"]["ttlMs"] + 3) / 1000 - time.time()))
+            time.sleep(
+                max(
+                    0,
+                    (value["_meta"]["serverTimestamp"] + value["_meta"]["ttlMs"] + 3) / 1000
+                    - time.time(),
+                )
+            )
             self.replace(value["topic"])
 
-        self.call("POST", "b/events", [self.old(topic, ttlMs=400 + 40 * n) for n, topic in enumerate(self.TOPICS)])
+        self.call(
+            "POST",
+            "b/events",
+            [self.old(topic, ttlMs=400 + 40 * n) for n, topic in enumerate(self.TOPICS)],
+        )
         values = self.call("GET", "b/values")
         with self.busy(), ThreadPoolExecutor(len(self.TOPICS)) as pool:
             list(pool.map(replace_when_expired, values))
@@ -436,7 +541,12 @@ class NewerValueTest(LimitsCase):
         with self.busy(), ThreadPoolExecutor(1) as pool:
             for topic in self.TOPICS:
                 self.call("PUT", "/presences/p?wait=0")
-                restore = pool.submit(self.call, "POST", "b/events?presence=p", self.old(topic, transient=True, restore=True))
+                restore = pool.submit(
+                    self.call,
+                    "POST",
+                    "b/events?presence=p",
+                    self.old(topic, transient=True, restore=True),
+                )
                 time.sleep(0.005)
                 self.replace(topic)
                 restore.result()
@@ -447,7 +557,11 @@ class FailingDiskTest(LimitsCase):
     # Each change has a bus of its name.
     CHANGES = {
         "schedule": ("POST", "events", {"topic": "t", "data": "added", "delayMs": DAY_MS}),
-        "replace": ("POST", "events", {"topic": "t", "data": "replaced", "delayMs": DAY_MS, "key": "k", "replace": True}),
+        "replace": (
+            "POST",
+            "events",
+            {"topic": "t", "data": "replaced", "delayMs": DAY_MS, "key": "k", "replace": True},
+        ),
         "cancel": ("DELETE", "scheduled?key=k", None),
         "create-group": ("PUT", "groups/new", {}),
         "change-group": ("PUT", "groups/g", {"attempts": 3}),
@@ -467,8 +581,14 @@ class FailingDiskTest(LimitsCase):
             self.call("PUT", bus, DURABLE)
             self.call("POST", f"{bus}/events", [event(1)] * 3)
             self.call("PUT", f"{bus}/groups/g", {})
-            self.settle(f"{bus}/groups/g", "nack", self.take(f"{bus}/groups/g", waitMs=20_000), retry=False)
-            self.call("POST", f"{bus}/events", {"topic": "t", "data": "first", "delayMs": DAY_MS, "key": "k"})
+            self.settle(
+                f"{bus}/groups/g", "nack", self.take(f"{bus}/groups/g", waitMs=20_000), retry=False
+            )
+            self.call(
+                "POST",
+                f"{bus}/events",
+                {"topic": "t", "data": "first", "delayMs": DAY_MS, "key": "k"},
+            )
         self.restart()
         for bus in self.CHANGES:
             self.assert_counts(f"{bus}/groups/g", waiting=2, failed=1)
@@ -492,7 +612,11 @@ class FailingDiskTest(LimitsCase):
             self.restart(is_crash)
             for bus in expected:
                 for group in self.call("GET", f"{bus}/groups"):
-                    wait_until(lambda path=f"{bus}/groups/{group['name']}": sum(self.counts(path).values()) >= 3, "the counters")
+                    wait_until(
+                        lambda path=f"{bus}/groups/{group['name']}": sum(self.counts(path).values())
+                        >= 3,
+                        "the counters",
+                    )
             self.assert_unchanged(expected, "after a crash" if is_crash else "after a restart")
 
     def test_refused_changes_leave_nothing_behind(self):
@@ -536,7 +660,12 @@ class FailingDiskTest(LimitsCase):
         with self.failing_disk():
             status, answer = self.ask("POST", "b/groups/g/failed/retry", {"ids": [1]})
             self.assertEqual(status, 503)
-            self.assertIn("no job is changed" if self.counts("b/groups/g") == {"failed": 4} else "the outcome is unknown", answer["error"])
+            self.assertIn(
+                "no job is changed"
+                if self.counts("b/groups/g") == {"failed": 4}
+                else "the outcome is unknown",
+                answer["error"],
+            )
             before = self.counts("b/groups/g")
             self.assertEqual(self.ask("POST", "b/groups/g/failed/discard", {"all": True})[0], 503)
             self.assertEqual(self.counts("b/groups/g"), before)
@@ -554,10 +683,21 @@ class FailingDiskTest(LimitsCase):
         self.call("PUT", "jobs/groups/g", {})
         self.call("POST", "jobs/events", {"topic": "t", "data": "earlier"})
         principals, at = "AAAABACCAB" * 4 * SCALE, int(time.time() * 1000) + 400
-        self.assertEqual(self.offer("jobs", [{"topic": "t", "data": n, "at": at + n, "principal": principal}
-                                             for n, principal in enumerate(principals)]), len(principals))
+        self.assertEqual(
+            self.offer(
+                "jobs",
+                [
+                    {"topic": "t", "data": n, "at": at + n, "principal": principal}
+                    for n, principal in enumerate(principals)
+                ],
+            ),
+            len(principals),
+        )
         yield lambda: time.sleep(max(0, (at + len(principals) + 200) / 1000 - time.time()))
-        wait_until(lambda: not self.scheduled("jobs") and len(self.log("jobs")) > len(principals), "all events")
+        wait_until(
+            lambda: not self.scheduled("jobs") and len(self.log("jobs")) > len(principals),
+            "all events",
+        )
         self.assertEqual(self.log("jobs"), ["earlier", *range(len(principals))])
 
     def test_due_events_keep_their_order_through_a_disk_failure(self):
@@ -582,8 +722,21 @@ class OwnerTest(LimitsCase):
         self.call("PUT", "b", options)
         token = self.token("app", "publish,work b")
         self.call("PUT", "b/groups/g", {}, token)
-        self.call("POST", "b/events", {"topic": "t", "data": "later", "delayMs": DAY_MS, "key": "later"}, token)
-        return token, self.call("POST", "b/events", {"topic": "t", "data": "soon", "delayMs": delay_ms, "key": "soon"}, token)["at"]
+        self.call(
+            "POST",
+            "b/events",
+            {"topic": "t", "data": "later", "delayMs": DAY_MS, "key": "later"},
+            token,
+        )
+        return (
+            token,
+            self.call(
+                "POST",
+                "b/events",
+                {"topic": "t", "data": "soon", "delayMs": delay_ms, "key": "soon"},
+                token,
+            )["at"],
+        )
 
     def wait_until_due(self):
         wait_until(lambda: "soon" not in self.scheduled("b"), "the event that is due")
@@ -600,9 +753,16 @@ class OwnerTest(LimitsCase):
             self.assertEqual(self.call("DELETE", "b/scheduled?all=1", token=token), {"count": 0})
             self.assertEqual(self.ask("DELETE", "b/groups/g", token=token)[0], 403)
         self.wait_until_due()
-        self.call("POST", "b/events", {"topic": "t", "data": "own", "delayMs": 2 * DAY_MS, "key": "later", "replace": True}, token)
-        self.assertEqual((self.log("b"), self.scheduled("b"), self.scheduled("b", query="?state=refused")),
-                         ([], ["later", "own"], ["soon"]))
+        self.call(
+            "POST",
+            "b/events",
+            {"topic": "t", "data": "own", "delayMs": 2 * DAY_MS, "key": "later", "replace": True},
+            token,
+        )
+        self.assertEqual(
+            (self.log("b"), self.scheduled("b"), self.scheduled("b", query="?state=refused")),
+            ([], ["later", "own"], ["soon"]),
+        )
         self.assertEqual(self.scheduled("b", token, "?state=refused"), [])
 
     def test_a_renewed_token_keeps_its_events_and_groups(self):
@@ -618,17 +778,34 @@ class OwnerTest(LimitsCase):
         _, at = self.begin_with_token(300 * stretch, **options)
         self.call("DELETE", "/tokens/app")
         self.wait_until_due()
-        refused, = wait_until(lambda: self.pages("b/scheduled?state=refused", "events"), "the refused event")
-        self.assertEqual((refused["at"], refused["key"], refused["event"]["topic"], refused["event"]["data"]), (at, "soon", "t", "soon"))
+        (refused,) = wait_until(
+            lambda: self.pages("b/scheduled?state=refused", "events"), "the refused event"
+        )
+        self.assertEqual(
+            (refused["at"], refused["key"], refused["event"]["topic"], refused["event"]["data"]),
+            (at, "soon", "t", "soon"),
+        )
         self.assertTrue(refused["reason"])
         self.assertGreaterEqual(refused["refusedAt"], at)
-        self.assertEqual((self.metric("headway_scheduled_refused_total"), self.metric("headway_scheduled_events")), (1, 1))
+        self.assertEqual(
+            (
+                self.metric("headway_scheduled_refused_total"),
+                self.metric("headway_scheduled_events"),
+            ),
+            (1, 1),
+        )
         self.restart()
-        self.assertEqual((self.pages("b/scheduled?state=refused", "events"), self.scheduled("b")), ([refused], ["later"]))
+        self.assertEqual(
+            (self.pages("b/scheduled?state=refused", "events"), self.scheduled("b")),
+            ([refused], ["later"]),
+        )
         self.assertEqual(self.metric("headway_scheduled_refused_total"), 0)
         self.assertEqual(self.call("DELETE", "b/scheduled?all=1&state=refused"), {"count": 1})
         self.restart(is_crash=options == DURABLE)
-        self.assertEqual((self.scheduled("b", query="?state=refused"), self.scheduled("b"), self.log("b")), ([], ["later"], []))
+        self.assertEqual(
+            (self.scheduled("b", query="?state=refused"), self.scheduled("b"), self.log("b")),
+            ([], ["later"], []),
+        )
 
     @stretched
     def test_a_refused_event_is_set_aside_on_a_durable_bus(self, stretch):
@@ -642,7 +819,9 @@ class OwnerTest(LimitsCase):
         self.begin()
         self.call("POST", "b/events", {"topic": "t", "data": 1, "delayMs": 1, "key": "k"})
         wait_until(lambda: self.log("b") == [1], "the first event")
-        status, answer = self.ask("POST", "b/events", {"topic": "t", "data": 2, "delayMs": 1, "key": "k"})
+        status, answer = self.ask(
+            "POST", "b/events", {"topic": "t", "data": 2, "delayMs": 1, "key": "k"}
+        )
         self.assertEqual((status, answer.get("code")), (422, "key_reused"))
 
 
@@ -657,7 +836,10 @@ class TokensOfOneUserTest(AccessCase):
         self.run_system("uid:1 manage,publish b")
         self.assertEqual(self.ask("PUT", "/bus/b", DURABLE, **bearer(self.own_token()))[0], 201)
         user = self.unix_of(1)
-        first, second = (ask(user, "POST", "/tokens", {"name": name, "rights": "publish,work b"})[1]["token"] for name in "xy")
+        first, second = (
+            ask(user, "POST", "/tokens", {"name": name, "rights": "publish,work b"})[1]["token"]
+            for name in "xy"
+        )
         reminder = {"topic": "t", "delayMs": DAY_MS, "key": "k", "replace": True}
         self.assertEqual(call(first, "POST", "events", {**reminder, "data": "first"})[0], 200)
         self.assertEqual(call(first, "PUT", "groups/g", {})[0], 201)
@@ -668,8 +850,13 @@ class TokensOfOneUserTest(AccessCase):
             self.assertEqual(scheduled(second), [])
             self.assertEqual(call(second, "POST", "events", {**reminder, "data": "second"})[0], 200)
             self.assertEqual(call(second, "DELETE", "scheduled?all=1"), (200, {"count": 1}))
-            self.assertEqual([call(second, *request)[0] for request in (("PUT", "groups/g", {"attempts": 2}), ("DELETE", "groups/g"))],
-                             [403, 403])
+            self.assertEqual(
+                [
+                    call(second, *request)[0]
+                    for request in (("PUT", "groups/g", {"attempts": 2}), ("DELETE", "groups/g"))
+                ],
+                [403, 403],
+            )
             self.assertEqual(scheduled(first), ["first"])
         self.assertEqual(call(first, "DELETE", "groups/g")[0], 204)
 
@@ -692,7 +879,9 @@ class FloodTest(LimitsCase):
         self.call("POST", "b/events", [event(1000, principal="flood")] * 100)
         self.restart()
         events = list(self.work("b/groups/g"))
-        self.assertEqual([each["data"] for each in events if each["principal"] == "quiet"], [0, 1, 2])
+        self.assertEqual(
+            [each["data"] for each in events if each["principal"] == "quiet"], [0, 1, 2]
+        )
         self.assert_counts("b/groups/g", done=len(events), lost=self.count + 100 - len(events))
 
     def test_from_durable_to_memory(self):
@@ -738,7 +927,8 @@ class FloodTest(LimitsCase):
         token = self.token("idle", "work b")
         for number in range(50):
             self.ask("PUT", f"b/groups/idle{number}", {}, token)
-        # The history has no room for about a tenth of these, which is less than half of the room for copies.
+        # The history has no room for about a tenth of these, which is less than half of the room
+        # for copies.
         for _ in range(10 * SCALE):
             self.call("POST", "b/events", [event(1000)] * 100)
         wait_until(lambda: self.call("GET", "b")["firstEventId"] > 1, "retention")
@@ -762,7 +952,11 @@ class MoveTest(LimitsCase):
         with ThreadPoolExecutor() as pool:
             move = pool.submit(self.call, "PATCH", "b", DURABLE)
             for first in range(20_000, 10_000, -500):
-                self.call("POST", "b/groups/g/failed/discard", {"ids": list(range(first, first - 500, -1))})
+                self.call(
+                    "POST",
+                    "b/groups/g/failed/discard",
+                    {"ids": list(range(first, first - 500, -1))},
+                )
             move.result()
         self.restart()
         self.assert_counts("b/groups/g", failed=10_000, done=10_000)
@@ -774,8 +968,14 @@ class MoveTest(LimitsCase):
         self.call("PUT", "b/groups/g", {"topics": ["job"]})
         for first in range(0, 5000, 250):
             numbers = range(first, first + 250)
-            self.assertEqual(self.offer("b", [{"topic": "job", "data": n, "key": f"k{n}"} for n in numbers]), 250)
-            self.call("POST", "b/events", [{"topic": f"v.{n}", "data": n, "retain": True} for n in numbers])
+            self.assertEqual(
+                self.offer("b", [{"topic": "job", "data": n, "key": f"k{n}"} for n in numbers]), 250
+            )
+            self.call(
+                "POST",
+                "b/events",
+                [{"topic": f"v.{n}", "data": n, "retain": True} for n in numbers],
+            )
         # The limit lets the first commits pass.
         with self.failing_disk(400_000):
             self.assertEqual(self.ask("PATCH", "b", DURABLE)[0], 503)
@@ -784,9 +984,16 @@ class MoveTest(LimitsCase):
         self.assertGreater(self.metric("headway_store_commits_total"), commits + 6)
         self.restart(is_crash=True)
         self.call("PATCH", "b", {"storage": "memory"})
-        self.assertEqual(self.offer("b", [{"topic": "job", "data": n, "key": f"k{n}"} for n in (0, 2500, 4999)]), 3)
+        self.assertEqual(
+            self.offer("b", [{"topic": "job", "data": n, "key": f"k{n}"} for n in (0, 2500, 4999)]),
+            3,
+        )
         self.assertEqual([each["data"] for each in self.call("GET", "b/values")], list(range(5000)))
-        self.assertEqual([each["data"] for each in self.work("b/groups/g")], list(range(5000)), "the keys prevent repetitions")
+        self.assertEqual(
+            [each["data"] for each in self.work("b/groups/g")],
+            list(range(5000)),
+            "the keys prevent repetitions",
+        )
 
     def begin_held_jobs(self):
         self.begin()
@@ -806,7 +1013,9 @@ class MoveTest(LimitsCase):
         self.restart()
         self.assert_counts("b/groups/g", waiting=30_000 - done, done=done)
 
-    def test_what_is_confirmed_once_the_bus_is_durable_survives_a_stop_before_the_end_of_the_move(self):
+    def test_what_is_confirmed_once_the_bus_is_durable_survives_a_stop_before_the_end_of_the_move(
+        self,
+    ):
         self.begin_held_jobs()
         self.settle("b/groups/g", "nack", self.take("b/groups/g", 10))
         jobs = self.take("b/groups/g", 100)
@@ -893,7 +1102,10 @@ class RebootTest(LimitsCase):
         self.assertEqual(self.offer("chat", [event(1, delayMs=DAY_MS)] * 137), 137)
         self.reboot()
         self.assertEqual(self.metric("headway_scheduled_lost_total"), 137)
-        wait_until(lambda: re.search(r"(?m)^(?=.*chat).*\b137 scheduled", self.daemon.errors()), "the line in the journal")
+        wait_until(
+            lambda: re.search(r"(?m)^(?=.*chat).*\b137 scheduled", self.daemon.errors()),
+            "the line in the journal",
+        )
         self.reboot()
         self.assertEqual(self.metric("headway_scheduled_lost_total"), 0)
 
@@ -916,7 +1128,9 @@ class UpgradeTest(LimitsCase):
         state = pathlib.Path(self.folder, "state")
         state.mkdir(0o700)
         shutil.copy(self.FIXTURE / "lock", state)
-        (state / "headway.db").write_bytes(gzip.decompress((self.FIXTURE / "headway.db.gz").read_bytes()))
+        (state / "headway.db").write_bytes(
+            gzip.decompress((self.FIXTURE / "headway.db.gz").read_bytes())
+        )
         self.saved = json.loads((self.FIXTURE / "client.json").read_text(encoding="utf-8"))
         self.begin(store_max_bytes=2 * MIB)
 
@@ -925,7 +1139,10 @@ class UpgradeTest(LimitsCase):
         time.sleep(1)
 
     def assert_jobs(self, events, first, last):
-        self.assertEqual([(each["id"], each["data"]) for each in events], [(n, f"{n:0100}") for n in range(first, last + 1)])
+        self.assertEqual(
+            [(each["id"], each["data"]) for each in events],
+            [(n, f"{n:0100}") for n in range(first, last + 1)],
+        )
 
     def assert_loaded(self):
         waiting = self.N_JOBS - self.N_FAILED
@@ -934,8 +1151,13 @@ class UpgradeTest(LimitsCase):
         for name in "ab":
             letters = self.pages(f"jobs/groups/{name}/failed", "jobs")
             self.assert_jobs([each["event"] for each in letters], 1, self.N_FAILED)
-            self.assertEqual({(each["reason"], each["attempts"]) for each in letters}, {(f"échec {name}", 1)})
-        self.assertEqual((self.call("GET", "jobs")["lastEventId"], self.scheduled("news")), (self.saved["lastEventId"], ["far"]))
+            self.assertEqual(
+                {(each["reason"], each["attempts"]) for each in letters}, {(f"échec {name}", 1)}
+            )
+        self.assertEqual(
+            (self.call("GET", "jobs")["lastEventId"], self.scheduled("news")),
+            (self.saved["lastEventId"], ["far"]),
+        )
 
     def assert_accepts_publishes(self, bus):
         wait_until(lambda: self.ask("POST", f"{bus}/events", event(1))[0] == 200, "a publish")
@@ -951,7 +1173,10 @@ class UpgradeTest(LimitsCase):
         self.settle("jobs/groups/a", "ack", [self.saved])
         for name, first in ("a", self.N_FAILED + 2), ("b", self.N_FAILED + 1):
             self.assert_jobs(self.work(f"jobs/groups/{name}"), first, self.N_JOBS)
-            self.assertEqual(self.call("POST", f"jobs/groups/{name}/failed/discard", {"all": True}), {"count": self.N_FAILED})
+            self.assertEqual(
+                self.call("POST", f"jobs/groups/{name}/failed/discard", {"all": True}),
+                {"count": self.N_FAILED},
+            )
         self.restart()
         for name in "ab":
             self.assert_counts(f"jobs/groups/{name}", done=self.N_JOBS)
@@ -961,7 +1186,9 @@ class UpgradeTest(LimitsCase):
     def test_deleting_the_groups_empties_the_store(self):
         self.let_retention_run()
         self.call("DELETE", "jobs/groups/a")
-        self.assert_jobs([each["event"] for each in self.pages("jobs/groups/b/failed", "jobs")], 1, self.N_FAILED)
+        self.assert_jobs(
+            [each["event"] for each in self.pages("jobs/groups/b/failed", "jobs")], 1, self.N_FAILED
+        )
         self.call("DELETE", "jobs/groups/b")
         self.assert_accepts_publishes("news")
 
@@ -972,14 +1199,19 @@ class UpgradeTest(LimitsCase):
 
     def test_an_old_receipt_settles_only_a_job_that_started_before_the_upgrade(self):
         self.assert_loaded()
-        job, = self.take("jobs/groups/a", leaseMs=DAY_MS)
+        (job,) = self.take("jobs/groups/a", leaseMs=DAY_MS)
         group, _, attempt = self.saved["receipt"].split("-")
-        made_up = [f"{group}-{job['event']['id']:x}-{each}" for each in (attempt, f"{int(attempt, 16) + 1:x}", "0")]
+        made_up = [
+            f"{group}-{job['event']['id']:x}-{each}"
+            for each in (attempt, f"{int(attempt, 16) + 1:x}", "0")
+        ]
         for is_restarted in False, True:
             if is_restarted:
                 self.restart()
             for receipt in made_up:
-                self.assertIn(self.ask("POST", "jobs/groups/a/ack", {"receipts": [receipt]})[0], (204, 400))
+                self.assertIn(
+                    self.ask("POST", "jobs/groups/a/ack", {"receipts": [receipt]})[0], (204, 400)
+                )
             self.assertNotIn("done", self.counts("jobs/groups/a"))
         for done, settled in enumerate((self.saved, job), 1):
             self.settle("jobs/groups/a", "ack", [settled])

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What a list of jobs or scheduled events offers a console: stacks, the newest first, postponed jobs apart, and positions."""
+"""What a list of jobs or scheduled events offers a console: stacks, the newest first, postponed
+jobs apart, and positions.
+"""
 import json
 import random
 import shutil
@@ -11,7 +13,7 @@ from jobs_case import G, JobsCase
 from limits_case import DAY_MS, DURABLE, QUEUE, event
 from daemon_harness import main, wait_until
 
-STACK = 'Traceback (most recent call last):\n\tFile "app.py", line 3, in pick_codec\nKeyError: \'códec\''
+STACK = "Traceback (most recent call last):\n\tFile \"app.py\", line 3, in pick_codec\nKeyError: 'códec'"
 STATES = "waiting", "running", "retrying", "done", "failed", "cancelled", "unknown"
 
 
@@ -22,8 +24,10 @@ class StackTest(JobsCase):
         self.settle(G, "nack", self.take(G), delayMs=DAY_MS, stack=STACK)
         self.settle(G, "nack", self.take(G), delayMs=DAY_MS, release=True, stack=STACK)
         for _ in range(2):
-            self.assertEqual([(job.get("reason"), job.get("stack")) for job in self.jobs()],
-                             [("KeyError", STACK), (None, STACK), (None, None)])
+            self.assertEqual(
+                [(job.get("reason"), job.get("stack")) for job in self.jobs()],
+                [("KeyError", STACK), (None, STACK), (None, None)],
+            )
             self.crash_after_commit()
         self.call("POST", "b/jobs/retry", {"ids": [1]})
         jobs = self.take(G, waitMs=20_000)
@@ -47,9 +51,16 @@ class StackTest(JobsCase):
         token = self.token("app", "publish,track b")
         self.call("POST", "b/events", event(1), token)
         self.settle(G, "nack", self.take(G), retry=False, reason="KeyError", stack=STACK)
-        self.assertEqual([(job["reason"], "stack" in job) for job in self.jobs("id=1", token) + self.jobs("id=1")],
-                         [("KeyError", False), ("KeyError", True)])
-        wait_until(lambda: "KeyError" in json.dumps(self.pages("reports/log", "events")), "the report")
+        self.assertEqual(
+            [
+                (job["reason"], "stack" in job)
+                for job in self.jobs("id=1", token) + self.jobs("id=1")
+            ],
+            [("KeyError", False), ("KeyError", True)],
+        )
+        wait_until(
+            lambda: "KeyError" in json.dumps(self.pages("reports/log", "events")), "the report"
+        )
         self.assertNotIn("pick_codec", json.dumps(self.pages("reports/log", "events")))
 
     def test_stacks_leave_half_of_the_room_to_reasons(self):
@@ -70,7 +81,9 @@ class OrderTest(JobsCase):
 
     def assert_mirrored(self, query):
         expected = sorted(self.names(query), key=lambda job: -job[0])
-        self.assertEqual(self.names(f"{query}&order=newest&limit={len(expected) // 5 + 1}"), expected, query)
+        self.assertEqual(
+            self.names(f"{query}&order=newest&limit={len(expected) // 5 + 1}"), expected, query
+        )
         return len(expected)
 
     def test_it_has_the_same_jobs_as_the_default_order(self):
@@ -90,8 +103,17 @@ class OrderTest(JobsCase):
                 for more in "", "&group=h", "&topic=b":
                     self.assertTrue(self.assert_mirrored(f"state={states}{more}") or more)
             self.crash_after_commit()
-        self.assertEqual([job["id"] for job in self.call("GET", "b/jobs?order=newest&group=g&after=3")["jobs"] if job["id"] >= 3], [])
-        self.assertEqual(self.call("GET", "b/jobs?order=newest&limit=1&after=9999")["jobs"][0]["id"], 700)
+        self.assertEqual(
+            [
+                job["id"]
+                for job in self.call("GET", "b/jobs?order=newest&group=g&after=3")["jobs"]
+                if job["id"] >= 3
+            ],
+            [],
+        )
+        self.assertEqual(
+            self.call("GET", "b/jobs?order=newest&limit=1&after=9999")["jobs"][0]["id"], 700
+        )
 
     def test_a_bus_without_a_group(self):
         self.begin()
@@ -104,7 +126,9 @@ class OrderTest(JobsCase):
         self.begin_jobs("a" * 3 + "b" * 30_000 + "c", by="topic")
         self.settle(G, "ack", self.take(G, 3))
         page = self.call("GET", "b/jobs?order=newest&state=done")
-        self.assertEqual(([job["id"] for job in page["jobs"]], page["more"]), ([30_004, 4, 1], False))
+        self.assertEqual(
+            ([job["id"] for job in page["jobs"]], page["more"]), ([30_004, 4, 1], False)
+        )
 
     def test_it_does_so_beside_an_idle_group_after_a_restart(self):
         self.begin_jobs("a" * 30_000)
@@ -129,16 +153,32 @@ class OrderTest(JobsCase):
 
     def test_what_it_cannot_be_combined_with(self):
         self.begin_jobs("a")
-        for query in "order=newest&id=1", "order=newest&wait=1", "order=latest", "postponed=1", "state=retrying,failed&postponed=0":
+        for query in (
+            "order=newest&id=1",
+            "order=newest&wait=1",
+            "order=latest",
+            "postponed=1",
+            "state=retrying,failed&postponed=0",
+        ):
             self.assertEqual(self.ask("GET", f"b/jobs?{query}")[1]["code"], "invalid_option", query)
 
     def test_postponed_jobs_can_be_selected_or_left_out(self):
         self.begin_jobs("aaaa")
         for is_postponed in True, False, True:
             self.settle(G, "nack", self.take(G), delayMs=DAY_MS, release=is_postponed)
-        self.assertEqual([[job["id"] for job in self.jobs(f"state=retrying{more}")] for more in ("", "&postponed=1", "&postponed=0")],
-                         [[1, 2, 3], [1, 3], [2]])
-        self.assertEqual(self.call("POST", "b/jobs/retry", {"states": ["retrying"], "postponed": False})["count"], 1)
+        self.assertEqual(
+            [
+                [job["id"] for job in self.jobs(f"state=retrying{more}")]
+                for more in ("", "&postponed=1", "&postponed=0")
+            ],
+            [[1, 2, 3], [1, 3], [2]],
+        )
+        self.assertEqual(
+            self.call("POST", "b/jobs/retry", {"states": ["retrying"], "postponed": False})[
+                "count"
+            ],
+            1,
+        )
         self.assertEqual(self.cancel(states=["retrying"], postponed=True), 2)
         self.assertEqual(self.states(1, 2, 3, 4), ["cancelled", "waiting", "cancelled", "waiting"])
 
@@ -157,11 +197,18 @@ class PositionTest(JobsCase):
             self.call("POST", "b/events", event(1, topic, at=due))
         position = self.scheduled()[1]["position"]
         self.restart(is_crash=True)
-        self.assertEqual(self.unschedule(f"position={position}", self.token("other", "publish b")), 0)
+        self.assertEqual(
+            self.unschedule(f"position={position}", self.token("other", "publish b")), 0
+        )
         self.assertEqual([self.unschedule(f"position={position}") for _ in range(2)], [1, 0])
         self.restart(is_crash=True)
         self.assertEqual([each["event"]["topic"] for each in self.scheduled()], ["a", "c"])
-        for query in "position=", "position=7", f"position={position}&all=1", f"position={position}&owner=token:web":
+        for query in (
+            "position=",
+            "position=7",
+            f"position={position}&all=1",
+            f"position={position}&owner=token:web",
+        ):
             self.assertEqual(self.ask("DELETE", f"b/scheduled?{query}")[0], 400, query)
 
     def test_it_does_not_name_a_later_event_with_the_same_number_and_key(self):
@@ -173,12 +220,22 @@ class PositionTest(JobsCase):
         self.call("POST", "b/events", event(1, delayMs=2 * DAY_MS, key="k"))
         self.assertEqual(self.unschedule(f"position={position}&key=k"), 0)
 
-    def test_with_its_key_it_finds_an_event_that_has_recurred_and_spares_that_of_another_owner(self):
+    def test_with_its_key_it_finds_an_event_that_has_recurred_and_spares_that_of_another_owner(
+        self,
+    ):
         self.begin_jobs("")
         self.call("POST", "b/events", event(1, "mine", everyMs=1000, key="k"))
-        self.call("POST", "b/events", event(1, "theirs", delayMs=DAY_MS, key="k"), self.token("other", "publish b"))
+        self.call(
+            "POST",
+            "b/events",
+            event(1, "theirs", delayMs=DAY_MS, key="k"),
+            self.token("other", "publish b"),
+        )
         position = self.scheduled()[0]["position"]
-        wait_until(lambda: self.scheduled()[0]["position"] != position and len(self.scheduled()) == 2, "the recurrence")
+        wait_until(
+            lambda: self.scheduled()[0]["position"] != position and len(self.scheduled()) == 2,
+            "the recurrence",
+        )
         self.assertEqual(self.unschedule(f"position={position}&key=k"), 1)
         self.assertEqual([each["event"]["topic"] for each in self.scheduled()], ["theirs"])
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Postponed jobs in a real headwayd. test-model.c has their rules, and tests/packages their workers.
+"""Postponed jobs in a real headwayd. test-model.c has their rules, and tests/packages their
+workers.
 
 With HEADWAY_LONG in the environment, a queue holds as many as docs/limits.md promises.
 """
@@ -31,15 +32,27 @@ class StateTest(PostponeCase):
         self.postpone(self.take(G), reason="rate limit")
         self.postpone(self.take(G))
         before = self.jobs()
-        self.assertEqual([(job["state"], job["postponed"], job.get("reason")) for job in before],
-                         [("retrying", True, "rate limit"), ("retrying", True, None)])
+        self.assertEqual(
+            [(job["state"], job["postponed"], job.get("reason")) for job in before],
+            [("retrying", True, "rate limit"), ("retrying", True, None)],
+        )
         self.assertAlmostEqual(before[0]["retryAt"], time.time() * 1000 + DAY_MS, delta=60_000)
         self.crash_after_commit()
         self.assert_counts(G, retrying=2)
-        self.assertEqual((self.jobs(), self.call("GET", G)["postponed"], self.metric("headway_group_jobs_postponed")), (before, 2, 2))
+        self.assertEqual(
+            (
+                self.jobs(),
+                self.call("GET", G)["postponed"],
+                self.metric("headway_group_jobs_postponed"),
+            ),
+            (before, 2, 2),
+        )
         self.assertEqual((self.take(G), self.cancel(ids=[2])), ([], 1))
         self.call("POST", "b/jobs/retry", {"ids": [1]})
-        self.assertEqual([(job["event"]["id"], job["attempt"]) for job in self.take(G, 2, waitMs=20_000)], [(1, 1)])
+        self.assertEqual(
+            [(job["event"]["id"], job["attempt"]) for job in self.take(G, 2, waitMs=20_000)],
+            [(1, 1)],
+        )
         self.assertEqual(self.call("GET", G)["postponed"], 0)
         wait_until(lambda: "job_cancelled" in self.report_types(), "the report")
         self.assertLessEqual(self.report_types(), {"job_started", "job_cancelled"})
@@ -48,15 +61,26 @@ class StateTest(PostponeCase):
         self.begin_jobs("a" * 100)
         before = self.call("GET", G)
         self.postpone(self.take(G, 100))
-        after = wait_until(lambda: (group := self.call("GET", G))["spareJobs"] < before["spareJobs"] - 50 and group, "the charge")
+        after = wait_until(
+            lambda: (group := self.call("GET", G))["spareJobs"] < before["spareJobs"] - 50
+            and group,
+            "the charge",
+        )
         self.assertAlmostEqual(before["spareJobs"] - after["spareJobs"], 100, delta=25)
-        self.assertEqual([before["backlogBytes"], after["backlogBytes"]], [self.call("GET", "b")["storeBytes"]] * 2)
+        self.assertEqual(
+            [before["backlogBytes"], after["backlogBytes"]],
+            [self.call("GET", "b")["storeBytes"]] * 2,
+        )
         self.cancel(all=True)
         self.assertEqual(self.call("GET", G)["backlogBytes"], 0)
 
     def test_the_limit_is_a_day(self):
         self.begin_jobs("a")
-        status, answer = self.ask("POST", f"{G}/nack", {"receipts": [self.take(G)[0]["receipt"]], "release": True, "delayMs": DAY_MS + 1})
+        status, answer = self.ask(
+            "POST",
+            f"{G}/nack",
+            {"receipts": [self.take(G)[0]["receipt"]], "release": True, "delayMs": DAY_MS + 1},
+        )
         self.assertEqual((status, self.states(1)), (400, ["running"]))
         self.assertIn(str(DAY_MS), answer["error"])
 
@@ -65,9 +89,15 @@ class ClockTest(PostponeCase):
     def start_daemon(self):
         self.clock = pathlib.Path(self.folder, "clock")
         self.clock.write_text("+0")
-        self.daemon = self.run_daemon(f"--config={self.settings}", env={
-            "LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME_TIMESTAMP_FILE": str(self.clock),
-            "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
+        self.daemon = self.run_daemon(
+            f"--config={self.settings}",
+            env={
+                "LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+                "FAKETIME_TIMESTAMP_FILE": str(self.clock),
+                "FAKETIME_NO_CACHE": "1",
+                "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+            },
+        )
 
     def test_its_time_runs_during_a_suspend(self):
         self.begin_jobs("ab")
@@ -87,7 +117,9 @@ class SizeTest(PostponeCase):
         return time.monotonic() - before
 
     def check_size(self, count, rights=None):
-        self.begin_jobs([], bus={**QUEUE, "keepBytes": 2048 * MIB}, settings={"store_max_bytes": 4096 * MIB})
+        self.begin_jobs(
+            [], bus={**QUEUE, "keepBytes": 2048 * MIB}, settings={"store_max_bytes": 4096 * MIB}
+        )
         token = self.token("app", rights) if rights else None
         alone = self.time_other_jobs(token)
         for _ in range(count // 400):
@@ -99,12 +131,21 @@ class SizeTest(PostponeCase):
                 self.postpone(jobs, token=token, reason="not yet")
                 left -= len(jobs)
         beside = self.time_other_jobs(token)
-        resident = int(read_text(f"/proc/{self.daemon.pid}/statm").split()[1]) * os.sysconf("SC_PAGE_SIZE")
-        diagnose(f"400 jobs: {alone:.2f} s alone, {beside:.2f} s beside {count} postponed ones; {resident // MIB} MiB resident")
+        resident = int(read_text(f"/proc/{self.daemon.pid}/statm").split()[1]) * os.sysconf(
+            "SC_PAGE_SIZE"
+        )
+        diagnose(
+            f"400 jobs: {alone:.2f} s alone, {beside:.2f} s beside {count} postponed ones; {resident // MIB} MiB resident"
+        )
         self.crash_after_commit()
-        wait_until(lambda: self.counts(G) == {"retrying": count, "done": 800}, "the count of the jobs", 120)
+        wait_until(
+            lambda: self.counts(G) == {"retrying": count, "done": 800}, "the count of the jobs", 120
+        )
         self.time_other_jobs(token)
-        self.assertEqual((self.call("GET", G)["postponed"], self.counts(G)), (count, {"retrying": count, "done": 1200}))
+        self.assertEqual(
+            (self.call("GET", G)["postponed"], self.counts(G)),
+            (count, {"retrying": count, "done": 1200}),
+        )
 
     def test_the_owner(self):
         self.check_size(500_000 if IS_LONG else 2000)

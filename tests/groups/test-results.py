@@ -12,7 +12,10 @@ LARGEST = "x" * (65536 - 2)
 
 class ResultTest(JobsCase):
     def results(self, query="state=done"):
-        return {job["id"]: job.get("result", "expired" if job.get("resultExpired") else "none") for job in self.jobs(query)}
+        return {
+            job["id"]: job.get("result", "expired" if job.get("resultExpired") else "none")
+            for job in self.jobs(query)
+        }
 
     def test_each_way_to_give_one_is_stored_with_its_acknowledgment(self):
         self.begin_jobs("aaaaa")
@@ -24,7 +27,9 @@ class ResultTest(JobsCase):
         self.settle(G, "ack", [{"receipt": jobs[0]}], result="again")
         self.assertTrue(answer()["finished"])
         self.restart(is_crash=True)
-        self.assertEqual(self.results(), {1: {"size": [1, "ü\n"]}, 2: None, 3: "none", 4: LARGEST, 5: False})
+        self.assertEqual(
+            self.results(), {1: {"size": [1, "ü\n"]}, 2: None, 3: "none", 4: LARGEST, 5: False}
+        )
 
     def test_a_job_that_has_failed_before_keeps_its_history(self):
         self.begin_jobs("aaa", retryMs=0)
@@ -32,11 +37,24 @@ class ResultTest(JobsCase):
         self.settle(G, "ack", [lucky])
         self.settle(G, "nack", failing, reason="no\nanswer ü")
         plain, other = self.take(G, 2, waitMs=5000)
-        self.call("POST", f"{G}/ack", {"receipts": [plain["receipt"]], "results": {other["receipt"]: None}})
+        self.call(
+            "POST",
+            f"{G}/ack",
+            {"receipts": [plain["receipt"]], "results": {other["receipt"]: None}},
+        )
         for _ in "before", "after the restart":
             done = self.jobs("state=done")
-            self.assertEqual([(job.get("attempts"), job.get("reason"), "finishedAt" in job, "result" in job) for job in done],
-                             [(2, "no\nanswer ü", True, False), (2, "no\nanswer ü", True, True), (None, None, False, False)])
+            self.assertEqual(
+                [
+                    (job.get("attempts"), job.get("reason"), "finishedAt" in job, "result" in job)
+                    for job in done
+                ],
+                [
+                    (2, "no\nanswer ü", True, False),
+                    (2, "no\nanswer ü", True, True),
+                    (None, None, False, False),
+                ],
+            )
             self.restart()
 
     def test_results_give_way_to_the_state_of_other_buses(self):
@@ -46,7 +64,14 @@ class ResultTest(JobsCase):
         self.assertGreater(self.metric("headway_memory_bytes"), 3 * MIB)
         self.call("PUT", "values", {})
         n_values = 0
-        while self.ask("POST", "values/events", event(50_000, f"t{n_values}", retain=True, principal=f"p{n_values}"))[0] == 200:
+        while (
+            self.ask(
+                "POST",
+                "values/events",
+                event(50_000, f"t{n_values}", retain=True, principal=f"p{n_values}"),
+            )[0]
+            == 200
+        ):
             n_values += 1
         self.assertGreater(n_values * 50_000, 7 * MIB)
         wait_until(lambda: list(self.results().values()).count("expired") > 90, "the eviction")
@@ -54,10 +79,14 @@ class ResultTest(JobsCase):
     def test_a_mistake_acknowledges_nothing(self):
         self.begin_jobs("aa")
         first, second = (job["receipt"] for job in self.take(G, 2))
-        for body, cause in (({"receipts": [first], "result": LARGEST + "x"}, "65536"),
-                            ({"receipts": [first, second], "result": 1}, "one receipt"),
-                            ({"results": {first: 1, second: LARGEST + "x"}}, "65536"), ({"results": {first: 1, "x": 2}}, "not a receipt"),
-                            ({"results": [1]}, "an object"), ({}, "required")):
+        for body, cause in (
+            ({"receipts": [first], "result": LARGEST + "x"}, "65536"),
+            ({"receipts": [first, second], "result": 1}, "one receipt"),
+            ({"results": {first: 1, second: LARGEST + "x"}}, "65536"),
+            ({"results": {first: 1, "x": 2}}, "not a receipt"),
+            ({"results": [1]}, "an object"),
+            ({}, "required"),
+        ):
             status, answer = self.ask("POST", f"{G}/ack", body)
             self.assertEqual(status, 400, answer)
             self.assertIn(cause, answer["error"])
@@ -65,7 +94,9 @@ class ResultTest(JobsCase):
 
     def test_the_principal_with_the_most_loses_its_oldest(self):
         self.begin_jobs([], {**QUEUE, "keepBytes": MIB})
-        self.call("POST", "b/events", [event(1, principal="quiet"), *[event(1, principal="flood")] * 20])
+        self.call(
+            "POST", "b/events", [event(1, principal="quiet"), *[event(1, principal="flood")] * 20]
+        )
         for job in self.take(G, 21):
             self.settle(G, "ack", [job], result=LARGEST if job["event"]["id"] > 1 else "kept")
         self.restart()
@@ -79,8 +110,13 @@ class ResultTest(JobsCase):
             self.call("POST", f"b{number}/events", [event(1)] * 50)
             for job in self.take(f"b{number}/groups/g", 50):
                 self.settle(f"b{number}/groups/g", "ack", [job], result=LARGEST)
-            self.assertEqual(self.call("GET", f"b{number}/jobs?id=50")["jobs"][0]["result"], LARGEST)
-        wait_until(lambda: 4 * MIB < self.metric("headway_memory_bytes") < 8 * MIB, "the count of the memory")
+            self.assertEqual(
+                self.call("GET", f"b{number}/jobs?id=50")["jobs"][0]["result"], LARGEST
+            )
+        wait_until(
+            lambda: 4 * MIB < self.metric("headway_memory_bytes") < 8 * MIB,
+            "the count of the memory",
+        )
 
     def test_they_move_with_their_bus_and_go_with_their_group(self):
         self.begin_jobs("a", {})
@@ -98,10 +134,19 @@ class ResultTest(JobsCase):
         self.call("POST", "b/jobs/retry", {"all": True})
         commits = self.metric("headway_store_commits_total")
         for progress in range(50):
-            self.call("POST", f"{G}/extend", {"receipts": [receipt], "progress": {receipt: {"percent": progress}}})
+            self.call(
+                "POST",
+                f"{G}/extend",
+                {"receipts": [receipt], "progress": {receipt: {"percent": progress}}},
+            )
             self.assertEqual(self.jobs()[0]["progress"], {"percent": progress})
         self.assertLess(self.metric("headway_store_commits_total"), commits + 3)
-        self.assertEqual(self.ask("POST", f"{G}/extend", {"receipts": [receipt], "progress": {receipt: "x" * 1023}})[0], 400)
+        self.assertEqual(
+            self.ask(
+                "POST", f"{G}/extend", {"receipts": [receipt], "progress": {receipt: "x" * 1023}}
+            )[0],
+            400,
+        )
         self.settle(G, "nack", [{"receipt": receipt}], delayMs=DAY_MS)
         self.assertNotIn("progress", self.jobs()[0])
 
@@ -120,19 +165,42 @@ class ReportTest(JobsCase):
     def test_the_life_of_jobs(self):
         self.begin_reports("abc", attempts=2, retryMs=0)
         job = self.take(G)[0]
-        self.call("POST", f"{G}/extend", {"receipts": [job["receipt"]], "progress": {job["receipt"]: 40}})
+        self.call(
+            "POST", f"{G}/extend", {"receipts": [job["receipt"]], "progress": {job["receipt"]: 40}}
+        )
         self.settle(G, "nack", [job], reason='"first"')
         self.settle(G, "ack", self.take(G, waitMs=20_000), result=[7])
         self.settle(G, "nack", self.take(G), reason="second", retry=False)
         self.cancel(all=True)
         self.reports()
         principal = job["event"]["principal"]
-        self.assertEqual([(each["type"], each["topic"], each["data"]) for each in self.pages("r/log", "events")], [
-            (kind, topic, {"bus": "b", "group": "g", "id": "abc".index(topic) + 1, "principal": principal, "attempts": attempts, **detail})
-            for kind, topic, attempts, detail in (
-                ("job_started", "a", 1, {}), ("job_progress", "a", 1, {"progress": 40}), ("job_retrying", "a", 1, {"reason": '"first"'}),
-                ("job_started", "a", 2, {}), ("job_done", "a", 2, {"result": [7]}), ("job_started", "b", 1, {}),
-                ("job_failed", "b", 1, {"reason": "second"}), ("job_cancelled", "c", 0, {}))])
+        self.assertEqual(
+            [(each["type"], each["topic"], each["data"]) for each in self.pages("r/log", "events")],
+            [
+                (
+                    kind,
+                    topic,
+                    {
+                        "bus": "b",
+                        "group": "g",
+                        "id": "abc".index(topic) + 1,
+                        "principal": principal,
+                        "attempts": attempts,
+                        **detail,
+                    },
+                )
+                for kind, topic, attempts, detail in (
+                    ("job_started", "a", 1, {}),
+                    ("job_progress", "a", 1, {"progress": 40}),
+                    ("job_retrying", "a", 1, {"reason": '"first"'}),
+                    ("job_started", "a", 2, {}),
+                    ("job_done", "a", 2, {"result": [7]}),
+                    ("job_started", "b", 1, {}),
+                    ("job_failed", "b", 1, {"reason": "second"}),
+                    ("job_cancelled", "c", 0, {}),
+                )
+            ],
+        )
 
     def test_each_outcome_is_reported_through_crashes_and_only_once_through_stops(self):
         for is_crash in False, True:
@@ -140,8 +208,12 @@ class ReportTest(JobsCase):
             for _ in range(5):
                 self.settle(G, "ack", self.take(G, 300, waitMs=20_000, leaseMs=1000))
                 self.restart(is_crash)
-            wait_until(lambda: self.work_off(G) == 0 and self.counts(G) == {"done": 2000}, "all jobs")
-            ids = [each["data"]["id"] - self.call("GET", "b")["lastEventId"] for each in self.reports()]
+            wait_until(
+                lambda: self.work_off(G) == 0 and self.counts(G) == {"done": 2000}, "all jobs"
+            )
+            ids = [
+                each["data"]["id"] - self.call("GET", "b")["lastEventId"] for each in self.reports()
+            ]
             self.assertEqual(sorted(set(ids) if is_crash else ids), list(range(-1999, 1)))
             for bus in "br":
                 self.call("DELETE", bus)
@@ -163,7 +235,10 @@ class ReportTest(JobsCase):
 
         def is_blocked():
             self.settle(G, "ack", self.take(G, 500))
-            return self.call("GET", G)["blocked"] == "reports" and self.ask("POST", "r/events", event(500))[0] == 429
+            return (
+                self.call("GET", G)["blocked"] == "reports"
+                and self.ask("POST", "r/events", event(500))[0] == 429
+            )
 
         wait_until(is_blocked, "the backpressure")
         self.restart()
@@ -175,12 +250,17 @@ class ReportTest(JobsCase):
             return len(seen) >= 8000
 
         wait_until(is_complete, "the second stage")
-        self.assertEqual((sorted(seen), self.call("GET", G)["reportsDropped"]), (list(range(1, 8001)), 0))
+        self.assertEqual(
+            (sorted(seen), self.call("GET", G)["reportsDropped"]), (list(range(1, 8001)), 0)
+        )
 
     def test_cancelling_many_jobs_reports_each(self):
         self.begin_reports("ab" * 5000)
         self.assertEqual(self.cancel(topics=["b"]), 5000)
-        self.assertEqual([(each["topic"], each["data"]["id"]) for each in self.reports()], [("b", n) for n in range(2, 10_001, 2)])
+        self.assertEqual(
+            [(each["topic"], each["data"]["id"]) for each in self.reports()],
+            [("b", n) for n in range(2, 10_001, 2)],
+        )
 
     def test_cancelling_keeps_pace_with_the_rate_limit_of_the_reports(self):
         self.begin_jobs([], settings={"principal_events_per_second": 2000})
@@ -199,8 +279,14 @@ class ReportTest(JobsCase):
         self.assertLess(self.call("GET", G)["reportsWaiting"], 5000)
         self.assertEqual(self.cancel(ids=[14_999]), 1)
         jobs = []
-        wait_until(lambda: self.work_off("r/groups/next") >= 0 and (jobs.extend(self.take(G)) or jobs), "the newest job")
-        self.assertEqual(([job["event"]["id"] for job in jobs], self.call("GET", G)["reportsDropped"]), ([15_000], 0))
+        wait_until(
+            lambda: self.work_off("r/groups/next") >= 0 and (jobs.extend(self.take(G)) or jobs),
+            "the newest job",
+        )
+        self.assertEqual(
+            ([job["event"]["id"] for job in jobs], self.call("GET", G)["reportsDropped"]),
+            ([15_000], 0),
+        )
 
     def test_the_replaced_jobs_of_one_topic_do_not_hold_up_another(self):
         self.begin_reports([], {**QUEUE, "keepBytes": MIB})
@@ -261,7 +347,10 @@ class ReportTest(JobsCase):
 
     def test_a_close_counts_the_reports_that_a_full_target_refuses(self):
         self.begin_reports("aaa", {**QUEUE, "keepBytes": MIB})
-        while self.ask("POST", "r/events", [event(1)] * 100)[0] == 200 or self.ask("POST", "r/events", event(1))[0] == 200:
+        while (
+            self.ask("POST", "r/events", [event(1)] * 100)[0] == 200
+            or self.ask("POST", "r/events", event(1))[0] == 200
+        ):
             pass
         self.cancel(all=True)
         self.call("DELETE", "b")
@@ -276,7 +365,11 @@ class ReportTest(JobsCase):
         wait_until(lambda: self.call("GET", G)["reportsWaiting"] == 0, "the first reports")
         with self.failing_disk():
             for first in range(0, 300, 5):
-                self.call("POST", f"{G}/ack", {"results": {receipt: "x" * 60_000 for receipt in jobs[first:first + 5]}})
+                self.call(
+                    "POST",
+                    f"{G}/ack",
+                    {"results": {receipt: "x" * 60_000 for receipt in jobs[first : first + 5]}},
+                )
         wait_until(lambda: self.call("GET", G)["reportsWaiting"] == 0, "the other reports")
         self.assertEqual(len(self.pages("r/log?types=job_done", "events")), 300)
 
@@ -291,7 +384,9 @@ class ReportTest(JobsCase):
         wait_until(lambda: self.states(1) == ["waiting"], "the scan")
         self.settle(G, "ack", [late])
         reports = self.reports("job_done,job_cancelled")
-        self.assertEqual([(each["topic"], each["data"]["attempts"]) for each in reports], [("b", 1), ("a", 0)])
+        self.assertEqual(
+            [(each["topic"], each["data"]["attempts"]) for each in reports], [("b", 1), ("a", 0)]
+        )
 
     def test_the_permissions_of_whoever_set_the_option_apply_to_each_report(self):
         self.begin_jobs([], {})
@@ -302,12 +397,20 @@ class ReportTest(JobsCase):
         self.publish("a")
         self.cancel(all=True)
         wait_until(lambda: self.log("r"), "the report")
-        self.assertEqual([each["principal"] for each in self.pages("r/log", "events")], ["token:reporter"])
+        self.assertEqual(
+            [each["principal"] for each in self.pages("r/log", "events")], ["token:reporter"]
+        )
         self.call("DELETE", "/tokens/reporter")
         self.publish("a")
         self.cancel(all=True)
-        wait_until(lambda: [each["reportsDropped"] for each in self.call("GET", "b/groups")] == [2, 1], "the refusals")
-        self.assertEqual((self.metric("headway_job_reports_dropped_total"), self.ask("GET", "missing")[0]), (3, 404))
+        wait_until(
+            lambda: [each["reportsDropped"] for each in self.call("GET", "b/groups")] == [2, 1],
+            "the refusals",
+        )
+        self.assertEqual(
+            (self.metric("headway_job_reports_dropped_total"), self.ask("GET", "missing")[0]),
+            (3, 404),
+        )
         wait_until(lambda: 'there is no bus "missing"' in self.daemon.errors(), "the journal")
 
     def test_a_cycle_is_refused(self):

@@ -21,11 +21,23 @@ class ListTest(JobsCase):
         self.settle(G, "nack", [failed], retry=False, reason="bad")
         self.settle(G, "nack", [retrying], delayMs=DAY_MS)
         self.cancel(ids=[6])
-        self.assertEqual([set(job) - {"id", "group", "state", "event"} for job in self.jobs()],
-                         [{"attempts", "reason", "finishedAt"}, {"attempts", "retryAt"}, {"attempts", "worker", "startedAt"}, set()])
+        self.assertEqual(
+            [set(job) - {"id", "group", "state", "event"} for job in self.jobs()],
+            [
+                {"attempts", "reason", "finishedAt"},
+                {"attempts", "retryAt"},
+                {"attempts", "worker", "startedAt"},
+                set(),
+            ],
+        )
         self.restart(is_crash=True)
-        self.assertEqual(self.states(*range(1, 7)), ["done", "failed", "retrying", "running", "waiting", "cancelled"])
-        self.assertEqual([job["id"] for job in self.jobs("state=done,cancelled&state=running")], [1, 4, 6])
+        self.assertEqual(
+            self.states(*range(1, 7)),
+            ["done", "failed", "retrying", "running", "waiting", "cancelled"],
+        )
+        self.assertEqual(
+            [job["id"] for job in self.jobs("state=done,cancelled&state=running")], [1, 4, 6]
+        )
         self.assertEqual(self.call("POST", "b/jobs/retry", {"all": True}), {"count": 2})
         self.assertEqual(self.states(2, 3), ["waiting"] * 2)
 
@@ -33,7 +45,10 @@ class ListTest(JobsCase):
         self.begin_jobs("abab")
         self.call("PUT", "b/groups/h", {"topics": ["b"]})
         for limit in (1, 2, 1000):
-            self.assertEqual([f"{job['id']}{job['group']}" for job in self.jobs(f"limit={limit}")], "1g 2g 2h 3g 4g 4h".split())
+            self.assertEqual(
+                [f"{job['id']}{job['group']}" for job in self.jobs(f"limit={limit}")],
+                "1g 2g 2h 3g 4g 4h".split(),
+            )
         self.assertEqual([job["id"] for job in self.jobs("topic=a")], [1, 3])
         self.assertEqual([job["id"] for job in self.jobs("group=h&id=1&id=2")], [2])
 
@@ -52,15 +67,29 @@ class ListTest(JobsCase):
 
     def test_mistakes_and_permissions(self):
         self.begin_jobs("a")
-        for path, status in ("id=2", 404), ("id=x", 400), ("state=", 400), ("group=h", 404), ("wait=61", 400), ("wait=1&topic=a", 400):
+        for path, status in (
+            ("id=2", 404),
+            ("id=x", 400),
+            ("state=", 400),
+            ("group=h", 404),
+            ("wait=61", 400),
+            ("wait=1&topic=a", 400),
+        ):
             self.assertEqual(self.ask("GET", f"b/jobs?{path}")[0], status, path)
         for body in {}, {"group": "g"}, {"ids": []}, {"topics": []}, {"all": True, "ids": [1]}:
             self.assertEqual(self.ask("POST", "b/jobs/cancel", body)[0], 400, body)
         for rights, statuses in ("publish b", (403, 403)), ("work b", (200, 403)):
             token = self.token(rights.split()[0], rights)
-            self.assertEqual((self.ask("GET", "b/jobs", None, token)[0], self.ask("POST", "b/jobs/cancel", {"all": True}, token)[0]),
-                             statuses)
-        self.assertEqual(self.call("GET", "b/jobs?id=1", token=self.token("narrow", "work b other"))["jobs"], [])
+            self.assertEqual(
+                (
+                    self.ask("GET", "b/jobs", None, token)[0],
+                    self.ask("POST", "b/jobs/cancel", {"all": True}, token)[0],
+                ),
+                statuses,
+            )
+        self.assertEqual(
+            self.call("GET", "b/jobs?id=1", token=self.token("narrow", "work b other"))["jobs"], []
+        )
 
 
 class CancelTest(JobsCase):
@@ -76,7 +105,10 @@ class CancelTest(JobsCase):
         self.assertEqual(self.cancel(topics=["b"]), 300_000)
         self.restart(is_crash=True)
         # On a slow machine, reading this backlog takes longer than a take waits for it.
-        jobs = wait_until(lambda: self.ask("POST", f"{G}/take", {"max": 1024, "waitMs": 0})[1].get("jobs"), "the job")
+        jobs = wait_until(
+            lambda: self.ask("POST", f"{G}/take", {"max": 1024, "waitMs": 0})[1].get("jobs"),
+            "the job",
+        )
         self.assertEqual([job["event"]["id"] for job in jobs], [1])
         self.settle(G, "ack", jobs)
         self.assertEqual(self.take(G), [])
@@ -97,8 +129,14 @@ class CancelTest(JobsCase):
         self.assertEqual(self.cancel(states=["running"]), 3)
         self.restart(is_crash=True)
         receipts = [job["receipt"] for job in (acked, nacked, released)]
-        self.assertEqual(self.call("POST", f"{G}/extend", {"receipts": receipts}), {"expired": [], "cancelled": receipts})
-        self.assertEqual(([job["cancelling"] for job in self.jobs("state=running")], self.take(G)), ([True] * 3, []))
+        self.assertEqual(
+            self.call("POST", f"{G}/extend", {"receipts": receipts}),
+            {"expired": [], "cancelled": receipts},
+        )
+        self.assertEqual(
+            ([job["cancelling"] for job in self.jobs("state=running")], self.take(G)),
+            ([True] * 3, []),
+        )
         self.settle(G, "nack", [nacked], retry=False)
         self.settle(G, "nack", [released], release=True)
         self.settle(G, "ack", [acked, nacked])
@@ -107,7 +145,9 @@ class CancelTest(JobsCase):
     def test_dead_letters_only_by_id_or_state(self):
         self.begin_jobs("aa", attempts=1)
         self.work_off(G, "nack")
-        self.assertEqual([self.cancel(all=True), self.cancel(ids=[1]), self.cancel(states=["failed"])], [0, 1, 1])
+        self.assertEqual(
+            [self.cancel(all=True), self.cancel(ids=[1]), self.cancel(states=["failed"])], [0, 1, 1]
+        )
         self.assertEqual((self.states(1, 2), self.counts(G)), (["cancelled"] * 2, {"done": 2}))
 
     def test_a_failed_commit_says_that_the_outcome_is_unknown(self):
@@ -115,7 +155,10 @@ class CancelTest(JobsCase):
         with self.failing_disk():
             status, answer = self.ask("POST", "b/jobs/cancel", {"all": True})
         self.assertEqual(status, 503)
-        self.assertIn("no job is changed" if self.states(1) == ["waiting"] else "outcome is unknown", answer["error"])
+        self.assertIn(
+            "no job is changed" if self.states(1) == ["waiting"] else "outcome is unknown",
+            answer["error"],
+        )
 
     def test_only_the_newest_job_of_a_topic_runs(self):
         self.begin_jobs("ab", newestOnly=True)
@@ -125,7 +168,9 @@ class CancelTest(JobsCase):
         self.settle(G, "nack", [running])
         self.restart()
         self.assertEqual(self.states(1, 2, 3, 4, 5), ["cancelled"] * 3 + ["waiting"] * 2)
-        self.assertEqual(self.ask("PUT", "b/groups/h", {"newestOnly": True, "by": "principal"})[0], 400)
+        self.assertEqual(
+            self.ask("PUT", "b/groups/h", {"newestOnly": True, "by": "principal"})[0], 400
+        )
 
     def test_states_are_true_after_any_mix(self):
         for seed, bus in enumerate(({**DURABLE, "keepBytes": MIB}, QUEUE, {"ringSize": 300})):
@@ -164,21 +209,32 @@ class WaitTest(JobsCase):
         self.work_off(G)
         for number, answer in enumerate(answers, 1):
             page = answer()
-            self.assertEqual((page["finished"], [(job["id"], job["state"]) for job in page["jobs"]]),
-                             (True, [(number, "done" if number < 1000 else "cancelled")]))
+            self.assertEqual(
+                (page["finished"], [(job["id"], job["state"]) for job in page["jobs"]]),
+                (True, [(number, "done" if number < 1000 else "cancelled")]),
+            )
 
     def test_a_waiting_caller_gets_the_outcome_of_a_job_whose_event_is_gone(self):
         self.begin_jobs("a", {**QUEUE, "keepSeconds": 1})
         answer = self.start_waiting("id=1")
         wait_until(lambda: self.call("GET", "b")["storeBytes"] == 0, "retention")
         self.work_off(G)
-        self.assertEqual((answer()["jobs"], self.states(1)), ([{"id": 1, "group": "g", "state": "done"}], ["unknown"]))
+        self.assertEqual(
+            (answer()["jobs"], self.states(1)),
+            ([{"id": 1, "group": "g", "state": "done"}], ["unknown"]),
+        )
 
     def test_one_token_gets_half_of_the_places(self):
         self.begin_jobs("a" * 1024)
-        token, query = self.token("t", "work b"), "&".join(f"id={number}" for number in range(1, 1025))
+        token, query = self.token("t", "work b"), "&".join(
+            f"id={number}" for number in range(1, 1025)
+        )
         answers = [self.start_waiting(query, token) for _ in range(130)]
-        wait_until(lambda: self.ask("GET", f"b/jobs?wait=1ms&{query}", token=token)[1].get("code") == "busy", "the quota")
+        wait_until(
+            lambda: self.ask("GET", f"b/jobs?wait=1ms&{query}", token=token)[1].get("code")
+            == "busy",
+            "the quota",
+        )
         self.assertFalse(self.call("GET", f"b/jobs?wait=1ms&{query}")["finished"])
         self.call("DELETE", G)
         self.assertEqual({answer()["code"] for answer in answers}, {"no_such_group", "busy"})
@@ -189,7 +245,9 @@ class WaitTest(JobsCase):
         self.publish("a" * 60_000, 500)
         searches = [self.enterContext(contextlib.closing(self.daemon.http())) for _ in range(10)]
         for search in searches:
-            search.request("GET", "/bus/b/jobs?topic=none", headers={"Authorization": f"Bearer {token}"})
+            search.request(
+                "GET", "/bus/b/jobs?topic=none", headers={"Authorization": f"Bearer {token}"}
+            )
         self.assertEqual(self.states(30_000), ["waiting"])
         self.assertEqual(select.select([search.sock for search in searches], [], [], 0)[0], [])
 
@@ -221,18 +279,26 @@ class WaitTest(JobsCase):
         self.call("DELETE", G)
         self.assertEqual(answer()["code"], "no_such_group")
         page = self.call("GET", "b/jobs?id=3")
-        self.assertEqual((page["finished"], page["jobs"][0]["group"], page["jobs"][0]["state"]), (False, None, "waiting"))
+        self.assertEqual(
+            (page["finished"], page["jobs"][0]["group"], page["jobs"][0]["state"]),
+            (False, None, "waiting"),
+        )
 
 
 class TrackTest(JobsCase):
-    """The jobs 1 and 4 are the token's to see. It has published 3 too, but may not track that topic."""
+    """The jobs 1 and 4 are the token's to see.
+
+    It has published 3 too, but may not track that topic.
+    """
 
     def begin_tracking(self, bus=QUEUE):
         self.settings = self.config("[access]\nsecrets = token:mine publish b secret\n")
         self.start_daemon()
         self.call("PUT", "b", bus)
         self.call("PUT", G, {"attempts": 1})
-        self.mine, other = self.token("mine", "publish,track b own.*"), self.token("other", "publish,track b")
+        self.mine, other = self.token("mine", "publish,track b own.*"), self.token(
+            "other", "publish,track b"
+        )
         self.call("POST", "b/events", event(1, "own.a"), self.mine)
         self.call("POST", "b/events", event(1, "own.a"), other)
         self.call("POST", "b/events", event(1, "secret"), self.mine)
@@ -244,18 +310,32 @@ class TrackTest(JobsCase):
     def test_it_sees_only_its_own_jobs_and_no_worker(self):
         self.begin_tracking()
         self.take(G, 4, worker="w")
-        for query in "", "id=1&id=2&id=3&id=4&id=99", "group=g&state=running,done,unknown", "topic=own.*&topic=secret":
+        for query in (
+            "",
+            "id=1&id=2&id=3&id=4&id=99",
+            "group=g&state=running,done,unknown",
+            "topic=own.*&topic=secret",
+        ):
             self.assertEqual(self.ids(query), [1, 4], query)
-        self.assertEqual((self.ids("principal=token:other"), self.call("GET", "b/groups", token=self.mine)), ([], []))
+        self.assertEqual(
+            (self.ids("principal=token:other"), self.call("GET", "b/groups", token=self.mine)),
+            ([], []),
+        )
         self.assertEqual(["worker" in job for job in self.jobs("", self.mine)], [False] * 2)
-        self.assertTrue(self.call("GET", "b/jobs?id=2&id=3&id=99&wait=60", token=self.mine)["finished"])
+        self.assertTrue(
+            self.call("GET", "b/jobs?id=2&id=3&id=99&wait=60", token=self.mine)["finished"]
+        )
         for path, body in (G, None), ("b/jobs/retry", {"all": True}), (f"{G}/failed", None):
-            self.assertEqual(self.ask("POST" if body else "GET", path, body, self.mine)[0], 403, path)
+            self.assertEqual(
+                self.ask("POST" if body else "GET", path, body, self.mine)[0], 403, path
+            )
 
     def test_it_cancels_only_its_own_unfinished_jobs(self):
         self.begin_tracking()
         self.settle(G, "nack", self.take(G))
-        self.assertEqual(self.call("POST", "b/jobs/cancel", {"ids": [1, 2, 3, 4]}, self.mine), {"count": 1})
+        self.assertEqual(
+            self.call("POST", "b/jobs/cancel", {"ids": [1, 2, 3, 4]}, self.mine), {"count": 1}
+        )
         self.assertEqual(self.states(1, 2, 3, 4), ["failed", "waiting", "waiting", "cancelled"])
 
     def test_waiting_for_all_ends_with_its_own_jobs(self):
@@ -273,7 +353,9 @@ class TrackTest(JobsCase):
         self.call("POST", f"{G}/ack", {"results": {job["receipt"]: 0 for job in self.take(G, 4)}})
         wait_until(lambda: self.call("GET", "b")["storeBytes"] == 0, "retention")
         self.restart()
-        self.assertEqual((self.ids("id=1&id=2&id=3&id=4"), self.ids("state=done")), ([1, 4], [1, 4]))
+        self.assertEqual(
+            (self.ids("id=1&id=2&id=3&id=4"), self.ids("state=done")), ([1, 4], [1, 4])
+        )
 
     def test_a_later_token_of_the_same_name_gets_no_jobs_but_a_renewed_one_does(self):
         self.begin_tracking({**QUEUE, "keepSeconds": 1})
@@ -285,7 +367,13 @@ class TrackTest(JobsCase):
         self.call("DELETE", "/tokens/mine")
         self.mine = self.token("mine", "publish,track b own.*")
         self.call("POST", "b/events", event(1, "own.c"), self.mine)
-        self.assertEqual((self.ids("id=1&id=4&id=5"), self.call("POST", "b/jobs/cancel", {"all": True}, self.mine)), ([5], {"count": 1}))
+        self.assertEqual(
+            (
+                self.ids("id=1&id=4&id=5"),
+                self.call("POST", "b/jobs/cancel", {"all": True}, self.mine),
+            ),
+            ([5], {"count": 1}),
+        )
 
     def test_a_revoked_token_stops_waiting_also_without_a_group(self):
         self.begin_tracking()
@@ -305,12 +393,18 @@ class ClockTest(JobsCase):
         time.sleep(1.3)
         os.kill(self.daemon.pid, signal.SIGCONT)
         self.settle(G, "ack", jobs)
-        self.assertEqual((self.counts(G), self.metric("headway_jobs_failed_total")), ({"done": 1}, 0))
+        self.assertEqual(
+            (self.counts(G), self.metric("headway_jobs_failed_total")), ({"done": 1}, 0)
+        )
 
 
 class SharingTest(JobsCase):
     def test_shared_queues_are_reported_and_end_with_their_unfinished_jobs(self):
-        self.begin_jobs([f"t{number}" for number in range(20_000)], settings={"memory_max_bytes": 16 * MIB}, by="topic")
+        self.begin_jobs(
+            [f"t{number}" for number in range(20_000)],
+            settings={"memory_max_bytes": 16 * MIB},
+            by="topic",
+        )
         self.assertGreater(self.call("GET", G)["sharedQueues"], 0)
         wait_until(lambda: "topics share lanes" in self.daemon.errors(), "the journal")
         self.assertEqual(self.work_off(G, "nack", retry=False), 20_000)

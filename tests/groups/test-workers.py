@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Consumer groups with real programs: crashes, large backlogs, a full bus, and the examples of docs/groups.md.
+"""Consumer groups with real programs: crashes, large backlogs, a full bus, and the examples of
+docs/groups.md.
 
 With HEADWAY_LONG in the environment, the tests have their full size.
 """
@@ -53,12 +54,24 @@ class GroupsCase(Case):
         return group
 
     def publish(self, principal, numbers, topic="job", padding=0):
-        lines = "".join(json.dumps({"topic": topic, "principal": principal, "data": n if not padding else "x" * padding}) + "\n"
-                        for n in numbers)
+        lines = "".join(
+            json.dumps(
+                {
+                    "topic": topic,
+                    "principal": principal,
+                    "data": n if not padding else "x" * padding,
+                }
+            )
+            + "\n"
+            for n in numbers
+        )
         self.run_headway("pub", "jobs", "--ndjson", stdin=lines)
 
     def spawn(self, *command, **options):
-        process = subprocess.Popen(command, **{"env": self.env, "stdin": subprocess.DEVNULL, "start_new_session": True, **options})
+        process = subprocess.Popen(
+            command,
+            **{"env": self.env, "stdin": subprocess.DEVNULL, "start_new_session": True, **options},
+        )
 
         def stop():
             try:
@@ -71,19 +84,25 @@ class GroupsCase(Case):
         return process
 
     def start_worker(self, seconds, lease_ms=60_000):
-        return self.spawn(sys.executable, "-c", WORKER, f"{self.folder}/done", str(seconds), str(lease_ms))
+        return self.spawn(
+            sys.executable, "-c", WORKER, f"{self.folder}/done", str(seconds), str(lease_ms)
+        )
 
     def runs(self):
         """(number, pid, time) of each job that a worker has begun."""
         path = f"{self.folder}/done"
         lines = read_text(path).splitlines() if os.path.exists(path) else []
-        return [(int(number), int(pid), float(moment)) for number, pid, moment in map(str.split, lines)]
+        return [
+            (int(number), int(pid), float(moment)) for number, pid, moment in map(str.split, lines)
+        ]
 
     def drain(self):
         """Returns the events of all jobs, and the losses that were reported."""
         events, lost, receipts = [], 0, []
         while True:
-            _, taken = self.ask("POST", "/groups/g/take", {"max": 1024, "waitMs": 0, "ack": receipts})
+            _, taken = self.ask(
+                "POST", "/groups/g/take", {"max": 1024, "waitMs": 0, "ack": receipts}
+            )
             lost += taken["lost"]
             receipts = [job["receipt"] for job in taken["jobs"]]
             events += [job["event"] for job in taken["jobs"]]
@@ -108,7 +127,11 @@ class CrashTest(GroupsCase):
             killed.append(workers.popleft().pid)
             workers.append(self.start_worker(seconds, lease_ms))
             # Each start of headwayd renews the leases, so the crashes have to end at some point.
-            if len(killed) % kills_per_crash == 0 and counts["waiting"] > 0 and len(crashes) < max_crashes:
+            if (
+                len(killed) % kills_per_crash == 0
+                and counts["waiting"] > 0
+                and len(crashes) < max_crashes
+            ):
                 crashes.append(time.monotonic())
                 self.restart_daemon(signal.SIGKILL)
         self.assertTrue(crashes)
@@ -121,18 +144,25 @@ class CrashTest(GroupsCase):
         for index, (number, pid, moment) in enumerate(runs):
             if index != last_run[number]:
                 with_worker = pid in killed and last_of_worker[pid] - moment < 0.5
-                self.assertTrue(with_worker or any(abs(crash - moment) < 1 for crash in crashes), (number, moment, crashes))
+                self.assertTrue(
+                    with_worker or any(abs(crash - moment) < 1 for crash in crashes),
+                    (number, moment, crashes),
+                )
 
     def test_every_job_is_done_although_workers_and_headwayd_are_killed(self):
         n_jobs = 100_000 if IS_LONG else 4000
         self.run_headway("create", "jobs", "--queue")
         self.ask("PUT", "/groups/g", {"retryMs": 0, "attempts": 100})
         self.publish("p", range(n_jobs))
-        killed, crashes = self.kill_until_done(n_jobs, 0.001, *((1, 10, 100) if IS_LONG else (0.4, 2, 3)))
+        killed, crashes = self.kill_until_done(
+            n_jobs, 0.001, *((1, 10, 100) if IS_LONG else (0.4, 2, 3))
+        )
         self.assertEqual({number for number, _, _ in self.runs()}, set(range(n_jobs)))
         self.assert_repeats_have_a_cause(killed, crashes)
         counts = self.counts()
-        self.assertEqual((counts["done"], counts["lost"], counts["lostUnknown"]), (n_jobs, 0, False))
+        self.assertEqual(
+            (counts["done"], counts["lost"], counts["lostUnknown"]), (n_jobs, 0, False)
+        )
 
     def test_ordered_queues_keep_their_order_through_crashes(self):
         n_each = 1000 if IS_LONG else 100
@@ -169,7 +199,9 @@ class FairnessTest(GroupsCase):
                 self.restart_daemon()
             _, taken = self.ask("POST", "/groups/g/take", {"max": 2})
             self.assertIn("urgent", [job["event"]["principal"] for job in taken["jobs"]])
-            self.ask("POST", "/groups/g/ack", {"receipts": [job["receipt"] for job in taken["jobs"]]})
+            self.ask(
+                "POST", "/groups/g/ack", {"receipts": [job["receipt"] for job in taken["jobs"]]}
+            )
         self.assertEqual(self.counts()["waiting"], n_jobs - 2)
 
 
@@ -186,7 +218,9 @@ class FullBusTest(GroupsCase):
                 self.assertIn("quiet", [event["principal"] for event in events[:2]])
                 self.assertGreater(lost, 8000)
                 self.assertEqual(len(events) + lost, 10_001)
-                self.assertEqual((self.counts()["lost"], self.counts()["lostUnknown"]), (lost, False))
+                self.assertEqual(
+                    (self.counts()["lost"], self.counts()["lostUnknown"]), (lost, False)
+                )
                 self.run_headway("close", "jobs")
 
     def test_a_queue_holds_back_the_flood_and_loses_nothing(self):
@@ -195,7 +229,16 @@ class FullBusTest(GroupsCase):
         with open(f"{self.folder}/flood", "w+", encoding="utf-8") as file:
             file.write(("x" * 1000 + "\n") * 5000)
             file.seek(0)
-            flood = self.spawn(HEADWAY, "pub", "jobs", "job", "--lines", "--principal=flood", stdin=file, stdout=subprocess.DEVNULL)
+            flood = self.spawn(
+                HEADWAY,
+                "pub",
+                "jobs",
+                "job",
+                "--lines",
+                "--principal=flood",
+                stdin=file,
+                stdout=subprocess.DEVNULL,
+            )
         event = {"topic": "job", "principal": "flood", "data": "x" * 1000}
         wait_until(lambda: self.counts()["waiting"] > 440, "half of the bus")
         refusal = self.ask("POST", "/events", [event] * 200)
@@ -207,25 +250,37 @@ class FullBusTest(GroupsCase):
             self.assertIn(flood.poll(), (None, 0))
             events += self.drain()[0]
         self.assertEqual(flood.wait(), 0)
-        self.assertEqual([event["id"] for event in sorted(events, key=lambda event: event["id"])], list(range(1, 5002)))
+        self.assertEqual(
+            [event["id"] for event in sorted(events, key=lambda event: event["id"])],
+            list(range(1, 5002)),
+        )
 
     def test_groups_move_with_their_bus(self):
         self.publish("p", range(10))
         _, taken = self.ask("POST", "/groups/g/take", {"max": 4})
-        self.ask("POST", "/groups/g/ack", {"receipts": [job["receipt"] for job in taken["jobs"][:3]]})
+        self.ask(
+            "POST", "/groups/g/ack", {"receipts": [job["receipt"] for job in taken["jobs"][:3]]}
+        )
         self.run_headway("set", "jobs", "--storage=durable", "--when-full=refuse")
         self.restart_daemon(signal.SIGKILL)
-        self.assertIn("when-full", self.run_headway("set", "jobs", "--storage=memory", status=None)[1])
+        self.assertIn(
+            "when-full", self.run_headway("set", "jobs", "--storage=memory", status=None)[1]
+        )
         self.run_headway("set", "jobs", "--storage=memory", "--when-full=drop")
         self.restart_daemon()
         counts = self.counts()
-        self.assertEqual([counts[name] for name in ("done", "inFlight", "waiting", "lost", "lostUnknown")], [3, 1, 6, 0, False])
+        self.assertEqual(
+            [counts[name] for name in ("done", "inFlight", "waiting", "lost", "lostUnknown")],
+            [3, 1, 6, 0, False],
+        )
 
 
 class ExamplesTest(GroupsCase):
     def block(self, language, start):
         text = read_text(os.path.join(HERE, "..", "..", "docs", "groups.md"))
-        return re.search(rf"^```{language}\n({re.escape(start)}.*?)^```$", text, re.MULTILINE | re.DOTALL)[1]
+        return re.search(
+            rf"^```{language}\n({re.escape(start)}.*?)^```$", text, re.MULTILINE | re.DOTALL
+        )[1]
 
     def shell(self, text, **options):
         env = {**self.env, "PATH": os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]}
@@ -239,8 +294,13 @@ class ExamplesTest(GroupsCase):
         self.assertEqual(self.shell(create).wait(), 0)
         self.shell(work)
         self.assertEqual(self.shell(publish, stdout=subprocess.DEVNULL).wait(), 0)
-        wait_until(lambda: self.ask("GET", "/groups/thumbnails")[1].get("failed") == 1, "the dead letter")
-        self.assertEqual(self.shell(self.block("sh", "headway group failed"), stdout=subprocess.DEVNULL).wait(), 0)
+        wait_until(
+            lambda: self.ask("GET", "/groups/thumbnails")[1].get("failed") == 1, "the dead letter"
+        )
+        self.assertEqual(
+            self.shell(self.block("sh", "headway group failed"), stdout=subprocess.DEVNULL).wait(),
+            0,
+        )
         wait_until(lambda: self.ask("GET", "/groups/thumbnails")[1]["done"] == 1, "the second run")
         self.assertEqual(read_text(f"{self.folder}/seen"), "cat.jpg\ncat.jpg\n")
 
@@ -252,24 +312,41 @@ class ExamplesTest(GroupsCase):
         wait_until(lambda: "Watches established" in read_text(errors.name), "inotifywait")
         with open(f"{self.folder}/incoming/a $(b) c", "w", encoding="utf-8") as file:
             file.write("text")
-        wait_until(lambda: [group["done"] for group in json.loads(self.run_headway("group", "list", "files", "--json")[0])] == [1], "job")
+        wait_until(
+            lambda: [
+                group["done"]
+                for group in json.loads(self.run_headway("group", "list", "files", "--json")[0])
+            ]
+            == [1],
+            "job",
+        )
         with gzip.open(f"{self.folder}/done/a $(b) c.gz", "rt") as file:
             self.assertEqual(file.read(), "text")
 
     def test_pausing_and_limiting(self):
         self.assertEqual(self.shell(self.block("sh", "headway group create photos")).wait(), 0)
-        group, = json.loads(self.run_headway("group", "list", "photos", "--json")[0])
+        (group,) = json.loads(self.run_headway("group", "list", "photos", "--json")[0])
         self.assertEqual((group["maxRunning"], group["rate"], group["paused"]), (2, "5/s", False))
 
     def test_the_groups_of_an_application(self):
-        self.assertEqual(self.shell(self.block("sh", "headway create shop"), stdout=subprocess.DEVNULL).wait(), 0)
-        self.assertEqual(self.run_headway("work", "shop", "mail", "--until-empty", "--", "cat")[0], "newsletter\n")
+        self.assertEqual(
+            self.shell(self.block("sh", "headway create shop"), stdout=subprocess.DEVNULL).wait(), 0
+        )
+        self.assertEqual(
+            self.run_headway("work", "shop", "mail", "--until-empty", "--", "cat")[0],
+            "newsletter\n",
+        )
 
     def test_priorities(self):
         with open(f"{self.folder}/everybody.txt", "w", encoding="utf-8") as file:
             file.write("bob\ncarol\n")
-        self.assertEqual(self.shell(self.block("sh", "headway create mail"), stdout=subprocess.DEVNULL).wait(), 0)
-        self.assertEqual(self.run_headway("work", "mail", "send", "--until-empty", "--", "cat")[0], "alice\nbob\ncarol\n")
+        self.assertEqual(
+            self.shell(self.block("sh", "headway create mail"), stdout=subprocess.DEVNULL).wait(), 0
+        )
+        self.assertEqual(
+            self.run_headway("work", "mail", "send", "--until-empty", "--", "cat")[0],
+            "alice\nbob\ncarol\n",
+        )
 
     def test_postponing(self):
         with open(f"{self.folder}/fetch.sh", "w", encoding="utf-8") as file:
@@ -279,25 +356,41 @@ class ExamplesTest(GroupsCase):
         self.run_headway("pub", "pages", "t", "1", "--priority=2")
         self.shell(self.block("sh", "headway work pages"), stderr=subprocess.DEVNULL)
         wait_until(lambda: "postponed" in self.run_headway("jobs", "pages")[0], "the postponed job")
-        self.assertRegex(self.run_headway("jobs", "pages")[0], r"priority 2, too many requests \(again in (1m|\d\ds)")
+        self.assertRegex(
+            self.run_headway("jobs", "pages")[0],
+            r"priority 2, too many requests \(again in (1m|\d\ds)",
+        )
         self.assertIn("1 postponed", self.run_headway("group", "list", "pages")[0])
-        self.assertIn("has postponed jobs", self.run_headway("wait", "pages", "--timeout=1s", status=4)[1])
-        self.assertIn("--state=retrying", self.run_headway("jobs", "pages", "--state=postponed", status=2)[1])
+        self.assertIn(
+            "has postponed jobs", self.run_headway("wait", "pages", "--timeout=1s", status=4)[1]
+        )
+        self.assertIn(
+            "--state=retrying", self.run_headway("jobs", "pages", "--state=postponed", status=2)[1]
+        )
         self.run_headway("group", "set", "pages", "fetch", "--retry-delay=1h")
         self.run_headway("retry", "pages", "1")
-        wait_until(lambda: json.loads(self.run_headway("jobs", "pages", "1", "--json")[0]).get("retryAt", 0) > (time.time() + 3000) * 1000,
-                   "the new delay")
+        wait_until(
+            lambda: json.loads(self.run_headway("jobs", "pages", "1", "--json")[0]).get(
+                "retryAt", 0
+            )
+            > (time.time() + 3000) * 1000,
+            "the new delay",
+        )
 
     def test_the_worker_over_http(self):
         self.run_headway("create", "jobs", "--queue")
         self.ask("PUT", "/groups/mail", {"attempts": 1})
         token = self.run_headway("token", "create", "mailer", "work", "jobs")[0].strip()
         with open(f"{self.folder}/send-mail.sh", "w", encoding="utf-8") as file:
-            file.write("#!/bin/sh\nread -r data; echo $data >> seen\n"
-                       "case $data in 2) exit 1 ;; 3 | 5) sleep 600 & echo $! > pid$data; wait ;; esac\n")
+            file.write(
+                "#!/bin/sh\nread -r data; echo $data >> seen\n"
+                "case $data in 2) exit 1 ;; 3 | 5) sleep 600 & echo $! > pid$data; wait ;; esac\n"
+            )
         os.chmod(file.name, 0o755)
         self.env.update(HEADWAY_ADDRESS=self.tcp_url, HEADWAY_TOKEN=token)
-        worker = self.shell(read_text(os.path.join(HERE, "..", "..", "docs", "examples", "http-worker.sh")))
+        worker = self.shell(
+            read_text(os.path.join(HERE, "..", "..", "docs", "examples", "http-worker.sh"))
+        )
         self.env.update(HEADWAY_ADDRESS="")
         for data in "123":
             self.run_headway("pub", "jobs", "mail", data)
@@ -310,12 +403,18 @@ class ExamplesTest(GroupsCase):
         group = self.ask("GET", "/groups/mail")[1]
         self.assertEqual([group[name] for name in ("done", "failed", "cancelled")], [2, 1, 1])
         self.run_headway("pub", "jobs", "mail", "5")
-        wait_until(lambda: os.path.exists(f"{self.folder}/pid5") and read_text(f"{self.folder}/pid5"), "the last job")
+        wait_until(
+            lambda: os.path.exists(f"{self.folder}/pid5") and read_text(f"{self.folder}/pid5"),
+            "the last job",
+        )
         worker.kill()
         worker.wait()
         for number in 3, 5:
             ps = ["ps", "-o", "state=", read_text(f"{self.folder}/pid{number}").strip()]
-            wait_until(lambda ps=ps: subprocess.run(ps, capture_output=True).stdout in (b"", b"Z\n"), "the end of the job")
+            wait_until(
+                lambda ps=ps: subprocess.run(ps, capture_output=True).stdout in (b"", b"Z\n"),
+                "the end of the job",
+            )
 
 
 if __name__ == "__main__":

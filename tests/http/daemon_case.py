@@ -7,7 +7,9 @@ import re
 import subprocess
 import sys
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "clients"))
+sys.path.insert(
+    1, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "clients")
+)
 import harness  # noqa: E402
 
 DOCS = pathlib.Path(__file__).parents[2] / "docs"
@@ -19,7 +21,11 @@ def example(page, part):
     """The one code block of `page` that contains `part`."""
     text = (DOCS / page).read_text(encoding="utf-8")
     fenced = re.compile(r"(?ms)^```\w*\n(.*?)^```")
-    found, = (block for block in fenced.findall(text) + re.findall(r"(?m)^(?:    .*\n)+", fenced.sub("", text)) if part in block)
+    (found,) = (
+        block
+        for block in fenced.findall(text) + re.findall(r"(?m)^(?:    .*\n)+", fenced.sub("", text))
+        if part in block
+    )
     return found
 
 
@@ -31,8 +37,12 @@ class DaemonCase(harness.Case):
     def setUp(self):
         self.headwayd = self.daemon(self.settings, self.arguments, has_tcp=self.has_tcp)
         self.folder = pathlib.Path(self.headwayd.folder)
-        self.environment = dict(self.headwayd.environment, PATH=f"{os.path.dirname(os.environ['HEADWAY'])}:{os.environ['PATH']}",
-                                S=f"{self.folder}/headway/http.sock", no_proxy="*")
+        self.environment = dict(
+            self.headwayd.environment,
+            PATH=f"{os.path.dirname(os.environ['HEADWAY'])}:{os.environ['PATH']}",
+            S=f"{self.folder}/headway/http.sock",
+            no_proxy="*",
+        )
 
     def ask(self, method, path, body=None, status=200, **headers):
         """Checks the status, and returns the JSON body."""
@@ -41,11 +51,22 @@ class DaemonCase(harness.Case):
         return answer.json() if answer.body else None
 
     def publish(self, *values, bus="b", topic="t", **members):
-        return self.ask("POST", f"/bus/{bus}/events", [{"topic": topic, "data": value, **members} for value in values])
+        return self.ask(
+            "POST",
+            f"/bus/{bus}/events",
+            [{"topic": topic, "data": value, **members} for value in values],
+        )
 
     def shell(self, script):
-        done = subprocess.run(["sh", "-ec", script], env=self.environment, cwd=self.folder, capture_output=True, text=True,
-                              timeout=harness.PATIENCE, check=False)
+        done = subprocess.run(
+            ["sh", "-ec", script],
+            env=self.environment,
+            cwd=self.folder,
+            capture_output=True,
+            text=True,
+            timeout=harness.PATIENCE,
+            check=False,
+        )
         self.assertEqual(done.returncode, 0, f"{script}\n{done.stderr}")
         return done.stdout.strip()
 

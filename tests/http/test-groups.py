@@ -16,7 +16,12 @@ class GroupCase(DaemonCase):
         return self.ask("POST", f"{GROUP}/take", {"waitMs": 0, **body})["jobs"]
 
     def settle(self, action, jobs, status=204, **body):
-        return self.ask("POST", f"{GROUP}/{action}", {"receipts": [job["receipt"] for job in jobs], **body}, status)
+        return self.ask(
+            "POST",
+            f"{GROUP}/{action}",
+            {"receipts": [job["receipt"] for job in jobs], **body},
+            status,
+        )
 
     def assert_counts(self, **counts):
         group = self.ask("GET", GROUP)
@@ -26,7 +31,9 @@ class GroupCase(DaemonCase):
         """A request that waits, once headwayd has read it."""
         connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20)
         self.addCleanup(connection.close)
-        connection.request("POST", path, body, {"Authorization": f"Bearer {self.headwayd.token}", **headers})
+        connection.request(
+            "POST", path, body, {"Authorization": f"Bearer {self.headwayd.token}", **headers}
+        )
         for _ in range(2):
             self.ask("GET", "/health")
         return connection
@@ -35,41 +42,68 @@ class GroupCase(DaemonCase):
 class RouteTest(GroupCase):
     def test_a_group_is_created_described_and_deleted(self):
         self.publish(1, 2, topic="a.x")
-        options = {"topics": ["a.*"], "types": ["message"], "from": "oldest", "by": "topic", "ordered": True, "attempts": 3, "retryMs": 5}
+        options = {
+            "topics": ["a.*"],
+            "types": ["message"],
+            "from": "oldest",
+            "by": "topic",
+            "ordered": True,
+            "attempts": 3,
+            "retryMs": 5,
+        }
         self.assertLessEqual(options.items(), self.ask("PUT", GROUP, options, 201).items())
         self.assertEqual(self.ask("PUT", GROUP, {"attempts": 4})["attempts"], 4)
         self.assertEqual(self.ask("PUT", GROUP, {"by": "principal"}, 409)["code"], "group_exists")
         self.assertEqual(self.ask("PUT", "/bus/b/groups/h", status=201)["topics"], [])
         self.assertEqual([group["name"] for group in self.ask("GET", "/bus/b/groups")], ["g", "h"])
-        wait_for(lambda: self.ask("GET", "/bus/b")["jobs"]["waiting"] == 4, "the count of both groups")
+        wait_for(
+            lambda: self.ask("GET", "/bus/b")["jobs"]["waiting"] == 4, "the count of both groups"
+        )
         self.ask("DELETE", GROUP, status=204)
         self.assertEqual(self.ask("GET", GROUP, status=404)["code"], "no_such_group")
-        self.assertEqual(self.headwayd.http("DELETE", "/bus/b").headers["Headway-Unfinished-Jobs"], "2")
+        self.assertEqual(
+            self.headwayd.http("DELETE", "/bus/b").headers["Headway-Unfinished-Jobs"], "2"
+        )
 
     def test_jobs_are_taken_and_settled(self):
         self.publish(*range(5))
-        first, = self.take()
-        self.assertEqual((first["attempt"], first["event"]["id"], first["event"]["data"]), (1, 1, 0))
+        (first,) = self.take()
+        self.assertEqual(
+            (first["attempt"], first["event"]["id"], first["event"]["data"]), (1, 1, 0)
+        )
         jobs = self.take(max=9, ack=[first["receipt"]], worker="w")
         self.assert_counts(inFlight=4, done=1)
         self.settle("ack", jobs[:1])
         self.settle("nack", jobs[1:2], delayMs=60_000)
         self.settle("nack", jobs[2:3], release=True)
-        self.assertEqual(self.settle("extend", jobs[2:], 200, leaseMs=5000, worker="w"),
-                         {"expired": [jobs[2]["receipt"]], "cancelled": []})
+        self.assertEqual(
+            self.settle("extend", jobs[2:], 200, leaseMs=5000, worker="w"),
+            {"expired": [jobs[2]["receipt"]], "cancelled": []},
+        )
         self.assert_counts(waiting=1, inFlight=1, retrying=1, done=2)
-        self.assertEqual([(job["event"]["data"], job["attempt"]) for job in self.take(max=9)], [(3, 1)])
+        self.assertEqual(
+            [(job["event"]["data"], job["attempt"]) for job in self.take(max=9)], [(3, 1)]
+        )
 
     def test_dead_letters_are_paged_retried_and_discarded(self):
         self.publish(*range(4))
         self.settle("nack", self.take(max=4), retry=False, reason='a "bad"\nday')
         page = self.ask("GET", f"{GROUP}/failed?limit=3")
-        self.assertEqual((page["jobs"][0]["reason"], page["jobs"][0]["attempts"], page["next"], page["more"]), ('a "bad"\nday', 1, 3, True))
+        self.assertEqual(
+            (page["jobs"][0]["reason"], page["jobs"][0]["attempts"], page["next"], page["more"]),
+            ('a "bad"\nday', 1, 3, True),
+        )
         page = self.ask("GET", f"{GROUP}/failed?after=3")
-        self.assertEqual(([job["event"]["data"] for job in page["jobs"]], page["more"]), ([3], False))
+        self.assertEqual(
+            ([job["event"]["data"] for job in page["jobs"]], page["more"]), ([3], False)
+        )
         for body in (None, {}, {"all": False}, {"all": True, "ids": [1]}):
             self.ask("POST", f"{GROUP}/failed/discard", body, 400)
-        for action, body, count in (("discard", {"ids": []}, 0), ("discard", {"ids": [1, 9]}, 1), ("retry", {"all": True}, 3)):
+        for action, body, count in (
+            ("discard", {"ids": []}, 0),
+            ("discard", {"ids": [1, 9]}, 1),
+            ("retry", {"all": True}, 3),
+        ):
             self.assertEqual(self.ask("POST", f"{GROUP}/failed/{action}", body), {"count": count})
         self.assert_counts(waiting=3, done=1)
 
@@ -77,33 +111,53 @@ class RouteTest(GroupCase):
         self.ask("POST", f"{GROUP}/take", status=404)
         self.publish(1)
         for method, path, body, said in (
-                ("PUT", "", {"topic": ["a"]}, "topics"),
-                ("PUT", "", {"attempts": "3"}, "integer"), ("PUT", "", {"attempts": -1}, "integer"), ("PUT", "", {"attempts": 0}, "1000"),
-                ("PUT", "", [], "object"), ("PUT", "%00x", {}, "name"), ("POST", "/take", {"max": 1025}, "1024"),
-                ("POST", "/take", {"waitMs": 20_001}, "20000"), ("POST", "/take", {"worker": ""}, "96"),
-                ("POST", "/take?max=2", {}, "max")):
+            ("PUT", "", {"topic": ["a"]}, "topics"),
+            ("PUT", "", {"attempts": "3"}, "integer"),
+            ("PUT", "", {"attempts": -1}, "integer"),
+            ("PUT", "", {"attempts": 0}, "1000"),
+            ("PUT", "", [], "object"),
+            ("PUT", "%00x", {}, "name"),
+            ("POST", "/take", {"max": 1025}, "1024"),
+            ("POST", "/take", {"waitMs": 20_001}, "20000"),
+            ("POST", "/take", {"worker": ""}, "96"),
+            ("POST", "/take?max=2", {}, "max"),
+        ):
             self.assertIn(said, self.ask(method, GROUP + path, body, 400)["error"], (path, body))
         self.assertEqual(self.ask("GET", "/bus/b/groups"), [])
         jobs = self.take()
         self.assertIn("receipts", self.ask("POST", f"{GROUP}/ack", {}, 400)["error"])
         self.settle("ack", jobs + [{"receipt": "junk!"}], 400)
         self.assert_counts(inFlight=1)
-        self.assertEqual(self.headwayd.http("POST", GROUP).headers["Allow"], "GET, HEAD, PUT, DELETE")
-        self.assertEqual(self.headwayd.http("POST", "/bus/b/scheduled").headers["Allow"], "GET, HEAD, DELETE")
+        self.assertEqual(
+            self.headwayd.http("POST", GROUP).headers["Allow"], "GET, HEAD, PUT, DELETE"
+        )
+        self.assertEqual(
+            self.headwayd.http("POST", "/bus/b/scheduled").headers["Allow"], "GET, HEAD, DELETE"
+        )
         self.ask("POST", f"{GROUP}/other", status=404)
 
     def test_the_description_of_a_group_can_be_put_back(self):
         self.publish(1)
-        for group, options in (("all", {}), ("some", {"topics": ["t"], "types": ["message"], "rate": "5/s", "reportTo": "r"})):
+        for group, options in (
+            ("all", {}),
+            ("some", {"topics": ["t"], "types": ["message"], "rate": "5/s", "reportTo": "r"}),
+        ):
             described = self.ask("PUT", f"/bus/b/groups/{group}", options, 201)
             for name, status in ((group, 200), (f"{group}-copy", 201)):
-                answer = self.ask("PUT", f"/bus/b/groups/{name}", {**described, "attempts": 3, "done": 9}, status)
-                self.assertEqual([answer[member] for member in ("name", "topics", "types", "attempts", "done")],
-                                 [name, described["topics"], described["types"], 3, 0])
+                answer = self.ask(
+                    "PUT", f"/bus/b/groups/{name}", {**described, "attempts": 3, "done": 9}, status
+                )
+                self.assertEqual(
+                    [answer[member] for member in ("name", "topics", "types", "attempts", "done")],
+                    [name, described["topics"], described["types"], 3, 0],
+                )
 
     def test_an_empty_list_of_topics_widens_nothing(self):
         self.publish(1)
-        token = "Bearer " + self.ask("POST", "/tokens", {"name": "w", "rights": "work b t"}, 201)["token"]
+        token = (
+            "Bearer "
+            + self.ask("POST", "/tokens", {"name": "w", "rights": "work b t"}, 201)["token"]
+        )
         self.ask("PUT", GROUP, {"topics": []}, 403, Authorization=token)
         self.ask("PUT", GROUP, {"topics": ["t"]}, 201, Authorization=token)
         self.ask("PUT", GROUP, {"topics": []}, 409)
@@ -111,11 +165,19 @@ class RouteTest(GroupCase):
     def test_taking_needs_the_permission_to_work(self):
         self.publish(1)
         self.ask("PUT", GROUP, status=201)
-        reader, worker = (f"Bearer {self.shell(f'headway token create {verb} {verb} b')}" for verb in ("subscribe", "work"))
+        reader, worker = (
+            f"Bearer {self.shell(f'headway token create {verb} {verb} b')}"
+            for verb in ("subscribe", "work")
+        )
         ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": "https://a.example"})["ticket"]
         self.ask("POST", f"{GROUP}/take", status=403, Authorization=reader)
         self.ask("POST", f"{GROUP}/take?ticket={ticket}", status=403, Origin="https://a.example")
-        self.assertIn("origin_refused", self.shell(f"curl -s --unix-socket $S -H 'Origin: https://a.example' -d '' localhost{GROUP}/take"))
+        self.assertIn(
+            "origin_refused",
+            self.shell(
+                f"curl -s --unix-socket $S -H 'Origin: https://a.example' -d '' localhost{GROUP}/take"
+            ),
+        )
         self.assertEqual(len(self.ask("POST", f"{GROUP}/take", Authorization=worker)["jobs"]), 1)
         self.ask("POST", f"{GROUP}/failed/discard", {"all": True}, 403, Authorization=worker)
         waiting = self.begin(f"{GROUP}/take", "", Authorization=worker)
@@ -131,14 +193,19 @@ class WaitTest(GroupCase):
         half.sock.shutdown(socket.SHUT_WR)
         self.assertEqual(json.load(half.getresponse()), {"jobs": [], "lost": 0})
         self.publish(1, 2)
-        self.assertEqual([job["event"]["data"] for job in json.load(patient.getresponse())["jobs"]], [1])
+        self.assertEqual(
+            [job["event"]["data"] for job in json.load(patient.getresponse())["jobs"]], [1]
+        )
         self.assert_counts(waiting=1, inFlight=1)
 
     def test_a_wait_ends_with_the_group_the_bus_or_headwayd(self):
         self.ask("PUT", "/bus/b", status=201)
         self.assertIs(self.ask("POST", f"{GROUP}/take", {"untilEmpty": True})["empty"], True)
-        for end, status in ((lambda: self.headwayd.http("DELETE", GROUP), 404), (self.headwayd.restart, 503),
-                            (lambda: self.headwayd.http("DELETE", "/bus/b"), 410)):
+        for end, status in (
+            (lambda: self.headwayd.http("DELETE", GROUP), 404),
+            (self.headwayd.restart, 503),
+            (lambda: self.headwayd.http("DELETE", "/bus/b"), 410),
+        ):
             waiting = self.begin(f"{GROUP}/take", "")
             end()
             self.assertEqual(waiting.getresponse().status, status)
@@ -147,21 +214,28 @@ class WaitTest(GroupCase):
 class FullBusTest(GroupCase):
     def setUp(self):
         super().setUp()
-        bus = self.ask("PUT", "/bus/b", {"storage": "durable", "whenFull": "refuse", "keepBytes": 2**20}, 201)
+        bus = self.ask(
+            "PUT", "/bus/b", {"storage": "durable", "whenFull": "refuse", "keepBytes": 2**20}, 201
+        )
         self.assertEqual(bus["whenFull"], "refuse")
         self.ask("PUT", GROUP, status=201)
 
     def test_a_publish_is_refused_until_jobs_are_done(self):
         self.ask("POST", "/bus/b/topics/t", "x" * 400_000)
         answer = self.headwayd.http("POST", "/bus/b/topics/t", "x" * 400_000)
-        self.assertEqual((answer.status, answer.json()["code"], answer.headers["Retry-After"]), (429, "bus_full", "1"))
+        self.assertEqual(
+            (answer.status, answer.json()["code"], answer.headers["Retry-After"]),
+            (429, "bus_full", "1"),
+        )
         self.assertRegex(answer.json()["error"], 'group "g".*keep-bytes')
         self.ask("POST", "/bus/b/topics/t", "x" * (2**20 - 10), 413)
         self.settle("ack", self.take())
         self.ask("POST", "/bus/b/topics/t", "x" * 400_000)
 
     def test_lines_wait_for_room(self):
-        lines = "".join(json.dumps({"topic": "t", "data": [number, "x" * 3000]}) + "\n" for number in range(600))
+        lines = "".join(
+            json.dumps({"topic": "t", "data": [number, "x" * 3000]}) + "\n" for number in range(600)
+        )
         publisher = self.begin("/bus/b/events", lines, **{"Content-Type": "application/x-ndjson"})
         wait_for(lambda: self.ask("GET", GROUP)["waiting"] > 100, "a backlog")
         self.assertLess(self.ask("GET", GROUP)["waiting"], 200)
@@ -170,7 +244,9 @@ class FullBusTest(GroupCase):
             jobs = self.take(max=1024, waitMs=10_000, ack=[job["receipt"] for job in jobs])
             self.assertTrue(jobs)
             seen += [job["event"]["data"][0] for job in jobs]
-        self.assertEqual((seen, json.load(publisher.getresponse())["count"]), (list(range(600)), 600))
+        self.assertEqual(
+            (seen, json.load(publisher.getresponse())["count"]), (list(range(600)), 600)
+        )
 
 
 if __name__ == "__main__":

@@ -27,7 +27,9 @@ class LogCase(DaemonCase):
         """The events of a stream, up to and including `replay_complete`."""
         connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20)
         self.addCleanup(connection.close)
-        connection.request("GET", query, headers={"Authorization": f"Bearer {self.headwayd.token}", **headers})
+        connection.request(
+            "GET", query, headers={"Authorization": f"Bearer {self.headwayd.token}", **headers}
+        )
         events = []
         for line in connection.getresponse():
             if line.startswith(b"data: "):
@@ -40,19 +42,34 @@ class LogCase(DaemonCase):
 class PageTest(LogCase):
     def test_a_page_has_events_and_the_next_position(self):
         epoch = self.ask("PUT", "/bus/b", status=201)["epoch"][:8]
-        self.assertEqual(self.page(), {"events": [], "next": f"0@{epoch}", "more": False, "gaps": []})
+        self.assertEqual(
+            self.page(), {"events": [], "next": f"0@{epoch}", "more": False, "gaps": []}
+        )
         self.publish(1, 2, 3)
-        for query, found, position, more in (("", [1, 2, 3], 3, False), ("limit=3", [1, 2, 3], 3, False), ("limit=2", [1, 2], 2, True),
-                                             (f"after=2@{epoch}", [3], 3, False), ("after=3", [], 3, False), ("topic=x", [], 3, False)):
+        for query, found, position, more in (
+            ("", [1, 2, 3], 3, False),
+            ("limit=3", [1, 2, 3], 3, False),
+            ("limit=2", [1, 2], 2, True),
+            (f"after=2@{epoch}", [3], 3, False),
+            ("after=3", [], 3, False),
+            ("topic=x", [], 3, False),
+        ):
             page = self.page(query)
-            self.assertEqual((data_of(page["events"]), page["next"], page["more"]), (found, f"{position}@{epoch}", more), query)
+            self.assertEqual(
+                (data_of(page["events"]), page["next"], page["more"]),
+                (found, f"{position}@{epoch}", more),
+                query,
+            )
 
     def test_a_page_has_at_most_1000_events_or_1_mib_but_always_one_event(self):
         self.publish(*range(1001))
         self.assertEqual((len(self.read()), len(self.read("limit=5000"))), (1000, 1001))
         self.publish(*["x" * 400_000] * 3, "x" * (2**20 - 10))
         pages = [self.page(f"after={after}") for after in (1001, 1003, 1004)]
-        self.assertEqual([(len(page["events"]), page["more"]) for page in pages], [(2, True), (1, True), (1, False)])
+        self.assertEqual(
+            [(len(page["events"]), page["more"]) for page in pages],
+            [(2, True), (1, True), (1, False)],
+        )
 
     def test_counts_and_times_select_matching_events(self):
         self.ask("PUT", "/bus/b", {"storage": "durable", "ringSize": 4}, 201)
@@ -60,10 +77,17 @@ class PageTest(LogCase):
         self.publish(*range(3000), type="noise")
         middle = f"@{time.time():.6f}"
         self.publish(4, topic="rare")
-        for query, found in (("last=2&topic=rare", [3, 4]), ("last=2&types=message&before=3", [1, 2]), ("last=0", []),
-                             (f"since={middle}", [4]), (f"until={middle}&topic=rare", [1, 2, 3]), ("until=1h", []),
-                             ("until=2001-01-01T00:00:00+01:00", []),
-                             ("since=10m&topic=rare", [1, 2, 3, 4]), ("since=2001-01-01T00:00:00Z&limit=1", [1])):
+        for query, found in (
+            ("last=2&topic=rare", [3, 4]),
+            ("last=2&types=message&before=3", [1, 2]),
+            ("last=0", []),
+            (f"since={middle}", [4]),
+            (f"until={middle}&topic=rare", [1, 2, 3]),
+            ("until=1h", []),
+            ("until=2001-01-01T00:00:00+01:00", []),
+            ("since=10m&topic=rare", [1, 2, 3, 4]),
+            ("since=2001-01-01T00:00:00Z&limit=1", [1]),
+        ):
             self.assertEqual(self.read(query), found, query)
         self.assertEqual(data_of(self.stream("/bus/b/events?last=2&topic=rare")), [3, 4])
         self.assertEqual(data_of(self.stream(f"/bus/b/events?since={middle}")), [4])
@@ -71,13 +95,22 @@ class PageTest(LogCase):
     def test_a_reconnecting_stream_ignores_last_and_since(self):
         self.publish(1, 2, 3)
         for query in ("last=1", "since=0s"):
-            self.assertEqual(data_of(self.stream(f"/bus/b/events?{query}", **{"Last-Event-ID": "1"})), [2, 3], query)
-        self.assertEqual(data_of(self.stream("/session/b/events?last=1&until=junk", **{"Last-Event-ID": "0"})), [1, 2, 3])
+            self.assertEqual(
+                data_of(self.stream(f"/bus/b/events?{query}", **{"Last-Event-ID": "1"})),
+                [2, 3],
+                query,
+            )
+        self.assertEqual(
+            data_of(self.stream("/session/b/events?last=1&until=junk", **{"Last-Event-ID": "0"})),
+            [1, 2, 3],
+        )
 
     def test_a_stream_can_do_without_chunks(self):
         self.publish(1)
         answer = self.headwayd.http("GET", "/bus/b/events?follow=0", Prefer="wait=1, unchunked")
-        self.assertEqual((answer.headers["Transfer-Encoding"], answer.headers["Connection"]), (None, "close"))
+        self.assertEqual(
+            (answer.headers["Transfer-Encoding"], answer.headers["Connection"]), (None, "close")
+        )
         self.assertRegex(answer.body, rb'(?s)^retry: 3000\nid: 1@.*"reason":"end".*\n\n$')
 
     def test_missing_events_are_a_gap_or_truncation(self):
@@ -85,18 +118,36 @@ class PageTest(LogCase):
         self.publish(1, 2, 3)
         self.assertNotIn("truncated", self.page())
         self.publish(4, 5)
-        for query, is_truncated in (("", True), ("limit=1", True), ("last=9", True), ("last=2", None)):
+        for query, is_truncated in (
+            ("", True),
+            ("limit=1", True),
+            ("last=9", True),
+            ("last=2", None),
+        ):
             page = self.page(query)
             self.assertEqual((page.get("truncated"), page["gaps"]), (is_truncated, []), query)
         self.assertIs(self.stream("/bus/b/events?after=0")[-1]["data"]["truncated"], True)
-        self.assertEqual(self.page("after=1")["gaps"], [{"reason": "ring", "count": 1, "firstId": 2, "lastId": 2}])
-        self.assertEqual([gap["reason"] for gap in self.page("after=1@00000000")["gaps"]], ["unknown_position"])
+        self.assertEqual(
+            self.page("after=1")["gaps"],
+            [{"reason": "ring", "count": 1, "firstId": 2, "lastId": 2}],
+        )
+        self.assertEqual(
+            [gap["reason"] for gap in self.page("after=1@00000000")["gaps"]], ["unknown_position"]
+        )
 
     def test_bad_parameters_show_a_valid_form(self):
         self.ask("GET", "/bus/b/log", status=404)
         self.publish(1)
-        for query, said in (("since=tuesday", "10m"), ("until=", "10m"), ("last=-1", "such as"), ("after=x", "17@"), ("limit=0", "from 1"),
-                            ("wait=61", "0 to 60"), ("wait=1&wait=1", "more than once"), ("fair=1", "limit")):
+        for query, said in (
+            ("since=tuesday", "10m"),
+            ("until=", "10m"),
+            ("last=-1", "such as"),
+            ("after=x", "17@"),
+            ("limit=0", "from 1"),
+            ("wait=61", "0 to 60"),
+            ("wait=1&wait=1", "more than once"),
+            ("fair=1", "limit"),
+        ):
             self.assertIn(said, self.page(query, status=400)["error"], query)
         self.ask("POST", "/bus/b/log", status=405)
         self.ask("GET", "/session/b/log", status=404)
@@ -104,8 +155,12 @@ class PageTest(LogCase):
     def test_a_ticket_reads_only_its_topics(self):
         self.publish(1, topic="mine")
         self.publish(2, topic="other")
-        ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": "https://a.example", "topics": ["mine"]})["ticket"]
-        self.assertEqual(data_of(self.page(f"ticket={ticket}&last=1", Origin="https://a.example")["events"]), [1])
+        ticket = self.ask(
+            "POST", "/tickets", {"bus": "b", "origin": "https://a.example", "topics": ["mine"]}
+        )["ticket"]
+        self.assertEqual(
+            data_of(self.page(f"ticket={ticket}&last=1", Origin="https://a.example")["events"]), [1]
+        )
         self.page(f"ticket={ticket}&topic=other", status=403, Origin="https://a.example")
 
 
@@ -114,7 +169,11 @@ class WaitTest(LogCase):
         """A long poll, once headwayd has read it."""
         connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20)
         self.addCleanup(connection.close)
-        connection.request("GET", f"/bus/b/log?{query}", headers={"Authorization": f"Bearer {self.headwayd.token}", **rest})
+        connection.request(
+            "GET",
+            f"/bus/b/log?{query}",
+            headers={"Authorization": f"Bearer {self.headwayd.token}", **rest},
+        )
         for _ in range(2):
             self.ask("GET", "/health")
         return connection
@@ -143,11 +202,16 @@ class WaitTest(LogCase):
         self.assertRegex(json.load(poll.getresponse())["next"], "^1@")
         poll = self.begin("after=1&wait=60")
         self.ask("DELETE", "/bus/b", status=204)
-        self.assertEqual([event["type"] for event in json.load(poll.getresponse())["events"]], ["session_closed"])
+        self.assertEqual(
+            [event["type"] for event in json.load(poll.getresponse())["events"]], ["session_closed"]
+        )
 
     def test_it_ends_with_its_permission(self):
         self.publish(1)
-        poll = self.begin("after=1&wait=60", Authorization="Bearer " + self.shell("headway token create reader subscribe b"))
+        poll = self.begin(
+            "after=1&wait=60",
+            Authorization="Bearer " + self.shell("headway token create reader subscribe b"),
+        )
         self.shell("headway token revoke reader")
         self.publish("secret")
         self.assertIn(poll.getresponse().status, (401, 403))
@@ -188,11 +252,17 @@ class SlowReaderTest(LogCase):
         self.publish("x" * 900_000)
         connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20)
         self.addCleanup(connection.close)
-        connection.request("GET", "/bus/b/events?follow=0", headers={"Authorization": f"Bearer {self.headwayd.token}"})
+        connection.request(
+            "GET",
+            "/bus/b/events?follow=0",
+            headers={"Authorization": f"Bearer {self.headwayd.token}"},
+        )
         response = connection.getresponse()
         start = response.read(780_000)
         time.sleep(0.5)
-        self.assertRegex((start + response.read())[-300:], rb'"type":"closed","data":{"reason":"end"}')
+        self.assertRegex(
+            (start + response.read())[-300:], rb'"type":"closed","data":{"reason":"end"}'
+        )
 
 
 if __name__ == "__main__":

@@ -40,7 +40,9 @@ class SeveralPrincipals(Case):
     def overtake(self, retry_ms=30000, stops=False, verdict="accept(None)"):
         """Returns when event 1 is answered, event 2 waits for a handler, and event 3 is stored."""
         self.run_headway("create", "b", "--storage=durable")
-        program = self.script(PROGRAM.format(sends=self.sends, retry_ms=retry_ms, stops=stops, verdict=verdict))
+        program = self.script(
+            PROGRAM.format(sends=self.sends, retry_ms=retry_ms, stops=stops, verdict=verdict)
+        )
         self.wait(lambda: self.last_id("b") == 1)
         self.proceed(program)
         program.wait_lines(1)
@@ -94,14 +96,16 @@ class Command(Case):
         return writer, handler
 
     def handle(self, action):
-        handler = self.script(f"""
+        handler = self.script(
+            f"""
             held = []
             handler = Headway.Handler(client=client, bus='b', patterns=['t'], phase=Headway.Phase.PRE, timeout_ms=60000)
             handler.connect('request', lambda _, request: ({action}))
             handler.start()
             while not handler.props.registered: GLib.MainContext.default().iteration(True)
             print('registered')
-            GLib.MainLoop().run()""")
+            GLib.MainLoop().run()"""
+        )
         handler.wait_lines(1)
         return handler
 

@@ -14,7 +14,8 @@ FLOOD = topic_lines(range(10000))
 
 class History(Case):
     def test_a_history_is_selected_by_count_and_time_and_ends(self):
-        program = self.script("""
+        program = self.script(
+            """
             import datetime
             def read(**options):
                 events = Headway.Subscription(client=client, bus='b', **options)
@@ -28,40 +29,58 @@ class History(Case):
             read(follow=False, since=times[4])
             read(since=times[1], until=times[4], last=2)
             read(follow=False, patterns=['none'])
-            read(follow=False, position='4')""")
-        self.assertEqual(self.output(program), ["[1, 2, 3, 4, 5, 6] 6 True False", "[3, 5] 6 True False", "[5, 6] 6 True False",
-                                                "[3, 4] 4 True False", "[] 6 True False", "[5, 6] 6 True False"])
+            read(follow=False, position='4')"""
+        )
+        self.assertEqual(
+            self.output(program),
+            [
+                "[1, 2, 3, 4, 5, 6] 6 True False",
+                "[3, 5] 6 True False",
+                "[5, 6] 6 True False",
+                "[3, 4] 4 True False",
+                "[] 6 True False",
+                "[5, 6] 6 True False",
+            ],
+        )
 
     def test_a_history_says_that_it_is_truncated_and_waits_for_nothing(self):
         self.run_headway("create", "b", "--ring-size=3")
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(5)))
-        program = self.script("""
+        program = self.script(
+            """
             events = Headway.Subscription(client=client, bus='b', follow=False)
             print([(event.json, event.lost) for event in events], events.truncated)
             for bus in 'missing', 'b':
                 try: list(Headway.Subscription(client=client, bus=bus, follow=False))
                 except Headway.Error as error: print(Headway.Error(error.code).value_nick)
-                sys.stdin.readline()""")
+                sys.stdin.readline()"""
+        )
         program.wait_lines(2)
         self.stop_daemon()
         program.process.stdin.close()
-        self.assertEqual(self.output(program), ["[(2, 0), (3, 0), (4, 0)] True", "no-such-bus", "unavailable"])
+        self.assertEqual(
+            self.output(program), ["[(2, 0), (3, 0), (4, 0)] True", "no-such-bus", "unavailable"]
+        )
 
     def test_a_resumed_history_keeps_its_start_and_its_end(self):
-        program = self.script("""
+        program = self.script(
+            """
             for n in range(1, 7): client.publish('b', 't', n)
             events = Headway.Subscription(client=client, bus='b', follow=False, last=4)
             print(next(iter(events)).json)
             client.publish('b', 't', 7)
-            print([event.json for event in events])""")
+            print([event.json for event in events])"""
+        )
         self.assertEqual(self.output(program), ["3", "[4, 5, 6]"])
 
     def test_last_is_not_applied_again_after_a_restart(self):
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(3)))
-        program = self.script("""
+        program = self.script(
+            """
             events = Headway.Subscription(client=client, bus='b', last=1)
             print(events.next().json); input()
-            print([events.next().json for _ in range(3)])""")
+            print([events.next().json for _ in range(3)])"""
+        )
         program.wait_lines(1)
         self.restart_daemon()
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(3, 6)))
@@ -69,8 +88,15 @@ class History(Case):
         self.assertEqual(self.output(program), ["2", "[3, 4, 5]"])
 
     def retain(self, **values):
-        self.run_headway("pub", "b", "--ndjson", stdin="".join(json.dumps({"topic": f"v.{name}", "data": data, "retain": True}) + "\n"
-                                                               for name, data in values.items()))
+        self.run_headway(
+            "pub",
+            "b",
+            "--ndjson",
+            stdin="".join(
+                json.dumps({"topic": f"v.{name}", "data": data, "retain": True}) + "\n"
+                for name, data in values.items()
+            ),
+        )
 
     def change_values_inside_a_gap(self, program):
         program.wait_lines(1)
@@ -82,7 +108,8 @@ class History(Case):
     def test_only_changes_and_removals_follow_a_gap(self):
         self.run_headway("create", "b", "--ring-size=10")
         self.retain(same=1, changed=1, removed=1)
-        program = self.script("""
+        program = self.script(
+            """
             events = Headway.Subscription(client=client, bus='b', values=True)
             print([events.next().topic for _ in range(3)]); input()
             seen = []
@@ -91,27 +118,36 @@ class History(Case):
             client.publish('b', 'end', 0)
             while (event := events.next()).topic != 'end':
                 if event.topic.startswith('v.'): seen.append((event.topic, event.json))
-            print(sorted(seen), events.position.partition('@')[0] == str(event.id))""")
+            print(sorted(seen), events.position.partition('@')[0] == str(event.id))"""
+        )
         self.change_values_inside_a_gap(program)
-        self.assertEqual(self.output(program)[1], "[('v.added', 1), ('v.changed', 2), ('v.removed', None)] True")
+        self.assertEqual(
+            self.output(program)[1], "[('v.added', 1), ('v.changed', 2), ('v.removed', None)] True"
+        )
 
     def test_a_reconnect_in_the_middle_of_resent_values_misses_none(self):
         self.run_headway("create", "b", "--ring-size=10")
         self.retain(same=1, changed=1, removed=1)
-        program = self.script("""
+        program = self.script(
+            """
             events = Headway.Subscription(client=client, bus='b', values=True, patterns=['v.*'])
             print([events.next().topic for _ in range(3)]); events.pause(); input()
-            print(sorted((event.topic, event.json) for event in (next(iter(events)) for _ in range(3))))""")
+            print(sorted((event.topic, event.json) for event in (next(iter(events)) for _ in range(3))))"""
+        )
         self.change_values_inside_a_gap(program)
-        self.assertEqual(self.output(program)[1], "[('v.added', 1), ('v.changed', 2), ('v.removed', None)]")
+        self.assertEqual(
+            self.output(program)[1], "[('v.added', 1), ('v.changed', 2), ('v.removed', None)]"
+        )
 
     def test_a_list_shows_null_for_values_that_a_crash_removed(self):
         self.retain(a=1)
-        program = self.script("""
+        program = self.script(
+            """
             topics, loop = Headway.TopicList(client=client, bus='b'), GLib.MainContext.default()
             while not topics.ready: loop.iteration(True)
             print(topics.lookup('v.a').event.json)
-            while topics.lookup('v.a').event.json is not None: loop.iteration(True)""")
+            while topics.lookup('v.a').event.json is not None: loop.iteration(True)"""
+        )
         program.wait_lines(1)
         self.restart_daemon(signal.SIGKILL)
         self.assertEqual(self.output(program), ["1"])

@@ -24,7 +24,8 @@ class Jobs(Case):
         return self.script(PRELUDE + text)
 
     def test_a_blocked_worker_learns_of_a_cancellation_and_of_a_lost_lease(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(2)
             one = worker(attempts=1, batch=2)
             first, second = one.next(), one.next()
@@ -36,11 +37,13 @@ class Jobs(Case):
             jobs(1)
             third = one.next()
             until(third.cancellable.is_cancelled)
-            print(third.is_lease_lost())""")
+            print(third.is_lease_lost())"""
+        )
         self.assertEqual(self.output(program), ["1", "cancelled False False", "True"])
 
     def test_large_results_are_sent_in_several_requests(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(20)
             one = worker(batch=20)
             for job in [one.next() for _ in range(20)]:
@@ -48,19 +51,23 @@ class Jobs(Case):
                     try: job.ack_with_result(bad)
                     except Headway.Error as error: assert error.code == Headway.Error.INVALID_OPTION
                 job.ack_with_result(json.dumps('x' * 65534))
-            print({len(job['result']) for job in client.wait_for_jobs('b', {'ids': range(1, 21)})})""")
+            print({len(job['result']) for job in client.wait_for_jobs('b', {'ids': range(1, 21)})})"""
+        )
         self.assertEqual(self.output(program), ["{65536}"])
 
     def test_a_long_reason_keeps_its_end(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(1)
             worker().next().fail('start' + 'ä' * 500000 + 'end')
             reason = client.wait_for_jobs('b')[0]['reason']
-            print(reason[:6], reason[-4:], '\\ufffd' in reason)""")
+            print(reason[:6], reason[-4:], '\\ufffd' in reason)"""
+        )
         self.assertEqual(self.output(program), ["startä äend False"])
 
     def test_a_wait_outlasts_a_crash_and_delays_no_other_call(self):
-        program = self.work("""
+        program = self.work(
+            """
             async def main():
                 jobs(600)
                 waiting = asyncio.ensure_future(client.wait_for_jobs_async('b', {'ids': range(600, 0, -1)}))
@@ -68,21 +75,25 @@ class Jobs(Case):
                 except GLib.Error as error: print(error.code == Gio.IOErrorEnum.TIMED_OUT)
                 await asyncio.to_thread(input)
                 print(await client.cancel_jobs_async('b', {'all': True}), [job['id'] for job in await waiting] == list(range(1, 601)))
-            asyncio.run(main())""")
+            asyncio.run(main())"""
+        )
         program.wait_lines(1)
         self.restart_daemon(signal.SIGKILL)
         self.proceed(program)
         self.assertEqual(self.output(program), ["True", "600 True"])
 
     def test_newest_only(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(3)
             for job in Headway.Worker(client=client, bus='b', group='new', newest_only=True, until_empty=True):
-                with job: print(job.event.id)""")
+                with job: print(job.event.id)"""
+        )
         self.assertEqual(self.output(program), ["3"])
 
     def test_gjs_handles_a_cancellation_in_its_main_loop(self):
-        program = self.gjs("""
+        program = self.gjs(
+            """
             client.publish('b', 't', 1);
             const job = await new Headway.Worker({client, bus: 'b', group: 'g'}).next_async();
             const waiting = client.wait_for_jobs_async('b', {ids: [1]});
@@ -90,7 +101,8 @@ class Jobs(Case):
             job.set_progress(1);
             print(await client.cancel_jobs_async('b', {ids: [1]}), client.retry_jobs('b', {all: true}), client.list_jobs('b').n_children());
             const group = client.change_group('b', 'g', {max_running: 2}).recursiveUnpack();
-            print((await waiting).recursiveUnpack()[0].result, group['max-running']);""")
+            print((await waiting).recursiveUnpack()[0].result, group['max-running']);"""
+        )
         self.assertEqual(self.output(program), ["1 0 1", '{"lost":false} 2'])
 
 
@@ -99,7 +111,8 @@ class JobsOverHttp(Jobs):
 
     def test_short_jobs_are_never_extended(self):
         line = self.open_line()
-        program = self.work(f"""
+        program = self.work(
+            f"""
             client = Headway.Client(uri={line.uri!r}, token_file={self.ready["tokenFile"]!r})
             jobs(30)
             one = worker()
@@ -110,7 +123,8 @@ class JobsOverHttp(Jobs):
                 held.ack()
                 longest, start, held = max(longest, time.monotonic() - start), taken, job
             held.ack()
-            print(longest < 1)""")
+            print(longest < 1)"""
+        )
         if self.output(program) == ["True"]:
             self.assertEqual(line.extensions, 0)
 

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The library in real programs: exit, fork, signals, loops, asyncio, and servers that ask for patience."""
+"""The library in real programs: exit, fork, signals, loops, asyncio, and servers that ask for
+patience.
+"""
 
 import email.utils
 import http.client
@@ -20,39 +22,56 @@ from lib_case import HEADWAYD, Case, main, topic_lines  # noqa: E402
 
 class Programs(Case):
     def test_sent_events_leave_while_the_program_blocks(self):
-        program = self.script("""
+        program = self.script(
+            """
             publishers = [Headway.Publisher(client=client, bus=f'b{count}') for count in (17, 3000)]
             for publisher in publishers:
                 for n in range(int(publisher.bus[1:])): publisher.send('t', n)
-            input()""")
+            input()"""
+        )
         self.wait(lambda: (self.last_id("b17"), self.last_id("b3000")) == (17, 3000))
         self.proceed(program)
         self.output(program)
 
     def test_dropping_the_publisher_and_exit_flush(self):
-        program = self.script("""
+        program = self.script(
+            """
             import ctypes
             for bus in 'dropped', 'kept':
                 publisher = Headway.Publisher(client=client, bus=bus)
                 for n in range(3000): publisher.send('t', n)
             print(client.describe_bus('dropped')['last-event-id'])
             for n in range(3000): publisher.send('t', n)
-            ctypes.CDLL(None).exit(0)""")
+            ctypes.CDLL(None).exit(0)"""
+        )
         self.assertEqual((self.output(program), self.last_id("kept")), (["3000"], 6000))
 
     def test_exit_completes_asynchronous_publishes(self):
-        python = self.script("""
+        python = self.script(
+            """
             async def main():
                 for n in range(200): client.publish_async('python', 't', n)
-            asyncio.run(main())""")
+            asyncio.run(main())"""
+        )
         javascript = self.gjs("for (let n = 0; n < 200; n++) client.publish_async('gjs', 't', n);")
-        self.assertEqual((self.output(python), self.output(javascript), self.last_id("python"), self.last_id("gjs")), ([], [], 200, 200))
-        refused = self.gjs("for (const topic of ['t', 't', 'a..b', 't']) client.publish_async('b', topic, 1);")
+        self.assertEqual(
+            (
+                self.output(python),
+                self.output(javascript),
+                self.last_id("python"),
+                self.last_id("gjs"),
+            ),
+            ([], [], 200, 200),
+        )
+        refused = self.gjs(
+            "for (const topic of ['t', 't', 'a..b', 't']) client.publish_async('b', topic, 1);"
+        )
         self.assertEqual((refused.wait_exit(), self.last_id("b")), (0, 3))
-        self.assertRegex("\n".join(refused.err), '1 of the asynchronous publishes.*topic')
+        self.assertRegex("\n".join(refused.err), "1 of the asynchronous publishes.*topic")
 
     def test_with_blocks_flush_the_publishers(self):
-        program = self.script("""
+        program = self.script(
+            """
             async def main():
                 async with Headway.Publisher(client=client, bus='async') as publisher:
                     for n in range(500): await publisher.send_async('t', n)
@@ -60,22 +79,29 @@ class Programs(Case):
             asyncio.run(main())
             with client:
                 publisher = Headway.Publisher(client=client, bus='b')
-                for n in range(500): publisher.send('t', n)""")
+                for n in range(500): publisher.send('t', n)"""
+        )
         self.assertEqual((self.output(program), self.last_id("b")), (["500"], 500))
 
     def test_a_final_flush_that_fails_is_logged(self):
-        program = self.script("""
+        program = self.script(
+            """
             Headway.Publisher(client=client, bus='b').send('a..b', 1)
             print('refused'); input()
-            Headway.Publisher(client=Headway.Client(uri=client.uri, retry_ms=100), bus='b').send('t', 1)""")
+            Headway.Publisher(client=Headway.Client(uri=client.uri, retry_ms=100), bus='b').send('t', 1)"""
+        )
         program.wait_lines(1)
         self.stop_daemon()
         self.proceed(program)
         program.wait_exit()
-        self.assertRegex("\n".join(program.err), '(?s)1 of the events sent to bus "b" were not confirmed: [^\n]*topic.*1 of the events')
+        self.assertRegex(
+            "\n".join(program.err),
+            '(?s)1 of the events sent to bus "b" were not confirmed: [^\n]*topic.*1 of the events',
+        )
 
     def test_a_child_works_or_is_told_of_the_fork(self):
-        program = self.script("""
+        program = self.script(
+            """
             publisher = Headway.Publisher(client=client, bus='b')
             events, worker = Headway.Subscription(client=client, bus='b', position='0'), Headway.Worker(client=client, bus='b', group='g')
             client.publish('b', 't', 0)
@@ -91,22 +117,31 @@ class Programs(Case):
                 sys.exit()
             print(os.wait()[1])
             publisher.flush(); job.ack(); worker.flush()
-            print(events.next().id, client.describe_bus('b')['last-event-id'], client.describe_group('b', 'g')['done'])""")
-        expected = ["works" if self.http else "told"] * 3 + ["told", "told", "0", f"2 {102 if self.http else 101} 1"]
+            print(events.next().id, client.describe_bus('b')['last-event-id'], client.describe_group('b', 'g')['done'])"""
+        )
+        expected = ["works" if self.http else "told"] * 3 + [
+            "told",
+            "told",
+            "0",
+            f"2 {102 if self.http else 101} 1",
+        ]
         self.assertEqual(self.output(program, advice="drops jobs"), expected)
 
     def test_a_client_that_was_not_used_before_the_fork_works_in_a_pool(self):
-        program = self.script("""
+        program = self.script(
+            """
             import multiprocessing
             def publish(topic): return client.publish('b', topic, 1)
             with multiprocessing.get_context('fork').Pool(2) as pool:
                 print(sorted(pool.map(publish, 'abcd')))
                 try: pool.map(publish, ['a..b'])
-                except Headway.Error as error: print(error.code == Headway.Error.INVALID_TOPIC)""")
+                except Headway.Error as error: print(error.code == Headway.Error.INVALID_TOPIC)"""
+        )
         self.assertEqual(self.output(program), ["[1, 2, 3, 4]", "True"])
 
     def test_a_process_of_multiprocessing_flushes_when_it_ends(self):
-        program = self.script("""
+        program = self.script(
+            """
             import multiprocessing
             def publish():
                 global publisher
@@ -115,12 +150,14 @@ class Programs(Case):
             child = multiprocessing.get_context('fork').Process(target=publish)
             child.start(); child.join()
             try: client.publish('b', 't', '1' + chr(0) + 'junk')
-            except ValueError: print('refused')""")
+            except ValueError: print('refused')"""
+        )
         self.assertEqual((self.output(program), self.last_id("b")), (["refused"], 3017))
 
     def test_signal_handlers_interrupt_every_wait(self):
         self.run_headway("create", "b", "--queue")
-        program = self.script(f"""
+        program = self.script(
+            f"""
             def stop(*_): raise InterruptedError
             def interrupt(call):
                 try: signal.setitimer(signal.ITIMER_REAL, 0.05); call()
@@ -143,15 +180,20 @@ class Programs(Case):
                 list(events)
             finally:
                 signal.setitimer(signal.ITIMER_REAL, 0)
-                print('finally')""")
+                print('finally')"""
+        )
         program.wait_lines(9)
         self.wait(lambda: self.subscribers("b") == 1)
         program.process.terminate()
-        self.assertEqual((program.wait_exit(), program.out, program.err), (7, ["left"] * 8 + ["waiting", "finally"], []))
+        self.assertEqual(
+            (program.wait_exit(), program.out, program.err),
+            (7, ["left"] * 8 + ["waiting", "finally"], []),
+        )
 
     def test_leaving_a_loop_frees_the_subscription_and_keeps_the_position(self):
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(4)))
-        python = self.script("""
+        python = self.script(
+            """
             def wait_until_free():
                 while client.describe_bus('b')['subscriber-count']: time.sleep(0.01)
             events = Headway.Subscription(client=client, bus='b', position='0')
@@ -162,21 +204,25 @@ class Programs(Case):
                 await asyncio.to_thread(wait_until_free)
                 print(event.json)
             asyncio.run(main())
-            print(events.next().json)""")
+            print(events.next().json)"""
+        )
         self.assertEqual(self.output(python), ["1", "2"])
-        javascript = self.gjs("""
+        javascript = self.gjs(
+            """
             const events = new Headway.Subscription({client, bus: 'b', position: '0'});
             for (let i = 0; i < 2; i++) {
                 for await (const event of events) { print(event.json); break; }
                 while ((await client.describe_bus_async('b')).recursiveUnpack()['subscriber-count'] > 0);
-            }""")
+            }"""
+        )
         self.assertEqual(self.output(javascript), ["0", "1"])
 
     def test_a_loop_ends_if_its_bus_was_closed_after_the_last_loop(self):
         # A closed bus is deleted only when its last reader has finished.
         for bus in "deleted", "draining":
             self.run_headway("pub", bus, "--ndjson", stdin=topic_lines(range(4)))
-        program = self.script("""
+        program = self.script(
+            """
             import warnings
             slow = Headway.Subscription(bus='draining', position='0', via='receive')
             slow.next()
@@ -188,43 +234,57 @@ class Programs(Case):
                 client.close_bus(bus)
                 events.connect('waiting', lambda _, reason: print(reason.message))
                 with warnings.catch_warnings(record=True) as losses:
-                    print(list(events), [loss.message.count for loss in losses])""")
+                    print(list(events), [loss.message.count for loss in losses])"""
+        )
         self.assertEqual(self.output(program), ["[] [-1]"] * 2)
 
     def test_a_paused_subscription_still_waits_for_a_bus_that_it_has_never_seen(self):
-        program = self.script("""
+        program = self.script(
+            """
             events = Headway.Subscription(client=client, bus='b', position='0')
             events.connect('notify::awaited', lambda *_: events.awaited and cancellable.cancel())
             try: events.next(cancellable := Gio.Cancellable())
             except GLib.Error: events.pause()
             events.connect('notify::state', lambda *_: events.state == Headway.State.REPLAYING and print('subscribed'))
-            print(events.next().json)""")
+            print(events.next().json)"""
+        )
         program.wait_lines(1)
         self.run_headway("pub", "b", "t", "7")
         self.assertEqual(self.output(program), ["subscribed", "7"])
 
     def test_the_builtin_next_reads_one_event(self):
         self.run_headway("pub", "b", "t", "1")
-        program = self.script("""
+        program = self.script(
+            """
             events = Headway.Subscription(client=client, bus='b', position='0', follow=False)
-            print(next(events).json, next(events, 'end'))""")
+            print(next(events).json, next(events, 'end'))"""
+        )
         self.assertEqual(self.output(program), ["1 end"])
 
     def test_data_that_json_cannot_express_is_refused(self):
-        python = self.script("""
+        python = self.script(
+            """
             for data, options in (float('nan'), {}), ('calm', {}), (1, {'retained': True}):
                 try: client.publish('b', 't', data, **options)
-                except Exception as error: print(type(error).__name__, error)""")
-        for line, said in zip(self.output(python), ("ValueError", "quotes", "TypeError.*retained.*retain,"), strict=True):
+                except Exception as error: print(type(error).__name__, error)"""
+        )
+        for line, said in zip(
+            self.output(python),
+            ("ValueError", "quotes", "TypeError.*retained.*retain,"),
+            strict=True,
+        ):
             self.assertRegex(line, said)
-        javascript = self.gjs("""
+        javascript = self.gjs(
+            """
             for (const data of [NaN, {a: [Infinity]}, undefined, new Map([[1, 2]]), [new Set([1])]])
-                try { client.publish('b', 't', data); } catch (error) { print(error.name); }""")
+                try { client.publish('b', 't', data); } catch (error) { print(error.name); }"""
+        )
         self.assertEqual((self.output(javascript), self.last_id("b")), (["TypeError"] * 5, 0))
 
     def test_a_loop_learns_of_a_loss_that_no_event_follows(self):
         self.run_headway("pub", "b", "t", "1")
-        program = self.script("""
+        program = self.script(
+            """
             import warnings
             warnings.simplefilter('error', Headway.LossWarning)
             first, second = (Headway.Subscription(client=client, bus='b', position='0') for _ in range(2))
@@ -233,13 +293,15 @@ class Programs(Case):
                 async for event in second: pass
             for call in lambda: list(first), lambda: asyncio.run(read()):
                 try: call()
-                except Headway.LossWarning as loss: print(loss.count)""")
+                except Headway.LossWarning as loss: print(loss.count)"""
+        )
         program.wait_lines(1)
         self.restart_daemon(signal.SIGKILL)
         self.assertEqual(self.output(program), ["1 1", "-1", "-1"])
 
     def test_python_has_objects_attributes_with_and_exceptions(self):
-        program = self.script("""
+        program = self.script(
+            """
             print(client.publish('b', 't', {'a': 'ü'}, retain=True, key='k', meta={'m': 1}, event_type='x'),
                   client.publish('b', 't', {'a': 'ü'}, retain=True, key='k', meta={'m': 1}, event_type='x'),
                   client.publish('b', 't', '"text"', None), client.publish('b', 't', None))
@@ -258,12 +320,25 @@ class Programs(Case):
             loop.run()
             with client: pass
             try: client.list_buses()
-            except Headway.Error as error: print(error.code == Headway.Error.CLOSED)""")
-        self.assertEqual(self.output(program), ["1 1 2 3", "t {'a': 'ü'} x 1", "True", "ValueError", "TypeError",
-                                                "False True", "4 mine", "True"])
+            except Headway.Error as error: print(error.code == Headway.Error.CLOSED)"""
+        )
+        self.assertEqual(
+            self.output(program),
+            [
+                "1 1 2 3",
+                "t {'a': 'ü'} x 1",
+                "True",
+                "ValueError",
+                "TypeError",
+                "False True",
+                "4 mine",
+                "True",
+            ],
+        )
 
     def test_asyncio_awaits_cancels_and_hears_ctrl_c(self):
-        program = self.script("""
+        program = self.script(
+            """
             async def main():
                 events = Headway.Subscription(client=client, bus='b', position='0')
                 try: await asyncio.wait_for(events.next_async(), 0.05)
@@ -279,14 +354,19 @@ class Programs(Case):
                     async for event in events: print(event.json)
                 finally:
                     print('finally')
-            asyncio.run(main())""")
+            asyncio.run(main())"""
+        )
         program.wait_lines(8)
         program.process.send_signal(signal.SIGINT)
-        self.assertEqual((program.wait_exit(), program.out), (-signal.SIGINT, ["timeout", "[1, 2, 3] 4", "True", *"01234", "finally"]))
+        self.assertEqual(
+            (program.wait_exit(), program.out),
+            (-signal.SIGINT, ["timeout", "[1, 2, 3] 4", "True", *"01234", "finally"]),
+        )
 
     def test_administration_is_the_same_on_both_transports(self):
         self.run_headway("create", "b", "--storage=durable")
-        program = self.script(f"""
+        program = self.script(
+            f"""
             def call(method, signature='()', *arguments): return client.call_manager(method, GLib.Variant(signature, arguments)).unpack()
             first, = call('CreateToken', '(sss)', 'app', 'publish b', '1h')
             print(call('RenewToken', '(ss)', 'app', '')[0] != first, [(name, rights) for name, rights, *_ in call('ListTokens')[0]])
@@ -299,20 +379,36 @@ class Programs(Case):
             with open('{self.folder}/backup', 'w+b') as file:
                 print(client.backup(file.fileno()), os.pread(file.fileno(), 6, 0))
             try: Headway.Client(uri='{self.tcp_url}', token='wrong').backup(1)
-            except Headway.Error as error: print(Headway.Error(error.code).value_nick)""")
-        self.assertEqual(self.output(program), ["True [('app', 'publish b')]", "() ([],) True", "hwt_ http:", "True", "invalid-name",
-                                                "not-supported", "True b'SQLite'", "not-authorized"])
+            except Headway.Error as error: print(Headway.Error(error.code).value_nick)"""
+        )
+        self.assertEqual(
+            self.output(program),
+            [
+                "True [('app', 'publish b')]",
+                "() ([],) True",
+                "hwt_ http:",
+                "True",
+                "invalid-name",
+                "not-supported",
+                "True b'SQLite'",
+                "not-authorized",
+            ],
+        )
 
     def test_gjs_has_objects_optional_arguments_and_promises(self):
-        program = self.gjs("""
+        program = self.gjs(
+            """
             print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k', ttlMs: undefined}),
                   await client.publish_async('b', 't', '"text"'));
             print((await client.get_values_async('b'))[0].json.a, client.get_values('b').length);
             await client.publish_async('b', 'a..b', 1).catch(error => print(error.matches(Headway.Error, Headway.Error.INVALID_TOPIC)));
             print(client.publish_finish(await new Promise(done => client.publish_async('b', 't', '1', null, (_, result) => done(result)))));
             const publisher = new Headway.Publisher({client, bus: 'b'});
-            for (let n = 0; n < 1000; n++) publisher.send('t', [n]);""")
-        self.assertEqual((self.output(program), self.last_id("b")), (["1 2", "1 1", "true", "3"], 1003))
+            for (let n = 0; n < 1000; n++) publisher.send('t', [n]);"""
+        )
+        self.assertEqual(
+            (self.output(program), self.last_id("b")), (["1 2", "1 1", "true", "3"], 1003)
+        )
 
 
 class ProgramsOverHttp(Programs):
@@ -323,38 +419,60 @@ class ProgramsOverHttp(Programs):
         for encoding, expected in ("utf-8-sig", "^1$"), ("utf-16", "UTF-16"):
             with open(f"{self.folder}/token.txt", "w", encoding=encoding, newline="\r\n") as file:
                 print(token, file=file)
-            program = self.script(f"""
+            program = self.script(
+                f"""
                 try: print(Headway.Client(uri={self.tcp_url!r}, token_file={file.name!r}).publish('b', 't', 1))
-                except Headway.Error as error: print(error.message)""")
+                except Headway.Error as error: print(error.message)"""
+            )
             self.assertRegex(self.output(program)[0], expected)
 
     def test_a_certificate_is_verified(self):
-        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem "
-                       "-out cert.pem -addext subjectAltName=DNS:localhost".split(), cwd=self.folder, check=True, capture_output=True)
+        subprocess.run(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem "
+            "-out cert.pem -addext subjectAltName=DNS:localhost".split(),
+            cwd=self.folder,
+            check=True,
+            capture_output=True,
+        )
         self.stop_daemon()
-        daemon = self.launch(HEADWAYD, f"--state-dir={self.folder}/state", f"--runtime-dir={self.folder}/run", "--http-auth=none",
-                             "--http-address=https://127.0.0.1:0", f"--set=tls-certificate={self.folder}/cert.pem",
-                             f"--set=tls-key={self.folder}/key.pem")
-        port = next(uri for uri in json.loads(daemon.wait_lines(1)[0])["http"] if uri.startswith("https:")).rpartition(":")[2]
-        program = self.script(f"""
+        daemon = self.launch(
+            HEADWAYD,
+            f"--state-dir={self.folder}/state",
+            f"--runtime-dir={self.folder}/run",
+            "--http-auth=none",
+            "--http-address=https://127.0.0.1:0",
+            f"--set=tls-certificate={self.folder}/cert.pem",
+            f"--set=tls-key={self.folder}/key.pem",
+        )
+        port = next(
+            uri for uri in json.loads(daemon.wait_lines(1)[0])["http"] if uri.startswith("https:")
+        ).rpartition(":")[2]
+        program = self.script(
+            f"""
             os.chdir({self.folder!r})
             for host, ca_file in ('localhost', None), ('127.0.0.1', 'cert.pem'), ('localhost', 'key.pem'), ('localhost', 'cert.pem'):
                 client = Headway.Client(uri=f'https://{{host}}:{port}', ca_file=ca_file)
                 try: print(client.publish('b', 't', 7), Headway.Subscription(client=client, bus='b', position='0').next().json)
-                except Headway.Error as error: print(error.message)""")
-        self.assertRegex("\n".join(self.output(program)), "^(.*not trusted.*--ca-file.*\n){2}.*key.pem.*no certificate.*\n1 7$")
+                except Headway.Error as error: print(error.message)"""
+        )
+        self.assertRegex(
+            "\n".join(self.output(program)),
+            "^(.*not trusted.*--ca-file.*\n){2}.*key.pem.*no certificate.*\n1 7$",
+        )
 
 
 class Handlers(Case):
     def test_a_handler_waits_for_its_bus_and_reports_what_a_restart_cost(self):
-        program = self.script("""
+        program = self.script(
+            """
             handler, held = Headway.Handler(client=client, bus='b', wait_for_bus=True), []
             for name in 'awaited', 'registered':
                 handler.connect('notify::' + name, lambda _, spec: handler.get_property(spec.name) and print(spec.name))
             handler.connect('lost', lambda _, count: print('lost', count))
             handler.connect('request', lambda _, request: (request.defer(), held.append(request), print('request')))
             handler.start()
-            GLib.MainLoop().run()""")
+            GLib.MainLoop().run()"""
+        )
         self.assertCountEqual(program.wait_lines(2), ["awaited", "registered"])
         self.run_headway("create", "b", "--storage=durable")
         self.restart_daemon()
@@ -362,7 +480,9 @@ class Handlers(Case):
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(3)))
         program.wait_lines(4)
         self.restart_daemon(signal.SIGKILL)
-        self.assertEqual(program.wait_lines(6)[2:], ["registered", "request", "registered", "lost -1"])
+        self.assertEqual(
+            program.wait_lines(6)[2:], ["registered", "request", "registered", "lost -1"]
+        )
 
 
 class Patience(Case):
@@ -377,7 +497,13 @@ class Patience(Case):
                 body = bodies[min(len(times), len(bodies) - 1)]
                 times.append(time.monotonic())
                 self.rfile.read(int(self.headers.get("Content-Length", 0)))
-                lines = [f"HTTP/1.0 {status} X", *headers(), f"Content-Length: {len(body)}", "", body]
+                lines = [
+                    f"HTTP/1.0 {status} X",
+                    *headers(),
+                    f"Content-Length: {len(body)}",
+                    "",
+                    body,
+                ]
                 self.wfile.write("\r\n".join(lines).encode())
 
             do_GET = do_POST = do_PUT = answer
@@ -389,45 +515,87 @@ class Patience(Case):
         return f"Headway.Client(uri='http://127.0.0.1:{server.server_port}')", times
 
     def test_the_next_request_comes_no_sooner_than_asked(self):
-        publish, subscribe, work = "{}.publish('b', 't', 1)", "Headway.Subscription(client={}, bus='b').next()", \
-            "Headway.Worker(client={}, bus='b', group='g').next()"
-        cases = [(call, status, lambda: ["Retry-After: 1"], "busy") for call in (publish, subscribe, work) for status in (429, 503)]
-        cases += [(publish, 429, lambda: ["Retry-After: " + email.utils.formatdate(time.time() + 2.1, usegmt=True)], "busy"),
-                  (subscribe, 200, lambda: ["Content-Type: text/event-stream"], "retry: 1000\n\n")]
+        publish, subscribe, work = (
+            "{}.publish('b', 't', 1)",
+            "Headway.Subscription(client={}, bus='b').next()",
+            "Headway.Worker(client={}, bus='b', group='g').next()",
+        )
+        cases = [
+            (call, status, lambda: ["Retry-After: 1"], "busy")
+            for call in (publish, subscribe, work)
+            for status in (429, 503)
+        ]
+        cases += [
+            (
+                publish,
+                429,
+                lambda: ["Retry-After: " + email.utils.formatdate(time.time() + 2.1, usegmt=True)],
+                "busy",
+            ),
+            (subscribe, 200, lambda: ["Content-Type: text/event-stream"], "retry: 1000\n\n"),
+        ]
         servers = [(call, *self.serve(*answer)) for call, *answer in cases]
-        self.python("import threading", *(f"threading.Thread(target=lambda: {call.format(client)}).start()" for call, client, _ in servers))
+        self.python(
+            "import threading",
+            *(
+                f"threading.Thread(target=lambda: {call.format(client)}).start()"
+                for call, client, _ in servers
+            ),
+        )
         for call, _, times in servers:
             self.wait(lambda: len(times) >= 2)
-            self.assertGreaterEqual(min(later - earlier for earlier, later in itertools.pairwise(times)), 1, call)
+            self.assertGreaterEqual(
+                min(later - earlier for earlier, later in itertools.pairwise(times)), 1, call
+            )
 
     def test_a_poll_that_is_answered_at_once_is_not_repeated_at_once(self):
         client, times = self.serve(200, list, '{"id":1}')
-        self.python(f"client = {client}", "client.publish('b', 't', 1, retain=True, transient=True); input()")
+        self.python(
+            f"client = {client}",
+            "client.publish('b', 't', 1, retain=True, transient=True); input()",
+        )
         self.wait(lambda: len(times) >= 4)
         self.assertGreater(times[3] - times[0], 0.9)
 
     def test_a_publish_fails_at_once_if_the_wait_would_pass_its_deadline(self):
         for status, seconds, code in (429, 3600, "rate-limited"), (503, 20, "unavailable"):
             client, times = self.serve(status, lambda: [f"Retry-After: {seconds}"], "busy")
-            program = self.python(f"try: {client}.publish('b', 't', 1)",
-                                  "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
+            program = self.python(
+                f"try: {client}.publish('b', 't', 1)",
+                "except Headway.Error as error: print(Headway.Error(error.code).value_nick)",
+            )
             self.assertEqual((self.output(program), len(times)), ([code], 1))
 
     def test_a_later_error_does_not_hide_that_an_event_may_be_stored(self):
-        for reason, later_code in ("cluster_away", "in-doubt"), ("io_error", "in-doubt"), ("disk_full", "unavailable"):
-            first = json.dumps({"code": "unavailable", "error": f"storage is unavailable: x, reason={reason}", "reason": reason})
+        for reason, later_code in (
+            ("cluster_away", "in-doubt"),
+            ("io_error", "in-doubt"),
+            ("disk_full", "unavailable"),
+        ):
+            first = json.dumps(
+                {
+                    "code": "unavailable",
+                    "error": f"storage is unavailable: x, reason={reason}",
+                    "reason": reason,
+                }
+            )
             for later, code in (first, "unavailable"), ("busy", later_code):
                 client, _ = self.serve(503, list, first, later)
-                program = self.python(f"try: {client[:-1]}, retry_ms=300).publish('b', 't', 1)",
-                                      "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
+                program = self.python(
+                    f"try: {client[:-1]}, retry_ms=300).publish('b', 't', 1)",
+                    "except Headway.Error as error: print(Headway.Error(error.code).value_nick)",
+                )
                 self.assertEqual(self.output(program), [code], (first, later))
 
     def test_queued_publishes_share_one_deadline_across_other_calls(self):
         client, times = self.serve(503, lambda: [], "busy")
-        program = self.python(f"client, ends = {client[:-1]}, retry_ms=300), []", "for _ in range(10):",
-                              "    client.publish_async('b', 't', '1', None, lambda *_: ends.append(1))",
-                              "    client.describe_bus_async('b', None, lambda *_: ends.append(1))",
-                              "while len(ends) < 20: GLib.MainContext.default().iteration(True)")
+        program = self.python(
+            f"client, ends = {client[:-1]}, retry_ms=300), []",
+            "for _ in range(10):",
+            "    client.publish_async('b', 't', '1', None, lambda *_: ends.append(1))",
+            "    client.describe_bus_async('b', None, lambda *_: ends.append(1))",
+            "while len(ends) < 20: GLib.MainContext.default().iteration(True)",
+        )
         self.assertEqual(program.wait_exit(), 0, program.err)
         # Only the first publish is repeated, after 0.1 s and around its deadline.
         self.assertIn(len(times), range(20, 25))
@@ -448,7 +616,12 @@ class FullServer(Case):
             self.held.append(connection := http.client.HTTPConnection("localhost"))
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.connect(self.unix_url.removeprefix("unix:"))
-            connection.request("POST", "/bus/b/events", '{"topic":"t","data":1}', {"Content-Type": "application/json"})
+            connection.request(
+                "POST",
+                "/bus/b/events",
+                '{"topic":"t","data":1}',
+                {"Content-Type": "application/json"},
+            )
             status = connection.getresponse().status
         self.assertEqual(status, 429)
 
@@ -457,22 +630,39 @@ class FullServer(Case):
             self.held.pop().close()
 
     def try_publish(self, uri, retry_ms):
-        return self.python(f"try: Headway.Client(uri={uri!r}, retry_ms={retry_ms}).publish('b', 't', 1)",
-                           "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
+        return self.python(
+            f"try: Headway.Client(uri={uri!r}, retry_ms={retry_ms}).publish('b', 't', 1)",
+            "except Headway.Error as error: print(Headway.Error(error.code).value_nick)",
+        )
 
     def test_every_call_that_waits_for_headwayd_waits_for_a_connection(self):
-        calls = ["client.publish('b', 't', 1)", "client.publish('b', 't', 1, retain=True, transient=True)",
-                 "client.schedule('b', 't', 1, delay_ms=1)", "(one := Headway.Publisher(client=client, bus='b')).send('t', 1); one.flush()",
-                 "Headway.Worker(client=client, bus='b', group='g').next().ack()",
-                 # headwayd asks a subscriber to stay away for up to 30 s, so this one ends as soon as it waits.
-                 "one, loop = Headway.Subscription(client=client, bus='b'), GLib.MainLoop()\n"
-                 "one.connect('waiting', lambda *_: loop.quit()); one.start(); loop.run()"]
+        calls = [
+            "client.publish('b', 't', 1)",
+            "client.publish('b', 't', 1, retain=True, transient=True)",
+            "client.schedule('b', 't', 1, delay_ms=1)",
+            "(one := Headway.Publisher(client=client, bus='b')).send('t', 1); one.flush()",
+            "Headway.Worker(client=client, bus='b', group='g').next().ack()",
+            # headwayd asks a subscriber to stay away for up to 30 s, so this one ends as soon
+            # as it waits.
+            "one, loop = Headway.Subscription(client=client, bus='b'), GLib.MainLoop()\n"
+            "one.connect('waiting', lambda *_: loop.quit()); one.start(); loop.run()",
+        ]
         self.fill()
         lines = [self.open_line() for _ in calls]
-        programs = [self.python(f"client = Headway.Client(uri={line.uri!r}, retry_ms=60000)", call) for call, line in zip(calls, lines)]
+        programs = [
+            self.python(f"client = Headway.Client(uri={line.uri!r}, retry_ms=60000)", call)
+            for call, line in zip(calls, lines)
+        ]
         self.wait(lambda: all(line.pauses for line in lines))
         self.make_room()
-        self.assertEqual([(call, program.err) for call, program in zip(calls, programs) if program.wait_exit() != 0], [])
+        self.assertEqual(
+            [
+                (call, program.err)
+                for call, program in zip(calls, programs)
+                if program.wait_exit() != 0
+            ],
+            [],
+        )
 
     def test_the_command_work_waits_for_its_first_connection(self):
         self.run_headway("pub", "b", "t", "7")
@@ -486,7 +676,10 @@ class FullServer(Case):
         self.configure("max-buses=1\n")
         self.run_headway("create", "other")
         line = self.open_line()
-        program = self.python(f"one = Headway.Publisher(client=Headway.Client(uri={line.uri!r}), bus='b')", "one.send('t', 1); one.flush()")
+        program = self.python(
+            f"one = Headway.Publisher(client=Headway.Client(uri={line.uri!r}), bus='b')",
+            "one.send('t', 1); one.flush()",
+        )
         self.wait(lambda: line.pauses)
         self.run_headway("close", "other")
         self.assertEqual(program.wait_exit(), 0, program.err)
@@ -494,10 +687,13 @@ class FullServer(Case):
     def test_an_ack_waits_for_a_connection(self):
         self.run_headway("pub", "b", "t", "1")
         line = self.open_line()
-        program = self.python(f"client = Headway.Client(uri={line.uri!r}, retry_ms=60000)",
-                              "worker = Headway.Worker(client=client, bus='b', group='g')",
-                              "job = worker.next(); print('taken'); input()", "job.ack(); worker.flush()",
-                              "print(client.describe_group('b', 'g')['done'])")
+        program = self.python(
+            f"client = Headway.Client(uri={line.uri!r}, retry_ms=60000)",
+            "worker = Headway.Worker(client=client, bus='b', group='g')",
+            "job = worker.next(); print('taken'); input()",
+            "job.ack(); worker.flush()",
+            "print(client.describe_group('b', 'g')['done'])",
+        )
         program.wait_lines(1)
         self.restart_daemon()
         self.fill()
@@ -509,8 +705,13 @@ class FullServer(Case):
     def test_a_publish_gives_up_after_retry_ms_and_other_calls_at_once(self):
         self.fill()
         line = self.open_line()
-        self.assertEqual((self.output(self.try_publish(line.uri, 500)), line.pauses), (["quota-exceeded"], 1))
-        program = self.python(f"try: Headway.Client(uri={line.uri!r}).list_buses()", "except Headway.Error as error: print(error.message)")
+        self.assertEqual(
+            (self.output(self.try_publish(line.uri, 500)), line.pauses), (["quota-exceeded"], 1)
+        )
+        program = self.python(
+            f"try: Headway.Client(uri={line.uri!r}).list_buses()",
+            "except Headway.Error as error: print(error.message)",
+        )
         self.assertRegex(self.output(program)[0], "http-max-connections")
         self.assertEqual(line.pauses, 2)
 
@@ -522,6 +723,7 @@ class FullServer(Case):
 
 
 if __name__ == "__main__":
-    # A shell starts programs in the background with SIGINT ignored, and children would inherit that.
+    # A shell starts programs in the background with SIGINT ignored, and children would inherit
+    # that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     main()

@@ -112,8 +112,10 @@ def to_c(trial):
     making = f"g_object_new ({cls}, {name}, {value}, NULL)"
     if trial.is_assigned:
         making = f"g_object_new ({cls}, NULL); g_object_set (it, {name}, {value}, NULL)"
-    return (f"{{ g_autoptr (GObject) it = {making}; {reading}"
-            f' g_print ("{trial.label} %d\\n", {check}); }}')
+    return (
+        f"{{ g_autoptr (GObject) it = {making}; {reading}"
+        f' g_print ("{trial.label} %d\\n", {check}); }}'
+    )
 
 
 def write_trials(translate):
@@ -145,28 +147,36 @@ class Ranges(Case):
         if not any(pathlib.Path(os.environ["LIBRARY_DIR"]).glob("*.vapi")):
             self.skipTest("built without vapigen")
         self.compile_and_check(
-            "trials.vala", f"void main () {{\n{write_trials(to_vala)}\n}}",
-            'valac --quiet -X -w --vapidir "$LIBRARY_DIR" --pkg headway-1 trials.vala')
+            "trials.vala",
+            f"void main () {{\n{write_trials(to_vala)}\n}}",
+            'valac --quiet -X -w --vapidir "$LIBRARY_DIR" --pkg headway-1 trials.vala',
+        )
 
     def test_c(self):
         self.compile_and_check(
-            "trials.c", f"#include <headway.h>\nint main (void) {{\n{write_trials(to_c)}\n}}",
-            "cc -Wall -Werror trials.c -o trials $(pkg-config --cflags --libs headway-1)")
+            "trials.c",
+            f"#include <headway.h>\nint main (void) {{\n{write_trials(to_c)}\n}}",
+            "cc -Wall -Werror trials.c -o trials $(pkg-config --cflags --libs headway-1)",
+        )
 
 
 class Events(Case):
     def test_a_program_keeps_its_own_values_in_a_received_event(self):
         self.run_headway("pub", "b", "t", "1", "--priority=2")
-        python = self.script("""
+        python = self.script(
+            """
             event = Headway.Subscription(client=client, bus='b', position='0').next()
             print(event.priority)
             event.priority, event.cron, event.time_zone = 'high', 3, 4
-            print(event.priority, event.cron, event.time_zone, event.get_priority())""")
-        gjs = self.gjs("""
+            print(event.priority, event.cron, event.time_zone, event.get_priority())"""
+        )
+        gjs = self.gjs(
+            """
             const event = new Headway.Subscription({client, bus: 'b', position: '0'}).next();
             print(event.priority);
             Object.assign(event, {priority: 'high', cron: 3, timeZone: 4});
-            print(event.priority, event.cron, event.timeZone, event.get_priority());""")
+            print(event.priority, event.cron, event.timeZone, event.get_priority());"""
+        )
         for program in python, gjs:
             self.assertEqual(self.output(program), ["2", "high 3 4 2"])
 
@@ -180,14 +190,18 @@ class Events(Case):
             self.assertIn("published without the priority", str(program.err))
 
     def test_a_bad_priority_is_not_published(self):
-        lines = self.output(self.script("""
+        lines = self.output(
+            self.script(
+                """
             for priority in 10, 2.5, 'high':
                 try: client.publish('b', 't', 1, priority=priority)
                 except ValueError as error: print(error)
                 try:
                     event = Headway.Event(topic='t', data=1, priority=priority)
                     client.publish_events('b', [event])
-                except (ValueError, Headway.Error) as error: print(error)"""))
+                except (ValueError, Headway.Error) as error: print(error)"""
+            )
+        )
         self.assertEqual(["-9 to 9" in line for line in lines], [True] * 6, lines)
 
 

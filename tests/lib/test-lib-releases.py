@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Programs that were written for each release still compile and run with the current library.
 
-releases/VERSION has the programs, the header and the Vala API of a release, so that this works without the Git history.
-To add a release, add such a folder and a class below. abi/check.py compares the binary and the introspected interface.
+releases/VERSION has the programs, the header and the Vala API of a release, so that this works
+without the Git history.
+To add a release, add such a folder and a class below. abi/check.py compares the binary and the
+introspected interface.
 """
 
 import os
@@ -45,7 +47,9 @@ class Compiling(Case):
         if path.suffix in (".py", ".js"):
             return [sys.executable, "-u", path] if path.suffix == ".py" else ["gjs", "-m", path]
         command = (CC if path.suffix == ".c" else VALAC).format(source=name)
-        done = subprocess.run(command, shell=True, cwd=self.folder, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            command, shell=True, cwd=self.folder, capture_output=True, text=True, check=False
+        )
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return [f"{path}.out"]
 
@@ -58,11 +62,18 @@ class Release:
         return pathlib.Path(TESTS, "lib/releases", self.version, name).read_text("utf-8")
 
     def sources(self):
-        return dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", self.read("programs.md")))
+        return dict(
+            re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", self.read("programs.md"))
+        )
 
     def take_tour(self, name):
-        self.assertEqual(self.output(self.launch(*self.build(name, self.sources()[name])), advice="is in memory|drops jobs"),
-                         self.tour_output)
+        self.assertEqual(
+            self.output(
+                self.launch(*self.build(name, self.sources()[name])),
+                advice="is in memory|drops jobs",
+            ),
+            self.tour_output,
+        )
 
     def test_the_tour_in_c_with_the_header_of_the_release(self):
         pathlib.Path(self.folder, "headway.h").write_text(self.read("headway.h.txt"), "utf-8")
@@ -82,15 +93,23 @@ class Release:
         """A prototype that is repeated with other types does not compile."""
         header = self.read("headway.h.txt")
         functions = re.findall(r"(?m)^(\w[^;(\n]*?\b(headway_\w+) \([^;]*;)", header)
-        constants = [f"G_STATIC_ASSERT ({name} == {value});" for body in re.findall(r"(?s)typedef enum\s*{(.*?)}", header)
-                     for value, name in enumerate(re.findall(r"\w+", body))]
+        constants = [
+            f"G_STATIC_ASSERT ({name} == {value});"
+            for body in re.findall(r"(?s)typedef enum\s*{(.*?)}", header)
+            for value, name in enumerate(re.findall(r"\w+", body))
+        ]
         self.assertGreater(len(functions), 100)
         uses = [f"{prototype} void *use_{name} = {name};" for prototype, name in functions]
         self.build("declarations.c", "\n".join([self.sources()["tour.c"], *uses, *constants]))
 
     def test_the_current_vala_api_has_every_member(self):
         self.need_vala()
-        self.assertEqual(vala_members(self.read("headway-1.vapi")) - vala_members(VAPI.read_text("utf-8")) - RENAMED_IN_VALA, set())
+        self.assertEqual(
+            vala_members(self.read("headway-1.vapi"))
+            - vala_members(VAPI.read_text("utf-8"))
+            - RENAMED_IN_VALA,
+            set(),
+        )
 
     def test_the_programs_of_the_manual(self):
         for name, text in self.sources().items():
@@ -100,15 +119,24 @@ class Release:
                 self.run_headway("pub", "news", "weather.wind", '{"knots": 17}')
                 program = self.launch(*self.build(name, text))
                 if name == "guard.py":
-                    self.wait(lambda: "no weather" in self.run_headway("pub", "news", "weather.wind", '{"knots": 100}', status=None)[1])
+                    self.wait(
+                        lambda: "no weather"
+                        in self.run_headway(
+                            "pub", "news", "weather.wind", '{"knots": 100}', status=None
+                        )[1]
+                    )
                 elif name == "many.py":
                     last = int(program.wait_lines(1)[0].split()[1])
-                    self.assertEqual((program.out, self.last_id("news")), ([f"{last - 999} {last}"], last))
+                    self.assertEqual(
+                        (program.out, self.last_id("news")), ([f"{last - 999} {last}"], last)
+                    )
                 else:
                     self.assertRegex(program.wait_lines(1)[0], "weather.wind .*17")
                 if name.startswith("worker."):
                     program.wait_error('bus "news" drops jobs when it is full')
-                self.assertEqual(len(program.err), 1 if name.startswith("worker.") else 0, program.err)
+                self.assertEqual(
+                    len(program.err), 1 if name.startswith("worker.") else 0, program.err
+                )
                 program.stop()
                 self.run_headway("close", "news")
                 self.wait(lambda: "news" not in self.run_headway("buses")[0])
@@ -127,14 +155,19 @@ class Release020(Release, Compiling):
 class ValaNames(Compiling):
     def test_both_kinds_of_lost_reach_the_library(self):
         self.need_vala()
-        program = self.launch(*self.build("lost.vala", r"""
+        program = self.launch(
+            *self.build(
+                "lost.vala",
+                r"""
             void main () {
                 var client = new Headway.Client (null);
                 var events = new Headway.Subscription (client, "b", null);
                 var worker = new Headway.Worker (client, "b", "g");
                 worker.jobs_lost.connect ((number) => print ("%d %d\n", (int) number, (int) events.n_lost));
                 Signal.emit_by_name (worker, "lost", (int64) 7);
-            }"""))
+            }""",
+            )
+        )
         self.assertEqual(self.output(program), ["7 0"])
 
 

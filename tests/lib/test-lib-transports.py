@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The library gives the same keys, types, values and error codes over D-Bus and over HTTP.
 
-Each scenario runs once for each transport against a new headwayd, and the two transcripts are compared. So a scenario only
-makes calls, and states no results. A call with doubtful input gets a bus or group of its own, so that one difference does not
-cause others. The calls go to the blocking C functions, without the Python overrides.
+Each scenario runs once for each transport against a new headwayd, and the two transcripts are
+compared. So a scenario only makes calls, and states no results. A call with doubtful input gets a
+bus or group of its own, so that one difference does not cause others. The calls go to the blocking
+C functions, without the Python overrides.
 """
 
 import collections
@@ -22,7 +23,9 @@ import unittest
 from concurrent.futures import ProcessPoolExecutor
 
 sys.dont_write_bytecode = True
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "daemon"))
+sys.path.insert(
+    1, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "daemon")
+)
 import gi
 from access_case import as_user
 from daemon_harness import ID_MAX, PATIENCE, Daemon, MessageBus, main
@@ -46,7 +49,11 @@ BAD_PATTERNS = [[""], ["a..b"], ["a\nb"], ["a*"], [f"t{n}" for n in range(65)]]
 
 def numbers(kind, least, most):
     """Both ends of a range, what lies beyond them, and other types."""
-    values = [V(kind, n) for n in (least - 1, least, most, most + 1) if 0 <= n <= {"u": U32, "t": U64}[kind]]
+    values = [
+        V(kind, n)
+        for n in (least - 1, least, most, most + 1)
+        if 0 <= n <= {"u": U32, "t": U64}[kind]
+    ]
     return values + [V(other, most % 1000 + 1) for other in "utid" if other != kind] + [V("s", "1")]
 
 
@@ -55,54 +62,124 @@ def words(*valid):
 
 
 def lists(*values):
-    return [V("as", value) for value in (["a"], ["b", "a", "a"], [], *values)] + [V("s", "a"), V("au", [1])]
+    return [V("as", value) for value in (["a"], ["b", "a", "a"], [], *values)] + [
+        V("s", "a"),
+        V("au", [1]),
+    ]
 
 
 BUS_OPTIONS = {
-    "ring-size": numbers("u", 1, 1000000), "ring-max-bytes": numbers("t", 1, ID_MAX), "max-subscribers": numbers("u", 1, U32),
-    "max-queued-bytes": numbers("t", 1, ID_MAX), "channel-capacity": numbers("u", 1, 1000000),
-    "replay-budget-bytes": numbers("t", 0, ID_MAX), "keep-bytes": numbers("t", 2**20, 2**40), "keep-seconds": numbers("t", 0, U32),
-    "storage": words("memory", "durable", "cluster"), "when-full": words("drop", "refuse"),
-    "unknown": [V("u", 1)], "ringSize": [V("u", 1), V("t", 1), V("t", U32 + 2)], "ring_size": [V("u", 1)],
+    "ring-size": numbers("u", 1, 1000000),
+    "ring-max-bytes": numbers("t", 1, ID_MAX),
+    "max-subscribers": numbers("u", 1, U32),
+    "max-queued-bytes": numbers("t", 1, ID_MAX),
+    "channel-capacity": numbers("u", 1, 1000000),
+    "replay-budget-bytes": numbers("t", 0, ID_MAX),
+    "keep-bytes": numbers("t", 2**20, 2**40),
+    "keep-seconds": numbers("t", 0, U32),
+    "storage": words("memory", "durable", "cluster"),
+    "when-full": words("drop", "refuse"),
+    "unknown": [V("u", 1)],
+    "ringSize": [V("u", 1), V("t", 1), V("t", U32 + 2)],
+    "ring_size": [V("u", 1)],
 }
 GROUP_OPTIONS = {
-    "topics": lists(*BAD_PATTERNS), "types": lists(*BAD_PATTERNS), "from": words("oldest", "now"), "by": words("principal", "topic"),
-    "ordered": [V("b", True), V("b", False), V("u", 1)], "attempts": numbers("u", 1, 1000), "retry-ms": numbers("u", 0, 3600000),
-    "unknown": [V("u", 1)], "retryMs": [V("u", 1)],
+    "topics": lists(*BAD_PATTERNS),
+    "types": lists(*BAD_PATTERNS),
+    "from": words("oldest", "now"),
+    "by": words("principal", "topic"),
+    "ordered": [V("b", True), V("b", False), V("u", 1)],
+    "attempts": numbers("u", 1, 1000),
+    "retry-ms": numbers("u", 0, 3600000),
+    "unknown": [V("u", 1)],
+    "retryMs": [V("u", 1)],
 }
 EVENTS = [
-    {}, {"data": '{ "a": [1.0, "\\u00e4\\n"] }'}, {"event_type": "kind"}, {"topic": "kind", "event_type": "kind"},
-    {"principal": "alice"}, {"originator": "tab-1"}, {"meta": '{"a":1}'}, {"meta": "{}"}, {"key": "k"}, {"final": True},
-    {"retain": True}, {"retain": True, "data": "null"}, {"retain": True, "ttl_ms": DAY_MS}, {"retain": True, "transient": True},
-    *({name: value} for name in ("topic", "event_type", "principal", "originator", "key") for value in ("", "a b\n", "x" * 300)),
-    {"topic": "a.*"}, {"event_type": "replay_complete"}, {"data": ""}, {"data": "{"}, {"data": "[" * 200 + "]" * 200},
-    {"data": "1" * 300001}, {"meta": "1"}, {"meta": "{"}, {"meta": '{"topic":"b"}'}, {"ttl_ms": 1}, {"transient": True},
-    {"retain": True, "ttl_ms": 400 * DAY_MS}, {"retain": True, "ttl_ms": U64}, {"replace": True}, {"replace": True, "key": "k"},
+    {},
+    {"data": '{ "a": [1.0, "\\u00e4\\n"] }'},
+    {"event_type": "kind"},
+    {"topic": "kind", "event_type": "kind"},
+    {"principal": "alice"},
+    {"originator": "tab-1"},
+    {"meta": '{"a":1}'},
+    {"meta": "{}"},
+    {"key": "k"},
+    {"final": True},
+    {"retain": True},
+    {"retain": True, "data": "null"},
+    {"retain": True, "ttl_ms": DAY_MS},
+    {"retain": True, "transient": True},
+    *(
+        {name: value}
+        for name in ("topic", "event_type", "principal", "originator", "key")
+        for value in ("", "a b\n", "x" * 300)
+    ),
+    {"topic": "a.*"},
+    {"event_type": "replay_complete"},
+    {"data": ""},
+    {"data": "{"},
+    {"data": "[" * 200 + "]" * 200},
+    {"data": "1" * 300001},
+    {"meta": "1"},
+    {"meta": "{"},
+    {"meta": '{"topic":"b"}'},
+    {"ttl_ms": 1},
+    {"transient": True},
+    {"retain": True, "ttl_ms": 400 * DAY_MS},
+    {"retain": True, "ttl_ms": U64},
+    {"replace": True},
+    {"replace": True, "key": "k"},
 ]
 MANAGER_CALLS = [
-    ("ListTokens",), ("CreateToken", "one", "publish b", ""), ("CreateToken", "two", "subscribe,work b a.*", "1h"),
-    ("CreateToken", "one", "publish b", ""), *(("CreateToken", name, "publish b", "") for name in BAD_NAMES),
+    ("ListTokens",),
+    ("CreateToken", "one", "publish b", ""),
+    ("CreateToken", "two", "subscribe,work b a.*", "1h"),
+    ("CreateToken", "one", "publish b", ""),
+    *(("CreateToken", name, "publish b", "") for name in BAD_NAMES),
     *(("CreateToken", "bad", rights, "") for rights in ("", "publish", "fly b", "publish b a..b")),
-    ("CreateToken", "bad", "publish b", "soon"), ("ListTokens",), ("RenewToken", "one", ""), ("RenewToken", "two", "2h"),
-    ("RenewToken", "two", "soon"), ("RenewToken", "", ""), ("RenewToken", "", "1h"), ("Explain", "token:one", "publish", "b", "a"),
+    ("CreateToken", "bad", "publish b", "soon"),
+    ("ListTokens",),
+    ("RenewToken", "one", ""),
+    ("RenewToken", "two", "2h"),
+    ("RenewToken", "two", "soon"),
+    ("RenewToken", "", ""),
+    ("RenewToken", "", "1h"),
+    ("Explain", "token:one", "publish", "b", "a"),
     *(("CountScheduled", name) for name in ["one", "missing", *BAD_NAMES]),
-    ("RevokeToken", "one"), *(("RevokeToken", name) for name in ["one", *BAD_NAMES]),
-    *(("RenewToken", name, "") for name in ["one", *BAD_NAMES[1:]]), ("ListTokens",),
-    ("CreateTicket", "b", [], "https://example.org", ""), ("CreateTicket", "b", ["a.*"], "https://example.org", "1h"),
+    ("RevokeToken", "one"),
+    *(("RevokeToken", name) for name in ["one", *BAD_NAMES]),
+    *(("RenewToken", name, "") for name in ["one", *BAD_NAMES[1:]]),
+    ("ListTokens",),
+    ("CreateTicket", "b", [], "https://example.org", ""),
+    ("CreateTicket", "b", ["a.*"], "https://example.org", "1h"),
     *(("CreateTicket", name, [], "https://example.org", "") for name in BAD_NAMES),
     *(("CreateTicket", "b", patterns, "https://example.org", "") for patterns in BAD_PATTERNS),
-    ("CreateTicket", "b", [], "", ""), ("CreateTicket", "b", [], "nowhere", ""), ("CreateTicket", "b", [], "https://example.org", "soon"),
-    ("Explain", "", "", "", ""), ("Explain", "", "publish", "b", "a"), ("Explain", f"uid:{NOBODY}", "subscribe", "open", "a.b"),
-    ("Explain", f"uid:{NOBODY}", "manage", "open", ""), ("Explain", "who", "publish", "b", ""), ("Explain", "", "fly", "b", ""),
-    ("Explain", "", "publish", "a b", ""), ("Explain", "", "publish", "b", "a..b"), ("OpenPage",), ("HttpTokenFile",),
-    ("Unknown",), ("ListTokens", "extra"),
+    ("CreateTicket", "b", [], "", ""),
+    ("CreateTicket", "b", [], "nowhere", ""),
+    ("CreateTicket", "b", [], "https://example.org", "soon"),
+    ("Explain", "", "", "", ""),
+    ("Explain", "", "publish", "b", "a"),
+    ("Explain", f"uid:{NOBODY}", "subscribe", "open", "a.b"),
+    ("Explain", f"uid:{NOBODY}", "manage", "open", ""),
+    ("Explain", "who", "publish", "b", ""),
+    ("Explain", "", "fly", "b", ""),
+    ("Explain", "", "publish", "a b", ""),
+    ("Explain", "", "publish", "b", "a..b"),
+    ("OpenPage",),
+    ("HttpTokenFile",),
+    ("Unknown",),
+    ("ListTokens", "extra"),
 ]
 
 
-# --- Transcripts ----------------------------------------------------------------------------------------------------
+# --- Transcripts ----------------------------------------------------------------------------------
+
 
 def flatten(value, path=""):
-    """Yields the path, the type and the value of each part of a result. Only the order of a dictionary does not count."""
+    """Yields the path, the type and the value of each part of a result.
+
+    Only the order of a dictionary does not count.
+    """
     if isinstance(value, GObject.Object):
         for spec in value.list_properties():
             if spec.name not in ("client", "subscription", "item-type"):
@@ -131,20 +208,38 @@ def digits(number):
 
 # What differs between two daemons: the call and the path, and what is left of the value.
 VARYING = [
-    (r".*/(timestamp|failed-at|refused-at|first-event-time|at)|Client.schedule\(.*\)|.*'ListTokens'.*/3", digits),
+    (
+        r".*/(timestamp|failed-at|refused-at|first-event-time|at)|Client.schedule\(.*\)|.*'ListTokens'.*/3",
+        digits,
+    ),
     (r".*/oldest-waiting-ms", lambda age: "an age"),
     (r".*/(spare-jobs|backlog-bytes)", lambda room: "an amount"),
     (r".*/blocked", lambda cause: cause.replace("no-worker", "")),
-    (r".*/(epoch|position)", lambda text: text and re.sub(r"[0-9a-f-]{36}$|(?<=@)[0-9a-f]{8}$", "EPOCH", text)),
-    (r".*/meta", lambda text: text and re.sub(r'("(serverTimestamp|expiresAt)":)\d{13}', r"\1TIME", text)),
-    (r".*'(Create|Renew)Token'.*/0|.*'CreateTicket'.*/0", lambda secret: f"{len(secret)} characters"),
+    (
+        r".*/(epoch|position)",
+        lambda text: text and re.sub(r"[0-9a-f-]{36}$|(?<=@)[0-9a-f]{8}$", "EPOCH", text),
+    ),
+    (
+        r".*/meta",
+        lambda text: text and re.sub(r'("(serverTimestamp|expiresAt)":)\d{13}', r"\1TIME", text),
+    ),
+    (
+        r".*'(Create|Renew)Token'.*/0|.*'CreateTicket'.*/0",
+        lambda secret: f"{len(secret)} characters",
+    ),
     (r".*'OpenPage'.*/0", lambda link: re.sub(r":\d+/|(?<=[#=])[^#=]+$", "…", link)),
-    (r".*'HttpTokenFile'.*/0|.*'Explain'.*/1", lambda text: re.sub(r"headway-transports-\w+", "FOLDER", text)),
+    (
+        r".*'HttpTokenFile'.*/0|.*'Explain'.*/1",
+        lambda text: re.sub(r"headway-transports-\w+", "FOLDER", text),
+    ),
 ]
 
 
 def normalize(place, value):
-    return next((reduce(value) for pattern, reduce in VARYING if re.fullmatch(pattern, place, re.DOTALL)), value)
+    return next(
+        (reduce(value) for pattern, reduce in VARYING if re.fullmatch(pattern, place, re.DOTALL)),
+        value,
+    )
 
 
 def unchanged(place, value):
@@ -154,17 +249,30 @@ def unchanged(place, value):
 def show(value):
     if isinstance(value, Headway.Event):
         return value.label
-    text = str(value) if isinstance(value, V) else f"[{', '.join(map(show, value))}]" if isinstance(value, list) else repr(value)
+    text = (
+        str(value)
+        if isinstance(value, V)
+        else f"[{', '.join(map(show, value))}]"
+        if isinstance(value, list)
+        else repr(value)
+    )
     return text if len(text) < 70 else text[:70] + "…"
 
 
 @functools.cache
 def functions_of(cls):
-    return {function.get_name(): function for function in cls.__info__.get_methods() if function.is_method()}
+    return {
+        function.get_name(): function
+        for function in cls.__info__.get_methods()
+        if function.is_method()
+    }
 
 
 class Recorded:
-    """An object of the library whose calls go into the transcript of `run`. A call that fails returns None."""
+    """An object of the library whose calls go into the transcript of `run`.
+
+    A call that fails returns None.
+    """
 
     def __init__(self, run, target, label=""):
         self.run, self.target, self.label = run, target, label
@@ -175,7 +283,9 @@ class Recorded:
     def call(self, name, *arguments, read=lambda result: result, label=None):
         """@read: turns the result into what is compared. @label: stands for the arguments."""
         function = functions_of(type(self.target))[name]
-        rest = [None for argument in function.get_arguments() if argument.get_name() == "cancellable"]
+        rest = [
+            None for argument in function.get_arguments() if argument.get_name() == "cancellable"
+        ]
         method = f"{type(self.target).__name__}.{name}"
         label = f"{method}({label or ', '.join(map(show, arguments))}){self.label}"
         try:
@@ -202,15 +312,24 @@ class Run:
 
     def note(self, method, label, result):
         if isinstance(result, GLib.Error):
-            assert result.domain == GLib.quark_to_string(Headway.Error.quark()), f"{label} over {self.uri}: {result}"
-            assert result.code != Headway.Error.BUSY, f"the scenario mixes blocking and asynchronous calls: {label}"
+            assert result.domain == GLib.quark_to_string(
+                Headway.Error.quark()
+            ), f"{label} over {self.uri}: {result}"
+            assert (
+                result.code != Headway.Error.BUSY
+            ), f"the scenario mixes blocking and asynchronous calls: {label}"
             result = Headway.Error(result.code).value_nick
         else:
-            result = {path: f"{kind} {self.normalize(label + path, value)!r}" for path, kind, value in flatten(result)}
+            result = {
+                path: f"{kind} {self.normalize(label + path, value)!r}"
+                for path, kind, value in flatten(result)
+            }
         self.transcript.append((method, label, result))
 
     def new(self, cls, **properties):
-        return Recorded(self, cls(client=self.client.target, **properties), f" with {show(properties)}")
+        return Recorded(
+            self, cls(client=self.client.target, **properties), f" with {show(properties)}"
+        )
 
     def read(self, bus):
         reader = Headway.Subscription(client=self.client.target, bus=bus, follow=False)
@@ -232,12 +351,20 @@ def wait(condition):
 def start(*options, settings=""):
     """Yields the URIs of a new headwayd for D-Bus and for HTTP."""
     with contextlib.ExitStack() as stack:
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="headway-transports-", dir=IN_MEMORY))
+        folder = stack.enter_context(
+            tempfile.TemporaryDirectory(prefix="headway-transports-", dir=IN_MEMORY)
+        )
         with open(f"{folder}/headway.conf", "w", encoding="utf-8") as file:
             file.write(SETTINGS.format(settings))
         message_bus = MessageBus(folder)
         stack.callback(message_bus.stop)
-        daemon = Daemon(folder, message_bus.address, f"--config={file.name}", "--http-address=127.0.0.1:0", *options)
+        daemon = Daemon(
+            folder,
+            message_bus.address,
+            f"--config={file.name}",
+            "--http-address=127.0.0.1:0",
+            *options,
+        )
         stack.callback(daemon.close)
         daemon.wait_ready()
         for path in folder, os.path.dirname(daemon.socket):
@@ -252,7 +379,9 @@ def watch():
 
 
 def in_child(function, *arguments):
-    """A crash or a hang in the library prints its place and fails one test, and the daemon is still stopped."""
+    """A crash or a hang in the library prints its place and fails one test, and the daemon is still
+    stopped.
+    """
     with ProcessPoolExecutor(1, multiprocessing.get_context("fork"), watch) as child:
         return child.submit(function, *arguments).result()
 
@@ -266,7 +395,9 @@ def play(scenario, uri, *normalize):
 
 @functools.cache
 def record(scenario, transport):
-    with start(*["--system"] * (scenario is another_user), settings="max-buses=2\n" * (scenario is quotas)) as uris:
+    with start(
+        *["--system"] * (scenario is another_user), settings="max-buses=2\n" * (scenario is quotas)
+    ) as uris:
         return in_child(play, scenario, uris[transport])
 
 
@@ -278,19 +409,27 @@ def compare(over_dbus, over_http):
     """Returns a line for each kind of difference, with the first call that shows it."""
     found = collections.defaultdict(list)
     for (method, label, dbus), (_, http_label, http) in zip(over_dbus, over_http, strict=True):
-        assert label == http_label, f"the scenario has made different calls: {label} and {http_label}"
+        assert (
+            label == http_label
+        ), f"the scenario has made different calls: {label} and {http_label}"
         if isinstance(dbus, dict) and isinstance(http, dict):
             for path in sorted(dbus.keys() | http.keys()):
                 pair = dbus.get(path, "absent"), http.get(path, "absent")
                 if pair[0] != pair[1]:
                     kind = method, re.sub(r"\d+", "N", path), *(side.split()[0] for side in pair)
-                    found[kind].append(f"{label} {path}: D-Bus {pair[0][:200]}, HTTP {pair[1][:200]}")
+                    found[kind].append(
+                        f"{label} {path}: D-Bus {pair[0][:200]}, HTTP {pair[1][:200]}"
+                    )
         elif dbus != http:
             found[label].append(f"{label}: D-Bus {outcome(dbus)}, HTTP {outcome(http)}")
-    return [lines[0] + (f" (and {len(lines) - 1} more)" if lines[1:] else "") for lines in found.values()]
+    return [
+        lines[0] + (f" (and {len(lines) - 1} more)" if lines[1:] else "")
+        for lines in found.values()
+    ]
 
 
-# --- Scenarios ------------------------------------------------------------------------------------------------------
+# --- Scenarios ------------------------------------------------------------------------------------
+
 
 def options(**values):
     return V("a{sv}", {key.replace("_", "-"): value for key, value in values.items()})
@@ -311,7 +450,12 @@ def event(**properties):
 
 def call_manager(client):
     for name, *arguments in MANAGER_CALLS:
-        client.call_manager(name, V.new_tuple(*(V("as" if isinstance(value, list) else "s", value) for value in arguments)))
+        client.call_manager(
+            name,
+            V.new_tuple(
+                *(V("as" if isinstance(value, list) else "s", value) for value in arguments)
+            ),
+        )
 
 
 def on_bus(client, bus):
@@ -375,11 +519,20 @@ def publishing(run, client):
     for number, properties in enumerate(EVENTS):
         for bus, batch in (f"one{number}", []), (f"two{number}", [event()]):
             client.create_bus(bus, None)
-            client.publish_events(bus, [event(**properties), *batch], read=lambda first: [first, run.read(bus)])
+            client.publish_events(
+                bus, [event(**properties), *batch], read=lambda first: [first, run.read(bus)]
+            )
         client.get_values(f"one{number}", None)
     for bus in "b", "headway", *BAD_NAMES:
         client.publish(bus, "a.b", "1")
-    for batch in [], [event()] * 4096, [event()] * 4097, [event(), event(key="k")], [event(delay_ms=1)], [event(), event(topic="a..b")]:
+    for batch in (
+        [],
+        [event()] * 4096,
+        [event()] * 4097,
+        [event(), event(key="k")],
+        [event(delay_ms=1)],
+        [event(), event(topic="a..b")],
+    ):
         client.publish_events("b", batch)
     for data in "1", "1", "2":
         client.publish_events("b", [event(key="k", data=data)])
@@ -388,8 +541,16 @@ def publishing(run, client):
 
 
 def publishers(run, client):
-    for number, properties in enumerate([*EVENTS, {"delay_ms": DAY_MS}, {"at": TOMORROW_US, "key": "k"}, {"delay_ms": U64},
-                                         {"at": 2**63 - 1}, {"retain": True, "ttl_ms": U64, "key": "k"}]):
+    for number, properties in enumerate(
+        [
+            *EVENTS,
+            {"delay_ms": DAY_MS},
+            {"at": TOMORROW_US, "key": "k"},
+            {"delay_ms": U64},
+            {"at": 2**63 - 1},
+            {"retain": True, "ttl_ms": U64, "key": "k"},
+        ]
+    ):
         bus = f"b{number}"
         client.create_bus(bus, None)
         publisher = run.new(Headway.Publisher, bus=bus)
@@ -408,14 +569,32 @@ def publishers(run, client):
 def reading(run, client):
     client.create_bus("b", options(ring_size=V("u", 5)))
     for number in range(8):
-        client.publish_events("b", [event(topic=f"a.t{number % 3}", data=str(number), retain=True, event_type=f"kind{number % 2}")])
+        client.publish_events(
+            "b",
+            [
+                event(
+                    topic=f"a.t{number % 3}",
+                    data=str(number),
+                    retain=True,
+                    event_type=f"kind{number % 2}",
+                )
+            ],
+        )
     for patterns in None, [], ["a.t1"], ["a.*", "b"], ["none"], *BAD_PATTERNS:
         client.get_values("b", patterns)
         run.history("b", patterns=patterns)
     for name, values in {
-        "types": [["kind1"], [], [""], ["a b"]], "last": [2, 100, ID_MAX + 1], "since": [1000, TOMORROW_US], "until": [1000, TOMORROW_US],
-        "position": ["0", "1", "6", "8", "99", "6@0123456789abcdef", "junk"], "values": [True], "notices": [True], "fair": [True],
-        "mode": ["stream", "routed", "broadcast", "other"], "scope": ["other"], "eviction": ["other"],
+        "types": [["kind1"], [], [""], ["a b"]],
+        "last": [2, 100, ID_MAX + 1],
+        "since": [1000, TOMORROW_US],
+        "until": [1000, TOMORROW_US],
+        "position": ["0", "1", "6", "8", "99", "6@0123456789abcdef", "junk"],
+        "values": [True],
+        "notices": [True],
+        "fair": [True],
+        "mode": ["stream", "routed", "broadcast", "other"],
+        "scope": ["other"],
+        "eviction": ["other"],
         "max_queued": [1, 16, U32],
     }.items():
         for value in values:
@@ -425,7 +604,9 @@ def reading(run, client):
 
 
 def following(run, client):
-    for number, properties in enumerate([{}, {"values": True}, {"fair": True}, {"position": "0", "notices": True}, {"last": 1}]):
+    for number, properties in enumerate(
+        [{}, {"values": True}, {"fair": True}, {"position": "0", "notices": True}, {"last": 1}]
+    ):
         bus, seen = f"b{number}", []
         client.publish_events(bus, [event(retain=True)])
         reader = run.new(Headway.Subscription, bus=bus, **properties)
@@ -452,7 +633,13 @@ def following(run, client):
 def groups(run, client):
     client.publish("b", "a.b", "1")
     client.list_groups("b")
-    for given in None, None, options(attempts=V("u", 3)), options(ordered=V("b", True)), options(**{"from": V("s", "now")}):
+    for given in (
+        None,
+        None,
+        options(attempts=V("u", 3)),
+        options(ordered=V("b", True)),
+        options(**{"from": V("s", "now")}),
+    ):
         client.create_group("b", "g", given)
     client.create_group("b", "a.b-c_d", options(topics=V("as", ["x.*"]), types=V("as", ["kind"])))
     client.create_group("b", "a.b-c_d", options(topics=V("as", [])))
@@ -467,15 +654,24 @@ def groups(run, client):
 
 
 def jobs(run, client):
-    outcomes = [[("ack",)], [("fail", "broken")], [("fail", None)], [("fail", "ä" * 2000)], [("release",), ("ack",)],
-                [("postpone", "busy", 0), ("postpone", None, 1), ("ack",)],
-                [("nack", "again"), ("nack", None)], [("nack_with_delay", 'a "b"\n', 0), ("nack_with_delay", "", U32)]]
+    outcomes = [
+        [("ack",)],
+        [("fail", "broken")],
+        [("fail", None)],
+        [("fail", "ä" * 2000)],
+        [("release",), ("ack",)],
+        [("postpone", "busy", 0), ("postpone", None, 1), ("ack",)],
+        [("nack", "again"), ("nack", None)],
+        [("nack_with_delay", 'a "b"\n', 0), ("nack_with_delay", "", U32)],
+    ]
     for bus in "memory", "durable":
         client.create_bus(bus, options(storage=V("s", bus)))
         worker = run.new(Headway.Worker, bus=bus, group="g", attempts=2, retry_ms=1)
         worker.try_next()
         for attempts in outcomes:
-            client.publish_events(bus, [event(meta='{"a":1}', event_type="kind", originator="tab-1")])
+            client.publish_events(
+                bus, [event(meta='{"a":1}', event_type="kind", originator="tab-1")]
+            )
             for outcome in attempts:
                 worker.next().call(*outcome)
                 worker.flush()
@@ -487,7 +683,13 @@ def jobs(run, client):
         for after in 0, 3, ID_MAX, U64:
             client.list_failed(bus, "g", after)
         for name, found in ("retry_failed", 2), ("discard_failed", 3):
-            for ids, is_all in (None, False), ([found], True), ([found, found, 99], False), ([0], False), ([U64], False):
+            for ids, is_all in (
+                (None, False),
+                ([found], True),
+                ([found, found, 99], False),
+                ([0], False),
+                ([U64], False),
+            ):
                 client.call(name, bus, "g", ids, is_all)
         client.describe_group(bus, "g")
         client.call("retry_failed" if bus == "memory" else "discard_failed", bus, "g", None, True)
@@ -496,7 +698,13 @@ def jobs(run, client):
 
 def selected_jobs(run, client):
     def read(jobs):
-        return [{key: key.endswith("-at") or key in ("worker", "event") or value for key, value in job.items()} for job in jobs.unpack()]
+        return [
+            {
+                key: key.endswith("-at") or key in ("worker", "event") or value
+                for key, value in job.items()
+            }
+            for job in jobs.unpack()
+        ]
 
     client.publish_events("b", [event(), event(topic="c"), event()])
     client.list_jobs("b", options(ids=V("at", [1])), read=read)
@@ -508,28 +716,55 @@ def selected_jobs(run, client):
     job.is_lease_lost()
     worker.next().fail("broken")
     worker.close()
-    for selector in (None, options(ids=V("at", [3, 1, 2])), options(ids=V("at", [])), options(ids=V("at", [9])), options(ids=V("s", "1")),
-                     options(group=V("s", "other")), options(states=V("as", ["done", "failed"]), limit=V("u", 1)),
-                     options(states=V("as", ["odd"])), options(principal=V("s", "")), options(other=V("u", 1)),
-                     options(topics=V("as", ["c", "x.*"])), options(all=V("b", True))):
+    for selector in (
+        None,
+        options(ids=V("at", [3, 1, 2])),
+        options(ids=V("at", [])),
+        options(ids=V("at", [9])),
+        options(ids=V("s", "1")),
+        options(group=V("s", "other")),
+        options(states=V("as", ["done", "failed"]), limit=V("u", 1)),
+        options(states=V("as", ["odd"])),
+        options(principal=V("s", "")),
+        options(other=V("u", 1)),
+        options(topics=V("as", ["c", "x.*"])),
+        options(all=V("b", True)),
+    ):
         client.list_jobs("b", selector, read=read)
         client.retry_jobs("b", selector)
         client.cancel_jobs("b", selector)
     for bus in "b", "missing":
         client.wait_for_jobs(bus, options(ids=V("at", [1, 2, 3])), -1, read=read)
-    for group, given in ("g", options(paused=V("b", True))), ("g", options(ordered=V("b", True))), ("other", options()):
+    for group, given in (
+        ("g", options(paused=V("b", True))),
+        ("g", options(ordered=V("b", True))),
+        ("other", options()),
+    ):
         client.change_group("b", group, given)
 
 
 def workers(run, client):
     client.publish_events("b", [event(), event(topic="c", event_type="kind")])
-    cases = [{name: value} for name, values in {
-        "patterns": [["c"], [], *BAD_PATTERNS], "types": [["kind"], [], ["a b"]], "from_now": [True], "by": ["topic", "", "other"],
-        "ordered": [True], "attempts": [1000, 1001], "retry_ms": [3600000, 3600001], "batch": [0, 1024, 1025],
-        "lease_ms": [0, DAY_MS, DAY_MS + 1], "group": BAD_NAMES,
-    }.items() for value in values]
+    cases = [
+        {name: value}
+        for name, values in {
+            "patterns": [["c"], [], *BAD_PATTERNS],
+            "types": [["kind"], [], ["a b"]],
+            "from_now": [True],
+            "by": ["topic", "", "other"],
+            "ordered": [True],
+            "attempts": [1000, 1001],
+            "retry_ms": [3600000, 3600001],
+            "batch": [0, 1024, 1025],
+            "lease_ms": [0, DAY_MS, DAY_MS + 1],
+            "group": BAD_NAMES,
+        }.items()
+        for value in values
+    ]
     for number, properties in enumerate([*cases, {"group": "g0", "ordered": True}]):
-        worker = run.new(Headway.Worker, **{"bus": "b", "group": f"g{number}", "until_empty": True, **properties})
+        worker = run.new(
+            Headway.Worker, **{"bus": "b", "group": f"g{number}", "until_empty": True, **properties}
+        )
         if job := worker.next():
             job.target.ack()
         worker.flush()
@@ -539,7 +774,11 @@ def workers(run, client):
         worker.connect("closed", lambda _, error: ends.append(error))
         worker.next_async(None, None)
         wait(lambda: ends or worker.awaited)
-        run.note("Worker::closed", f"Worker on bus {show(bus)}, which succeeds by waiting for it", ends[0] if ends else True)
+        run.note(
+            "Worker::closed",
+            f"Worker on bus {show(bus)}, which succeeds by waiting for it",
+            ends[0] if ends else True,
+        )
         worker.close()
     client.create_bus("small", options(ring_size=V("u", 2)))
     client.create_group("small", "g", None)
@@ -558,12 +797,25 @@ def workers(run, client):
 
 
 def scheduled(run, client):
-    for number, properties in enumerate([*EVENTS, {"at": 0}, {"at": 0, "delay_ms": DAY_MS}, {"delay_ms": DAY_MS}, {"at": 2**62},
-                                         {"at": -1}, {"at": 0, "delay_ms": 400 * DAY_MS}, {"at": 0, "delay_ms": U64}]):
+    for number, properties in enumerate(
+        [
+            *EVENTS,
+            {"at": 0},
+            {"at": 0, "delay_ms": DAY_MS},
+            {"delay_ms": DAY_MS},
+            {"at": 2**62},
+            {"at": -1},
+            {"at": 0, "delay_ms": 400 * DAY_MS},
+            {"at": 0, "delay_ms": U64},
+        ]
+    ):
         bus = f"b{number}"
         client.create_bus(bus, None)
-        client.schedule(bus, event(**{"key": "k", **properties, "at": properties.get("at", TOMORROW_US)}),
-                        read=lambda _: client.target.list_scheduled(bus))
+        client.schedule(
+            bus,
+            event(**{"key": "k", **properties, "at": properties.get("at", TOMORROW_US)}),
+            read=lambda _: client.target.list_scheduled(bus),
+        )
     for bus in "headway", *BAD_NAMES:
         client.schedule(bus, event(at=TOMORROW_US))
     for data, replace in ("1", False), ("1", False), ("2", False), ("3", True):
@@ -580,9 +832,17 @@ def scheduled(run, client):
 
 
 def recurring(run, client):
-    for key, every_ms in ("k", DAY_MS), ("k", DAY_MS), (None, DAY_MS), ("k", 999), ("k", 400 * DAY_MS):
+    for key, every_ms in (
+        ("k", DAY_MS),
+        ("k", DAY_MS),
+        (None, DAY_MS),
+        ("k", 999),
+        ("k", 400 * DAY_MS),
+    ):
         client.schedule("b", event(key=key, every_ms=every_ms))
-    assert [(each.key, each.every_ms, each.reason) for each in client.list_scheduled("b")] == [("k", DAY_MS, None)]
+    assert [(each.key, each.every_ms, each.reason) for each in client.list_scheduled("b")] == [
+        ("k", DAY_MS, None)
+    ]
 
 
 def refuse_when_due(run, client):
@@ -593,14 +853,18 @@ def refuse_when_due(run, client):
         handler.start()
         wait(lambda: handler.registered)
         for number in range(1, 8):  # more than one page
-            client.target.schedule("b", event(delay_ms=1, key=f"k{number}", data=str(number) * 250000))
+            client.target.schedule(
+                "b", event(delay_ms=1, key=f"k{number}", data=str(number) * 250000)
+            )
         GLib.timeout_add(20, lambda: True)
         wait(lambda: len(client.target.list_refused("b", 0)) == 7)
 
 
 def refused(run, client):
     for most, count in (0, 7), (1, 1), (5, 5), (7, 7), (U32, 7):
-        assert [each.key for each in client.list_refused("b", most)] == [f"k{number + 1}" for number in range(count)]
+        assert [each.key for each in client.list_refused("b", most)] == [
+            f"k{number + 1}" for number in range(count)
+        ]
     counts = [client.discard_refused("b", key) for key in ("k0", "k1", "k1", "", "a b", None, None)]
     assert counts == [0, 1, 0, None, None, 6, 0], counts
     assert len(client.list_scheduled("b")) == 1
@@ -610,21 +874,38 @@ def administration(run, client):
     call_manager(client)
     client.create_bus("b", options(storage=V("s", "durable")))
     client.publish("b", "a.b", "1")
-    # The wording of HELP is not compared. It is for people, and D-Bus does not carry it, so the library derives it from the name.
-    client.get_metrics(read=lambda text: re.findall(r"^# (?:TYPE .*|HELP \S+(?= \S))", text, re.MULTILINE))
+    # The wording of HELP is not compared. It is for people, and D-Bus does not carry it, so the
+    # library derives it from the name.
+    client.get_metrics(
+        read=lambda text: re.findall(r"^# (?:TYPE .*|HELP \S+(?= \S))", text, re.MULTILINE)
+    )
 
     def count_rows(path):
         with contextlib.closing(sqlite3.connect(path)) as copy:
-            tables = [name for name, in copy.execute("SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name")]
-            return [[name, *copy.execute(f"SELECT count(*) FROM {name}").fetchone()] for name in tables]
+            tables = [
+                name
+                for name, in copy.execute(
+                    "SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name"
+                )
+            ]
+            return [
+                [name, *copy.execute(f"SELECT count(*) FROM {name}").fetchone()] for name in tables
+            ]
 
     for mode in "wb", "rb":
         with tempfile.NamedTemporaryFile() as empty, open(empty.name, mode) as file:
-            client.backup(file.fileno(), label=f"a file with mode {mode}", read=lambda _: count_rows(file.name))
+            client.backup(
+                file.fileno(),
+                label=f"a file with mode {mode}",
+                read=lambda _: count_rows(file.name),
+            )
 
 
 def quotas(run, client):
-    """Waiting does not free a bus or a group. The client is patient, so a call that waits never ends."""
+    """Waiting does not free a bus or a group.
+
+    The client is patient, so a call that waits never ends.
+    """
     run.client = client = Recorded(run, Headway.Client(uri=run.uri, retry_ms=U32))
     for bus in "a", "b":
         client.target.create_bus(bus, None)
@@ -651,7 +932,13 @@ def another_user(run, client):
         client.list_buses()
         for bus in "open", "jobs", "private", "missing":
             for group in "all", "some":
-                worker = run.new(Headway.Worker, bus=bus, group=group, patterns=["a.*"] * (group == "some") or None, until_empty=True)
+                worker = run.new(
+                    Headway.Worker,
+                    bus=bus,
+                    group=group,
+                    patterns=["a.*"] * (group == "some") or None,
+                    until_empty=True,
+                )
                 if bus != "missing" and (job := worker.next()):
                     job.target.ack()
                 worker.flush()
@@ -679,12 +966,16 @@ def fill(run, client):
 
 
 def look_only(run, client):
-    client.describe_bus("b", read=lambda bus: [bus.lookup_value(key) for key in ("epoch", "first-event-time")])
+    client.describe_bus(
+        "b", read=lambda bus: [bus.lookup_value(key) for key in ("epoch", "first-event-time")]
+    )
     client.get_values("b", None)
     client.list_scheduled("b")
     client.list_failed("b", "g", 0)
     client.call_manager("ListTokens", None)
-    client.get_metrics(read=lambda text: re.findall(r'^\w*(?:_jobs|_published)\w*[{ ].*', text, re.MULTILINE))
+    client.get_metrics(
+        read=lambda text: re.findall(r"^\w*(?:_jobs|_published)\w*[{ ].*", text, re.MULTILINE)
+    )
     run.history("b")
 
 
@@ -705,8 +996,22 @@ def only_over_dbus(run, client):
     run.note("Handler::closed", "Handler", ends[0] if ends else True)
 
 
-SCENARIOS = [buses, bus_options, publishing, publishers, reading, following, groups, jobs, selected_jobs, workers, scheduled,
-             recurring, administration, quotas]
+SCENARIOS = [
+    buses,
+    bus_options,
+    publishing,
+    publishers,
+    reading,
+    following,
+    groups,
+    jobs,
+    selected_jobs,
+    workers,
+    scheduled,
+    recurring,
+    administration,
+    quotas,
+]
 
 
 class Transports(unittest.TestCase):
@@ -735,32 +1040,62 @@ class Transports(unittest.TestCase):
         self.assert_same(record_refused(DBUS), record_refused(HTTP))
 
     def test_the_limits_on_buses_and_groups_are_not_waited_for(self):
-        self.assertEqual({outcome(result) for _, _, result in record(quotas, HTTP)}, {"quota-exceeded"})
+        self.assertEqual(
+            {outcome(result) for _, _, result in record(quotas, HTTP)}, {"quota-exceeded"}
+        )
 
     def test_a_worker_waits_only_for_a_bus_that_can_exist(self):
-        outcomes = [outcome(result) for method, _, result in record(workers, HTTP) if method == "Worker::closed"]
+        outcomes = [
+            outcome(result)
+            for method, _, result in record(workers, HTTP)
+            if method == "Worker::closed"
+        ]
         self.assertEqual(outcomes, ["succeeds"] * 3 + ["invalid-name"] * len(BAD_NAMES))
 
     def test_what_requires_dbus_is_not_supported_over_http(self):
         for transport, expected in (DBUS, "succeeds"), (HTTP, "not-supported"):
-            self.assertEqual([outcome(result) for _, _, result in record(only_over_dbus, transport)], [expected] * 4)
+            self.assertEqual(
+                [outcome(result) for _, _, result in record(only_over_dbus, transport)],
+                [expected] * 4,
+            )
 
     def test_creating_the_same_bus_again_succeeds_only_over_http(self):
         """Released programs rely on each of the two outcomes."""
         for transport, expected in (DBUS, "bus-exists"), (HTTP, "succeeds"):
-            self.assertEqual([outcome(result) for _, _, result in record(creating_twice, transport)], [expected])
+            self.assertEqual(
+                [outcome(result) for _, _, result in record(creating_twice, transport)], [expected]
+            )
 
     def test_every_method_is_compared_with_good_and_with_bad_input(self):
-        seen = {(method, outcome(result) == "succeeds") for scenario in SCENARIOS for method, _, result in record(scenario, DBUS)}
+        seen = {
+            (method, outcome(result) == "succeeds")
+            for scenario in SCENARIOS
+            for method, _, result in record(scenario, DBUS)
+        }
         wanted = set()
-        for cls in Headway.Client, Headway.Publisher, Headway.Subscription, Headway.TopicList, Headway.Worker, Headway.Job:
-            accessors = {f"{verb}_{spec.name.replace('-', '_')}" for spec in cls.list_properties() for verb in ("get", "set")}
+        for cls in (
+            Headway.Client,
+            Headway.Publisher,
+            Headway.Subscription,
+            Headway.TopicList,
+            Headway.Worker,
+            Headway.Job,
+        ):
+            accessors = {
+                f"{verb}_{spec.name.replace('-', '_')}"
+                for spec in cls.list_properties()
+                for verb in ("get", "set")
+            }
             for name, function in functions_of(cls).items():
                 # An asynchronous function makes the same request as the blocking one.
                 if name not in accessors and name != "open_connection":
                     method = f"{cls.__name__}.{re.sub('_(async|finish)$', '', name)}"
                     wanted |= {(method, True), (method, not function.can_throw_gerror())}
-        self.assertEqual(sorted(wanted - seen), [], "no scenario has these methods succeed (True) or fail (False)")
+        self.assertEqual(
+            sorted(wanted - seen),
+            [],
+            "no scenario has these methods succeed (True) or fail (False)",
+        )
 
 
 for each in SCENARIOS:

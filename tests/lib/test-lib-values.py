@@ -16,24 +16,39 @@ class Python(Case):
     def evaluate(self, *expressions):
         self.run_headway("create", "b", "--queue")
         self.run_headway("group", "create", "b", "g")
-        return self.output(self.script(f"""
+        return self.output(
+            self.script(
+                f"""
             import dataclasses, decimal, pathlib, uuid
             from datetime import date, datetime, timedelta
             for expression in {expressions!r}:
                 try: print(eval(expression))
-                except (TypeError, ValueError) as error: print(str(error).partition(';')[0])"""))
+                except (TypeError, ValueError) as error: print(str(error).partition(';')[0])"""
+            )
+        )
 
     def test_common_types_become_json(self):
         values = "[date(2030, 1, 2), datetime(2030, 1, 2), uuid.UUID(int=1), decimal.Decimal('0.10'), pathlib.Path('/a')]"
-        self.assertEqual(self.evaluate(f"Headway.Event(topic='t', data=dataclasses.make_dataclass('D', ['v'])({values})).data",
-                                       "Headway.Event(topic='t', data={1})"), [
-            '{"v":["2030-01-02","2030-01-02T00:00:00","00000000-0000-0000-0000-000000000001","0.10","/a"]}',
-            "Object of type set is not JSON serializable"])
+        self.assertEqual(
+            self.evaluate(
+                f"Headway.Event(topic='t', data=dataclasses.make_dataclass('D', ['v'])({values})).data",
+                "Headway.Event(topic='t', data={1})",
+            ),
+            [
+                '{"v":["2030-01-02","2030-01-02T00:00:00","00000000-0000-0000-0000-000000000001","0.10","/a"]}',
+                "Object of type set is not JSON serializable",
+            ],
+        )
 
     def test_keys_that_become_the_same_cause_a_warning(self):
-        program = self.script("""
-            for data in {1: 'a', '2': 'b'}, [{1: 'a', '1': 'b'}], {3: 0, '3': 0}: print(Headway.Event(topic='t', data=data).data)""")
-        self.assertEqual((program.wait_exit(), program.out), (0, ['{"1":"a","2":"b"}', '[{"1":"a","1":"b"}]', '{"3":0,"3":0}']))
+        program = self.script(
+            """
+            for data in {1: 'a', '2': 'b'}, [{1: 'a', '1': 'b'}], {3: 0, '3': 0}: print(Headway.Event(topic='t', data=data).data)"""
+        )
+        self.assertEqual(
+            (program.wait_exit(), program.out),
+            (0, ['{"1":"a","2":"b"}', '[{"1":"a","1":"b"}]', '{"3":0,"3":0}']),
+        )
         self.assertEqual("".join(program.err).count("only one of their values"), 1)
 
     def test_a_plausible_wrong_type_is_understood_or_refused(self):
@@ -57,7 +72,8 @@ class Python(Case):
 class Gjs(Case):
     def test_data_does_not_change_in_silence(self):
         self.run_headway("create", "b", "--queue")
-        program = self.gjs("""
+        program = self.gjs(
+            """
             const error = Object.assign(new TypeError('e'), {code: 7});
             for (const data of [error, Promise.resolve(), Promise.resolve(), new Date(NaN)])
                 client.publish('other', 't', {data});
@@ -68,13 +84,27 @@ class Gjs(Case):
             for await (const job of new Headway.Worker({client, bus: 'b', group: 'g', untilEmpty: true})) {
                 print(job.event.data, job.event.bigIntJson.map(value => typeof value), job.event.json[0], job.event.json[0]);
                 job.ack_with_result({pattern: /x/});
-            }""")
-        self.assertEqual((program.wait_exit(), program.out), (0, [
-            "true", "RangeError",
-            '[9007199254740993,1000000000000000,"9007199254740993"] bigint,number,string 9007199254740992 9007199254740992']))
-        self.assertRegex("\n".join(program.err), r"\A.*this Promise\n.*this Date\n.*event\.bigIntJson.*\n.*content of this RegExp\Z")
-        self.assertEqual(self.run_headway("log", "other", "--data")[0].splitlines()[0],
-                         '{"data":{"name":"TypeError","message":"e","code":7}}')
+            }"""
+        )
+        self.assertEqual(
+            (program.wait_exit(), program.out),
+            (
+                0,
+                [
+                    "true",
+                    "RangeError",
+                    '[9007199254740993,1000000000000000,"9007199254740993"] bigint,number,string 9007199254740992 9007199254740992',
+                ],
+            ),
+        )
+        self.assertRegex(
+            "\n".join(program.err),
+            r"\A.*this Promise\n.*this Date\n.*event\.bigIntJson.*\n.*content of this RegExp\Z",
+        )
+        self.assertEqual(
+            self.run_headway("log", "other", "--data")[0].splitlines()[0],
+            '{"data":{"name":"TypeError","message":"e","code":7}}',
+        )
 
 
 class Connections(Case):
@@ -85,7 +115,13 @@ class Connections(Case):
         self.run_headway(f"--http={self.tcp_url}", "pub", "b", "t", "1", plain=True)
         pathlib.Path(self.folder, "empty").write_text("\n")
         for words in ("sub", "b"), ("work", "b", "g", "--", "true"):
-            _, err = self.run_headway(f"--http={self.tcp_url}", f"--token-file={self.folder}/empty", *words, plain=True, status=None)
+            _, err = self.run_headway(
+                f"--http={self.tcp_url}",
+                f"--token-file={self.folder}/empty",
+                *words,
+                plain=True,
+                status=None,
+            )
             self.assertIn(f"the token file {self.folder}/empty is empty", err)
 
     def test_no_proxy_takes_ipv6_addresses(self):
@@ -103,14 +139,24 @@ class Connections(Case):
         closed.bind(("127.0.0.1", 0))
         # GLib does not take this form of 127.0.0.1 for a loopback address.
         address = f"--http=http://[::ffff:7f00:1]:{closed.getsockname()[1]}"
-        for no_proxy, is_proxied in ("::2", True), ("a.example, ::ffff:7f00:1", False), ("::ffff:0:0/96", False), ("*", False):
+        for no_proxy, is_proxied in (
+            ("::2", True),
+            ("a.example, ::ffff:7f00:1", False),
+            ("::ffff:0:0/96", False),
+            ("*", False),
+        ):
             self.env.update(http_proxy=f"http://127.0.0.1:{proxy.server_port}", no_proxy=no_proxy)
-            self.assertEqual("403" in self.run_headway(address, "buses", plain=True, status=None)[1], is_proxied, no_proxy)
+            self.assertEqual(
+                "403" in self.run_headway(address, "buses", plain=True, status=None)[1],
+                is_proxied,
+                no_proxy,
+            )
 
     def test_many_calls_at_once_need_few_descriptors(self):
         self.run_headway("create", "b", "--queue")
         self.run_headway("group", "create", "b", "g")
-        program = self.script("""
+        program = self.script(
+            """
             import resource
             resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
             async def main():
@@ -122,18 +168,23 @@ class Connections(Case):
                 await waits[-1]
                 await client.cancel_jobs_async('b', {'ids': ids})
                 print([jobs[0]['id'] for jobs in await asyncio.gather(*waits)] == ids[:100] + ids[101:])
-            asyncio.run(main())""")
+            asyncio.run(main())"""
+        )
         self.assertEqual(self.output(program, calls=300), ["True"])
 
     def test_the_ids_of_a_whole_batch_are_listed(self):
         self.run_headway("create", "b", "--queue")
         self.run_headway("group", "create", "b", "g")
         self.run_headway("pub", "b", "t", "--lines", stdin="x\n" * 4096)
-        self.assertEqual(self.run_headway("jobs", "b", "--json", *map(str, range(1, 4097)))[0].count("\n"), 4096)
+        self.assertEqual(
+            self.run_headway("jobs", "b", "--json", *map(str, range(1, 4097)))[0].count("\n"), 4096
+        )
 
 
 class ConnectionsOverDBus(Case):
-    test_many_calls_at_once_need_few_descriptors = Connections.test_many_calls_at_once_need_few_descriptors
+    test_many_calls_at_once_need_few_descriptors = (
+        Connections.test_many_calls_at_once_need_few_descriptors
+    )
 
 
 if __name__ == "__main__":

@@ -26,7 +26,8 @@ class Workers(Case):
         return self.script(PRELUDE + text)
 
     def test_each_outcome_reaches_the_group(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(6)
             seen = []
             for job in worker(until_empty=True, attempts=2, retry_ms=1):
@@ -41,14 +42,20 @@ class Workers(Case):
             dead = client.list_failed('b', 'g', 0)
             print([(job.event.json, job.attempt, job.reason, abs(job.failed_at / 1e6 - time.time()) < 60) for job in dead])
             print(client.list_failed('b', 'g', dead[-1].event.id), client.retry_failed('b', 'g', [2], False),
-                  client.discard_failed('b', 'g', [], False), client.discard_failed('b', 'g', None, True), counts('waiting', 'failed'))""")
-        self.assertEqual(self.output(program), [
-            "[(1, 1), (2, 1), (2, 2), (3, 1), (4, 1), (4, 1), (5, 1), (5, 2), (6, 1), (6, 2)] [3, 3, 0, 2]",
-            "[(2, 2, 'try \U0001f600', True), (3, 1, 'never', True), (6, 2, 'the worker dropped the job without acknowledging it', True)]",
-            "[] 1 0 2 [1, 0]"])
+                  client.discard_failed('b', 'g', [], False), client.discard_failed('b', 'g', None, True), counts('waiting', 'failed'))"""
+        )
+        self.assertEqual(
+            self.output(program),
+            [
+                "[(1, 1), (2, 1), (2, 2), (3, 1), (4, 1), (4, 1), (5, 1), (5, 2), (6, 1), (6, 2)] [3, 3, 0, 2]",
+                "[(2, 2, 'try \U0001f600', True), (3, 1, 'never', True), (6, 2, 'the worker dropped the job without acknowledging it', True)]",
+                "[] 1 0 2 [1, 0]",
+            ],
+        )
 
     def test_groups_are_managed(self):
-        program = self.work("""
+        program = self.work(
+            """
             options = GLib.Variant('a{sv}', {'topics': GLib.Variant('as', ['a.*']), 'ordered': GLib.Variant('b', True)})
             for group in client.create_group('b', 'g', options), client.describe_group('b', 'g'), client.list_groups('b')[0]:
                 print([group[key] for key in ('name', 'topics', 'ordered', 'retry-ms')])
@@ -56,12 +63,17 @@ class Workers(Case):
                          Headway.Worker(client=client, bus='b', group='a/b').next, Headway.Worker(client=client, bus='b').next,
                          worker(batch=5000).next):
                 try: call()
-                except Headway.Error as error: print(Headway.Error(error.code).value_nick)""")
-        self.assertEqual(self.output(program), ["['g', ['a.*'], True, 1000]"] * 3 + ["group-exists", "no-such-group", "invalid-name",
-                                                                                     "invalid-name", "invalid-option"])
+                except Headway.Error as error: print(Headway.Error(error.code).value_nick)"""
+        )
+        self.assertEqual(
+            self.output(program),
+            ["['g', ['a.*'], True, 1000]"] * 3
+            + ["group-exists", "no-such-group", "invalid-name", "invalid-name", "invalid-option"],
+        )
 
     def test_with_acknowledges_or_reports_the_exception_and_continues(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(3)
             try:
                 for job in worker(attempts=1):
@@ -69,12 +81,17 @@ class Workers(Case):
                         if job.event.json == 3: sys.exit()
                         1 / (job.event.json - 1)
             finally:
-                print([job.reason for job in client.list_failed('b', 'g', 0)], counts('done', 'waiting'))""")
-        self.assertEqual((program.wait_exit(), program.out), (0, ["['ZeroDivisionError: division by zero'] [1, 1]"]))
+                print([job.reason for job in client.list_failed('b', 'g', 0)], counts('done', 'waiting'))"""
+        )
+        self.assertEqual(
+            (program.wait_exit(), program.out),
+            (0, ["['ZeroDivisionError: division by zero'] [1, 1]"]),
+        )
         self.assertIn("ZeroDivisionError", program.err[-1])
 
     def test_a_reason_has_its_causes_and_a_failed_job_is_freed(self):
-        program = self.work("""
+        program = self.work(
+            """
             import gc, logging, weakref
             logging.disable(); gc.disable()
             class Payload: pass
@@ -93,22 +110,32 @@ class Workers(Case):
             for run in (lambda: asyncio.run(main())), lambda: exec('for job in worker(until_empty=True):\\n with job: handle(job)'):
                 alive = weakref.WeakSet()
                 jobs(4); run(); print(len(alive))
-            for job in client.list_failed('b', 'g', 4): print(job.reason)""")
-        self.assertEqual(self.output(program), [
-            "0", "0", "OSError: fetch failed; caused by KeyError: 'key'",
-            "ExceptionGroup: both (2 sub-exceptions); caused by ValueError: 1; caused by Mute",
-            "ZeroDivisionError: division by zero; caused by KeyError: 'key'", "KeyError: 'key'"])
+            for job in client.list_failed('b', 'g', 4): print(job.reason)"""
+        )
+        self.assertEqual(
+            self.output(program),
+            [
+                "0",
+                "0",
+                "OSError: fetch failed; caused by KeyError: 'key'",
+                "ExceptionGroup: both (2 sub-exceptions); caused by ValueError: 1; caused by Mute",
+                "ZeroDivisionError: division by zero; caused by KeyError: 'key'",
+                "KeyError: 'key'",
+            ],
+        )
 
     def test_leases_are_extended_while_the_application_blocks_and_after_a_restart(self):
         line = self.open_line() if self.http else self.open_bus_line()
-        program = self.work(f"""
+        program = self.work(
+            f"""
             client = Headway.Client(uri={line.uri!r})
             jobs(1)
             one = worker(lease_ms=300)
             job = one.next()
             print('taken'); input()
             job.ack(); one.flush()
-            print(counts('in-flight', 'done'))""")
+            print(counts('in-flight', 'done'))"""
+        )
         program.wait_lines(1)
         self.wait(lambda: line.extensions >= 4)
         self.restart_daemon()
@@ -118,8 +145,11 @@ class Workers(Case):
         self.assertEqual(self.output(program), ["taken", "[0, 1]"])
 
     def check_that_a_lease_outlasts_a_blocked_application_and_a_restart(self):
-        """Only the suite `long` runs this, because it needs a lease that a busy machine cannot miss."""
-        program = self.work("""
+        """Only the suite `long` runs this, because it needs a lease that a busy machine cannot
+        miss.
+        """
+        program = self.work(
+            """
             jobs(1)
             job = worker(lease_ms=9000, retry_ms=1).next()
             time.sleep(10)
@@ -127,26 +157,30 @@ class Workers(Case):
             time.sleep(10)
             print(counts('in-flight', 'retrying', 'waiting'))
             job.ack()
-            print(counts('in-flight', 'done'))""")
+            print(counts('in-flight', 'done'))"""
+        )
         program.wait_lines(1)
         self.restart_daemon()
         self.proceed(program)
         self.assertEqual(self.output(program), ["[1, 0, 0]", "[1, 0, 0]", "[0, 1]"])
 
     def test_an_ack_leaves_without_a_further_call_and_at_exit(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(2)
             one = worker()
             one.next().ack()
             while counts('done') != [1]: time.sleep(0.01)
             import ctypes
             one.next().ack()
-            ctypes.CDLL(None).exit(0)""")
+            ctypes.CDLL(None).exit(0)"""
+        )
         self.output(program)
         self.assertEqual(self.output(self.work("\n            print(counts('done'))")), ["[2]"])
 
     def test_an_ack_waits_for_headwayd_and_a_lost_one_is_reported(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(2)
             one = Headway.Worker(client=Headway.Client(uri=client.uri, retry_ms=60000), bus='b', group='g')
             impatient = Headway.Worker(client=Headway.Client(uri=client.uri, retry_ms=1000), bus='b', group='g')
@@ -156,7 +190,8 @@ class Workers(Case):
             first.ack()
             one.next().ack()
             print(counts('done')[0] >= 1); one.flush(); print('flushed'); input()
-            second.ack()""")
+            second.ack()"""
+        )
         program.wait_lines(1)
         self.stop_daemon()
         self.proceed(program)
@@ -167,10 +202,13 @@ class Workers(Case):
         self.stop_daemon()
         self.proceed(program)
         program.wait_exit()
-        self.assertRegex("\n".join(program.err), 'outcome of 1 of the jobs of group "g" was not confirmed')
+        self.assertRegex(
+            "\n".join(program.err), 'outcome of 1 of the jobs of group "g" was not confirmed'
+        )
 
     def test_leaving_a_loop_or_cancelling_keeps_no_job(self):
-        program = self.work("""
+        program = self.work(
+            """
             jobs(5)
             one = worker(batch=5)
             for job in one:
@@ -185,15 +223,18 @@ class Workers(Case):
             asyncio.run(main())
             job = Headway.Worker(client=Headway.Client(uri=client.uri), bus='b', group='g').next()
             print(job.event.id, job.attempt)
-            job.ack()""")
+            job.ack()"""
+        )
         self.assertEqual(self.output(program), ["[1, 4, 0]", "6 1"])
 
     def test_a_worker_waits_for_its_bus_and_ends_with_it(self):
-        program = self.script("""
+        program = self.script(
+            """
             one = Headway.Worker(client=client, bus='later', group='g')
             one.connect('notify::awaited', lambda *_: print(one.awaited))
             for job in one:
-                with job: print(job.event.json)""")
+                with job: print(job.event.json)"""
+        )
         program.wait_lines(1)
         self.run_headway("pub", "later", "t", "7")
         program.wait_lines(3)
@@ -202,17 +243,20 @@ class Workers(Case):
 
     def test_lost_jobs_are_reported(self):
         self.run_headway("create", "small", "--ring-size=4")
-        program = self.script("""
+        program = self.script(
+            """
             client.create_group('small', 'g')
             with Headway.Publisher(client=client, bus='small') as publisher:
                 for _ in range(100): publisher.send('t', ['x' * 200000])
             one = Headway.Worker(client=client, bus='small', group='g')
             one.connect('lost', lambda _, count: print(count > 0))
-            with one.next() as job: print(job.event.lost == client.describe_group('small', 'g')['lost'])""")
+            with one.next() as job: print(job.event.lost == client.describe_group('small', 'g')['lost'])"""
+        )
         self.assertEqual(self.output(program), ["True", "True"])
 
     def test_a_publisher_waits_while_the_bus_is_full(self):
-        program = self.script("""
+        program = self.script(
+            """
             options = {'storage': GLib.Variant('s', 'durable'), 'when-full': GLib.Variant('s', 'refuse'),
                        'keep-bytes': GLib.Variant('t', 1 << 20)}
             client.create_bus('q', GLib.Variant('a{sv}', options))
@@ -221,21 +265,29 @@ class Workers(Case):
                 publisher.connect('waiting', lambda _, number, error: print(Headway.Error(error.code).value_nick))
                 publisher.connect('resumed', lambda *_: print('resumed'))
                 for _ in range(80): publisher.send('t', ['x' * 10000])
-            client.close_bus('q')""")
+            client.close_bus('q')"""
+        )
         program.wait_lines(2)
-        worker = self.script("""
-            for job in Headway.Worker(client=client, bus='q', group='g'): job.ack()""")
+        worker = self.script(
+            """
+            for job in Headway.Worker(client=client, bus='q', group='g'): job.ack()"""
+        )
         self.assertEqual(self.output(program)[:3], ["refuse", "quota-exceeded", "resumed"])
         self.output(worker)
 
     def test_gjs_takes_jobs(self):
-        program = self.gjs("""
+        program = self.gjs(
+            """
             await client.publish_async('b', 't', {n: 1});
             client.publish('b', 't', {n: 2});
             for await (const job of new Headway.Worker({client, bus: 'b', group: 'g', untilEmpty: true, attempts: 1}))
                 job.event.json.n === 1 ? job.ack() : job.nack(new Error('no', {cause: new AggregateError([7, new RangeError('r')])}));
-            print((await client.list_failed_async('b', 'g', 0)).map(job => job.reason).join());""")
-        self.assertEqual(self.output(program), ["Error: no; caused by AggregateError; caused by 7; caused by RangeError: r"])
+            print((await client.list_failed_async('b', 'g', 0)).map(job => job.reason).join());"""
+        )
+        self.assertEqual(
+            self.output(program),
+            ["Error: no; caused by AggregateError; caused by 7; caused by RangeError: r"],
+        )
 
 
 class WorkersOverHttp(Workers):
@@ -246,20 +298,30 @@ class WorkersOverDBus(Case):
     def test_a_killed_worker_is_noticed_at_once_also_after_a_restart(self):
         self.run_headway("create", "b", "--storage=durable")
         line = self.open_bus_line()
-        program = self.script(PRELUDE + f"""
+        program = self.script(
+            PRELUDE
+            + f"""
             client = Headway.Client(uri={line.uri!r})
             jobs(1)
             job = worker(retry_ms=1, lease_ms=600000).next()
             print('taken'); input()
             counts('in-flight')  # is answered after the extension
-            os.kill(os.getpid(), signal.SIGKILL)""")
+            os.kill(os.getpid(), signal.SIGKILL)"""
+        )
         program.wait_lines(1)
         self.restart_daemon()
         self.wait(lambda: line.extensions > 0)
         self.proceed(program)
         self.assertEqual(program.wait_exit(), -signal.SIGKILL)
-        self.assertEqual(self.output(self.script(PRELUDE + "\n            with worker().next() as job: print(job.attempt)"),
-                                     advice="drops jobs"), ["2"])
+        self.assertEqual(
+            self.output(
+                self.script(
+                    PRELUDE + "\n            with worker().next() as job: print(job.attempt)"
+                ),
+                advice="drops jobs",
+            ),
+            ["2"],
+        )
 
 
 if __name__ == "__main__":

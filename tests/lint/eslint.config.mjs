@@ -9,13 +9,20 @@ const globals = require('globals');
 const typescript = require('typescript-eslint');
 
 const gjs = Object.fromEntries(
-    ['ARGV', 'imports', 'log', 'logError', 'print', 'printerr'].map((name) => [name, 'readonly']));
+  ['ARGV', 'imports', 'log', 'logError', 'print', 'printerr'].map((name) => [name, 'readonly']),
+);
 
 export default [
-    js.configs.recommended,
-    { rules: { eqeqeq: ['error', 'smart'], 'no-var': 'error' } },
-    { files: ['data/**'], languageOptions: { globals: globals.browser } },
-    { files: ['src/**'], languageOptions: { globals: { ...globals['shared-node-browser'], ...gjs } } },
-    { ignores: ['data/**', 'src/**'], languageOptions: { globals: { ...globals.node, ...globals.browser, ...gjs } } },
-    ...typescript.configs.recommended.map((config) => ({ ...config, files: ['**/*.ts'] })),
+  js.configs.recommended,
+  { rules: { eqeqeq: ['error', 'smart'], 'no-var': 'error' } },
+  { files: ['data/**'], languageOptions: { globals: globals.browser } },
+  {
+    files: ['src/**'],
+    languageOptions: { globals: { ...globals['shared-node-browser'], ...gjs } },
+  },
+  {
+    ignores: ['data/**', 'src/**'],
+    languageOptions: { globals: { ...globals.node, ...globals.browser, ...gjs } },
+  },
+  ...typescript.configs.recommended.map((config) => ({ ...config, files: ['**/*.ts'] })),
 ];

@@ -19,20 +19,20 @@ from headwayd import wait_until  # noqa: E402
 
 # name: area, suite, whether it needs the command
 PROGRAMS = {
-    'ring': ('engine', 'unit', False),
-    'http/log': ('http', 'integration', False),
-    'http/log-long': ('http', 'long', False),
-    'daemon-access': ('daemon', 'integration', True),
-    'cli-sub': ('cli', 'integration', True),
-    'cluster-long': ('cluster', 'long', False),
-    'celery-workers': ('celery', 'clients', False),
-    'lint-source-rules': ('lint', 'lint', False),
-    'lint-linters': ('lint', 'lint', False),
+    "ring": ("engine", "unit", False),
+    "http/log": ("http", "integration", False),
+    "http/log-long": ("http", "long", False),
+    "daemon-access": ("daemon", "integration", True),
+    "cli-sub": ("cli", "integration", True),
+    "cluster-long": ("cluster", "long", False),
+    "celery-workers": ("celery", "clients", False),
+    "lint-source-rules": ("lint", "lint", False),
+    "lint-linters": ("lint", "lint", False),
 }
-USUAL = {name for name, (_, suite, _) in PROGRAMS.items() if suite != 'long'}
-ALWAYS = {'lint-source-rules'}
+USUAL = {name for name, (_, suite, _) in PROGRAMS.items() if suite != "long"}
+ALWAYS = {"lint-source-rules"}
 BUILD_SCRIPT = '#!/bin/sh\ncd "$(dirname "$0")/.." && { [ -d "$2" ] || meson setup "$2" --wrap-mode=nodownload; }\n'
-PASSING = 'echo 1..1; echo ok 1 A.test_a'
+PASSING = "echo 1..1; echo ok 1 A.test_a"
 SECOND_FAILS = """
     if [ "$HEADWAY_CASE" = A.test_b ]; then echo 1..1; else echo 1..2; echo ok 1 A.test_a; fi
     echo 'not ok 2 A.test_b'; echo '# the reason'; exit 1"""
@@ -42,209 +42,307 @@ class Project(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory())).resolve()
-        shutil.copytree(TESTS.parent / 'scripts', cls.root / 'scripts')
-        cls.write('scripts/build.sh', BUILD_SCRIPT)
-        cls.write('scripts/install-packages.sh', '#!/bin/sh\n')
-        cls.write('scripts/install-npm.sh', '#!/bin/sh\n')
-        cls.write('.gitignore', '/build*/\n')
-        cls.write('tests/processor-use.txt', '# The header.\n')
-        cls.write('src/cli/meson.build', "command = custom_target(output: 'headway', command: ['touch', '@OUTPUT@'])\n")
+        shutil.copytree(TESTS.parent / "scripts", cls.root / "scripts")
+        cls.write("scripts/build.sh", BUILD_SCRIPT)
+        cls.write("scripts/install-packages.sh", "#!/bin/sh\n")
+        cls.write("scripts/install-npm.sh", "#!/bin/sh\n")
+        cls.write(".gitignore", "/build*/\n")
+        cls.write("tests/processor-use.txt", "# The header.\n")
+        cls.write(
+            "src/cli/meson.build",
+            "command = custom_target(output: 'headway', command: ['touch', '@OUTPUT@'])\n",
+        )
         # The option b_sanitize exists only in a project with a compiler.
-        lines = ["project('headway', 'c')", "subdir('src/cli')", "alias_target('test-subjects', command)"]
+        lines = [
+            "project('headway', 'c')",
+            "subdir('src/cli')",
+            "alias_target('test-subjects', command)",
+        ]
         for name, (_, suite, needs_command) in PROGRAMS.items():
             cls.write(cls.script_of(name), PASSING)
-            lines.append(f"test('{name}', find_program('sh'), args: files('{cls.script_of(name)}'), suite: '{suite}', protocol: 'tap', "
-                         f"timeout: 600, depends: [{'command' if needs_command else ''}])")
-        cls.write('meson.build', '\n'.join(lines))
-        cls.write('src/http/log.c')
-        cls.git('init')
+            lines.append(
+                f"test('{name}', find_program('sh'), args: files('{cls.script_of(name)}'), suite: '{suite}', protocol: 'tap', "
+                f"timeout: 600, depends: [{'command' if needs_command else ''}])"
+            )
+        cls.write("meson.build", "\n".join(lines))
+        cls.write("src/http/log.c")
+        cls.git("init")
         cls.commit()
-        cls.write('src/cli/sub.c')
+        cls.write("src/cli/sub.c")
         cls.commit()
 
     def tearDown(self):
-        self.git('reset', '--hard')
-        self.git('clean', '--force', '-d')
+        self.git("reset", "--hard")
+        self.git("clean", "--force", "-d")
 
     @staticmethod
     def script_of(name):
         return f'tests/{PROGRAMS[name][0]}/test-{name.replace("/", "-")}.sh'
 
     @classmethod
-    def write(cls, path, text='text\n'):
+    def write(cls, path, text="text\n"):
         (cls.root / path).parent.mkdir(parents=True, exist_ok=True)
         (cls.root / path).write_text(text)
 
     @classmethod
     def git(cls, *arguments):
-        identity = ['-c', 'user.name=test', '-c', 'user.email=test@localhost', '-c', 'commit.gpgsign=false']
-        subprocess.run(['git', '-C', cls.root, *identity, *arguments], check=True, capture_output=True)
+        identity = [
+            "-c",
+            "user.name=test",
+            "-c",
+            "user.email=test@localhost",
+            "-c",
+            "commit.gpgsign=false",
+        ]
+        subprocess.run(
+            ["git", "-C", cls.root, *identity, *arguments], check=True, capture_output=True
+        )
 
     @classmethod
     def commit(cls):
-        cls.git('add', '.')
-        cls.git('commit', '--message=change')
+        cls.git("add", ".")
+        cls.git("commit", "--message=change")
 
     def call(self, *command, **env):
-        inherited = {name: value for name, value in os.environ.items() if name not in ('CI', 'HEADWAY_CASE', 'HEADWAY_SHORT')}
-        return subprocess.run(command, cwd=self.root, env={**inherited, **env}, capture_output=True, text=True)
+        inherited = {
+            name: value
+            for name, value in os.environ.items()
+            if name not in ("CI", "HEADWAY_CASE", "HEADWAY_SHORT")
+        }
+        return subprocess.run(
+            command, cwd=self.root, env={**inherited, **env}, capture_output=True, text=True
+        )
 
 
 class Selection(Project):
     def listed(self, *arguments):
-        done = self.call('scripts/list-tests.py', *arguments)
+        done = self.call("scripts/list-tests.py", *arguments)
         self.assertEqual(done.returncode, 0, done.stderr)
-        return {line.removeprefix('build-test/') for line in done.stdout.splitlines()}
+        return {line.removeprefix("build-test/") for line in done.stdout.splitlines()}
 
     def test_a_clean_tree_selects_by_the_last_commit(self):
-        self.assertEqual(self.listed('--changed'), ALWAYS | {'cli-sub', 'daemon-access'})
-        self.assertEqual(self.listed('--changed-files'), {'src/cli/sub.c'})
+        self.assertEqual(self.listed("--changed"), ALWAYS | {"cli-sub", "daemon-access"})
+        self.assertEqual(self.listed("--changed-files"), {"src/cli/sub.c"})
 
     def test_a_change_of_the_library_selects_the_tests_of_the_command(self):
-        self.write('src/lib/client.c')
-        self.assertEqual(self.listed('--changed'), ALWAYS | {'cli-sub', 'daemon-access'})
+        self.write("src/lib/client.c")
+        self.assertEqual(self.listed("--changed"), ALWAYS | {"cli-sub", "daemon-access"})
 
     def test_a_change_of_the_daemon_selects_all_whether_staged_or_not(self):
-        self.write('src/http/log.c', 'edited\n')
-        self.assertEqual(self.listed('--changed'), USUAL - {'lint-linters'})
-        self.git('add', '.')
-        self.assertEqual(self.listed('--changed'), USUAL - {'lint-linters'})
+        self.write("src/http/log.c", "edited\n")
+        self.assertEqual(self.listed("--changed"), USUAL - {"lint-linters"})
+        self.git("add", ".")
+        self.assertEqual(self.listed("--changed"), USUAL - {"lint-linters"})
 
     def test_a_new_file_counts(self):
-        self.write('tests/http/a b.py')
-        self.assertEqual(self.listed('--changed'), ALWAYS | {'http/log'})
-        self.assertEqual(self.listed('--changed-files'), {'tests/http/a b.py'})
+        self.write("tests/http/a b.py")
+        self.assertEqual(self.listed("--changed"), ALWAYS | {"http/log"})
+        self.assertEqual(self.listed("--changed-files"), {"tests/http/a b.py"})
 
     def test_a_moved_file_counts_in_both_places(self):
-        self.git('mv', 'src/cli/sub.c', 'tests/http/sub.txt')
-        self.assertEqual(self.listed('--changed'), ALWAYS | {'http/log', 'cli-sub', 'daemon-access'})
+        self.git("mv", "src/cli/sub.c", "tests/http/sub.txt")
+        self.assertEqual(
+            self.listed("--changed"), ALWAYS | {"http/log", "cli-sub", "daemon-access"}
+        )
 
     def test_a_document_selects_no_program_that_does_not_name_it(self):
-        self.write('README.md')
-        self.assertEqual(self.listed('--changed'), ALWAYS)
+        self.write("README.md")
+        self.assertEqual(self.listed("--changed"), ALWAYS)
 
     def test_named_areas(self):
-        self.assertEqual(self.listed('--areas', 'http', 'cli'), {'http/log', 'cli-sub'})
-        self.assertEqual(self.listed('--areas'), USUAL - {'lint-source-rules', 'lint-linters'})
-        self.assertIn('expected one of: celery, cli', self.call('scripts/list-tests.py', '--areas', 'htpp').stderr)
+        self.assertEqual(self.listed("--areas", "http", "cli"), {"http/log", "cli-sub"})
+        self.assertEqual(self.listed("--areas"), USUAL - {"lint-source-rules", "lint-linters"})
+        self.assertIn(
+            "expected one of: celery, cli",
+            self.call("scripts/list-tests.py", "--areas", "htpp").stderr,
+        )
 
     def test_without_a_repository_it_asks_for_an_area(self):
-        done = self.call('scripts/list-tests.py', '--changed', GIT_DIR='missing')
+        done = self.call("scripts/list-tests.py", "--changed", GIT_DIR="missing")
         self.assertEqual(done.returncode, 1)
-        self.assertIn('AREA', done.stderr)
+        self.assertIn("AREA", done.stderr)
 
     def test_check_runs_each_usual_program_once_whatever_has_changed(self):
-        self.write('README.md')
-        self.assertEqual(self.listed('--check'), {'build-asan/ring'} | {f'build/{name}' for name in USUAL - {'ring'}})
+        self.write("README.md")
+        self.assertEqual(
+            self.listed("--check"),
+            {"build-asan/ring"} | {f"build/{name}" for name in USUAL - {"ring"}},
+        )
 
     def test_each_long_program_is_in_one_part(self):
-        listed = [name for part in self.listed('--parts') for name in self.listed('--part', part) if name.endswith('-long')]
-        self.assertCountEqual(listed, ['build/http/log-long', 'build/cluster-long'])
+        listed = [
+            name
+            for part in self.listed("--parts")
+            for name in self.listed("--part", part)
+            if name.endswith("-long")
+        ]
+        self.assertCountEqual(listed, ["build/http/log-long", "build/cluster-long"])
 
 
 class Running(Project):
     def run_one(self, script, *options, **env):
-        self.write(self.script_of('ring'), script)
-        done = self.call('scripts/run-tests.py', *options, 'build/ring', **env)
-        self.assertEqual(done.returncode, int('To repeat' in done.stdout), done.stdout + done.stderr)
+        self.write(self.script_of("ring"), script)
+        done = self.call("scripts/run-tests.py", *options, "build/ring", **env)
+        self.assertEqual(
+            done.returncode, int("To repeat" in done.stdout), done.stdout + done.stderr
+        )
         return done.stdout
 
     def test_it_prints_its_progress_and_the_count(self):
-        done = self.call('scripts/run-tests.py', 'build/ring', 'build/cli-sub')
+        done = self.call("scripts/run-tests.py", "build/ring", "build/cli-sub")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stdout, r'\[1/2\] ok +build/.*\n.*\[2/2\] ok +build/.*\n2 passed, 0 failed\n$')
-        self.assertTrue((self.root / 'build/src/cli/headway').exists())
+        self.assertRegex(
+            done.stdout, r"\[1/2\] ok +build/.*\n.*\[2/2\] ok +build/.*\n2 passed, 0 failed\n$"
+        )
+        self.assertTrue((self.root / "build/src/cli/headway").exists())
 
     def test_the_last_line_repeats_only_the_failed_case(self):
-        output = self.run_one(SECOND_FAILS, '--short')
-        self.assertIn('# the reason\n1 passed, 1 failed\n', output)
-        command = output.splitlines()[-1].removeprefix('To repeat what failed: ')
-        self.assertEqual(command, 'scripts/run-tests.py --short build/ring:A.test_b')
-        self.assertIn('\n0 passed, 1 failed\n', self.call(*shlex.split(command)).stdout)
+        output = self.run_one(SECOND_FAILS, "--short")
+        self.assertIn("# the reason\n1 passed, 1 failed\n", output)
+        command = output.splitlines()[-1].removeprefix("To repeat what failed: ")
+        self.assertEqual(command, "scripts/run-tests.py --short build/ring:A.test_b")
+        self.assertIn("\n0 passed, 1 failed\n", self.call(*shlex.split(command)).stdout)
 
     def test_a_program_fails_as_a_whole_although_its_cases_pass(self):
-        for script, problem in ((PASSING + '; exit 23', 'exit status 23'), (PASSING + '; kill -KILL $$', 'killed by signal 9 (Killed)'),
-                                ('echo 1..2; echo ok 1 a', '1 cases ran, but 2 were planned'), ('true', 'no case ran'),
-                                (PASSING + '; echo Bail out!', 'it has bailed out'),
-                                ('echo 1..2; echo ok 1 a; echo ok 1 a', 'its cases are not numbered in order')):
+        for script, problem in (
+            (PASSING + "; exit 23", "exit status 23"),
+            (PASSING + "; kill -KILL $$", "killed by signal 9 (Killed)"),
+            ("echo 1..2; echo ok 1 a", "1 cases ran, but 2 were planned"),
+            ("true", "no case ran"),
+            (PASSING + "; echo Bail out!", "it has bailed out"),
+            ("echo 1..2; echo ok 1 a; echo ok 1 a", "its cases are not numbered in order"),
+        ):
             with self.subTest(script):
-                self.assertIn(f'build/ring: the program as a whole: {problem}\n', self.run_one(script))
+                self.assertIn(
+                    f"build/ring: the program as a whole: {problem}\n", self.run_one(script)
+                )
 
     def test_a_program_that_hangs_is_stopped(self):
-        self.assertIn('not finished after 0.6 s', self.run_one('sleep 600', '--patience=0.001'))
+        self.assertIn("not finished after 0.6 s", self.run_one("sleep 600", "--patience=0.001"))
 
     def test_what_a_program_leaves_running_is_stopped(self):
-        self.run_one(f'setsid sleep 600 & echo $! > pid; {PASSING}')
-        self.assertRaises(ProcessLookupError, os.kill, int((self.root / 'build/pid').read_text()), 0)
+        self.run_one(f"setsid sleep 600 & echo $! > pid; {PASSING}")
+        self.assertRaises(
+            ProcessLookupError, os.kill, int((self.root / "build/pid").read_text()), 0
+        )
 
     def test_a_program_gets_the_signals_that_a_background_job_ignores(self):
-        self.write(self.script_of('ring'), f'kill -INT $$; {PASSING}')
-        self.assertIn('killed by signal 2 ', self.call('sh', '-c', 'scripts/run-tests.py build/ring & wait').stdout)
+        self.write(self.script_of("ring"), f"kill -INT $$; {PASSING}")
+        self.assertIn(
+            "killed by signal 2 ",
+            self.call("sh", "-c", "scripts/run-tests.py build/ring & wait").stdout,
+        )
 
     def test_a_skipped_case_fails_only_in_ci(self):
         script = 'echo 1..1; echo "ok 1 a # SKIP no browser"'
-        self.assertIn('0 passed, 0 failed, 1 skipped', self.run_one(script))
-        for line in 'ok 1 a # SKIP no browser', 'ok 1 # skip':
-            self.assertIn('0 passed, 1 failed\nTo repeat what failed: CI=true ', self.run_one(f'echo 1..1; echo "{line}"', CI='true'))
+        self.assertIn("0 passed, 0 failed, 1 skipped", self.run_one(script))
+        for line in "ok 1 a # SKIP no browser", "ok 1 # skip":
+            self.assertIn(
+                "0 passed, 1 failed\nTo repeat what failed: CI=true ",
+                self.run_one(f'echo 1..1; echo "{line}"', CI="true"),
+            )
 
     def test_a_case_for_another_version_of_a_tool_is_reported_as_skipped_in_ci_too(self):
-        for script in 'echo 1..1; echo "ok 1 a # SKIP only with gcc 12"', 'echo "1..0 # SKIP only with gcc 12"':
-            self.assertIn('only with gcc 12\n0 passed, 0 failed, 1 skipped', self.run_one(script, CI='true'))
+        for script in (
+            'echo 1..1; echo "ok 1 a # SKIP only with gcc 12"',
+            'echo "1..0 # SKIP only with gcc 12"',
+        ):
+            self.assertIn(
+                "only with gcc 12\n0 passed, 0 failed, 1 skipped", self.run_one(script, CI="true")
+            )
 
     def test_a_failed_assertion_of_gtest_is_repeated_with_its_seed(self):
         script = """echo '# random seed: R02Sab'; echo 1..3
             case "$*" in -l) printf '/a\\n/b\\n/c\\n'; exit;; '') echo ok 1 /a;; *) echo "# $*";; esac
             echo 'Bail out! assertion failed'; kill -ABRT $$"""
-        self.assertRegex(self.run_one(script), r'1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$')
-        self.assertIn('# --seed=R02Sab -p /b\n', self.call('scripts/run-tests.py', 'build/ring:/b@R02Sab').stdout)
-        newer = script.replace("echo 'Bail out!", "echo 'not ok /b - assertion failed'; echo 'Bail out!")
-        self.assertRegex(self.run_one(newer), r'1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$')
+        self.assertRegex(self.run_one(script), r"1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$")
+        self.assertIn(
+            "# --seed=R02Sab -p /b\n",
+            self.call("scripts/run-tests.py", "build/ring:/b@R02Sab").stdout,
+        )
+        newer = script.replace(
+            "echo 'Bail out!", "echo 'not ok /b - assertion failed'; echo 'Bail out!"
+        )
+        self.assertRegex(self.run_one(newer), r"1 passed, 1 failed\n.* build/ring:/b@R02Sab\n$")
 
     def test_a_signal_to_the_runner_stops_its_programs(self):
-        self.write(self.script_of('ring'), 'setsid sleep 600 & echo $! > pid.new; mv pid.new pid; wait')
-        path = self.root / 'build/pid'
-        for send, number in (os.killpg, signal.SIGINT), (os.killpg, signal.SIGHUP), (os.kill, signal.SIGTERM), (os.kill, signal.SIGKILL):
+        self.write(
+            self.script_of("ring"), "setsid sleep 600 & echo $! > pid.new; mv pid.new pid; wait"
+        )
+        path = self.root / "build/pid"
+        for send, number in (
+            (os.killpg, signal.SIGINT),
+            (os.killpg, signal.SIGHUP),
+            (os.kill, signal.SIGTERM),
+            (os.kill, signal.SIGKILL),
+        ):
             path.unlink(missing_ok=True)
-            with subprocess.Popen(['scripts/run-tests.py', 'build/ring'], cwd=self.root, start_new_session=True, text=True,
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as runner:
+            with subprocess.Popen(
+                ["scripts/run-tests.py", "build/ring"],
+                cwd=self.root,
+                start_new_session=True,
+                text=True,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+            ) as runner:
                 wait_until(path.exists)
                 send(runner.pid, number)
-                self.assertNotIn('Traceback', runner.stdout.read())
+                self.assertNotIn("Traceback", runner.stdout.read())
             self.assertNotEqual(runner.returncode, 0)
             self.assertRaises(ProcessLookupError, os.kill, int(path.read_text()), 0)
 
     def test_programs_that_need_all_processors_do_not_overlap(self):
-        names = ['ring', 'cli-sub', 'http/log']
-        self.write('tests/processor-use.txt', ''.join(f'{name} 1 {len(os.sched_getaffinity(0))}\n' for name in names))
+        names = ["ring", "cli-sub", "http/log"]
+        self.write(
+            "tests/processor-use.txt",
+            "".join(f"{name} 1 {len(os.sched_getaffinity(0))}\n" for name in names),
+        )
         for name in names:
-            self.write(self.script_of(name), f'set -e; mkdir lock; sleep 0.1; rmdir lock; {PASSING}')
-        self.assertIn('\n3 passed, 0 failed', self.call('scripts/run-tests.py', *(f'build/{name}' for name in names)).stdout)
+            self.write(
+                self.script_of(name), f"set -e; mkdir lock; sleep 0.1; rmdir lock; {PASSING}"
+            )
+        self.assertIn(
+            "\n3 passed, 0 failed",
+            self.call("scripts/run-tests.py", *(f"build/{name}" for name in names)).stdout,
+        )
 
     def test_programs_that_mostly_wait_run_together(self):
-        names = ['ring', 'cli-sub', 'http/log']
-        self.write('tests/processor-use.txt', ''.join(f'{name} 1 0.1\n' for name in names))
+        names = ["ring", "cli-sub", "http/log"]
+        self.write("tests/processor-use.txt", "".join(f"{name} 1 0.1\n" for name in names))
         for name in names:
-            self.write(self.script_of(name), f'echo >> begun; until [ $(wc -l < begun) = 3 ]; do sleep 0.02; done; {PASSING}')
-        done = self.call('scripts/run-tests.py', '--patience=0.1', *(f'build/{name}' for name in names))
-        self.assertIn('\n3 passed, 0 failed', done.stdout)
+            self.write(
+                self.script_of(name),
+                f"echo >> begun; until [ $(wc -l < begun) = 3 ]; do sleep 0.02; done; {PASSING}",
+            )
+        done = self.call(
+            "scripts/run-tests.py", "--patience=0.1", *(f"build/{name}" for name in names)
+        )
+        self.assertIn("\n3 passed, 0 failed", done.stdout)
 
     def test_renewing_records_that_a_program_waits(self):
-        self.run_one(f'sleep 2; {PASSING}', '--renew', '--short')
-        self.assertRegex((self.root / 'tests/processor-use.txt').read_text(), r'^# The header.\nring +\d+ +0\.0\d\n$')
+        self.run_one(f"sleep 2; {PASSING}", "--renew", "--short")
+        self.assertRegex(
+            (self.root / "tests/processor-use.txt").read_text(),
+            r"^# The header.\nring +\d+ +0\.0\d\n$",
+        )
 
     def test_the_long_check_goes_on_after_a_failed_part(self):
-        self.write(self.script_of('http/log-long'), SECOND_FAILS)
-        done = self.call('scripts/check-long.sh', 'daemon', 'cluster')
+        self.write(self.script_of("http/log-long"), SECOND_FAILS)
+        done = self.call("scripts/check-long.sh", "daemon", "cluster")
         self.assertEqual(done.returncode, 1, done.stderr)
-        self.assertRegex('\n'.join(done.stdout.splitlines()[-4:]),
-                         r'daemon: 1 passed, 1 failed, in .*\ncluster: 1 passed, 0 failed, in .*\n'
-                         r'.*: make check-long PART="daemon"\n.*: scripts/run-tests.py build/http/log-long:A.test_b$')
-        self.assertEqual(self.call('scripts/check-long.sh', 'cluster').returncode, 0)
-        self.write('scripts/testing/plans.py', 'import missing')
-        self.assertEqual(self.call('scripts/check-long.sh').returncode, 1)
-        self.git('checkout', 'scripts')
-        self.assertIn('expected one of: units', self.call('scripts/check-long.sh', 'nothing').stderr)
+        self.assertRegex(
+            "\n".join(done.stdout.splitlines()[-4:]),
+            r"daemon: 1 passed, 1 failed, in .*\ncluster: 1 passed, 0 failed, in .*\n"
+            r'.*: make check-long PART="daemon"\n.*: scripts/run-tests.py build/http/log-long:A.test_b$',
+        )
+        self.assertEqual(self.call("scripts/check-long.sh", "cluster").returncode, 0)
+        self.write("scripts/testing/plans.py", "import missing")
+        self.assertEqual(self.call("scripts/check-long.sh").returncode, 1)
+        self.git("checkout", "scripts")
+        self.assertIn(
+            "expected one of: units", self.call("scripts/check-long.sh", "nothing").stderr
+        )
 
 
-if __name__ == '__main__':
-    unittest_tap.main('' if shutil.which('git') else 'no git')
+if __name__ == "__main__":
+    unittest_tap.main("" if shutil.which("git") else "no git")

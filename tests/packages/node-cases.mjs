@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// What only the Node.js client has. test-node.py runs each function in a process of its own, with the
-// address of a headwayd in the environment and the name of a new bus as the argument.
+// What only the Node.js client has. test-node.py runs each function in a process of its own, with
+// the address of a headwayd in the environment and the name of a new bus as the argument.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { getEventListeners, once } from 'node:events';
@@ -16,39 +16,78 @@ const client = new Client({ onWarning });
 async function fill(bus, values, groupOptions = {}) {
   await client.createBus(bus, { queue: true });
   await client.createGroup(bus, 'g', groupOptions);
-  return client.publishMany(bus, values.map((data) => ({ topic: 't', data })));
+  return client.publishMany(
+    bus,
+    values.map((data) => ({ topic: 't', data })),
+  );
 }
 
 /** Runs one job for each function, and returns the jobs as headwayd describes them. */
 async function outcomesOf(bus, handlers) {
   const ids = await fill(bus, [...handlers.keys()], { attempts: 1 });
-  await client.work(bus, 'g', (job) => handlers[job.data](job), { concurrency: handlers.length, untilEmpty: true });
+  await client.work(bus, 'g', (job) => handlers[job.data](job), {
+    concurrency: handlers.length,
+    untilEmpty: true,
+  });
   return client.listJobs(bus, { ids });
 }
 
 async function until(condition) {
-  while (!await condition())
-    await sleep(10);
+  while (!(await condition())) await sleep(10);
 }
 
 /** Calls `test` with a client of a server that answers with `listener`. */
 async function withServer(listener, test) {
   const server = http.createServer(listener).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  await test(new Client({ address: `http://127.0.0.1:${server.address().port}/prefix/`, retryMs: 20_000, onWarning }));
+  await test(
+    new Client({
+      address: `http://127.0.0.1:${server.address().port}/prefix/`,
+      retryMs: 20_000,
+      onWarning,
+    }),
+  );
   server.close();
   server.closeAllConnections();
 }
 
-const nested = (levels) => levels === 0 ? 1 : [nested(levels - 1)];
+const nested = (levels) => (levels === 0 ? 1 : [nested(levels - 1)]);
 const thrower = (value) => () => Promise.reject(value);
 
 export async function anythingCanBeThrown(bus) {
   const hostile = Object.assign(new Error(), { toString: null });
-  const values = ['text', undefined, null, 7n, Symbol('s'), { status: 5 }, Object.create(null), new Error('a\0\ud800'), hostile];
-  const jobs = await outcomesOf(bus, [...values.map(thrower), thrower('x'.repeat(1 << 20)), () => { throw new Retry(5000); }]);
-  assert.deepEqual(jobs.slice(0, values.length).map((job) => job.reason), ['text', 'undefined', 'null', '7n', 'Symbol(s)',
-    '{ status: 5 }', '[Object: null prototype] {}', 'Error: a\ufffd\ufffd', 'the handler threw a value that cannot be shown']);
+  const values = [
+    'text',
+    undefined,
+    null,
+    7n,
+    Symbol('s'),
+    { status: 5 },
+    Object.create(null),
+    new Error('a\0\ud800'),
+    hostile,
+  ];
+  const jobs = await outcomesOf(bus, [
+    ...values.map(thrower),
+    thrower('x'.repeat(1 << 20)),
+    () => {
+      throw new Retry(5000);
+    },
+  ]);
+  assert.deepEqual(
+    jobs.slice(0, values.length).map((job) => job.reason),
+    [
+      'text',
+      'undefined',
+      'null',
+      '7n',
+      'Symbol(s)',
+      '{ status: 5 }',
+      '[Object: null prototype] {}',
+      'Error: a\ufffd\ufffd',
+      'the handler threw a value that cannot be shown',
+    ],
+  );
   assert.match(jobs.at(-1).reason, /the first argument of Retry is the reason/);
   assert.ok(jobs.every((job) => job.state === 'failed'));
   assert.equal(warnings.length, jobs.length);
@@ -57,26 +96,57 @@ export async function anythingCanBeThrown(bus) {
 export async function aBadResultFailsOnlyItsJob(bus) {
   const circle = {};
   circle.self = circle;
-  const bad = [circle, 1n, { a: NaN }, new Map(), { later: Promise.resolve() }, () => 1, 'é'.repeat(32768), nested(127)];
+  const bad = [
+    circle,
+    1n,
+    { a: NaN },
+    new Map(),
+    { later: Promise.resolve() },
+    () => 1,
+    'é'.repeat(32768),
+    nested(127),
+  ];
   const good = [undefined, null, '', '\ud800\0', nested(126), ...Array(20).fill('x'.repeat(65534))];
-  const jobs = await outcomesOf(bus, [...bad, ...good].map((value) => () => value));
+  const jobs = await outcomesOf(
+    bus,
+    [...bad, ...good].map((value) => () => value),
+  );
   for (const job of jobs.splice(0, bad.length))
     assert.match(`${job.state} ${job.reason}`, /^failed .*the result (cannot be converted|has)/);
-  assert.deepEqual(jobs.map((job) => [job.state, job.result]), good.map((value) => ['done', value]));
+  assert.deepEqual(
+    jobs.map((job) => [job.state, job.result]),
+    good.map((value) => ['done', value]),
+  );
 }
 
 export async function badProgressThrowsInTheHandler(bus) {
-  const jobs = await outcomesOf(bus, ['x'.repeat(1022), 'x'.repeat(1023), undefined].map((value) => (job) => job.progress(value)));
-  assert.deepEqual(jobs.map((job) => job.state), ['done', 'failed', 'failed']);
+  const jobs = await outcomesOf(
+    bus,
+    ['x'.repeat(1022), 'x'.repeat(1023), undefined].map((value) => (job) => job.progress(value)),
+  );
+  assert.deepEqual(
+    jobs.map((job) => job.state),
+    ['done', 'failed', 'failed'],
+  );
 }
 
 export async function aBlockedEventLoopLosesTheLease(bus) {
   const [id] = await fill(bus, [1], { attempts: 1 });
-  await client.work(bus, 'g', async (job) => {
-    execFileSync('curl', ['-fsS', '--unix-socket', client.address.replace('http+unix:', ''), `http://localhost/bus/${bus}/jobs?id=${id}&wait=30s`]);
-    await once(job.signal, 'abort');
-    return job.signal.reason.code;
-  }, { leaseMs: 100, untilEmpty: true });
+  await client.work(
+    bus,
+    'g',
+    async (job) => {
+      execFileSync('curl', [
+        '-fsS',
+        '--unix-socket',
+        client.address.replace('http+unix:', ''),
+        `http://localhost/bus/${bus}/jobs?id=${id}&wait=30s`,
+      ]);
+      await once(job.signal, 'abort');
+      return job.signal.reason.code;
+    },
+    { leaseMs: 100, untilEmpty: true },
+  );
   assert.equal(await client.wait(bus, id), 'lease_lost');
   assert.match(warnings.join(), /may run twice/);
 }
@@ -95,7 +165,10 @@ export async function stoppingLeavesNoJobLeased(bus) {
   for (let round = 0; round < 30; round++) {
     const stop = new AbortController();
     const stopSoon = () => void (round % 2 ? setImmediate : setTimeout)(() => stop.abort());
-    const worker = client.work(bus, 'g', stopSoon, { signal: stop.signal, concurrency: 1 + round % 3 });
+    const worker = client.work(bus, 'g', stopSoon, {
+      signal: stop.signal,
+      concurrency: 1 + (round % 3),
+    });
     assert.equal(process.listenerCount('SIGTERM'), 0);
     await client.publishMany(bus, Array(20).fill({ topic: 't', data: null }));
     await worker;
@@ -119,10 +192,16 @@ export async function theOptionSignalExcusesOnlyAFailureThatAStopCanCause(bus) {
     assert.equal((await client.listJobs(bus, { ids }))[0].state, state, String(fail));
     await client.cancelJobs(bus, { ids });
   }
-  for (const [state, reason] of [['waiting', 'SIGTERM'], ['waiting', new DOMException('late', 'TimeoutError')], ['failed', new Error('bug')]]) {
+  for (const [state, reason] of [
+    ['waiting', 'SIGTERM'],
+    ['waiting', new DOMException('late', 'TimeoutError')],
+    ['failed', new Error('bug')],
+  ]) {
     const stop = new AbortController();
     const ids = [await client.publish(bus, 't', 1)];
-    await client.work(bus, 'g', () => stop.abort(reason) ?? stop.signal.throwIfAborted(), { signal: stop.signal });
+    await client.work(bus, 'g', () => stop.abort(reason) ?? stop.signal.throwIfAborted(), {
+      signal: stop.signal,
+    });
     assert.equal((await client.listJobs(bus, { ids }))[0].state, state, String(reason));
     await client.cancelJobs(bus, { ids });
   }
@@ -139,7 +218,10 @@ export async function callsWorkWithMockTimers(bus) {
 
 export async function aMethodCanBeTheCallbackOfMap(bus) {
   await Promise.all([bus].map(client.createBus.bind(client)));
-  assert.deepEqual((await Promise.all(['a', 'b'].map(client.publish.bind(client, bus, 't')))).sort(), [1, 2]);
+  assert.deepEqual(
+    (await Promise.all(['a', 'b'].map(client.publish.bind(client, bus, 't')))).sort(),
+    [1, 2],
+  );
 }
 
 export async function aSignalAbortsCallsAndEndsSubscriptions(bus) {
@@ -148,13 +230,16 @@ export async function aSignalAbortsCallsAndEndsSubscriptions(bus) {
   const { signal } = stop;
   await client.publish(bus, 't', 3, { signal });
   assert.deepEqual(getEventListeners(signal, 'abort'), []);
-  const absent = new Client({ address: `${process.env.HEADWAY_ADDRESS}.absent`, retryMs: Infinity });
-  const calls = [client.wait(bus, id, { signal }), absent.publish(bus, 't', 1, { signal })]
-    .map((call) => assert.rejects(call, (error) => error === signal.reason));
+  const absent = new Client({
+    address: `${process.env.HEADWAY_ADDRESS}.absent`,
+    retryMs: Infinity,
+  });
+  const calls = [client.wait(bus, id, { signal }), absent.publish(bus, 't', 1, { signal })].map(
+    (call) => assert.rejects(call, (error) => error === signal.reason),
+  );
   const seen = [];
   for await (const event of client.subscribe(bus, { after: 0, signal })) {
-    if (seen.push(event.data) === 3)
-      setTimeout(() => stop.abort(), 20);
+    if (seen.push(event.data) === 3) setTimeout(() => stop.abort(), 20);
   }
   await Promise.all(calls);
   await assert.rejects(client.history(bus, { signal }), { name: 'AbortError' });
@@ -167,97 +252,178 @@ export async function anIdleClientDoesNotKeepTheProcessAlive(bus) {
   await client.history(bus);
   await sleep(50);
   // Standard output and standard error may be pipes too.
-  const own = ['stdout', 'stderr'].filter((name) => process[name].constructor.name === 'Socket').length;
-  assert.deepEqual(process.getActiveResourcesInfo().filter((kind) => /Timeout|TCP|Pipe/.test(kind)), Array(own).fill('PipeWrap'));
+  const own = ['stdout', 'stderr'].filter(
+    (name) => process[name].constructor.name === 'Socket',
+  ).length;
+  assert.deepEqual(
+    process.getActiveResourcesInfo().filter((kind) => /Timeout|TCP|Pipe/.test(kind)),
+    Array(own).fill('PipeWrap'),
+  );
 }
 
 export async function leavingALoopClosesItsStream(bus) {
   await fill(bus, [1, 2]);
   let position;
-  for await ({ position } of client.subscribe(bus, { after: 0 }))
-    break;
+  for await ({ position } of client.subscribe(bus, { after: 0 })) break;
   await until(async () => (await client.request('GET', `/bus/${bus}`)).subscribers === 0);
-  assert.deepEqual((await client.history(bus, { after: position })).map((event) => event.data), [2]);
+  assert.deepEqual(
+    (await client.history(bus, { after: position })).map((event) => event.data),
+    [2],
+  );
 }
 
 export async function textStaysText(bus) {
   const topics = ['a&topic=b', 'a+b', '100%', 'ü/€?x', '__proto__'];
   const data = '😀'.repeat(100_000);
-  await client.publishMany(bus, topics.map((topic) => ({ topic, data, retain: true })));
+  await client.publishMany(
+    bus,
+    topics.map((topic) => ({ topic, data, retain: true })),
+  );
   for (const topic of topics)
-    assert.deepEqual((await client.history(bus, { topics: [topic] })).map((event) => [event.topic, event.data]), [[topic, data]]);
+    assert.deepEqual(
+      (await client.history(bus, { topics: [topic] })).map((event) => [event.topic, event.data]),
+      [[topic, data]],
+    );
   assert.deepEqual(Object.keys(await client.values(bus)), topics);
   await client.schedule(bus, 't', 1, { at: new Date(Date.now() + 1e7), key: 'a+b/c=' });
-  assert.deepEqual((await client.listScheduled(bus)).map(({ key }) => key), ['a+b/c=']);
-  assert.deepEqual([await client.cancelScheduled(bus, 'a+b/c='), await client.cancelScheduled(bus, 'a+b/c=')], [true, false]);
+  assert.deepEqual(
+    (await client.listScheduled(bus)).map(({ key }) => key),
+    ['a+b/c='],
+  );
+  assert.deepEqual(
+    [await client.cancelScheduled(bus, 'a+b/c='), await client.cancelScheduled(bus, 'a+b/c=')],
+    [true, false],
+  );
 }
 
 export async function valuesThatWereRemovedInAGapArriveAsNull(bus) {
   await client.createBus(bus, { ringSize: 16 });
-  await client.publishMany(bus, ['kept', 'removed'].map((topic) => ({ topic, data: 1, retain: true })));
+  await client.publishMany(
+    bus,
+    ['kept', 'removed'].map((topic) => ({ topic, data: 1, retain: true })),
+  );
   const events = client.subscribe(bus, { values: true });
-  const state = new Map([(await events.next()).value, (await events.next()).value].map(({ topic, data }) => [topic, data]));
-  // More than the socket holds while nobody reads it, so the removal is displaced before it is sent.
+  const state = new Map(
+    [(await events.next()).value, (await events.next()).value].map(({ topic, data }) => [
+      topic,
+      data,
+    ]),
+  );
+  // More than the socket holds while nobody reads it, so the removal is displaced before it is
+  // sent.
   const filler = Array(2000).fill({ topic: 'x', data: 'x'.repeat(1000) });
-  await client.publishMany(bus, [...filler, { topic: 'removed', data: null, retain: true }, ...filler]);
+  await client.publishMany(bus, [
+    ...filler,
+    { topic: 'removed', data: null, retain: true },
+    ...filler,
+  ]);
   let isGapSeen = false;
   for await (const event of events) {
     assert.notEqual(event.topic, 'kept');
     state.set(event.topic, event.data);
     isGapSeen ||= event.lost > 0;
-    if (event.topic === 'removed')
-      break;
+    if (event.topic === 'removed') break;
   }
   assert.deepEqual([state.get('kept'), state.get('removed'), isGapSeen], [1, null, true]);
 }
 
 export async function badArgumentsAreRefused(bus) {
-  for (const options of ['http://a', { adress: 'x' }, { token: 'a\r\nX: y' }, { retryMs: -1 }, { caFile: 'package.json' },
-    ...['', 'system', 'localhost:80', 'http://', 'http://a?b', 'http://u:secret@a', 'http+unix:x', `http+unix:/${'x'.repeat(107)}`]
-      .map((address) => ({ address }))])
-    assert.throws(() => new Client(options), (error) => error.code === 'invalid_option' && !/secret|X: y/.test(error.message));
+  for (const options of [
+    'http://a',
+    { adress: 'x' },
+    { token: 'a\r\nX: y' },
+    { retryMs: -1 },
+    { caFile: 'package.json' },
+    ...[
+      '',
+      'system',
+      'localhost:80',
+      'http://',
+      'http://a?b',
+      'http://u:secret@a',
+      'http+unix:x',
+      `http+unix:/${'x'.repeat(107)}`,
+    ].map((address) => ({ address })),
+  ])
+    assert.throws(
+      () => new Client(options),
+      (error) => error.code === 'invalid_option' && !/secret|X: y/.test(error.message),
+    );
   await fill(bus, [1]);
   const calls = {
-    invalid_name: ['..', 'a/b', 'a?b', '', undefined].map((name) => () => client.publish(name, 't', 1)),
-    invalid_json: [undefined, NaN, new Set(), 1n].map((data) => () => client.publish(bus, 't', data)),
-    invalid_request: [() => client.request('GET', '/a b'), () => client.request('GET', 'http://a/')],
+    invalid_name: ['..', 'a/b', 'a?b', '', undefined].map(
+      (name) => () => client.publish(name, 't', 1),
+    ),
+    invalid_json: [undefined, NaN, new Set(), 1n].map(
+      (data) => () => client.publish(bus, 't', data),
+    ),
+    invalid_request: [
+      () => client.request('GET', '/a b'),
+      () => client.request('GET', 'http://a/'),
+    ],
     too_large: [() => client.publish(bus, 't', 'x'.repeat(20 << 20))],
     session_not_found: [() => client.history(`${bus}-absent`)],
-    timeout: [() => client.wait(bus, 1, { timeoutMs: 0 }), () => client.waitUntilEmpty(bus, { timeoutMs: 10 })],
+    timeout: [
+      () => client.wait(bus, 1, { timeoutMs: 0 }),
+      () => client.waitUntilEmpty(bus, { timeoutMs: 10 }),
+    ],
     invalid_option: [
-      () => client.publish(bus, 't', 1, { key: 'a\nb' }), () => client.publish(bus, 't', 1, { delayMs: 1 }),
-      () => client.schedule(bus, 't', 1), () => client.schedule(bus, 't', 1, { everyMs: 1000 }),
-      () => client.subscribe(bus, { topics: 'a' }), () => client.subscribe(bus, { topic: ['a'] }), () => client.subscribe(bus, 'a.*'),
-      () => client.subscribe(bus, { topics: ['\ud800'] }), () => client.subscribe(bus, { types: ['a,b'] }),
-      () => client.listJobs(bus, { ids: [] }), () => client.wait(bus, 1, { timeout: 5 }), () => client.wait(bus, 1, 5000),
-      () => client.work(bus, 'g', {}), () => client.work(bus, 'g', () => {}, { concurrency: 0 }),
-      () => client.work(bus, 'g', () => {}, { concurency: 2 }), () => client.work(bus, 'g', () => {}, 4),
+      () => client.publish(bus, 't', 1, { key: 'a\nb' }),
+      () => client.publish(bus, 't', 1, { delayMs: 1 }),
+      () => client.schedule(bus, 't', 1),
+      () => client.schedule(bus, 't', 1, { everyMs: 1000 }),
+      () => client.subscribe(bus, { topics: 'a' }),
+      () => client.subscribe(bus, { topic: ['a'] }),
+      () => client.subscribe(bus, 'a.*'),
+      () => client.subscribe(bus, { topics: ['\ud800'] }),
+      () => client.subscribe(bus, { types: ['a,b'] }),
+      () => client.listJobs(bus, { ids: [] }),
+      () => client.wait(bus, 1, { timeout: 5 }),
+      () => client.wait(bus, 1, 5000),
+      () => client.work(bus, 'g', {}),
+      () => client.work(bus, 'g', () => {}, { concurrency: 0 }),
+      () => client.work(bus, 'g', () => {}, { concurency: 2 }),
+      () => client.work(bus, 'g', () => {}, 4),
     ],
   };
   for (const [code, list] of Object.entries(calls)) {
     for (const call of list)
-      await assert.rejects(async () => call(), { name: 'HeadwayError', code }, `${call} gives ${code}`);
+      await assert.rejects(
+        async () => call(),
+        { name: 'HeadwayError', code },
+        `${call} gives ${code}`,
+      );
   }
 }
 
 export async function listsFollowTheirPages(bus) {
   const ids = await fill(bus, Array(2100).fill(0));
-  assert.deepEqual((await client.listJobs(bus)).map((job) => job.id), ids);
+  assert.deepEqual(
+    (await client.listJobs(bus)).map((job) => job.id),
+    ids,
+  );
   assert.equal((await client.listJobs(bus, { limit: 1001 })).length, 1001);
   assert.equal((await client.history(bus, { since: new Date(1000), limit: 1500 })).length, 1500);
   assert.equal(await client.cancelJobs(bus, { all: true }), 2100);
   await client.waitUntilEmpty(bus);
-  await assert.rejects(client.wait(bus, 1), (error) => error instanceof JobFailed && error instanceof HeadwayError && error.state === 'cancelled');
+  await assert.rejects(
+    client.wait(bus, 1),
+    (error) =>
+      error instanceof JobFailed && error instanceof HeadwayError && error.state === 'cancelled',
+  );
   assert.match(await client.request('GET', '/metrics'), /^headway_groups /m);
   assert.match(await client.createTicket(bus, 'https://example.org'), /^hwt_/);
 }
 
 export async function manyPublishesShareFewConnections(bus) {
   const sockets = new Set();
-  await withServer((request, response) => {
-    sockets.add(request.socket);
-    request.resume().on('end', () => response.end('{"id":1}'));
-  }, (other) => Promise.all(Array.from({ length: 500 }, () => other.publish(bus, 't', 1))));
+  await withServer(
+    (request, response) => {
+      sockets.add(request.socket);
+      request.resume().on('end', () => response.end('{"id":1}'));
+    },
+    (other) => Promise.all(Array.from({ length: 500 }, () => other.publish(bus, 't', 1))),
+  );
   assert.ok(sockets.size <= 64, `${sockets.size} connections`);
 }
 
@@ -265,63 +431,105 @@ export async function aSignalAbortsAPublishThatWaitsForAConnection(bus) {
   const gate = new AbortController();
   const opened = once(gate.signal, 'abort');
   let requests = 0;
-  await withServer((request, response) => {
-    requests++;
-    void opened.then(() => response.end('{"id":1}'));
-  }, async (other) => {
-    const { signal } = new AbortController();
-    const publishes = Array.from({ length: 65 }, (_, n) => other.publish(bus, 't', 1, n === 64 ? { signal } : {}));
-    for (const early of [AbortSignal.abort(), AbortSignal.timeout(10)])
-      await assert.rejects(other.publish(bus, 't', 1, { signal: early }), (error) => error === early.reason);
-    gate.abort();
-    await Promise.all(publishes);
-    // A publish that timed out to make room would have been repeated.
-    assert.deepEqual([requests, getEventListeners(signal, 'abort')], [65, []]);
-  });
+  await withServer(
+    (request, response) => {
+      requests++;
+      void opened.then(() => response.end('{"id":1}'));
+    },
+    async (other) => {
+      const { signal } = new AbortController();
+      const publishes = Array.from({ length: 65 }, (_, n) =>
+        other.publish(bus, 't', 1, n === 64 ? { signal } : {}),
+      );
+      for (const early of [AbortSignal.abort(), AbortSignal.timeout(10)])
+        await assert.rejects(
+          other.publish(bus, 't', 1, { signal: early }),
+          (error) => error === early.reason,
+        );
+      gate.abort();
+      await Promise.all(publishes);
+      // A publish that timed out to make room would have been repeated.
+      assert.deepEqual([requests, getEventListeners(signal, 'abort')], [65, []]);
+    },
+  );
 }
 
 export async function misspelledOptionsAreRefused(bus) {
   await fill(bus, [1]);
-  for (const call of [() => client.publish(bus, 't', 1, { retained: true }), () => client.publishMany(bus, [{ topic: 't', data: 1, ttl: 5 }]),
-    () => client.schedule(bus, 't', 1, { delayMs: 1e6, every: 1e6 }), () => client.createBus(bus, { durable: true }),
-    () => client.createGroup(bus, 'g', { topic: 'a' }), () => client.createTicket(bus, 'https://example.org', { topic: 'a' }),
-    () => client.cancelJobs(bus, { id: 1, all: true }), () => client.listScheduled(bus, { refused: true })])
+  for (const call of [
+    () => client.publish(bus, 't', 1, { retained: true }),
+    () => client.publishMany(bus, [{ topic: 't', data: 1, ttl: 5 }]),
+    () => client.schedule(bus, 't', 1, { delayMs: 1e6, every: 1e6 }),
+    () => client.createBus(bus, { durable: true }),
+    () => client.createGroup(bus, 'g', { topic: 'a' }),
+    () => client.createTicket(bus, 'https://example.org', { topic: 'a' }),
+    () => client.cancelJobs(bus, { id: 1, all: true }),
+    () => client.listScheduled(bus, { refused: true }),
+  ])
     await assert.rejects(call, HeadwayError, String(call));
 }
 
 export async function onlySafeRequestsAreRepeated(bus) {
   const seen = [];
-  await withServer((request, response) => {
-    seen.push(`${request.method} ${request.url}`);
-    response.writeHead(request.url.endsWith('/events') && seen.length > 1 ? 403 : 503).end('<html>');
-  }, async (other) => {
-    await assert.rejects(other.publish(bus, 't', 1, { key: 'k' }), { status: 403, inDoubt: true, key: 'k' });
-    await assert.rejects(other.retryJobs(bus, { all: true }), { status: 503, inDoubt: true });
-    await assert.rejects(other.request('PUT', '/bus/b/topics/t'), { inDoubt: true });
-  });
-  assert.deepEqual(seen, [...Array(2).fill(`POST /prefix/bus/${bus}/events`), `POST /prefix/bus/${bus}/jobs/retry`, 'PUT /prefix/bus/b/topics/t']);
+  await withServer(
+    (request, response) => {
+      seen.push(`${request.method} ${request.url}`);
+      response
+        .writeHead(request.url.endsWith('/events') && seen.length > 1 ? 403 : 503)
+        .end('<html>');
+    },
+    async (other) => {
+      await assert.rejects(other.publish(bus, 't', 1, { key: 'k' }), {
+        status: 403,
+        inDoubt: true,
+        key: 'k',
+      });
+      await assert.rejects(other.retryJobs(bus, { all: true }), { status: 503, inDoubt: true });
+      await assert.rejects(other.request('PUT', '/bus/b/topics/t'), { inDoubt: true });
+    },
+  );
+  assert.deepEqual(seen, [
+    ...Array(2).fill(`POST /prefix/bus/${bus}/events`),
+    `POST /prefix/bus/${bus}/jobs/retry`,
+    'PUT /prefix/bus/b/topics/t',
+  ]);
 }
 
 export async function anotherServerIsNotTakenForHeadwayd(bus) {
-  await withServer((request, response) => response.end('<html>'), async (other) => {
-    for (const call of [() => other.publish(bus, 't', 1), () => other.subscribe(bus).next(), () => other.work(bus, 'g', () => {}),
-      () => other.createBus(bus), () => other.cancelJobs(bus, { all: true }), () => other.values(bus)])
-      await assert.rejects(call, { code: 'invalid_answer' });
-  });
+  await withServer(
+    (request, response) => response.end('<html>'),
+    async (other) => {
+      for (const call of [
+        () => other.publish(bus, 't', 1),
+        () => other.subscribe(bus).next(),
+        () => other.work(bus, 'g', () => {}),
+        () => other.createBus(bus),
+        () => other.cancelJobs(bus, { all: true }),
+        () => other.values(bus),
+      ])
+        await assert.rejects(call, { code: 'invalid_answer' });
+    },
+  );
 }
 
 export async function largeIntegersKeepTheirDigitsOrWarn(bus) {
   const exact = new Client({ bigInt: true, onWarning });
   const texts = { text: ':9007199254740993, "9007199254740993" \\', '9007199254740993': 'key' };
-  const data = { ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n, 1152921504606847000n, 2n ** 53n, 10n ** 18n],
-    small: [2 ** 53 - 1, 0.12345678901234568, 1e300], ...texts };
+  const data = {
+    ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n, 1152921504606847000n, 2n ** 53n, 10n ** 18n],
+    small: [2 ** 53 - 1, 0.12345678901234568, 1e300],
+    ...texts,
+  };
   await fill(bus, [{ ...texts, number: 2 ** 60 }]);
   await client.history(bus);
   assert.deepEqual(warnings, []);
   await assert.rejects(client.publish(bus, 't', data), /the option bigInt/);
   const id = await exact.publish(bus, 't', data);
   await exact.work(bus, 'g', (job) => job.data, { untilEmpty: true });
-  assert.deepEqual([await exact.wait(bus, id), (await exact.history(bus))[1].data, warnings], [data, data, []]);
+  assert.deepEqual(
+    [await exact.wait(bus, id), (await exact.history(bus))[1].data, warnings],
+    [data, data, []],
+  );
   assert.equal((await client.wait(bus, id)).ids[0], 2 ** 62);
   await client.history(bus);
   assert.match(warnings.join('\n'), /^[^\n]*rounded.*bigInt: true[^\n]*$/);
@@ -337,27 +545,68 @@ export async function dataThatLosesItsContentCausesAWarning(bus) {
   class Point {
     x = 1;
   }
-  const lossy = [new Error('e', { cause: 1 }), /a/, new ArrayBuffer(4), new Blob(['a']), new Date(NaN), new URLSearchParams('a=1'), new Headers({ a: '1' }),
-    new WeakMap(), [1].values(), new Money(), Symbol('s')].map((value) => ({ value }));
-  const whole = [new Point(), new class {}(), new Date(0), new URL('http://localhost/'), Buffer.from('a'), { absent: undefined }, Object.create(null)];
-  for (const data of [...lossy, ...lossy])
-    await client.publish(`${bus}-3`, 't', data);
+  const lossy = [
+    new Error('e', { cause: 1 }),
+    /a/,
+    new ArrayBuffer(4),
+    new Blob(['a']),
+    new Date(NaN),
+    new URLSearchParams('a=1'),
+    new Headers({ a: '1' }),
+    new WeakMap(),
+    [1].values(),
+    new Money(),
+    Symbol('s'),
+  ].map((value) => ({ value }));
+  const whole = [
+    new Point(),
+    new (class {})(),
+    new Date(0),
+    new URL('http://localhost/'),
+    Buffer.from('a'),
+    { absent: undefined },
+    Object.create(null),
+  ];
+  for (const data of [...lossy, ...lossy]) await client.publish(`${bus}-3`, 't', data);
   await client.publish(`${bus}-2`, 't', whole);
-  assert.deepEqual((await client.history(`${bus}-2`)).map((event) => event.data), [JSON.parse(JSON.stringify(whole))]);
-  assert.equal(warnings.filter((warning) => /^the event contains .* lost/.test(warning)).length, lossy.length);
-  const jobs = await outcomesOf(bus, [...lossy.map((value) => () => value), (job) => [1, 2].forEach(() => job.progress(lossy))]);
-  assert.deepEqual(jobs.map((job) => job.state), Array(lossy.length + 1).fill('done'));
-  assert.equal(warnings.filter((warning) => /(result|progress) of job \d+ contains .* lost/.test(warning)).length, lossy.length + 1);
+  assert.deepEqual(
+    (await client.history(`${bus}-2`)).map((event) => event.data),
+    [JSON.parse(JSON.stringify(whole))],
+  );
+  assert.equal(
+    warnings.filter((warning) => /^the event contains .* lost/.test(warning)).length,
+    lossy.length,
+  );
+  const jobs = await outcomesOf(bus, [
+    ...lossy.map((value) => () => value),
+    (job) => [1, 2].forEach(() => job.progress(lossy)),
+  ]);
+  assert.deepEqual(
+    jobs.map((job) => job.state),
+    Array(lossy.length + 1).fill('done'),
+  );
+  assert.equal(
+    warnings.filter((warning) => /(result|progress) of job \d+ contains .* lost/.test(warning))
+      .length,
+    lossy.length + 1,
+  );
 }
 
 export async function anErrorIsSentWithItsNameAndMessage(bus) {
   const error = Object.assign(new RangeError('too far'), { code: 'E_FAR' });
   await client.publish(bus, 't', { file: 'a.png', error, again: [error] });
   const sent = { name: 'RangeError', message: 'too far', code: 'E_FAR' };
-  assert.deepEqual((await client.history(bus))[0].data, { file: 'a.png', error: sent, again: [sent] });
+  assert.deepEqual((await client.history(bus))[0].data, {
+    file: 'a.png',
+    error: sent,
+    again: [sent],
+  });
   assert.deepEqual(warnings, []);
   error.self = error;
-  await assert.rejects(client.publish(bus, 't', error), { code: 'invalid_json', message: /circular/ });
+  await assert.rejects(client.publish(bus, 't', error), {
+    code: 'invalid_json',
+    message: /circular/,
+  });
 }
 
 export async function theArgumentsOfVersion03AreUnderstood(bus) {
@@ -388,15 +637,29 @@ export async function schedulingGuardsAgainstLosses(bus) {
   for (const time of [at, at, at - everyMs])
     await client.schedule(bus, 't', 1, { at: time, everyMs, key: 'report' });
   await client.schedule(bus, 't', 1, { at, key: 'once' });
-  assert.deepEqual([(await client.request('GET', `/bus/${bus}`)).storage, warnings], ['durable', []]);
-  assert.equal((await client.schedule(bus, 't', 1, { at: at + 60_000, everyMs, key: 'report' })).at, at);
+  assert.deepEqual(
+    [(await client.request('GET', `/bus/${bus}`)).storage, warnings],
+    ['durable', []],
+  );
+  assert.equal(
+    (await client.schedule(bus, 't', 1, { at: at + 60_000, everyMs, key: 'report' })).at,
+    at,
+  );
   await client.schedule(bus, 't', 1, { at: at + 60_000, key: 'once' });
   await client.createBus(`${bus}-2`);
-  for (const data of [1, 2])
-    await client.schedule(`${bus}-2`, 't', data, { at });
-  assert.match(warnings.join('\n'), /^.*"report" is unchanged and keeps its time.*\nnothing was scheduled.*\n.* is in memory.*$/);
-  await withServer((request, response) => response.writeHead(201, { 'Content-Type': 'application/json' }).end('{"conflict":"cluster-unchecked"}'),
-    ({ address }) => new Client({ address, onWarning: (warning) => warnings.push(warning) }).createBus(bus));
+  for (const data of [1, 2]) await client.schedule(`${bus}-2`, 't', data, { at });
+  assert.match(
+    warnings.join('\n'),
+    /^.*"report" is unchanged and keeps its time.*\nnothing was scheduled.*\n.* is in memory.*$/,
+  );
+  await withServer(
+    (request, response) =>
+      response
+        .writeHead(201, { 'Content-Type': 'application/json' })
+        .end('{"conflict":"cluster-unchecked"}'),
+    ({ address }) =>
+      new Client({ address, onWarning: (warning) => warnings.push(warning) }).createBus(bus),
+  );
   assert.match(warnings.at(-1), /is local to this machine/);
 }
 
@@ -410,7 +673,10 @@ export async function guessesNameTheRightWay(bus) {
     [/object with options/, () => client.publish(bus, 't', 1, 'key')],
     [/object with options/, () => client.listJobs(bus, new Set([1]))],
     [/object with options/, () => new Retry('later', 5000)],
-    [/must be an AbortSignal/, () => client.work(bus, 'g', () => {}, { signal: new AbortController() })],
+    [
+      /must be an AbortSignal/,
+      () => client.work(bus, 'g', () => {}, { signal: new AbortController() }),
+    ],
     [/true or false/, () => client.work(bus, 'g', () => {}, { untilEmpty: 'false' })],
     [/generator/, () => client.work(bus, 'g', async function* handle() {})],
     [/looks like seconds/, () => client.schedule(bus, 't', 1, { at: Date.now() / 1000 + 60 })],
@@ -421,15 +687,30 @@ export async function guessesNameTheRightWay(bus) {
     [/new Job\(\{ data \}\)/, () => new Job({ file: 'cat.jpg' })],
   ])
     await assert.rejects(async () => call(), { code: 'invalid_option', message }, String(call));
-  assert.deepEqual([(await client.history(bus, { since: Date.now() - 60_000 })).length, await client.history(bus, { since: Date.now() + 60_000 })], [1, []]);
+  assert.deepEqual(
+    [
+      (await client.history(bus, { since: Date.now() - 60_000 })).length,
+      await client.history(bus, { since: Date.now() + 60_000 }),
+    ],
+    [1, []],
+  );
   const tokens = [];
-  await withServer((request, response) => {
-    tokens.push(request.headers.authorization);
-    response.writeHead(401).end();
-  }, async ({ address }) => {
-    await assert.rejects(new Client({ address, token: '\n' }).publish(bus, 't', 1), /no token was sent.* empty/);
-    await assert.rejects(new Client({ address, token: '\ufeffsecret\r\n' }).publish(bus, 't', 1), /401 Unauthorized$/);
-  });
+  await withServer(
+    (request, response) => {
+      tokens.push(request.headers.authorization);
+      response.writeHead(401).end();
+    },
+    async ({ address }) => {
+      await assert.rejects(
+        new Client({ address, token: '\n' }).publish(bus, 't', 1),
+        /no token was sent.* empty/,
+      );
+      await assert.rejects(
+        new Client({ address, token: '\ufeffsecret\r\n' }).publish(bus, 't', 1),
+        /401 Unauthorized$/,
+      );
+    },
+  );
   assert.deepEqual(tokens, [undefined, 'Bearer secret']);
 }
 
@@ -438,11 +719,24 @@ export async function aReasonHasEachCauseOnce(bus) {
   circle.cause = new Error('back', { cause: circle });
   const quoted = new Error('cannot load: no file', { cause: new Error('no file') });
   const members = Array.from({ length: 20 }, (_, index) => new Error(`host ${20 - index}`));
-  const jobs = await outcomesOf(bus,
-    [circle, quoted, new PermanentFailure('no', { cause: { status: 404 } }), new AggregateError(members, 'all')].map(thrower));
-  assert.deepEqual(jobs.map((job) => job.reason),
-    ['Error: circle; caused by Error: back', 'Error: cannot load: no file', 'no; caused by { status: 404 }',
-      ['AggregateError: all', ...members].join('; caused by ')]);
+  const jobs = await outcomesOf(
+    bus,
+    [
+      circle,
+      quoted,
+      new PermanentFailure('no', { cause: { status: 404 } }),
+      new AggregateError(members, 'all'),
+    ].map(thrower),
+  );
+  assert.deepEqual(
+    jobs.map((job) => job.reason),
+    [
+      'Error: circle; caused by Error: back',
+      'Error: cannot load: no file',
+      'no; caused by { status: 404 }',
+      ['AggregateError: all', ...members].join('; caused by '),
+    ],
+  );
 }
 
 export async function aSharedSignalGivesNoWarning(bus) {
@@ -451,22 +745,38 @@ export async function aSharedSignalGivesNoWarning(bus) {
   const stop = new AbortController();
   const { signal } = stop;
   const absent = new Client({ address: `${process.env.HEADWAY_ADDRESS}.absent` });
-  const calls = Array.from({ length: 15 }, (_, n) => [client.work(bus, `g${n}`, () => {}, { signal }), client.subscribe(bus, { signal }).next(),
-    client.wait(bus, id, { group: 'g', signal }), absent.publish(bus, 't', 1, { signal })]).flat();
-  await Promise.all(Array.from({ length: 100 }, () => client.publish(`${bus}-2`, 't', 1, { signal })));
+  const calls = Array.from({ length: 15 }, (_, n) => [
+    client.work(bus, `g${n}`, () => {}, { signal }),
+    client.subscribe(bus, { signal }).next(),
+    client.wait(bus, id, { group: 'g', signal }),
+    absent.publish(bus, 't', 1, { signal }),
+  ]).flat();
+  await Promise.all(
+    Array.from({ length: 100 }, () => client.publish(`${bus}-2`, 't', 1, { signal })),
+  );
   stop.abort();
   await Promise.allSettled(calls);
   assert.deepEqual([warnings, getEventListeners(signal, 'abort')], [[], []]);
 }
 
 export async function aClosedConnectionIsNotUsedAfterABlockedEventLoop(bus) {
-  const server = spawn(process.execPath, ['--eval', `
+  const server = spawn(process.execPath, [
+    '--eval',
+    `
     const server = require('http').createServer((request, response) => {
       response.end('{"count":1,"id":1}', () => setTimeout(() => request.socket.destroy(), 50));
     }).listen(0, '127.0.0.1', () => console.log(server.address().port));
-    process.stdin.resume().on('end', process.exit);`]);
-  const other = new Client({ address: `http://127.0.0.1:${Number((await once(server.stdout, 'data'))[0])}`, retryMs: 0 });
-  for (const call of [() => other.publish(bus, 't', 1), () => other.publish(bus, 't', 1), () => other.cancelJobs(bus, { ids: [1] })]) {
+    process.stdin.resume().on('end', process.exit);`,
+  ]);
+  const other = new Client({
+    address: `http://127.0.0.1:${Number((await once(server.stdout, 'data'))[0])}`,
+    retryMs: 0,
+  });
+  for (const call of [
+    () => other.publish(bus, 't', 1),
+    () => other.publish(bus, 't', 1),
+    () => other.cancelJobs(bus, { ids: [1] }),
+  ]) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
     assert.equal(await call(), 1);
   }
@@ -475,8 +785,14 @@ export async function aClosedConnectionIsNotUsedAfterABlockedEventLoop(bus) {
 
 export async function allIdsOfABatchCanBeListed(bus) {
   const ids = await fill(bus, Array(4096).fill(0));
-  assert.deepEqual((await client.listJobs(bus, { ids: [1, ...ids].reverse() })).map((job) => job.id), ids);
-  assert.deepEqual((await client.listJobs(bus, { ids, limit: 700 })).map((job) => job.id), ids.slice(0, 700));
+  assert.deepEqual(
+    (await client.listJobs(bus, { ids: [1, ...ids].reverse() })).map((job) => job.id),
+    ids,
+  );
+  assert.deepEqual(
+    (await client.listJobs(bus, { ids, limit: 700 })).map((job) => job.id),
+    ids.slice(0, 700),
+  );
 }
 
 export async function manyWaitsShareFewConnectionsAndHoldUpNothing(bus) {
@@ -486,8 +802,12 @@ export async function manyWaitsShareFewConnectionsAndHoldUpNothing(bus) {
   await Promise.all(ids.map((id) => client.listJobs(bus, { ids: [id] })));
   const sockets = process.getActiveResourcesInfo().filter((kind) => kind === 'PipeWrap').length;
   assert.ok(sockets <= 128 + 3, `${sockets} sockets`);
-  const { jobs } = await client.request('POST', `/bus/${bus}/groups/g/take`, { body: { max: 300 } });
-  await client.request('POST', `/bus/${bus}/groups/g/ack`, { body: { results: { [jobs[299].receipt]: 'last' } } });
+  const { jobs } = await client.request('POST', `/bus/${bus}/groups/g/take`, {
+    body: { max: 300 },
+  });
+  await client.request('POST', `/bus/${bus}/groups/g/ack`, {
+    body: { results: { [jobs[299].receipt]: 'last' } },
+  });
   assert.equal(await waits[299], 'last');
   stop.abort();
   await Promise.allSettled(waits);

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What the tests of the packages share: a headwayd without D-Bus, and an HTTP proxy that records requests and cuts them."""
+"""What the tests of the packages share: a headwayd without D-Bus, and an HTTP proxy that records
+requests and cuts them.
+"""
 import contextlib
 import dataclasses
 import json
@@ -15,30 +17,40 @@ import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-PYTHON_PACKAGE = os.path.join(ROOT, 'src/clients/python')
+PYTHON_PACKAGE = os.path.join(ROOT, "src/clients/python")
 sys.path.insert(1, os.path.dirname(HERE))
 from headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: F401
 from program import Program
 from unittest_tap import main  # noqa: F401
 
-QUEUE = {'storage': 'durable', 'whenFull': 'refuse', 'keepBytes': 16 << 20}
+QUEUE = {"storage": "durable", "whenFull": "refuse", "keepBytes": 16 << 20}
 
 
 class Daemon(Headwayd):
-    """Its socket is where a client with `environment` looks by default. `addresses` has its listeners by scheme."""
+    """Its socket is where a client with `environment` looks by default.
+
+    `addresses` has its listeners by scheme.
+    """
 
     def __init__(self, folder, *arguments):
         self.folder = folder
         self.arguments = list(arguments)
-        self.environment = {name: value for name, value in os.environ.items()
-                            if not re.fullmatch(r'XDG_.*|HEADWAY_(ADDRESS|TOKEN)|.*_proxy', name, re.IGNORECASE)}
-        self.environment.update(HOME=folder, XDG_RUNTIME_DIR=folder, LC_ALL='C.UTF-8', PYTHONDONTWRITEBYTECODE='1')
-        self.log = f'{folder}/headwayd.log'
+        self.environment = {
+            name: value
+            for name, value in os.environ.items()
+            if not re.fullmatch(r"XDG_.*|HEADWAY_(ADDRESS|TOKEN)|.*_proxy", name, re.IGNORECASE)
+        }
+        self.environment.update(
+            HOME=folder, XDG_RUNTIME_DIR=folder, LC_ALL="C.UTF-8", PYTHONDONTWRITEBYTECODE="1"
+        )
+        self.log = f"{folder}/headwayd.log"
 
     def start(self):
-        self.launch([os.environ['HEADWAYD'], '--no-dbus', *self.arguments], self.environment)
-        self.addresses = {address.partition(':')[0]: address for address in self.wait_ready().ready['http']}
-        self.socket = self.addresses['unix'].removeprefix('unix:')
+        self.launch([os.environ["HEADWAYD"], "--no-dbus", *self.arguments], self.environment)
+        self.addresses = {
+            address.partition(":")[0]: address for address in self.wait_ready().ready["http"]
+        }
+        self.socket = self.addresses["unix"].removeprefix("unix:")
 
     def restart(self, number=signal.SIGTERM):
         self.end(number)
@@ -56,26 +68,42 @@ class Daemon(Headwayd):
     def ask(self, method, path, body=None):
         """Returns the status and the parsed answer."""
         with contextlib.closing(self.http()) as connection:
-            connection.request(method, path, None if body is None else json.dumps(body), {'Content-Type': 'application/json'})
+            connection.request(
+                method,
+                path,
+                None if body is None else json.dumps(body),
+                {"Content-Type": "application/json"},
+            )
             response = connection.getresponse()
-            return response.status, json.loads(response.read() or 'null')
+            return response.status, json.loads(response.read() or "null")
 
     def call(self, method, path, body=None):
         status, answer = self.ask(method, path, body)
         if status >= 300:
-            raise AssertionError(f'{method} {path}: {status} {answer}')
+            raise AssertionError(f"{method} {path}: {status} {answer}")
         return answer
 
     def token(self, name, rights):
-        return self.call('POST', '/tokens', {'name': name, 'rights': rights})['token']
+        return self.call("POST", "/tokens", {"name": name, "rights": rights})["token"]
 
 
 def tls_arguments(folder):
-    """Makes a certificate for 127.0.0.1, `cert.pem`, and returns the arguments for a daemon with HTTP and HTTPS."""
-    subprocess.run('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem '
-                   '-out cert.pem -addext subjectAltName=IP:127.0.0.1'.split(), cwd=folder, check=True, capture_output=True)
-    return ['--http-address=127.0.0.1:0', '--http-address=https://127.0.0.1:0', f'--set=tls-certificate={folder}/cert.pem',
-            f'--set=tls-key={folder}/key.pem']
+    """Makes a certificate for 127.0.0.1, `cert.pem`, and returns the arguments for a daemon with
+    HTTP and HTTPS.
+    """
+    subprocess.run(
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem "
+        "-out cert.pem -addext subjectAltName=IP:127.0.0.1".split(),
+        cwd=folder,
+        check=True,
+        capture_output=True,
+    )
+    return [
+        "--http-address=127.0.0.1:0",
+        "--http-address=https://127.0.0.1:0",
+        f"--set=tls-certificate={folder}/cert.pem",
+        f"--set=tls-key={folder}/key.pem",
+    ]
 
 
 def shut_down(sockets):
@@ -96,12 +124,15 @@ class Seen:
 
 
 class Proxy:
-    """Passes loopback TCP on to the socket of a daemon. While that is away, it closes each connection without an answer."""
+    """Passes loopback TCP on to the socket of a daemon.
+
+    While that is away, it closes each connection without an answer.
+    """
 
     def __init__(self, daemon):
         self.daemon = daemon
-        self.listener = socket.create_server(('127.0.0.1', 0))
-        self.address = f'http://127.0.0.1:{self.listener.getsockname()[1]}'
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
         self.requests = []
         self.ended = set()  # numbers of connections
         self.faults = []
@@ -112,8 +143,10 @@ class Proxy:
     def spoil(self, pattern, fault, count=1):
         """Applies `fault` to the next `count` requests whose first line or body matches `pattern`.
 
-        'request' and 'answer' cut the connection in the middle of these. A number cuts it after so many bytes of the answer.
-        A tuple of status, headers and body is answered in place of headwayd. 'silence' drops the request and keeps the connection.
+        'request' and 'answer' cut the connection in the middle of these. A number cuts it after so
+        many bytes of the answer.
+        A tuple of status, headers and body is answered in place of headwayd. 'silence' drops the
+        request and keeps the connection.
         """
         with self.lock:
             self.faults += [(pattern, fault)] * count
@@ -127,8 +160,13 @@ class Proxy:
 
     def open_polls(self):
         """The takes that wait for jobs, and that neither side has ended."""
-        return [take for take in self.seen('/take')
-                if take.body.get('waitMs') != 0 and not take.is_answered and take.connection not in self.ended]
+        return [
+            take
+            for take in self.seen("/take")
+            if take.body.get("waitMs") != 0
+            and not take.is_answered
+            and take.connection not in self.ended
+        ]
 
     def accept(self):
         with contextlib.suppress(OSError):
@@ -136,45 +174,60 @@ class Proxy:
                 client = self.listener.accept()[0]
                 client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self.sockets.append(client)
-                threading.Thread(target=self.carry_requests, args=(client, len(self.sockets)), daemon=True).start()
+                threading.Thread(
+                    target=self.carry_requests, args=(client, len(self.sockets)), daemon=True
+                ).start()
 
     def read_request(self, reader, number):
-        head = b''
-        while not head.endswith(b'\r\n\r\n'):
+        head = b""
+        while not head.endswith(b"\r\n\r\n"):
             if not (line := reader.readline()):
                 return None
             head += line
-        first, *lines = head.decode().strip().split('\r\n')
-        headers = {name.lower(): value.strip() for name, _, value in (line.partition(':') for line in lines)}
-        body = reader.read(int(headers.get('content-length', 0)))
-        if len(body) < int(headers.get('content-length', 0)):
+        first, *lines = head.decode().strip().split("\r\n")
+        headers = {
+            name.lower(): value.strip()
+            for name, _, value in (line.partition(":") for line in lines)
+        }
+        body = reader.read(int(headers.get("content-length", 0)))
+        if len(body) < int(headers.get("content-length", 0)):
             return None
-        request = Seen(number, first, headers, json.loads(body or 'null'))
+        request = Seen(number, first, headers, json.loads(body or "null"))
         with self.lock:
             self.requests.append(request)
-            rule = next((rule for rule in self.faults if re.search(rule[0], f'{first} {body.decode()}')), None)
+            rule = next(
+                (rule for rule in self.faults if re.search(rule[0], f"{first} {body.decode()}")),
+                None,
+            )
             if rule is not None:
                 self.faults.remove(rule)
         # As a forward proxy, it gets whole URLs.
-        return request, re.sub(rb'^(\w+) http://[^/]*', rb'\1 ', head), body, rule and rule[1]
+        return request, re.sub(rb"^(\w+) http://[^/]*", rb"\1 ", head), body, rule and rule[1]
 
     def carry_requests(self, client, number):
         server, current = None, {}
-        with contextlib.suppress(OSError), client.makefile('rb') as reader:
+        with contextlib.suppress(OSError), client.makefile("rb") as reader:
             while found := self.read_request(reader, number):
                 request, head, body, fault = found
-                if fault == 'silence':
+                if fault == "silence":
                     continue
                 if isinstance(fault, tuple):
-                    lines = ''.join(f'{name}: {value}\r\n' for name, value in {**fault[1], 'Content-Length': len(fault[2])}.items())
-                    client.sendall(f'HTTP/1.1 {fault[0]} Spoiled\r\n{lines}\r\n{fault[2]}'.encode())
+                    lines = "".join(
+                        f"{name}: {value}\r\n"
+                        for name, value in {**fault[1], "Content-Length": len(fault[2])}.items()
+                    )
+                    client.sendall(f"HTTP/1.1 {fault[0]} Spoiled\r\n{lines}\r\n{fault[2]}".encode())
                     continue
                 if server is None:
                     server = self.daemon.connect()
                     self.sockets.append(server)
-                    threading.Thread(target=self.carry_answers, args=(server, client, current), daemon=True).start()
-                if fault == 'request':
-                    server.sendall(head + body[:len(body) // 2] if body else head[:len(head) // 2])
+                    threading.Thread(
+                        target=self.carry_answers, args=(server, client, current), daemon=True
+                    ).start()
+                if fault == "request":
+                    server.sendall(
+                        head + body[: len(body) // 2] if body else head[: len(head) // 2]
+                    )
                     break
                 current.update(request=request, fault=fault)
                 server.sendall(head + body)
@@ -188,12 +241,18 @@ class Proxy:
     def carry_answers(self, server, client, current):
         with contextlib.suppress(OSError):
             while data := server.recv(65536):
-                fault = current.get('fault')
-                if 'request' in current:
-                    current['request'].is_answered = True
-                room = len(data) - 5 if fault == 'answer' else len(data) + 1 if fault is None else fault
+                fault = current.get("fault")
+                if "request" in current:
+                    current["request"].is_answered = True
+                room = (
+                    len(data) - 5
+                    if fault == "answer"
+                    else len(data) + 1
+                    if fault is None
+                    else fault
+                )
                 if isinstance(fault, int):
-                    current['fault'] -= len(data)
+                    current["fault"] -= len(data)
                 client.sendall(data[:room])
                 if room <= len(data):
                     break
@@ -209,16 +268,20 @@ class Proxy:
 
 
 class Relay:
-    """Passes bytes on to the daemon, so it also carries TLS. Like nginx, it ends both directions when the client ends one.
+    """Passes bytes on to the daemon, so it also carries TLS. Like nginx, it ends both directions
+    when the client ends one.
 
-    It holds back the first piece from the daemon that has more than `hold_above` bytes, until `may_go_on` is set.
+    It holds back the first piece from the daemon that has more than `hold_above` bytes, until
+    `may_go_on` is set.
     """
 
     def __init__(self, daemon, scheme):
-        port = scheme == 'https' and int(daemon.addresses[scheme].rpartition(':')[2])
-        self.connect = (lambda: socket.create_connection(('127.0.0.1', port))) if port else daemon.connect
-        self.listener = socket.create_server(('127.0.0.1', 0))
-        self.address = f'{scheme}://127.0.0.1:{self.listener.getsockname()[1]}'
+        port = scheme == "https" and int(daemon.addresses[scheme].rpartition(":")[2])
+        self.connect = (
+            (lambda: socket.create_connection(("127.0.0.1", port))) if port else daemon.connect
+        )
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"{scheme}://127.0.0.1:{self.listener.getsockname()[1]}"
         self.hold_above = None
         self.is_holding, self.may_go_on = threading.Event(), threading.Event()
         self.sockets = [self.listener]
@@ -230,7 +293,9 @@ class Relay:
                 ends = self.listener.accept()[0], self.connect()
                 self.sockets += ends
                 for source, target in ends, ends[::-1]:
-                    threading.Thread(target=self.carry, args=(source, target, source is ends[1]), daemon=True).start()
+                    threading.Thread(
+                        target=self.carry, args=(source, target, source is ends[1]), daemon=True
+                    ).start()
 
     def carry(self, source, target, is_answer):
         with contextlib.suppress(OSError):
@@ -254,7 +319,7 @@ class Case(unittest.TestCase):
     maxDiff = 4000
 
     def setUp(self):
-        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix='headway-packages-'))
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="headway-packages-"))
 
     def start_daemon(self, *arguments):
         self.daemon = Daemon(self.folder, *arguments)
@@ -268,7 +333,9 @@ class Case(unittest.TestCase):
         return self.proxy
 
     def launch(self, command, kind=Program, **variables):
-        """Runs a program in the folder of the test, with the environment of the daemon and `variables`."""
+        """Runs a program in the folder of the test, with the environment of the daemon and
+        `variables`.
+        """
         program = kind(command, {**self.daemon.environment, **variables}, cwd=self.folder)
         program.patience = PATIENCE
         self.addCleanup(program.stop)

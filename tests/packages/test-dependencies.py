@@ -12,30 +12,33 @@ import rig
 sys.path.insert(1, rig.PYTHON_PACKAGE)
 from headway.celery import Backend, Transport, _private, _transport
 
-PACKAGE = pathlib.Path(rig.PYTHON_PACKAGE, 'headway')
-OVERRIDES = PACKAGE.parents[2] / 'lib/bindings/gi/overrides/Headway.py'
-DOCUMENTED = {'_exit', '_current_frames'}
+PACKAGE = pathlib.Path(rig.PYTHON_PACKAGE, "headway")
+OVERRIDES = PACKAGE.parents[2] / "lib/bindings/gi/overrides/Headway.py"
+DOCUMENTED = {"_exit", "_current_frames"}
 
 
 def list_foreign_names(path):
-    for node in ast.walk(ast.parse(path.read_text('utf-8'))):
-        if isinstance(node, ast.Attribute) and getattr(node.value, 'id', '') not in ('self', 'job'):
+    for node in ast.walk(ast.parse(path.read_text("utf-8"))):
+        if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") not in ("self", "job"):
             yield node.attr
-        elif isinstance(node, ast.Call) and getattr(node.func, 'id', '').endswith('attr'):
-            yield str(getattr(node.args[1], 'value', ''))
+        elif isinstance(node, ast.Call) and getattr(node.func, "id", "").endswith("attr"):
+            yield str(getattr(node.args[1], "value", ""))
         elif isinstance(node, ast.ImportFrom) and node.level == 0:
-            yield from (*node.module.split('.'), *(alias.name for alias in node.names))
+            yield from (*node.module.split("."), *(alias.name for alias in node.names))
 
 
 def is_private(name):
-    return name.startswith('_') and not name.endswith('__')
+    return name.startswith("_") and not name.endswith("__")
 
 
 class Names(unittest.TestCase):
     def test_only_one_file_uses_private_names(self):
-        users = {path.name for path in [*PACKAGE.rglob('*.py'), OVERRIDES]
-                 if set(filter(is_private, list_foreign_names(path))) - DOCUMENTED}
-        self.assertEqual(users, {'_private.py'})
+        users = {
+            path.name
+            for path in [*PACKAGE.rglob("*.py"), OVERRIDES]
+            if set(filter(is_private, list_foreign_names(path))) - DOCUMENTED
+        }
+        self.assertEqual(users, {"_private.py"})
 
     def test_no_private_member_of_celery_is_overridden(self):
         for cls in Backend, Transport, _transport.Channel, _transport.Message:
@@ -43,24 +46,24 @@ class Names(unittest.TestCase):
 
     def test_each_override_of_the_backend_is_checked(self):
         cls = Backend
-        overridden = {name for name in vars(cls) if name[0] != '_' and hasattr(cls.__base__, name)}
+        overridden = {name for name in vars(cls) if name[0] != "_" and hasattr(cls.__base__, name)}
         self.assertEqual(overridden, set(_private.BACKEND_OVERRIDES))
 
     def test_a_missing_hook_is_named(self):
         cls = celery.backends.base.Backend
-        self.addCleanup(setattr, cls, 'add_to_chord', cls.add_to_chord)
+        self.addCleanup(setattr, cls, "add_to_chord", cls.add_to_chord)
         del cls.add_to_chord
-        with self.assertRaisesRegex(ImportError, 'lacks celery.*add_to_chord'):
+        with self.assertRaisesRegex(ImportError, "lacks celery.*add_to_chord"):
             _private.check(_private.NAMES)
 
     def test_a_missing_attribute_of_an_instance_is_named(self):
         def initialize(result, *_, **__):
             result.backend = None
 
-        with unittest.mock.patch('celery.result.AsyncResult.__init__', initialize):
-            with self.assertRaisesRegex(ImportError, r'lacks celery.result.AsyncResult\(\)._cache'):
+        with unittest.mock.patch("celery.result.AsyncResult.__init__", initialize):
+            with self.assertRaisesRegex(ImportError, r"lacks celery.result.AsyncResult\(\)._cache"):
                 _private.check(_private.NAMES)
 
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     rig.main()

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The npm package as a user installs it, and the cases of node-cases.mjs. test-scenarios.py has what all clients share."""
+"""The npm package as a user installs it, and the cases of node-cases.mjs. test-scenarios.py has
+what all clients share.
+"""
 import json
 import os
 import re
@@ -13,13 +15,18 @@ import node_package
 import rig
 from node_package import SOURCE
 
-with open(f'{SOURCE}/README.md', encoding='utf-8') as readme:
-    EXAMPLES = dict(zip(('worker', 'publisher', 'subscriber', 'fetcher', 'handler-test', 'queue-test'),
-                        re.findall(r'(?s)```js\n(.*?)```', readme.read()), strict=True))
+with open(f"{SOURCE}/README.md", encoding="utf-8") as readme:
+    EXAMPLES = dict(
+        zip(
+            ("worker", "publisher", "subscriber", "fetcher", "handler-test", "queue-test"),
+            re.findall(r"(?s)```js\n(.*?)```", readme.read()),
+            strict=True,
+        )
+    )
 
 
 def write(path, text):
-    with open(path, 'w', encoding='utf-8') as file:
+    with open(path, "w", encoding="utf-8") as file:
         file.write(text)
 
 
@@ -28,27 +35,35 @@ class Installed(rig.Case):
 
     @classmethod
     def setUpClass(cls):
-        cls.app = cls.enterClassContext(tempfile.TemporaryDirectory(prefix='headway-npm-'))
+        cls.app = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="headway-npm-"))
         node_package.install(node_package.built(), cls.app)
         for name, text in EXAMPLES.items():
-            write(f'{cls.app}/{name}.js', text)
+            write(f"{cls.app}/{name}.js", text)
 
     def node(self, name, **variables):
-        return self.launch(['node', f'{self.app}/{name}.js'], **variables)
+        return self.launch(["node", f"{self.app}/{name}.js"], **variables)
 
     def run_examples(self, **variables):
-        worker = self.node('worker', **variables)
-        rig.wait_for(lambda: self.daemon.ask('GET', '/bus/photos/groups/thumbnails')[0] == 200, 'the creation of the queue')
-        publisher, subscriber = self.node('publisher', **variables), self.node('subscriber', **variables)
-        self.assertEqual((publisher.wait_exit(), publisher.out, publisher.err), (0, ["{ width: 128, file: 'cat.jpg' }"], []))
-        subscriber.wait_until(lambda: subscriber.out, 'the event')
+        worker = self.node("worker", **variables)
+        rig.wait_for(
+            lambda: self.daemon.ask("GET", "/bus/photos/groups/thumbnails")[0] == 200,
+            "the creation of the queue",
+        )
+        publisher, subscriber = self.node("publisher", **variables), self.node(
+            "subscriber", **variables
+        )
+        self.assertEqual(
+            (publisher.wait_exit(), publisher.out, publisher.err),
+            (0, ["{ width: 128, file: 'cat.jpg' }"], []),
+        )
+        subscriber.wait_until(lambda: subscriber.out, "the event")
         self.assertEqual(subscriber.out, ["1 image.new { file: 'cat.jpg' }"])
         worker.process.send_signal(signal.SIGTERM)
         self.assertEqual((worker.wait_exit(), worker.err), (0, []))
 
     def start_with_tcp(self):
         self.start_daemon(*rig.tls_arguments(self.folder))
-        with open(self.daemon.call('GET', '/token')['tokenFile'], encoding='ascii') as file:
+        with open(self.daemon.call("GET", "/token")["tokenFile"], encoding="ascii") as file:
             return file.read()
 
     def test_the_examples_over_the_socket(self):
@@ -56,10 +71,12 @@ class Installed(rig.Case):
         self.run_examples()
 
     def test_the_examples_without_a_runtime_directory(self):
-        for variables in {}, {'XDG_CACHE_HOME': f'{self.folder}/cache'}:
-            self.daemon = rig.Daemon(self.folder, f'--state-dir={self.folder}/state{len(variables)}')
+        for variables in {}, {"XDG_CACHE_HOME": f"{self.folder}/cache"}:
+            self.daemon = rig.Daemon(
+                self.folder, f"--state-dir={self.folder}/state{len(variables)}"
+            )
             self.addCleanup(self.daemon.end)
-            del self.daemon.environment['XDG_RUNTIME_DIR']
+            del self.daemon.environment["XDG_RUNTIME_DIR"]
             self.daemon.environment.update(variables)
             self.daemon.start()
             self.run_examples()
@@ -67,35 +84,51 @@ class Installed(rig.Case):
 
     def test_the_examples_over_http(self):
         token = self.start_with_tcp()
-        self.run_examples(HEADWAY_ADDRESS=self.daemon.addresses['http'], HEADWAY_TOKEN=token)
+        self.run_examples(HEADWAY_ADDRESS=self.daemon.addresses["http"], HEADWAY_TOKEN=token)
 
     def test_the_examples_over_https(self):
         token = self.start_with_tcp()
-        variables = {'HEADWAY_ADDRESS': self.daemon.addresses['https'], 'HEADWAY_TOKEN': token}
-        self.run_examples(**variables, NODE_EXTRA_CA_CERTS=f'{self.folder}/cert.pem')
+        variables = {"HEADWAY_ADDRESS": self.daemon.addresses["https"], "HEADWAY_TOKEN": token}
+        self.run_examples(**variables, NODE_EXTRA_CA_CERTS=f"{self.folder}/cert.pem")
 
-        write(f'{self.app}/trust.js', """import { Client } from 'headway-client';
+        write(
+            f"{self.app}/trust.js",
+            """import { Client } from 'headway-client';
             console.log(await new Client().publish('b', 't', 1).catch((error) => error.code));
-            console.log(await new Client({ caFile: 'cert.pem' }).publish('b', 't', 1));""")
-        program = self.node('trust', **variables)
-        self.assertEqual((program.wait_exit(), program.out), (0, ['connection_failed', '1']))
+            console.log(await new Client({ caFile: 'cert.pem' }).publish('b', 't', 1));""",
+        )
+        program = self.node("trust", **variables)
+        self.assertEqual((program.wait_exit(), program.out), (0, ["connection_failed", "1"]))
 
     def test_the_example_that_fails_jobs(self):
         self.start_daemon()
-        self.start_proxy().spoil('/busy', (429, {}, ''))
-        self.node('fetcher')
-        rig.wait_for(lambda: self.daemon.ask('GET', '/bus/pages/groups/fetch')[0] == 200, 'the creation of the queue')
-        self.daemon.call('POST', '/bus/pages/events', [{'topic': 'page', 'data': f'{self.proxy.address}/{path}'}
-                                                       for path in ('busy', 'absent', 'health')])
-        self.daemon.call('GET', '/bus/pages/jobs?id=2&id=3&wait=20s')
-        jobs = self.daemon.call('GET', '/bus/pages/jobs?id=1&id=2&id=3')['jobs']
-        self.assertEqual([(job['state'], job.get('reason') or job['result']) for job in jobs],
-                         [('retrying', 'too many requests'), ('failed', 'no such page'), ('done', 200)])
+        self.start_proxy().spoil("/busy", (429, {}, ""))
+        self.node("fetcher")
+        rig.wait_for(
+            lambda: self.daemon.ask("GET", "/bus/pages/groups/fetch")[0] == 200,
+            "the creation of the queue",
+        )
+        self.daemon.call(
+            "POST",
+            "/bus/pages/events",
+            [
+                {"topic": "page", "data": f"{self.proxy.address}/{path}"}
+                for path in ("busy", "absent", "health")
+            ],
+        )
+        self.daemon.call("GET", "/bus/pages/jobs?id=2&id=3&wait=20s")
+        jobs = self.daemon.call("GET", "/bus/pages/jobs?id=1&id=2&id=3")["jobs"]
+        self.assertEqual(
+            [(job["state"], job.get("reason") or job["result"]) for job in jobs],
+            [("retrying", "too many requests"), ("failed", "no such page"), ("done", 200)],
+        )
 
     def test_the_examples_agree_with_the_declarations(self):
-        for name in 'worker', 'publisher', 'subscriber':
-            write(f'{self.app}/{name}.ts', EXAMPLES[name])
-        write(f'{self.app}/mistakes.ts', """import { Client } from 'headway-client';
+        for name in "worker", "publisher", "subscriber":
+            write(f"{self.app}/{name}.ts", EXAMPLES[name])
+        write(
+            f"{self.app}/mistakes.ts",
+            """import { Client } from 'headway-client';
             // @ts-expect-error
             await new Client().work('b', 'g', () => {}, { concurrency: '4' });
             // @ts-expect-error
@@ -104,21 +137,38 @@ class Installed(rig.Case):
             await new Client().publish<{ file: string }>('b', 't', { file: 7 });
             // @ts-expect-error
             await new Client().publishMany<string>('b', [{ topic: 't', data: 7 }]);
-            await new Client().publishMany('b', [{ topic: 't', data: 7 }, { topic: 't', data: 'mixed' }]);""")
-        write(f'{self.app}/required.cts', """import { Client, Job } from 'headway-client';
+            await new Client().publishMany('b', [{ topic: 't', data: 7 }, { topic: 't', data: 'mixed' }]);""",
+        )
+        write(
+            f"{self.app}/required.cts",
+            """import { Client, Job } from 'headway-client';
             const handle = (job: Job<number>) => job.data + 1;
             handle(new Job({ data: 1 }));
-            void new Client().schedule<number>('b', 't', 1, { delayMs: 1 });""")
-        # Without @types/node, which the declarations must not need. Checking TypeScript's own would take seconds.
-        write(f'{self.app}/globals.d.ts', 'interface AbortSignal {}\ndeclare const console: { log(...values: unknown[]): void };\n')
-        options = {'strict': True, 'noEmit': True, 'module': 'node16', 'target': 'es2022', 'lib': ['es2022'], 'types': [],
-                   'skipDefaultLibCheck': True}
-        write(f'{self.app}/tsconfig.json', json.dumps({'compilerOptions': options}))
-        node_package.run(f'{SOURCE}/node_modules/.bin/tsc', cwd=self.app)
+            void new Client().schedule<number>('b', 't', 1, { delayMs: 1 });""",
+        )
+        # Without @types/node, which the declarations must not need. Checking TypeScript's own would
+        # take seconds.
+        write(
+            f"{self.app}/globals.d.ts",
+            "interface AbortSignal {}\ndeclare const console: { log(...values: unknown[]): void };\n",
+        )
+        options = {
+            "strict": True,
+            "noEmit": True,
+            "module": "node16",
+            "target": "es2022",
+            "lib": ["es2022"],
+            "types": [],
+            "skipDefaultLibCheck": True,
+        }
+        write(f"{self.app}/tsconfig.json", json.dumps({"compilerOptions": options}))
+        node_package.run(f"{SOURCE}/node_modules/.bin/tsc", cwd=self.app)
 
     def test_it_can_be_required(self):
         self.start_daemon()
-        write(f'{self.app}/required.cjs', """const { Client, JobFailed } = require('headway-client');
+        write(
+            f"{self.app}/required.cjs",
+            """const { Client, JobFailed } = require('headway-client');
             import('headway-client').then(async (imported) => {
               const client = new Client({ onWarning() {} });
               await client.createBus('q', { queue: true });
@@ -126,12 +176,16 @@ class Installed(rig.Case):
               await client.work('q', 'g', () => { throw new imported.PermanentFailure('no'); }, { untilEmpty: true, retryMs: 1 });
               const error = await new imported.Client().wait('q', 1).catch((error) => error);
               console.log(Client === imported.Client, error instanceof JobFailed, (await client.listJobs('q'))[0].attempts);
-            });""")
-        # Newer versions can require an ES module, unless this option makes them act like Node.js 18.
-        option = '--no-experimental-require-module'
-        is_known = subprocess.run(['node', option, '--eval', '0'], capture_output=True).returncode == 0
-        program = self.launch(['node', *[option] * is_known, f'{self.app}/required.cjs'])
-        self.assertEqual((program.wait_exit(), program.out, program.err), (0, ['false true 1'], []))
+            });""",
+        )
+        # Newer versions can require an ES module, unless this option makes them act like Node.js
+        # 18.
+        option = "--no-experimental-require-module"
+        is_known = (
+            subprocess.run(["node", option, "--eval", "0"], capture_output=True).returncode == 0
+        )
+        program = self.launch(["node", *[option] * is_known, f"{self.app}/required.cjs"])
+        self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["false true 1"], []))
 
     def test_undici_drains_a_backlog_if_it_is_installed_and_leaves_fetch_alone(self):
         token = self.start_with_tcp()
@@ -146,40 +200,57 @@ class Installed(rig.Case):
             await client.work(bus, 'g', () => {}, { untilEmpty: true });
             const { done } = await client.request('GET', `/bus/${bus}/groups/g`);
             console.log(done, answers > 0, Symbol.for('undici.globalDispatcher.1') in globalThis);"""
-        shutil.copytree(f'{self.app}/node_modules', f'{self.folder}/node_modules', ignore=shutil.ignore_patterns('undici'))
-        https = self.daemon.addresses['https']
-        for folder, address, is_used in (self.app, '', 'true'), (self.app, https, 'true'), (self.folder, '', 'false'):
-            write(f'{folder}/backlog.mjs', program)
-            worker = self.launch(['node', f'{folder}/backlog.mjs'], HEADWAY_ADDRESS=address, HEADWAY_TOKEN=token)
-            self.assertEqual((worker.wait_exit(), worker.out, worker.err), (0, [f'1500 {is_used} false'], []))
-        os.makedirs(changed := f'{self.folder}/node_modules/undici/lib/dispatcher')
-        write(f'{changed}/client.js', 'module.exports = class {};')
-        worker = self.launch(['node', f'{self.folder}/backlog.mjs'])
-        self.assertEqual((worker.wait_exit(), worker.out), (0, ['1500 false false']), worker.err)
-        self.assertIn('cannot use undici', worker.err[0])
+        shutil.copytree(
+            f"{self.app}/node_modules",
+            f"{self.folder}/node_modules",
+            ignore=shutil.ignore_patterns("undici"),
+        )
+        https = self.daemon.addresses["https"]
+        for folder, address, is_used in (
+            (self.app, "", "true"),
+            (self.app, https, "true"),
+            (self.folder, "", "false"),
+        ):
+            write(f"{folder}/backlog.mjs", program)
+            worker = self.launch(
+                ["node", f"{folder}/backlog.mjs"], HEADWAY_ADDRESS=address, HEADWAY_TOKEN=token
+            )
+            self.assertEqual(
+                (worker.wait_exit(), worker.out, worker.err), (0, [f"1500 {is_used} false"], [])
+            )
+        os.makedirs(changed := f"{self.folder}/node_modules/undici/lib/dispatcher")
+        write(f"{changed}/client.js", "module.exports = class {};")
+        worker = self.launch(["node", f"{self.folder}/backlog.mjs"])
+        self.assertEqual((worker.wait_exit(), worker.out), (0, ["1500 false false"]), worker.err)
+        self.assertIn("cannot use undici", worker.err[0])
 
     def test_the_tests_of_the_readme(self):
-        for name in 'handler-test', 'queue-test':
-            node_package.run('node', f'{name}.js', cwd=self.app, timeout=rig.PATIENCE)
+        for name in "handler-test", "queue-test":
+            node_package.run("node", f"{name}.js", cwd=self.app, timeout=rig.PATIENCE)
 
     def test_an_abandoned_handler_does_not_hold_up_the_exit_after_a_signal(self):
         self.start_daemon()
-        write(f'{self.app}/hung.js', """import { Client } from 'headway-client';
+        write(
+            f"{self.app}/hung.js",
+            """import { Client } from 'headway-client';
             await new Client().createBus('q', { queue: true });
             await new Client().publish('q', 't', 1);
             await new Client().work('q', 'g', () => new Promise((resolve) => {
               console.log('started');
               setTimeout(resolve, 1e6);
             }), { timeoutMs: 1000 });
-            console.log('returned');""")
-        program = self.node('hung')
+            console.log('returned');""",
+        )
+        program = self.node("hung")
         program.wait_lines(1)
         program.process.terminate()
-        self.assertEqual((program.wait_exit(), program.out), (0, ['started', 'returned']))
+        self.assertEqual((program.wait_exit(), program.out), (0, ["started", "returned"]))
 
     def test_a_server_ends_with_its_own_listener_and_is_told_if_it_has_none(self):
         self.start_daemon()
-        write(f'{self.app}/host.js', """import { createServer } from 'node:http';
+        write(
+            f"{self.app}/host.js",
+            """import { createServer } from 'node:http';
             import { Client } from 'headway-client';
             const server = createServer().listen(0, '127.0.0.1');
             if (process.env.HAS_LISTENER)
@@ -187,39 +258,53 @@ class Installed(rig.Case):
                 setTimeout(() => server.close(), 6500);  // longer than a program without a listener gets
               });
             void new Client().work('q', 'g', () => {});
-            console.log('started');""")
-        heard, unheard = programs = self.node('host', HAS_LISTENER='1'), self.node('host')
+            console.log('started');""",
+        )
+        heard, unheard = programs = self.node("host", HAS_LISTENER="1"), self.node("host")
         for program in programs:
             program.wait_lines(1)
             program.process.terminate()
         self.assertEqual((heard.wait_exit(), heard.err), (0, []))
-        unheard.wait_error('the program runs on')
+        unheard.wait_error("the program runs on")
         unheard.process.terminate()
         self.assertEqual(unheard.wait_exit(), -signal.SIGTERM)
 
     def test_the_package_has_the_version_of_headway_and_its_license(self):
-        with open(f'{self.app}/node_modules/headway-client/package.json', encoding='utf-8') as file:
-            version = json.load(file)['version']
-        self.assertEqual(version, self.start_daemon().call('GET', '/capabilities')['server']['version'])
-        self.assertEqual(sorted(os.listdir(f'{self.app}/node_modules/headway-client')), ['COPYING', 'README.md', 'dist', 'package.json'])
+        with open(f"{self.app}/node_modules/headway-client/package.json", encoding="utf-8") as file:
+            version = json.load(file)["version"]
+        self.assertEqual(
+            version, self.start_daemon().call("GET", "/capabilities")["server"]["version"]
+        )
+        self.assertEqual(
+            sorted(os.listdir(f"{self.app}/node_modules/headway-client")),
+            ["COPYING", "README.md", "dist", "package.json"],
+        )
 
 
 class Cases(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.daemon = rig.Daemon(cls.enterClassContext(tempfile.TemporaryDirectory(prefix='headway-npm-')))
+        cls.daemon = rig.Daemon(
+            cls.enterClassContext(tempfile.TemporaryDirectory(prefix="headway-npm-"))
+        )
         cls.addClassCleanup(cls.daemon.end)
         cls.daemon.start()
 
     def run_case(self, name):
-        node_package.run('node', '--input-type=module', '--eval', f"await (await import('./node-cases.mjs')).{name}('{name}')",
-                         cwd=node_package.built(), timeout=2 * rig.PATIENCE,
-                         env={**self.daemon.environment, 'HEADWAY_ADDRESS': f'http+unix:{self.daemon.socket}'})
+        node_package.run(
+            "node",
+            "--input-type=module",
+            "--eval",
+            f"await (await import('./node-cases.mjs')).{name}('{name}')",
+            cwd=node_package.built(),
+            timeout=2 * rig.PATIENCE,
+            env={**self.daemon.environment, "HEADWAY_ADDRESS": f"http+unix:{self.daemon.socket}"},
+        )
 
 
-with open(f'{rig.HERE}/node-cases.mjs', encoding='utf-8') as cases:
-    for case in re.findall(r'(?m)^export async function (\w+)', cases.read()):
-        setattr(Cases, f'test_{case}', lambda self, case=case: self.run_case(case))
+with open(f"{rig.HERE}/node-cases.mjs", encoding="utf-8") as cases:
+    for case in re.findall(r"(?m)^export async function (\w+)", cases.read()):
+        setattr(Cases, f"test_{case}", lambda self, case=case: self.run_case(case))
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     rig.main()

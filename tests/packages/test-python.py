@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What only the Python package has: its methods, their checks of arguments, and handlers that misbehave."""
+"""What only the Python package has: its methods, their checks of arguments, and handlers that
+misbehave.
+"""
 import asyncio
 import collections
 import concurrent.futures
@@ -30,7 +32,7 @@ from timing import limit, stretched
 sys.path.insert(1, rig.PYTHON_PACKAGE)
 import headway
 
-logging.getLogger('headway').addHandler(logging.NullHandler())
+logging.getLogger("headway").addHandler(logging.NullHandler())
 HOUR = datetime.timedelta(hours=1)
 
 
@@ -50,106 +52,162 @@ class Case(rig.Case):
         return caught.exception
 
     def queue(self, *values, **options):
-        self.client.create_bus('q', queue=True)
-        self.client.create_group('q', 'g', **options)
-        return self.client.publish_many('q', [('t', value) for value in values])
+        self.client.create_bus("q", queue=True)
+        self.client.create_group("q", "g", **options)
+        return self.client.publish_many("q", [("t", value) for value in values])
 
     def job(self, number):
-        return self.client.list_jobs('q', number)[0]
+        return self.client.list_jobs("q", number)[0]
 
 
 class Calls(Case):
     def test_both_clients_have_the_same_methods(self):
-        blocking, asynchronous = ({name: list(inspect.signature(method).parameters) for name, method in vars(kind).items()
-                                   if not name.startswith('_')} for kind in (headway.Client, headway.AsyncClient))
+        blocking, asynchronous = (
+            {
+                name: list(inspect.signature(method).parameters)
+                for name, method in vars(kind).items()
+                if not name.startswith("_")
+            }
+            for kind in (headway.Client, headway.AsyncClient)
+        )
         self.assertEqual(blocking, asynchronous)
         client = headway.AsyncClient()
-        self.assertEqual([asyncio.run(client.publish('b', 't')) for _ in range(2)], [1, 2])
+        self.assertEqual([asyncio.run(client.publish("b", "t")) for _ in range(2)], [1, 2])
 
     def test_events_and_values(self):
-        self.assertEqual(self.client.publish_many('b', []), [])
-        ids = self.client.publish_many('b', [('a.1', '\ud800'), {'topic': 'a.2', 'data': 2, 'retain': True, 'type': 'x', 'meta': {'k': 1}}])
-        self.assertEqual([*ids, *(self.client.publish('b', 'c', 3, key='k', retain=True, ttl=HOUR) for _ in range(2))], [1, 2, 3, 3])
-        error = self.refusal(self.client.publish, 'b', 'c', 4, key='k')
-        self.assertEqual((error.code, error.status, error.in_doubt), ('key_reused', 422, False))
+        self.assertEqual(self.client.publish_many("b", []), [])
+        ids = self.client.publish_many(
+            "b",
+            [
+                ("a.1", "\ud800"),
+                {"topic": "a.2", "data": 2, "retain": True, "type": "x", "meta": {"k": 1}},
+            ],
+        )
+        self.assertEqual(
+            [
+                *ids,
+                *(
+                    self.client.publish("b", "c", 3, key="k", retain=True, ttl=HOUR)
+                    for _ in range(2)
+                ),
+            ],
+            [1, 2, 3, 3],
+        )
+        error = self.refusal(self.client.publish, "b", "c", 4, key="k")
+        self.assertEqual((error.code, error.status, error.in_doubt), ("key_reused", 422, False))
         self.assertEqual(vars(pickle.loads(pickle.dumps(error))), vars(error))
-        self.assertEqual((self.client.values('b'), self.client.values('b', 'a.*')), ({'a.2': 2, 'c': 3}, {'a.2': 2}))
-        first, second = self.client.history('b', 'a.*', since=HOUR, until=datetime.datetime.now() + HOUR)
-        self.assertEqual((first.data, second.type, second.meta['k']), ('\ud800', 'x', 1))
-        self.assertEqual(next(self.client.subscribe('b', after=first.position)).id, 2)
-        events = self.client.subscribe('b', values=True)
-        self.assertEqual([(event.data, event.retain) for event in (next(events), next(events))], [(2, True), (3, True)])
+        self.assertEqual(
+            (self.client.values("b"), self.client.values("b", "a.*")),
+            ({"a.2": 2, "c": 3}, {"a.2": 2}),
+        )
+        first, second = self.client.history(
+            "b", "a.*", since=HOUR, until=datetime.datetime.now() + HOUR
+        )
+        self.assertEqual((first.data, second.type, second.meta["k"]), ("\ud800", "x", 1))
+        self.assertEqual(next(self.client.subscribe("b", after=first.position)).id, 2)
+        events = self.client.subscribe("b", values=True)
+        self.assertEqual(
+            [(event.data, event.retain) for event in (next(events), next(events))],
+            [(2, True), (3, True)],
+        )
 
     def test_history_has_all_pages_and_reports_a_gap(self):
-        self.client.create_bus('b', ring_size=1500)
-        self.client.publish_many('b', [('t', number) for number in range(1, 1601)])
-        events = self.client.history('b', after=40)
-        self.assertEqual(([event.data for event in events], events[0].lost, events[1].lost), (list(range(101, 1601)), 60, 0))
-        self.assertEqual([event.id for event in self.client.history('b', last=1200)], list(range(401, 1601)))
-        self.assertEqual(len(self.client.history('b', limit=1001)), 1001)
+        self.client.create_bus("b", ring_size=1500)
+        self.client.publish_many("b", [("t", number) for number in range(1, 1601)])
+        events = self.client.history("b", after=40)
+        self.assertEqual(
+            ([event.data for event in events], events[0].lost, events[1].lost),
+            (list(range(101, 1601)), 60, 0),
+        )
+        self.assertEqual(
+            [event.id for event in self.client.history("b", last=1200)], list(range(401, 1601))
+        )
+        self.assertEqual(len(self.client.history("b", limit=1001)), 1001)
 
     def test_a_put_is_repeated_unless_it_publishes(self):
         client = self.enterContext(headway.Client(self.start_proxy().address))
-        self.proxy.spoil('PUT', 'answer')
-        client.request('PUT', '/bus/b', {})
-        self.proxy.spoil('PUT', 'answer')
-        self.assertTrue(self.refusal(client.request, 'PUT', '/bus/b/topics/t', 1).in_doubt)
-        self.assertEqual(len(self.client.history('b')), 1)
+        self.proxy.spoil("PUT", "answer")
+        client.request("PUT", "/bus/b", {})
+        self.proxy.spoil("PUT", "answer")
+        self.assertTrue(self.refusal(client.request, "PUT", "/bus/b/topics/t", 1).in_doubt)
+        self.assertEqual(len(self.client.history("b")), 1)
 
     def test_topics_stay_text_in_urls(self):
-        for topic in 'a&last=1', 'a+b', 'a%41', 'a#?/b', 'ü=€':
-            number = self.client.publish('b', topic)
-            self.assertEqual([(event.id, event.topic) for event in self.client.history('b', topic)], [(number, topic)])
+        for topic in "a&last=1", "a+b", "a%41", "a#?/b", "ü=€":
+            number = self.client.publish("b", topic)
+            self.assertEqual(
+                [(event.id, event.topic) for event in self.client.history("b", topic)],
+                [(number, topic)],
+            )
 
     def test_an_integer_too_long_for_python_stops_no_reader(self):
         with self.daemon.connect() as connection:
-            connection.sendall(b'POST /bus/b/topics/t HTTP/1.1\r\nHost: x\r\nContent-Length: 5002\r\n\r\n[' + b'9' * 5000 + b']')
+            connection.sendall(
+                b"POST /bus/b/topics/t HTTP/1.1\r\nHost: x\r\nContent-Length: 5002\r\n\r\n["
+                + b"9" * 5000
+                + b"]"
+            )
             connection.recv(1000)
-        self.assertEqual(self.client.history('b')[0].data, [10 ** 5000 - 1])
+        self.assertEqual(self.client.history("b")[0].data, [10**5000 - 1])
 
     def test_scheduling(self):
         due = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0) + HOUR
-        self.assertEqual(self.client.schedule('b', 't', 1, at=due, key='a+b'), due)
-        self.client.schedule('b', 't', 2, every=2 * HOUR, key='daily')
-        self.assertEqual([event['key'] for event in self.client.list_scheduled('b')], ['a+b', 'daily'])
-        self.assertEqual((self.client.cancel_scheduled('b', 'a+b'), self.client.cancel_scheduled('b', all=True)), (1, 1))
-        self.client.schedule('b', 't', 3, delay=0.01)
-        self.assertEqual(next(self.client.subscribe('b', after=0)).data, 3)
+        self.assertEqual(self.client.schedule("b", "t", 1, at=due, key="a+b"), due)
+        self.client.schedule("b", "t", 2, every=2 * HOUR, key="daily")
+        self.assertEqual(
+            [event["key"] for event in self.client.list_scheduled("b")], ["a+b", "daily"]
+        )
+        self.assertEqual(
+            (self.client.cancel_scheduled("b", "a+b"), self.client.cancel_scheduled("b", all=True)),
+            (1, 1),
+        )
+        self.client.schedule("b", "t", 3, delay=0.01)
+        self.assertEqual(next(self.client.subscribe("b", after=0)).data, 3)
 
     def test_scheduling_makes_a_missing_bus_durable(self):
-        with self.assertNoLogs('headway'):
-            self.client.schedule('b', 't', 1, delay=HOUR)
-        self.assertEqual(self.client.request('GET', '/bus/b')['storage'], 'durable')
+        with self.assertNoLogs("headway"):
+            self.client.schedule("b", "t", 1, delay=HOUR)
+        self.assertEqual(self.client.request("GET", "/bus/b")["storage"], "durable")
 
     def test_scheduling_makes_a_bus_durable_that_has_just_been_closed(self):
         for _ in range(5):
-            self.client.schedule('b', 't', 1, delay=HOUR)
-            self.assertEqual(self.client.request('GET', '/bus/b')['storage'], 'durable')
-            self.client.request('DELETE', '/bus/b')
+            self.client.schedule("b", "t", 1, delay=HOUR)
+            self.assertEqual(self.client.request("GET", "/bus/b")["storage"], "durable")
+            self.client.request("DELETE", "/bus/b")
 
     def test_scheduling_warns_once_of_a_bus_in_memory_with_the_least_permission(self):
-        client = self.enterContext(headway.Client(token=self.daemon.token('web', 'publish volatile')))
-        self.client.create_bus('volatile')
-        with self.assertLogs('headway') as logs:
+        client = self.enterContext(
+            headway.Client(token=self.daemon.token("web", "publish volatile"))
+        )
+        self.client.create_bus("volatile")
+        with self.assertLogs("headway") as logs:
             for _ in range(2):
-                client.schedule('volatile', 't', 1, delay=HOUR)
+                client.schedule("volatile", "t", 1, delay=HOUR)
         self.assertEqual(['bus "volatile" is in memory' in line for line in logs.output], [True])
 
     def test_scheduling_warns_if_the_schedule_stays_as_it_was(self):
         first = int(time.time()) + 3600
-        with self.assertNoLogs('headway'):
+        with self.assertNoLogs("headway"):
             for at in first, first, first - 7200:
-                self.client.schedule('b', 't', 1, at=at, every=2 * HOUR, key='report')
-            self.client.schedule('b', 't', 1, delay=HOUR, key='once')
-        with self.assertLogs('headway') as logs:
-            self.assertEqual(self.client.schedule('b', 't', 1, at=first + 60, every=2 * HOUR, key='report').timestamp(), first)
-            self.client.schedule('b', 't', 1, delay=2 * HOUR, key='once')
-        self.assertRegex('\n'.join(logs.output), r'"report" is unchanged and keeps its time.*\n.*nothing was scheduled.*"once"')
+                self.client.schedule("b", "t", 1, at=at, every=2 * HOUR, key="report")
+            self.client.schedule("b", "t", 1, delay=HOUR, key="once")
+        with self.assertLogs("headway") as logs:
+            self.assertEqual(
+                self.client.schedule(
+                    "b", "t", 1, at=first + 60, every=2 * HOUR, key="report"
+                ).timestamp(),
+                first,
+            )
+            self.client.schedule("b", "t", 1, delay=2 * HOUR, key="once")
+        self.assertRegex(
+            "\n".join(logs.output),
+            r'"report" is unchanged and keeps its time.*\n.*nothing was scheduled.*"once"',
+        )
 
     def test_the_priority_of_an_event_can_be_set(self):
-        self.client.publish('b', 't', priority=2)
-        [event] = self.client.history('b')
-        for priority in 3, 'high':
+        self.client.publish("b", "t", priority=2)
+        [event] = self.client.history("b")
+        for priority in 3, "high":
             event.priority = priority
             self.assertEqual(pickle.loads(pickle.dumps(event)).priority, priority)
         del event.priority
@@ -157,45 +215,69 @@ class Calls(Case):
 
     def test_the_arguments_that_version_0_3_understood(self):
         self.queue(1)
-        self.client.publish('q', '7')
-        self.assertEqual([job['id'] for job in self.client.list_jobs('q', [b'2'], topics=[7, b't'])], [2])
-        self.assertEqual(len(self.client.history('q', last=False, since=False)), 2)
-        self.assertEqual(self.client.create_bus('other', queue='enabled')['whenFull'], 'refuse')
-        self.client.schedule('q', 't', delay=HOUR, key='k')
-        self.assertEqual([self.client.cancel_scheduled('q', key) for key in (b'k', ['k'])], [1, 0])
-        self.assertEqual(self.client.cancel_scheduled('q', False, all=True), 0)
-        self.assertEqual(len(self.client.history('q', since=b'1h', limit=True)), 1)
-        for timing in {'delay': False}, {'at': 0}:
-            self.client.schedule('q', 't', **timing)
-        wait_for(lambda: len(self.client.history('q')) == 4)
+        self.client.publish("q", "7")
+        self.assertEqual(
+            [job["id"] for job in self.client.list_jobs("q", [b"2"], topics=[7, b"t"])], [2]
+        )
+        self.assertEqual(len(self.client.history("q", last=False, since=False)), 2)
+        self.assertEqual(self.client.create_bus("other", queue="enabled")["whenFull"], "refuse")
+        self.client.schedule("q", "t", delay=HOUR, key="k")
+        self.assertEqual([self.client.cancel_scheduled("q", key) for key in (b"k", ["k"])], [1, 0])
+        self.assertEqual(self.client.cancel_scheduled("q", False, all=True), 0)
+        self.assertEqual(len(self.client.history("q", since=b"1h", limit=True)), 1)
+        for timing in {"delay": False}, {"at": 0}:
+            self.client.schedule("q", "t", **timing)
+        wait_for(lambda: len(self.client.history("q")) == 4)
 
     def test_operations_on_jobs(self):
-        self.queue(1, 2, 3, attempts=1, topics='t')
-        self.assertRaises(TimeoutError, self.client.wait_until_empty, 'q', timeout=0)
-        self.assertEqual((self.client.list_jobs('q', []), self.refusal(self.client.cancel_jobs, 'q', []).status), ([], 400))
-        self.assertEqual((self.refusal(self.client.cancel_jobs, 'q').status, self.client.cancel_jobs('q', 1)), (400, 1))
-        self.assertEqual(self.refusal(self.client.wait, 'q', 1).state, 'cancelled')
-        self.client.work('q', 'g', lambda job: 6 // (job.data - 2), until_empty=True)
-        self.assertIn('ZeroDivisionError', self.refusal(self.client.wait, 'q', 2).reason)
-        self.assertEqual([job['id'] for job in self.client.list_jobs('q', states=['failed', 'done'])], [2, 3])
-        self.assertEqual((self.client.wait('q', 3), self.client.retry_jobs('q', states='failed')), (6, 1))
-        self.assertEqual(self.refusal(self.client.wait, 'q', self.client.publish('q', 'no.job')).code, 'not_found')
-        self.client.work('q', 'other', lambda job: 'second', until_empty=True, topics='t')
-        self.assertEqual((self.refusal(self.client.wait, 'q', 3).code, self.client.wait('q', 3, group='other')), ('ambiguous', 'second'))
+        self.queue(1, 2, 3, attempts=1, topics="t")
+        self.assertRaises(TimeoutError, self.client.wait_until_empty, "q", timeout=0)
+        self.assertEqual(
+            (self.client.list_jobs("q", []), self.refusal(self.client.cancel_jobs, "q", []).status),
+            ([], 400),
+        )
+        self.assertEqual(
+            (self.refusal(self.client.cancel_jobs, "q").status, self.client.cancel_jobs("q", 1)),
+            (400, 1),
+        )
+        self.assertEqual(self.refusal(self.client.wait, "q", 1).state, "cancelled")
+        self.client.work("q", "g", lambda job: 6 // (job.data - 2), until_empty=True)
+        self.assertIn("ZeroDivisionError", self.refusal(self.client.wait, "q", 2).reason)
+        self.assertEqual(
+            [job["id"] for job in self.client.list_jobs("q", states=["failed", "done"])], [2, 3]
+        )
+        self.assertEqual(
+            (self.client.wait("q", 3), self.client.retry_jobs("q", states="failed")), (6, 1)
+        )
+        self.assertEqual(
+            self.refusal(self.client.wait, "q", self.client.publish("q", "no.job")).code,
+            "not_found",
+        )
+        self.client.work("q", "other", lambda job: "second", until_empty=True, topics="t")
+        self.assertEqual(
+            (self.refusal(self.client.wait, "q", 3).code, self.client.wait("q", 3, group="other")),
+            ("ambiguous", "second"),
+        )
 
     def test_tickets_and_other_routes(self):
-        self.assertRegex(self.client.create_ticket('b', 'https://example.org', topics='a.*', expires=HOUR), '^hwt_')
-        self.assertEqual(self.refusal(self.client.create_ticket, 'b', 'https://example.org', topics=[]).status, 400)
-        self.assertEqual(self.client.request('PUT', '/bus/b', {'ringSize': 99})['ringSize'], 99)
-        self.assertEqual(self.client.request('get', '/bus/b/log', params={'last': 1})['events'], [])
-        self.assertIn('headway_', self.client.request('GET', '/metrics'))
-        self.assertIsNone(self.client.request('DELETE', '/bus/b'))
+        self.assertRegex(
+            self.client.create_ticket("b", "https://example.org", topics="a.*", expires=HOUR),
+            "^hwt_",
+        )
+        self.assertEqual(
+            self.refusal(self.client.create_ticket, "b", "https://example.org", topics=[]).status,
+            400,
+        )
+        self.assertEqual(self.client.request("PUT", "/bus/b", {"ringSize": 99})["ringSize"], 99)
+        self.assertEqual(self.client.request("get", "/bus/b/log", params={"last": 1})["events"], [])
+        self.assertIn("headway_", self.client.request("GET", "/metrics"))
+        self.assertIsNone(self.client.request("DELETE", "/bus/b"))
 
     def test_a_post_that_may_have_arrived_is_not_repeated(self):
-        self.start_proxy().spoil('/topics/', 'answer')
+        self.start_proxy().spoil("/topics/", "answer")
         with headway.Client(self.proxy.address) as client:
-            self.assertTrue(self.refusal(client.request, 'POST', '/bus/b/topics/t', 1).in_doubt)
-        self.assertEqual(len(self.client.history('b')), 1)
+            self.assertTrue(self.refusal(client.request, "POST", "/bus/b/topics/t", 1).in_doubt)
+        self.assertEqual(len(self.client.history("b")), 1)
 
     def test_common_types_are_sent_as_json(self):
         @dataclasses.dataclass
@@ -203,114 +285,152 @@ class Calls(Case):
             id: uuid.UUID
             parts: list
 
-        parts = [datetime.datetime(2026, 1, 2, 3, 4, tzinfo=datetime.timezone.utc), datetime.date(2026, 1, 2), decimal.Decimal('0.10'),
-                 pathlib.Path('/a b'), {1: 2 ** 64}]
-        wanted = {'id': str(uuid.UUID(int=7)), 'parts': ['2026-01-02T03:04:00+00:00', '2026-01-02', '0.10', '/a b', {'1': 2 ** 64}]}
+        parts = [
+            datetime.datetime(2026, 1, 2, 3, 4, tzinfo=datetime.timezone.utc),
+            datetime.date(2026, 1, 2),
+            decimal.Decimal("0.10"),
+            pathlib.Path("/a b"),
+            {1: 2**64},
+        ]
+        wanted = {
+            "id": str(uuid.UUID(int=7)),
+            "parts": ["2026-01-02T03:04:00+00:00", "2026-01-02", "0.10", "/a b", {"1": 2**64}],
+        }
         self.queue(Order(uuid.UUID(int=7), parts))
-        self.client.work('q', 'g', lambda job: Order(job.data['id'], parts), until_empty=True)
-        self.assertEqual((self.client.history('q')[0].data, self.client.wait('q', 1)), (wanted, wanted))
+        self.client.work("q", "g", lambda job: Order(job.data["id"], parts), until_empty=True)
+        self.assertEqual(
+            (self.client.history("q")[0].data, self.client.wait("q", 1)), (wanted, wanted)
+        )
 
     def test_keys_that_collide_are_logged(self):
-        data = [{1: 'a', '1': 'b'}]
-        with self.assertLogs('headway') as logs:
-            self.assertEqual([self.client.publish('twice', 't', data) for _ in range(2)], [1, 2])
-        self.assertEqual(['only one of their values' in line for line in logs.output], [True])
+        data = [{1: "a", "1": "b"}]
+        with self.assertLogs("headway") as logs:
+            self.assertEqual([self.client.publish("twice", "t", data) for _ in range(2)], [1, 2])
+        self.assertEqual(["only one of their values" in line for line in logs.output], [True])
         self.queue(0)
-        with self.assertLogs('headway') as logs:
-            self.client.work('q', 'g', lambda job: data, until_empty=True)
-        self.assertEqual((self.job(1)['state'], 'become "1"' in logs.output[0]), ('done', True))
+        with self.assertLogs("headway") as logs:
+            self.client.work("q", "g", lambda job: data, until_empty=True)
+        self.assertEqual((self.job(1)["state"], 'become "1"' in logs.output[0]), ("done", True))
 
     def test_plausible_types_are_understood(self):
         self.queue(*range(12), retry_ms=HOUR, timeout_ms=2 * HOUR)
-        group = self.client.request('GET', '/bus/q/groups/g')
-        self.assertEqual((group['retryMs'], group['timeoutMs']), (3600000, 7200000))
-        self.assertEqual(self.client.create_bus('b', storage='durable', keep_seconds=HOUR)['keepSeconds'], 3600)
-        self.assertEqual([job['id'] for job in self.client.list_jobs('q', '12')], [12])
-        self.assertEqual([job['id'] for job in self.client.list_jobs('q', [decimal.Decimal(12)])], [12])
-        self.assertEqual(self.refusal(headway.Client(f'http+unix:{self.folder}/none', retry_for=False).values, 'b').code, 'unavailable')
-        self.assertEqual((self.client.cancel_jobs('q', '12'), self.job(1)['state'], self.job(12)['state']), (1, 'waiting', 'cancelled'))
+        group = self.client.request("GET", "/bus/q/groups/g")
+        self.assertEqual((group["retryMs"], group["timeoutMs"]), (3600000, 7200000))
+        self.assertEqual(
+            self.client.create_bus("b", storage="durable", keep_seconds=HOUR)["keepSeconds"], 3600
+        )
+        self.assertEqual([job["id"] for job in self.client.list_jobs("q", "12")], [12])
+        self.assertEqual(
+            [job["id"] for job in self.client.list_jobs("q", [decimal.Decimal(12)])], [12]
+        )
+        self.assertEqual(
+            self.refusal(
+                headway.Client(f"http+unix:{self.folder}/none", retry_for=False).values, "b"
+            ).code,
+            "unavailable",
+        )
+        self.assertEqual(
+            (self.client.cancel_jobs("q", "12"), self.job(1)["state"], self.job(12)["state"]),
+            (1, "waiting", "cancelled"),
+        )
         tomorrow = datetime.date.today() + 48 * HOUR
         moments = time.time() - 60, time.time() + 60, tomorrow
-        self.assertEqual([len(self.client.history('q', since=since)) for since in moments], [12, 0, 0])
+        self.assertEqual(
+            [len(self.client.history("q", since=since)) for since in moments], [12, 0, 0]
+        )
         due = int(time.time()) + 60
-        self.assertEqual(self.client.schedule('b', 't', at=due).timestamp(), due)
+        self.assertEqual(self.client.schedule("b", "t", at=due).timestamp(), due)
 
     def test_all_ids_of_a_batch_can_be_listed(self):
         ids = self.queue(*range(4096))
-        self.assertEqual([job['id'] for job in self.client.list_jobs('q', [*reversed(ids), 1])], ids)
-        self.assertEqual([job['id'] for job in self.client.list_jobs('q', ids, limit=700)], ids[:700])
+        self.assertEqual(
+            [job["id"] for job in self.client.list_jobs("q", [*reversed(ids), 1])], ids
+        )
+        self.assertEqual(
+            [job["id"] for job in self.client.list_jobs("q", ids, limit=700)], ids[:700]
+        )
 
     def test_a_large_event_gets_the_refusal_of_headwayd(self):
-        error = self.refusal(self.client.publish, 'b', 't', 'x' * (20 << 20))
-        self.assertEqual((error.code, error.in_doubt), ('too_large', False))
+        error = self.refusal(self.client.publish, "b", "t", "x" * (20 << 20))
+        self.assertEqual((error.code, error.in_doubt), ("too_large", False))
 
     def test_a_connection_that_headwayd_has_closed_is_not_used(self):
         async def main():
             async with headway.AsyncClient(retry_for=0) as client:
-                await client.list_jobs('q')
+                await client.list_jobs("q")
                 self.daemon.restart()  # which blocks the event loop
-                return await client.cancel_jobs('q', 1)
+                return await client.cancel_jobs("q", 1)
 
         self.queue(1, 2)
-        self.assertEqual((asyncio.run(main()), self.client.cancel_jobs('q', 2)), (1, 1))
+        self.assertEqual((asyncio.run(main()), self.client.cancel_jobs("q", 2)), (1, 1))
 
     def test_connections_are_checked_without_poll(self):
         self.queue(1, 2)
         client = self.enterContext(headway.Client(retry_for=0))
         with unittest.mock.patch.dict(vars(select)):
             del select.poll  # as eventlet does
-            self.assertEqual((len(client.list_jobs('q')), client.cancel_jobs('q', 1)), (2, 1))
+            self.assertEqual((len(client.list_jobs("q")), client.cancel_jobs("q", 1)), (2, 1))
             self.daemon.restart()
-            self.assertEqual(client.cancel_jobs('q', 2), 1)
+            self.assertEqual(client.cancel_jobs("q", 2), 1)
 
     def test_a_handler_can_be_tested_with_a_job(self):
-        job = headway.Job(data={'at': datetime.date(2026, 1, 2)}, topic='a.b', attempt=2)
-        self.assertEqual((job.data, job.topic, job.event.topic, job.attempt, job.last_progress),
-                         ({'at': '2026-01-02'}, 'a.b', 'a.b', 2, None))
-        job.progress({'page': 3})
-        self.assertEqual((job.last_progress, job.cancelled.is_set()), ({'page': 3}, False))
+        job = headway.Job(data={"at": datetime.date(2026, 1, 2)}, topic="a.b", attempt=2)
+        self.assertEqual(
+            (job.data, job.topic, job.event.topic, job.attempt, job.last_progress),
+            ({"at": "2026-01-02"}, "a.b", "a.b", 2, None),
+        )
+        job.progress({"page": 3})
+        self.assertEqual((job.last_progress, job.cancelled.is_set()), ({"page": 3}, False))
 
     def test_bad_arguments(self):
         client = self.client
         for kind, text, call in [
-            (ValueError, 'JSON', lambda: client.publish('b', 't', float('nan'))),
-            (TypeError, 'JSON', lambda: client.publish('b', 't', b'bytes')),
-            (headway.Error, 'valid key', lambda: client.publish('b', 't', key='a\r\nX: y')),
-            (headway.Error, 'bus name', lambda: client.publish('..', 't')),
-            (headway.Error, 'group name', lambda: client.work('b', 'g/take', print)),
-            (headway.Error, 'attemps', lambda: client.work('b', 'g', print, attemps=3)),
-            (headway.Error, 'use attempts', lambda: client.work('b', 'g', print, max_attempts=5)),
-            (headway.Error, 'topic comes before the data', lambda: client.publish('b', {'a': 1})),
-            (TypeError, 'topic, data', lambda: client.publish_many('b', ['ab'])),
-            (TypeError, 'need a key', lambda: client.schedule('b', 't', every=5)),
-            (ValueError, 'negative', lambda: client.schedule('b', 't', delay=-1)),
-            (TypeError, 'separate', lambda: client.history('b', ['t'])),
-            (ValueError, 'at least one', lambda: client.history('b', types=[])),
-            (headway.Error, 'position|after', lambda: next(client.subscribe('b', after='x'))),
-            (ValueError, 'the id', lambda: client.wait('b', None)),
-            (ValueError, 'path', lambda: client.request('GET', '@example.org/')),
-            (ValueError, 'path', lambda: client.request('GET', '/bus/../tokens')),
-            (ValueError, 'concurrency', lambda: client.work('b', 'g', print, concurrency=0)),
-            (TypeError, 'AsyncClient', lambda: client.work('b', 'g', asyncio.sleep)),
-            (TypeError, 'generator', lambda: client.work('b', 'g', lambda job: (yield))),
-            (TypeError, 'Event', lambda: client.work('b', 'g', print, stop=lambda: False)),
-            (TypeError, 'True or False', lambda: client.work('b', 'g', print, until_empty='false')),
-            (TypeError, 'True or False', lambda: client.create_bus('b', queue='no')),
-            (headway.Error, 'use timeout_ms', lambda: client.work('b', 'g', print, timeout=30)),
-            (TypeError, r'use schedule.*delay=', lambda: client.publish('b', 't', delay=5)),
-            (TypeError, r'use schedule.*at=', lambda: client.publish_many('b', [{'topic': 't', 'data': 1, 'eta': 5}])),
-            (TypeError, 'pass it to the client', lambda: client.publish('b', 't', timeout=5)),
-            (TypeError, 'an id is', lambda: client.cancel_jobs('b', True)),
-            (TypeError, 'an id is', lambda: client.list_jobs('b', '1,2')),
-            (TypeError, 'strings', lambda: client.list_jobs('b', topics=[['t']])),
-            (TypeError, 'since 1970', lambda: client.history('b', since=60)),
-            (TypeError, 'since 1970', lambda: client.schedule('b', 't', at=time.time() * 1000)),
-            (TypeError, 'the key', lambda: client.cancel_scheduled('b', {'key': 'k'})),
-            (TypeError, 'data=', lambda: headway.Job({'file': 'cat.jpg'})),
-            (ValueError, 'more than 0', lambda: headway.Client(timeout=0)),
-            (TypeError, 'delay=', lambda: headway.Retry(5)),
-            (ValueError, 'a day', lambda: headway.Retry(delay=25 * HOUR)),
-            (ValueError, '1024', lambda: headway.Job(headway.Event(1, 't', None)).progress('x' * 1023)),
+            (ValueError, "JSON", lambda: client.publish("b", "t", float("nan"))),
+            (TypeError, "JSON", lambda: client.publish("b", "t", b"bytes")),
+            (headway.Error, "valid key", lambda: client.publish("b", "t", key="a\r\nX: y")),
+            (headway.Error, "bus name", lambda: client.publish("..", "t")),
+            (headway.Error, "group name", lambda: client.work("b", "g/take", print)),
+            (headway.Error, "attemps", lambda: client.work("b", "g", print, attemps=3)),
+            (headway.Error, "use attempts", lambda: client.work("b", "g", print, max_attempts=5)),
+            (headway.Error, "topic comes before the data", lambda: client.publish("b", {"a": 1})),
+            (TypeError, "topic, data", lambda: client.publish_many("b", ["ab"])),
+            (TypeError, "need a key", lambda: client.schedule("b", "t", every=5)),
+            (ValueError, "negative", lambda: client.schedule("b", "t", delay=-1)),
+            (TypeError, "separate", lambda: client.history("b", ["t"])),
+            (ValueError, "at least one", lambda: client.history("b", types=[])),
+            (headway.Error, "position|after", lambda: next(client.subscribe("b", after="x"))),
+            (ValueError, "the id", lambda: client.wait("b", None)),
+            (ValueError, "path", lambda: client.request("GET", "@example.org/")),
+            (ValueError, "path", lambda: client.request("GET", "/bus/../tokens")),
+            (ValueError, "concurrency", lambda: client.work("b", "g", print, concurrency=0)),
+            (TypeError, "AsyncClient", lambda: client.work("b", "g", asyncio.sleep)),
+            (TypeError, "generator", lambda: client.work("b", "g", lambda job: (yield))),
+            (TypeError, "Event", lambda: client.work("b", "g", print, stop=lambda: False)),
+            (TypeError, "True or False", lambda: client.work("b", "g", print, until_empty="false")),
+            (TypeError, "True or False", lambda: client.create_bus("b", queue="no")),
+            (headway.Error, "use timeout_ms", lambda: client.work("b", "g", print, timeout=30)),
+            (TypeError, r"use schedule.*delay=", lambda: client.publish("b", "t", delay=5)),
+            (
+                TypeError,
+                r"use schedule.*at=",
+                lambda: client.publish_many("b", [{"topic": "t", "data": 1, "eta": 5}]),
+            ),
+            (TypeError, "pass it to the client", lambda: client.publish("b", "t", timeout=5)),
+            (TypeError, "an id is", lambda: client.cancel_jobs("b", True)),
+            (TypeError, "an id is", lambda: client.list_jobs("b", "1,2")),
+            (TypeError, "strings", lambda: client.list_jobs("b", topics=[["t"]])),
+            (TypeError, "since 1970", lambda: client.history("b", since=60)),
+            (TypeError, "since 1970", lambda: client.schedule("b", "t", at=time.time() * 1000)),
+            (TypeError, "the key", lambda: client.cancel_scheduled("b", {"key": "k"})),
+            (TypeError, "data=", lambda: headway.Job({"file": "cat.jpg"})),
+            (ValueError, "more than 0", lambda: headway.Client(timeout=0)),
+            (TypeError, "delay=", lambda: headway.Retry(5)),
+            (ValueError, "a day", lambda: headway.Retry(delay=25 * HOUR)),
+            (
+                ValueError,
+                "1024",
+                lambda: headway.Job(headway.Event(1, "t", None)).progress("x" * 1023),
+            ),
         ]:
             with self.subTest(text):
                 self.assertRaisesRegex(kind, text, call)
@@ -319,6 +439,7 @@ class Calls(Case):
 class Bounds(Case):
     def calls(self, address=None, **options):
         """Yields a function that makes a call, for each client."""
+
         async def call_async(name, *arguments, **keywords):
             async with headway.AsyncClient(address, **options) as client:
                 return await getattr(client, name)(*arguments, **keywords)
@@ -333,26 +454,32 @@ class Bounds(Case):
             self.daemon.process.send_signal(signal.SIGSTOP)
             began = time.monotonic()
             try:
-                error = self.refusal(call, 'publish', 'q', 't')
-                self.assertRaises(TimeoutError, call, 'wait', 'q', 1, timeout=0.1)
+                error = self.refusal(call, "publish", "q", "t")
+                self.assertRaises(TimeoutError, call, "wait", "q", 1, timeout=0.1)
             finally:
                 self.daemon.process.send_signal(signal.SIGCONT)
             self.assertLess(time.monotonic() - began, limit(1))
-            self.assertEqual((error.code, error.in_doubt, self.client.publish('q', 't', key=error.key)), ('unavailable', True, number))
+            self.assertEqual(
+                (error.code, error.in_doubt, self.client.publish("q", "t", key=error.key)),
+                ("unavailable", True, number),
+            )
 
     def test_timeout_bounds_repetitions_and_an_answer_that_trickles(self):
         def trickle():
             for _ in range(2):
                 with listener.accept()[0] as connection, contextlib.suppress(OSError):
-                    connection.sendall(b'HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n')
-                    while connection.send(b' '):
+                    connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n")
+                    while connection.send(b" "):
                         time.sleep(0.05)
 
-        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         threading.Thread(target=trickle, daemon=True).start()
-        for address in f'http://127.0.0.1:{listener.getsockname()[1]}', f'http+unix:{self.folder}/none':
+        for address in (
+            f"http://127.0.0.1:{listener.getsockname()[1]}",
+            f"http+unix:{self.folder}/none",
+        ):
             for call in self.calls(address, timeout=0.3, retry_for=HOUR):
-                self.assertEqual(self.refusal(call, 'publish', 'q', 't').code, 'unavailable')
+                self.assertEqual(self.refusal(call, "publish", "q", "t").code, "unavailable")
 
     @stretched
     def test_timeout_does_not_shorten_a_wait(self, factor):
@@ -360,28 +487,47 @@ class Bounds(Case):
         for call in self.calls(timeout=0.2 * factor):
             began = time.monotonic()
             with self.assertRaises(TimeoutError) as caught:
-                call('wait', 'q', 1, timeout=0.5 * factor)
-            self.assertEqual((time.monotonic() - began >= 0.5 * factor, caught.exception.__cause__), (True, None))
+                call("wait", "q", 1, timeout=0.5 * factor)
+            self.assertEqual(
+                (time.monotonic() - began >= 0.5 * factor, caught.exception.__cause__), (True, None)
+            )
 
     def check_connections(self, results):
-        """`results` are those of the last 100 jobs, which were done while the first 100 were still awaited."""
+        """`results` are those of the last 100 jobs, which were done while the first 100 were still
+        awaited.
+        """
         self.assertEqual(results, list(range(100, 200)))
-        requests = [(request.connection, 'wait=0ms' not in request.line) for request in self.proxy.seen('wait=')]
-        self.assertLessEqual(len({connection for connection, is_poll in requests[:200] if is_poll}), 64)
+        requests = [
+            (request.connection, "wait=0ms" not in request.line)
+            for request in self.proxy.seen("wait=")
+        ]
+        self.assertLessEqual(
+            len({connection for connection, is_poll in requests[:200] if is_poll}), 64
+        )
         self.assertLessEqual(len({request.connection for request in self.proxy.requests}), 128)
 
     def finish_late_jobs(self):
-        wait_for(lambda: len({request.line.split('&')[0] for request in self.proxy.seen('wait=')}) == 200, 'all waits')
-        jobs = self.client.request('POST', '/bus/q/groups/g/take', {'max': 200})['jobs'][100:]
-        self.client.request('POST', '/bus/q/groups/g/ack', {'results': {job['receipt']: job['event']['data'] for job in jobs}})
+        wait_for(
+            lambda: len({request.line.split("&")[0] for request in self.proxy.seen("wait=")})
+            == 200,
+            "all waits",
+        )
+        jobs = self.client.request("POST", "/bus/q/groups/g/take", {"max": 200})["jobs"][100:]
+        self.client.request(
+            "POST",
+            "/bus/q/groups/g/ack",
+            {"results": {job["receipt"]: job["event"]["data"] for job in jobs}},
+        )
 
     def test_gathered_calls_share_few_connections_and_waits_hold_up_nothing(self):
         async def main():
             async with headway.AsyncClient(self.start_proxy().address) as client:
-                waits = [asyncio.create_task(client.wait('q', number)) for number in ids]
-                await asyncio.gather(*[client.publish('b', 't') for _ in range(300)])
+                waits = [asyncio.create_task(client.wait("q", number)) for number in ids]
+                await asyncio.gather(*[client.publish("b", "t") for _ in range(300)])
                 await asyncio.to_thread(self.finish_late_jobs)
-                self.check_connections(await asyncio.wait_for(asyncio.gather(*waits[100:]), rig.PATIENCE / 2))
+                self.check_connections(
+                    await asyncio.wait_for(asyncio.gather(*waits[100:]), rig.PATIENCE / 2)
+                )
 
         ids = self.queue(*range(200))
         asyncio.run(main())
@@ -390,25 +536,32 @@ class Bounds(Case):
         ids = self.queue(*range(200))
         client = self.enterContext(headway.Client(self.start_proxy().address))
         with concurrent.futures.ThreadPoolExecutor(400) as pool:
-            waits = [pool.submit(client.wait, 'q', number) for number in ids]
+            waits = [pool.submit(client.wait, "q", number) for number in ids]
             try:
-                list(pool.map(lambda _: client.publish('b', 't'), range(300)))
+                list(pool.map(lambda _: client.publish("b", "t"), range(300)))
                 self.finish_late_jobs()
                 self.check_connections([wait.result(rig.PATIENCE / 2) for wait in waits[100:]])
             finally:
-                self.daemon.call('DELETE', '/bus/q')
+                self.daemon.call("DELETE", "/bus/q")
 
 
 class Programs(Case):
     """Whole programs with a worker, and how they end."""
 
     def start(self, text):
-        return self.launch([sys.executable, '-u', '-c', f'import asyncio, headway, signal, sys, time\n{text}'],
-                           PYTHONPATH=rig.PYTHON_PACKAGE)
+        return self.launch(
+            [sys.executable, "-u", "-c", f"import asyncio, headway, signal, sys, time\n{text}"],
+            PYTHONPATH=rig.PYTHON_PACKAGE,
+        )
 
     def test_an_abandoned_handler_does_not_hold_up_the_exit(self):
         self.queue(1, 2, attempts=1, timeout_ms=2000)
-        programs = [self.start("headway.Client().work('q', 'g', lambda job: print('started') or time.sleep(1000))"), self.start("""
+        programs = [
+            self.start(
+                "headway.Client().work('q', 'g', lambda job: print('started') or time.sleep(1000))"
+            ),
+            self.start(
+                """
 async def handle(job):
     print('started')
     while True:
@@ -416,17 +569,23 @@ async def handle(job):
             await asyncio.sleep(1000)
         except asyncio.CancelledError:
             pass
-asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")]
+asyncio.run(headway.AsyncClient().work('q', 'g', handle))"""
+            ),
+        ]
         for program in programs:
             program.wait_lines(1)
             program.process.terminate()
         for program in programs:
             self.assertEqual(program.wait_exit(), 0, program.err)
-            self.assertRegex('\n'.join(program.err), r'(?s)is abandoned.*in (<lambda>|handle\n.*in sleep)[^\n]*(\n    .*)?$')
+            self.assertRegex(
+                "\n".join(program.err),
+                r"(?s)is abandoned.*in (<lambda>|handle\n.*in sleep)[^\n]*(\n    .*)?$",
+            )
 
     def test_a_hung_thread_of_a_handler_is_abandoned(self):
         self.queue(0, 1, attempts=1, timeout_ms=500)
-        program = self.start("""
+        program = self.start(
+            """
 import concurrent.futures, os
 def hang():
     time.sleep(1000)
@@ -440,17 +599,20 @@ async def main():
     except headway.Error as error:
         print(error.code)
         os._exit(1)
-asyncio.run(main())""")
-        program.wait_error('job 1 has timed out or lost its lease')
-        self.assertEqual((program.wait_exit(), program.out), (1, ['handlers_stuck']))
-        self.assertRegex('\n'.join(program.err), r'(?s)(is abandoned.*in hang.*){2}cannot exit')
+asyncio.run(main())"""
+        )
+        program.wait_error("job 1 has timed out or lost its lease")
+        self.assertEqual((program.wait_exit(), program.out), (1, ["handlers_stuck"]))
+        self.assertRegex("\n".join(program.err), r"(?s)(is abandoned.*in hang.*){2}cannot exit")
 
     def test_a_hung_thread_ends_no_worker_whose_executor_is_free_or_only_busy(self):
-        self.client.create_bus('q', queue=True)
-        for group in 'free', 'busy':
-            self.client.create_group('q', group, attempts=1, timeout_ms=500)
-        self.client.publish('q', 't')
-        programs = [self.start(f"""
+        self.client.create_bus("q", queue=True)
+        for group in "free", "busy":
+            self.client.create_group("q", group, attempts=1, timeout_ms=500)
+        self.client.publish("q", "t")
+        programs = [
+            self.start(
+                f"""
 import concurrent.futures, contextvars, logging, threading
 release, abandoned = threading.Event(), asyncio.Event()
 def notice(record):
@@ -471,43 +633,53 @@ async def main():
     print('run_in_executor' in vars(loop))
 outside = contextvars.copy_context()
 logging.getLogger('headway').addFilter(notice)
-asyncio.run(main())""") for group in ('free', 'busy')]
+asyncio.run(main())"""
+            )
+            for group in ("free", "busy")
+        ]
         for program in programs:
-            self.assertEqual((program.wait_exit(), program.out), (0, ['False']), program.err)
+            self.assertEqual((program.wait_exit(), program.out), (0, ["False"]), program.err)
 
     def test_a_call_in_any_pool_belongs_to_a_handler_only_if_it_has_its_context(self):
-        self.queue('plain', 'context', attempts=1, timeout_ms=500)
-        program = self.start("""
+        self.queue("plain", "context", attempts=1, timeout_ms=500)
+        program = self.start(
+            """
 import concurrent.futures, contextvars, functools
 async def handle(job):
     pool, call = None, time.sleep
     if job.data == 'context':
         pool, call = concurrent.futures.ThreadPoolExecutor(), functools.partial(contextvars.copy_context().run, call)
     await asyncio.get_running_loop().run_in_executor(pool, call, 1000)
-asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")
-        program.wait_error('is abandoned')
-        self.assertIn('job 2 ', next(line for line in program.err if 'is abandoned' in line))
+asyncio.run(headway.AsyncClient().work('q', 'g', handle))"""
+        )
+        program.wait_error("is abandoned")
+        self.assertIn("job 2 ", next(line for line in program.err if "is abandoned" in line))
 
     def test_celery_stores_a_failure_whose_request_is_immutable(self):
-        program = self.start("""
+        program = self.start(
+            """
 import celery, collections, headway.celery
 backend = celery.Celery(backend='headway://').backend
 request = collections.namedtuple('Request', 'chord errbacks')(None, None)
 backend.mark_as_failure('a', KeyError(), request=request)
-print(backend.get_state('a'))""")
-        self.assertEqual((program.wait_exit(), program.out), (0, ['FAILURE']), program.err)
+print(backend.get_state('a'))"""
+        )
+        self.assertEqual((program.wait_exit(), program.out), (0, ["FAILURE"]), program.err)
 
     def test_a_worker_says_if_it_cannot_notice_hung_threads(self):
         self.queue()
-        program = self.start("""
+        program = self.start(
+            """
 class Loop(asyncio.SelectorEventLoop):
     run_in_executor = property(lambda self: super().run_in_executor)
-Loop().run_until_complete(headway.AsyncClient().work('q', 'g', asyncio.sleep))""")
-        program.wait_error('cannot notice calls of asyncio.to_thread')
+Loop().run_until_complete(headway.AsyncClient().work('q', 'g', asyncio.sleep))"""
+        )
+        program.wait_error("cannot notice calls of asyncio.to_thread")
 
     def test_closing_the_client_waits_for_a_worker_that_is_stopping(self):
         self.queue(1)
-        program = self.start("""
+        program = self.start(
+            """
 import os
 async def handle(job):
     os.kill(os.getpid(), signal.SIGTERM)
@@ -521,8 +693,9 @@ async def main():
         await stop.wait()
     os._exit(0 if task.done() else 1)
 client = headway.AsyncClient()
-asyncio.run(main())""")
-        self.assertEqual((program.wait_exit(), self.job(1)['state']), (0, 'done'))
+asyncio.run(main())"""
+        )
+        self.assertEqual((program.wait_exit(), self.job(1)["state"]), (0, "done"))
 
     def test_a_program_with_stop_decides_how_long_it_waits(self):
         async def handle(job):
@@ -531,17 +704,18 @@ asyncio.run(main())""")
 
         async def main():
             async with headway.AsyncClient() as client:
-                task = asyncio.create_task(client.work('q', 'g', handle, stop=stop))
+                task = asyncio.create_task(client.work("q", "g", handle, stop=stop))
                 await stop.wait()
             return task.done()
 
         self.queue(1)
         stop = asyncio.Event()
-        self.assertEqual((asyncio.run(main()), self.job(1)['state']), (False, 'waiting'))
+        self.assertEqual((asyncio.run(main()), self.job(1)["state"]), (False, "waiting"))
 
     def test_an_exception_of_a_signal_handler_reaches_the_host_of_a_task(self):
         self.queue(1)
-        program = self.start("""
+        program = self.start(
+            """
 signal.signal(signal.SIGTERM, lambda *_: 1 / 0)
 async def handle(job):
     print('started')
@@ -549,19 +723,22 @@ async def handle(job):
 async def main():
     task = asyncio.create_task(headway.AsyncClient().work('q', 'g', handle))
     await asyncio.sleep(1000)
-asyncio.run(main())""")
+asyncio.run(main())"""
+        )
         program.wait_lines(1)
         time.sleep(0.1)
         program.process.terminate()
-        self.assertEqual((program.wait_exit(), self.job(1)['state']), (1, 'waiting'))
+        self.assertEqual((program.wait_exit(), self.job(1)["state"]), (1, "waiting"))
 
     def test_an_exit_of_a_signal_handler_does_not_hide_lost_outcomes(self):
         self.queue(1)
-        program = self.start("""
+        program = self.start(
+            """
 import threading
 ended = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(ended.set()))
-headway.Client(retry_for=0.2).work('q', 'g', lambda job: print('started') or ended.wait())""")
+headway.Client(retry_for=0.2).work('q', 'g', lambda job: print('started') or ended.wait())"""
+        )
         program.wait_lines(1)
         self.daemon.end()
         program.process.terminate()
@@ -578,38 +755,56 @@ async def main():
     await headway.AsyncClient().work('q', 'g', handle)
     await asyncio.sleep(6)
 asyncio.run(main())"""
-        programs = [self.start(text), self.start(f'signal.signal(signal.SIGTERM, lambda *_: None){text}')]
-        self.assertEqual([(program.wait_exit(), 'the program runs on' in ''.join(program.err)) for program in programs],
-                         [(0, True), (0, False)])
+        programs = [
+            self.start(text),
+            self.start(f"signal.signal(signal.SIGTERM, lambda *_: None){text}"),
+        ]
+        self.assertEqual(
+            [
+                (program.wait_exit(), "the program runs on" in "".join(program.err))
+                for program in programs
+            ],
+            [(0, True), (0, False)],
+        )
 
     def test_a_host_that_exits_in_its_handler_lets_the_job_finish(self):
         self.queue(1)
-        program = self.start("signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n"
-                             "headway.Client().work('q', 'g', lambda job: print('started') or time.sleep(0.5))")
+        program = self.start(
+            "signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n"
+            "headway.Client().work('q', 'g', lambda job: print('started') or time.sleep(0.5))"
+        )
         program.wait_lines(1)
         program.process.terminate()
-        self.assertEqual((program.wait_exit(), self.job(1)['state']), (7, 'done'))
+        self.assertEqual((program.wait_exit(), self.job(1)["state"]), (7, "done"))
 
     def test_it_also_lets_the_jobs_of_all_workers_of_a_loop_finish(self):
         self.queue(1)
-        program = self.start("""
+        program = self.start(
+            """
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))
 async def handle(job):
     print('started')
     await asyncio.sleep(1)
 async def main():
     await asyncio.gather(headway.AsyncClient().work('q', 'g', handle), headway.AsyncClient().work('idle', 'g', handle))
-asyncio.run(main())""")
+asyncio.run(main())"""
+        )
         program.wait_lines(1)
         program.process.terminate()
-        self.assertEqual((program.wait_exit(), self.job(1)['state']), (7, 'done'))
+        self.assertEqual((program.wait_exit(), self.job(1)["state"]), (7, "done"))
 
     def test_a_repeat_that_waits_for_the_interpreter_lock_is_the_same_request(self):
         self.queue(1, 2)
-        for number, call in enumerate(["headway.Client().work('q', 'g', handle)",
-                                       "asyncio.run(headway.AsyncClient().work('q', 'g', handle_async))"], 1):
+        for number, call in enumerate(
+            [
+                "headway.Client().work('q', 'g', handle)",
+                "asyncio.run(headway.AsyncClient().work('q', 'g', handle_async))",
+            ],
+            1,
+        ):
             # The functions of a PyDLL keep the lock.
-            program = self.start(f"""
+            program = self.start(
+                f"""
 import ctypes, os
 def handle(job):
     os.kill(os.getpid(), signal.SIGTERM)
@@ -617,100 +812,127 @@ def handle(job):
     ctypes.PyDLL(None).system(b'kill %d; sleep 0.7' % os.getpid())
 async def handle_async(job):
     handle(job)
-{call}""")
-            self.assertEqual((program.wait_exit(), self.job(number)['state']), (0, 'done'))
+{call}"""
+            )
+            self.assertEqual((program.wait_exit(), self.job(number)["state"]), (0, "done"))
 
     def test_a_second_signal_ends_a_blocked_event_loop(self):
         self.queue(1)
-        program = self.start("""
+        program = self.start(
+            """
 async def handle(job):
     print('started')
     while True:  # Python handles a signal that comes just before a sleep only after it
         time.sleep(0.1)
-asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")
+asyncio.run(headway.AsyncClient().work('q', 'g', handle))"""
+        )
         program.wait_lines(1)
         program.process.terminate()
-        program.wait_error('waiting for 1 running job')
+        program.wait_error("waiting for 1 running job")
         time.sleep(1)
         program.process.terminate()
         self.assertEqual(program.wait_exit(), -signal.SIGTERM)
 
     def test_a_signal_handler_that_is_installed_meanwhile_stays(self):
         self.queue(1)
-        program = self.start("""
+        program = self.start(
+            """
 async def handle(job):
     global earlier
     earlier = signal.signal(signal.SIGTERM, lambda *_: print('host'))
 asyncio.run(headway.AsyncClient().work('q', 'g', handle, until_empty=True))
 signal.raise_signal(signal.SIGTERM)
 signal.signal(signal.SIGTERM, earlier)
-signal.raise_signal(signal.SIGTERM)""")
-        self.assertEqual((program.wait_exit(), program.out), (-signal.SIGTERM, ['host']))
+signal.raise_signal(signal.SIGTERM)"""
+        )
+        self.assertEqual((program.wait_exit(), program.out), (-signal.SIGTERM, ["host"]))
 
 
 class Workers(Case):
     def test_patterns_from_an_iterator_survive_waiting_for_the_bus(self):
-        with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs('headway') as logs:
-            worker = pool.submit(self.client.work, 'q', 'g', lambda job: None, topics=iter(['a']), until_empty=True)
-            wait_for(lambda: logs.output, 'the warning')
-            self.client.create_bus('q', queue=True)
+        with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs("headway") as logs:
+            worker = pool.submit(
+                self.client.work, "q", "g", lambda job: None, topics=iter(["a"]), until_empty=True
+            )
+            wait_for(lambda: logs.output, "the warning")
+            self.client.create_bus("q", queue=True)
         worker.result()
-        self.assertEqual(self.client.request('GET', '/bus/q/groups/g')['topics'], ['a'])
+        self.assertEqual(self.client.request("GET", "/bus/q/groups/g")["topics"], ["a"])
 
     def test_a_reason_has_the_causes_that_a_traceback_has(self):
         def handle(job):
             try:
-                raise ExceptionGroup('both', [KeyError('a'), OSError('b')])
+                raise ExceptionGroup("both", [KeyError("a"), OSError("b")])
             except Exception as cause:
-                if job.data == 'named':
-                    raise headway.PermanentFailure('no') from cause
-                if job.data == 'suppressed':
-                    raise ValueError('no') from None
-                raise (ValueError if job.data == 'implicit' else headway.PermanentFailure)('no')
+                if job.data == "named":
+                    raise headway.PermanentFailure("no") from cause
+                if job.data == "suppressed":
+                    raise ValueError("no") from None
+                raise (ValueError if job.data == "implicit" else headway.PermanentFailure)("no")
 
-        self.queue('named', 'implicit', 'suppressed', 'deliberate', attempts=1)
-        self.client.work('q', 'g', handle, until_empty=True)
+        self.queue("named", "implicit", "suppressed", "deliberate", attempts=1)
+        self.client.work("q", "g", handle, until_empty=True)
         causes = "; caused by ExceptionGroup: both (2 sub-exceptions); caused by KeyError: 'a'; caused by OSError: b"
-        self.assertEqual([self.job(number)['reason'] for number in range(1, 5)],
-                         ['no' + causes, 'ValueError: no' + causes, 'ValueError: no', 'no'])
+        self.assertEqual(
+            [self.job(number)["reason"] for number in range(1, 5)],
+            ["no" + causes, "ValueError: no" + causes, "ValueError: no", "no"],
+        )
 
     def test_a_final_failure_is_logged_with_the_errors_of_its_program(self):
         def handle(job):
             try:
-                subprocess.run('seq 10000 >&2; exit 3', shell=True, check=True, capture_output=True, text=job.data)
+                subprocess.run(
+                    "seq 10000 >&2; exit 3",
+                    shell=True,
+                    check=True,
+                    capture_output=True,
+                    text=job.data,
+                )
             except subprocess.CalledProcessError as error:
-                raise headway.PermanentFailure('no') from error
+                raise headway.PermanentFailure("no") from error
 
         self.queue(True, False)
-        with self.assertLogs('headway') as logs:
-            self.client.work('q', 'g', handle, until_empty=True)
-        self.assertIn('job 1 failed and will not be retried: no', logs.output[0])
+        with self.assertLogs("headway") as logs:
+            self.client.work("q", "g", handle, until_empty=True)
+        self.assertIn("job 1 failed and will not be retried: no", logs.output[0])
         for number in 1, 2:
-            self.assertRegex(self.job(number)['reason'], r'(?s)exit status 3.{1000,2100}9999\s10000$')
+            self.assertRegex(
+                self.job(number)["reason"], r"(?s)exit status 3.{1000,2100}9999\s10000$"
+            )
 
     def test_a_refused_result_fails_only_its_own_job(self):
         deep = []
         for _ in range(600):
             deep = [deep]
-        results = ['x' * 65534, deep, 'x' * 65535, 'small']
+        results = ["x" * 65534, deep, "x" * 65535, "small"]
         self.queue(*range(4))
-        self.client.work('q', 'g', lambda job: results[job.data], concurrency=4, until_empty=True)
-        self.assertEqual([self.job(number)['state'] for number in range(1, 5)], ['done', 'failed', 'failed', 'done'])
-        self.assertIn('result', self.job(2)['reason'])
+        self.client.work("q", "g", lambda job: results[job.data], concurrency=4, until_empty=True)
+        self.assertEqual(
+            [self.job(number)["state"] for number in range(1, 5)],
+            ["done", "failed", "failed", "done"],
+        )
+        self.assertIn("result", self.job(2)["reason"])
 
     def test_any_exception_makes_a_reason(self):
         class Unprintable(Exception):
             __str__ = None
 
-        errors = [ValueError('a\0b\ud800'), ValueError('x' * 1000000), Unprintable(), headway.PermanentFailure()]
+        errors = [
+            ValueError("a\0b\ud800"),
+            ValueError("x" * 1000000),
+            Unprintable(),
+            headway.PermanentFailure(),
+        ]
 
         def handle(job):
             raise errors[job.data]
 
         self.queue(*range(4), attempts=1)
-        self.client.work('q', 'g', handle, until_empty=True)
-        for number, text in enumerate(['ValueError: a b', 'xxx', 'Unprintable', 'PermanentFailure'], 1):
-            self.assertIn(text, self.job(number)['reason'])
+        self.client.work("q", "g", handle, until_empty=True)
+        for number, text in enumerate(
+            ["ValueError: a b", "xxx", "Unprintable", "PermanentFailure"], 1
+        ):
+            self.assertIn(text, self.job(number)["reason"])
 
     def test_exit_in_a_handler_fails_the_attempt_and_ends_the_worker(self):
         async def leave(job):
@@ -718,17 +940,30 @@ class Workers(Case):
 
         self.queue(1, 2, 3, attempts=1)
         before = signal.getsignal(signal.SIGTERM)
-        self.assertRaises(SystemExit, self.client.work, 'q', 'g', lambda job: sys.exit(3))
-        self.assertRaises(SystemExit, asyncio.run, headway.AsyncClient().work('q', 'g', leave))
-        self.assertEqual([self.job(number).get('reason') for number in (1, 2, 3)], ['SystemExit: 3', 'SystemExit: 3', None])
+        self.assertRaises(SystemExit, self.client.work, "q", "g", lambda job: sys.exit(3))
+        self.assertRaises(SystemExit, asyncio.run, headway.AsyncClient().work("q", "g", leave))
+        self.assertEqual(
+            [self.job(number).get("reason") for number in (1, 2, 3)],
+            ["SystemExit: 3", "SystemExit: 3", None],
+        )
         self.assertEqual(signal.getsignal(signal.SIGTERM), before)
 
     def test_the_wrong_kind_of_handler_ends_the_worker(self):
         calls = []
         self.queue(1, 2, 3, attempts=1)
-        self.assertRaisesRegex(TypeError, 'AsyncClient', self.client.work, 'q', 'g', lambda job: asyncio.sleep(0))
-        self.assertRaisesRegex(TypeError, 'use Client', asyncio.run, headway.AsyncClient().work('q', 'g', calls.append, concurrency=3))
-        self.assertEqual(([job['state'] for job in self.client.list_jobs('q')], len(calls)), (['failed', 'failed', 'waiting'], 1))
+        self.assertRaisesRegex(
+            TypeError, "AsyncClient", self.client.work, "q", "g", lambda job: asyncio.sleep(0)
+        )
+        self.assertRaisesRegex(
+            TypeError,
+            "use Client",
+            asyncio.run,
+            headway.AsyncClient().work("q", "g", calls.append, concurrency=3),
+        )
+        self.assertEqual(
+            ([job["state"] for job in self.client.list_jobs("q")], len(calls)),
+            (["failed", "failed", "waiting"], 1),
+        )
 
     def test_stop_excuses_only_a_failure_that_a_stop_can_cause(self):
         def handle(job):
@@ -741,15 +976,22 @@ class Workers(Case):
         timeout = TimeoutError()
         timeout.__cause__ = asyncio.CancelledError()  # as from asyncio.timeout()
         self.queue(attempts=1)
-        for error, state in [(ValueError(), 'failed'), (timeout, 'failed'), (concurrent.futures.CancelledError(), 'waiting'),
-                             (subprocess.CalledProcessError(-signal.SIGINT, 'sleep'), 'waiting'),
-                             (subprocess.CalledProcessError(255, 'ffmpeg'), 'waiting'), (concurrent.futures.BrokenExecutor(), 'waiting')]:
-            for work in (lambda: self.client.work('q', 'g', handle, stop=stop),
-                         lambda: asyncio.run(headway.AsyncClient().work('q', 'g', handle_async, stop=stop))):
-                stop, number = threading.Event(), self.client.publish('q', 't')
+        for error, state in [
+            (ValueError(), "failed"),
+            (timeout, "failed"),
+            (concurrent.futures.CancelledError(), "waiting"),
+            (subprocess.CalledProcessError(-signal.SIGINT, "sleep"), "waiting"),
+            (subprocess.CalledProcessError(255, "ffmpeg"), "waiting"),
+            (concurrent.futures.BrokenExecutor(), "waiting"),
+        ]:
+            for work in (
+                lambda: self.client.work("q", "g", handle, stop=stop),
+                lambda: asyncio.run(headway.AsyncClient().work("q", "g", handle_async, stop=stop)),
+            ):
+                stop, number = threading.Event(), self.client.publish("q", "t")
                 work()
-                self.assertEqual(self.job(number)['state'], state, repr(error))
-                self.client.cancel_jobs('q', number)
+                self.assertEqual(self.job(number)["state"], state, repr(error))
+                self.client.cancel_jobs("q", number)
 
     def test_cancelling_a_worker_releases_its_jobs(self):
         async def main():
@@ -759,7 +1001,7 @@ class Workers(Case):
                 started.set()
                 await asyncio.Event().wait()
 
-            task = asyncio.create_task(headway.AsyncClient().work('q', 'g', handle, concurrency=2))
+            task = asyncio.create_task(headway.AsyncClient().work("q", "g", handle, concurrency=2))
             await started.wait()
             task.cancel()
             await asyncio.wait([task])
@@ -767,7 +1009,7 @@ class Workers(Case):
 
         self.queue(1, attempts=1)
         self.assertTrue(asyncio.run(main()))
-        self.assertEqual(self.job(1)['state'], 'waiting')
+        self.assertEqual(self.job(1)["state"], "waiting")
 
     def test_a_worker_outlives_its_client_and_the_end_of_the_loop_releases_its_jobs(self):
         async def main():
@@ -778,14 +1020,14 @@ class Workers(Case):
                 await asyncio.Event().wait()
 
             async with headway.AsyncClient() as client:
-                task = asyncio.create_task(client.work('q', 'g', handle, concurrency=50))
+                task = asyncio.create_task(client.work("q", "g", handle, concurrency=50))
                 for _ in range(50):
                     await started.acquire()
             return task.done()
 
         self.queue(*range(50), attempts=1)
         self.assertFalse(asyncio.run(main()))
-        self.assertEqual([job['state'] for job in self.client.list_jobs('q')], ['waiting'] * 50)
+        self.assertEqual([job["state"] for job in self.client.list_jobs("q")], ["waiting"] * 50)
 
     def test_one_signal_stops_all_workers_of_a_loop(self):
         async def handle(job):
@@ -793,11 +1035,11 @@ class Workers(Case):
 
         async def main():
             client = headway.AsyncClient()
-            await asyncio.gather(client.work('q', 'g', handle), client.work('idle', 'g', handle))
+            await asyncio.gather(client.work("q", "g", handle), client.work("idle", "g", handle))
 
         self.queue(1)
         asyncio.run(main())
-        self.assertEqual(self.job(1)['state'], 'done')
+        self.assertEqual(self.job(1)["state"], "done")
 
     def test_a_child_of_a_handler_can_be_terminated(self):
         def handle(job):
@@ -807,8 +1049,8 @@ class Workers(Case):
             return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
         self.queue(1)
-        self.client.work('q', 'g', handle, until_empty=True)
-        self.assertEqual(self.client.wait('q', 1), -signal.SIGTERM)
+        self.client.work("q", "g", handle, until_empty=True)
+        self.assertEqual(self.client.wait("q", 1), -signal.SIGTERM)
 
     @stretched
     def test_a_blocked_event_loop_keeps_its_lease(self, factor):
@@ -817,27 +1059,34 @@ class Workers(Case):
             return job.attempt
 
         self.queue(1)
-        asyncio.run(headway.AsyncClient().work('q', 'g', handle, lease=0.5 * factor, concurrency=2, until_empty=True))
-        self.assertEqual([self.job(1).get(name) for name in ('result', 'attempts')], [1, 1])
+        asyncio.run(
+            headway.AsyncClient().work(
+                "q", "g", handle, lease=0.5 * factor, concurrency=2, until_empty=True
+            )
+        )
+        self.assertEqual([self.job(1).get(name) for name in ("result", "attempts")], [1, 1])
 
     def test_a_worker_from_now_gets_all_events_of_a_bus_that_it_awaited(self):
-        with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs('headway') as logs:
+        with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs("headway") as logs:
             stop = threading.Event()
-            pool.submit(self.client.work, 'q', 'g', lambda job: 'seen', from_='now', stop=stop)
+            pool.submit(self.client.work, "q", "g", lambda job: "seen", from_="now", stop=stop)
             try:
-                wait_for(lambda: logs.output, 'the warning')
-                self.assertEqual(self.client.wait('q', self.client.publish('q', 't'), timeout=rig.PATIENCE), 'seen')
+                wait_for(lambda: logs.output, "the warning")
+                self.assertEqual(
+                    self.client.wait("q", self.client.publish("q", "t"), timeout=rig.PATIENCE),
+                    "seen",
+                )
             finally:
                 stop.set()
 
     def test_lost_jobs_are_logged(self):
-        self.client.create_bus('b', ring_size=16, ring_max_bytes=65536)
-        self.client.create_group('b', 'g')
+        self.client.create_bus("b", ring_size=16, ring_max_bytes=65536)
+        self.client.create_group("b", "g")
         for _ in range(30):
-            self.client.publish('b', 't', 'x' * 10000)
-        with self.assertLogs('headway') as logs:
-            self.client.work('b', 'g', lambda job: None, until_empty=True)
-        self.assertRegex(logs.output[-1], r'has lost \d+ jobs')
+            self.client.publish("b", "t", "x" * 10000)
+        with self.assertLogs("headway") as logs:
+            self.client.work("b", "g", lambda job: None, until_empty=True)
+        self.assertRegex(logs.output[-1], r"has lost \d+ jobs")
 
 
 class Addresses(Case):
@@ -845,39 +1094,80 @@ class Addresses(Case):
         return rig.tls_arguments(self.folder)
 
     def test_the_default_socket_without_a_runtime_directory(self):
-        for variables in {}, {'XDG_RUNTIME_DIR': '', 'XDG_CACHE_HOME': f'{self.folder}/cache'}:
+        for variables in {}, {"XDG_RUNTIME_DIR": "", "XDG_CACHE_HOME": f"{self.folder}/cache"}:
             self.daemon.end()
-            self.daemon.environment.pop('XDG_RUNTIME_DIR', None)
+            self.daemon.environment.pop("XDG_RUNTIME_DIR", None)
             self.daemon.environment.update(variables)
             self.daemon.start()
-            with unittest.mock.patch.dict(os.environ, self.daemon.environment, clear=True), headway.Client(retry_for=0) as client:
-                self.assertEqual(client.request('GET', '/health'), {'status': 'ok'})
+            with unittest.mock.patch.dict(
+                os.environ, self.daemon.environment, clear=True
+            ), headway.Client(retry_for=0) as client:
+                self.assertEqual(client.request("GET", "/health"), {"status": "ok"})
 
     def test_bad_addresses_and_tokens(self):
-        for address in '', 'session', '127.0.0.1:1', 'http://', 'http+unix:x', 'http://127.0.0.1?x', 'http://127.0.0.1:x', 'http://[::1':
-            self.assertRaisesRegex(ValueError, 'expected http://HOST:PORT', headway.Client, address)
-        for options in {'token': 'secret\r\nX: y'}, {'token': 'secret€'}, {'address': 'http://a:secret@127.0.0.1'}:
+        for address in (
+            "",
+            "session",
+            "127.0.0.1:1",
+            "http://",
+            "http+unix:x",
+            "http://127.0.0.1?x",
+            "http://127.0.0.1:x",
+            "http://[::1",
+        ):
+            self.assertRaisesRegex(ValueError, "expected http://HOST:PORT", headway.Client, address)
+        for options in (
+            {"token": "secret\r\nX: y"},
+            {"token": "secret€"},
+            {"address": "http://a:secret@127.0.0.1"},
+        ):
             with self.assertRaises(ValueError) as caught:
                 headway.Client(**options)
-            self.assertNotIn('secret', str(caught.exception))
-        error = self.refusal(headway.Client(f'http+unix:{self.folder}/none', retry_for=0).publish, 'b', 't')
-        self.assertEqual((error.code, error.status, error.in_doubt), ('unavailable', None, False))
-        self.assertIn(f'{self.folder}/none', str(error))
+            self.assertNotIn("secret", str(caught.exception))
+        error = self.refusal(
+            headway.Client(f"http+unix:{self.folder}/none", retry_for=0).publish, "b", "t"
+        )
+        self.assertEqual((error.code, error.status, error.in_doubt), ("unavailable", None, False))
+        self.assertIn(f"{self.folder}/none", str(error))
 
     def test_a_certificate_must_be_trusted(self):
-        address, token = self.daemon.addresses['https'], self.daemon.token('t', 'publish b')
-        self.assertEqual(headway.Client(address, token=token + '\n', ca_file=f'{self.folder}/cert.pem').publish('b', 't'), 1)
-        self.assertEqual(self.refusal(headway.Client(address, ca_file=f'{self.folder}/cert.pem').publish, 'b', 't').status, 401)
-        self.assertEqual(self.refusal(headway.Client(address, token=token).publish, 'b', 't').code, 'untrusted')
-        self.assertEqual(self.refusal(asyncio.run, headway.AsyncClient(address, token=token).publish('b', 't')).code, 'untrusted')
-        self.assertRaisesRegex(ValueError, 'CA file', headway.Client, address, ca_file=f'{self.folder}/none')
+        address, token = self.daemon.addresses["https"], self.daemon.token("t", "publish b")
+        self.assertEqual(
+            headway.Client(address, token=token + "\n", ca_file=f"{self.folder}/cert.pem").publish(
+                "b", "t"
+            ),
+            1,
+        )
+        self.assertEqual(
+            self.refusal(
+                headway.Client(address, ca_file=f"{self.folder}/cert.pem").publish, "b", "t"
+            ).status,
+            401,
+        )
+        self.assertEqual(
+            self.refusal(headway.Client(address, token=token).publish, "b", "t").code, "untrusted"
+        )
+        self.assertEqual(
+            self.refusal(
+                asyncio.run, headway.AsyncClient(address, token=token).publish("b", "t")
+            ).code,
+            "untrusted",
+        )
+        self.assertRaisesRegex(
+            ValueError, "CA file", headway.Client, address, ca_file=f"{self.folder}/none"
+        )
 
     def test_a_token_from_a_file(self):
-        address, token = self.daemon.addresses['http'], self.daemon.token('t', 'publish b')
-        for text in f'\ufeff{token}\r\n', f'\ufeff{token}\n'.encode():
-            headway.Client(address, token=text).publish('b', 't')
-        self.assertRegex(str(self.refusal(headway.Client(address, token='\n').publish, 'b', 't')), 'no token was sent.* empty')
-        self.assertRaisesRegex(TypeError, 'the token itself', headway.Client, address, token=pathlib.Path('token'))
+        address, token = self.daemon.addresses["http"], self.daemon.token("t", "publish b")
+        for text in f"\ufeff{token}\r\n", f"\ufeff{token}\n".encode():
+            headway.Client(address, token=text).publish("b", "t")
+        self.assertRegex(
+            str(self.refusal(headway.Client(address, token="\n").publish, "b", "t")),
+            "no token was sent.* empty",
+        )
+        self.assertRaisesRegex(
+            TypeError, "the token itself", headway.Client, address, token=pathlib.Path("token")
+        )
 
     def test_an_authority_without_a_key_usage_is_trusted_where_python_is_strict(self):
         def create_strict_context(**options):
@@ -886,35 +1176,48 @@ class Addresses(Case):
             return context
 
         create_context = ssl.create_default_context
-        for words in ('-subj /CN=authority -keyout ca.key -out ca.pem',
-                      '-subj /CN=test -keyout key.pem -out cert.pem -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1'):
-            subprocess.run(f'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes {words}'.split(), cwd=self.folder,
-                           check=True, capture_output=True)
+        for words in (
+            "-subj /CN=authority -keyout ca.key -out ca.pem",
+            "-subj /CN=test -keyout key.pem -out cert.pem -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1",
+        ):
+            subprocess.run(
+                f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes {words}".split(),
+                cwd=self.folder,
+                check=True,
+                capture_output=True,
+            )
         self.daemon.restart()
-        with unittest.mock.patch('ssl.create_default_context', create_strict_context):
-            client = headway.Client(self.daemon.addresses['https'], ca_file=f'{self.folder}/ca.pem')
-        self.assertEqual(client.request('GET', '/health'), {'status': 'ok'})
+        with unittest.mock.patch("ssl.create_default_context", create_strict_context):
+            client = headway.Client(self.daemon.addresses["https"], ca_file=f"{self.folder}/ca.pem")
+        self.assertEqual(client.request("GET", "/health"), {"status": "ok"})
 
     def test_no_proxy_can_name_an_ipv6_address_or_a_network(self):
-        os.environ['http_proxy'] = self.start_proxy().address
-        self.proxy.spoil('/health', (200, {}, ''), 100)
+        os.environ["http_proxy"] = self.start_proxy().address
+        self.proxy.spoil("/health", (200, {}, ""), 100)
         closed = self.enterContext(socket.socket())
-        closed.bind(('127.0.0.1', 0))
+        closed.bind(("127.0.0.1", 0))
         # A form of 127.0.0.1 that `ipaddress` takes for loopback only in newer versions.
-        self.enterContext(unittest.mock.patch('ipaddress.IPv6Address.is_loopback', False))
-        address = f'http://[::ffff:7f00:1]:{closed.getsockname()[1]}'
-        for os.environ['no_proxy'] in '::ffff:7f00:1', 'a.example, [::FFFF:127.0.0.1]', '::ffff:0:0/96':
-            self.assertEqual(self.refusal(headway.Client(address, retry_for=0).request, 'GET', '/health').code, 'unavailable')
+        self.enterContext(unittest.mock.patch("ipaddress.IPv6Address.is_loopback", False))
+        address = f"http://[::ffff:7f00:1]:{closed.getsockname()[1]}"
+        for os.environ["no_proxy"] in (
+            "::ffff:7f00:1",
+            "a.example, [::FFFF:127.0.0.1]",
+            "::ffff:0:0/96",
+        ):
+            self.assertEqual(
+                self.refusal(headway.Client(address, retry_for=0).request, "GET", "/health").code,
+                "unavailable",
+            )
         self.assertEqual(self.proxy.requests, [])
-        os.environ['no_proxy'] = '::ffff:7f00:2'
-        headway.Client(address, retry_for=0).request('GET', '/health')
+        os.environ["no_proxy"] = "::ffff:7f00:2"
+        headway.Client(address, retry_for=0).request("GET", "/health")
 
     def test_a_worker_and_a_subscription_through_a_proxy(self):
         self.queue(7)
-        os.environ['http_proxy'] = self.start_proxy().address
-        client = self.enterContext(headway.Client('http://headway.invalid'))
-        client.work('q', 'g', lambda job: job.data, until_empty=True)
-        self.assertEqual((client.wait('q', 1), next(client.subscribe('q', after=0)).data), (7, 7))
+        os.environ["http_proxy"] = self.start_proxy().address
+        client = self.enterContext(headway.Client("http://headway.invalid"))
+        client.work("q", "g", lambda job: job.data, until_empty=True)
+        self.assertEqual((client.wait("q", 1), next(client.subscribe("q", after=0)).data), (7, 7))
 
     def test_a_cut_handshake_is_an_ordinary_failure(self):
         def hang_up():
@@ -922,25 +1225,47 @@ class Addresses(Case):
                 with listener.accept()[0] as connection:
                     connection.recv(65536)
 
-        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         threading.Thread(target=hang_up, daemon=True).start()
-        options = {'address': f'https://127.0.0.1:{listener.getsockname()[1]}', 'ca_file': f'{self.folder}/cert.pem', 'retry_for': 0}
-        self.assertEqual(self.refusal(headway.Client(**options).publish, 'b', 't').code, 'unavailable')
-        self.assertEqual(self.refusal(asyncio.run, headway.AsyncClient(**options).publish('b', 't')).code, 'unavailable')
+        options = {
+            "address": f"https://127.0.0.1:{listener.getsockname()[1]}",
+            "ca_file": f"{self.folder}/cert.pem",
+            "retry_for": 0,
+        }
+        self.assertEqual(
+            self.refusal(headway.Client(**options).publish, "b", "t").code, "unavailable"
+        )
+        self.assertEqual(
+            self.refusal(asyncio.run, headway.AsyncClient(**options).publish("b", "t")).code,
+            "unavailable",
+        )
 
     def test_a_proxy_is_used_except_for_loopback(self):
-        os.environ['http_proxy'] = self.start_proxy().address
-        self.proxy.spoil('http://headway.invalid/prefix/health', (200, {'Content-Type': 'application/json'}, '"from the proxy"'))
-        self.assertEqual(headway.Client('http://headway.invalid/prefix/', retry_for=0).request('GET', '/health'), 'from the proxy')
-        self.assertEqual(headway.Client(self.daemon.addresses['http']).request('GET', '/health'), {'status': 'ok'})
+        os.environ["http_proxy"] = self.start_proxy().address
+        self.proxy.spoil(
+            "http://headway.invalid/prefix/health",
+            (200, {"Content-Type": "application/json"}, '"from the proxy"'),
+        )
+        self.assertEqual(
+            headway.Client("http://headway.invalid/prefix/", retry_for=0).request("GET", "/health"),
+            "from the proxy",
+        )
+        self.assertEqual(
+            headway.Client(self.daemon.addresses["http"]).request("GET", "/health"),
+            {"status": "ok"},
+        )
         self.assertEqual(len(self.proxy.requests), 1)
 
 
 class Answers(rig.Case):
     """httptools and http.client must read the same from whatever a proxy sends."""
 
-    def ask(self, *pieces, method='GET', count=1):
-        """Returns the outcome of each request, and the number of connections. The server closes one after a piece None."""
+    def ask(self, *pieces, method="GET", count=1):
+        """Returns the outcome of each request, and the number of connections.
+
+        The server closes one after a piece None.
+        """
+
         def serve():
             with contextlib.suppress(OSError):
                 while True:
@@ -955,68 +1280,90 @@ class Answers(rig.Case):
 
         def outcome():
             try:
-                return client.request(method, '/health')
+                return client.request(method, "/health")
             except headway.Error as error:
                 return error.code, error.status, error.retry_after
 
-        listener, connections = self.enterContext(socket.create_server(('127.0.0.1', 0))), []
+        listener, connections = self.enterContext(socket.create_server(("127.0.0.1", 0))), []
         threading.Thread(target=serve, daemon=True).start()
-        with headway.Client(f'http://127.0.0.1:{listener.getsockname()[1]}', retry_for=0) as client:
+        with headway.Client(f"http://127.0.0.1:{listener.getsockname()[1]}", retry_for=0) as client:
             return [outcome() for _ in range(count)], len(connections)
 
     def test_both_parsers_agree(self):
-        ok, lost = b'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n', ('unavailable', None, None)
-        self.assertTrue(headway._http.HAS_HTTPTOOLS, 'python3-httptools is not installed')
+        ok, lost = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n", (
+            "unavailable",
+            None,
+            None,
+        )
+        self.assertTrue(headway._http.HAS_HTTPTOOLS, "python3-httptools is not installed")
         for pieces, expected, connections in (
-                ([ok + b'Content-Length: 3\r\nX-Empty:\r\n\r\n[1]'], [1], 1),
-                ([ok + b'Content-Le', b'ngth: 3\r\n\r\n[', b'1]'], [1], 1),
-                ([ok + b'Transfer-Encoding: chunked\r\n\r\n2\r\n[1\r\n', b'1\r\n]\r\n0\r\n\r\n'], [1], 1),
-                ([b'HTTP/1.1 100 Continue\r\n\r\n', ok + b'Content-Length: 3\r\n\r\n[1]'], [1], 1),
-                ([ok + b'Connection: close\r\nContent-Length: 3\r\n\r\n[1]'], [1], 2),
-                ([b'HTTP/1.0 200 OK\r\n\r\n[1', b']', None], b'[1]', 2),
-                ([b'HTTP/1.1 204 No Content\r\n\r\n'], None, 1),
-                ([b'HTTP/1.1 503 Away\r\nRETRY-AFTER: 7\r\nContent-Length: 0\r\n\r\n'], (None, 503, 7), 1),
-                ([ok + b'Content-Length: 4\r\n\r\n[1]', None], lost, 2),
-                ([ok + b'Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n', None], lost, 2),
-                ([ok + b'Content-Le', None], lost, 2),
-                ([b'SSH-2.0-x\r\n', None], lost, 2)):
+            ([ok + b"Content-Length: 3\r\nX-Empty:\r\n\r\n[1]"], [1], 1),
+            ([ok + b"Content-Le", b"ngth: 3\r\n\r\n[", b"1]"], [1], 1),
+            (
+                [ok + b"Transfer-Encoding: chunked\r\n\r\n2\r\n[1\r\n", b"1\r\n]\r\n0\r\n\r\n"],
+                [1],
+                1,
+            ),
+            ([b"HTTP/1.1 100 Continue\r\n\r\n", ok + b"Content-Length: 3\r\n\r\n[1]"], [1], 1),
+            ([ok + b"Connection: close\r\nContent-Length: 3\r\n\r\n[1]"], [1], 2),
+            ([b"HTTP/1.0 200 OK\r\n\r\n[1", b"]", None], b"[1]", 2),
+            ([b"HTTP/1.1 204 No Content\r\n\r\n"], None, 1),
+            (
+                [b"HTTP/1.1 503 Away\r\nRETRY-AFTER: 7\r\nContent-Length: 0\r\n\r\n"],
+                (None, 503, 7),
+                1,
+            ),
+            ([ok + b"Content-Length: 4\r\n\r\n[1]", None], lost, 2),
+            ([ok + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", None], lost, 2),
+            ([ok + b"Content-Le", None], lost, 2),
+            ([b"SSH-2.0-x\r\n", None], lost, 2),
+        ):
             for has_httptools in True, False:
-                with self.subTest(pieces, has_httptools=has_httptools), unittest.mock.patch('headway._http.HAS_HTTPTOOLS', has_httptools):
+                with self.subTest(pieces, has_httptools=has_httptools), unittest.mock.patch(
+                    "headway._http.HAS_HTTPTOOLS", has_httptools
+                ):
                     self.assertEqual(self.ask(*pieces, count=2), ([expected] * 2, connections))
-        self.assertEqual(self.ask(ok + b'Content-Length: 3\r\n\r\n', method='HEAD', count=2), ([None] * 2, 1))
+        self.assertEqual(
+            self.ask(ok + b"Content-Length: 3\r\n\r\n", method="HEAD", count=2), ([None] * 2, 1)
+        )
 
 
 class CallsWithoutHttptools(Calls):
     def setUp(self):
-        self.enterContext(unittest.mock.patch('headway._http.HAS_HTTPTOOLS', False))
+        self.enterContext(unittest.mock.patch("headway._http.HAS_HTTPTOOLS", False))
         super().setUp()
 
 
 class Races(Case):
     def arguments(self):
-        return ['--http-address=127.0.0.1:0']
+        return ["--http-address=127.0.0.1:0"]
 
     def test_a_stop_leaves_no_job_leased(self):
-        """Jobs arrive while the worker ends its long poll. Over TLS, headwayd cannot answer once the poll is interrupted."""
+        """Jobs arrive while the worker ends its long poll.
+
+        Over TLS, headwayd cannot answer once the poll is interrupted.
+        """
         self.queue()
-        token = self.daemon.token('t', 'work q')
-        for address in f'http+unix:{self.daemon.socket}', self.daemon.addresses['http']:
+        token = self.daemon.token("t", "work q")
+        for address in f"http+unix:{self.daemon.socket}", self.daemon.addresses["http"]:
             client = headway.Client(address, token=token)
             for turn in range(25):
                 stop = threading.Event()
                 with concurrent.futures.ThreadPoolExecutor() as pool:
-                    worker = pool.submit(client.work, 'q', 'g', lambda job: None, concurrency=8, stop=stop)
+                    worker = pool.submit(
+                        client.work, "q", "g", lambda job: None, concurrency=8, stop=stop
+                    )
                     time.sleep(0.03 + turn / 1000)
                     stop.set()
-                    self.client.publish('q', 't')
+                    self.client.publish("q", "t")
                 worker.result()
-                group = self.daemon.call('GET', '/bus/q/groups/g')
-                self.assertEqual((group['inFlight'], group['retrying']), (0, 0))
+                group = self.daemon.call("GET", "/bus/q/groups/g")
+                self.assertEqual((group["inFlight"], group["retrying"]), (0, 0))
 
     def test_each_job_runs_through_cuts_and_restarts(self):
-        self.daemon.call('PUT', '/bus/q', QUEUE)
-        self.client.create_group('q', 'g', retry_ms=1, attempts=100)
-        self.client.publish_many('q', [('t', number) for number in range(3000)])
+        self.daemon.call("PUT", "/bus/q", QUEUE)
+        self.client.create_group("q", "g", retry_ms=1, attempts=100)
+        self.client.publish_many("q", [("t", number) for number in range(3000)])
         runs = collections.Counter()
 
         def handle(job):
@@ -1028,14 +1375,22 @@ class Races(Case):
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             client = headway.Client(self.start_proxy().address)
-            worker = pool.submit(client.work, 'q', 'g', handle, concurrency=16, lease=2, until_empty=True)
-            for interrupt in [self.proxy.cut, self.daemon.restart, lambda: self.daemon.restart(signal.SIGKILL)] * 3:
+            worker = pool.submit(
+                client.work, "q", "g", handle, concurrency=16, lease=2, until_empty=True
+            )
+            for interrupt in [
+                self.proxy.cut,
+                self.daemon.restart,
+                lambda: self.daemon.restart(signal.SIGKILL),
+            ] * 3:
                 time.sleep(0.3)
                 interrupt()
         worker.result()
-        self.assertEqual([job['result'] for job in self.client.list_jobs('q', states='done')], list(range(3000)))
+        self.assertEqual(
+            [job["result"] for job in self.client.list_jobs("q", states="done")], list(range(3000))
+        )
         self.assertEqual(len(runs), 3000)
 
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     rig.main()

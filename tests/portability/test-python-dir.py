@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""python-dir.py names a directory in which PyGObject finds the override, for each prefix and each layout of Python."""
+"""python-dir.py names a directory in which PyGObject finds the override, for each prefix and each
+layout of Python.
+"""
 
 import os
 import pathlib
@@ -22,7 +24,9 @@ from unittest_tap import main  # noqa: E402
 BINDINGS = SOURCE / "src/lib/bindings"
 PYGOBJECT = pathlib.Path(gi.__file__).parent
 VERSION = f"python{sys.version_info.major}.{sys.version_info.minor}"
-FIND_OVERRIDE = "import importlib.util; print(importlib.util.find_spec('gi.overrides.Headway').origin)"
+FIND_OVERRIDE = (
+    "import importlib.util; print(importlib.util.find_spec('gi.overrides.Headway').origin)"
+)
 
 
 class Case(unittest.TestCase):
@@ -33,7 +37,14 @@ class Case(unittest.TestCase):
         self.environment = {"HOME": str(self.folder), "PYTHONDONTWRITEBYTECODE": "1"}
 
     def run_python(self, *arguments):
-        return subprocess.run([self.python, *arguments], env=self.environment, cwd=self.folder, capture_output=True, text=True, check=True)
+        return subprocess.run(
+            [self.python, *arguments],
+            env=self.environment,
+            cwd=self.folder,
+            capture_output=True,
+            text=True,
+            check=True,
+        )
 
     def directory_for(self, prefix):
         done = self.run_python(BINDINGS / "python-dir.py", prefix)
@@ -72,7 +83,9 @@ class ThisSystem(Case):
 
 
 class OtherSystems(Case):
-    """A virtual environment stands in for the /usr of a distribution whose Python ignores /usr/local."""
+    """A virtual environment stands in for the /usr of a distribution whose Python ignores
+    /usr/local.
+    """
 
     def create_system(self, lib):
         """Returns the prefix and the directory with PyGObject."""

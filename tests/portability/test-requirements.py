@@ -28,7 +28,9 @@ class Requirements(unittest.TestCase):
         for name in programs:
             (self.folder / name).symlink_to(shutil.which("false"))
         for name in libraries:
-            (self.folder / f"{name}.pc").write_text(f"Name: a\nDescription: a\nVersion: {version}\n")
+            (self.folder / f"{name}.pc").write_text(
+                f"Name: a\nDescription: a\nVersion: {version}\n"
+            )
 
     def find_missing(self):
         done = subprocess.run(

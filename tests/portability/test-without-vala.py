@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""On a machine without Vala, the build still has the typelib and the overrides, and Python can use them."""
+"""On a machine without Vala, the build still has the typelib and the overrides, and Python can use
+them.
+"""
 
 import json
 import os
@@ -27,7 +29,11 @@ class WithoutVala(unittest.TestCase):
                 (self.folder / "bin" / program.name).symlink_to(program)
 
     def output(self, *command, **variables):
-        environment = {"PATH": str(self.folder / "bin"), "HOME": os.environ.get("HOME", "/"), **variables}
+        environment = {
+            "PATH": str(self.folder / "bin"),
+            "HOME": os.environ.get("HOME", "/"),
+            **variables,
+        }
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr)
         return done.stdout
@@ -35,14 +41,31 @@ class WithoutVala(unittest.TestCase):
     def test_the_typelib_is_built_and_installed(self):
         build = self.folder / "build"
         self.output("meson", "setup", build, SOURCE, "--buildtype=plain", "-Dintrospection=enabled")
-        installed = {os.path.basename(path) for path in json.loads(self.output("meson", "introspect", "--installed", build)).values()}
-        self.assertLessEqual({"Headway-1.typelib", "Headway-1.gir", "Headway.py", "Headway.js"}, installed)
+        installed = {
+            os.path.basename(path)
+            for path in json.loads(
+                self.output("meson", "introspect", "--installed", build)
+            ).values()
+        }
+        self.assertLessEqual(
+            {"Headway-1.typelib", "Headway-1.gir", "Headway.py", "Headway.js"}, installed
+        )
         self.assertNotIn("headway-1.vapi", installed)
 
         self.output("meson", "compile", "-C", build, "Headway-1.typelib")
         library = str(build / "src/lib")
-        self.assertEqual(self.output(sys.executable, "-B", "-c", USE, GI_TYPELIB_PATH=library, LD_LIBRARY_PATH=library,
-                                     PYTHONPATH=str(SOURCE / "src/lib/bindings")), "HeadwayClient\n")
+        self.assertEqual(
+            self.output(
+                sys.executable,
+                "-B",
+                "-c",
+                USE,
+                GI_TYPELIB_PATH=library,
+                LD_LIBRARY_PATH=library,
+                PYTHONPATH=str(SOURCE / "src/lib/bindings"),
+            ),
+            "HeadwayClient\n",
+        )
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Builds the Containerfile on a base from mmdebstrap, and runs the image with the commands of docs/server.md.
+"""Builds the Containerfile on a base from mmdebstrap, and runs the image with the commands of
+docs/server.md.
 
 Needs root. The container has no network, so the test calls its port from inside its namespace.
 """
@@ -33,23 +34,37 @@ podman() {
 """
 
 
-@unittest.skipUnless(os.geteuid() == 0 and all(map(shutil.which, ("mmdebstrap", "podman", "runc"))),
-                     "needs root, mmdebstrap, podman and runc")
+@unittest.skipUnless(
+    os.geteuid() == 0 and all(map(shutil.which, ("mmdebstrap", "podman", "runc"))),
+    "needs root, mmdebstrap, podman and runc",
+)
 class ImageTest(unittest.TestCase):
     def shell(self, script):
-        done = subprocess.run(["sh", "-ec", PODMAN + script], cwd=SOURCE, env={**os.environ, "FOLDER": self.folder},
-                              capture_output=True, text=True, check=False)
-        self.assertEqual(done.returncode, 0, f"{script}\n{done.stdout[-2000:]}\n{done.stderr[-2000:]}")
+        done = subprocess.run(
+            ["sh", "-ec", PODMAN + script],
+            cwd=SOURCE,
+            env={**os.environ, "FOLDER": self.folder},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        self.assertEqual(
+            done.returncode, 0, f"{script}\n{done.stdout[-2000:]}\n{done.stderr[-2000:]}"
+        )
         return done.stdout.strip()
 
     def start(self, command):
         self.shell(command)
-        self.shell("for attempt in $(seq 100); do podman healthcheck run headway && exit; sleep 0.2; done; exit 1")
+        self.shell(
+            "for attempt in $(seq 100); do podman healthcheck run headway && exit; sleep 0.2; done; exit 1"
+        )
 
     def test_jobs_outlast_their_container(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
         self.addCleanup(self.shell, "podman rm --all --force")
-        build, run, create = re.findall(r"(?m)^podman .*", (SOURCE / "docs/server.md").read_text(encoding="utf-8"))
+        build, run, create = re.findall(
+            r"(?m)^podman .*", (SOURCE / "docs/server.md").read_text(encoding="utf-8")
+        )
         run = run.replace("-p 127.0.0.1:8787:8787 ", "")
         self.shell('mmdebstrap --quiet --variant=minbase bookworm "$FOLDER/base.tar"')
         self.shell(f'podman import "$FOLDER/base.tar" localhost/base; {build}')
@@ -58,15 +73,26 @@ class ImageTest(unittest.TestCase):
         token = self.shell("podman exec headway headway token create web publish exports")
         pid = self.shell("podman inspect --format={{.State.Pid}} headway")
         self.assertEqual(os.stat(f"/proc/{pid}").st_uid, 1000)
-        post = (f"nsenter --target={pid} --net curl -sS -H 'Authorization: Bearer {token}' --json '{{\"topic\":\"t\",\"data\":7}}' "
-                "http://127.0.0.1:8787/bus/exports/events -H Host:")
+        post = (
+            f'nsenter --target={pid} --net curl -sS -H \'Authorization: Bearer {token}\' --json \'{{"topic":"t","data":7}}\' '
+            "http://127.0.0.1:8787/bus/exports/events -H Host:"
+        )
         self.assertEqual(self.shell(post + "headway:8787"), '{"id":1}')
         self.assertIn("host_refused", self.shell(post + "elsewhere:8787"))
-        self.assertEqual(self.shell("podman stop headway >&2; podman inspect --format={{.State.ExitCode}} headway"), "0")
+        self.assertEqual(
+            self.shell(
+                "podman stop headway >&2; podman inspect --format={{.State.ExitCode}} headway"
+            ),
+            "0",
+        )
         self.shell("podman rm headway")
         self.start(run)
-        self.assertEqual(self.shell("podman exec headway headway work exports g --until-empty -- cat"), "7")
-        self.shell("podman exec headway rm /run/headway/http.sock; ! podman healthcheck run headway")
+        self.assertEqual(
+            self.shell("podman exec headway headway work exports g --until-empty -- cat"), "7"
+        )
+        self.shell(
+            "podman exec headway rm /run/headway/http.sock; ! podman healthcheck run headway"
+        )
 
 
 if __name__ == "__main__":

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Values that expire and scheduled events in a real headwayd: restarts, crashes, a clock that jumps, and docs/scheduled.md."""
+"""Values that expire and scheduled events in a real headwayd: restarts, crashes, a clock that
+jumps, and docs/scheduled.md.
+"""
 import contextlib
 import glob
 import json
@@ -27,11 +29,18 @@ class TimedCase(Case):
         return self.run_headway("get", "b", "--data", status=None)[0]
 
     def schedule(self, delays_ms):
-        lines = "".join(json.dumps({"topic": "t", "data": n, "delayMs": delay}) + "\n" for n, delay in enumerate(delays_ms))
+        lines = "".join(
+            json.dumps({"topic": "t", "data": n, "delayMs": delay}) + "\n"
+            for n, delay in enumerate(delays_ms)
+        )
         self.run_headway("pub", "b", "--ndjson", stdin=lines)
 
     def assert_arrive_once(self, count):
-        wait_until(lambda: len(self.events()) >= count and not self.run_headway("scheduled", "b", "--json")[0].strip("[]\n"), "all events")
+        wait_until(
+            lambda: len(self.events()) >= count
+            and not self.run_headway("scheduled", "b", "--json")[0].strip("[]\n"),
+            "all events",
+        )
         self.assertEqual([event["data"] for event in self.events()], list(range(count)))
 
 
@@ -68,11 +77,16 @@ class RestartTest(TimedCase):
     def test_a_revoked_token_publishes_nothing(self):
         self.run_headway("create", "b", "--storage=durable")
         for name in "kept", "revoked":
-            self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", name, "publish", "b")[0].strip()
+            self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", name, "publish", "b")[
+                0
+            ].strip()
             self.run_headway(f"--http={self.tcp_url}", "pub", "b", name, "1", "--in=2s")
         self.run_headway("token", "revoke", "revoked")
         self.restart_daemon()
-        wait_until(lambda: "headway_scheduled_refused_total 1" in self.run_headway("metrics")[0], "the refusal")
+        wait_until(
+            lambda: "headway_scheduled_refused_total 1" in self.run_headway("metrics")[0],
+            "the refusal",
+        )
         self.assertEqual([event["topic"] for event in self.events()], ["kept"])
 
     def test_values_expire_across_a_restart(self):
@@ -87,8 +101,14 @@ class RestartTest(TimedCase):
                 lines.process.send_signal(signal.SIGSTOP)
                 self.restart_daemon(number)
                 wait_until(lambda: self.value() == "2\n", "both removals")
-                self.assertEqual({event["topic"]: event["_meta"]["expired"] for event in self.events() if event["data"] is None},
-                                 {"passing": "disconnected", "brief": "ttl"})
+                self.assertEqual(
+                    {
+                        event["topic"]: event["_meta"]["expired"]
+                        for event in self.events()
+                        if event["data"] is None
+                    },
+                    {"passing": "disconnected", "brief": "ttl"},
+                )
                 lines.stop()
                 self.run_headway("close", "b")
 
@@ -102,20 +122,38 @@ class PromiseTest(TimedCase):
 
     def test_a_time_in_seconds_is_refused(self):
         at = int(time.time()) + 86400
-        self.assertIn("is in milliseconds", self.run_headway("pub", "b", "t", "--ndjson", stdin=f'{{"data":1,"at":{at}}}', status=None)[1])
-        self.assertIn(f"--at=@{at}", self.run_headway("pub", "b", "t", "1", f"--at={at}", status=2)[1])
-        self.assertIn("milliseconds", self.run_headway("pub", "b", "t", "1", f"--at=@{at // 1000}", status=None)[1])
+        self.assertIn(
+            "is in milliseconds",
+            self.run_headway(
+                "pub", "b", "t", "--ndjson", stdin=f'{{"data":1,"at":{at}}}', status=None
+            )[1],
+        )
+        self.assertIn(
+            f"--at=@{at}", self.run_headway("pub", "b", "t", "1", f"--at={at}", status=2)[1]
+        )
+        self.assertIn(
+            "milliseconds",
+            self.run_headway("pub", "b", "t", "1", f"--at=@{at // 1000}", status=None)[1],
+        )
         self.assertEqual((self.events(), self.run_headway("scheduled", "b")[0]), ([], ""))
 
     def test_the_next_run_takes_the_key_of_the_last(self):
         self.assertEqual(self.run_headway("pub", "b", "t", "1", "--in=0", "--key=tick")[1], "")
         wait_until(self.events, "the first run")
-        self.assertRegex(self.run_headway("pub", "b", "t", "1", "--in=1m", "--key=tick")[1], "nothing was scheduled.*--replace")
+        self.assertRegex(
+            self.run_headway("pub", "b", "t", "1", "--in=1m", "--key=tick")[1],
+            "nothing was scheduled.*--replace",
+        )
         self.assertEqual(self.run_headway("scheduled", "b")[0], "")
         self.assertEqual(self.run_headway("pub", "b", "t", "1", "--in=1h", "--key=tick")[1], "")
         for option in "--in=1h", "--in=20m", "--in=2h", "--at=+3h":
-            self.assertRegex(self.run_headway("pub", "b", "t", "1", option, "--key=tick")[1], "nothing was scheduled.*--replace")
-        self.assertEqual(self.run_headway("pub", "b", "t", "1", "--in=1h", "--key=tick", "--replace")[1], "")
+            self.assertRegex(
+                self.run_headway("pub", "b", "t", "1", option, "--key=tick")[1],
+                "nothing was scheduled.*--replace",
+            )
+        self.assertEqual(
+            self.run_headway("pub", "b", "t", "1", "--in=1h", "--key=tick", "--replace")[1], ""
+        )
         self.assertEqual(len(self.run_headway("scheduled", "b")[0].splitlines()), 1)
 
     def test_close_counts_the_scheduled_events(self):
@@ -135,7 +173,9 @@ class ShortageTest(TimedCase):
     def test_a_value_whose_room_goes_while_a_handler_decides_is_delayed(self):
         self.run_headway("create", "b")
         script = f"touch {self.folder}/asked; until [ -e {self.folder}/taken ]; do sleep 0.01; done"
-        self.start("handle", "b", "due", "--phase=pre", "--timeout=1m", "--", "sh", "-c", script).wait_error("registered")
+        self.start(
+            "handle", "b", "due", "--phase=pre", "--timeout=1m", "--", "sh", "-c", script
+        ).wait_error("registered")
         self.run_headway("pub", "b", "due", "1", "--retain", "--in=0")
         wait_until(lambda: os.path.exists(f"{self.folder}/asked"), "the call of the handler")
         self.run_headway("pub", "b", "other", "2", "--retain")
@@ -150,10 +190,18 @@ class EndTest(DaemonCase):
         daemon = self.run_daemon()
         with contextlib.closing(daemon.http()) as connection:
             for _ in range(2):
-                ask(connection, "POST", "/bus/b/events", {"topic": "t", "data": 1, "delayMs": 3_600_000})
+                ask(
+                    connection,
+                    "POST",
+                    "/bus/b/events",
+                    {"topic": "t", "data": 1, "delayMs": 3_600_000},
+                )
             connection.request("DELETE", "/bus/b")
             self.assertEqual(connection.getresponse().headers["Headway-Scheduled-Events"], "2")
-        wait_until(lambda: 'bus "b" was closed with 2 scheduled events' in daemon.errors(), "the line in the journal")
+        wait_until(
+            lambda: 'bus "b" was closed with 2 scheduled events' in daemon.errors(),
+            "the line in the journal",
+        )
 
     def test_a_stop_tells_a_handler_what_it_has_missed(self):
         def note(_connection, message, *_):
@@ -173,7 +221,9 @@ class EndTest(DaemonCase):
 
 
 class ClockTest(TimedCase):
-    """libfaketime sets the wall clock of headwayd and leaves its monotonic clock alone, as a suspend does."""
+    """libfaketime sets the wall clock of headwayd and leaves its monotonic clock alone, as a
+    suspend does.
+    """
 
     def set_clock(self, offset):
         with open(f"{self.folder}/clock.new", "w", encoding="utf-8") as file:
@@ -183,8 +233,13 @@ class ClockTest(TimedCase):
     def start_daemon(self):
         plain = self.env
         self.set_clock("+0")
-        self.env = dict(plain, LD_PRELOAD=glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
-                        FAKETIME_TIMESTAMP_FILE=f"{self.folder}/clock", FAKETIME_NO_CACHE="1", FAKETIME_DONT_FAKE_MONOTONIC="1")
+        self.env = dict(
+            plain,
+            LD_PRELOAD=glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+            FAKETIME_TIMESTAMP_FILE=f"{self.folder}/clock",
+            FAKETIME_NO_CACHE="1",
+            FAKETIME_DONT_FAKE_MONOTONIC="1",
+        )
         super().start_daemon()
         self.env = plain
 
@@ -203,13 +258,20 @@ class ClockTest(TimedCase):
 
 class ExamplesTest(TimedCase):
     def test_the_page(self):
-        pages = "".join(read_text(os.path.join(HERE, "..", "..", "docs", name)) for name in ("values.md", "scheduled.md"))
+        pages = "".join(
+            read_text(os.path.join(HERE, "..", "..", "docs", name))
+            for name in ("values.md", "scheduled.md")
+        )
         blocks = re.findall(r"^```sh\n(.*?)^```$", pages, re.M | re.S)
         env = {**self.env, "PATH": os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]}
-        done = subprocess.run(["sh", "-ec", "".join(blocks)], env=env, capture_output=True, text=True, check=True)
+        done = subprocess.run(
+            ["sh", "-ec", "".join(blocks)], env=env, capture_output=True, text=True, check=True
+        )
         self.assertIn("backup.missing", done.stdout)
         self.assertIn("repeats every 1d", done.stdout)
-        self.assertIn('repeats at "@monthly" in Europe/Berlin', self.run_headway("scheduled", "chores")[0])
+        self.assertIn(
+            'repeats at "@monthly" in Europe/Berlin', self.run_headway("scheduled", "chores")[0]
+        )
         self.assertEqual(self.events("bar")[0]["_meta"]["ttlMs"], 60_000)
         self.assertIn("tea", self.run_headway("scheduled", "reminders")[0])
         self.assertNotIn("backup", self.run_headway("scheduled", "alarms")[0])

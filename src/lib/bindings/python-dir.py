@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""python-dir.py PREFIX: prints the directory in which this Python's PyGObject finds gi/overrides for that prefix.
+"""python-dir.py PREFIX: prints the directory in which this Python's PyGObject finds gi/overrides
+for that prefix.
 
-Distributions differ (dist-packages or site-packages, lib or lib64), so the interpreter is asked. PyGObject looks for
-gi/overrides next to itself and in every directory of sys.path. If that takes a step by the user, standard error says so.
+Distributions differ (dist-packages or site-packages, lib or lib64), so the interpreter is asked.
+PyGObject looks for gi/overrides next to itself and in every directory of sys.path. If that takes a
+step by the user, standard error says so.
 """
 
 from __future__ import annotations
@@ -16,13 +18,17 @@ import sysconfig
 
 
 def find_directory(prefix: pathlib.Path) -> pathlib.Path | None:
-    gi = importlib.util.find_spec('gi')
+    gi = importlib.util.find_spec("gi")
     next_to_gi = [pathlib.Path(gi.origin).parents[1]] if gi and gi.origin else []
-    for directory in next_to_gi + [*map(pathlib.Path, [*site.getsitepackages(), site.getusersitepackages()])]:
-        if directory.is_relative_to(prefix) and str(directory.relative_to(prefix)).startswith('lib'):
+    for directory in next_to_gi + [
+        *map(pathlib.Path, [*site.getsitepackages(), site.getusersitepackages()])
+    ]:
+        if directory.is_relative_to(prefix) and str(directory.relative_to(prefix)).startswith(
+            "lib"
+        ):
             return directory
     # The default prefix has to work, but the Python of Arch and Alpine searches nothing below it.
-    if prefix == pathlib.Path('/usr/local') and next_to_gi:
+    if prefix == pathlib.Path("/usr/local") and next_to_gi:
         return next_to_gi[0]
     return None
 
@@ -30,10 +36,13 @@ def find_directory(prefix: pathlib.Path) -> pathlib.Path | None:
 def main(prefix: str) -> None:
     directory = find_directory(pathlib.Path(prefix))
     if directory is None:
-        directory = pathlib.Path(sysconfig.get_path('purelib', 'posix_prefix', {'base': prefix}))
-        print(f'Python searches no directory below {prefix}: add {directory} to PYTHONPATH, or set -Dpython_dir', file=sys.stderr)
+        directory = pathlib.Path(sysconfig.get_path("purelib", "posix_prefix", {"base": prefix}))
+        print(
+            f"Python searches no directory below {prefix}: add {directory} to PYTHONPATH, or set -Dpython_dir",
+            file=sys.stderr,
+        )
     print(directory)
 
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     main(sys.argv[1])

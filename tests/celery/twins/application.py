@@ -9,17 +9,17 @@ from celery import Celery, chain, group
 from celery.exceptions import Ignore, Reject, SoftTimeLimitExceeded
 from setups import SETUPS
 
-app = Celery('application', broker=os.environ.get('TWIN_URL'), backend=os.environ.get('TWIN_URL'))
-app.conf.update(SETUPS[os.environ.get('TWIN_SETUP', 'stock')].settings)
+app = Celery("application", broker=os.environ.get("TWIN_URL"), backend=os.environ.get("TWIN_URL"))
+app.conf.update(SETUPS[os.environ.get("TWIN_SETUP", "stock")].settings)
 
 
 def record(text):
-    with open('runs', 'a') as file:
-        file.write(f'{text}\n')
+    with open("runs", "a") as file:
+        file.write(f"{text}\n")
 
 
 def await_gate(name):
-    while not os.path.exists(f'gate-{name}'):
+    while not os.path.exists(f"gate-{name}"):
         time.sleep(0.01)
 
 
@@ -45,12 +45,12 @@ def length(value):
 
 @app.task
 def make(size, is_noise=False):
-    return noise(size) if is_noise else 'x' * size
+    return noise(size) if is_noise else "x" * size
 
 
 @app.task
 def fail(*_):
-    raise KeyError('codec')
+    raise KeyError("codec")
 
 
 @app.task
@@ -84,7 +84,7 @@ def nap(seconds, value=None):
 
 @app.task
 def on_error(request, error, _traceback):
-    record(f'{type(error).__name__} in {request.task}')
+    record(f"{type(error).__name__} in {request.task}")
 
 
 @app.task(bind=True)
@@ -94,12 +94,12 @@ def tell(self, *names):
 
 @app.task(bind=True)
 def report(self):
-    return self.request.delivery_info['routing_key']
+    return self.request.delivery_info["routing_key"]
 
 
 @app.task(bind=True)
 def tell_priority(self, *_):
-    return self.request.delivery_info['priority']
+    return self.request.delivery_info["priority"]
 
 
 @app.task(bind=True)
@@ -113,40 +113,40 @@ def flaky(self, value=None, gate=None):
 
 @app.task(autoretry_for=(KeyError,), max_retries=2, default_retry_delay=0.05)
 def hopeless():
-    record('attempt')
-    raise KeyError('codec')
+    record("attempt")
+    raise KeyError("codec")
 
 
 @app.task(bind=True)
 def progress(self):
-    await_gate('progress')
-    self.update_state(state='PROGRESS', meta={'done': 1})
-    await_gate('end')
-    return 'all'
+    await_gate("progress")
+    self.update_state(state="PROGRESS", meta={"done": 1})
+    await_gate("end")
+    return "all"
 
 
 @app.task(bind=True)
 def give_up(self):
-    self.update_state(state='SKIPPED', meta='not needed')
+    self.update_state(state="SKIPPED", meta="not needed")
     raise Ignore
 
 
 @app.task(acks_late=True)
 def refuse_once():
-    record('attempt')
-    if not os.path.exists('gate-refused'):
-        open('gate-refused', 'w').close()
+    record("attempt")
+    if not os.path.exists("gate-refused"):
+        open("gate-refused", "w").close()
         raise Reject(requeue=True)
-    return 'accepted'
+    return "accepted"
 
 
 @app.task
 def die_once():
-    record('attempt')
-    if not os.path.exists('gate-died'):
-        open('gate-died', 'w').close()
+    record("attempt")
+    if not os.path.exists("gate-died"):
+        open("gate-died", "w").close()
         os.kill(os.getpid(), 9)
-    return 'survived'
+    return "survived"
 
 
 @app.task(soft_time_limit=0.1)
@@ -154,17 +154,23 @@ def dawdle():
     try:
         time.sleep(60)
     except SoftTimeLimitExceeded:
-        return 'cleaned up'
+        return "cleaned up"
 
 
-@app.task(rate_limit='10/s')
+@app.task(rate_limit="10/s")
 def limited():
     return time.time()
 
 
 @app.task(bind=True)
 def become(self, kind):
-    raise self.replace({'task': add.s(1, 2), 'chain': chain(add.s(1, 2), add.s(3)), 'group': group(add.s(1, 1), add.s(2, 2))}[kind])
+    raise self.replace(
+        {
+            "task": add.s(1, 2),
+            "chain": chain(add.s(1, 2), add.s(3)),
+            "group": group(add.s(1, 1), add.s(2, 2)),
+        }[kind]
+    )
 
 
 @app.task(bind=True)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Runs the scenarios of one setup on one side, in the current folder, and prints a line of JSON with the outcome of each.
+"""Runs the scenarios of one setup on one side, in the current folder, and prints a line of JSON
+with the outcome of each.
 
     stage.py headway|redis SETUP [SCENARIO...]
 """
@@ -44,19 +45,31 @@ class Stage:
 
     def __init__(self, side, setup):
         self.folder, self.setup, self.workers, self.n_workers = os.getcwd(), setup, [], 0
-        self.socket = f'{self.folder}/http.sock'
-        self.command = ([os.environ['HEADWAYD'], '--no-dbus', f'--state-dir={self.folder}/state', f'--runtime-dir={self.folder}']
-                        if side == 'headway' else ['redis-server', '--port', '0', '--unixsocket', self.socket])
-        os.environ['TWIN_URL'] = f'{"headway+http+unix" if side == "headway" else "redis+socket"}://{self.socket}'
+        self.socket = f"{self.folder}/http.sock"
+        self.command = (
+            [
+                os.environ["HEADWAYD"],
+                "--no-dbus",
+                f"--state-dir={self.folder}/state",
+                f"--runtime-dir={self.folder}",
+            ]
+            if side == "headway"
+            else ["redis-server", "--port", "0", "--unixsocket", self.socket]
+        )
+        os.environ[
+            "TWIN_URL"
+        ] = f'{"headway+http+unix" if side == "headway" else "redis+socket"}://{self.socket}'
         self.warnings = Warnings()
-        logging.getLogger('headway').addHandler(self.warnings)
+        logging.getLogger("headway").addHandler(self.warnings)
 
     def launch(self, command, name):
-        with open(f'{name}.log', 'a') as log:
-            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        with open(f"{name}.log", "a") as log:
+            return subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+            )
 
     def start_server(self):
-        self.server = self.launch(self.command, 'server')
+        self.server = self.launch(self.command, "server")
         assert wait_for(lambda: can_connect(self.socket))
 
     def stop_server(self, number=signal.SIGTERM):
@@ -65,34 +78,57 @@ class Stage:
 
     def start_worker(self, *words):
         self.n_workers += 1
-        name = f'w{self.n_workers}'
-        self.workers.append(self.launch([sys.executable, '-m', 'celery', '-A', 'application', 'worker', '-linfo', f'-n{name}@twin',
-                                         '--without-mingle', '--without-gossip', *self.setup.words, *words], name))
-        assert wait_for(lambda: 'ready.' in pathlib.Path(f'{name}.log').read_text()), pathlib.Path(f'{name}.log').read_text()
+        name = f"w{self.n_workers}"
+        self.workers.append(
+            self.launch(
+                [
+                    sys.executable,
+                    "-m",
+                    "celery",
+                    "-A",
+                    "application",
+                    "worker",
+                    "-linfo",
+                    f"-n{name}@twin",
+                    "--without-mingle",
+                    "--without-gossip",
+                    *self.setup.words,
+                    *words,
+                ],
+                name,
+            )
+        )
+        assert wait_for(lambda: "ready." in pathlib.Path(f"{name}.log").read_text()), pathlib.Path(
+            f"{name}.log"
+        ).read_text()
 
     def stop_workers(self, number=signal.SIGTERM):
         for worker in self.workers:
-            os.killpg(worker.pid, number) if number == signal.SIGKILL else worker.send_signal(number)
+            os.killpg(worker.pid, number) if number == signal.SIGKILL else worker.send_signal(
+                number
+            )
         while self.workers:
             self.workers.pop().wait()
 
     def play(self, scenario):
-        for path in [*pathlib.Path().glob('gate-*'), *pathlib.Path().glob('runs')]:
+        for path in [*pathlib.Path().glob("gate-*"), *pathlib.Path().glob("runs")]:
             path.unlink()
         self.warnings.lines.clear()
         try:
             return scenario.run(self)
         except Exception as error:
             traceback.print_exc()
-            return f'the scenario has raised {error!r}'
+            return f"the scenario has raised {error!r}"
 
 
 def main(side, setup_name, *names):
     from setups import SETUPS
-    os.environ['TWIN_SETUP'] = setup_name
+
+    os.environ["TWIN_SETUP"] = setup_name
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     stage = Stage(side, SETUPS[setup_name])
     from scenarios import SCENARIOS
+
     try:
         stage.start_server()
         stage.start_worker()
@@ -105,5 +141,5 @@ def main(side, setup_name, *names):
     os._exit(0)  # the results of Redis would look for it when they are freed
 
 
-if __name__ == '__main__':
+if __name__ == "__main__":
     main(*sys.argv[1:])

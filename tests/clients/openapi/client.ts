@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// A client whose types openapi-typescript generates from /openapi.json. It compiles only if they allow these calls.
+// A client whose types openapi-typescript generates from /openapi.json. It compiles only if they
+// allow these calls.
 import createClient from 'openapi-fetch';
 import type { components, paths } from './generated.js';
 
@@ -13,24 +14,38 @@ const path = { bus: 'generated', group: 'workers' };
 // @ts-expect-error: `data` is required.
 ({ topic: 'count' }) satisfies components['schemas']['NewEvent'];
 
-function answer<T>({ data, error }: { data?: T, error?: { error: string } }): T {
-    if (error)
-        throw new Error(error.error);
-    return data as T;
+function answer<T>({ data, error }: { data?: T; error?: { error: string } }): T {
+  if (error) throw new Error(error.error);
+  return data as T;
 }
 
 for (const n of [1, 2, 3, 4, 5])
-    answer(await client.POST('/bus/{bus}/events', { params: { path }, body: { topic: 'count', data: n } }));
+  answer(
+    await client.POST('/bus/{bus}/events', { params: { path }, body: { topic: 'count', data: n } }),
+  );
 
 const pages: unknown[][] = [];
 for (let after = '0', more = true; more;) {
-    const page = answer(await client.GET('/bus/{bus}/log', { params: { path, query: { after, limit: 2, topic: ['count'] } } }));
-    pages.push(page.events.map((event) => event.data));
-    ({ next: after, more } = page);
+  const page = answer(
+    await client.GET('/bus/{bus}/log', {
+      params: { path, query: { after, limit: 2, topic: ['count'] } },
+    }),
+  );
+  pages.push(page.events.map((event) => event.data));
+  ({ next: after, more } = page);
 }
 
-const [job] = answer(await client.POST('/bus/{bus}/groups/{group}/take', { params: { path }, body: { max: 1 } })).jobs;
-answer(await client.POST('/bus/{bus}/groups/{group}/ack', { params: { path }, body: { receipts: [job.receipt] } }));
-const { done, waiting } = answer(await client.GET('/bus/{bus}/groups/{group}', { params: { path } }));
+const [job] = answer(
+  await client.POST('/bus/{bus}/groups/{group}/take', { params: { path }, body: { max: 1 } }),
+).jobs;
+answer(
+  await client.POST('/bus/{bus}/groups/{group}/ack', {
+    params: { path },
+    body: { receipts: [job.receipt] },
+  }),
+);
+const { done, waiting } = answer(
+  await client.GET('/bus/{bus}/groups/{group}', { params: { path } }),
+);
 
 console.log(JSON.stringify({ pages, job: job.event.data, done, waiting }));

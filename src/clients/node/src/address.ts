@@ -17,14 +17,17 @@ export interface Address {
   host: string;
   /** The path under which a proxy serves headwayd, without a final slash. */
   prefix: string;
-  target: { socketPath: string } | { hostname: string, port: string };
+  target: { socketPath: string } | { hostname: string; port: string };
 }
 
 /** Follows g_get_user_runtime_dir(), which headwayd uses. */
 function defaultAddress(): string {
   const { HEADWAY_ADDRESS, XDG_RUNTIME_DIR, XDG_CACHE_HOME } = process.env;
-  return HEADWAY_ADDRESS ||
-    UNIX_SCHEME + join(XDG_RUNTIME_DIR || XDG_CACHE_HOME || join(homedir(), '.cache'), 'headway/http.sock');
+  return (
+    HEADWAY_ADDRESS ||
+    UNIX_SCHEME +
+      join(XDG_RUNTIME_DIR || XDG_CACHE_HOME || join(homedir(), '.cache'), 'headway/http.sock')
+  );
 }
 
 export function parseAddress(text = defaultAddress()): Address {
@@ -33,24 +36,39 @@ export function parseAddress(text = defaultAddress()): Address {
   if (text.startsWith(`${UNIX_SCHEME}/`)) {
     const socketPath = text.slice(UNIX_SCHEME.length);
     if (Buffer.byteLength(socketPath) > SOCKET_PATH_BYTES_MAX || socketPath.includes('\0'))
-      throw refuse(`invalid address ${text}; the path of a socket has at most ${SOCKET_PATH_BYTES_MAX} bytes, and no NUL`);
+      throw refuse(
+        `invalid address ${text}; the path of a socket has at most ${SOCKET_PATH_BYTES_MAX} bytes, and no NUL`,
+      );
     return { text, isTls: false, host: 'localhost', prefix: '', target: { socketPath } };
   }
   if (/^[^/]*\/\/[^/]*@/.test(text))
-    throw refuse('the address must not contain a user or a password; use the option token or HEADWAY_TOKEN');
+    throw refuse(
+      'the address must not contain a user or a password; use the option token or HEADWAY_TOKEN',
+    );
   try {
     const url = new URL(/^https?:\/\/[^/?#\s][^?#\s]*$/.test(text) ? text : '');
     const target = { hostname: url.hostname.replace(/^\[|\]$/g, ''), port: url.port };
-    return { text, isTls: url.protocol === 'https:', host: url.host, prefix: url.pathname.replace(/\/+$/, ''), target };
+    return {
+      text,
+      isTls: url.protocol === 'https:',
+      host: url.host,
+      prefix: url.pathname.replace(/\/+$/, ''),
+      target,
+    };
   } catch {
-    throw refuse(`invalid address "${text}"; expected http://HOST:PORT, https://HOST:PORT or http+unix:/PATH`);
+    throw refuse(
+      `invalid address "${text}"; expected http://HOST:PORT, https://HOST:PORT or http+unix:/PATH`,
+    );
   }
 }
 
 /** A token that was read from a file may end with a newline. The error does not show the token. */
 export function parseToken(token = process.env.HEADWAY_TOKEN ?? ''): string | undefined {
   if (typeof token !== 'string' || !/^[!-~]*$/.test(token.trim()))
-    throw new HeadwayError('invalid_option', 'the token must be a string of printable ASCII characters without spaces');
+    throw new HeadwayError(
+      'invalid_option',
+      'the token must be a string of printable ASCII characters without spaces',
+    );
   return token.trim() || undefined;
 }
 
@@ -62,6 +80,10 @@ export function readAuthorities(path: string): string {
       throw new Error('it contains no certificate in PEM format');
     return text;
   } catch (cause) {
-    throw new HeadwayError('invalid_option', `cannot use the CA file ${path}: ${(cause as Error).message}`, { cause });
+    throw new HeadwayError(
+      'invalid_option',
+      `cannot use the CA file ${path}: ${(cause as Error).message}`,
+      { cause },
+    );
   }
 }

@@ -1,11 +1,29 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// The public interface. Each method builds a request and says whether it may be repeated. Options that
-// headwayd knows are passed on unchanged, so that it is the one place where they are checked.
+// The public interface. Each method builds a request and says whether it may be repeated. Options
+// that headwayd knows are passed on unchanged, so that it is the one place where they are checked.
 /* eslint-disable prefer-rest-params -- Rest parameters would become part of the declarations of the methods. */
 import { randomUUID } from 'node:crypto';
 
-import { busPath, checkList, completeEvent, formatTime, groupPath, joinList, toEpochMs, withQuery } from './encoding.js';
-import { checkOptions, checkRange, hasCode, HeadwayError, JobFailed, PermanentFailure, refuseUnknown, Retry } from './errors.js';
+import {
+  busPath,
+  checkList,
+  completeEvent,
+  formatTime,
+  groupPath,
+  joinList,
+  toEpochMs,
+  withQuery,
+} from './encoding.js';
+import {
+  checkOptions,
+  checkRange,
+  hasCode,
+  HeadwayError,
+  JobFailed,
+  PermanentFailure,
+  refuseUnknown,
+  Retry,
+} from './errors.js';
 import { putBus, QUEUE } from './group-setup.js';
 import { Codec } from './json.js';
 import { Backoff, isTransient, retrying, type RetryPolicy, sleep } from './retry.js';
@@ -13,9 +31,33 @@ import { Semaphore } from './semaphore.js';
 import { Subscription } from './subscription.js';
 import { POOL_SIZE, type Request, SILENCE_MS, Transport } from './transport.js';
 import type {
-  Abortable, BusInfo, BusOptions, ClientOptions, Data, Event, Filter, GroupInfo, GroupOptions, Handler, HistoryOptions,
-  JobInfo, JobSelection, KeyOptions, Limit, NewEvent, PublishOptions, Query, ReceivedEvent, RequestOptions,
-  ScheduledEvent, ScheduleOptions, SubscribeOptions, TicketOptions, WaitOptions, Warn, WorkOptions,
+  Abortable,
+  BusInfo,
+  BusOptions,
+  ClientOptions,
+  Data,
+  Event,
+  Filter,
+  GroupInfo,
+  GroupOptions,
+  Handler,
+  HistoryOptions,
+  JobInfo,
+  JobSelection,
+  KeyOptions,
+  Limit,
+  NewEvent,
+  PublishOptions,
+  Query,
+  ReceivedEvent,
+  RequestOptions,
+  ScheduledEvent,
+  ScheduleOptions,
+  SubscribeOptions,
+  TicketOptions,
+  WaitOptions,
+  Warn,
+  WorkOptions,
 } from './types.js';
 import { Worker } from './worker.js';
 
@@ -31,19 +73,29 @@ const PAGE_MAX = 1000;
 const IDS_MAX = 300;
 const LONG_POLL = /^\/presences\/|\/take(\?|$)|[?&]wait=/;
 
-function checkData<E extends { topic: unknown, data: unknown, priority?: unknown }>(event: E): E {
+function checkData<E extends { topic: unknown; data: unknown; priority?: unknown }>(event: E): E {
   if (typeof event?.topic === 'object' && event.data === undefined)
-    throw new HeadwayError('invalid_json', 'the topic or the data is missing; the topic comes before the data, as in publish(bus, topic, data)');
+    throw new HeadwayError(
+      'invalid_json',
+      'the topic or the data is missing; the topic comes before the data, as in publish(bus, topic, data)',
+    );
   if (['undefined', 'function', 'symbol'].includes(typeof event?.data))
-    throw new HeadwayError('invalid_json', `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`);
+    throw new HeadwayError(
+      'invalid_json',
+      `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`,
+    );
   // An older headwayd does not know the member.
-  return event.priority === 0 || event.priority === null ? { ...event, priority: undefined } : event;
+  return event.priority === 0 || event.priority === null
+    ? { ...event, priority: undefined }
+    : event;
 }
 
 /** A time that has passed is still in effect if its occurrences fall on the same times. */
-function hasKeptItsTime({ at, everyMs }: { at?: number, everyMs?: number }, dueMs: number): boolean {
-  if (at === undefined || !everyMs || Math.abs(dueMs - at) < 1 || dueMs <= Date.now())
-    return false;
+function hasKeptItsTime(
+  { at, everyMs }: { at?: number; everyMs?: number },
+  dueMs: number,
+): boolean {
+  if (at === undefined || !everyMs || Math.abs(dueMs - at) < 1 || dueMs <= Date.now()) return false;
   return at > Date.now() || (dueMs - at) % everyMs !== 0;
 }
 
@@ -51,21 +103,26 @@ function resultOf(id: number, jobs: JobInfo[]): Data {
   if (jobs.length === 0)
     throw new HeadwayError('not_found', `event ${id} is not a job of any group that you may see`);
   const failed = jobs.find((job) => job.state !== 'done');
-  if (failed !== undefined)
-    throw new JobFailed(failed);
+  if (failed !== undefined) throw new JobFailed(failed);
   if (jobs.length > 1) {
-    throw new HeadwayError('ambiguous',
-      `job ${id} is done in the groups ${jobs.map((job) => job.group).join(', ')}; choose a result with the option group`);
+    throw new HeadwayError(
+      'ambiguous',
+      `job ${id} is done in the groups ${jobs.map((job) => job.group).join(', ')}; choose a result with the option group`,
+    );
   }
   if (jobs[0]?.resultExpired)
-    throw new HeadwayError('result_expired', `job ${id} is done, but its result is no longer stored`);
+    throw new HeadwayError(
+      'result_expired',
+      `job ${id} is done, but its result is no longer stored`,
+    );
   return jobs[0]?.result;
 }
 
 /** An unexpected exception of a handler is shown with its stack. */
 function printWarning(message: string, cause?: unknown): void {
   const isExpected = [HeadwayError, PermanentFailure, Retry].some((kind) => cause instanceof kind);
-  const stack = cause instanceof Error && !isExpected ? cause.stack?.match(/(\n +at .*)+/)?.[0] : undefined;
+  const stack =
+    cause instanceof Error && !isExpected ? cause.stack?.match(/(\n +at .*)+/)?.[0] : undefined;
   console.warn(`headway: ${message}${stack ?? ''}`);
 }
 
@@ -82,7 +139,15 @@ export class Client {
   readonly #volatileBuses = new Set<string>();
 
   constructor(options: ClientOptions = {}) {
-    const { address, token, caFile, retryMs = 30_000, onWarning, bigInt, ...rest } = checkOptions(options);
+    const {
+      address,
+      token,
+      caFile,
+      retryMs = 30_000,
+      onWarning,
+      bigInt,
+      ...rest
+    } = checkOptions(options);
     refuseUnknown(rest);
     this.#retryMs = checkRange('retryMs', retryMs, 0);
     this.#warn = (message, cause) => {
@@ -92,7 +157,10 @@ export class Client {
         printWarning(message);
       }
     };
-    this.#transport = new Transport({ address, token, caFile }, new Codec(Boolean(bigInt), this.#warn));
+    this.#transport = new Transport(
+      { address, token, caFile },
+      new Codec(Boolean(bigInt), this.#warn),
+    );
   }
 
   get address(): string {
@@ -100,79 +168,146 @@ export class Client {
   }
 
   /** Publishes an event once, even if the request has to be repeated, and returns its id. */
-  async publish<T = unknown>(bus: string, topic: string, data: T, publishOptions: PublishOptions = {}): Promise<number> {
+  async publish<T = unknown>(
+    bus: string,
+    topic: string,
+    data: T,
+    publishOptions: PublishOptions = {},
+  ): Promise<number> {
     const { key, signal, ...options } = checkOptions(publishOptions, arguments);
     if (TIMING.some((name) => (options as ScheduleOptions)[name] !== undefined))
-      throw new HeadwayError('invalid_option', 'a scheduled event has no id yet; use schedule() instead of publish()');
+      throw new HeadwayError(
+        'invalid_option',
+        'a scheduled event has no id yet; use schedule() instead of publish()',
+      );
     return (await this.#publish(bus, checkData({ ...options, topic, data }), key, signal)).id;
   }
 
   /** Publishes up to 4096 events, all or none, and returns their ids. */
-  publishMany<T = unknown>(bus: string, events: Iterable<NewEvent<T>>, options?: KeyOptions): Promise<number[]>;
+  publishMany<T = unknown>(
+    bus: string,
+    events: Iterable<NewEvent<T>>,
+    options?: KeyOptions,
+  ): Promise<number[]>;
   publishMany(bus: string, events: Iterable<NewEvent>, options?: KeyOptions): Promise<number[]>;
-  async publishMany(bus: string, events: Iterable<NewEvent>, options: KeyOptions = {}): Promise<number[]> {
+  async publishMany(
+    bus: string,
+    events: Iterable<NewEvent>,
+    options: KeyOptions = {},
+  ): Promise<number[]> {
     const { key, signal, ...rest } = checkOptions(options, arguments);
     refuseUnknown(rest);
-    if (events as unknown !== '' && (typeof events !== 'object' || events === null || !(Symbol.iterator in events)))
-      throw new HeadwayError('invalid_option', 'the events must be an array of objects with a topic and data');
+    if (
+      (events as unknown) !== '' &&
+      (typeof events !== 'object' || events === null || !(Symbol.iterator in events))
+    )
+      throw new HeadwayError(
+        'invalid_option',
+        'the events must be an array of objects with a topic and data',
+      );
     const { firstId, count } = await this.#publish(bus, [...events].map(checkData), key, signal);
     return Array.from({ length: count }, (_, index) => firstId + index);
   }
 
   /**
-   * Publishes an event later or periodically. Returns when it is due, and the key that cancels it. A missing bus is created
-   * as a durable one. A recurring event that exists with the same topic, data and period keeps its time.
+   * Publishes an event later or periodically. Returns when it is due, and the key that cancels it.
+   * A missing bus is created as a durable one. A recurring event that exists with the same topic,
+   * data and period keeps its time.
    */
-  async schedule<T = unknown>(bus: string, topic: string, data: T, scheduleOptions: ScheduleOptions = {}):
-      Promise<{ at: number, key: string }> {
+  async schedule<T = unknown>(
+    bus: string,
+    topic: string,
+    data: T,
+    scheduleOptions: ScheduleOptions = {},
+  ): Promise<{ at: number; key: string }> {
     const { key: givenKey, signal, at, ...options } = checkOptions(scheduleOptions);
     const recurs = options.everyMs !== undefined || options.cron !== undefined;
     if (at === undefined && options.delayMs === undefined && !recurs)
-      throw new HeadwayError('invalid_option', 'schedule() needs one of the options delayMs, at, everyMs and cron');
+      throw new HeadwayError(
+        'invalid_option',
+        'schedule() needs one of the options delayMs, at, everyMs and cron',
+      );
     if (givenKey === undefined && (recurs || options.replace))
-      throw new HeadwayError('invalid_option', 'everyMs, cron and replace need the option key, which names the event');
+      throw new HeadwayError(
+        'invalid_option',
+        'everyMs, cron and replace need the option key, which names the event',
+      );
     const key = givenKey ?? randomUUID();
     const event = checkData({ ...options, topic, data, at: toEpochMs('at', at) });
     const request = this.#createPublish(bus, event, key, signal);
     await this.#ensureDurable(bus, signal);
     let attempts = 0;
-    const answer = await retrying(() => {
-      attempts++;
-      return this.#send(this.#calls, request);
-    }, { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
+    const answer = await retrying(
+      () => {
+        attempts++;
+        return this.#send(this.#calls, request);
+      },
+      { retryMs: this.#retryMs, effect: 'idempotent', key, signal },
+    );
     if (answer.inMemory && this.#volatileBuses.size < this.#volatileBuses.add(bus).size) {
-      this.#warn(`bus "${bus}" is in memory, so a logout or a reboot loses its scheduled events; ` +
-        `to keep them, run: headway set ${bus} --storage=durable`);
+      this.#warn(
+        `bus "${bus}" is in memory, so a logout or a reboot loses its scheduled events; ` +
+          `to keep them, run: headway set ${bus} --storage=durable`,
+      );
     }
     if (hasKeptItsTime(event, answer.at))
-      this.#warn(`the recurring event "${key}" is unchanged and keeps its time; to move it, call cancelScheduled() first`);
+      this.#warn(
+        `the recurring event "${key}" is unchanged and keeps its time; to move it, call cancelScheduled() first`,
+      );
     // After a lost answer, the earlier event may be this one.
     if (answer.duplicate && attempts === 1 && !recurs && !options.replace)
-      this.#warn(`nothing was scheduled, because key "${key}" was already used for this event; to schedule it anyway, pass replace: true`);
+      this.#warn(
+        `nothing was scheduled, because key "${key}" was already used for this event; to schedule it anyway, pass replace: true`,
+      );
     if (answer.tokenExpiresAt !== undefined)
-      this.#warn(`the token expires before the scheduled event "${key}" is due; renew it, or the event will be refused`);
+      this.#warn(
+        `the token expires before the scheduled event "${key}" is due; renew it, or the event will be refused`,
+      );
     return { at: answer.at, key };
   }
 
   /** Lists the scheduled events, soonest first, or those that were refused when they were due. */
-  async listScheduled<T = Data>(bus: string, options: Limit & Abortable & { state?: 'refused' } = {}): Promise<ScheduledEvent<T>[]> {
+  async listScheduled<T = Data>(
+    bus: string,
+    options: Limit & Abortable & { state?: 'refused' } = {},
+  ): Promise<ScheduledEvent<T>[]> {
     const { limit, signal, ...query } = checkOptions(options, arguments);
-    const events: ScheduledEvent<T>[] = await this.#list(`${busPath(bus)}/scheduled`, 'events', query, { limit, signal });
+    const events: ScheduledEvent<T>[] = await this.#list(
+      `${busPath(bus)}/scheduled`,
+      'events',
+      query,
+      { limit, signal },
+    );
     events.forEach(({ event }) => completeEvent(event));
     return events;
   }
 
   /** Returns whether an event with this key was waiting. */
-  async cancelScheduled(bus: string, key: string, options: Abortable & { state?: 'refused' } = {}): Promise<boolean> {
+  async cancelScheduled(
+    bus: string,
+    key: string,
+    options: Abortable & { state?: 'refused' } = {},
+  ): Promise<boolean> {
     const { signal, ...query } = checkOptions(options, arguments);
-    return (await this.#json('DELETE', `${busPath(bus)}/scheduled`, { query: { ...query, key }, signal })).count > 0;
+    return (
+      (
+        await this.#json('DELETE', `${busPath(bus)}/scheduled`, {
+          query: { ...query, key },
+          signal,
+        })
+      ).count > 0
+    );
   }
 
   /**
-   * The events of a bus, each once and in order. It connects when the loop starts, and ends when the bus
-   * is closed or `signal` is aborted. Without `after`, `last` or `since`, it starts with the next new event.
+   * The events of a bus, each once and in order. It connects when the loop starts, and ends when
+   * the bus is closed or `signal` is aborted. Without `after`, `last` or `since`, it starts with
+   * the next new event.
    */
-  subscribe<T = Data>(bus: string, options: SubscribeOptions = {}): AsyncGenerator<ReceivedEvent<T>, void> {
+  subscribe<T = Data>(
+    bus: string,
+    options: SubscribeOptions = {},
+  ): AsyncGenerator<ReceivedEvent<T>, void> {
     const { values, ...selection } = checkOptions(options);
     return this.#stream(bus, selection, { follows: true, tracksValues: Boolean(values) });
   }
@@ -183,11 +318,13 @@ export class Client {
     const stream = this.#stream<T>(bus, selection, { follows: false, tracksValues: false });
     checkRange('limit', limit, 1);
     // A stream would take a missing bus for an empty one.
-    await this.#json('GET', `${busPath(bus)}/log`, { query: { before: 1, topic: selection.topics }, signal: selection.signal });
+    await this.#json('GET', `${busPath(bus)}/log`, {
+      query: { before: 1, topic: selection.topics },
+      signal: selection.signal,
+    });
     const events = [];
     for await (const event of stream) {
-      if (events.push(event) >= limit)
-        break;
+      if (events.push(event) >= limit) break;
     }
     return events;
   }
@@ -202,37 +339,76 @@ export class Client {
   }
 
   /** Returns a ticket with which the web pages of `origin` can read the bus. */
-  async createTicket(bus: string, origin: string, ticketOptions: TicketOptions = {}): Promise<string> {
+  async createTicket(
+    bus: string,
+    origin: string,
+    ticketOptions: TicketOptions = {},
+  ): Promise<string> {
     const { signal, ...options } = checkOptions(ticketOptions, arguments);
     const body = this.#transport.codec.encode('the options', { ...options, bus, origin });
     return (await this.#call({ method: 'POST', path: '/tickets', body, signal }, 'read')).ticket;
   }
 
-  /** Creates a bus, unless it exists with these options. A `queue` is durable, and never drops a job. */
-  async createBus(bus: string, busOptions: BusOptions & Abortable & { queue?: boolean } = {}): Promise<BusInfo> {
+  /**
+   * Creates a bus, unless it exists with these options. A `queue` is durable, and never drops a
+   * job.
+   */
+  async createBus(
+    bus: string,
+    busOptions: BusOptions & Abortable & { queue?: boolean } = {},
+  ): Promise<BusInfo> {
     const { queue, signal, ...options } = checkOptions(busOptions, arguments);
-    const info = await putBus({ ...queue && QUEUE, ...options }, (body) => this.#json('PUT', busPath(bus), { body, signal }));
+    const info = await putBus({ ...(queue && QUEUE), ...options }, (body) =>
+      this.#json('PUT', busPath(bus), { body, signal }),
+    );
     if ('conflict' in info && info.conflict === 'cluster-unchecked')
-      this.#warn(`the database is unavailable, so bus "${bus}" is local to this machine, even if the cluster has one of that name`);
+      this.#warn(
+        `the database is unavailable, so bus "${bus}" is local to this machine, even if the cluster has one of that name`,
+      );
     return info;
   }
 
   /** Creates a consumer group, or changes the options of an existing one. */
-  async createGroup(bus: string, group: string, options: GroupOptions & Abortable = {}): Promise<GroupInfo> {
+  async createGroup(
+    bus: string,
+    group: string,
+    options: GroupOptions & Abortable = {},
+  ): Promise<GroupInfo> {
     const { signal, ...body } = checkOptions(options, arguments);
     return this.#json('PUT', groupPath(bus, group), { body, signal });
   }
 
-  /** Runs `handler` for each job of the group until SIGTERM, SIGINT or `signal`, and then finishes the running jobs. */
-  async work<T = Data>(bus: string, group: string, handler: Handler<T>, options: WorkOptions = {}): Promise<void> {
-    await new Worker(this.#transport, { bus, group, retryMs: this.#retryMs, warn: this.#warn }, handler, options).run();
+  /**
+   * Runs `handler` for each job of the group until SIGTERM, SIGINT or `signal`, and then finishes
+   * the running jobs.
+   */
+  async work<T = Data>(
+    bus: string,
+    group: string,
+    handler: Handler<T>,
+    options: WorkOptions = {},
+  ): Promise<void> {
+    await new Worker(
+      this.#transport,
+      { bus, group, retryMs: this.#retryMs, warn: this.#warn },
+      handler,
+      options,
+    ).run();
   }
 
-  /** Waits until a job is finished, also across restarts of headwayd. Returns its result, or throws JobFailed. */
+  /**
+   * Waits until a job is finished, also across restarts of headwayd. Returns its result, or throws
+   * JobFailed.
+   */
   async wait<T = Data>(bus: string, id: number, options: WaitOptions = {}): Promise<T> {
     const { jobs, more } = await this.#awaitJobs(bus, { id: checkRange('the id', id, 1) }, options);
     // The jobs of several groups may not fit into one page.
-    return resultOf(id, more ? await this.listJobs(bus, { ids: [id], group: options.group, signal: options.signal }) : jobs);
+    return resultOf(
+      id,
+      more
+        ? await this.listJobs(bus, { ids: [id], group: options.group, signal: options.signal })
+        : jobs,
+    );
   }
 
   /** Waits until no job is waiting, running or retrying. */
@@ -242,15 +418,36 @@ export class Client {
 
   /** Lists jobs. Without `ids` and `states`, these are the unfinished and the failed ones. */
   async listJobs(bus: string, options: JobSelection & Limit = {}): Promise<JobInfo[]> {
-    const { ids, group, states, topics, principal, limit = Infinity, signal, ...rest } = checkOptions(options);
+    const {
+      ids,
+      group,
+      states,
+      topics,
+      principal,
+      limit = Infinity,
+      signal,
+      ...rest
+    } = checkOptions(options);
     refuseUnknown(rest);
     checkRange('limit', limit, 1);
-    const query = { group, state: joinList('states', states), topic: checkList('topics', topics), principal };
+    const query = {
+      group,
+      state: joinList('states', states),
+      topic: checkList('topics', topics),
+      principal,
+    };
     const left = [...new Set(checkList('ids', ids))].sort((a, b) => Number(a) - Number(b));
     let jobs: JobInfo[] = [];
     do {
       const id = left.splice(0, IDS_MAX);
-      jobs = jobs.concat(await this.#list(`${busPath(bus)}/jobs`, 'jobs', { id, ...query }, { limit: limit - jobs.length, signal }));
+      jobs = jobs.concat(
+        await this.#list(
+          `${busPath(bus)}/jobs`,
+          'jobs',
+          { id, ...query },
+          { limit: limit - jobs.length, signal },
+        ),
+      );
     } while (left.length > 0 && jobs.length < limit);
     jobs.forEach(({ event }) => event && completeEvent(event));
     return jobs;
@@ -269,15 +466,23 @@ export class Client {
   }
 
   /**
-   * Calls any route that is not a stream. Returns the JSON value of the answer, or else its text. GET and
-   * PUT are repeated after a lost connection. Other methods then fail, with `inDoubt`.
+   * Calls any route that is not a stream. Returns the JSON value of the answer, or else its text.
+   * GET and PUT are repeated after a lost connection. Other methods then fail, with `inDoubt`.
    */
   async request<T = Data>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
     const { query, body, signal, ...rest } = checkOptions(options);
     refuseUnknown(rest);
     if (!/^[A-Z]+$/.test(method) || !/^\/[!"$-~]*$/.test(path))
-      throw new HeadwayError('invalid_request', 'expected a method such as GET, and a percent-encoded path that starts with a slash');
-    return this.#json(method, path, { query, body, signal }, { silenceMs: ANY_POLL_MS + SILENCE_MS, mayBeText: true });
+      throw new HeadwayError(
+        'invalid_request',
+        'expected a method such as GET, and a percent-encoded path that starts with a slash',
+      );
+    return this.#json(
+      method,
+      path,
+      { query, body, signal },
+      { silenceMs: ANY_POLL_MS + SILENCE_MS, mayBeText: true },
+    );
   }
 
   /** Closes the idle connections. The client stays usable. */
@@ -285,18 +490,28 @@ export class Client {
     this.#transport.closeIdle();
   }
 
-  #json<T = Data>(method: string, path: string, { query, body, signal }: RequestOptions, more: Partial<Request> = {}): Promise<T> {
+  #json<T = Data>(
+    method: string,
+    path: string,
+    { query, body, signal }: RequestOptions,
+    more: Partial<Request> = {},
+  ): Promise<T> {
     const json = body === undefined ? undefined : this.#transport.codec.encode('the request', body);
     // A PUT to a topic publishes an event.
     const isIdempotent = method === 'PUT' && !/^\/bus\/[^/]+\/topics\//.test(path);
-    return this.#call({ method, path: withQuery(path, query), body: json, signal, ...more },
-      ['GET', 'HEAD'].includes(method) ? 'read' : isIdempotent ? 'idempotent' : 'once');
+    return this.#call(
+      { method, path: withQuery(path, query), body: json, signal, ...more },
+      ['GET', 'HEAD'].includes(method) ? 'read' : isIdempotent ? 'idempotent' : 'once',
+    );
   }
 
   #call(request: Request, effect: RetryPolicy['effect']): Promise<Data> {
     request.isUnrepeatable = effect === 'once';
     // A program that polls with request() decides itself how many polls it has.
-    const attempt = () => LONG_POLL.test(request.path) ? this.#transport.send(request) : this.#send(this.#calls, request);
+    const attempt = () =>
+      LONG_POLL.test(request.path)
+        ? this.#transport.send(request)
+        : this.#send(this.#calls, request);
     return retrying(attempt, { retryMs: this.#retryMs, effect, signal: request.signal });
   }
 
@@ -306,40 +521,75 @@ export class Client {
 
   #createPublish(bus: string, events: object, key: string, signal?: AbortSignal): Request {
     if (typeof key !== 'string' || !/^[\w.:@/+=-]{1,128}$/.test(key))
-      throw new HeadwayError('invalid_option', `invalid key ${JSON.stringify(key)}; expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -`);
+      throw new HeadwayError(
+        'invalid_option',
+        `invalid key ${JSON.stringify(key)}; expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -`,
+      );
     const body = this.#transport.codec.encode('the event', events);
-    return { method: 'POST', path: `${busPath(bus)}/events`, body, headers: ['Idempotency-Key', key], signal };
+    return {
+      method: 'POST',
+      path: `${busPath(bus)}/events`,
+      body,
+      headers: ['Idempotency-Key', key],
+      signal,
+    };
   }
 
-  /** A refusal is left to the publish, which needs less permission, and whose answer tells if the bus is in memory. */
+  /**
+   * A refusal is left to the publish, which needs less permission, and whose answer tells if the
+   * bus is in memory.
+   */
   async #ensureDurable(bus: string, signal?: AbortSignal): Promise<void> {
     try {
       await this.#json('GET', busPath(bus), { signal });
     } catch (error) {
       const isMissing = hasCode(error, 'session_not_found', 'closed');
-      if (!(error instanceof HeadwayError) || isTransient(error))
-        throw error;
-      if (isMissing)
-        await this.#createDurable(bus, signal);
+      if (!(error instanceof HeadwayError) || isTransient(error)) throw error;
+      if (isMissing) await this.#createDurable(bus, signal);
     }
   }
 
   /** A bus that has just been closed keeps its name for a moment. */
   async #createDurable(bus: string, signal?: AbortSignal): Promise<void> {
-    const put = (body: BusOptions) => this.#send(this.#calls, { method: 'PUT', path: busPath(bus), body: JSON.stringify(body), signal });
+    const put = (body: BusOptions) =>
+      this.#send(this.#calls, {
+        method: 'PUT',
+        path: busPath(bus),
+        body: JSON.stringify(body),
+        signal,
+      });
     for (let attempts = 0; attempts < CLOSING_ATTEMPTS; attempts++) {
-      if (!await putBus({ storage: 'persistent' }, put).then(() => false, (error) => hasCode(error, 'closed')))
+      if (
+        !(await putBus({ storage: 'persistent' }, put).then(
+          () => false,
+          (error) => hasCode(error, 'closed'),
+        ))
+      )
         return;
       await sleep(100, signal);
     }
   }
 
-  #publish(bus: string, events: object, key: string = randomUUID(), signal?: AbortSignal): Promise<Data> {
+  #publish(
+    bus: string,
+    events: object,
+    key: string = randomUUID(),
+    signal?: AbortSignal,
+  ): Promise<Data> {
     const request = this.#createPublish(bus, events, key, signal);
-    return retrying(() => this.#send(this.#calls, request), { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
+    return retrying(() => this.#send(this.#calls, request), {
+      retryMs: this.#retryMs,
+      effect: 'idempotent',
+      key,
+      signal,
+    });
   }
 
-  async #awaitJobs(bus: string, query: Query, options: WaitOptions): Promise<{ jobs: JobInfo[], more: boolean }> {
+  async #awaitJobs(
+    bus: string,
+    query: Query,
+    options: WaitOptions,
+  ): Promise<{ jobs: JobInfo[]; more: boolean }> {
     const { group, timeoutMs = Infinity, signal, ...rest } = checkOptions(options);
     refuseUnknown(rest);
     const deadline = performance.now() + checkRange('timeoutMs', timeoutMs, 0);
@@ -348,10 +598,14 @@ export class Client {
     const poll = async () => {
       const ask = (slots: Semaphore, waitMs: number) => {
         const path = withQuery(`${busPath(bus)}/jobs`, { ...query, group, wait: `${waitMs}ms` });
-        return this.#send(slots, { method: 'GET', path, silenceMs: waitMs + POLL_SLACK_MS, signal });
+        return this.#send(slots, {
+          method: 'GET',
+          path,
+          silenceMs: waitMs + POLL_SLACK_MS,
+          signal,
+        });
       };
-      if (!this.#polls.isFull)
-        return ask(this.#polls, Math.ceil(Math.min(leftMs(), POLL_MS)));
+      if (!this.#polls.isFull) return ask(this.#polls, Math.ceil(Math.min(leftMs(), POLL_MS)));
       // Waiting for a free connection could take as long as the jobs of other calls.
       await sleep(Math.min(backoff.nextMs(), leftMs()), signal);
       return ask(this.#calls, 0);
@@ -360,19 +614,26 @@ export class Client {
     do {
       try {
         const page = await retrying(poll, { deadline, effect: 'read', signal });
-        if (page.finished)
-          return page;
+        if (page.finished) return page;
       } catch (error) {
-        if (!isTransient(error))
-          throw error;
+        if (!isTransient(error)) throw error;
         cause = error;
       }
     } while (leftMs() > 0 && cause === undefined);
     const what = query.id === undefined ? 'the jobs' : `job ${query.id}`;
-    throw new HeadwayError('timeout', `${what} of bus "${bus}" did not finish within ${timeoutMs} ms${cause ? `: ${cause.message}` : ''}`, { cause });
+    throw new HeadwayError(
+      'timeout',
+      `${what} of bus "${bus}" did not finish within ${timeoutMs} ms${cause ? `: ${cause.message}` : ''}`,
+      { cause },
+    );
   }
 
-  async #list(path: string, member: string, query: Query, { limit = Infinity, signal }: Limit & Abortable): Promise<Data[]> {
+  async #list(
+    path: string,
+    member: string,
+    query: Query,
+    { limit = Infinity, signal }: Limit & Abortable,
+  ): Promise<Data[]> {
     const items = [];
     let page;
     checkRange('limit', limit, 1);
@@ -384,17 +645,38 @@ export class Client {
     return items;
   }
 
-  #stream<T>(bus: string, options: Omit<HistoryOptions, 'limit'>, { follows, tracksValues }: { follows: boolean, tracksValues: boolean }):
-      AsyncGenerator<ReceivedEvent<T>, void> {
-    const { topics, types, after, before, last, since, until, signal, ...rest } = checkOptions(options);
+  #stream<T>(
+    bus: string,
+    options: Omit<HistoryOptions, 'limit'>,
+    { follows, tracksValues }: { follows: boolean; tracksValues: boolean },
+  ): AsyncGenerator<ReceivedEvent<T>, void> {
+    const { topics, types, after, before, last, since, until, signal, ...rest } =
+      checkOptions(options);
     refuseUnknown(rest);
     if (after !== undefined && !/^\d+(@[\w-]+)?$/.test(String(after)))
-      throw new HeadwayError('invalid_option', `after must be an event id or a position, not "${after}"`);
+      throw new HeadwayError(
+        'invalid_option',
+        `after must be an event id or a position, not "${after}"`,
+      );
     const path = withQuery(`${busPath(bus)}/events`, {
-      topic: checkList('topics', topics), types: joinList('types', types), after, before, last,
-      since: formatTime('since', since), until: formatTime('until', until),
-      values: tracksValues || undefined, follow: follows ? undefined : false,
+      topic: checkList('topics', topics),
+      types: joinList('types', types),
+      after,
+      before,
+      last,
+      since: formatTime('since', since),
+      until: formatTime('until', until),
+      values: tracksValues || undefined,
+      follow: follows ? undefined : false,
     });
-    return new Subscription<T>(this.#transport, { bus, path, follows, tracksValues, retryMs: this.#retryMs, signal, warn: this.#warn }).events();
+    return new Subscription<T>(this.#transport, {
+      bus,
+      path,
+      follows,
+      tracksValues,
+      retryMs: this.#retryMs,
+      signal,
+      warn: this.#warn,
+    }).events();
   }
 }

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Turns arguments into paths and members. Anything that would change its meaning on the way is refused.
+// Turns arguments into paths and members. Anything that would change its meaning on the way is
+// refused.
 import { HeadwayError } from './errors.js';
 import type { Event, Query } from './types.js';
 
 function checkName(kind: string, name: string, length: number): string {
   if (typeof name === 'string' && name.length <= length && /^(?!\.\.?$)[\w.~-]+$/.test(name))
     return name;
-  throw new HeadwayError('invalid_name',
-    `invalid ${kind} name ${JSON.stringify(name)}; expected 1 to ${length} characters from A-Z a-z 0-9 . _ ~ -`);
+  throw new HeadwayError(
+    'invalid_name',
+    `invalid ${kind} name ${JSON.stringify(name)}; expected 1 to ${length} characters from A-Z a-z 0-9 . _ ~ -`,
+  );
 }
 
 export function busPath(bus: string): string {
@@ -19,22 +22,35 @@ export function groupPath(bus: string, group: string): string {
 }
 
 /** In a URL, an empty list would be no parameter at all, and select everything. */
-export function checkList<T>(name: string, list: readonly T[] | undefined): readonly T[] | undefined {
-  if (list === undefined || (Array.isArray(list) && list.length > 0))
-    return list;
-  throw new HeadwayError('invalid_option', `${name} must be an array that is not empty; omit it to select all`);
+export function checkList<T>(
+  name: string,
+  list: readonly T[] | undefined,
+): readonly T[] | undefined {
+  if (list === undefined || (Array.isArray(list) && list.length > 0)) return list;
+  throw new HeadwayError(
+    'invalid_option',
+    `${name} must be an array that is not empty; omit it to select all`,
+  );
 }
 
 export function joinList(name: string, list: readonly string[] | undefined): string | undefined {
   if (checkList(name, list)?.some((item) => !/^[^,]+$/.test(item)))
-    throw new HeadwayError('invalid_option', `an item of ${name} must not be empty or contain a comma`);
+    throw new HeadwayError(
+      'invalid_option',
+      `an item of ${name} must not be empty or contain a comma`,
+    );
   return list?.join(',');
 }
 
 /** An object such as a URL or the id of a database has a text of its own. */
 function hasText(value: unknown): boolean {
   if (typeof value === 'object')
-    return value !== null && !(value instanceof RegExp) && typeof value.toString === 'function' && value.toString !== Object.prototype.toString;
+    return (
+      value !== null &&
+      !(value instanceof RegExp) &&
+      typeof value.toString === 'function' &&
+      value.toString !== Object.prototype.toString
+    );
   return ['string', 'number', 'bigint', 'boolean'].includes(typeof value);
 }
 
@@ -42,7 +58,10 @@ export function withQuery(path: string, query: Query = {}): string {
   for (const [name, values] of Object.entries(query)) {
     for (const value of values === undefined ? [] : [values].flat()) {
       if (!hasText(value))
-        throw new HeadwayError('invalid_option', `${name} must be a string or a number, not ${value === null ? null : typeof value}`);
+        throw new HeadwayError(
+          'invalid_option',
+          `${name} must be a string or a number, not ${value === null ? null : typeof value}`,
+        );
       const text = String(typeof value === 'boolean' ? Number(value) : value);
       if (/\p{Surrogate}/u.test(text))
         throw new HeadwayError('invalid_option', `${name} contains half of a surrogate pair`);
@@ -55,16 +74,25 @@ export function withQuery(path: string, query: Query = {}): string {
 /** A number that is a plausible time in seconds would be read as one in 1970. */
 export function toEpochMs<T>(name: string, time: Date | T): number | T {
   if (typeof time === 'number' && time >= 1e9 && time < 1e11)
-    throw new HeadwayError('invalid_option', `${name} is ${time}, which looks like seconds; expected a Date or milliseconds since 1970`);
+    throw new HeadwayError(
+      'invalid_option',
+      `${name} is ${time}, which looks like seconds; expected a Date or milliseconds since 1970`,
+    );
   if (time instanceof Date && Number.isNaN(time.getTime()))
     throw new HeadwayError('invalid_option', `${name} is an invalid Date`);
   return time instanceof Date ? time.getTime() : time;
 }
 
-export function formatTime(name: string, time: Date | string | number | undefined): string | undefined {
+export function formatTime(
+  name: string,
+  time: Date | string | number | undefined,
+): string | undefined {
   // A small number is meant as a duration.
   if (typeof time === 'number' && !(time >= 1e9))
-    throw new HeadwayError('invalid_option', `${name} is ${time}; expected a Date, milliseconds since 1970, or a duration such as '10m'`);
+    throw new HeadwayError(
+      'invalid_option',
+      `${name} is ${time}; expected a Date, milliseconds since 1970, or a duration such as '10m'`,
+    );
   const ms = toEpochMs(name, time);
   return typeof ms === 'number' ? `@${(ms / 1000).toFixed(3)}` : ms;
 }

@@ -11,7 +11,10 @@ interface Particulars {
 /** A refusal by headwayd, a failure to reach it, or an argument that cannot be sent. */
 export class HeadwayError extends Error {
   override name = 'HeadwayError';
-  /** The code of the HTTP API, such as `bus_full`, or one of the client's own (see README.md). A 401 and a proxy's answer have none. */
+  /**
+   * The code of the HTTP API, such as `bus_full`, or one of the client's own (see README.md). A 401
+   * and a proxy's answer have none.
+   */
   readonly code?: string;
   /** The HTTP status, if the error is an answer. */
   readonly status?: number;
@@ -22,7 +25,11 @@ export class HeadwayError extends Error {
   /** The idempotency key of a publish, with which it can be repeated safely. */
   key?: string;
 
-  constructor(code: string | undefined, message: string, { status, details = {}, inDoubt = false, cause }: Particulars = {}) {
+  constructor(
+    code: string | undefined,
+    message: string,
+    { status, details = {}, inDoubt = false, cause }: Particulars = {},
+  ) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.status = status;
@@ -40,8 +47,11 @@ export class JobFailed extends HeadwayError {
 
   constructor(job: JobInfo) {
     const outcome = { failed: 'has failed', cancelled: 'was cancelled' }[job.state as string];
-    super('job_failed', `job ${job.id} of group "${job.group}" ${outcome ?? 'has an unknown outcome'}` +
-      (job.reason ? `: ${job.reason}` : ''));
+    super(
+      'job_failed',
+      `job ${job.id} of group "${job.group}" ${outcome ?? 'has an unknown outcome'}` +
+        (job.reason ? `: ${job.reason}` : ''),
+    );
     this.state = job.state;
     this.reason = job.reason;
   }
@@ -54,23 +64,33 @@ export class PermanentFailure extends Error {
 
 const DAY_MS = 86_400_000;
 
-/** Thrown by a handler to fail the attempt and choose the delay before the next one, up to a day. */
+/**
+ * Thrown by a handler to fail the attempt and choose the delay before the next one, up to a day.
+ */
 export class Retry extends Error {
   override name = 'Retry';
   readonly delayMs?: number;
 
-  constructor(reason = 'the handler asked for a retry', options: { delayMs?: number, cause?: unknown } = {}) {
+  constructor(
+    reason = 'the handler asked for a retry',
+    options: { delayMs?: number; cause?: unknown } = {},
+  ) {
     const { delayMs, cause, ...rest } = checkOptions(options);
     super(reason, cause === undefined ? undefined : { cause });
     if (typeof reason !== 'string')
-      throw new HeadwayError('invalid_option', "the first argument of Retry is the reason, as in new Retry('busy', { delayMs })");
+      throw new HeadwayError(
+        'invalid_option',
+        "the first argument of Retry is the reason, as in new Retry('busy', { delayMs })",
+      );
     refuseUnknown(rest);
-    this.delayMs = delayMs === undefined ? undefined : Math.ceil(checkRange('delayMs', delayMs, 0, DAY_MS));
+    this.delayMs =
+      delayMs === undefined ? undefined : Math.ceil(checkRange('delayMs', delayMs, 0, DAY_MS));
   }
 }
 
 /**
- * Thrown by a handler to have its job start again later, without using an attempt. After a day, it starts again in any case.
+ * Thrown by a handler to have its job start again later, without using an attempt. After a day, it
+ * starts again in any case.
  * A negative delay, as for a time that has just passed, counts as 0.
  */
 export class Postpone extends Error {
@@ -80,30 +100,53 @@ export class Postpone extends Error {
   constructor(reason: string, options: { delayMs: number }) {
     super(reason);
     if (typeof reason !== 'string')
-      throw new HeadwayError('invalid_option', "the first argument of Postpone is the reason, as in new Postpone('busy', { delayMs })");
+      throw new HeadwayError(
+        'invalid_option',
+        "the first argument of Postpone is the reason, as in new Postpone('busy', { delayMs })",
+      );
     const { delayMs, ...rest } = checkOptions(options);
     refuseUnknown(rest);
     this.delayMs = delayMs < 0 ? 0 : Math.min(Math.ceil(checkRange('delayMs', delayMs, 0)), DAY_MS);
   }
 }
 
-// A program can load both the ES module and the CommonJS copy, and `instanceof` must not depend on which it has.
-for (const [name, kind] of Object.entries({ HeadwayError, JobFailed, PermanentFailure, Postpone, Retry })) {
+// A program can load both the ES module and the CommonJS copy, and `instanceof` must not depend on
+// which it has.
+for (const [name, kind] of Object.entries({
+  HeadwayError,
+  JobFailed,
+  PermanentFailure,
+  Postpone,
+  Retry,
+})) {
   const brand = Symbol.for(`headway-client.${name}`);
   Object.defineProperty(kind.prototype, brand, { value: true });
   Object.defineProperty(kind, Symbol.hasInstance, {
     value(this: unknown, value: unknown) {
-      return this === kind ? brand in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
+      return this === kind
+        ? brand in Object(value)
+        : Function.prototype[Symbol.hasInstance].call(this, value);
     },
   });
 }
 
 /** Options that people try, with what they need instead. */
-const GUESSES = new Map(Object.entries({
-  timeout: 'timeoutMs in work(), wait() and createGroup(), and elsewhere signal: AbortSignal.timeout(MS)',
-  delay: 'delayMs in schedule(), new Retry() and new Postpone()', every: 'everyMs in schedule()', ttl: 'ttlMs', lease: 'leaseMs',
-  retryFor: 'retryMs', retries: 'attempts', meta: '_meta', bigint: 'bigInt', timezone: 'timeZone', tz: 'timeZone',
-}));
+const GUESSES = new Map(
+  Object.entries({
+    timeout:
+      'timeoutMs in work(), wait() and createGroup(), and elsewhere signal: AbortSignal.timeout(MS)',
+    delay: 'delayMs in schedule(), new Retry() and new Postpone()',
+    every: 'everyMs in schedule()',
+    ttl: 'ttlMs',
+    lease: 'leaseMs',
+    retryFor: 'retryMs',
+    retries: 'attempts',
+    meta: '_meta',
+    bigint: 'bigInt',
+    timezone: 'timeZone',
+    tz: 'timeZone',
+  }),
+);
 const FLAGS = ['untilEmpty', 'values', 'queue', 'bigInt'];
 
 /** @internal */
@@ -113,49 +156,68 @@ export function hasCode(error: unknown, ...codes: string[]): boolean {
 
 /** @internal */
 export function checkRange(name: string, value: number, least: number, most = Infinity): number {
-  if (typeof value === 'number' && value >= least && value <= most)
-    return value;
+  if (typeof value === 'number' && value >= least && value <= most) return value;
   const range = most === Infinity ? `of at least ${least}` : `from ${least} to ${most}`;
-  throw new HeadwayError('invalid_option', `${name} must be a number ${range}, not ${typeof value === 'string' ? `the string "${value}"` : String(value)}`);
+  throw new HeadwayError(
+    'invalid_option',
+    `${name} must be a number ${range}, not ${typeof value === 'string' ? `the string "${value}"` : String(value)}`,
+  );
 }
 
 let hasWarnedOfOptions = false;
 
 function holdsNoOption(value: unknown): boolean {
-  return ['number', 'boolean', 'function'].includes(typeof value) || ((value instanceof Map || value instanceof Set) && value.size === 0);
+  return (
+    ['number', 'boolean', 'function'].includes(typeof value) ||
+    ((value instanceof Map || value instanceof Set) && value.size === 0)
+  );
 }
 
 /**
- * @internal Destructuring would accept a number or a string, and find no option in it. A method that is correct without its
- * options passes `all` its arguments, and then only warns.
+ * @internal Destructuring would accept a number or a string, and find no option in it. A method
+ * that is correct without its options passes `all` its arguments, and then only warns.
  */
 export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
-  // As the callback of map() or forEach(), a method gets an index and the array as the last of all its arguments.
-  if (typeof options === 'number' && Array.isArray(all[all.length - 1]))
-    return {} as O;
+  // As the callback of map() or forEach(), a method gets an index and the array as the last of all
+  // its arguments.
+  if (typeof options === 'number' && Array.isArray(all[all.length - 1])) return {} as O;
   // Such as the result of `isUrgent && { key }`.
   if ((!options && options !== null) || (Array.isArray(options) && options.length === 0))
     return {} as O;
-  if (options instanceof AbortSignal)
-    return { signal: options } as O;
+  if (options instanceof AbortSignal) return { signal: options } as O;
   if (all.length > 0 && holdsNoOption(options)) {
     if (!hasWarnedOfOptions)
-      process.emitWarning(`headway: expected an object with options; this ${typeof options} has none and is ignored`);
+      process.emitWarning(
+        `headway: expected an object with options; this ${typeof options} has none and is ignored`,
+      );
     hasWarnedOfOptions = true;
     return {} as O;
   }
   const refuse = (message: string) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
-    throw refuse(`expected an object with options, not ${options === null ? null : typeof options}`);
+    throw refuse(
+      `expected an object with options, not ${options === null ? null : typeof options}`,
+    );
   if (Symbol.iterator in options || options instanceof Date || options instanceof URL)
     throw refuse(`expected an object with options, not an instance of ${options.constructor.name}`);
   for (const [name, value] of Object.entries(options)) {
     if (GUESSES.has(name) && value !== undefined)
       throw refuse(`unknown option "${name}"; use ${GUESSES.get(name)}`);
-    if (FLAGS.includes(name) && typeof value === 'string' && /^(0|false|f|no|n|off|null|undefined)$/i.test(value.trim()))
+    if (
+      FLAGS.includes(name) &&
+      typeof value === 'string' &&
+      /^(0|false|f|no|n|off|null|undefined)$/i.test(value.trim())
+    )
       throw refuse(`${name} must be true or false, not "${value}"`);
-    if (name === 'signal' && value !== undefined && value !== null && typeof value.addEventListener !== 'function')
-      throw refuse('signal must be an AbortSignal, such as the member signal of an AbortController');
+    if (
+      name === 'signal' &&
+      value !== undefined &&
+      value !== null &&
+      typeof value.addEventListener !== 'function'
+    )
+      throw refuse(
+        'signal must be an AbortSignal, such as the member signal of an AbortController',
+      );
   }
   return options;
 }
@@ -164,5 +226,8 @@ export function checkOptions<O>(options: O, all: ArrayLike<unknown> = []): O {
 export function refuseUnknown(rest: object, advice?: string): void {
   const [name] = Object.keys(rest);
   if (name !== undefined)
-    throw new HeadwayError('invalid_option', `unknown option "${name}"${advice ? `; ${advice}` : ''}`);
+    throw new HeadwayError(
+      'invalid_option',
+      `unknown option "${name}"${advice ? `; ${advice}` : ''}`,
+    );
 }

@@ -16,7 +16,9 @@ const MESSAGE_CHARACTERS_MAX = 400;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 export function isDeliberate(thrown: unknown): thrown is Error {
-  return thrown instanceof PermanentFailure || thrown instanceof Postpone || thrown instanceof Retry;
+  return (
+    thrown instanceof PermanentFailure || thrown instanceof Postpone || thrown instanceof Retry
+  );
 }
 
 function isError(value: unknown): value is Error & Record<string, unknown> {
@@ -31,23 +33,24 @@ function membersOf(value: unknown): unknown[] {
 function withCauses(thrown: unknown): unknown[] {
   const found = new Set([thrown]);
   for (const value of found) {
-    for (const cause of isError(value) ? [...membersOf(value).slice(0, MEMBERS_MAX), value.cause] : []) {
-      if (cause !== undefined && found.size < CAUSES_MAX)
-        found.add(cause);
+    for (const cause of isError(value)
+      ? [...membersOf(value).slice(0, MEMBERS_MAX), value.cause]
+      : []) {
+      if (cause !== undefined && found.size < CAUSES_MAX) found.add(cause);
     }
   }
   return [...found];
 }
 
 function describeOne(value: unknown): string {
-  if (isDeliberate(value))
-    return String(value.message);
+  if (isDeliberate(value)) return String(value.message);
   return isError(value) || typeof value === 'string' ? String(value) : inspect(value);
 }
 
 /** The result is also well-formed text without NUL, as headwayd requires. */
 function shorten(text: string, length: number): string {
-  const short = text.length > length ? `${text.slice(0, length / 2)}…${text.slice(1 - length / 2)}` : text;
+  const short =
+    text.length > length ? `${text.slice(0, length / 2)}…${text.slice(1 - length / 2)}` : text;
   return short.replace(/[\0\p{Surrogate}]/gu, '\ufffd');
 }
 
@@ -70,40 +73,63 @@ export function describe(thrown: unknown): string {
 
 /** Without the frames of the worker, which has called the handler. */
 function stackOfOne({ stack }: Error): string[] {
-  const text = typeof stack === 'string' ? stack.replace(/\n +at (async )?Attempt\.run [^]*/, '') : '';
+  const text =
+    typeof stack === 'string' ? stack.replace(/\n +at (async )?Attempt\.run [^]*/, '') : '';
   const start = text.search(/\n +at /);
-  return start < 0 ? [] : [shorten(text.slice(0, start), MESSAGE_CHARACTERS_MAX) + text.slice(start)];
+  return start < 0
+    ? []
+    : [shorten(text.slice(0, start), MESSAGE_CHARACTERS_MAX) + text.slice(start)];
 }
 
 /** The stacks of `thrown` and its causes. Only errors have one. */
 export function stackOf(thrown: unknown): string | undefined {
   try {
-    return shorten(withCauses(thrown).filter(isError).flatMap(stackOfOne).join('\nCaused by: '), REASON_CHARACTERS_MAX) || undefined;
+    return (
+      shorten(
+        withCauses(thrown).filter(isError).flatMap(stackOfOne).join('\nCaused by: '),
+        REASON_CHARACTERS_MAX,
+      ) || undefined
+    );
   } catch {
     return undefined;
   }
 }
 
 /**
- * Whether `signal` has aborted an operation of the handler. fetch() throws the reason itself, but so does a handler that passes
- * its own error to abort(). Another AbortError may come from a timeout.
+ * Whether `signal` has aborted an operation of the handler. fetch() throws the reason itself, but
+ * so does a handler that passes its own error to abort(). Another AbortError may come from a
+ * timeout.
  */
 export function tellsOfAbort(thrown: unknown, signal: AbortSignal): boolean {
   try {
     const causes = withCauses(thrown);
     const reason: unknown = signal.reason;
-    return causes.includes(reason) &&
-      (!isError(reason) || reason instanceof DOMException || causes.filter(isError).some(({ name }) => name === 'AbortError'));
+    return (
+      causes.includes(reason) &&
+      (!isError(reason) ||
+        reason instanceof DOMException ||
+        causes.filter(isError).some(({ name }) => name === 'AbortError'))
+    );
   } catch {
     return false;
   }
 }
 
-/** Whether a program that the handler has started was ended by a signal that may be on its way to the worker too. */
+/**
+ * Whether a program that the handler has started was ended by a signal that may be on its way to
+ * the worker too.
+ */
 export function tellsOfStopSignal(thrown: unknown): boolean {
   try {
-    return withCauses(thrown).filter(isError).some(({ signal, code, status }) =>
-      STOP_SIGNALS.some((name) => signal === name || [128 + constants.signals[name], 255].some((number) => [code, status].includes(number))));
+    return withCauses(thrown)
+      .filter(isError)
+      .some(({ signal, code, status }) =>
+        STOP_SIGNALS.some(
+          (name) =>
+            signal === name ||
+            [128 + constants.signals[name], 255].some((number) => [code, status].includes(number)),
+        ),
+      );
   } catch {
     return false;
   }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// A connection for the takes of a worker that drains a backlog of short jobs. Most of its time goes into
-// the HTTP client, and undici needs about half as much as node:http.
+// A connection for the takes of a worker that drains a backlog of short jobs. Most of its time goes
+// into the HTTP client, and undici needs about half as much as node:http.
 //
-// Everything else stays with node:http. undici does not run on Node.js before 18.17, and loading it takes
-// as long as some hundred requests, so it is an optional dependency that is loaded when it pays off.
+// Everything else stays with node:http. undici does not run on Node.js before 18.17, and loading it
+// takes as long as some hundred requests, so it is an optional dependency that is loaded when it
+// pays off.
 import { HeadwayError } from './errors.js';
 import { FRESH_MS, type Poll, SILENCE_MS, type Transport } from './transport.js';
 import type { Data } from './types.js';
@@ -37,17 +38,26 @@ export class FastConnection implements Poll {
     const now = performance.now();
     this.#streak = !isFull ? 0 : now - this.#answeredAt < FRESH_MS ? this.#streak + 1 : 1;
     this.#answeredAt = now;
-    if (this.#streak < STREAK_MIN || this.#isLoading)
-      return;
+    if (this.#streak < STREAK_MIN || this.#isLoading) return;
     this.#isLoading = true;
     const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
     if (major > 18 || minor >= 17)
-      import(/* webpackIgnore: true */ MODULE).then((module) => this.#Client = module.default, () => {});
+      import(/* webpackIgnore: true */ MODULE).then(
+        (module) => (this.#Client = module.default),
+        () => {},
+      );
   }
 
-  /** Whether the next take should use it. Such a take must not wait for jobs, because it cannot hang up. */
+  /**
+   * Whether the next take should use it. Such a take must not wait for jobs, because it cannot hang
+   * up.
+   */
   get isDue(): boolean {
-    return this.#Client !== undefined && this.#streak > 1 && performance.now() - this.#answeredAt < FRESH_MS;
+    return (
+      this.#Client !== undefined &&
+      this.#streak > 1 &&
+      performance.now() - this.#answeredAt < FRESH_MS
+    );
   }
 
   /** undici does not document `MODULE`. If that is not as expected, node:http takes over. */
@@ -55,8 +65,7 @@ export class FastConnection implements Poll {
     try {
       return await this.#dispatch(path, body);
     } catch (cause) {
-      if (cause instanceof HeadwayError)
-        throw cause;
+      if (cause instanceof HeadwayError) throw cause;
       this.#Client = this.#client = undefined;
       throw new HeadwayError('unavailable', `cannot use undici: ${String(cause)}`, { cause });
     }
@@ -64,40 +73,69 @@ export class FastConnection implements Poll {
 
   #dispatch(path: string, body: string): Promise<Data> {
     const { address, authorities, codec, headers } = this.#transport;
-    const client = this.#client ??= new this.#Client!(`${address.isTls ? 'https' : 'http'}://${address.host}`, {
-      ...'socketPath' in address.target ? address.target : { autoSelectFamily: true },
-      connect: { ca: authorities }, headersTimeout: SILENCE_MS, bodyTimeout: SILENCE_MS,
-    });
+    const client = (this.#client ??= new this.#Client!(
+      `${address.isTls ? 'https' : 'http'}://${address.host}`,
+      {
+        ...('socketPath' in address.target ? address.target : { autoSelectFamily: true }),
+        connect: { ca: authorities },
+        headersTimeout: SILENCE_MS,
+        bodyTimeout: SILENCE_MS,
+      },
+    ));
     return new Promise((resolve, reject) => {
       const pieces: Buffer[] = [];
-      let head: { status: number, fields: Buffer[], statusText: string };
+      let head: { status: number; fields: Buffer[]; statusText: string };
       const fail = (error: unknown) => {
         this.#streak = 0;
         reject(error);
       };
-      client.dispatch({ method: 'POST', path: address.prefix + path, headers: [...headers, 'Content-Type', 'application/json'], body }, {
-        onConnect() {},
-        onHeaders(status: number, fields: Buffer[], _resume: unknown, statusText: string) {
-          head = { status, fields, statusText };
-          return true;
+      client.dispatch(
+        {
+          method: 'POST',
+          path: address.prefix + path,
+          headers: [...headers, 'Content-Type', 'application/json'],
+          body,
         },
-        onData: (piece: Buffer) => pieces.push(piece) > 0,
-        onComplete: () => {
-          const text = Buffer.concat(pieces).toString();
-          try {
-            if (head.status < 300)
-              return resolve(codec.decode(text, head.status));
-            const index = head.fields.findIndex((field, at) => at % 2 === 0 && String(field).toLowerCase() === 'retry-after');
-            const retryAfter = index < 0 ? undefined : String(head.fields[index + 1]);
-            fail(this.#transport.refusal({ statusCode: head.status, statusMessage: head.statusText, headers: { 'retry-after': retryAfter } }, text));
-          } catch (error) {
-            fail(error);
-          }
+        {
+          onConnect() {},
+          onHeaders(status: number, fields: Buffer[], _resume: unknown, statusText: string) {
+            head = { status, fields, statusText };
+            return true;
+          },
+          onData: (piece: Buffer) => pieces.push(piece) > 0,
+          onComplete: () => {
+            const text = Buffer.concat(pieces).toString();
+            try {
+              if (head.status < 300) return resolve(codec.decode(text, head.status));
+              const index = head.fields.findIndex(
+                (field, at) => at % 2 === 0 && String(field).toLowerCase() === 'retry-after',
+              );
+              const retryAfter = index < 0 ? undefined : String(head.fields[index + 1]);
+              fail(
+                this.#transport.refusal(
+                  {
+                    statusCode: head.status,
+                    statusMessage: head.statusText,
+                    headers: { 'retry-after': retryAfter },
+                  },
+                  text,
+                ),
+              );
+            } catch (error) {
+              fail(error);
+            }
+          },
+          // The next take uses node:http, which tells a lasting failure from a passing one.
+          onError: (cause: Error) =>
+            fail(
+              new HeadwayError(
+                'unavailable',
+                `lost the connection to headwayd at ${address.text}: ${cause.message}`,
+                { cause },
+              ),
+            ),
         },
-        // The next take uses node:http, which tells a lasting failure from a passing one.
-        onError: (cause: Error) =>
-          fail(new HeadwayError('unavailable', `lost the connection to headwayd at ${address.text}: ${cause.message}`, { cause })),
-      });
+      );
     });
   }
 

@@ -7,14 +7,25 @@ import type { Transport } from './transport.js';
 import type { BusInfo, BusOptions, GroupOptions, Warn } from './types.js';
 
 /** The options of `headway create --queue`. */
-export const QUEUE: BusOptions = { storage: 'persistent', whenFull: 'refuse', keepBytes: 128 << 20 };
+export const QUEUE: BusOptions = {
+  storage: 'persistent',
+  whenFull: 'refuse',
+  keepBytes: 128 << 20,
+};
 
 /** Also serves a headwayd before 0.4, which does not know the storage `persistent`. */
-export async function putBus(options: BusOptions, put: (body: BusOptions) => Promise<BusInfo>): Promise<BusInfo> {
+export async function putBus(
+  options: BusOptions,
+  put: (body: BusOptions) => Promise<BusInfo>,
+): Promise<BusInfo> {
   try {
     return await put(options);
   } catch (error) {
-    if (options.storage !== 'persistent' || !hasCode(error, 'invalid_option') || !String(error).includes('"storage"'))
+    if (
+      options.storage !== 'persistent' ||
+      !hasCode(error, 'invalid_option') ||
+      !String(error).includes('"storage"')
+    )
       throw error;
     return put({ ...options, storage: 'durable' });
   }
@@ -28,26 +39,39 @@ export interface GroupSetup {
 }
 
 /** Returns when the group exists or `signal` is aborted. */
-export async function setUpGroup(transport: Transport, { bus, group, options, warn }: GroupSetup, signal: AbortSignal): Promise<void> {
+export async function setUpGroup(
+  transport: Transport,
+  { bus, group, options, warn }: GroupSetup,
+  signal: AbortSignal,
+): Promise<void> {
   const send = (method: string, path: string, body?: object) =>
-    transport.send({ method, path, body: body && transport.codec.encode('the options', body), signal });
-  const tolerate = (...codes: string[]) => (error: unknown) => {
-    if (!hasCode(error, ...codes))
-      throw error;
-  };
+    transport.send({
+      method,
+      path,
+      body: body && transport.codec.encode('the options', body),
+      signal,
+    });
+  const tolerate =
+    (...codes: string[]) =>
+    (error: unknown) => {
+      if (!hasCode(error, ...codes)) throw error;
+    };
   const putGroup = () => send('PUT', groupPath(bus, group), options);
-  // Patterns or `from: 'now'` suggest that the bus belongs to another program, which will create it.
+  // Patterns or `from: 'now'` suggest that the bus belongs to another program, which will create
+  // it.
   const mayCreateBus = options.topics === undefined && options.from !== 'now';
   const backoff = new Backoff();
   let lastWarning;
 
   while (!signal.aborted) {
     try {
-      const info: BusInfo | undefined = await send('GET', busPath(bus)).catch((error) => {
-        if (mayCreateBus && hasCode(error, 'session_not_found'))
-          return putBus(QUEUE, (body) => send('PUT', busPath(bus), body));
-        throw error;
-      }).catch(tolerate('bus_exists', 'not_authorized'));
+      const info: BusInfo | undefined = await send('GET', busPath(bus))
+        .catch((error) => {
+          if (mayCreateBus && hasCode(error, 'session_not_found'))
+            return putBus(QUEUE, (body) => send('PUT', busPath(bus), body));
+          throw error;
+        })
+        .catch(tolerate('bus_exists', 'not_authorized'));
       await putGroup().catch(async (error) => {
         tolerate('not_authorized')(error);
         // Either the group is missing, or it has just appeared, or the refusal stands.
@@ -55,13 +79,14 @@ export async function setUpGroup(transport: Transport, { bus, group, options, wa
         await putGroup();
       });
       if (info !== undefined && info.whenFull !== 'refuse' && !options.newestOnly) {
-        warn(`bus "${bus}" drops jobs when it is full; to keep them all, run: ` +
-          `headway set ${bus} --storage=${info.storage === 'cluster' ? 'cluster' : 'durable'} --when-full=refuse`);
+        warn(
+          `bus "${bus}" drops jobs when it is full; to keep them all, run: ` +
+            `headway set ${bus} --storage=${info.storage === 'cluster' ? 'cluster' : 'durable'} --when-full=refuse`,
+        );
       }
       return;
     } catch (error) {
-      if (signal.aborted)
-        return;
+      if (signal.aborted) return;
       let warning;
       if (hasCode(error, 'session_not_found', 'closed')) {
         warning = `bus "${bus}" does not exist; waiting for it`;
@@ -74,8 +99,7 @@ export async function setUpGroup(transport: Transport, { bus, group, options, wa
       } else {
         throw error;
       }
-      if (warning !== lastWarning)
-        warn(lastWarning = warning, error);
+      if (warning !== lastWarning) warn((lastWarning = warning), error);
       await sleep(backoff.nextMs(error as HeadwayError), signal);
     }
   }

@@ -51,16 +51,24 @@ export class Attempt {
     this.id = id;
     this.#workplace = workplace;
     this.#job = {
-      id, topic, data, attempt, event,
+      id,
+      topic,
+      data,
+      attempt,
+      event,
       get signal() {
         return getSignal();
       },
       progress: (value) => {
-        this.progress = workplace.codec.encodeLimited('the progress', value, PROGRESS_BYTES_MAX, (loss) => {
-          if (!hasWarned)
-            workplace.warn(`the progress of job ${id} ${loss}`);
-          hasWarned = true;
-        });
+        this.progress = workplace.codec.encodeLimited(
+          'the progress',
+          value,
+          PROGRESS_BYTES_MAX,
+          (loss) => {
+            if (!hasWarned) workplace.warn(`the progress of job ${id} ${loss}`);
+            hasWarned = true;
+          },
+        );
       },
     };
   }
@@ -79,7 +87,13 @@ export class Attempt {
       if (this.#controller?.signal.reason?.code === 'lease_lost')
         warn(`job ${id} has finished after it lost its lease, so it may run twice`);
       const onLoss = (loss: string) => warn(`the result of job ${id} ${loss}`);
-      return { receipt, result: value === undefined ? undefined : codec.encodeLimited('the result', value, RESULT_BYTES_MAX, onLoss) };
+      return {
+        receipt,
+        result:
+          value === undefined
+            ? undefined
+            : codec.encodeLimited('the result', value, RESULT_BYTES_MAX, onLoss),
+      };
     } catch (error) {
       return { receipt, nack: await this.#judge(error, hasReturned) };
     }
@@ -98,18 +112,27 @@ export class Attempt {
       warn(`job ${id} was stopped: ${this.#controller.signal.reason.message}`, error);
       return { release: true };
     }
-    if (error instanceof Postpone)
-      return { reason, release: true, delayMs: error.delayMs };
+    if (error instanceof Postpone) return { reason, release: true, delayMs: error.delayMs };
     // The signal that stops the worker may have ended a program of the handler too.
     if (!isDeliberate(error)) {
       await (tellsOfStopSignal(error) ? sleep(SIGNAL_GRACE_MS, stopRequest) : pollEvents());
-      // A handler can abort the option itself, and a job whose every failure was then excused would never leave the queue.
-      if (stopRequest.aborted && (!signal || tellsOfAbort(error, signal) || tellsOfStopSignal(error))) {
-        warn(`job ${id} is returned without losing an attempt, because it failed during a stop: ${reason}`);
+      // A handler can abort the option itself, and a job whose every failure was then excused would
+      // never leave the queue.
+      if (
+        stopRequest.aborted &&
+        (!signal || tellsOfAbort(error, signal) || tellsOfStopSignal(error))
+      ) {
+        warn(
+          `job ${id} is returned without losing an attempt, because it failed during a stop: ${reason}`,
+        );
         return { release: true };
       }
     }
     warn(`job ${id} failed in attempt ${attempt}: ${reason}`, error);
-    return { reason, stack: stackOf(error), delayMs: error instanceof Retry ? error.delayMs : undefined };
+    return {
+      reason,
+      stack: stackOf(error),
+      delayMs: error instanceof Retry ? error.delayMs : undefined,
+    };
   }
 }

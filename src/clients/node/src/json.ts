@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Converts values to JSON and back, and notices where JSON.stringify() and JSON.parse() would change them.
+// Converts values to JSON and back, and notices where JSON.stringify() and JSON.parse() would
+// change them.
 import { randomUUID } from 'node:crypto';
 import { types } from 'node:util';
 
@@ -8,7 +9,10 @@ import type { Data, Warn } from './types.js';
 
 /** headwayd parses 128 levels, and a request puts two around a result or a progress. */
 const VALUE_DEPTH_MAX = 126;
-/** Before version 21, Node.js can neither read nor write the digits of a number, so a BigInt passes as a string with this prefix. */
+/**
+ * Before version 21, Node.js can neither read nor write the digits of a number, so a BigInt passes
+ * as a string with this prefix.
+ */
 const MARK = `bigint:${randomUUID()}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
 /** Every integer with fewer digits is exact as a number. */
@@ -21,17 +25,28 @@ function nameOf(value: object): string {
 }
 
 function hasGetters(prototype: object | null): boolean {
-  return prototype !== null && Object.getPrototypeOf(prototype) !== null &&
-    (Object.values(Object.getOwnPropertyDescriptors(prototype)).some(({ get }) => get) || hasGetters(Object.getPrototypeOf(prototype)));
+  return (
+    prototype !== null &&
+    Object.getPrototypeOf(prototype) !== null &&
+    (Object.values(Object.getOwnPropertyDescriptors(prototype)).some(({ get }) => get) ||
+      hasGetters(Object.getPrototypeOf(prototype)))
+  );
 }
 
-/** Whether the content of an object is not in the enumerable properties, which are all that JSON has. */
+/**
+ * Whether the content of an object is not in the enumerable properties, which are all that JSON
+ * has.
+ */
 function hidesContent(value: object): boolean {
   const prototype = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype || prototype === null || Array.isArray(value) || types.isTypedArray(value))
+  if (
+    prototype === Object.prototype ||
+    prototype === null ||
+    Array.isArray(value) ||
+    types.isTypedArray(value)
+  )
     return false;
-  if (types.isBoxedPrimitive(value))
-    return types.isSymbolObject(value);
+  if (types.isBoxedPrimitive(value)) return types.isSymbolObject(value);
   if (Symbol.iterator in value || Symbol.asyncIterator in value)
     return Symbol.asyncIterator in value || Object.keys(value).length === 0;
   return Object.keys(value).length === 0 && (Symbol.toStringTag in value || hasGetters(prototype));
@@ -44,17 +59,28 @@ function isError(value: unknown): value is Error {
 /** `value` is what `toJSON()` has made of `original`. */
 function findLoss(original: unknown, value: unknown): string | undefined {
   if (isError(value)) {
-    const hidden = ['cause', 'errors'].find((name) => Object.getOwnPropertyDescriptor(value, name)?.enumerable === false);
+    const hidden = ['cause', 'errors'].find(
+      (name) => Object.getOwnPropertyDescriptor(value, name)?.enumerable === false,
+    );
     return hidden && `the member "${hidden}" of ${nameOf(value)}`;
   }
   if (typeof value === 'object')
-    return value === null ? original instanceof Date ? 'an invalid Date' : undefined : hidesContent(value) ? nameOf(value) : undefined;
+    return value === null
+      ? original instanceof Date
+        ? 'an invalid Date'
+        : undefined
+      : hidesContent(value)
+        ? nameOf(value)
+        : undefined;
   return typeof value === 'symbol' ? 'a symbol' : undefined;
 }
 
 function isDeeperThan(levels: number, value: unknown): boolean {
-  return typeof value === 'object' && value !== null &&
-    (levels === 0 || Object.values(value).some((member) => isDeeperThan(levels - 1, member)));
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    (levels === 0 || Object.values(value).some((member) => isDeeperThan(levels - 1, member)))
+  );
 }
 
 /** The conversions of one client. */
@@ -69,15 +95,21 @@ export class Codec {
     this.#warn = warn;
   }
 
-  /** An Error becomes its own members with its name and message. A part that loses its content is described to `onLoss`. */
-  encode(what: string, value: unknown, onLoss = (message: string) => this.#warnOnce(`${what} ${message}`)): string {
+  /**
+   * An Error becomes its own members with its name and message. A part that loses its content is
+   * described to `onLoss`.
+   */
+  encode(
+    what: string,
+    value: unknown,
+    onLoss = (message: string) => this.#warnOnce(`${what} ${message}`),
+  ): string {
     const hasBigInt = this.#hasBigInt;
     let isMarked = false;
     let loss: string | undefined;
     const copies = new Map<Error, object>();
     function replace(this: Record<string, unknown>, key: string, member: unknown): unknown {
-      if (typeof member === 'string')
-        return member;
+      if (typeof member === 'string') return member;
       if (typeof member === 'number' && !Number.isFinite(member))
         throw new TypeError(`it contains ${member}`);
       if (member instanceof Map || member instanceof Set || member instanceof Promise)
@@ -89,34 +121,47 @@ export class Codec {
         return MARK + member;
       }
       loss ??= findLoss(member === null ? this[key] : member, member);
-      if (!isError(member))
-        return member;
+      if (!isError(member)) return member;
       // JSON.stringify() finds a cycle only if it gets the same object again.
       if (!copies.has(member))
-        copies.set(member, { name: member.name, message: member.message, ...member as object });
+        copies.set(member, { name: member.name, message: member.message, ...(member as object) });
       return copies.get(member);
     }
     try {
       const text = JSON.stringify(value, replace) as string | undefined;
-      if (text === undefined)
-        throw new TypeError(`its type is ${typeof value}`);
-      if (loss !== undefined)
-        onLoss(`contains ${loss}, whose content is lost in JSON`);
+      if (text === undefined) throw new TypeError(`its type is ${typeof value}`);
+      if (loss !== undefined) onLoss(`contains ${loss}, whose content is lost in JSON`);
       return isMarked ? text.replace(MARKED, '$1') : text;
     } catch (cause) {
       const reason = cause instanceof Error ? `: ${cause.message}` : '';
-      throw new HeadwayError('invalid_json', `${what} cannot be converted to JSON${reason}`, { cause });
+      throw new HeadwayError('invalid_json', `${what} cannot be converted to JSON${reason}`, {
+        cause,
+      });
     }
   }
 
-  /** Results and progress share a request with those of other jobs, which headwayd would refuse as a whole. */
-  encodeLimited(what: string, value: unknown, maxBytes: number, onLoss: (message: string) => void): string {
+  /**
+   * Results and progress share a request with those of other jobs, which headwayd would refuse as a
+   * whole.
+   */
+  encodeLimited(
+    what: string,
+    value: unknown,
+    maxBytes: number,
+    onLoss: (message: string) => void,
+  ): string {
     const text = this.encode(what, value, onLoss);
     const size = Buffer.byteLength(text);
     if (size > maxBytes)
-      throw new HeadwayError('too_large', `${what} has ${size} bytes as JSON; the limit is ${maxBytes}`);
+      throw new HeadwayError(
+        'too_large',
+        `${what} has ${size} bytes as JSON; the limit is ${maxBytes}`,
+      );
     if (size > 2 * VALUE_DEPTH_MAX && isDeeperThan(VALUE_DEPTH_MAX, JSON.parse(text)))
-      throw new HeadwayError('too_large', `${what} has more than ${VALUE_DEPTH_MAX} levels of nesting`);
+      throw new HeadwayError(
+        'too_large',
+        `${what} has more than ${VALUE_DEPTH_MAX} levels of nesting`,
+      );
     return text;
   }
 
@@ -125,30 +170,36 @@ export class Codec {
     try {
       value = JSON.parse(text);
     } catch (cause) {
-      throw new HeadwayError('invalid_answer', 'the answer is not JSON; is this the address of headwayd?', { status, cause });
+      throw new HeadwayError(
+        'invalid_answer',
+        'the answer is not JSON; is this the address of headwayd?',
+        { status, cause },
+      );
     }
-    if (this.#hasWarned || !LONG_INTEGER.test(text))
-      return value;
+    if (this.#hasWarned || !LONG_INTEGER.test(text)) return value;
     let rounded: string | undefined;
     const marked = text.replace(STRING_OR_NUMBER, (token) => {
-      if (!/^-?\d{16,}$/.test(token))
-        return token;
+      if (!/^-?\d{16,}$/.test(token)) return token;
       if (this.#hasBigInt ? Number.isSafeInteger(Number(token)) : String(Number(token)) === token)
         return token;
       rounded ??= token;
       return `"${MARK}${token}"`;
     });
-    if (rounded === undefined)
-      return value;
+    if (rounded === undefined) return value;
     if (this.#hasBigInt)
-      return JSON.parse(marked, (_key, member) => typeof member === 'string' && member.startsWith(MARK) ? BigInt(member.slice(MARK.length)) : member);
+      return JSON.parse(marked, (_key, member) =>
+        typeof member === 'string' && member.startsWith(MARK)
+          ? BigInt(member.slice(MARK.length))
+          : member,
+      );
     this.#hasWarned = true;
-    this.#warn(`an integer of ${rounded.replace('-', '').length} digits was rounded; to get such integers as a BigInt, use new Client({ bigInt: true })`);
+    this.#warn(
+      `an integer of ${rounded.replace('-', '').length} digits was rounded; to get such integers as a BigInt, use new Client({ bigInt: true })`,
+    );
     return value;
   }
 
   #warnOnce(message: string): void {
-    if (this.#losses.size < this.#losses.add(message).size)
-      this.#warn(message);
+    if (this.#losses.size < this.#losses.add(message).size) this.#warn(message);
   }
 }

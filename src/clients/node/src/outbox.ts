@@ -12,7 +12,7 @@ export interface Outcome {
   /** JSON text. */
   result?: string;
   /** Absent for an acknowledgment. */
-  nack?: { reason?: string, stack?: string, retry?: false, delayMs?: number, release?: true };
+  nack?: { reason?: string; stack?: string; retry?: false; delayMs?: number; release?: true };
 }
 
 /** The members of a request that acknowledges `batch`, each as JSON text. */
@@ -20,16 +20,12 @@ export function ackMembers(listName: 'ack' | 'receipts', batch: Outcome[]): stri
   const receipts = [];
   const results = [];
   for (const { receipt, result } of batch) {
-    if (result === undefined)
-      receipts.push(receipt);
-    else
-      results.push([receipt, result] as const);
+    if (result === undefined) receipts.push(receipt);
+    else results.push([receipt, result] as const);
   }
   const members = [];
-  if (receipts.length > 0)
-    members.push(`"${listName}":${JSON.stringify(receipts)}`);
-  if (results.length > 0)
-    members.push(`"results":${joinMembers(results)}`);
+  if (receipts.length > 0) members.push(`"${listName}":${JSON.stringify(receipts)}`);
+  if (results.length > 0) members.push(`"results":${joinMembers(results)}`);
   return members;
 }
 
@@ -54,13 +50,11 @@ export class Outbox {
   }
 
   confirm(batch: Outcome[]): void {
-    for (const { receipt } of batch)
-      this.leased.delete(receipt);
+    for (const { receipt } of batch) this.leased.delete(receipt);
   }
 
   hold(batch: Outcome[], until: number): void {
-    for (const { receipt } of batch)
-      this.#held.set(receipt, until);
+    for (const { receipt } of batch) this.#held.set(receipt, until);
   }
 
   /** Adds the release of each held job that is due by `time`, or is among `receipts`. */
@@ -91,7 +85,11 @@ export class Outbox {
     const batch: Outcome[] = [];
     let bytes = 0;
     this.#outcomes = this.#outcomes.filter((outcome) => {
-      if (bytes >= BATCH_BYTES_MAX || batch.length === BATCH_RECEIPTS_MAX || JSON.stringify(outcome.nack) !== kind)
+      if (
+        bytes >= BATCH_BYTES_MAX ||
+        batch.length === BATCH_RECEIPTS_MAX ||
+        JSON.stringify(outcome.nack) !== kind
+      )
         return true;
       bytes += outcome.receipt.length + Buffer.byteLength(outcome.result ?? '');
       batch.push(outcome);

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Decides which failures are worth another attempt and when, so that calls, subscriptions and workers
-// treat a struggling server alike.
+// Decides which failures are worth another attempt and when, so that calls, subscriptions and
+// workers treat a struggling server alike.
 import timers from 'node:timers';
 
 import { onAbort } from './abort.js';
 import { hasCode, HeadwayError } from './errors.js';
 
-/** The fake timers of a test replace it, both in the module and as a global, and calls must not wait for them. */
+/**
+ * The fake timers of a test replace it, both in the module and as a global, and calls must not wait
+ * for them.
+ */
 const { setImmediate } = timers;
 const BACKOFF_MIN_MS = 100;
 const BACKOFF_MAX_MS = 3000;
@@ -15,8 +18,7 @@ export const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** A full queue or an exhausted quota also has the status 429, but may last for hours. */
 export function isTransient(error: unknown): error is HeadwayError {
-  if (!(error instanceof HeadwayError))
-    return false;
+  if (!(error instanceof HeadwayError)) return false;
   if (error.status === 429)
     return !hasCode(error, 'bus_full', 'quota_exceeded') || error.details.scope === 'connection';
   return [408, 502, 503, 504].includes(error.status ?? 0) || hasCode(error, 'unavailable', 'busy');
@@ -24,18 +26,23 @@ export function isTransient(error: unknown): error is HeadwayError {
 
 /** Returns early if `signal` is aborted. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  return signal?.aborted ? Promise.resolve() : new Promise((resolve) => {
-    const wake = () => {
-      clearTimeout(timer);
-      unwatch();
-      resolve();
-    };
-    const timer = setTimeout(wake, Math.min(ms, TIMER_MAX_MS));
-    const unwatch = onAbort(signal, wake);
-  });
+  return signal?.aborted
+    ? Promise.resolve()
+    : new Promise((resolve) => {
+        const wake = () => {
+          clearTimeout(timer);
+          unwatch();
+          resolve();
+        };
+        const timer = setTimeout(wake, Math.min(ms, TIMER_MAX_MS));
+        const unwatch = onAbort(signal, wake);
+      });
 }
 
-/** Returns when the event loop has looked for input and signals. The first immediate can come before that. */
+/**
+ * Returns when the event loop has looked for input and signals. The first immediate can come before
+ * that.
+ */
 export function pollEvents(): Promise<void> {
   return new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 }
@@ -59,7 +66,9 @@ export class Backoff {
 }
 
 export interface RetryPolicy {
-  /** How long to keep trying after the first failure, or else until when, by `performance.now()`. */
+  /**
+   * How long to keep trying after the first failure, or else until when, by `performance.now()`.
+   */
   retryMs?: number;
   deadline?: number;
   /**
@@ -80,8 +89,7 @@ export async function retrying<T>(attempt: () => Promise<T>, policy: RetryPolicy
     try {
       return await attempt();
     } catch (error) {
-      if (!(error instanceof HeadwayError) || signal?.aborted)
-        throw error;
+      if (!(error instanceof HeadwayError) || signal?.aborted) throw error;
       // The refusal of a later attempt says nothing about an earlier one.
       isInDoubt ||= effect !== 'read' && error.inDoubt;
       deadline ??= performance.now() + retryMs;
@@ -90,8 +98,7 @@ export async function retrying<T>(attempt: () => Promise<T>, policy: RetryPolicy
         await sleep(Math.min(backoff.nextMs(error), leftMs), signal);
         continue;
       }
-      if (isInDoubt)
-        error.message += '; the request may have taken effect';
+      if (isInDoubt) error.message += '; the request may have taken effect';
       throw Object.assign(error, { inDoubt: isInDoubt, key });
     }
   }

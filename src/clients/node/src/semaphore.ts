@@ -17,10 +17,8 @@ export class Semaphore {
   /** `signal` ends the wait for a turn. */
   async run<T>(action: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
-    if (this.#free > 0)
-      this.#free--;
-    else
-      await this.#wait(signal);
+    if (this.#free > 0) this.#free--;
+    else await this.#wait(signal);
     try {
       return await action();
     } finally {

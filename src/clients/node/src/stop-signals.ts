@@ -4,12 +4,17 @@ import { constants } from 'node:os';
 import { pollEvents, sleep } from './retry.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
-/** A further signal within this time is the same request. Launchers pass on a signal that the process has also got directly. */
+/**
+ * A further signal within this time is the same request. Launchers pass on a signal that the
+ * process has also got directly.
+ */
 const REPEAT_WINDOW_MS = 500;
 /** Marks the listener of each copy of this package, such as the imported and the required one. */
 const OWN = Symbol.for('headway.stopListener');
 
-/** The workers of the process share one listener, so that each of them sees the same first signal. */
+/**
+ * The workers of the process share one listener, so that each of them sees the same first signal.
+ */
 const watchers = new Set<() => void>();
 /** Set by the first signal, and resolved when another one counts as a second request. */
 let repeatWindow: Promise<void> | undefined;
@@ -20,35 +25,36 @@ function onSignal(name: NodeJS.Signals): void {
   if (repeatWindow === undefined) {
     isHostListening = process.listeners(name).some((listener) => !(OWN in listener));
     // If the event loop is blocked, the repeat waits behind the timer.
-    repeatWindow = sleep(REPEAT_WINDOW_MS).then(pollEvents).then(() => {
-      isForceable = true;
-    });
+    repeatWindow = sleep(REPEAT_WINDOW_MS)
+      .then(pollEvents)
+      .then(() => {
+        isForceable = true;
+      });
     watchers.forEach((stop) => stop());
   } else if (isForceable) {
     process.off(name, onSignal);
     process.kill(process.pid, name);
-    // Process 1 of a container ignores that signal, and so does a program with a listener of its own.
+    // Process 1 of a container ignores that signal, and so does a program with a listener of its
+    // own.
     process.exit(128 + constants.signals[name]);
   }
 }
 Object.assign(onSignal, { [OWN]: true });
 
 /**
- * Calls `stop` at the first SIGTERM or SIGINT, and ends the process at the second. Returns a function that undoes this,
- * and tells whether a signal has come that the program has no listener for.
+ * Calls `stop` at the first SIGTERM or SIGINT, and ends the process at the second. Returns a
+ * function that undoes this, and tells whether a signal has come that the program has no listener
+ * for.
  */
 export function watchStopSignals(stop: () => void): () => Promise<boolean> {
   // As the first listener, it also sees those that were added with once().
-  if (watchers.size === 0)
-    SIGNALS.forEach((name) => process.prependListener(name, onSignal));
+  if (watchers.size === 0) SIGNALS.forEach((name) => process.prependListener(name, onSignal));
   watchers.add(stop);
-  if (repeatWindow !== undefined)
-    stop();
+  if (repeatWindow !== undefined) stop();
   return async () => {
     const isUnheard = repeatWindow !== undefined && !isHostListening;
     // Otherwise the repeat would kill the program while it cleans up.
-    if (repeatWindow !== undefined)
-      await repeatWindow;
+    if (repeatWindow !== undefined) await repeatWindow;
     watchers.delete(stop);
     if (watchers.size === 0) {
       SIGNALS.forEach((name) => process.off(name, onSignal));

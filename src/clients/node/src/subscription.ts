@@ -43,7 +43,8 @@ async function* readFrames(exchange: Exchange): AsyncGenerator<EventSourceMessag
       exchange.expectData();
       parser.feed(piece as string);
       yield frames.splice(0);
-      const limitMs = heartbeats < 2 ? Infinity : SILENT_HEARTBEATS * (performance.now() - opened) / heartbeats;
+      const limitMs =
+        heartbeats < 2 ? Infinity : (SILENT_HEARTBEATS * (performance.now() - opened)) / heartbeats;
       exchange.expectData(Math.min(Math.max(limitMs, SILENCE_MIN_MS), SILENCE_MAX_MS));
     }
   } catch (error) {
@@ -60,11 +61,20 @@ export class Subscription<T> {
   readonly #backoff = new Backoff();
   #failedAt?: number;
   #busExisted = false;
-  /** With `values`: the position of each topic's value, to tell which ones were changed or removed during a gap. */
+  /**
+   * With `values`: the position of each topic's value, to tell which ones were changed or removed
+   * during a gap.
+   */
   readonly #values = new Map<string, string | undefined>();
-  /** While headwayd repeats the values after a gap: the topics that it has not named yet, and the positions delivered since. */
-  #reset?: { unconfirmed: Set<string>, delivered: Set<string | undefined> };
-  /** Meanwhile, the events up to this one are delivered or counted as lost. A new stream reports the gap again. */
+  /**
+   * While headwayd repeats the values after a gap: the topics that it has not named yet, and the
+   * positions delivered since.
+   */
+  #reset?: { unconfirmed: Set<string>; delivered: Set<string | undefined> };
+  /**
+   * Meanwhile, the events up to this one are delivered or counted as lost. A new stream reports the
+   * gap again.
+   */
   #countedId = 0;
 
   constructor(transport: Transport, options: StreamOptions) {
@@ -78,11 +88,10 @@ export class Subscription<T> {
       try {
         return yield* this.#read();
       } catch (error) {
-        // Aborting is how a subscription ends, but a history that is cut short must not look complete.
-        if (signal?.aborted && follows)
-          return;
-        if (signal?.aborted || !isTransient(error))
-          throw error;
+        // Aborting is how a subscription ends, but a history that is cut short must not look
+        // complete.
+        if (signal?.aborted && follows) return;
+        if (signal?.aborted || !isTransient(error)) throw error;
         if (this.#failedAt === undefined && follows)
           warn(`${error.message}; the subscription to bus "${bus}" is waiting to reconnect`, error);
         this.#failedAt ??= performance.now();
@@ -96,36 +105,46 @@ export class Subscription<T> {
   /** Returns when the stream is complete, and throws if it ends in any other way. */
   async *#read(): AsyncGenerator<ReceivedEvent<T>, void> {
     const { path, signal } = this.#options;
-    const headers = ['Accept', 'text/event-stream', ...this.#position === undefined ? [] : ['Last-Event-ID', this.#position]];
+    const headers = [
+      'Accept',
+      'text/event-stream',
+      ...(this.#position === undefined ? [] : ['Last-Event-ID', this.#position]),
+    ];
     const exchange = this.#transport.open({ method: 'GET', path, headers, signal });
     try {
       const response = await exchange.response;
-      if (response.statusCode !== 200 || !response.headers['content-type']?.startsWith('text/event-stream')) {
+      if (
+        response.statusCode !== 200 ||
+        !response.headers['content-type']?.startsWith('text/event-stream')
+      ) {
         await exchange.text();
-        throw new HeadwayError('invalid_answer', 'the answer is not an event stream; is this the address of headwayd?');
+        throw new HeadwayError(
+          'invalid_answer',
+          'the answer is not an event stream; is this the address of headwayd?',
+        );
       }
       // A stream that is refused for now has the status 200 too, and one notice with the reason.
       const details = { retryAfterMs: retryAfterMs(response) };
-      if (details.retryAfterMs === undefined)
-        this.#noteBus('headway-last-id' in response.headers);
+      if (details.retryAfterMs === undefined) this.#noteBus('headway-last-id' in response.headers);
       for await (const frames of readFrames(exchange)) {
         for (const frame of frames) {
           signal?.throwIfAborted();
           const event = this.#transport.codec.decode(frame.data) as Event;
           if (event.id === undefined && event.type === 'closed') {
-            if (['end', 'bus'].includes(event.data.reason))
-              return;
+            if (['end', 'bus'].includes(event.data.reason)) return;
             // If a permission has ended, the next request gets the refusal.
-            throw new HeadwayError('unavailable', `headwayd ended the stream (${event.data.message ?? event.data.reason})`, { details });
+            throw new HeadwayError(
+              'unavailable',
+              `headwayd ended the stream (${event.data.message ?? event.data.reason})`,
+              { details },
+            );
           }
           this.#failedAt = undefined;
           this.#backoff.reset();
-          if (event.id === undefined)
-            yield* this.#heedNotice(event, frame.id);
+          if (event.id === undefined) yield* this.#heedNotice(event, frame.id);
           else if (!this.#isRepeated(completeEvent(event), frame.id))
             yield this.#deliver(event, frame.id);
-          if (event.type === 'session_closed' && this.#options.follows)
-            return;
+          if (event.type === 'session_closed' && this.#options.follows) return;
         }
       }
       throw new HeadwayError('unavailable', 'the event stream has ended unexpectedly');
@@ -135,15 +154,16 @@ export class Subscription<T> {
   }
 
   #noteBus(exists: boolean): void {
-    if (this.#busExisted && !exists)
-      this.#noteLoss(-1, 'the bus no longer exists');
+    if (this.#busExisted && !exists) this.#noteLoss(-1, 'the bus no longer exists');
     this.#busExisted = exists;
   }
 
   /** The warning is for the case that no further event comes. */
   #noteLoss(count: number, reason: string): void {
     this.#lost = count < 0 || this.#lost < 0 ? -1 : this.#lost + count;
-    this.#options.warn(`events of bus "${this.#options.bus}" were lost (${reason}): ${count < 0 ? 'an unknown number' : count}`);
+    this.#options.warn(
+      `events of bus "${this.#options.bus}" were lost (${reason}): ${count < 0 ? 'an unknown number' : count}`,
+    );
   }
 
   *#heedNotice({ type, data }: Event, position?: string): Generator<ReceivedEvent<T>> {
@@ -152,10 +172,13 @@ export class Subscription<T> {
       const count = isRepeated ? Math.min(data.count, data.lastId - this.#countedId) : data.count;
       if (count > 0 || !isRepeated) {
         this.#noteLoss(count > 0 ? count : -1, data.reason);
-        this.#countedId = count > 0 ? data.lastId ?? 0 : 0;
+        this.#countedId = count > 0 ? (data.lastId ?? 0) : 0;
       }
       if (data.valuesReset)
-        this.#reset = { unconfirmed: new Set(this.#values.keys()), delivered: this.#reset?.delivered ?? new Set() };
+        this.#reset = {
+          unconfirmed: new Set(this.#values.keys()),
+          delivered: this.#reset?.delivered ?? new Set(),
+        };
     } else if (type === 'position' && data.valuesComplete) {
       for (const topic of this.#reset?.unconfirmed ?? [])
         yield this.#deliver({ id: 0, type: 'message', topic, data: null, retain: true });
@@ -164,18 +187,18 @@ export class Subscription<T> {
     this.#advance(position);
   }
 
-  /** The position stays before a gap until its values are complete, so that a new stream repeats them. */
+  /**
+   * The position stays before a gap until its values are complete, so that a new stream repeats
+   * them.
+   */
   #advance(position?: string): void {
-    if (this.#reset === undefined)
-      this.#position = position ?? this.#position;
+    if (this.#reset === undefined) this.#position = position ?? this.#position;
   }
 
   #isRepeated({ id, topic, retain }: Event, position?: string): boolean {
-    if (this.#reset === undefined)
-      return false;
+    if (this.#reset === undefined) return false;
     const { unconfirmed, delivered } = this.#reset;
-    if (retain)
-      unconfirmed.delete(topic);
+    if (retain) unconfirmed.delete(topic);
     const isRepeated = delivered.has(position) || this.#values.get(topic) === position;
     delivered.add(position);
     this.#countedId = Math.max(this.#countedId, id);
@@ -184,10 +207,8 @@ export class Subscription<T> {
 
   #deliver(event: Event, position?: string): ReceivedEvent<Data> {
     if (this.#options.tracksValues && event.retain) {
-      if (event.data === null)
-        this.#values.delete(event.topic);
-      else
-        this.#values.set(event.topic, position);
+      if (event.data === null) this.#values.delete(event.topic);
+      else this.#values.set(event.topic, position);
     }
     this.#advance(position);
     const received = Object.assign(event, { lost: this.#lost, position: this.#position });

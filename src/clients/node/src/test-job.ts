@@ -8,7 +8,9 @@ import type { Data, Job as JobType, TestJob, TestJobOptions } from './types.js';
 export type Job<T = Data> = JobType<T>;
 
 /** The data and the progress pass through JSON, as they would in a worker. */
-export const Job: new <T = Data>(options?: TestJobOptions<T>) => TestJob<T> = class Job<T> implements TestJob<T> {
+export const Job: new <T = Data>(options?: TestJobOptions<T>) => TestJob<T> = class Job<
+  T,
+> implements TestJob<T> {
   readonly id;
   readonly topic;
   readonly data: T;
@@ -19,7 +21,14 @@ export const Job: new <T = Data>(options?: TestJobOptions<T>) => TestJob<T> = cl
   lastProgress: Data;
 
   constructor(options: TestJobOptions<T> = {}) {
-    const { data = null, topic = 'test', id = 1, attempt = 1, signal = new AbortController().signal, ...rest } = checkOptions(options);
+    const {
+      data = null,
+      topic = 'test',
+      id = 1,
+      attempt = 1,
+      signal = new AbortController().signal,
+      ...rest
+    } = checkOptions(options);
     refuseUnknown(rest, 'write new Job({ data })');
     const codec = new Codec(true, (message) => console.warn(`headway: ${message}`));
     this.id = id;
@@ -29,7 +38,9 @@ export const Job: new <T = Data>(options?: TestJobOptions<T>) => TestJob<T> = cl
     this.event = { id, topic, type: 'message', data: this.data };
     this.signal = signal;
     this.progress = (value: unknown) => {
-      this.lastProgress = codec.decode(codec.encodeLimited('the progress', value, PROGRESS_BYTES_MAX, () => {}));
+      this.lastProgress = codec.decode(
+        codec.encodeLimited('the progress', value, PROGRESS_BYTES_MAX, () => {}),
+      );
     };
   }
 };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Single HTTP requests over a pool of connections. Every failure becomes a HeadwayError, and nothing
-// is repeated here. The agent unreferences idle connections, so they do not keep the process alive.
+// Single HTTP requests over a pool of connections. Every failure becomes a HeadwayError, and
+// nothing is repeated here. The agent unreferences idle connections, so they do not keep the
+// process alive.
 import http from 'node:http';
 import https from 'node:https';
 
@@ -15,7 +16,10 @@ import type { ClientOptions, Data } from './types.js';
 export const SILENCE_MS = 30_000;
 /** headwayd closes an idle connection after 30 s, and a request must not meet that. */
 const IDLE_MS = 25_000;
-/** After this long without an answer, the event loop may have been blocked while a connection was closed. */
+/**
+ * After this long without an answer, the event loop may have been blocked while a connection was
+ * closed.
+ */
 export const FRESH_MS = 100;
 /** How many idle connections are kept. */
 export const POOL_SIZE = 64;
@@ -67,10 +71,21 @@ function refusal(response: Head, text: string, hasToken: boolean): HeadwayError 
   const pauseMs = details.retryAfterMs ?? retryAfterMs(response);
   // A proxy cannot know how far the request got, and neither can headwayd when its disk fails.
   const inDoubt = status >= 500 && status !== 501;
-  const advice = status === 401 && !hasToken ? '; no token was sent, because the option token or HEADWAY_TOKEN is missing or empty' : '';
-  return new HeadwayError(typeof code === 'string' ? code : undefined,
-    (typeof error === 'string' ? error : `the server answered ${status} ${response.statusMessage}`) + advice,
-    { status, inDoubt, details: pauseMs === undefined ? details : { ...details, retryAfterMs: pauseMs } });
+  const advice =
+    status === 401 && !hasToken
+      ? '; no token was sent, because the option token or HEADWAY_TOKEN is missing or empty'
+      : '';
+  return new HeadwayError(
+    typeof code === 'string' ? code : undefined,
+    (typeof error === 'string'
+      ? error
+      : `the server answered ${status} ${response.statusMessage}`) + advice,
+    {
+      status,
+      inDoubt,
+      details: pauseMs === undefined ? details : { ...details, retryAfterMs: pauseMs },
+    },
+  );
 }
 
 /** One request and its answer. */
@@ -84,7 +99,11 @@ export class Exchange implements Poll {
   #isConnected = false;
   #failure?: Error;
 
-  constructor(transport: Transport, request: http.ClientRequest, { body, signal, silenceMs = SILENCE_MS }: Request) {
+  constructor(
+    transport: Transport,
+    request: http.ClientRequest,
+    { body, signal, silenceMs = SILENCE_MS }: Request,
+  ) {
     this.#transport = transport;
     this.#request = request;
     this.#signal = signal;
@@ -94,7 +113,10 @@ export class Exchange implements Poll {
     request.on('socket', (socket) => {
       this.#isConnected = request.reusedSocket;
       if (!this.#isConnected)
-        socket.once(transport.address.isTls ? 'secureConnect' : 'connect', () => this.#isConnected = true);
+        socket.once(
+          transport.address.isTls ? 'secureConnect' : 'connect',
+          () => (this.#isConnected = true),
+        );
     });
     this.#unwatch = onAbort(signal, () => this.#fail('aborted'));
     this.expectData(silenceMs);
@@ -111,26 +133,41 @@ export class Exchange implements Poll {
     this.#request.destroy(this.#failure);
   }
 
-  /** Fails the exchange unless something arrives in time. Without `ms`, it may be silent for ever. */
+  /**
+   * Fails the exchange unless something arrives in time. Without `ms`, it may be silent for ever.
+   */
   expectData(ms?: number): void {
     clearTimeout(this.#silence);
     // After the event loop was blocked, timers run before the sockets are read.
-    const timer = this.#silence = ms === undefined ? undefined : setTimeout(() => setImmediate(() => {
-      if (this.#silence === timer)
-        this.#fail(`no answer for ${Math.round(ms)} ms`);
-    }), ms);
+    const timer = (this.#silence =
+      ms === undefined
+        ? undefined
+        : setTimeout(
+            () =>
+              setImmediate(() => {
+                if (this.#silence === timer) this.#fail(`no answer for ${Math.round(ms)} ms`);
+              }),
+            ms,
+          ));
   }
 
   /** Converts an error of the socket. */
   explain(error: unknown): unknown {
-    if (this.#signal?.aborted)
-      return this.#signal.reason;
+    if (this.#signal?.aborted) return this.#signal.reason;
     const cause = (this.#failure ?? error) as NodeJS.ErrnoException;
     const reason = `headwayd at ${this.#transport.address.text}: ${cause.message.trim() || cause.code}`;
     if (this.#isConnected)
-      return new HeadwayError('unavailable', `lost the connection to ${reason}`, { inDoubt: true, cause });
-    const mayPass = /^E(AI_)?[A-Z]+$/.test(cause.code ?? '') && !LASTING_ERRORS.includes(cause.code ?? '');
-    return new HeadwayError(mayPass ? 'unavailable' : 'connection_failed', `cannot connect to ${reason}`, { cause });
+      return new HeadwayError('unavailable', `lost the connection to ${reason}`, {
+        inDoubt: true,
+        cause,
+      });
+    const mayPass =
+      /^E(AI_)?[A-Z]+$/.test(cause.code ?? '') && !LASTING_ERRORS.includes(cause.code ?? '');
+    return new HeadwayError(
+      mayPass ? 'unavailable' : 'connection_failed',
+      `cannot connect to ${reason}`,
+      { cause },
+    );
   }
 
   /** Reads the whole body, and throws unless the status is 2xx. */
@@ -138,14 +175,16 @@ export class Exchange implements Poll {
     const response = await this.response;
     const text = await new Promise<string>((resolve, reject) => {
       let body = '';
-      response.setEncoding('utf8').on('data', (piece: string) => {
-        body += piece;
-        if (!response.complete)
-          this.expectData(SILENCE_MS);
-      }).on('end', () => resolve(body)).on('error', (error) => reject(this.explain(error)));
+      response
+        .setEncoding('utf8')
+        .on('data', (piece: string) => {
+          body += piece;
+          if (!response.complete) this.expectData(SILENCE_MS);
+        })
+        .on('end', () => resolve(body))
+        .on('error', (error) => reject(this.explain(error)));
     });
-    if ((response.statusCode ?? 0) >= 300)
-      throw this.#transport.refusal(response, text);
+    if ((response.statusCode ?? 0) >= 300) throw this.#transport.refusal(response, text);
     return text;
   }
 
@@ -170,11 +209,24 @@ export class Transport {
     this.codec = codec;
     this.address = parseAddress(address);
     token = parseToken(token);
-    this.headers = ['Host', this.address.host, ...token === undefined ? [] : ['Authorization', `Bearer ${token}`]];
-    // Without autoSelectFamily, Node.js 18 tries only the first address of a name such as localhost.
-    const options = { keepAlive: true, timeout: IDLE_MS, noDelay: true, autoSelectFamily: true, maxFreeSockets: POOL_SIZE };
-    const ca = this.authorities = caFile === undefined ? undefined : readAuthorities(caFile);
-    this.#agent = this.address.isTls ? new https.Agent({ ...options, ca }) : new http.Agent(options);
+    this.headers = [
+      'Host',
+      this.address.host,
+      ...(token === undefined ? [] : ['Authorization', `Bearer ${token}`]),
+    ];
+    // Without autoSelectFamily, Node.js 18 tries only the first address of a name such as
+    // localhost.
+    const options = {
+      keepAlive: true,
+      timeout: IDLE_MS,
+      noDelay: true,
+      autoSelectFamily: true,
+      maxFreeSockets: POOL_SIZE,
+    };
+    const ca = (this.authorities = caFile === undefined ? undefined : readAuthorities(caFile));
+    this.#agent = this.address.isTls
+      ? new https.Agent({ ...options, ca })
+      : new http.Agent(options);
   }
 
   /** The caller must close the exchange. */
@@ -184,16 +236,27 @@ export class Transport {
     // Node.js writes a list of headers as it is, which costs less than an object.
     const headers = this.headers.concat(request.headers ?? []);
     if (request.body !== undefined)
-      headers.push('Content-Type', 'application/json', 'Content-Length', String(Buffer.byteLength(request.body)));
-    else if (request.method !== 'GET')
-      headers.push('Content-Length', '0');
-    const options = { agent: this.#agent, method: request.method, path: prefix + request.path, headers, ...target };
+      headers.push(
+        'Content-Type',
+        'application/json',
+        'Content-Length',
+        String(Buffer.byteLength(request.body)),
+      );
+    else if (request.method !== 'GET') headers.push('Content-Length', '0');
+    const options = {
+      agent: this.#agent,
+      method: request.method,
+      path: prefix + request.path,
+      headers,
+      ...target,
+    };
     return new Exchange(this, (isTls ? https : http).request(options), request);
   }
 
   /** Returns the JSON value of the answer, or undefined if it is empty. */
   async send(request: Request): Promise<Data> {
-    // The agent drops a connection that headwayd has closed only when the event loop gets to see that.
+    // The agent drops a connection that headwayd has closed only when the event loop gets to see
+    // that.
     if (request.isUnrepeatable || performance.now() - this.#answeredAt > FRESH_MS)
       await pollEvents();
     const exchange = this.open(request);
@@ -201,9 +264,10 @@ export class Transport {
       request.onOpen?.(exchange);
       const text = await exchange.text();
       const { statusCode, headers } = await exchange.response;
-      if (statusCode === 204)
-        return undefined;
-      return request.mayBeText && !(text && headers['content-type']?.includes('json')) ? text : this.codec.decode(text, statusCode);
+      if (statusCode === 204) return undefined;
+      return request.mayBeText && !(text && headers['content-type']?.includes('json'))
+        ? text
+        : this.codec.decode(text, statusCode);
     } finally {
       this.#answeredAt = performance.now();
       exchange.close();
@@ -215,7 +279,6 @@ export class Transport {
   }
 
   closeIdle(): void {
-    for (const socket of Object.values(this.#agent.freeSockets).flat())
-      socket?.destroy();
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 }

@@ -2,25 +2,37 @@
 // The options and results of the client. Members have the names of the HTTP API, where
 // docs/http-api.md describes them. Times are in milliseconds since 1970.
 
-/** The type of data for which the caller has named none. As with `JSON.parse()`, it is not checked. */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only the application knows its data
+/**
+ * The type of data for which the caller has named none. As with `JSON.parse()`, it is not checked.
+ */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only the application knows its
+// data
 export type Data = any;
 
 export interface ClientOptions {
-  /** `http://HOST:PORT`, `https://HOST:PORT` or `http+unix:/PATH`. Default: `HEADWAY_ADDRESS`, then the user's socket. */
+  /**
+   * `http://HOST:PORT`, `https://HOST:PORT` or `http+unix:/PATH`. Default: `HEADWAY_ADDRESS`, then
+   * the user's socket.
+   */
   address?: string;
   /** Default: `HEADWAY_TOKEN`. */
   token?: string;
   /** A PEM file with the certificate authorities to trust instead of those of Node.js. */
   caFile?: string;
   /**
-   * How long a call is retried while headwayd is unavailable or asks for a pause, and how long a worker that stops
-   * tries to deliver its last outcomes. Default: 30 000.
+   * How long a call is retried while headwayd is unavailable or asks for a pause, and how long a
+   * worker that stops tries to deliver its last outcomes. Default: 30 000.
    */
   retryMs?: number;
-  /** Receives what no call can throw, such as failed attempts and lost connections. Default: standard error. */
+  /**
+   * Receives what no call can throw, such as failed attempts and lost connections. Default:
+   * standard error.
+   */
   onWarning?: Warn;
-  /** An integer beyond `Number.MAX_SAFE_INTEGER` arrives as a `BigInt`, and a `BigInt` can be sent. Default: false. */
+  /**
+   * An integer beyond `Number.MAX_SAFE_INTEGER` arrives as a `BigInt`, and a `BigInt` can be sent.
+   * Default: false.
+   */
   bigInt?: boolean;
 }
 
@@ -30,7 +42,10 @@ export interface Abortable {
   signal?: AbortSignal;
 }
 
-export type Query = Record<string, string | number | boolean | readonly (string | number)[] | undefined>;
+export type Query = Record<
+  string,
+  string | number | boolean | readonly (string | number)[] | undefined
+>;
 
 export interface RequestOptions extends Abortable {
   /** An array repeats its parameter. */
@@ -120,7 +135,10 @@ export interface SubscribeOptions extends Filter {
   /** An event id or a position. 0 starts at the oldest stored event. */
   after?: number | string;
   last?: number;
-  /** A string is a duration ago, such as `10m`, or an RFC 3339 time. A number is in milliseconds since 1970. */
+  /**
+   * A string is a duration ago, such as `10m`, or an RFC 3339 time. A number is in milliseconds
+   * since 1970.
+   */
   since?: Date | string | number;
   /** Start with the retained value of each topic. */
   values?: boolean;
@@ -176,8 +194,22 @@ export interface GroupOptions {
   timeoutMs?: number;
 }
 
-export interface GroupInfo extends Required<GroupOptions>,
-  Record<'waiting' | 'inFlight' | 'retrying' | 'done' | 'failed' | 'lost' | 'cancelled' | 'discarded' | 'postponed' | 'workers', number> {
+export interface GroupInfo
+  extends
+    Required<GroupOptions>,
+    Record<
+      | 'waiting'
+      | 'inFlight'
+      | 'retrying'
+      | 'done'
+      | 'failed'
+      | 'lost'
+      | 'cancelled'
+      | 'discarded'
+      | 'postponed'
+      | 'workers',
+      number
+    > {
   name: string;
   blocked: string;
   [member: string]: unknown;
@@ -201,14 +233,18 @@ export interface Job<T = Data> {
   /** Counted from 1. */
   readonly attempt: number;
   readonly event: Event<T>;
-  /** Aborted when the job is cancelled or its lease is lost. The `code` of its reason says which. */
+  /**
+   * Aborted when the job is cancelled or its lease is lost. The `code` of its reason says which.
+   */
   readonly signal: AbortSignal;
   /** Sets the progress, any JSON value of up to 1 KiB. The latest one is sent once a second. */
   progress(value: unknown): void;
 }
 
 /** The defaults are `null`, `test`, 1, 1, and a signal that is never aborted. */
-export type TestJobOptions<T = Data> = Partial<Pick<Job<T>, 'data' | 'topic' | 'id' | 'attempt' | 'signal'>>;
+export type TestJobOptions<T = Data> = Partial<
+  Pick<Job<T>, 'data' | 'topic' | 'id' | 'attempt' | 'signal'>
+>;
 
 export interface TestJob<T = Data> extends Job<T> {
   readonly lastProgress: Data;
@@ -217,7 +253,8 @@ export interface TestJob<T = Data> extends Job<T> {
 /** Returns the result of the job, any JSON value of up to 64 KiB, or throws to fail the attempt. */
 export type Handler<T = Data> = (job: Job<T>) => unknown;
 
-export type JobState = 'waiting' | 'running' | 'retrying' | 'done' | 'failed' | 'cancelled' | 'unknown';
+export type JobState =
+  'waiting' | 'running' | 'retrying' | 'done' | 'failed' | 'cancelled' | 'unknown';
 
 export interface JobInfo {
   id: number;
@@ -236,7 +273,10 @@ export interface JobInfo {
   result?: Data;
   resultExpired?: boolean;
   reason?: string;
-  /** Of the failure, if its worker has sent one. A caller with only the permission `track` does not get it. */
+  /**
+   * Of the failure, if its worker has sent one. A caller with only the permission `track` does not
+   * get it.
+   */
   stack?: string;
   event?: Event;
 }

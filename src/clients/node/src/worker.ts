@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// A worker has at most three requests in progress: a take, which may wait for 20 s, one that delivers
-// outcomes, and one that extends leases. Everything that happens only changes the state and schedules
-// step(), which starts what is due. It runs once per turn of the event loop, so jobs that finish
-// together are acknowledged by one take.
+// A worker has at most three requests in progress: a take, which may wait for 20 s, one that
+// delivers outcomes, and one that extends leases. Everything that happens only changes the state
+// and schedules step(), which starts what is due. It runs once per turn of the event loop, so jobs
+// that finish together are acknowledged by one take.
 //
-// A stop must not lose an answer with jobs, because their leases would run out and cost them an attempt.
-// On a Unix socket, the worker closes the sending side, upon which headwayd ends the poll and still answers.
-// TLS and proxies drop the answer then, and a proxy cannot be recognized, so over TCP the polls are short
-// and a stop waits for the current one.
+// A stop must not lose an answer with jobs, because their leases would run out and cost them an
+// attempt.
+// On a Unix socket, the worker closes the sending side, upon which headwayd ends the poll and still
+// answers.
+// TLS and proxies drop the answer then, and a proxy cannot be recognized, so over TCP the polls are
+// short and a stop waits for the current one.
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -39,7 +41,9 @@ const FLUSH_MIN_MS = 1000;
 /** How long a handler may go on when its job is no longer wanted. */
 const ABANDON_AFTER_MS = 5000;
 const ABANDONED_MIN = 4;
-/** How long a program gets for its own cleanup after a stop signal that only its workers have heard. */
+/**
+ * How long a program gets for its own cleanup after a stop signal that only its workers have heard.
+ */
 const EXIT_GRACE_MS = 5000;
 
 function count(number: number, noun: string): string {
@@ -66,7 +70,9 @@ export class Worker {
   readonly #signal?: AbortSignal;
   /** Those that all takes have, as JSON text. */
   readonly #takeMembers: string;
-  readonly #name = `${hostname().replace(/[^\w.-]/g, '').slice(0, 64)}:${process.pid}:${randomBytes(4).toString('hex')}`;
+  readonly #name = `${hostname()
+    .replace(/[^\w.-]/g, '')
+    .slice(0, 64)}:${process.pid}:${randomBytes(4).toString('hex')}`;
 
   readonly #running = new Map<string, Attempt>();
   /** Those whose handlers still run. */
@@ -88,38 +94,69 @@ export class Worker {
   #flushTimer?: NodeJS.Timeout;
   #finish = () => {};
 
-  constructor(transport: Transport, setup: Omit<WorkerSetup, 'options'>, handler: Handler, workOptions: WorkOptions) {
-    const { concurrency = 1, leaseMs = 60_000, untilEmpty = false, signal, ...options } = checkOptions(workOptions);
+  constructor(
+    transport: Transport,
+    setup: Omit<WorkerSetup, 'options'>,
+    handler: Handler,
+    workOptions: WorkOptions,
+  ) {
+    const {
+      concurrency = 1,
+      leaseMs = 60_000,
+      untilEmpty = false,
+      signal,
+      ...options
+    } = checkOptions(workOptions);
     if (typeof handler !== 'function')
-      throw new HeadwayError('invalid_option', `the handler must be a function, not ${typeof handler}`);
+      throw new HeadwayError(
+        'invalid_option',
+        `the handler must be a function, not ${typeof handler}`,
+      );
     if (/GeneratorFunction/.test(handler.constructor.name))
-      throw new HeadwayError('invalid_option', 'the handler must not be a generator; return its result, and report steps with job.progress()');
+      throw new HeadwayError(
+        'invalid_option',
+        'the handler must not be a generator; return its result, and report steps with job.progress()',
+      );
     this.#transport = transport;
     this.#fast = new FastConnection(transport);
     onAbort(this.#end.signal, () => this.#fast.close());
     this.#setup = { ...setup, options };
     this.#path = groupPath(setup.bus, setup.group);
-    this.#workplace = { handler, codec: transport.codec, warn: setup.warn, stopRequest: this.#stopRequest.signal, signal };
+    this.#workplace = {
+      handler,
+      codec: transport.codec,
+      warn: setup.warn,
+      stopRequest: this.#stopRequest.signal,
+      signal,
+    };
     this.#canHangUp = 'socketPath' in transport.address.target;
     this.#concurrency = Math.floor(checkRange('concurrency', concurrency, 1, 65_536));
     this.#leaseMs = Math.ceil(checkRange('leaseMs', leaseMs, 1, 86_400_000));
     this.#untilEmpty = Boolean(untilEmpty);
     this.#signal = signal;
-    this.#takeMembers = JSON.stringify({ untilEmpty: this.#untilEmpty, leaseMs: this.#leaseMs, worker: this.#name }).slice(1, -1);
+    this.#takeMembers = JSON.stringify({
+      untilEmpty: this.#untilEmpty,
+      leaseMs: this.#leaseMs,
+      worker: this.#name,
+    }).slice(1, -1);
   }
 
   async run(): Promise<void> {
-    if (this.#signal?.aborted)
-      return;
+    if (this.#signal?.aborted) return;
     const unwatchOption = onAbort(this.#signal, () => this.#requestStop());
-    const unwatchProcess = this.#signal ? undefined : watchStopSignals(() => {
-      this.#announceStop();
-      this.#requestStop();
-    });
-    const heartbeat = setInterval(() => {
-      if (this.#running.size > 0 || this.#outbox.leased.size > 0)
-        this.#start('extend', () => this.#extend());
-    }, Math.min(HEARTBEAT_MS, this.#leaseMs / EXTENSIONS_PER_LEASE));
+    const unwatchProcess = this.#signal
+      ? undefined
+      : watchStopSignals(() => {
+          this.#announceStop();
+          this.#requestStop();
+        });
+    const heartbeat = setInterval(
+      () => {
+        if (this.#running.size > 0 || this.#outbox.leased.size > 0)
+          this.#start('extend', () => this.#extend());
+      },
+      Math.min(HEARTBEAT_MS, this.#leaseMs / EXTENSIONS_PER_LEASE),
+    );
     try {
       await setUpGroup(this.#transport, this.#setup, this.#stop.signal);
       await new Promise<void>((resolve) => {
@@ -131,22 +168,23 @@ export class Worker {
       clearTimeout(this.#flushTimer);
       this.#end.abort();
       unwatchOption();
-      if (await unwatchProcess?.())
-        setTimeout(() => this.#checkExit(), EXIT_GRACE_MS).unref();
+      if (await unwatchProcess?.()) setTimeout(() => this.#checkExit(), EXIT_GRACE_MS).unref();
     }
     if (this.#outbox.size > 0 && !this.#isBusClosed) {
       const message = `headwayd did not confirm the outcome of ${this.#outbox.size} of the jobs, so they may run again`;
-      if (this.#error === undefined)
-        throw new HeadwayError('unavailable', message);
+      if (this.#error === undefined) throw new HeadwayError('unavailable', message);
       this.#setup.warn(message);
     }
-    if (this.#error !== undefined)
-      throw this.#error;
+    if (this.#error !== undefined) throw this.#error;
   }
 
   #announceStop(): void {
-    const what = this.#running.size > 0 ? count(this.#running.size, 'running job')
-      : this.#isUnreachable && this.#outbox.leased.size > 0 ? `headwayd to confirm ${count(this.#outbox.leased.size, 'finished job')}` : undefined;
+    const what =
+      this.#running.size > 0
+        ? count(this.#running.size, 'running job')
+        : this.#isUnreachable && this.#outbox.leased.size > 0
+          ? `headwayd to confirm ${count(this.#outbox.leased.size, 'finished job')}`
+          : undefined;
     if (what !== undefined)
       this.#setup.warn(`waiting for ${what}; send the signal again to stop at once`);
   }
@@ -157,33 +195,34 @@ export class Worker {
   }
 
   #stopTaking(): void {
-    if (!this.#stop.signal.aborted && this.#poll !== undefined)
-      this.#endPoll(this.#poll);
+    if (!this.#stop.signal.aborted && this.#poll !== undefined) this.#endPoll(this.#poll);
     this.#stop.abort();
     this.#schedule();
   }
 
   #endPoll(poll: Poll): void {
-    if (this.#canHangUp)
-      poll.hangUp();
+    if (this.#canHangUp) poll.hangUp();
     poll.expectData(HANG_UP_MS + (this.#canHangUp ? 0 : TCP_POLL_MS));
   }
 
   /** The process has outlived a stop signal that would have ended it without the worker. */
   #checkExit(): void {
-    if (hasWatchers())
-      return;
-    // The timers and sockets of a handler keep the event loop alive, and cannot be closed from outside.
+    if (hasWatchers()) return;
+    // The timers and sockets of a handler keep the event loop alive, and cannot be closed from
+    // outside.
     if (this.#abandoned.size > 0) {
-      this.#setup.warn(`exiting without waiting for ${count(this.#abandoned.size, 'abandoned handler')}`);
+      this.#setup.warn(
+        `exiting without waiting for ${count(this.#abandoned.size, 'abandoned handler')}`,
+      );
       process.exit();
     }
-    this.#setup.warn('the worker has stopped after a signal, but the program runs on; close its servers when work() returns');
+    this.#setup.warn(
+      'the worker has stopped after a signal, but the program runs on; close its servers when work() returns',
+    );
   }
 
   #schedule(): void {
-    if (this.#isScheduled)
-      return;
+    if (this.#isScheduled) return;
     this.#isScheduled = true;
     setImmediate(() => {
       this.#isScheduled = false;
@@ -192,50 +231,54 @@ export class Worker {
   }
 
   #step(): void {
-    if (this.#stop.signal.aborted)
-      this.#outbox.releaseHeld(Infinity);
+    if (this.#stop.signal.aborted) this.#outbox.releaseHeld(Infinity);
     if (!this.#stop.signal.aborted && !this.#inProgress.has('take')) {
       const acks = this.#outbox.removeAcks();
       // The other outcomes keep their slots, or they could pile up faster than they are delivered.
       const free = this.#concurrency - this.#running.size - this.#outbox.size;
-      if (free > 0)
-        this.#start('take', () => this.#take(Math.min(free, TAKE_JOBS_MAX), acks));
-      else
-        this.#outbox.putBack(acks);
+      if (free > 0) this.#start('take', () => this.#take(Math.min(free, TAKE_JOBS_MAX), acks));
+      else this.#outbox.putBack(acks);
     }
-    if (this.#outbox.size > 0)
-      this.#start('deliver', () => this.#deliver());
+    if (this.#outbox.size > 0) this.#start('deliver', () => this.#deliver());
     if (!this.#stop.signal.aborted || this.#running.size > 0 || this.#inProgress.has('take'))
       return;
-    if (!this.#inProgress.has('deliver'))
-      this.#finish();
+    if (!this.#inProgress.has('deliver')) this.#finish();
     else
-      this.#flushTimer ??= setTimeout(() => this.#end.abort(), Math.min(Math.max(this.#setup.retryMs, FLUSH_MIN_MS), TIMER_MAX_MS));
+      this.#flushTimer ??= setTimeout(
+        () => this.#end.abort(),
+        Math.min(Math.max(this.#setup.retryMs, FLUSH_MIN_MS), TIMER_MAX_MS),
+      );
   }
 
   #start(kind: 'take' | 'deliver' | 'extend', action: () => Promise<void>): void {
-    if (this.#inProgress.has(kind) || this.#end.signal.aborted)
-      return;
+    if (this.#inProgress.has(kind) || this.#end.signal.aborted) return;
     this.#inProgress.add(kind);
-    void action().catch((error) => this.#fail(error)).finally(() => {
-      this.#inProgress.delete(kind);
-      this.#schedule();
-    });
+    void action()
+      .catch((error) => this.#fail(error))
+      .finally(() => {
+        this.#inProgress.delete(kind);
+        this.#schedule();
+      });
   }
 
-  /** headwayd will not accept anything from this worker any more, so the running jobs are in vain. */
+  /**
+   * headwayd will not accept anything from this worker any more, so the running jobs are in vain.
+   */
   #fail(error: unknown): void {
-    if (this.#end.signal.aborted)
-      return;
+    if (this.#end.signal.aborted) return;
     this.#isBusClosed = hasCode(error, 'closed', 'session_not_found');
     if (this.#isBusClosed)
       this.#setup.warn(`bus "${this.#setup.bus}" was closed, so its worker stops`, error);
-    else
-      this.#error = error;
+    else this.#error = error;
     this.#stop.abort();
     this.#end.abort();
     for (const attempt of this.#running.values())
-      this.#interrupt(attempt, new HeadwayError('lease_lost', `the worker has ended: ${(error as Error).message}`, { cause: error }));
+      this.#interrupt(
+        attempt,
+        new HeadwayError('lease_lost', `the worker has ended: ${(error as Error).message}`, {
+          cause: error,
+        }),
+      );
   }
 
   #interrupt(attempt: Attempt, reason: HeadwayError): void {
@@ -246,29 +289,48 @@ export class Worker {
   /** A pending promise has no stack, so the warning has that of the call of work(). */
   #abandon(attempt: Attempt): void {
     const { handler, warn } = this.#workplace;
-    warn(`the handler${handler.name && ` ${handler.name}`} of job ${attempt.id} is abandoned, because it goes on ${ABANDON_AFTER_MS / 1000} s ` +
-      `after the job was cancelled, timed out or lost its lease; its worker was started:${this.#origin}`);
+    warn(
+      `the handler${handler.name && ` ${handler.name}`} of job ${attempt.id} is abandoned, because it goes on ${ABANDON_AFTER_MS / 1000} s ` +
+        `after the job was cancelled, timed out or lost its lease; its worker was started:${this.#origin}`,
+    );
     this.#running.delete(attempt.receipt);
     this.#abandoned.add(attempt);
     // A cancelled job has its lease until then.
     this.#outbox.add({ receipt: attempt.receipt, nack: { release: true } });
     if (this.#abandoned.size >= Math.max(this.#concurrency, ABANDONED_MIN)) {
-      this.#error ??= new HeadwayError('handlers_stuck',
-        `${this.#abandoned.size} abandoned handlers of group "${this.#setup.group}" are still running; only a restart of the process ends them`);
+      this.#error ??= new HeadwayError(
+        'handlers_stuck',
+        `${this.#abandoned.size} abandoned handlers of group "${this.#setup.group}" are still running; only a restart of the process ends them`,
+      );
       this.#stopTaking();
     }
     this.#schedule();
   }
 
-  async #post(action: string, body: string, request: Partial<Request> | 'fast' = {}): Promise<Data> {
+  async #post(
+    action: string,
+    body: string,
+    request: Partial<Request> | 'fast' = {},
+  ): Promise<Data> {
     const path = `${this.#path}/${action}`;
     try {
-      const answer = await (request === 'fast' ? this.#fast.post(path, body)
-        : this.#transport.send({ method: 'POST', path, body, signal: this.#end.signal, ...request }));
+      const answer = await (request === 'fast'
+        ? this.#fast.post(path, body)
+        : this.#transport.send({
+            method: 'POST',
+            path,
+            body,
+            signal: this.#end.signal,
+            ...request,
+          }));
       this.#isUnreachable = false;
       return answer;
     } catch (error) {
-      if (isTransient(error) && !this.#isUnreachable && !(action === 'take' && this.#stop.signal.aborted)) {
+      if (
+        isTransient(error) &&
+        !this.#isUnreachable &&
+        !(action === 'take' && this.#stop.signal.aborted)
+      ) {
         this.#isUnreachable = true;
         this.#setup.warn(`${error.message}; waiting to reconnect`, error);
       }
@@ -277,10 +339,14 @@ export class Worker {
   }
 
   /** Keeps the outcomes of a request that has failed, and waits until it may be repeated. */
-  async #recover(kind: 'take' | 'deliver', error: unknown, batch: Outcome[], signal: AbortSignal): Promise<void> {
+  async #recover(
+    kind: 'take' | 'deliver',
+    error: unknown,
+    batch: Outcome[],
+    signal: AbortSignal,
+  ): Promise<void> {
     this.#outbox.putBack(batch);
-    if (!isTransient(error))
-      throw error;
+    if (!isTransient(error)) throw error;
     this.#schedule();
     await sleep(this.#backoffs[kind].nextMs(error), signal);
   }
@@ -290,17 +356,22 @@ export class Worker {
     const isFast = this.#fast.isDue;
     // After a failure, a prompt answer shows that headwayd is back.
     const waitMs = isFast || this.#isUnreachable ? 0 : this.#canHangUp ? UNIX_POLL_MS : TCP_POLL_MS;
-    const body = `{"max":${max},"waitMs":${waitMs},${this.#takeMembers}${ackMembers('ack', acks).map((member) => `,${member}`).join('')}}`;
-    let answer: { jobs: TakenJob[], lost: number, lostUnknown?: boolean, empty?: boolean };
+    const body = `{"max":${max},"waitMs":${waitMs},${this.#takeMembers}${ackMembers('ack', acks)
+      .map((member) => `,${member}`)
+      .join('')}}`;
+    let answer: { jobs: TakenJob[]; lost: number; lostUnknown?: boolean; empty?: boolean };
     const onOpen = (poll: Poll) => {
       this.#poll = poll;
       // The request gets its socket a moment later.
-      if (this.#stop.signal.aborted)
-        setImmediate(() => this.#poll === poll && this.#endPoll(poll));
+      if (this.#stop.signal.aborted) setImmediate(() => this.#poll === poll && this.#endPoll(poll));
     };
     try {
       this.#poll = isFast ? this.#fast : undefined;
-      answer = await this.#post('take', body, isFast ? 'fast' : { silenceMs: waitMs + SILENCE_MS, onOpen });
+      answer = await this.#post(
+        'take',
+        body,
+        isFast ? 'fast' : { silenceMs: waitMs + SILENCE_MS, onOpen },
+      );
     } catch (error) {
       this.#poll = undefined;
       return this.#recover('take', error, acks, this.#stop.signal);
@@ -310,15 +381,17 @@ export class Worker {
     this.#outbox.confirm(acks);
     this.#backoffs.take.reset();
     if (answer.lost > 0)
-      this.#setup.warn(`jobs of group "${this.#setup.group}" were lost before a worker finished them: ${answer.lost}`);
+      this.#setup.warn(
+        `jobs of group "${this.#setup.group}" were lost before a worker finished them: ${answer.lost}`,
+      );
     if (answer.lostUnknown) {
-      this.#setup.warn(`headwayd cannot tell whether group "${this.#setup.group}" still has all its jobs: ` +
-        'its state may have been restored from a backup, or a bus in memory has gone through a crash');
+      this.#setup.warn(
+        `headwayd cannot tell whether group "${this.#setup.group}" still has all its jobs: ` +
+          'its state may have been restored from a backup, or a bus in memory has gone through a crash',
+      );
     }
-    for (const job of answer.jobs)
-      void this.#runJob(job);
-    if (this.#untilEmpty && answer.empty && answer.jobs.length === 0)
-      this.#stop.abort();
+    for (const job of answer.jobs) void this.#runJob(job);
+    if (this.#untilEmpty && answer.empty && answer.jobs.length === 0) this.#stop.abort();
   }
 
   async #runJob(job: TakenJob): Promise<void> {
@@ -327,14 +400,13 @@ export class Worker {
     const attempt = new Attempt(job, this.#workplace);
     this.#running.set(job.receipt, attempt);
     // With a resource of its own, a handler cannot change the context of the next one.
-    const outcome = await this.#context.runInAsyncScope(() => new AsyncResource('HeadwayJob').runInAsyncScope(() => attempt.run()));
+    const outcome = await this.#context.runInAsyncScope(() =>
+      new AsyncResource('HeadwayJob').runInAsyncScope(() => attempt.run()),
+    );
     clearTimeout(attempt.overdueTimer);
-    if (!this.#abandoned.delete(attempt))
-      this.#running.delete(job.receipt);
-    else if (outcome.nack !== undefined)
-      return;
-    else if (this.#end.signal.aborted)
-      return this.#acknowledgeAlone(attempt, outcome);
+    if (!this.#abandoned.delete(attempt)) this.#running.delete(job.receipt);
+    else if (outcome.nack !== undefined) return;
+    else if (this.#end.signal.aborted) return this.#acknowledgeAlone(attempt, outcome);
     this.#outbox.add(outcome);
     this.#schedule();
   }
@@ -342,18 +414,27 @@ export class Worker {
   /** For an abandoned handler that returns after the end of the worker. */
   async #acknowledgeAlone({ id }: Attempt, outcome: Outcome): Promise<void> {
     const request = { method: 'POST', path: `${this.#path}/ack`, body: ackBody([outcome]) };
-    await retrying(() => this.#transport.send(request), { retryMs: this.#setup.retryMs, effect: 'idempotent' })
-      .catch((error) => this.#setup.warn(`the late result of job ${id} did not reach headwayd: ${error.message}`, error));
+    await retrying(() => this.#transport.send(request), {
+      retryMs: this.#setup.retryMs,
+      effect: 'idempotent',
+    }).catch((error) =>
+      this.#setup.warn(
+        `the late result of job ${id} did not reach headwayd: ${error.message}`,
+        error,
+      ),
+    );
   }
 
   async #deliver(): Promise<void> {
     const batch = this.#outbox.removeOldest();
     const nack = batch[0]?.nack;
     try {
-      if (nack === undefined)
-        await this.#post('ack', ackBody(batch));
+      if (nack === undefined) await this.#post('ack', ackBody(batch));
       else
-        await this.#post('nack', JSON.stringify({ ...nack, receipts: batch.map(({ receipt }) => receipt) }));
+        await this.#post(
+          'nack',
+          JSON.stringify({ ...nack, receipts: batch.map(({ receipt }) => receipt) }),
+        );
       this.#outbox.confirm(batch);
       this.#backoffs.deliver.reset();
     } catch (error) {
@@ -361,14 +442,16 @@ export class Worker {
       if (nack?.release && nack.delayMs !== undefined && hasCode(error, 'invalid_option'))
         this.#outbox.hold(batch, Date.now() + nack.delayMs);
       else if (nack?.stack !== undefined && hasCode(error, 'invalid_option'))
-        this.#outbox.putBack(batch.map(({ receipt }) => ({ receipt, nack: { ...nack, stack: undefined } })));
-      else
-        await this.#recover('deliver', error, batch, this.#end.signal);
+        this.#outbox.putBack(
+          batch.map(({ receipt }) => ({ receipt, nack: { ...nack, stack: undefined } })),
+        );
+      else await this.#recover('deliver', error, batch, this.#end.signal);
     }
   }
 
   async #extend(): Promise<void> {
-    // The answer is not about a job that starts meanwhile, even one that has the receipt of a delivered outcome.
+    // The answer is not about a job that starts meanwhile, even one that has the receipt of a
+    // delivered outcome.
     const attempts = new Map(this.#running);
     const receipts = [...new Set([...attempts.keys(), ...this.#outbox.leased])];
     const interrupt = (receipt: string, reason: HeadwayError) => {
@@ -377,14 +460,26 @@ export class Worker {
         this.#interrupt(attempt, reason);
     };
     // A request that gets stuck must leave time for another one before the leases end.
-    const silenceMs = Math.min(Math.max(this.#leaseMs / EXTENSIONS_PER_LEASE, HEARTBEAT_MS), SILENCE_MS);
+    const silenceMs = Math.min(
+      Math.max(this.#leaseMs / EXTENSIONS_PER_LEASE, HEARTBEAT_MS),
+      SILENCE_MS,
+    );
     while (receipts.length > 0) {
-      const batch = receipts.splice(0, EXTEND_JOBS_MAX).map((receipt) => ({ receipt, progress: attempts.get(receipt)?.progress }));
+      const batch = receipts
+        .splice(0, EXTEND_JOBS_MAX)
+        .map((receipt) => ({ receipt, progress: attempts.get(receipt)?.progress }));
       const body = joinMembers([
         ['receipts', JSON.stringify(batch.map(({ receipt }) => receipt))],
         ['leaseMs', String(this.#leaseMs)],
         ['worker', JSON.stringify(this.#name)],
-        ['progress', joinMembers(batch.flatMap(({ receipt, progress }) => progress ? [[receipt, progress] as const] : []))],
+        [
+          'progress',
+          joinMembers(
+            batch.flatMap(({ receipt, progress }) =>
+              progress ? [[receipt, progress] as const] : [],
+            ),
+          ),
+        ],
       ]);
       try {
         const { expired = [], cancelled = [] } = await this.#post('extend', body, { silenceMs });
@@ -394,11 +489,13 @@ export class Worker {
         for (const receipt of expired) {
           // An acknowledgment in a long poll ends the lease well before it is confirmed.
           this.#outbox.leased.delete(receipt);
-          interrupt(receipt, new HeadwayError('lease_lost', 'the job has timed out or lost its lease'));
+          interrupt(
+            receipt,
+            new HeadwayError('lease_lost', 'the job has timed out or lost its lease'),
+          );
         }
       } catch (error) {
-        if (!isTransient(error))
-          throw error;
+        if (!isTransient(error)) throw error;
         return sleep(Number(error.details.retryAfterMs) || 0, this.#end.signal);
       }
     }

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Converts the arguments of calls. One of a plausible wrong type is understood or refused, but never misread."""
+"""Converts the arguments of calls.
+
+One of a plausible wrong type is understood or refused, but never misread.
+"""
 from __future__ import annotations
 
 import datetime
@@ -16,32 +19,61 @@ Ids = Union[int, Iterable[int], None]
 
 # Keywords that people try, with what they need instead.
 _GUESSES = {
-    'timeout': 'timeout_ms, which limits each attempt of the group and also takes a timedelta',
-    'retry': 'attempts or retry_ms', 'retries': 'attempts', 'max_retries': 'attempts', 'max_attempts': 'attempts',
-    'retry_delay': 'retry_ms', 'lease_ms': 'lease of work(), in seconds', 'keep': 'keep_seconds or keep_bytes',
+    "timeout": "timeout_ms, which limits each attempt of the group and also takes a timedelta",
+    "retry": "attempts or retry_ms",
+    "retries": "attempts",
+    "max_retries": "attempts",
+    "max_attempts": "attempts",
+    "retry_delay": "retry_ms",
+    "lease_ms": "lease of work(), in seconds",
+    "keep": "keep_seconds or keep_bytes",
 }
-_TIMING = {'delay': 'delay', 'delay_ms': 'delay', 'countdown': 'delay', 'at': 'at', 'eta': 'at', 'every': 'every', 'every_ms': 'every',
-           'cron': 'cron'}
+_TIMING = {
+    "delay": "delay",
+    "delay_ms": "delay",
+    "countdown": "delay",
+    "at": "at",
+    "eta": "at",
+    "every": "every",
+    "every_ms": "every",
+    "cron": "cron",
+}
 
 
 def refuse_timing(keywords: Iterable[str]) -> None:
     for name in keywords:
         if name in _TIMING:
-            raise TypeError(f'publishing has no keyword {name}; to publish later, use schedule(bus, topic, data, {_TIMING[name]}=…)')
+            raise TypeError(
+                f"publishing has no keyword {name}; to publish later, use schedule(bus, topic, data, {_TIMING[name]}=…)"
+            )
 
 
 def check_flag(name: str, value: Any) -> bool:
     """A string such as "false" from the environment would count as true."""
-    if isinstance(value, str) and value.strip().lower() in ('0', 'false', 'f', 'no', 'n', 'off', 'none'):
-        raise TypeError(f'{name} is {value!r}; expected True or False')
+    if isinstance(value, str) and value.strip().lower() in (
+        "0",
+        "false",
+        "f",
+        "no",
+        "n",
+        "off",
+        "none",
+    ):
+        raise TypeError(f"{name} is {value!r}; expected True or False")
     return bool(value)
 
 
 def to_priority(priority: Any) -> int:
     """Digits in a string, as from a form or the environment, are understood."""
-    number = int(priority) if isinstance(priority, str) and re.fullmatch(r'\s*[+-]?[0-9]\s*', priority) else priority
+    number = (
+        int(priority)
+        if isinstance(priority, str) and re.fullmatch(r"\s*[+-]?[0-9]\s*", priority)
+        else priority
+    )
     if number is not None and (isinstance(number, bool) or number not in range(-9, 10)):
-        raise Error(f'priority is {priority!r:.80}; expected a whole number from -9 to 9', 'invalid_option')
+        raise Error(
+            f"priority is {priority!r:.80}; expected a whole number from -9 to 9", "invalid_option"
+        )
     return int(number or 0)
 
 
@@ -49,15 +81,23 @@ def to_zone_name(zone: str | datetime.tzinfo | None) -> str | None:
     """The zones of zoneinfo and of pytz know their names."""
     if zone is None or isinstance(zone, str):
         return zone
-    name = 'UTC' if zone is datetime.timezone.utc else getattr(zone, 'key', None) or getattr(zone, 'zone', None)
+    name = (
+        "UTC"
+        if zone is datetime.timezone.utc
+        else getattr(zone, "key", None) or getattr(zone, "zone", None)
+    )
     if not isinstance(name, str):
-        raise TypeError(f'time_zone is {zone!r:.80}; expected a name such as "Europe/Berlin", or a ZoneInfo')
+        raise TypeError(
+            f'time_zone is {zone!r:.80}; expected a name such as "Europe/Berlin", or a ZoneInfo'
+        )
     return name
 
 
 def is_name(value: Any) -> bool:
     """Whether it stands for one piece of text, as a number or a UUID does."""
-    return isinstance(value, (str, bytes)) or not (value is None or isinstance(value, (bool, Iterable)))
+    return isinstance(value, (str, bytes)) or not (
+        value is None or isinstance(value, (bool, Iterable))
+    )
 
 
 def to_list(names: Names) -> list[str] | None:
@@ -65,21 +105,35 @@ def to_list(names: Names) -> list[str] | None:
         return None
     items: list[Any] = [names] if isinstance(names, (str, bytes)) else list(names)
     if not all(map(is_name, items)):
-        raise TypeError(f'expected a string or several strings, not {items!r:.80}')
-    return [item if isinstance(item, str) else item.decode() if isinstance(item, bytes) else str(item) for item in items]
+        raise TypeError(f"expected a string or several strings, not {items!r:.80}")
+    return [
+        item if isinstance(item, str) else item.decode() if isinstance(item, bytes) else str(item)
+        for item in items
+    ]
 
 
 def to_ids(ids: Ids) -> list[int] | None:
-    """Digits in a string, as from a URL or a command line, are one id. So is a Decimal, as from a database."""
+    """Digits in a string, as from a URL or a command line, are one id.
+
+    So is a Decimal, as from a database.
+    """
     if ids is None:
         return None
     numbers = []
     given: Any = ids
-    for item in given if isinstance(given, Iterable) and not isinstance(given, (str, bytes, bytearray)) else [given]:
-        if re.fullmatch(r'[0-9]{1,20}', item.decode(errors='replace') if isinstance(item, bytes) else str(item)):
+    for item in (
+        given
+        if isinstance(given, Iterable) and not isinstance(given, (str, bytes, bytearray))
+        else [given]
+    ):
+        if re.fullmatch(
+            r"[0-9]{1,20}", item.decode(errors="replace") if isinstance(item, bytes) else str(item)
+        ):
             numbers.append(int(item if isinstance(item, bytes) else str(item)))
-        elif isinstance(item, bool) or not hasattr(item, '__index__'):
-            raise TypeError(f'an id is {item!r:.80}; expected the number that publish() has returned')
+        elif isinstance(item, bool) or not hasattr(item, "__index__"):
+            raise TypeError(
+                f"an id is {item!r:.80}; expected the number that publish() has returned"
+            )
         else:
             numbers.append(operator.index(item))
     return numbers
@@ -87,14 +141,14 @@ def to_ids(ids: Ids) -> list[int] | None:
 
 def to_timestamp(name: str, moment: Any) -> float:
     """A date is its midnight in local time, and a number is in seconds since 1970."""
-    if hasattr(moment, 'timestamp'):
+    if hasattr(moment, "timestamp"):
         return float(moment.timestamp())
     if isinstance(moment, datetime.date):
         return datetime.datetime.combine(moment, datetime.time()).timestamp()
     # Another small number is meant as a duration, and a larger one as milliseconds.
     if isinstance(moment, (int, float)) and (moment == 0 or 1e9 <= moment < 1e11):
         return moment
-    raise TypeError(f'{name} is {moment!r}; expected a datetime, or seconds since 1970')
+    raise TypeError(f"{name} is {moment!r}; expected a datetime, or seconds since 1970")
 
 
 def _to_time_parameter(name: str, moment: Moment | bytes) -> str | None:
@@ -103,31 +157,48 @@ def _to_time_parameter(name: str, moment: Moment | bytes) -> str | None:
     if isinstance(moment, (str, bytes)):
         return moment.decode() if isinstance(moment, bytes) else moment
     if isinstance(moment, datetime.timedelta):
-        return f'{round(abs(moment.total_seconds()) * 1000)}ms'
-    return f'@{to_timestamp(name, moment):.3f}'
+        return f"{round(abs(moment.total_seconds()) * 1000)}ms"
+    return f"@{to_timestamp(name, moment):.3f}"
 
 
-def selection(topics: tuple[str, ...], types: Names, since: Moment = None, until: Moment = None, values: bool = False,
-              **counts: Any) -> Json:
+def selection(
+    topics: tuple[str, ...],
+    types: Names,
+    since: Moment = None,
+    until: Moment = None,
+    values: bool = False,
+    **counts: Any,
+) -> Json:
     """The parameters that select events."""
     if not all(isinstance(topic, str) for topic in topics):
-        raise TypeError('a topic pattern must be a string; pass several as separate arguments')
+        raise TypeError("a topic pattern must be a string; pass several as separate arguments")
     names = to_list(types)
-    if names is not None and (not names or any(not name or ',' in name for name in names)):
-        raise ValueError(f'types is {names!r}; expected at least one name, and no commas')
-    return {'topic': topics, 'types': names and ','.join(names), 'since': _to_time_parameter('since', since),
-            'until': _to_time_parameter('until', until), 'values': check_flag('values', values), **counts}
+    if names is not None and (not names or any(not name or "," in name for name in names)):
+        raise ValueError(f"types is {names!r}; expected at least one name, and no commas")
+    return {
+        "topic": topics,
+        "types": names and ",".join(names),
+        "since": _to_time_parameter("since", since),
+        "until": _to_time_parameter("until", until),
+        "values": check_flag("values", values),
+        **counts,
+    }
 
 
 def to_options(keywords: Mapping[str, Any]) -> Json:
-    """Converts the options of a bus or a group. The result can be used repeatedly, which an iterator among them could not."""
+    """Converts the options of a bus or a group.
+
+    The result can be used repeatedly, which an iterator among them could not.
+    """
     options = {}
     for name, value in keywords.items():
         if name in _GUESSES and value is not None:
-            raise Error(f'there is no option {name}; use {_GUESSES[name]}', 'invalid_option')
-        if name in ('topics', 'types'):
+            raise Error(f"there is no option {name}; use {_GUESSES[name]}", "invalid_option")
+        if name in ("topics", "types"):
             value = to_list(value)
-        elif isinstance(value, datetime.timedelta) and name.endswith(('_ms', '_seconds')):
-            value = to_ms(name, value) if name.endswith('_ms') else math.ceil(to_ms(name, value) / 1000)
+        elif isinstance(value, datetime.timedelta) and name.endswith(("_ms", "_seconds")):
+            value = (
+                to_ms(name, value) if name.endswith("_ms") else math.ceil(to_ms(name, value) / 1000)
+            )
         options[name] = value
     return options

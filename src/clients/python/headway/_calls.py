@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The methods that both clients have, as calls without I/O. Their docstrings are those of the methods."""
+"""The methods that both clients have, as calls without I/O. Their docstrings are those of the
+methods.
+"""
 from __future__ import annotations
 
 import datetime
@@ -9,31 +11,83 @@ import re
 import time
 from typing import Any, Iterable, Mapping
 
-from ._arguments import (Ids, Moment, Names, check_flag, is_name, refuse_timing, selection, to_ids, to_list, to_options, to_priority,
-                         to_timestamp, to_zone_name)
-from ._protocol import Backoff, Call, Request, bus_path, fetch, is_idempotent, is_temporary, to_members, with_query
+from ._arguments import (
+    Ids,
+    Moment,
+    Names,
+    check_flag,
+    is_name,
+    refuse_timing,
+    selection,
+    to_ids,
+    to_list,
+    to_options,
+    to_priority,
+    to_timestamp,
+    to_zone_name,
+)
+from ._protocol import (
+    Backoff,
+    Call,
+    Request,
+    bus_path,
+    fetch,
+    is_idempotent,
+    is_temporary,
+    to_members,
+    with_query,
+)
 from ._stream import add_loss
-from ._types import Duration, Error, Event, JobFailed, Json, encode_and_warn, log, to_event, to_ms, warn_once
+from ._types import (
+    Duration,
+    Error,
+    Event,
+    JobFailed,
+    Json,
+    encode_and_warn,
+    log,
+    to_event,
+    to_ms,
+    warn_once,
+)
 
-QUEUE = {'storage': 'persistent', 'whenFull': 'refuse', 'keepBytes': 128 << 20}
+QUEUE = {"storage": "persistent", "whenFull": "refuse", "keepBytes": 128 << 20}
 CLOSING_ATTEMPTS = 25
 WAIT_MAX = 30  # seconds of one long poll, which is less than the usual timeout of a proxy
 WAIT_SLACK = 5
 IDS_MAX = 300  # in one URL; proxies commonly accept 8 KiB
-_LONG_POLL = re.compile(r'^/presences/|/take(\?|$)|[?&]wait=')
+_LONG_POLL = re.compile(r"^/presences/|/take(\?|$)|[?&]wait=")
 
 
-def _envelope(topic: str, data: Any, *, type: str | None = None, retain: bool = False, ttl: Duration | None = None,
-              meta: Json | None = None, principal: str | None = None, priority: int | None = 0) -> Json:
+def _envelope(
+    topic: str,
+    data: Any,
+    *,
+    type: str | None = None,
+    retain: bool = False,
+    ttl: Duration | None = None,
+    meta: Json | None = None,
+    principal: str | None = None,
+    priority: int | None = 0,
+) -> Json:
     if isinstance(topic, (dict, list)):
-        raise Error(f'the topic is {topic!r:.80}; the topic comes before the data, as in publish(bus, topic, data)', 'invalid_topic')
-    event = {'topic': topic, 'data': data}
-    for name, value in ('type', type), ('retain', retain or None), ('principal', principal), ('ttlMs', _ms('ttl', ttl)), ('_meta', meta):
+        raise Error(
+            f"the topic is {topic!r:.80}; the topic comes before the data, as in publish(bus, topic, data)",
+            "invalid_topic",
+        )
+    event = {"topic": topic, "data": data}
+    for name, value in (
+        ("type", type),
+        ("retain", retain or None),
+        ("principal", principal),
+        ("ttlMs", _ms("ttl", ttl)),
+        ("_meta", meta),
+    ):
         if value is not None:
             event[name] = value
     # An older headwayd does not know the member.
     if number := to_priority(priority):
-        event['priority'] = number
+        event["priority"] = number
     return event
 
 
@@ -42,51 +96,90 @@ def _ms(name: str, duration: Duration | None) -> int | None:
 
 
 def _events_request(bus: str, body: Any, key: str | None) -> Request:
-    if key is not None and not (isinstance(key, str) and re.fullmatch(r'[A-Za-z0-9._:@/+=-]{1,128}', key)):
-        raise Error(f'{key!r} is not a valid key; expected 1 to 128 letters, digits and ._:@/+=-', 'invalid_option')
-    return Request('POST', f'{bus_path(bus)}/events', encode_and_warn(body), {'Idempotency-Key': key or os.urandom(16).hex()})
+    if key is not None and not (
+        isinstance(key, str) and re.fullmatch(r"[A-Za-z0-9._:@/+=-]{1,128}", key)
+    ):
+        raise Error(
+            f"{key!r} is not a valid key; expected 1 to 128 letters, digits and ._:@/+=-",
+            "invalid_option",
+        )
+    return Request(
+        "POST",
+        f"{bus_path(bus)}/events",
+        encode_and_warn(body),
+        {"Idempotency-Key": key or os.urandom(16).hex()},
+    )
 
 
 def _pages(path: str, parameters: Json, member: str, limit: int | None) -> Call[list[Json]]:
     pages: list[Json] = []
     left = math.inf if limit is None else limit
-    while left > 0 and (not pages or pages[-1]['more']):
-        pages.append((yield from fetch('GET', with_query(path, {**parameters, 'limit': min(left, 1000)}))))
+    while left > 0 and (not pages or pages[-1]["more"]):
+        pages.append(
+            (yield from fetch("GET", with_query(path, {**parameters, "limit": min(left, 1000)})))
+        )
         left -= len(pages[-1][member])
-        parameters = {**parameters, 'after': pages[-1]['next'], 'last': None, 'since': None}
+        parameters = {**parameters, "after": pages[-1]["next"], "last": None, "since": None}
     return pages
 
 
-def publish(bus: str, topic: str, data: Any = None, *, key: str | None = None, type: str | None = None, retain: bool = False,
-            ttl: Duration | None = None, meta: Json | None = None, principal: str | None = None, priority: int | None = 0) -> Call[int]:
-    """Publishes one event and returns its id. `key` is the idempotency key, by default a random one.
+def publish(
+    bus: str,
+    topic: str,
+    data: Any = None,
+    *,
+    key: str | None = None,
+    type: str | None = None,
+    retain: bool = False,
+    ttl: Duration | None = None,
+    meta: Json | None = None,
+    principal: str | None = None,
+    priority: int | None = 0,
+) -> Call[int]:
+    """Publishes one event and returns its id.
+
+    `key` is the idempotency key, by default a random one.
 
     `priority` is from -9 to 9, and the job with the higher one starts first.
     """
-    event = _envelope(topic, data, type=type, retain=retain, ttl=ttl, meta=meta, principal=principal, priority=priority)
-    return int((yield _events_request(bus, event, key)).json()['id'])
+    event = _envelope(
+        topic,
+        data,
+        type=type,
+        retain=retain,
+        ttl=ttl,
+        meta=meta,
+        principal=principal,
+        priority=priority,
+    )
+    return int((yield _events_request(bus, event, key)).json()["id"])
 
 
-def publish_many(bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]], *, key: str | None = None) -> Call[list[int]]:
+def publish_many(
+    bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]], *, key: str | None = None
+) -> Call[list[int]]:
     """Publishes up to 4096 events, all or none, and returns their ids.
 
-    Each is a pair of topic and data, or a dictionary with `topic`, `data` and the other keywords of publish().
+    Each is a pair of topic and data, or a dictionary with `topic`, `data` and the other keywords of
+    publish().
     """
     envelopes = []
     for event in events:
-        if not isinstance(event, Mapping) and not (isinstance(event, (tuple, list)) and len(event) == 2):
-            raise TypeError(f'an event is {event!r:.80}; expected (topic, data) or a dictionary')
+        if not isinstance(event, Mapping) and not (
+            isinstance(event, (tuple, list)) and len(event) == 2
+        ):
+            raise TypeError(f"an event is {event!r:.80}; expected (topic, data) or a dictionary")
         refuse_timing(event if isinstance(event, Mapping) else ())
         envelopes.append(_envelope(**event) if isinstance(event, Mapping) else _envelope(*event))
     answer = (yield _events_request(bus, envelopes, key)).json()
-    return list(range(answer['firstId'], answer['lastId'] + 1)) if envelopes else []
+    return list(range(answer["firstId"], answer["lastId"] + 1)) if envelopes else []
 
 
 def _create_durable(bus: str) -> Call[None]:
     """A bus that has just been closed keeps its name for a moment."""
     for _ in range(CLOSING_ATTEMPTS):
         try:
-            yield from put_bus(bus, {'storage': 'persistent'}, patience=0)
+            yield from put_bus(bus, {"storage": "persistent"}, patience=0)
             return
         except Error as error:
             if error.status != 410:
@@ -95,9 +188,11 @@ def _create_durable(bus: str) -> Call[None]:
 
 
 def _ensure_durable(bus: str) -> Call[None]:
-    """A refusal is left to the publish, which needs less permission, and whose answer tells if the bus is in memory."""
+    """A refusal is left to the publish, which needs less permission, and whose answer tells if the
+    bus is in memory.
+    """
     try:
-        yield from fetch('GET', bus_path(bus))
+        yield from fetch("GET", bus_path(bus))
     except Error as error:
         if is_temporary(error):
             raise
@@ -107,82 +202,147 @@ def _ensure_durable(bus: str) -> Call[None]:
 
 def _has_kept_its_time(timing: Json, due_ms: int) -> bool:
     """A time that has passed is still in effect if its occurrences fall on the same times."""
-    at_ms, now_ms = timing.get('at'), time.time() * 1000
-    if at_ms is None or not timing.get('everyMs') or due_ms == at_ms or due_ms <= now_ms:
+    at_ms, now_ms = timing.get("at"), time.time() * 1000
+    if at_ms is None or not timing.get("everyMs") or due_ms == at_ms or due_ms <= now_ms:
         return False
-    return bool(at_ms > now_ms or (due_ms - at_ms) % timing['everyMs'])
+    return bool(at_ms > now_ms or (due_ms - at_ms) % timing["everyMs"])
 
 
-def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None = None, at: datetime.date | float | None = None,
-             every: Duration | None = None, cron: str | None = None, time_zone: str | datetime.tzinfo | None = None,
-             key: str | None = None, replace: bool = False, **options: Any) -> Call[datetime.datetime]:
-    """Publishes an event later, or periodically, and returns when it is due. Also takes the keywords of publish().
+def schedule(
+    bus: str,
+    topic: str,
+    data: Any = None,
+    *,
+    delay: Duration | None = None,
+    at: datetime.date | float | None = None,
+    every: Duration | None = None,
+    cron: str | None = None,
+    time_zone: str | datetime.tzinfo | None = None,
+    key: str | None = None,
+    replace: bool = False,
+    **options: Any,
+) -> Call[datetime.datetime]:
+    """Publishes an event later, or periodically, and returns when it is due.
 
-    `cron` is an expression such as "30 7 * * mon-fri", and `time_zone` its IANA zone, by default UTC.
-    A missing bus is created as a durable one. A recurring event that exists with the same topic, data and period keeps its time.
+    Also takes the keywords of publish().
+
+    `cron` is an expression such as "30 7 * * mon-fri", and `time_zone` its IANA zone, by default
+    UTC.
+    A missing bus is created as a durable one. A recurring event that exists with the same topic,
+    data and period keeps its time.
     """
     recurs = every is not None or cron is not None
     if delay is None and at is None and not recurs:
-        raise TypeError('schedule() needs delay, at, every or cron')
+        raise TypeError("schedule() needs delay, at, every or cron")
     if key is None and (replace or recurs):
-        raise TypeError('every, cron and replace need a key, which names the scheduled event')
-    timing = to_members({'delayMs': _ms('delay', delay), 'at': None if at is None else round(to_timestamp('at', at) * 1000),
-                         'everyMs': _ms('every', every), 'cron': cron, 'timeZone': to_zone_name(time_zone), 'replace': replace or None})
+        raise TypeError("every, cron and replace need a key, which names the scheduled event")
+    timing = to_members(
+        {
+            "delayMs": _ms("delay", delay),
+            "at": None if at is None else round(to_timestamp("at", at) * 1000),
+            "everyMs": _ms("every", every),
+            "cron": cron,
+            "timeZone": to_zone_name(time_zone),
+            "replace": replace or None,
+        }
+    )
     request = _events_request(bus, {**_envelope(topic, data, **options), **timing}, key)
     yield from _ensure_durable(bus)
     answer = (yield request).json()
-    if answer.get('inMemory'):
-        warn_once(f'bus "{bus}" is in memory, so a logout or a reboot loses its scheduled events; '
-                  f'to keep them, run: headway set {bus} --storage=durable')
-    if _has_kept_its_time(timing, answer['at']):
-        log.warning('the recurring event "%s" is unchanged and keeps its time; to move it, call cancel_scheduled() first', key)
-    if answer.get('duplicate') and key is not None and not recurs and not replace and not request.was_in_doubt:
-        log.warning('nothing was scheduled, because key "%s" was already used for this event; '
-                    'to schedule it anyway, pass replace=True', key)
-    if 'tokenExpiresAt' in answer:
-        log.warning('the token expires before the event on bus "%s" is due; renew it in time, or the event will be refused', bus)
-    return datetime.datetime.fromtimestamp(answer['at'] / 1000, datetime.timezone.utc)
+    if answer.get("inMemory"):
+        warn_once(
+            f'bus "{bus}" is in memory, so a logout or a reboot loses its scheduled events; '
+            f"to keep them, run: headway set {bus} --storage=durable"
+        )
+    if _has_kept_its_time(timing, answer["at"]):
+        log.warning(
+            'the recurring event "%s" is unchanged and keeps its time; to move it, call cancel_scheduled() first',
+            key,
+        )
+    if (
+        answer.get("duplicate")
+        and key is not None
+        and not recurs
+        and not replace
+        and not request.was_in_doubt
+    ):
+        log.warning(
+            'nothing was scheduled, because key "%s" was already used for this event; '
+            "to schedule it anyway, pass replace=True",
+            key,
+        )
+    if "tokenExpiresAt" in answer:
+        log.warning(
+            'the token expires before the event on bus "%s" is due; renew it in time, or the event will be refused',
+            bus,
+        )
+    return datetime.datetime.fromtimestamp(answer["at"] / 1000, datetime.timezone.utc)
 
 
 def _scheduled_state(refused: bool) -> str | None:
-    return 'refused' if check_flag('refused', refused) else None
+    return "refused" if check_flag("refused", refused) else None
 
 
-def list_scheduled(bus: str, *, refused: bool = False, limit: int | None = None) -> Call[list[Json]]:
+def list_scheduled(
+    bus: str, *, refused: bool = False, limit: int | None = None
+) -> Call[list[Json]]:
     """Returns the scheduled events, soonest first, or those that were refused when they were due."""
-    pages = yield from _pages(f'{bus_path(bus)}/scheduled', {'state': _scheduled_state(refused)}, 'events', limit)
-    return [event for page in pages for event in page['events']]
+    pages = yield from _pages(
+        f"{bus_path(bus)}/scheduled", {"state": _scheduled_state(refused)}, "events", limit
+    )
+    return [event for page in pages for event in page["events"]]
 
 
-def cancel_scheduled(bus: str, key: str | None = None, *, all: bool = False, refused: bool = False) -> Call[int]:
+def cancel_scheduled(
+    bus: str, key: str | None = None, *, all: bool = False, refused: bool = False
+) -> Call[int]:
     """Cancels the scheduled event with this key, or all of them, and returns their number."""
     given: Any = key
     if isinstance(given, (list, tuple)) and len(given) == 1:
         key = given[0]
     if key is not None and given is not False and not is_name(key):
-        raise TypeError(f'key is {key!r:.80}; expected the key that was passed to schedule()')
-    target = with_query(f'{bus_path(bus)}/scheduled', {'key': key, 'all': check_flag('all', all), 'state': _scheduled_state(refused)})
-    return int((yield from fetch('DELETE', target))['count'])
+        raise TypeError(f"key is {key!r:.80}; expected the key that was passed to schedule()")
+    target = with_query(
+        f"{bus_path(bus)}/scheduled",
+        {"key": key, "all": check_flag("all", all), "state": _scheduled_state(refused)},
+    )
+    return int((yield from fetch("DELETE", target))["count"])
 
 
 def values(bus: str, *topics: str, types: Names = None) -> Call[dict[str, Any]]:
     """Returns the retained value of each topic that matches one of the patterns, or of all topics."""
-    envelopes = yield from fetch('GET', with_query(f'{bus_path(bus)}/values', selection(topics, types)))
+    envelopes = yield from fetch(
+        "GET", with_query(f"{bus_path(bus)}/values", selection(topics, types))
+    )
     return {event.topic: event.data for event in map(to_event, envelopes)}
 
 
-def history(bus: str, *topics: str, types: Names = None, after: int | str | None = None, before: int | None = None,
-            last: int | None = None, since: Moment = None, until: Moment = None, limit: int | None = None) -> Call[list[Event]]:
-    """Returns stored events in id order. `since` and `until` are a datetime, seconds since 1970, or a timedelta ago."""
-    parameters = selection(topics, types, after=after, before=before, last=last, since=since, until=until)
+def history(
+    bus: str,
+    *topics: str,
+    types: Names = None,
+    after: int | str | None = None,
+    before: int | None = None,
+    last: int | None = None,
+    since: Moment = None,
+    until: Moment = None,
+    limit: int | None = None,
+) -> Call[list[Event]]:
+    """Returns stored events in id order.
+
+    `since` and `until` are a datetime, seconds since 1970, or a timedelta ago.
+    """
+    parameters = selection(
+        topics, types, after=after, before=before, last=last, since=since, until=until
+    )
     events: list[Event] = []
     gaps: list[Json] = []
-    for page in (yield from _pages(f'{bus_path(bus)}/log', parameters, 'events', limit)):
-        gaps += page['gaps']
-        epoch = ''.join(page['next'].partition('@')[1:])
-        for envelope in page['events']:
+    for page in (yield from _pages(f"{bus_path(bus)}/log", parameters, "events", limit)):
+        gaps += page["gaps"]
+        epoch = "".join(page["next"].partition("@")[1:])
+        for envelope in page["events"]:
             lost = 0
-            while gaps and gaps[0].get('firstId', 0) <= envelope['id']:
+            while gaps and gaps[0].get("firstId", 0) <= envelope["id"]:
                 lost = add_loss(bus, lost, gaps.pop(0))
             events.append(to_event(envelope, lost, f'{envelope["id"]}{epoch}'))
     for gap in gaps:
@@ -190,167 +350,296 @@ def history(bus: str, *topics: str, types: Names = None, after: int | str | None
     return events
 
 
-def create_ticket(bus: str, origin: str, *, topics: Names = None, expires: Duration | None = None) -> Call[str]:
+def create_ticket(
+    bus: str, origin: str, *, topics: Names = None, expires: Duration | None = None
+) -> Call[str]:
     """Returns a ticket with which the web pages of `origin` can read the bus."""
     lifetime = None if expires is None else f'{math.ceil(to_ms("expires", expires) / 1000)}s'
-    body = to_members({'bus': bus, 'origin': origin, 'topics': to_list(topics), 'expires': lifetime})
-    return str((yield from fetch('POST', '/tickets', body, is_repeatable=True))['ticket'])
+    body = to_members(
+        {"bus": bus, "origin": origin, "topics": to_list(topics), "expires": lifetime}
+    )
+    return str((yield from fetch("POST", "/tickets", body, is_repeatable=True))["ticket"])
 
 
-def put_bus(bus: str, options: Json, method: str = 'PUT', **keywords: Any) -> Call[Any]:
+def put_bus(bus: str, options: Json, method: str = "PUT", **keywords: Any) -> Call[Any]:
     """Also serves a headwayd before 0.4, which does not know the storage `persistent`."""
     try:
         return (yield from fetch(method, bus_path(bus), options, **keywords))
     except Error as error:
-        if options.get('storage') != 'persistent' or error.code != 'invalid_option' or '"storage"' not in str(error):
+        if (
+            options.get("storage") != "persistent"
+            or error.code != "invalid_option"
+            or '"storage"' not in str(error)
+        ):
             raise
-    return (yield from fetch(method, bus_path(bus), {**options, 'storage': 'durable'}, **keywords))
+    return (yield from fetch(method, bus_path(bus), {**options, "storage": "durable"}, **keywords))
 
 
 def create_bus(bus: str, *, queue: bool = False, **options: Any) -> Call[Json]:
-    """Creates a bus unless it exists with these options, such as `keep_bytes`. A queue is durable and never drops a job."""
-    description: Json = yield from put_bus(bus, {**(QUEUE if check_flag('queue', queue) else {}), **to_members(to_options(options))})
-    if description.get('conflict') == 'cluster-unchecked':
-        log.warning('the database is unavailable, so bus "%s" is local to this machine, even if the cluster has one of that name', bus)
+    """Creates a bus unless it exists with these options, such as `keep_bytes`.
+
+    A queue is durable and never drops a job.
+    """
+    description: Json = yield from put_bus(
+        bus, {**(QUEUE if check_flag("queue", queue) else {}), **to_members(to_options(options))}
+    )
+    if description.get("conflict") == "cluster-unchecked":
+        log.warning(
+            'the database is unavailable, so bus "%s" is local to this machine, even if the cluster has one of that name',
+            bus,
+        )
     return description
 
 
 def create_group(bus: str, group: str, **options: Any) -> Call[Json]:
-    """Creates a group or changes its options, such as `topics`, `from_`, `attempts`, `retry_ms` and `paused`."""
-    return fetch('PUT', bus_path(bus, group), to_members(to_options(options)))
+    """Creates a group or changes its options, such as `topics`, `from_`, `attempts`, `retry_ms` and
+    `paused`.
+    """
+    return fetch("PUT", bus_path(bus, group), to_members(to_options(options)))
 
 
-def list_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Names = None,
-              topics: Names = None, principal: str | None = None, limit: int | None = None) -> Call[list[Json]]:
-    """Returns the selected jobs as the HTTP API describes them. Without ids and states, these are the unfinished and failed ones."""
+def list_jobs(
+    bus: str,
+    ids: Ids = None,
+    *,
+    group: str | None = None,
+    states: Names = None,
+    topics: Names = None,
+    principal: str | None = None,
+    limit: int | None = None,
+) -> Call[list[Json]]:
+    """Returns the selected jobs as the HTTP API describes them.
+
+    Without ids and states, these are the unfinished and failed ones.
+    """
     numbers, names, patterns = to_ids(ids), to_list(states), to_list(topics)
     if [] in (numbers, names, patterns):
         return []  # in a URL, an empty list would select everything
-    parameters = {'state': names and ','.join(names), 'topic': patterns, 'group': group, 'principal': principal}
+    parameters = {
+        "state": names and ",".join(names),
+        "topic": patterns,
+        "group": group,
+        "principal": principal,
+    }
     numbers = sorted(set(numbers or ()))
     jobs: list[Json] = []
     for first in range(0, len(numbers) or 1, IDS_MAX):
-        pages = yield from _pages(f'{bus_path(bus)}/jobs', {'id': numbers[first:first + IDS_MAX], **parameters}, 'jobs',
-                                  None if limit is None else limit - len(jobs))
-        jobs += [job for page in pages for job in page['jobs']]
+        pages = yield from _pages(
+            f"{bus_path(bus)}/jobs",
+            {"id": numbers[first : first + IDS_MAX], **parameters},
+            "jobs",
+            None if limit is None else limit - len(jobs),
+        )
+        jobs += [job for page in pages for job in page["jobs"]]
     return jobs
 
 
 def _change_jobs(path: str, ids: Ids, states: Names, topics: Names, **others: Any) -> Call[int]:
-    selector = to_members({'ids': to_ids(ids), 'states': to_list(states), 'topics': to_list(topics), **others})
-    return int((yield from fetch('POST', path, selector))['count'])
+    selector = to_members(
+        {"ids": to_ids(ids), "states": to_list(states), "topics": to_list(topics), **others}
+    )
+    return int((yield from fetch("POST", path, selector))["count"])
 
 
-def cancel_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Names = None,
-                topics: Names = None, principal: str | None = None, all: bool = False) -> Call[int]:
+def cancel_jobs(
+    bus: str,
+    ids: Ids = None,
+    *,
+    group: str | None = None,
+    states: Names = None,
+    topics: Names = None,
+    principal: str | None = None,
+    all: bool = False,
+) -> Call[int]:
     """Cancels the selected jobs and returns their number."""
-    return _change_jobs(f'{bus_path(bus)}/jobs/cancel', ids, states, topics, group=group, principal=principal, all=all or None)
+    return _change_jobs(
+        f"{bus_path(bus)}/jobs/cancel",
+        ids,
+        states,
+        topics,
+        group=group,
+        principal=principal,
+        all=all or None,
+    )
 
 
-def retry_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Names = None,
-               topics: Names = None, principal: str | None = None, all: bool = False) -> Call[int]:
+def retry_jobs(
+    bus: str,
+    ids: Ids = None,
+    *,
+    group: str | None = None,
+    states: Names = None,
+    topics: Names = None,
+    principal: str | None = None,
+    all: bool = False,
+) -> Call[int]:
     """Makes retrying jobs due now, gives failed jobs new attempts, and returns their number."""
-    return _change_jobs(f'{bus_path(bus)}/jobs/retry', ids, states, topics, group=group, principal=principal, all=all or None)
+    return _change_jobs(
+        f"{bus_path(bus)}/jobs/retry",
+        ids,
+        states,
+        topics,
+        group=group,
+        principal=principal,
+        all=all or None,
+    )
 
 
-def _await_jobs(bus: str, id: int | None, group: str | None, timeout: Duration | None) -> Call[list[Json]]:
-    deadline = time.monotonic() + (math.inf if timeout is None else to_ms('timeout', timeout) / 1000)
+def _await_jobs(
+    bus: str, id: int | None, group: str | None, timeout: Duration | None
+) -> Call[list[Json]]:
+    deadline = time.monotonic() + (
+        math.inf if timeout is None else to_ms("timeout", timeout) / 1000
+    )
     backoff, cause = Backoff(), None
     while True:
         wait = min(max(deadline - time.monotonic(), 0), WAIT_MAX)
-        target = with_query(f'{bus_path(bus)}/jobs', {'id': id, 'group': group, 'limit': None if id else 1})
+        target = with_query(
+            f"{bus_path(bus)}/jobs", {"id": id, "group": group, "limit": None if id else 1}
+        )
         began = time.monotonic()
         try:
-            answer = yield Request('GET', with_query(target, {'wait': f'{math.ceil(wait * 1000)}ms'}), timeout=wait + WAIT_SLACK,
-                                   patience=0, is_long_poll=True,
-                                   fallback=Request('GET', with_query(target, {'wait': '0ms'}), timeout=WAIT_SLACK))
-            if (page := answer.json())['finished']:
-                return list(page['jobs'])
+            answer = yield Request(
+                "GET",
+                with_query(target, {"wait": f"{math.ceil(wait * 1000)}ms"}),
+                timeout=wait + WAIT_SLACK,
+                patience=0,
+                is_long_poll=True,
+                fallback=Request("GET", with_query(target, {"wait": "0ms"}), timeout=WAIT_SLACK),
+            )
+            if (page := answer.json())["finished"]:
+                return list(page["jobs"])
             cause = None
         except Error as error:
             if not is_temporary(error):
                 raise
             if cause is None:
-                log.warning('%s; trying again', error)
+                log.warning("%s; trying again", error)
             cause = error
-        # An early answer is that of the fallback, which needs a pause, and then a last look when the time is up.
+        # An early answer is that of the fallback, which needs a pause, and then a last look when
+        # the time is up.
         is_early = time.monotonic() - began < wait * 0.9
         if cause is not None or is_early:
             yield min(backoff.next(cause), max(deadline - time.monotonic(), 0))
         else:
             backoff = Backoff()
         if time.monotonic() >= deadline and (cause is not None or not is_early):
-            raise TimeoutError(f'{f"job {id}" if id else "the jobs"} of bus "{bus}" did not finish in time') from cause
+            raise TimeoutError(
+                f'{f"job {id}" if id else "the jobs"} of bus "{bus}" did not finish in time'
+            ) from cause
 
 
-def wait(bus: str, id: int, *, group: str | None = None, timeout: Duration | None = None) -> Call[Any]:
-    """Waits for a job, also through restarts of headwayd, and returns its result. Raises JobFailed or TimeoutError."""
+def wait(
+    bus: str, id: int, *, group: str | None = None, timeout: Duration | None = None
+) -> Call[Any]:
+    """Waits for a job, also through restarts of headwayd, and returns its result.
+
+    Raises JobFailed or TimeoutError.
+    """
     if not isinstance(id, int) or isinstance(id, bool) or id < 1:
-        raise ValueError(f'id is {id!r}; expected the id that publish() has returned')
+        raise ValueError(f"id is {id!r}; expected the id that publish() has returned")
     jobs = yield from _await_jobs(bus, id, group, timeout)
     if not jobs:
-        raise Error(f'event {id} of bus "{bus}" is not a job, or not one that you may see', 'not_found')
+        raise Error(
+            f'event {id} of bus "{bus}" is not a job, or not one that you may see', "not_found"
+        )
     for job in jobs:
-        if job['state'] != 'done':
-            outcome = {'failed': 'has failed', 'cancelled': 'was cancelled'}.get(job['state'], 'has an unknown outcome')
-            reason = job.get('reason')
-            raise JobFailed(f'job {id} of bus "{bus}" {outcome}{f": {reason}" if reason else ""}', job['state'], reason)
+        if job["state"] != "done":
+            outcome = {"failed": "has failed", "cancelled": "was cancelled"}.get(
+                job["state"], "has an unknown outcome"
+            )
+            reason = job.get("reason")
+            raise JobFailed(
+                f'job {id} of bus "{bus}" {outcome}{f": {reason}" if reason else ""}',
+                job["state"],
+                reason,
+            )
     if len(jobs) > 1:
-        raise Error(f'job {id} is done in the groups {", ".join(job["group"] for job in jobs)}; choose a result with group=', 'ambiguous')
-    if jobs[0].get('resultExpired'):
-        raise Error(f'job {id} of bus "{bus}" is done, but its result is no longer stored', 'result_expired')
-    return jobs[0].get('result')
+        raise Error(
+            f'job {id} is done in the groups {", ".join(job["group"] for job in jobs)}; choose a result with group=',
+            "ambiguous",
+        )
+    if jobs[0].get("resultExpired"):
+        raise Error(
+            f'job {id} of bus "{bus}" is done, but its result is no longer stored', "result_expired"
+        )
+    return jobs[0].get("result")
 
 
-def wait_until_empty(bus: str, *, group: str | None = None, timeout: Duration | None = None) -> Call[None]:
+def wait_until_empty(
+    bus: str, *, group: str | None = None, timeout: Duration | None = None
+) -> Call[None]:
     """Waits until no job is waiting, running or retrying. Raises TimeoutError."""
     yield from _await_jobs(bus, None, group, timeout)
 
 
-def request(method: str, path: str, body: Any = None, *, params: Mapping[str, Any] | None = None) -> Call[Any]:
-    """Calls any route with a JSON body, and returns the answer: parsed if it is JSON, and otherwise as str or bytes.
+def request(
+    method: str, path: str, body: Any = None, *, params: Mapping[str, Any] | None = None
+) -> Call[Any]:
+    """Calls any route with a JSON body, and returns the answer: parsed if it is JSON, and otherwise
+    as str or bytes.
 
     POST, DELETE and a PUT that publishes are repeated only if they cannot have taken effect.
     Percent-encode whatever you insert into `path`.
     """
-    if not re.fullmatch(r'/[!-"$-~]*', path) or re.search(r'/\.\.?(/|$)', path.partition('?')[0]):
-        raise ValueError(f'path is {path!r}; expected a percent-encoded path such as /bus/photos, without "." and ".."')
+    if not re.fullmatch(r'/[!-"$-~]*', path) or re.search(r"/\.\.?(/|$)", path.partition("?")[0]):
+        raise ValueError(
+            f'path is {path!r}; expected a percent-encoded path such as /bus/photos, without "." and ".."'
+        )
     method = method.upper()
-    if not re.fullmatch(r'[A-Z]+', method):
-        raise ValueError(f'method is {method!r}; expected a word such as GET')
+    if not re.fullmatch(r"[A-Z]+", method):
+        raise ValueError(f"method is {method!r}; expected a word such as GET")
     target = with_query(path, params or {})
-    answer = yield Request(method, target, b'' if body is None else encode_and_warn(body), timeout=90,
-                           is_repeatable=is_idempotent(method, path), is_long_poll=bool(_LONG_POLL.search(target)))
-    kind = answer.headers.get('content-type', '')
-    if 'json' in kind or not answer.body:
+    answer = yield Request(
+        method,
+        target,
+        b"" if body is None else encode_and_warn(body),
+        timeout=90,
+        is_repeatable=is_idempotent(method, path),
+        is_long_poll=bool(_LONG_POLL.search(target)),
+    )
+    kind = answer.headers.get("content-type", "")
+    if "json" in kind or not answer.body:
         return answer.json()
-    return answer.body.decode(errors='replace') if kind.startswith('text/') else answer.body
+    return answer.body.decode(errors="replace") if kind.startswith("text/") else answer.body
 
 
 def join_group(bus: str, group: str, options: Json, is_bus_awaited: bool) -> Call[None]:
-    """Prepares a worker: creates the queue and the group if it may. Fails with 404 or 410 while it has to wait for them."""
+    """Prepares a worker: creates the queue and the group if it may.
+
+    Fails with 404 or 410 while it has to wait for them.
+    """
     description = None
     try:
         try:
-            description = yield from fetch('GET', bus_path(bus))
+            description = yield from fetch("GET", bus_path(bus))
         except Error as error:
-            # Patterns or from_="now" suggest that the bus belongs to another program, which will create it.
-            if error.status != 404 or options.get('topics') or options.get('from_') == 'now':
+            # Patterns or from_="now" suggest that the bus belongs to another program, which will
+            # create it.
+            if error.status != 404 or options.get("topics") or options.get("from_") == "now":
                 raise
             description = yield from create_bus(bus, queue=True)
     except Error as error:
-        if error.code not in ('not_authorized', 'bus_exists'):
+        if error.code not in ("not_authorized", "bus_exists"):
             raise
     if is_bus_awaited:
-        options = {**options, 'from_': None}  # all events of that bus are newer than the worker
+        options = {**options, "from_": None}  # all events of that bus are newer than the worker
     try:
         yield from create_group(bus, group, **options)
     except Error as error:
-        if error.code != 'not_authorized':
+        if error.code != "not_authorized":
             raise
         # Either the group is missing, or it has just appeared, or the refusal stands.
-        yield from fetch('GET', bus_path(bus, group))
+        yield from fetch("GET", bus_path(bus, group))
         yield from create_group(bus, group, **options)
-    if description is not None and description.get('whenFull') != 'refuse' and not options.get('newest_only'):
-        log.warning('bus "%s" drops jobs when it is full; to keep them all, run: headway set %s --storage=%s --when-full=refuse',
-                    bus, bus, 'cluster' if description.get('storage') == 'cluster' else 'durable')
+    if (
+        description is not None
+        and description.get("whenFull") != "refuse"
+        and not options.get("newest_only")
+    ):
+        log.warning(
+            'bus "%s" drops jobs when it is full; to keep them all, run: headway set %s --storage=%s --when-full=refuse',
+            bus,
+            bus,
+            "cluster" if description.get("storage") == "cluster" else "durable",
+        )

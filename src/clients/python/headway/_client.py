@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The two clients. Each carries out the calls of `_calls`, reads a subscription and runs handlers in its own way."""
+"""The two clients.
+
+Each carries out the calls of `_calls`, reads a subscription and runs handlers in its own way.
+"""
 from __future__ import annotations
 
 import asyncio
@@ -9,7 +12,17 @@ import inspect
 import math
 import os
 import time
-from typing import Any, AsyncGenerator, Awaitable, Callable, Concatenate, Coroutine, Generator, ParamSpec, TypeVar
+from typing import (
+    Any,
+    AsyncGenerator,
+    Awaitable,
+    Callable,
+    Concatenate,
+    Coroutine,
+    Generator,
+    ParamSpec,
+    TypeVar,
+)
 
 from . import _calls
 from ._arguments import Moment, Names, refuse_timing, selection
@@ -21,35 +34,57 @@ from ._stream import Subscription
 from ._types import Duration, Error, Event, Job, to_ms
 from ._worker import Flag, Worker
 
-P = ParamSpec('P')
-T = TypeVar('T')
-F = TypeVar('F', bound=Callable[..., Any])
+P = ParamSpec("P")
+T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
 
 
 class _Settings:
     """What both clients know before they connect."""
 
-    def __init__(self, address: str | None, token: str | None, ca_file: str | os.PathLike[str] | None, retry_for: Duration,
-                 timeout: Duration | None) -> None:
+    def __init__(
+        self,
+        address: str | None,
+        token: str | None,
+        ca_file: str | os.PathLike[str] | None,
+        retry_for: Duration,
+        timeout: Duration | None,
+    ) -> None:
         self.endpoint = Endpoint(address, token, ca_file)
-        self.retry_for = to_ms('retry_for', int(retry_for) if isinstance(retry_for, bool) else retry_for) / 1000
-        self.timeout = math.inf if timeout is None or timeout == math.inf else to_ms('timeout', timeout) / 1000
+        self.retry_for = (
+            to_ms("retry_for", int(retry_for) if isinstance(retry_for, bool) else retry_for) / 1000
+        )
+        self.timeout = (
+            math.inf if timeout is None or timeout == math.inf else to_ms("timeout", timeout) / 1000
+        )
         if self.timeout == 0:
-            raise ValueError('timeout is 0; expected more than 0 seconds, or None for no limit')
+            raise ValueError("timeout is 0; expected more than 0 seconds, or None for no limit")
 
-    def begin(self, call: Callable[..., Call[T]], arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Call[T]:
+    def begin(
+        self, call: Callable[..., Call[T]], arguments: tuple[Any, ...], keywords: dict[str, Any]
+    ) -> Call[T]:
         if call is _calls.publish or call is _calls.publish_many:
             refuse_timing(keywords)
-        if 'timeout' in keywords and call is not _calls.wait and call is not _calls.wait_until_empty and call is not _calls.create_group:
-            raise TypeError(f'{call.__name__}() has no keyword timeout; to bound every call, pass it to the client')
+        if (
+            "timeout" in keywords
+            and call is not _calls.wait
+            and call is not _calls.wait_until_empty
+            and call is not _calls.create_group
+        ):
+            raise TypeError(
+                f"{call.__name__}() has no keyword timeout; to bound every call, pass it to the client"
+            )
         return with_retries(call(*arguments, **keywords), self.retry_for, self.timeout)
 
 
 def _describe(method: F, call: Callable[..., Any]) -> F:
     """Gives `method` the name, docstring and parameters of `call`, for help() and for mocks."""
-    parameters = [inspect.Parameter('self', inspect.Parameter.POSITIONAL_ONLY), *inspect.signature(call).parameters.values()]
-    functools.update_wrapper(method, call, assigned=('__name__', '__qualname__', '__doc__'))
-    setattr(method, '__signature__', inspect.Signature(parameters))
+    parameters = [
+        inspect.Parameter("self", inspect.Parameter.POSITIONAL_ONLY),
+        *inspect.signature(call).parameters.values(),
+    ]
+    functools.update_wrapper(method, call, assigned=("__name__", "__qualname__", "__doc__"))
+    setattr(method, "__signature__", inspect.Signature(parameters))
     return method
 
 
@@ -60,23 +95,38 @@ def _blocking(call: Callable[P, Call[T]]) -> Callable[Concatenate[Client, P], T]
     return _describe(method, call)
 
 
-def _awaitable(call: Callable[P, Call[T]]) -> Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, T]]:
+def _awaitable(
+    call: Callable[P, Call[T]]
+) -> Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, T]]:
     async def method(self: AsyncClient, /, *arguments: P.args, **keywords: P.kwargs) -> T:
-        return await carry_out_async(self._settings.begin(call, arguments, keywords), self._pool.send)
+        return await carry_out_async(
+            self._settings.begin(call, arguments, keywords), self._pool.send
+        )
 
     return _describe(method, call)
 
 
 class Client:
-    """A blocking client. Threads can share it, and it works after fork(). It connects when it is first used.
+    """A blocking client.
 
-    `address` is http://HOST:PORT, https://HOST:PORT or http+unix:/PATH. It defaults to HEADWAY_ADDRESS and then to the
-    user's own socket, and `token` to HEADWAY_TOKEN. A call is repeated for `retry_for` seconds while headwayd is away.
-    `timeout` bounds a whole call, with its repetitions. It does not limit how long wait(), subscribe() and work() wait.
+    Threads can share it, and it works after fork(). It connects when it is first used.
+
+    `address` is http://HOST:PORT, https://HOST:PORT or http+unix:/PATH. It defaults to
+    HEADWAY_ADDRESS and then to the user's own socket, and `token` to HEADWAY_TOKEN. A call is
+    repeated for `retry_for` seconds while headwayd is away.
+    `timeout` bounds a whole call, with its repetitions. It does not limit how long wait(),
+    subscribe() and work() wait.
     """
 
-    def __init__(self, address: str | None = None, *, token: str | None = None, ca_file: str | os.PathLike[str] | None = None,
-                 retry_for: Duration = 30, timeout: Duration | None = None) -> None:
+    def __init__(
+        self,
+        address: str | None = None,
+        *,
+        token: str | None = None,
+        ca_file: str | os.PathLike[str] | None = None,
+        retry_for: Duration = 30,
+        timeout: Duration | None = None,
+    ) -> None:
         self._settings = _Settings(address, token, ca_file, retry_for, timeout)
         self._pool = Pool(self._settings.endpoint)
 
@@ -107,13 +157,26 @@ class Client:
     wait_until_empty = _blocking(_calls.wait_until_empty)
     request = _blocking(_calls.request)
 
-    def subscribe(self, bus: str, *topics: str, types: Names = None, after: int | str | None = None, last: int | None = None,
-                  since: Moment = None, values: bool = False) -> Generator[Event, None, None]:
-        """Yields the events that match one of the patterns, or all, until the bus is closed. It resumes after any interruption.
+    def subscribe(
+        self,
+        bus: str,
+        *topics: str,
+        types: Names = None,
+        after: int | str | None = None,
+        last: int | None = None,
+        since: Moment = None,
+        values: bool = False,
+    ) -> Generator[Event, None, None]:
+        """Yields the events that match one of the patterns, or all, until the bus is closed.
 
-        Without `after`, `last` or `since`, it starts with the events that follow the start of the loop.
+        It resumes after any interruption.
+
+        Without `after`, `last` or `since`, it starts with the events that follow the start of the
+        loop.
         """
-        subscription = Subscription(bus, selection(topics, types, after=after, last=last, since=since, values=values))
+        subscription = Subscription(
+            bus, selection(topics, types, after=after, last=last, since=since, values=values)
+        )
         with contextlib.closing(connect(self._settings.endpoint)) as connection:
             while not subscription.is_over:
                 failure = None
@@ -126,22 +189,56 @@ class Client:
                     failure = error
                 time.sleep(subscription.pause_after(failure))
 
-    def work(self, bus: str, group: str, handler: Callable[[Job], object], *, concurrency: int = 1, lease: Duration = 60,
-             until_empty: bool = False, stop: Flag | None = None, **options: Any) -> None:
-        """Calls `handler` for each job of the group, in `concurrency` threads. It returns the result, or raises to fail the attempt.
+    def work(
+        self,
+        bus: str,
+        group: str,
+        handler: Callable[[Job], object],
+        *,
+        concurrency: int = 1,
+        lease: Duration = 60,
+        until_empty: bool = False,
+        stop: Flag | None = None,
+        **options: Any,
+    ) -> None:
+        """Calls `handler` for each job of the group, in `concurrency` threads.
 
-        The worker finishes its jobs and returns after SIGTERM or Ctrl-C, and the program's own handler of the signal runs too.
-        With `stop`, a threading.Event, it waits for that instead and leaves signals alone. `options` are those of create_group().
+        It returns the result, or raises to fail the attempt.
+
+        The worker finishes its jobs and returns after SIGTERM or Ctrl-C, and the program's own
+        handler of the signal runs too.
+        With `stop`, a threading.Event, it waits for that instead and leaves signals alone.
+        `options` are those of create_group().
         """
-        Threads(handler, functools.partial(Worker, self._settings.endpoint, self._settings.retry_for, bus, group, concurrency=concurrency,
-                                           lease=lease, until_empty=until_empty, stop=stop, options=options)).run()
+        Threads(
+            handler,
+            functools.partial(
+                Worker,
+                self._settings.endpoint,
+                self._settings.retry_for,
+                bus,
+                group,
+                concurrency=concurrency,
+                lease=lease,
+                until_empty=until_empty,
+                stop=stop,
+                options=options,
+            ),
+        ).run()
 
 
 class AsyncClient:
     """Like Client, for asyncio."""
 
-    def __init__(self, address: str | None = None, *, token: str | None = None, ca_file: str | os.PathLike[str] | None = None,
-                 retry_for: Duration = 30, timeout: Duration | None = None) -> None:
+    def __init__(
+        self,
+        address: str | None = None,
+        *,
+        token: str | None = None,
+        ca_file: str | os.PathLike[str] | None = None,
+        retry_for: Duration = 30,
+        timeout: Duration | None = None,
+    ) -> None:
         self._settings = _Settings(address, token, ca_file, retry_for, timeout)
         self._pool = AsyncPool(self._settings.endpoint)
         self._runners: set[Tasks] = set()
@@ -153,7 +250,10 @@ class AsyncClient:
         await self.close()
 
     async def close(self) -> None:
-        """Waits for the workers that a signal is stopping, and closes the idle connections. Subscriptions and workers have their own."""
+        """Waits for the workers that a signal is stopping, and closes the idle connections.
+
+        Subscriptions and workers have their own.
+        """
         for runner in list(self._runners):
             await runner.await_stop()
         await self._pool.close()
@@ -175,10 +275,20 @@ class AsyncClient:
     wait_until_empty = _awaitable(_calls.wait_until_empty)
     request = _awaitable(_calls.request)
 
-    async def subscribe(self, bus: str, *topics: str, types: Names = None, after: int | str | None = None, last: int | None = None,
-                        since: Moment = None, values: bool = False) -> AsyncGenerator[Event, None]:
+    async def subscribe(
+        self,
+        bus: str,
+        *topics: str,
+        types: Names = None,
+        after: int | str | None = None,
+        last: int | None = None,
+        since: Moment = None,
+        values: bool = False,
+    ) -> AsyncGenerator[Event, None]:
         """Like Client.subscribe(), for `async for`."""
-        subscription = Subscription(bus, selection(topics, types, after=after, last=last, since=since, values=values))
+        subscription = Subscription(
+            bus, selection(topics, types, after=after, last=last, since=since, values=values)
+        )
         connection = self._pool.connect(self._settings.endpoint)
         try:
             while not subscription.is_over:
@@ -195,15 +305,39 @@ class AsyncClient:
         finally:
             await connection.close()
 
-    async def work(self, bus: str, group: str, handler: Callable[[Job], Awaitable[object]], *, concurrency: int = 1, lease: Duration = 60,
-                   until_empty: bool = False, stop: Flag | None = None, **options: Any) -> None:
-        """Like Client.work(), with a task for each job, which is cancelled if the job is cancelled or its lease is lost.
+    async def work(
+        self,
+        bus: str,
+        group: str,
+        handler: Callable[[Job], Awaitable[object]],
+        *,
+        concurrency: int = 1,
+        lease: Duration = 60,
+        until_empty: bool = False,
+        stop: Flag | None = None,
+        **options: Any,
+    ) -> None:
+        """Like Client.work(), with a task for each job, which is cancelled if the job is cancelled
+        or its lease is lost.
 
-        `stop` is an asyncio.Event. Cancelling this call cancels the running handlers and returns their jobs to the group.
+        `stop` is an asyncio.Event. Cancelling this call cancels the running handlers and returns
+        their jobs to the group.
         """
-        runner = Tasks(handler, functools.partial(Worker, self._settings.endpoint, self._settings.retry_for, bus, group,
-                                                  concurrency=concurrency, lease=lease, until_empty=until_empty, stop=stop,
-                                                  options=options))
+        runner = Tasks(
+            handler,
+            functools.partial(
+                Worker,
+                self._settings.endpoint,
+                self._settings.retry_for,
+                bus,
+                group,
+                concurrency=concurrency,
+                lease=lease,
+                until_empty=until_empty,
+                stop=stop,
+                options=options,
+            ),
+        )
         self._runners.add(runner)
         try:
             await runner.run()

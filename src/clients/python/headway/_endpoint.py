@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Finds out where headwayd is, how to get there and how to authenticate, from the arguments and the environment."""
+"""Finds out where headwayd is, how to get there and how to authenticate, from the arguments and the
+environment.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -13,47 +15,66 @@ import urllib.request
 from ._protocol import Answer, to_error
 from ._types import Error
 
-UNIX_SCHEME = 'http+unix:'
+UNIX_SCHEME = "http+unix:"
 
 
 def default_address() -> str:
     """Without XDG_RUNTIME_DIR, headwayd falls back to the cache directory, as GLib does."""
-    folder = os.environ.get('XDG_RUNTIME_DIR') or os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache')
-    return os.environ.get('HEADWAY_ADDRESS') or UNIX_SCHEME + os.path.abspath(os.path.join(folder, 'headway/http.sock'))
+    folder = (
+        os.environ.get("XDG_RUNTIME_DIR")
+        or os.environ.get("XDG_CACHE_HOME")
+        or os.path.expanduser("~/.cache")
+    )
+    return os.environ.get("HEADWAY_ADDRESS") or UNIX_SCHEME + os.path.abspath(
+        os.path.join(folder, "headway/http.sock")
+    )
 
 
 def _is_exempt(host: str, no_proxy: str) -> bool:
-    """urllib compares only text, so it misses an IPv6 address without brackets, another spelling of it, and a network."""
+    """urllib compares only text, so it misses an IPv6 address without brackets, another spelling of
+    it, and a network.
+    """
     try:
         address = ipaddress.ip_address(host)
     except ValueError:
-        return host == 'localhost'
-    for entry in no_proxy.split(','):
+        return host == "localhost"
+    for entry in no_proxy.split(","):
         with contextlib.suppress(ValueError):
-            if address in ipaddress.ip_network(re.sub(r'^\[(.*)\]$', r'\1', entry.strip()), strict=False):
+            if address in ipaddress.ip_network(
+                re.sub(r"^\[(.*)\]$", r"\1", entry.strip()), strict=False
+            ):
                 return True
     return address.is_loopback
 
 
 def _find_proxy(scheme: str, host: str, authority: str) -> str | None:
     proxies = urllib.request.getproxies()
-    proxy = proxies.get(scheme) or proxies.get('all')
-    if not proxy or _is_exempt(host, proxies.get('no', '')) or urllib.request.proxy_bypass(authority):
+    proxy = proxies.get(scheme) or proxies.get("all")
+    if (
+        not proxy
+        or _is_exempt(host, proxies.get("no", ""))
+        or urllib.request.proxy_bypass(authority)
+    ):
         return None
-    return proxy if '://' in proxy else f'http://{proxy}'
+    return proxy if "://" in proxy else f"http://{proxy}"
 
 
 def parse_token(token: str | bytes | None) -> str:
-    """A token that was read from a file may have a byte order mark and a newline. No error shows the token."""
+    """A token that was read from a file may have a byte order mark and a newline.
+
+    No error shows the token.
+    """
     if token is None:
-        token = os.environ.get('HEADWAY_TOKEN', '')
+        token = os.environ.get("HEADWAY_TOKEN", "")
     if isinstance(token, bytes):
-        token = token.decode(errors='replace')
+        token = token.decode(errors="replace")
     if not isinstance(token, str):
-        raise TypeError(f'token is a {type(token).__name__}; expected the token itself, as a string')
-    token = token.removeprefix('\ufeff').strip()
-    if not re.fullmatch(r'[!-~]*', token):
-        raise ValueError('invalid token; expected printable ASCII characters without spaces')
+        raise TypeError(
+            f"token is a {type(token).__name__}; expected the token itself, as a string"
+        )
+    token = token.removeprefix("\ufeff").strip()
+    if not re.fullmatch(r"[!-~]*", token):
+        raise ValueError("invalid token; expected printable ASCII characters without spaces")
     return token
 
 
@@ -61,55 +82,85 @@ def _load_trust(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:
     try:
         trust = ssl.create_default_context(cafile=ca_file)
     except OSError as error:
-        raise ValueError(f'cannot use the CA file {ca_file}: {error}') from error
-    # With this flag, Python 3.13 refuses an authority without a key usage, such as one from `openssl req -x509`.
+        raise ValueError(f"cannot use the CA file {ca_file}: {error}") from error
+    # With this flag, Python 3.13 refuses an authority without a key usage, such as one from
+    # `openssl req -x509`.
     # curl, Node.js and libheadway accept it.
     trust.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return trust
 
 
 class Endpoint:
-    """Where headwayd is and how to authenticate to it. It never changes, so threads can share it."""
+    """Where headwayd is and how to authenticate to it.
 
-    def __init__(self, address: str | None, token: str | None, ca_file: str | os.PathLike[str] | None) -> None:
+    It never changes, so threads can share it.
+    """
+
+    def __init__(
+        self, address: str | None, token: str | None, ca_file: str | os.PathLike[str] | None
+    ) -> None:
         self.address = default_address() if address is None else address
         if not isinstance(self.address, str):
-            raise TypeError(f'address is a {type(address).__name__}; expected a string such as http://HOST:PORT or http+unix:/PATH')
-        self.socket_path = self.address.removeprefix(UNIX_SCHEME) if self.address.startswith(UNIX_SCHEME + '/') else None
+            raise TypeError(
+                f"address is a {type(address).__name__}; expected a string such as http://HOST:PORT or http+unix:/PATH"
+            )
+        self.socket_path = (
+            self.address.removeprefix(UNIX_SCHEME)
+            if self.address.startswith(UNIX_SCHEME + "/")
+            else None
+        )
         try:
-            base = 'http://localhost' if self.socket_path else self.address.rstrip('/')
+            base = "http://localhost" if self.socket_path else self.address.rstrip("/")
             url = urllib.parse.urlsplit(base)
-            if not re.fullmatch(r'https?://[^\s/?#@]+(/[^\s?#]*)?', base) or not base.isprintable() or not url.hostname:
+            if (
+                not re.fullmatch(r"https?://[^\s/?#@]+(/[^\s?#]*)?", base)
+                or not base.isprintable()
+                or not url.hostname
+            ):
                 raise ValueError
-            self.host = url.hostname.encode('idna').decode()
-            self.port = url.port if url.port is not None else 443 if url.scheme == 'https' else 80
+            self.host = url.hostname.encode("idna").decode()
+            self.port = url.port if url.port is not None else 443 if url.scheme == "https" else 80
         except ValueError:
-            shown = re.sub(r'//.*@', '//…@', self.address)
-            raise ValueError(f'invalid address {shown!r}; expected http://HOST:PORT, https://HOST:PORT or http+unix:/PATH') from None
+            shown = re.sub(r"//.*@", "//…@", self.address)
+            raise ValueError(
+                f"invalid address {shown!r}; expected http://HOST:PORT, https://HOST:PORT or http+unix:/PATH"
+            ) from None
 
-        authority = (f'[{self.host}]' if ':' in self.host else self.host) + ('' if url.port is None else f':{url.port}')
-        self.origin = f'{url.scheme}://{authority}'
+        authority = (f"[{self.host}]" if ":" in self.host else self.host) + (
+            "" if url.port is None else f":{url.port}"
+        )
+        self.origin = f"{url.scheme}://{authority}"
         self.prefix = urllib.parse.quote(url.path, safe="/%:@!$&'()*+,;=")
         self.proxy = _find_proxy(url.scheme, self.host, authority)
-        self.trust = _load_trust(ca_file) if url.scheme == 'https' else None
-        self.headers = {'Host': authority, 'Content-Type': 'application/json'}
+        self.trust = _load_trust(ca_file) if url.scheme == "https" else None
+        self.headers = {"Host": authority, "Content-Type": "application/json"}
         if token := parse_token(token):
-            self.headers['Authorization'] = f'Bearer {token}'
+            self.headers["Authorization"] = f"Bearer {token}"
 
     def check(self, answer: Answer) -> Answer:
         """Raises an Error unless the answer is a success."""
         if 200 <= answer.status < 300:
             return answer
         error = to_error(answer)
-        if answer.status == 401 and 'Authorization' not in self.headers:
-            error.args = (f'{error}; no token was sent, because the argument token or HEADWAY_TOKEN is missing or empty',)
+        if answer.status == 401 and "Authorization" not in self.headers:
+            error.args = (
+                f"{error}; no token was sent, because the argument token or HEADWAY_TOKEN is missing or empty",
+            )
         raise error
 
     def explain(self, cause: BaseException | str, was_sent: bool) -> Error:
         """Converts the failure of a connection."""
-        text = str(cause) or ('timed out' if 'Timeout' in type(cause).__name__ else type(cause).__name__)
-        if 'CERTIFICATE_VERIFY_FAILED' in text:
-            return Error(f'cannot trust {self.address}: {text}; for a private authority, pass ca_file or set SSL_CERT_FILE', 'untrusted')
-        error = Error(f'{"no answer from" if was_sent else "cannot connect to"} headwayd at {self.address}: {text}', 'unavailable')
+        text = str(cause) or (
+            "timed out" if "Timeout" in type(cause).__name__ else type(cause).__name__
+        )
+        if "CERTIFICATE_VERIFY_FAILED" in text:
+            return Error(
+                f"cannot trust {self.address}: {text}; for a private authority, pass ca_file or set SSL_CERT_FILE",
+                "untrusted",
+            )
+        error = Error(
+            f'{"no answer from" if was_sent else "cannot connect to"} headwayd at {self.address}: {text}',
+            "unavailable",
+        )
         error.in_doubt = was_sent
         return error

@@ -22,12 +22,12 @@ PROBE_PATIENCE = 3  # seconds in which a free thread would have run an empty cal
 
 # Identifies an attempt in the tasks and threads that its async handler starts. These may live long,
 # so it is not the Job.
-attempt_token: contextvars.ContextVar[object] = contextvars.ContextVar('headway_attempt')
+attempt_token: contextvars.ContextVar[object] = contextvars.ContextVar("headway_attempt")
 
 
 def _find_attempt(function: object) -> object:
     """A call belongs to an attempt if it runs in its context, as that of to_thread() does."""
-    context = getattr(getattr(function, 'func', None), '__self__', None)
+    context = getattr(getattr(function, "func", None), "__self__", None)
     return context.get(attempt_token) if isinstance(context, contextvars.Context) else None
 
 
@@ -76,8 +76,10 @@ class Tracker:
         with contextlib.suppress(Exception):
             if await asyncio.to_thread(lambda: self.running.get(threading.get_ident())) is self:
                 return
-        warn_once('with this event loop, a worker cannot notice calls of asyncio.to_thread() that '
-                  'hang; give the blocking calls a timeout')
+        warn_once(
+            "with this event loop, a worker cannot notice calls of asyncio.to_thread() that "
+            "hang; give the blocking calls a timeout"
+        )
 
 
 @contextlib.contextmanager
@@ -85,7 +87,7 @@ def tracking(loop: asyncio.AbstractEventLoop) -> Iterator[Tracker]:
     current: Any = loop.run_in_executor
     tracker = current if isinstance(current, Tracker) else Tracker(loop)
     with contextlib.suppress(AttributeError):  # verify() reports it
-        setattr(loop, 'run_in_executor', tracker)
+        setattr(loop, "run_in_executor", tracker)
     tracker.n_workers += 1
     verification = loop.create_task(tracker.verify())
     try:
@@ -96,9 +98,9 @@ def tracking(loop: asyncio.AbstractEventLoop) -> Iterator[Tracker]:
         tracker.n_workers -= 1
         current = loop.run_in_executor
         if tracker.n_workers == 0 and current is tracker:
-            delattr(loop, 'run_in_executor')
+            delattr(loop, "run_in_executor")
             if loop.run_in_executor != tracker.run_in_executor:  # the program has wrapped it too
-                setattr(loop, 'run_in_executor', tracker.run_in_executor)
+                setattr(loop, "run_in_executor", tracker.run_in_executor)
 
 
 class Leftovers:

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The thread of a worker that keeps the lease of each job until its outcome is confirmed, however long that takes."""
+"""The thread of a worker that keeps the lease of each job until its outcome is confirmed, however
+long that takes.
+"""
 from __future__ import annotations
 
 import socket
@@ -29,7 +31,7 @@ class Extender:
                 pause, has_failed = period, False
             except Error as error:
                 if not has_failed and not self.is_over.is_set():
-                    log.warning('cannot extend leases: %s; trying again', error)
+                    log.warning("cannot extend leases: %s; trying again", error)
                 # A longer pause could let a lease run out after headwayd is back.
                 pause, has_failed = error.retry_after or period, True
 
@@ -43,8 +45,12 @@ class Extender:
     def _send(self, progress: Values) -> Json | None:
         """Raises an error only if the request is worth repeating, as it is or without the progress."""
         try:
-            answer: Json = self.group.post(self.connection, 'extend', with_receipts(self.group.identity, 'progress', progress),
-                                           self.timeout)
+            answer: Json = self.group.post(
+                self.connection,
+                "extend",
+                with_receipts(self.group.identity, "progress", progress),
+                self.timeout,
+            )
         except Error as error:
             if is_temporary(error) or may_refuse_value(error, progress):
                 raise
@@ -55,24 +61,25 @@ class Extender:
     def _extend(self) -> None:
         leases = self.leases
         with leases.lock:
-            # The answer is not about a job that starts meanwhile, even one that has the receipt of a delivered outcome.
+            # The answer is not about a job that starts meanwhile, even one that has the receipt of
+            # a delivered outcome.
             jobs = dict(leases.running)
-            values = [(receipt, job._progress or b'') for receipt, job in jobs.items()]
-            values += [(receipt, b'') for receipt in leases.unconfirmed.difference(jobs)]
+            values = [(receipt, job._progress or b"") for receipt, job in jobs.items()]
+            values += [(receipt, b"") for receipt in leases.unconfirmed.difference(jobs)]
         for first in range(0, len(values), EXTEND_MAX):
-            progress = values[first:first + EXTEND_MAX]
+            progress = values[first : first + EXTEND_MAX]
             try:
                 answer = self._send(progress)
             except Error as error:
                 if is_temporary(error):
                     raise
-                log.warning('the progress of a job was refused: %s', error)
-                answer = self._send([(receipt, b'') for receipt, _ in progress])
+                log.warning("the progress of a job was refused: %s", error)
+                answer = self._send([(receipt, b"") for receipt, _ in progress])
             if answer is not None:
-                ended = answer['expired'] + answer['cancelled']
+                ended = answer["expired"] + answer["cancelled"]
                 with leases.lock:
                     leases.held.update((receipt, 0) for receipt in ended if receipt in leases.held)
-                    for job in filter(None, map(jobs.get, answer['expired'])):
+                    for job in filter(None, map(jobs.get, answer["expired"])):
                         if job._receipt in leases.running and not job._is_interrupted:
-                            log.warning('job %d has timed out or lost its lease', job.id)
+                            log.warning("job %d has timed out or lost its lease", job.id)
                 leases.interrupt([receipt for receipt in ended if receipt in jobs])

@@ -13,11 +13,15 @@ from ._types import Json, PermanentFailure, Postpone, Retry
 
 REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longer reason too
 CAUSES_MAX = 16
-STACK_PART_MAX = 400  # characters of a frame or a message, so that a long message leaves room for the frames
+# characters of a frame or a message, so that a long message leaves room for the frames
+STACK_PART_MAX = 400
 STDERR_MAX = 2048  # characters
 
 # As subprocess and as a shell report them, and the status of ffmpeg and ssh, which catch them.
-_STOP_STATUSES = {255, *(status for number in (signal.SIGINT, signal.SIGTERM) for status in (-number, 128 + number))}
+_STOP_STATUSES = {
+    255,
+    *(status for number in (signal.SIGINT, signal.SIGTERM) for status in (-number, 128 + number)),
+}
 
 
 def is_deliberate(error: BaseException) -> bool:
@@ -25,63 +29,88 @@ def is_deliberate(error: BaseException) -> bool:
 
 
 def _with_causes(error: BaseException) -> list[BaseException]:
-    """The exceptions that a traceback would show. A deliberate one has only the cause that the handler has named."""
+    """The exceptions that a traceback would show.
+
+    A deliberate one has only the cause that the handler has named.
+    """
     found, pending = list[BaseException](), [error]
     while pending and len(found) < CAUSES_MAX:
         error = pending.pop()
         if any(error is other for other in found):
             continue
         found.append(error)
-        cause = error.__cause__ if error.__suppress_context__ or is_deliberate(error) else error.__context__
-        members = getattr(error, 'exceptions', ()) if any(kind.__name__ == 'BaseExceptionGroup' for kind in type(error).__mro__) else ()
+        cause = (
+            error.__cause__
+            if error.__suppress_context__ or is_deliberate(error)
+            else error.__context__
+        )
+        members = (
+            getattr(error, "exceptions", ())
+            if any(kind.__name__ == "BaseExceptionGroup" for kind in type(error).__mro__)
+            else ()
+        )
         pending += [other for other in (cause, *reversed(members)) if other is not None]
     return found
 
 
 def tells_of_stop_signal(error: BaseException) -> bool:
-    """Whether a program that the handler has started was ended by a signal that may be on its way to the worker too."""
-    return any(cause.returncode in _STOP_STATUSES if isinstance(cause, subprocess.CalledProcessError)
-               else isinstance(cause, concurrent.futures.BrokenExecutor) for cause in _with_causes(error))
+    """Whether a program that the handler has started was ended by a signal that may be on its way
+    to the worker too.
+    """
+    return any(
+        cause.returncode in _STOP_STATUSES
+        if isinstance(cause, subprocess.CalledProcessError)
+        else isinstance(cause, concurrent.futures.BrokenExecutor)
+        for cause in _with_causes(error)
+    )
 
 
 def is_interruption(error: BaseException) -> bool:
     """A cancellation among the causes does not count, because the timeouts of asyncio have one."""
-    return isinstance(error, (asyncio.CancelledError, concurrent.futures.CancelledError)) or tells_of_stop_signal(error)
+    return isinstance(
+        error, (asyncio.CancelledError, concurrent.futures.CancelledError)
+    ) or tells_of_stop_signal(error)
 
 
 def _describe(error: BaseException) -> str:
-    text = ''.join(traceback.format_exception_only(type(error), error)).strip()
+    text = "".join(traceback.format_exception_only(type(error), error)).strip()
     if isinstance(error, subprocess.CalledProcessError) and isinstance(error.stderr, (str, bytes)):
         end = error.stderr[-STDERR_MAX:]
         text = f'{text}\n{end if isinstance(end, str) else end.decode(errors="replace")}'.rstrip()
-    return text.partition(': ')[2] or text if is_deliberate(error) else text
+    return text.partition(": ")[2] or text if is_deliberate(error) else text
 
 
 def _shorten(text: str, length: int) -> str:
     """The result is also valid as a string of headwayd."""
     if len(text) > length:
-        text = f'{text[:length // 2]}…{text[-length // 2:]}'
-    return text.replace('\0', ' ').encode(errors='replace').decode()
+        text = f"{text[:length // 2]}…{text[-length // 2:]}"
+    return text.replace("\0", " ").encode(errors="replace").decode()
 
 
 def _format_stack(error: BaseException) -> str:
     """The traceback from the handler on."""
     frames = error.__traceback__
-    while frames is not None and frames.tb_frame.f_code.co_filename.startswith(os.path.dirname(__file__) + os.sep):
+    while frames is not None and frames.tb_frame.f_code.co_filename.startswith(
+        os.path.dirname(__file__) + os.sep
+    ):
         frames = frames.tb_next
     parts = traceback.format_exception(type(error), error, frames) if frames is not None else []
-    return ''.join(_shorten(part, STACK_PART_MAX) for part in parts).rstrip()
+    return "".join(_shorten(part, STACK_PART_MAX) for part in parts).rstrip()
 
 
 def to_nack(error: BaseException) -> Json:
-    text = error.reason if isinstance(error, Postpone) else '; caused by '.join(map(_describe, _with_causes(error)))
-    members: Json = {'reason': _shorten(text, REASON_MAX)}
+    text = (
+        error.reason
+        if isinstance(error, Postpone)
+        else "; caused by ".join(map(_describe, _with_causes(error)))
+    )
+    members: Json = {"reason": _shorten(text, REASON_MAX)}
     if not isinstance(error, Postpone) and (stack := _format_stack(error)):
-        members['stack'] = _shorten(stack, REASON_MAX)
+        members["stack"] = _shorten(stack, REASON_MAX)
     if isinstance(error, PermanentFailure):
-        members['retry'] = False
+        members["retry"] = False
     elif isinstance(error, Postpone):
         members.update(release=True, delayMs=error.delay_ms)
     elif isinstance(error, Retry) and error.delay_ms is not None:
-        members['delayMs'] = error.delay_ms
+        members["delayMs"] = error.delay_ms
     return members

@@ -17,17 +17,22 @@ EXTEND_MAX = 256  # jobs that fit into a request with their progress
 TIMEOUT = 10  # seconds until a request that does not wait for jobs is repeated
 TICK = 0.05  # seconds between two looks at something that cannot be awaited
 
-Values = list[tuple[str, bytes]]  # receipts with their results or their progress as JSON, or with b''
+# receipts with their results or their progress as JSON, or with b''
+Values = list[tuple[str, bytes]]
 
 
 def with_values(members: Json, name: str, values: Values) -> bytes:
     """Encodes `members` and one more, an object of values that are JSON already."""
-    pairs = b','.join(encode(receipt) + b':' + value for receipt, value in values if value)
-    return b'%s,"%s":{%s}}' % (encode(members)[:-1], name.encode(), pairs) if pairs else encode(members)
+    pairs = b",".join(encode(receipt) + b":" + value for receipt, value in values if value)
+    return (
+        b'%s,"%s":{%s}}' % (encode(members)[:-1], name.encode(), pairs)
+        if pairs
+        else encode(members)
+    )
 
 
 def with_receipts(members: Json, name: str, values: Values) -> bytes:
-    return with_values({**members, 'receipts': [receipt for receipt, _ in values]}, name, values)
+    return with_values({**members, "receipts": [receipt for receipt, _ in values]}, name, values)
 
 
 def may_refuse_value(error: Error, values: Values) -> bool:
@@ -36,7 +41,7 @@ def may_refuse_value(error: Error, values: Values) -> bool:
 
 
 def is_closed(error: Error) -> bool:
-    return error.code in ('closed', 'session_not_found')
+    return error.code in ("closed", "session_not_found")
 
 
 class Group:
@@ -45,9 +50,13 @@ class Group:
     def __init__(self, endpoint: Endpoint, bus: str, name: str, lease: Duration) -> None:
         self.endpoint, self.bus, self.name, self.path = endpoint, bus, name, bus_path(bus, name)
         worker = f'{socket.gethostname().encode("ascii", "replace").decode()[:64]}:{os.getpid()}:{uuid.uuid4().hex[:6]}'
-        self.lease_ms = to_ms('lease', lease)
-        self.identity: Json = {'worker': worker, 'leaseMs': self.lease_ms}
+        self.lease_ms = to_ms("lease", lease)
+        self.identity: Json = {"worker": worker, "leaseMs": self.lease_ms}
         self.period = min(1, self.lease_ms / 4000) or 1  # seconds between two extensions
 
-    def post(self, connection: Connection, action: str, body: bytes, timeout: float = TIMEOUT) -> Any:
-        return connection.send(Request('POST', f'{self.path}/{action}', body, timeout=timeout)).json()
+    def post(
+        self, connection: Connection, action: str, body: bytes, timeout: float = TIMEOUT
+    ) -> Any:
+        return connection.send(
+            Request("POST", f"{self.path}/{action}", body, timeout=timeout)
+        ).json()

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Blocking connections to headwayd.
 
-Direct ones use http.client, which takes a fraction of the time of httpx for a request. It knows neither asyncio nor
-every kind of proxy, so `_httpx` has those. One caller uses a connection at a time, and another thread may interrupt it.
+Direct ones use http.client, which takes a fraction of the time of httpx for a request. It knows
+neither asyncio nor every kind of proxy, so `_httpx` has those. One caller uses a connection at a
+time, and another thread may interrupt it.
 """
 from __future__ import annotations
 
@@ -21,6 +22,7 @@ from ._protocol import Answer, Request
 
 try:
     from ._httptools import AnswerReader
+
     HAS_HTTPTOOLS = True
 except ImportError:
     HAS_HTTPTOOLS = False
@@ -29,7 +31,8 @@ IDLE_MAX = 25  # seconds; headwayd closes an idle connection after 30
 CONNECT_TIMEOUT = 10
 READ_BYTES = 65536
 
-Stream = tuple[Mapping[str, str], Iterator[bytes]]  # the headers of a successful answer, and the pieces of its body
+# the headers of a successful answer, and the pieces of its body
+Stream = tuple[Mapping[str, str], Iterator[bytes]]
 
 
 class Connection(abc.ABC):
@@ -40,19 +43,23 @@ class Connection(abc.ABC):
         self.socket: socket.socket | None = None
 
     @abc.abstractmethod
-    def send(self, request: Request) -> Answer: ...
+    def send(self, request: Request) -> Answer:
+        ...
 
     @abc.abstractmethod
-    def open(self, request: Request) -> ContextManager[Stream]: ...
+    def open(self, request: Request) -> ContextManager[Stream]:
+        ...
 
     @abc.abstractmethod
-    def close(self) -> None: ...
+    def close(self) -> None:
+        ...
 
     def shut_down(self, how: int) -> None:
         """Interrupts the request of another thread."""
         if (opened := self.socket) is not None:
             with contextlib.suppress(OSError, ValueError):
-                # The method of a TLS socket would also stop decrypting, and eventlet replaces the class socket.socket.
+                # The method of a TLS socket would also stop decrypting, and eventlet replaces the
+                # class socket.socket.
                 plain = _socket.socket(fileno=opened.fileno())
                 try:
                     plain.shutdown(how)
@@ -76,8 +83,9 @@ class _Reader(io.RawIOBase):
 class _Exchange:
     """What http.client takes for its socket during one request.
 
-    It joins the head and the body, which would otherwise wake headwayd twice. It also applies the deadline of the request to
-    each read and write, whereas the timeout of a socket starts again with every byte.
+    It joins the head and the body, which would otherwise wake headwayd twice. It also applies the
+    deadline of the request to each read and write, whereas the timeout of a socket starts again
+    with every byte.
     """
 
     def __init__(self, opened: socket.socket, request: Request) -> None:
@@ -88,7 +96,7 @@ class _Exchange:
 
     def timed(self) -> socket.socket:
         if (seconds := self.request.time_left()) <= 0:
-            raise TimeoutError('timed out')
+            raise TimeoutError("timed out")
         if seconds != self.socket.gettimeout():
             self.socket.settimeout(seconds)
         return self.socket
@@ -97,12 +105,13 @@ class _Exchange:
         self.pieces.append(data)
 
     def flush(self) -> None:
-        rest = memoryview(b''.join(self.pieces))
+        rest = memoryview(b"".join(self.pieces))
         self.pieces.clear()
-        # headwayd may refuse a large body and close the connection before the end. Its answer says why.
+        # headwayd may refuse a large body and close the connection before the end. Its answer says
+        # why.
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             while rest:
-                rest = rest[self.timed().send(rest):]
+                rest = rest[self.timed().send(rest) :]
 
     def receive(self) -> bytes:
         return self.timed().recv(READ_BYTES)
@@ -116,7 +125,7 @@ class _Exchange:
 
 def _is_readable(opened: socket.socket) -> bool:
     """select() cannot take a descriptor above 1023, but eventlet removes poll()."""
-    if not hasattr(select, 'poll'):
+    if not hasattr(select, "poll"):
         return bool(select.select([opened], [], [], 0)[0])
     poller = select.poll()
     poller.register(opened, select.POLLIN)
@@ -126,12 +135,12 @@ def _is_readable(opened: socket.socket) -> bool:
 class DirectConnection(Connection):
     def __init__(self, endpoint: Endpoint) -> None:
         super().__init__(endpoint)
-        self.http = http.client.HTTPConnection('localhost')
+        self.http = http.client.HTTPConnection("localhost")
         self.used_at = 0.0
 
     def close(self) -> None:
         self.http.close()
-        self.http = http.client.HTTPConnection('localhost')
+        self.http = http.client.HTTPConnection("localhost")
         if self.socket is not None:
             self.socket.close()
             self.socket = None
@@ -146,7 +155,9 @@ class DirectConnection(Connection):
         self.socket = socket.create_connection((endpoint.host, endpoint.port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if endpoint.trust is not None:
-            self.socket = secured = endpoint.trust.wrap_socket(self.socket, server_hostname=endpoint.host, do_handshake_on_connect=False)
+            self.socket = secured = endpoint.trust.wrap_socket(
+                self.socket, server_hostname=endpoint.host, do_handshake_on_connect=False
+            )
             secured.settimeout(max(min(request.time_left(), timeout), 0.001))
             secured.do_handshake()
         return self.socket
@@ -167,11 +178,16 @@ class DirectConnection(Connection):
 
     def _write(self, opened: socket.socket, request: Request) -> _Exchange:
         self.http.sock = exchange = _Exchange(opened, request)
-        self.http.putrequest(request.method, self.endpoint.prefix + request.target, skip_host=True, skip_accept_encoding=True)
+        self.http.putrequest(
+            request.method,
+            self.endpoint.prefix + request.target,
+            skip_host=True,
+            skip_accept_encoding=True,
+        )
         for name, value in (*self.endpoint.headers.items(), *request.headers.items()):
             self.http.putheader(name, value)
-        if request.body or request.method != 'GET':
-            self.http.putheader('Content-Length', str(len(request.body)))
+        if request.body or request.method != "GET":
+            self.http.putheader("Content-Length", str(len(request.body)))
         self.http.endheaders(request.body or None)
         exchange.flush()
         return exchange
@@ -180,16 +196,21 @@ class DirectConnection(Connection):
         exchange = self._write(opened, request)
         response = self.http.getresponse()
         if exchange.has_ended:  # http.client takes that for the end of the headers
-            raise http.client.RemoteDisconnected('the connection ended in the middle of the answer')
+            raise http.client.RemoteDisconnected("the connection ended in the middle of the answer")
         return response
 
     def _ask(self, opened: socket.socket, request: Request) -> tuple[Answer, bool]:
-        """Also returns whether the connection stays open. httptools cannot be told that the answer to HEAD has no body."""
-        if HAS_HTTPTOOLS and request.method != 'HEAD':
+        """Also returns whether the connection stays open. httptools cannot be told that the answer
+        to HEAD has no body.
+        """
+        if HAS_HTTPTOOLS and request.method != "HEAD":
             exchange, reader = self._write(opened, request), AnswerReader()
             return reader.read(exchange.receive), reader.keeps_alive
         response = self._begin(opened, request)
-        return Answer(response.status, cast(Mapping[str, str], response.headers), response.read()), self.http.sock is not None
+        return (
+            Answer(response.status, cast(Mapping[str, str], response.headers), response.read()),
+            self.http.sock is not None,
+        )
 
     def send(self, request: Request) -> Answer:
         opened = self._find_socket(request)
@@ -214,7 +235,7 @@ class DirectConnection(Connection):
             headers = cast(Mapping[str, str], response.headers)
             if response.status != 200:
                 self.endpoint.check(Answer(response.status, headers, response.read()))
-            yield headers, iter(lambda: response.read1(READ_BYTES), b'')
+            yield headers, iter(lambda: response.read1(READ_BYTES), b"")
         except (OSError, http.client.HTTPException) as cause:
             raise self.endpoint.explain(cause, was_sent=True) from cause
         finally:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Connections to headwayd for asyncio, and blocking ones through a proxy.
 
-Each is an httpx transport that one caller uses at a time. The pool of httpx is not shared, because older versions of it
-are not safe for threads, and because a worker must be able to interrupt one particular request.
+Each is an httpx transport that one caller uses at a time. The pool of httpx is not shared, because
+older versions of it are not safe for threads, and because a worker must be able to interrupt one
+particular request.
 """
 from __future__ import annotations
 
@@ -22,20 +23,30 @@ from ._http import CONNECT_TIMEOUT, IDLE_MAX, Connection, Stream
 from ._protocol import Answer, Request
 
 _parse_url = functools.lru_cache(256)(httpx.URL)
-# Without a context, httpx would load all certificate authorities for each connection, even a plain one.
+# Without a context, httpx would load all certificate authorities for each connection, even a plain
+# one.
 _NO_TRUST = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
 def _options(endpoint: Endpoint) -> dict[str, Any]:
-    return {'verify': endpoint.trust or _NO_TRUST, 'uds': endpoint.socket_path, 'proxy': endpoint.proxy and httpx.Proxy(endpoint.proxy),
-            'limits': httpx.Limits(max_connections=1, keepalive_expiry=IDLE_MAX)}
+    return {
+        "verify": endpoint.trust or _NO_TRUST,
+        "uds": endpoint.socket_path,
+        "proxy": endpoint.proxy and httpx.Proxy(endpoint.proxy),
+        "limits": httpx.Limits(max_connections=1, keepalive_expiry=IDLE_MAX),
+    }
 
 
 def _build(endpoint: Endpoint, request: Request, **extensions: Any) -> httpx.Request:
     seconds = max(request.time_left(), 0.001)
-    timeouts = {'connect': min(seconds, CONNECT_TIMEOUT), 'read': seconds, 'write': seconds}
-    return httpx.Request(request.method, _parse_url(endpoint.origin + endpoint.prefix + request.target), content=request.body,
-                         headers={**endpoint.headers, **request.headers}, extensions={'timeout': timeouts, **extensions})
+    timeouts = {"connect": min(seconds, CONNECT_TIMEOUT), "read": seconds, "write": seconds}
+    return httpx.Request(
+        request.method,
+        _parse_url(endpoint.origin + endpoint.prefix + request.target),
+        content=request.body,
+        headers={**endpoint.headers, **request.headers},
+        extensions={"timeout": timeouts, **extensions},
+    )
 
 
 @contextlib.contextmanager
@@ -43,7 +54,10 @@ def _translating(endpoint: Endpoint) -> Iterator[None]:
     try:
         yield
     except (httpx.RequestError, ssl.SSLError) as cause:
-        raise endpoint.explain(cause, not isinstance(cause, (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError))) from cause
+        raise endpoint.explain(
+            cause,
+            not isinstance(cause, (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError)),
+        ) from cause
 
 
 class ProxiedConnection(Connection):
@@ -55,18 +69,23 @@ class ProxiedConnection(Connection):
         self.transport.close()
 
     def _trace(self, step: str, info: dict[str, Any]) -> None:
-        if step.endswith(('.connect_tcp.complete', '.start_tls.complete')):
-            self.socket = opened = info['return_value'].get_extra_info('socket')
-            # Older versions leave Nagle's algorithm on, which holds back the body of each request for 40 ms.
+        if step.endswith((".connect_tcp.complete", ".start_tls.complete")):
+            self.socket = opened = info["return_value"].get_extra_info("socket")
+            # Older versions leave Nagle's algorithm on, which holds back the body of each request
+            # for 40 ms.
             with contextlib.suppress(OSError):
                 opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     @contextlib.contextmanager
     def _respond(self, request: Request) -> Iterator[httpx.Response]:
         with _translating(self.endpoint):
-            with contextlib.closing(self.transport.handle_request(_build(self.endpoint, request, trace=self._trace))) as response:
+            with contextlib.closing(
+                self.transport.handle_request(_build(self.endpoint, request, trace=self._trace))
+            ) as response:
                 if not response.is_success:
-                    self.endpoint.check(Answer(response.status_code, response.headers, response.read()))
+                    self.endpoint.check(
+                        Answer(response.status_code, response.headers, response.read())
+                    )
                 yield response
 
     @contextlib.contextmanager
@@ -80,8 +99,8 @@ class ProxiedConnection(Connection):
             for piece in response.iter_bytes():
                 pieces.append(piece)
                 if request.time_left() <= 0:
-                    raise httpx.ReadTimeout('timed out')
-            return Answer(response.status_code, response.headers, b''.join(pieces))
+                    raise httpx.ReadTimeout("timed out")
+            return Answer(response.status_code, response.headers, b"".join(pieces))
 
 
 class AsyncConnection:
@@ -100,19 +119,24 @@ class AsyncConnection:
             try:
                 response = await self.transport.handle_async_request(_build(self.endpoint, request))
             except Exception as error:
-                # Older versions let the errors of their network library through if a TLS handshake is cut off.
-                if type(error).__module__.startswith('anyio'):
+                # Older versions let the errors of their network library through if a TLS handshake
+                # is cut off.
+                if type(error).__module__.startswith("anyio"):
                     raise httpx.ReadError(type(error).__name__) from error
                 raise
             try:
                 if not response.is_success:
-                    self.endpoint.check(Answer(response.status_code, response.headers, await response.aread()))
+                    self.endpoint.check(
+                        Answer(response.status_code, response.headers, await response.aread())
+                    )
                 yield response
             finally:
                 await response.aclose()
 
     @contextlib.asynccontextmanager
-    async def open(self, request: Request) -> AsyncIterator[tuple[Mapping[str, str], AsyncIterator[bytes]]]:
+    async def open(
+        self, request: Request
+    ) -> AsyncIterator[tuple[Mapping[str, str], AsyncIterator[bytes]]]:
         async with self._respond(request) as response:
             yield response.headers, response.aiter_bytes()
 
@@ -125,7 +149,9 @@ class AsyncConnection:
             return await self._fetch(request)
         try:
             # The timeouts of httpx start again with every byte.
-            return await asyncio.wait_for(self._fetch(request), max(request.deadline - time.monotonic(), 0.001))
+            return await asyncio.wait_for(
+                self._fetch(request), max(request.deadline - time.monotonic(), 0.001)
+            )
         except asyncio.TimeoutError as cause:
             await self.close()
             raise self.endpoint.explain(cause, was_sent=True) from cause

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A child process that extends leases while the threads of its parent cannot run.
 
-That happens when a task keeps the interpreter lock, or does not yield to other greenlets. The parent writes a line of JSON
-for each change to a pipe. The child ends with the parent, so the jobs of a killed worker return after one lease.
+That happens when a task keeps the interpreter lock, or does not yield to other greenlets. The
+parent writes a line of JSON for each change to a pipe. The child ends with the parent, so the jobs
+of a killed worker return after one lease.
 """
 from __future__ import annotations
 
@@ -22,7 +23,8 @@ from ._pool import connect
 from ._protocol import Request
 from ._types import Error, Json, decode, encode, warn_once
 
-# The signals that stop a worker often go to all its processes, and its running tasks still need their leases then.
+# The signals that stop a worker often go to all its processes, and its running tasks still need
+# their leases then.
 _PROGRAM = """import signal, sys
 for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT:
     signal.signal(number, signal.SIG_IGN)
@@ -32,7 +34,10 @@ serve(int(sys.argv[1]))"""
 
 
 class Keeper:
-    """The side of the parent. `settings` are the arguments of an Endpoint, which do not belong on a command line."""
+    """The side of the parent.
+
+    `settings` are the arguments of an Endpoint, which do not belong on a command line.
+    """
 
     def __init__(self, settings: tuple[str, str, str | None]) -> None:
         self.settings = settings
@@ -44,7 +49,7 @@ class Keeper:
     def add(self, group: Group, receipts: list[str]) -> None:
         with self.lock:
             self.receipts[group].update(receipts)
-            self._tell(group, 'add', receipts)
+            self._tell(group, "add", receipts)
 
     def remove(self, group: Group, receipts: list[str] | None) -> None:
         """None stands for all."""
@@ -52,12 +57,12 @@ class Keeper:
             kept = self.receipts.pop(group, set()) if receipts is None else self.receipts[group]
             if removed := list(kept if receipts is None else kept.intersection(receipts)):
                 kept.difference_update(removed)
-                self._tell(group, 'remove', removed)
+                self._tell(group, "remove", removed)
 
     def _write(self, value: object) -> None:
-        rest = memoryview(encode(value) + b'\n')
+        rest = memoryview(encode(value) + b"\n")
         while rest:
-            rest = rest[os.write(self.pipe, rest):]
+            rest = rest[os.write(self.pipe, rest) :]
 
     def _tell(self, group: Group, action: str, receipts: list[str]) -> None:
         with contextlib.suppress(BrokenPipeError):
@@ -66,7 +71,9 @@ class Keeper:
         try:
             self._spawn()
         except OSError as error:
-            warn_once(f'cannot start the process that extends leases, so a task that blocks the interpreter may run twice: {error}')
+            warn_once(
+                f"cannot start the process that extends leases, so a task that blocks the interpreter may run twice: {error}"
+            )
 
     def _spawn(self) -> None:
         if self.child is not None:
@@ -75,8 +82,11 @@ class Keeper:
             self.child = None
         reader, self.pipe = os.pipe()
         try:
-            self.child = subprocess.Popen([sys.executable, '-c', _PROGRAM, str(os.getpid()), *map(str, sys.path)], stdin=reader,
-                                          stdout=subprocess.DEVNULL)
+            self.child = subprocess.Popen(
+                [sys.executable, "-c", _PROGRAM, str(os.getpid()), *map(str, sys.path)],
+                stdin=reader,
+                stdout=subprocess.DEVNULL,
+            )
         except OSError:
             os.close(self.pipe)
             raise
@@ -84,13 +94,13 @@ class Keeper:
             os.close(reader)
         self._write(self.settings)
         for group, receipts in self.receipts.items():
-            self._write([group.path, group.identity, 'add', list(receipts)])
+            self._write([group.path, group.identity, "add", list(receipts)])
 
 
 def _is_suspended(pid: int) -> bool:
     """A worker that was stopped by a signal may stay so for good, and its jobs should go to others."""
     try:
-        return pathlib.Path(f'/proc/{pid}/stat').read_bytes().rpartition(b')')[2].split()[0] == b'T'
+        return pathlib.Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0] == b"T"
     except (OSError, IndexError):
         return False
 
@@ -99,30 +109,41 @@ class _Child:
     def __init__(self, endpoint: Endpoint, parent: int) -> None:
         self.connection, self.parent = connect(endpoint), parent
         self.lock = threading.Lock()
-        self.members: dict[tuple[str, str], tuple[Json, set[str]]] = {}  # by path and worker: the identity and the receipts
+        # by path and worker: the identity and the receipts
+        self.members: dict[tuple[str, str], tuple[Json, set[str]]] = {}
         self.period = 1.0
         self.has_changed = threading.Event()
 
     def apply(self, path: str, identity: Json, action: str, receipts: list[str]) -> None:
         with self.lock:
-            _, kept = self.members.setdefault((path, identity['worker']), (identity, set()))
-            (kept.update if action == 'add' else kept.difference_update)(receipts)
+            _, kept = self.members.setdefault((path, identity["worker"]), (identity, set()))
+            (kept.update if action == "add" else kept.difference_update)(receipts)
             if not kept:
-                del self.members[path, identity['worker']]
-        self.period = identity['leaseMs'] / 4000
+                del self.members[path, identity["worker"]]
+        self.period = identity["leaseMs"] / 4000
         self.has_changed.set()
 
     def _extend(self) -> None:
         with self.lock:
-            members = [(path, identity, list(receipts)) for (path, _), (identity, receipts) in self.members.items()]
+            members = [
+                (path, identity, list(receipts))
+                for (path, _), (identity, receipts) in self.members.items()
+            ]
         for path, identity, receipts in members:
             for first in range(0, len(receipts), EXTEND_MAX):
-                body: dict[str, Any] = {**identity, 'receipts': receipts[first:first + EXTEND_MAX]}
+                body: dict[str, Any] = {
+                    **identity,
+                    "receipts": receipts[first : first + EXTEND_MAX],
+                }
                 with contextlib.suppress(Error):  # the parent meets the same error, and reports it
-                    self.connection.send(Request('POST', f'{path}/extend', encode(body), timeout=max(self.period, 1)))
+                    self.connection.send(
+                        Request("POST", f"{path}/extend", encode(body), timeout=max(self.period, 1))
+                    )
 
     def run(self) -> None:
-        """A process that a task has forked keeps the pipe open, so its end is not the only sign of the parent's."""
+        """A process that a task has forked keeps the pipe open, so its end is not the only sign of
+        the parent's.
+        """
         self.has_changed.wait()
         while os.getppid() == self.parent:
             if not _is_suspended(self.parent):
@@ -132,7 +153,7 @@ class _Child:
 
 
 def serve(parent: int) -> None:
-    lines = (decode(line) for line in sys.stdin.buffer if line.endswith(b'\n'))
+    lines = (decode(line) for line in sys.stdin.buffer if line.endswith(b"\n"))
     if (settings := next(lines, None)) is not None:
         child = _Child(Endpoint(*settings), parent)
         threading.Thread(target=child.run, daemon=True).start()

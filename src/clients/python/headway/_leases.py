@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What the taker, the settler and the extender of a worker share: its jobs, and the interfaces to the rest of it."""
+"""What the taker, the settler and the extender of a worker share: its jobs, and the interfaces to
+the rest of it.
+"""
 from __future__ import annotations
 
 import collections
@@ -12,15 +14,19 @@ from ._types import Error, Job, Json
 
 BODY_MAX_BYTES = 400 << 10  # headwayd accepts 512 KiB
 
-RELEASE: Json = {'release': True}
+RELEASE: Json = {"release": True}
 
 
 class Slots(Protocol):
-    """Decides how many jobs a worker may have. Its methods are called with the lock of the Leases."""
+    """Decides how many jobs a worker may have.
+
+    Its methods are called with the lock of the Leases.
+    """
 
     polls_without_slot: bool  # whether a group without jobs is polled even while no slot is free
 
-    def count_free(self) -> int: ...
+    def count_free(self) -> int:
+        ...
 
     def reserve(self, is_poll: bool) -> int:
         """Returns how many jobs the next take asks for."""
@@ -33,9 +39,13 @@ class Slots(Protocol):
 
 
 class Owner(Protocol):
-    """Gets the jobs of a group, and decides when to stop. It is called from the threads of a Membership."""
+    """Gets the jobs of a group, and decides when to stop.
 
-    def should_stop(self) -> bool: ...
+    It is called from the threads of a Membership.
+    """
+
+    def should_stop(self) -> bool:
+        ...
 
     def start(self, jobs: list[Job], is_empty: bool) -> None:
         """Called after each take. `is_empty` says that the group has no unfinished job."""
@@ -57,25 +67,31 @@ class Phase(enum.Enum):
     """Of the taker."""
 
     JOINING = enum.auto()
-    READY = enum.auto()  # it waits for a slot or for an answer that comes at once, so it will carry acknowledgments soon
+    # it waits for a slot or for an answer that comes at once, so it will carry acknowledgments soon
+    READY = enum.auto()
     POLLING = enum.auto()
     PAUSING = enum.auto()
     ENDED = enum.auto()
 
 
 class Leases:
-    """The jobs of a worker, from their take until headwayd has confirmed their outcome. `lock` protects all members."""
+    """The jobs of a worker, from their take until headwayd has confirmed their outcome.
+
+    `lock` protects all members.
+    """
 
     def __init__(self, lock: threading.RLock, slots: Slots, owner: Owner) -> None:
         self.lock, self.slots, self.owner = lock, slots, owner
         self.can_take, self.can_settle = threading.Condition(lock), threading.Condition(lock)
         self.phase = Phase.JOINING
         self.running: dict[str, Job] = {}
-        self.unconfirmed: set[str] = set()  # receipts of the outcomes that wait below or are on their way
+        # receipts of the outcomes that wait below or are on their way
+        self.unconfirmed: set[str] = set()
         self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
         # Outcomes that need a request each. They keep their slots, so they cannot pile up.
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
-        self.held: dict[str, float] = {}  # receipts of postponed jobs that an older headwayd has refused, with their due times
+        # receipts of postponed jobs that an older headwayd has refused, with their due times
+        self.held: dict[str, float] = {}
 
     def count_slots(self) -> int:
         return len(self.running) + len(self.singles)
@@ -83,13 +99,13 @@ class Leases:
     def is_settler_to_ack(self) -> bool:
         return self.phase is not Phase.READY or self.slots.count_free() <= 0
 
-    def add_outcome(self, receipt: str, nack: Json | None, result: bytes = b'') -> None:
+    def add_outcome(self, receipt: str, nack: Json | None, result: bytes = b"") -> None:
         self.unconfirmed.add(receipt)
         if nack is None:
             self.acks.append((receipt, result))
             self.slots.offer()
         else:
-            self.singles.append((receipt, nack, b''))
+            self.singles.append((receipt, nack, b""))
         if nack is not None or self.is_settler_to_ack():
             self.can_settle.notify()
 
@@ -116,7 +132,10 @@ class Leases:
         return acks
 
     def restore_acks(self, acks: Values, error: Error) -> bool:
-        """Keeps the acknowledgments of a failed request. Returns whether one of their results may be what was refused."""
+        """Keeps the acknowledgments of a failed request.
+
+        Returns whether one of their results may be what was refused.
+        """
         is_suspect = may_refuse_value(error, acks)
         with self.lock:
             if is_suspect:
@@ -128,7 +147,11 @@ class Leases:
 
     def interrupt(self, receipts: list[str]) -> None:
         with self.lock:
-            jobs = [job for job in map(self.running.get, receipts) if job is not None and not job._is_interrupted]
+            jobs = [
+                job
+                for job in map(self.running.get, receipts)
+                if job is not None and not job._is_interrupted
+            ]
             for job in jobs:
                 job._is_interrupted = True
                 if not job.cancelled.is_set():

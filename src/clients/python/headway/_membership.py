@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The three threads with which a worker takes part in one group.
 
-Each has a connection of its own, so no handler can hold them up, not even one that blocks an event loop. The settler
-and the extender start with the first job, because a worker of Celery can have hundreds of idle queues.
+Each has a connection of its own, so no handler can hold them up, not even one that blocks an event
+loop. The settler and the extender start with the first job, because a worker of Celery can have
+hundreds of idle queues.
 """
 from __future__ import annotations
 
@@ -32,7 +33,9 @@ class Membership:
             self.leases.owner.fail(error)
 
     def _start(self, part: Taker | Settler | Extender) -> None:
-        thread = self.threads[part] = threading.Thread(target=self._guard, args=(part.run,), name='headway-worker', daemon=True)
+        thread = self.threads[part] = threading.Thread(
+            target=self._guard, args=(part.run,), name="headway-worker", daemon=True
+        )
         thread.start()
 
     def _prepare_for_jobs(self) -> None:
@@ -52,4 +55,7 @@ class Membership:
         for part in self.threads:
             part.connection.close()
         if self.settler.n_dropped:
-            log.error('the outcomes of %d jobs did not reach headwayd, so these jobs may run again', self.settler.n_dropped)
+            log.error(
+                "the outcomes of %d jobs did not reach headwayd, so these jobs may run again",
+                self.settler.n_dropped,
+            )

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The connections for the calls of a client. Their number is bounded, however many calls run at once.
+"""The connections for the calls of a client.
 
-Ordinary requests take turns on POOL_MAX connections. Long polls have as many of their own, so they cannot hold up a
-publish. When those are in use, a poll asks without waiting, so it cannot be held up by other polls either.
+Their number is bounded, however many calls run at once.
 
-Connections belong to one process or event loop, and any other starts without them. There is no lock, which fork() could
-leave locked: each operation on a list is atomic.
+Ordinary requests take turns on POOL_MAX connections. Long polls have as many of their own, so they
+cannot hold up a publish. When those are in use, a poll asks without waiting, so it cannot be held
+up by other polls either.
+
+Connections belong to one process or event loop, and any other starts without them. There is no
+lock, which fork() could leave locked: each operation on a list is atomic.
 """
 from __future__ import annotations
 
@@ -26,12 +29,12 @@ from ._types import Error
 if TYPE_CHECKING:
     from ._httpx import AsyncConnection
 
-C = TypeVar('C')
-S = TypeVar('S')
-_Slots = Union['queue.Queue[None]', 'queue.SimpleQueue[None]']
+C = TypeVar("C")
+S = TypeVar("S")
+_Slots = Union["queue.Queue[None]", "queue.SimpleQueue[None]"]
 
 POOL_MAX = 64
-_EXHAUSTED = f'timed out while {POOL_MAX} other calls were waiting for it'
+_EXHAUSTED = f"timed out while {POOL_MAX} other calls were waiting for it"
 
 
 def connect(endpoint: Endpoint) -> Connection:
@@ -39,12 +42,16 @@ def connect(endpoint: Endpoint) -> Connection:
         return DirectConnection(endpoint)
     # Importing httpx takes longer than all the rest of a short program.
     from ._httpx import ProxiedConnection
+
     return ProxiedConnection(endpoint)
 
 
 def _new_slots() -> _Slots:
-    """Unlike a threading.Semaphore, a SimpleQueue also works in a signal handler. Under eventlet, it would block all greenlets."""
-    return queue.Queue() if 'eventlet' in sys.modules else queue.SimpleQueue()
+    """Unlike a threading.Semaphore, a SimpleQueue also works in a signal handler.
+
+    Under eventlet, it would block all greenlets.
+    """
+    return queue.Queue() if "eventlet" in sys.modules else queue.SimpleQueue()
 
 
 def _pop(items: list[C]) -> C | None:
@@ -72,7 +79,10 @@ class _State(Generic[C, S]):
 
 
 def _forget_connections() -> None:
-    """A forked daemon closes all descriptors. A socket that was freed after that would close an unrelated file with its number."""
+    """A forked daemon closes all descriptors.
+
+    A socket that was freed after that would close an unrelated file with its number.
+    """
     for pool in _pools:
         pool.states = {}
 
@@ -135,6 +145,7 @@ class Pool:
 class AsyncPool:
     def __init__(self, endpoint: Endpoint) -> None:
         from ._httpx import AsyncConnection  # here, so that the blocking client does without httpx
+
         self.endpoint = endpoint
         self.connect: Callable[[Endpoint], AsyncConnection] = AsyncConnection
         self.state: _State[AsyncConnection, asyncio.Semaphore] | None = None
@@ -161,7 +172,9 @@ class AsyncPool:
                     state.poll_slots.append(True)
             request = request.fallback
         try:
-            await asyncio.wait_for(state.slots.acquire(), _seconds_left(request) if state.slots.locked() else None)
+            await asyncio.wait_for(
+                state.slots.acquire(), _seconds_left(request) if state.slots.locked() else None
+            )
         except asyncio.TimeoutError:
             raise self.endpoint.explain(_EXHAUSTED, was_sent=False) from None
         try:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The two ways to run handlers: in threads, and as tasks of an event loop.
 
-Each job gets a copy of the context variables of the caller of work(). No exception of a handler outlives the `except` clause
-that reports it, because its traceback keeps all local variables of the handler, and in a cycle would wait for the garbage
-collector.
+Each job gets a copy of the context variables of the caller of work(). No exception of a handler
+outlives the `except` clause that reports it, because its traceback keeps all local variables of the
+handler, and in a cycle would wait for the garbage collector.
 """
 from __future__ import annotations
 
@@ -30,40 +30,51 @@ from ._worker import ABANDON_AFTER, Runner, Worker
 # Seconds for which a failure waits for the stop signal that has ended a program of the handler.
 SIGNAL_GRACE = 0.25
 
-_NOT_BLOCKING = 'the handler must be an ordinary function; for an async one, use AsyncClient'
-_NOT_ASYNC = 'the handler must be an async function; for an ordinary one, use Client'
+_NOT_BLOCKING = "the handler must be an ordinary function; for an async one, use AsyncClient"
+_NOT_ASYNC = "the handler must be an async function; for an ordinary one, use Client"
 
 
 def _check_handler(handler: object, message: str) -> None:
     if not callable(handler):
         raise TypeError(message)
     if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
-        raise TypeError('the handler must not be a generator; return its result, and report steps with job.progress()')
+        raise TypeError(
+            "the handler must not be a generator; return its result, and report steps with job.progress()"
+        )
 
 
 def _format_thread(ident: int | None) -> str:
     frame = sys._current_frames().get(ident or 0)
-    return '' if frame is None else ''.join(traceback.format_stack(frame))
+    return "" if frame is None else "".join(traceback.format_stack(frame))
 
 
 def _format_coroutine(coroutine: Any) -> str:
     """Task.print_stack() shows only the outermost frame."""
     frames = []
-    while frame := getattr(coroutine, 'cr_frame', None) or getattr(coroutine, 'gi_frame', None):
+    while frame := getattr(coroutine, "cr_frame", None) or getattr(coroutine, "gi_frame", None):
         frames.append((frame, frame.f_lineno))
-        coroutine = getattr(coroutine, 'cr_await', None) or getattr(coroutine, 'gi_yieldfrom', None)
-    return ''.join(traceback.StackSummary.extract(iter(frames)).format())
+        coroutine = getattr(coroutine, "cr_await", None) or getattr(coroutine, "gi_yieldfrom", None)
+    return "".join(traceback.StackSummary.extract(iter(frames)).format())
 
 
 def _log_abandonment(job: Job, stack: str) -> None:
-    log.error('the handler of job %d is abandoned, because it goes on %d s after the job was cancelled, timed out or lost its lease; '
-              'it is at:\n%s', job.id, ABANDON_AFTER, stack.rstrip())
+    log.error(
+        "the handler of job %d is abandoned, because it goes on %d s after the job was cancelled, timed out or lost its lease; "
+        "it is at:\n%s",
+        job.id,
+        ABANDON_AFTER,
+        stack.rstrip(),
+    )
 
 
 class Threads:
-    """Runs the jobs of a worker in `concurrency` threads, and replaces a thread whose handler is abandoned."""
+    """Runs the jobs of a worker in `concurrency` threads, and replaces a thread whose handler is
+    abandoned.
+    """
 
-    def __init__(self, handler: Callable[[Job], object], make_worker: Callable[[Runner], Worker]) -> None:
+    def __init__(
+        self, handler: Callable[[Job], object], make_worker: Callable[[Runner], Worker]
+    ) -> None:
         _check_handler(None if inspect.iscoroutinefunction(handler) else handler, _NOT_BLOCKING)
         self.handler = handler
         self.context = contextvars.copy_context()
@@ -84,7 +95,7 @@ class Threads:
 
     def _add_thread(self) -> None:
         # The end of the program does not wait for a daemon thread.
-        threading.Thread(target=self._serve, name='headway-handler', daemon=True).start()
+        threading.Thread(target=self._serve, name="headway-handler", daemon=True).start()
 
     def _serve(self) -> None:
         while self._attempt(self.ready.get()):
@@ -129,8 +140,10 @@ class Threads:
 class Tasks:
     """Runs the jobs of a worker as tasks of the current event loop."""
 
-    def __init__(self, handler: Callable[[Job], Awaitable[object]], make_worker: Callable[[Runner], Worker]) -> None:
-        _check_handler(handler, 'the handler must be an async function')
+    def __init__(
+        self, handler: Callable[[Job], Awaitable[object]], make_worker: Callable[[Runner], Worker]
+    ) -> None:
+        _check_handler(handler, "the handler must be an async function")
         self.handler = handler
         self.loop = asyncio.get_running_loop()
         self.thread = threading.get_ident()
@@ -155,18 +168,23 @@ class Tasks:
                 task.cancel()
 
     def abandon(self, job: Job) -> None:
-        """A handler that blocks the event loop keeps its slot, because no other job could run in it."""
+        """A handler that blocks the event loop keeps its slot, because no other job could run in
+        it.
+        """
         awaited = self.awaited.get(job)
-        if getattr(awaited, 'cr_running', False):
-            log.error('the handler of job %d blocks the event loop, so no other job can run; it is at:\n%s', job.id,
-                      _format_thread(self.thread).rstrip())
+        if getattr(awaited, "cr_running", False):
+            log.error(
+                "the handler of job %d blocks the event loop, so no other job can run; it is at:\n%s",
+                job.id,
+                _format_thread(self.thread).rstrip(),
+            )
         with contextlib.suppress(RuntimeError):  # the loop is closed
             self.loop.call_soon_threadsafe(self._abandon, job)
 
     def _abandon(self, job: Job) -> None:
         leftovers = self.leftovers.get(job)
         threads = leftovers.list_threads() if leftovers else []
-        stack = ''.join(map(_format_thread, threads)) or _format_coroutine(self.awaited.get(job))
+        stack = "".join(map(_format_thread, threads)) or _format_coroutine(self.awaited.get(job))
         if self.worker.abandon(job):
             _log_abandonment(job, stack)
             if leftovers:
@@ -178,7 +196,9 @@ class Tasks:
             self.worker.fail_as_stuck()
 
     async def _await_threads(self, job: Job) -> None:
-        """A cancellation does not end a call of asyncio.to_thread(), which therefore counts as a part of its handler."""
+        """A cancellation does not end a call of asyncio.to_thread(), which therefore counts as a
+        part of its handler.
+        """
         self.leftovers[job] = leftovers = Leftovers(self.tracker)
         if job in self.worker.abandoned:
             leftovers.abandon()
@@ -191,7 +211,9 @@ class Tasks:
             self.leftovers.pop(job).close()
 
     async def await_stop(self) -> None:
-        """Waits for the end of run() after a signal or a cancellation, unless a handler calls this and would wait for itself."""
+        """Waits for the end of run() after a signal or a cancellation, unless a handler calls this
+        and would wait for itself.
+        """
         if self.loop is asyncio.get_running_loop() and attempt_token.get(None) is None:
             await asyncio.sleep(0)  # for a cancellation of run() to arrive
             if self.worker.has_signal or self.is_aborted:
@@ -199,7 +221,9 @@ class Tasks:
 
     @types.coroutine
     def _await(self, job: Job, awaited: Awaitable[object]) -> Generator[Any, Any, object]:
-        """Like `await`, but leaves an abandoned handler behind when asyncio.run() cancels the remaining tasks and waits for them."""
+        """Like `await`, but leaves an abandoned handler behind when asyncio.run() cancels the
+        remaining tasks and waits for them.
+        """
         steps = awaited if inspect.isgenerator(awaited) else awaited.__await__()
         resume = functools.partial(steps.send, None)
         try:
@@ -208,7 +232,9 @@ class Tasks:
                 try:
                     resume = functools.partial(steps.send, (yield future))
                 except BaseException as error:
-                    if isinstance(error, GeneratorExit) or (self.is_over and isinstance(error, asyncio.CancelledError)):
+                    if isinstance(error, GeneratorExit) or (
+                        self.is_over and isinstance(error, asyncio.CancelledError)
+                    ):
                         raise
                     resume = functools.partial(steps.throw, error)
         except StopIteration as end:
@@ -236,10 +262,15 @@ class Tasks:
             elif job._is_interrupted:
                 await self._await_threads(job)
             elif isinstance(error, asyncio.CancelledError):
-                # asyncio.run() cancels the remaining tasks in any order, and only that of run() makes this a stop.
+                # asyncio.run() cancels the remaining tasks in any order, and only that of run()
+                # makes this a stop.
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.sleep(0)
-            elif not is_deliberate(error) and tells_of_stop_signal(error) and not self.worker.is_stop_requested():
+            elif (
+                not is_deliberate(error)
+                and tells_of_stop_signal(error)
+                and not self.worker.is_stop_requested()
+            ):
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.sleep(SIGNAL_GRACE)
             self.worker.finish(job, error=error)
@@ -269,7 +300,7 @@ class Tasks:
 
         ended = asyncio.wrap_future(outcome)
         with signals.stopping(self.worker), tracking(self.loop) as self.tracker:
-            threading.Thread(target=run_worker, name='headway-worker', daemon=True).start()
+            threading.Thread(target=run_worker, name="headway-worker", daemon=True).start()
             try:
                 error = await asyncio.shield(ended)
             except asyncio.CancelledError:
@@ -284,8 +315,11 @@ class Tasks:
                 self.is_over = ended.done()
                 self.has_returned.set()
                 if self.leftovers:
-                    cause = f' ({self.worker.error})' if self.worker.error else ''
-                    log.error('the worker has ended%s, but the process cannot exit while its calls of asyncio.to_thread() hang; '
-                              'give the blocking calls a timeout, or call os._exit() after work()', cause)
+                    cause = f" ({self.worker.error})" if self.worker.error else ""
+                    log.error(
+                        "the worker has ended%s, but the process cannot exit while its calls of asyncio.to_thread() hang; "
+                        "give the blocking calls a timeout, or call os._exit() after work()",
+                        cause,
+                    )
         if error is not None:
             raise error

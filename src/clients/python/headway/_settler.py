@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The thread of a worker that reports failures, and sends the acknowledgments that the taker cannot carry at once."""
+"""The thread of a worker that reports failures, and sends the acknowledgments that the taker cannot
+carry at once.
+"""
 from __future__ import annotations
 
 import math
@@ -13,12 +15,12 @@ from ._types import Error, Json, log
 
 
 def _cannot_postpone(error: Error, nack: Json) -> bool:
-    return error.code == 'invalid_option' and 'release' in nack and 'delayMs' in nack
+    return error.code == "invalid_option" and "release" in nack and "delayMs" in nack
 
 
 def _cannot_take_stack(error: Error, nack: Json) -> bool:
     """An older headwayd refuses the member."""
-    return error.code == 'invalid_option' and 'stack' in nack
+    return error.code == "invalid_option" and "stack" in nack
 
 
 class Settler:
@@ -33,7 +35,7 @@ class Settler:
     def run(self) -> None:
         leases, period = self.leases, self.group.period
         backoff, deadline, retry_at = Backoff(), math.inf, 0.0
-        failure = Error('headwayd did not answer in time', 'unavailable')
+        failure = Error("headwayd did not answer in time", "unavailable")
         while True:
             with leases.lock:
                 now = time.monotonic()
@@ -59,19 +61,19 @@ class Settler:
             except Error as error:
                 failure = error
                 if backoff.delay == 0:
-                    log.warning('cannot report on jobs: %s; trying again', error)
+                    log.warning("cannot report on jobs: %s; trying again", error)
                 retry_at = time.monotonic() + min(backoff.next(error), error.retry_after or period)
 
     def _release_held(self, until: float) -> None:
         held = self.leases.held
         for receipt in [receipt for receipt, due in held.items() if due <= until]:
             del held[receipt]
-            self.leases.singles.append((receipt, RELEASE, b''))
+            self.leases.singles.append((receipt, RELEASE, b""))
 
     def _send(self, action: str, members: Json, values: Values) -> None:
         """Raises an error only if the request is worth repeating, as it is or in another form."""
         try:
-            self.group.post(self.connection, action, with_receipts(members, 'results', values))
+            self.group.post(self.connection, action, with_receipts(members, "results", values))
         except Error as error:
             is_too_new = _cannot_postpone(error, members) or _cannot_take_stack(error, members)
             if is_temporary(error) or may_refuse_value(error, values) or is_too_new:
@@ -87,7 +89,7 @@ class Settler:
         if not acks:
             return
         try:
-            self._send('ack', {}, acks)
+            self._send("ack", {}, acks)
             leases.confirm([receipt for receipt, _ in acks])
         except Error as error:
             if not leases.restore_acks(acks, error):
@@ -99,19 +101,27 @@ class Settler:
             return
         receipt, nack, result = leases.singles[0]
         try:
-            self._send('nack' if nack else 'ack', nack, [(receipt, result)])
+            self._send("nack" if nack else "ack", nack, [(receipt, result)])
         except Error as error:
             if is_temporary(error):
                 raise
             if _cannot_take_stack(error, nack):
-                leases.singles[0] = (receipt, {name: value for name, value in nack.items() if name != 'stack'}, b'')
+                leases.singles[0] = (
+                    receipt,
+                    {name: value for name, value in nack.items() if name != "stack"},
+                    b"",
+                )
                 return
             if not _cannot_postpone(error, nack):
-                log.error('the result of a job was refused: %s', error)
-                leases.singles[0] = (receipt, {'reason': f'the result cannot be stored: {error}', 'retry': False}, b'')
+                log.error("the result of a job was refused: %s", error)
+                leases.singles[0] = (
+                    receipt,
+                    {"reason": f"the result cannot be stored: {error}", "retry": False},
+                    b"",
+                )
                 return
             with leases.lock:
-                leases.held[receipt] = time.time() + nack['delayMs'] / 1000
+                leases.held[receipt] = time.time() + nack["delayMs"] / 1000
         with leases.lock:
             leases.singles.popleft()
             if receipt not in leases.held:

@@ -17,9 +17,11 @@ from ._types import log
 from ._worker import Worker
 
 STOP_SIGNALS: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
-# Seconds in which a further signal is the same request. Launchers pass on a signal that the process has also got directly.
+# Seconds in which a further signal is the same request. Launchers pass on a signal that the process
+# has also got directly.
 REPEAT_WINDOW = 0.5
-# The number and length in seconds of the pauses at the end of that window, in which the main thread can get the interpreter lock.
+# The number and length in seconds of the pauses at the end of that window, in which the main thread
+# can get the interpreter lock.
 TURNS, TURN = 5, 0.02
 # Seconds that a program gets for its own cleanup after a signal that only its workers have heard.
 EXIT_GRACE = 5
@@ -27,7 +29,7 @@ EXIT_GRACE = 5
 
 def _is_own_handler_of_host(handler: Any) -> bool:
     """Those of Python and of asyncio.run() would interrupt the running jobs."""
-    module = getattr(getattr(handler, 'func', handler), '__module__', None)
+    module = getattr(getattr(handler, "func", handler), "__module__", None)
     if sys.version_info >= (3, 11) and module == asyncio.Runner.__module__:
         return False
     return callable(handler) and handler is not signal.default_int_handler
@@ -54,20 +56,27 @@ class _Signals:
     def _handle(self, number: int, frame: FrameType | None) -> None:
         previous = self.previous[number]
         if not self.workers and self.pid == os.getpid():
-            # The host has replaced this function for a while, and put it back or calls it after the end of the workers.
+            # The host has replaced this function for a while, and put it back or calls it after the
+            # end of the workers.
             if signal.getsignal(number) == self._handle:
                 signal.signal(number, previous)
                 signal.raise_signal(number)
             elif _is_own_handler_of_host(previous):
                 previous(number, frame)
-        # A process that a handler has forked inherits this function, and must still be able to be terminated.
-        elif self.pid != os.getpid() or (self.came_at is not None and self.closed == self.came_at and not self.window_left()):
+        # A process that a handler has forked inherits this function, and must still be able to be
+        # terminated.
+        elif self.pid != os.getpid() or (
+            self.came_at is not None and self.closed == self.came_at and not self.window_left()
+        ):
             signal.signal(number, signal.SIG_DFL)
             signal.raise_signal(number)
-            os._exit(128 + number)  # the first process of a container is immune to the default action
+            # the first process of a container is immune to the default action
+            os._exit(128 + number)
         elif self.came_at is None:
             self._open_window()
-            self.is_unheard = not _is_own_handler_of_host(previous) and signal.getsignal(number) == self._handle
+            self.is_unheard = (
+                not _is_own_handler_of_host(previous) and signal.getsignal(number) == self._handle
+            )
             for worker in self.workers:
                 worker.request_stop(by_signal=True)
             if _is_own_handler_of_host(previous):
@@ -75,7 +84,9 @@ class _Signals:
                     previous(number, frame)
                 except BaseException as error:
                     # Out of a task, only these two would reach the host.
-                    if _is_in_event_loop() and not isinstance(error, (SystemExit, KeyboardInterrupt)):
+                    if _is_in_event_loop() and not isinstance(
+                        error, (SystemExit, KeyboardInterrupt)
+                    ):
                         raise
                     self.raised = error
                 finally:
@@ -86,13 +97,16 @@ class _Signals:
     def _open_window(self) -> None:
         self.came_at = time.monotonic()
         # threading.Thread would take locks, which a signal handler must not.
-        with contextlib.suppress(RuntimeError):  # without a thread, the next signal closes the window
+        # without a thread, the next signal closes the window
+        with contextlib.suppress(RuntimeError):
             _thread.start_new_thread(self._close_window, (self.came_at,))
 
     def _close_window(self, came_at: float) -> None:
-        """A repeat waits while a job holds the interpreter lock, so the time at which it is handled says too little.
+        """A repeat waits while a job holds the interpreter lock, so the time at which it is handled
+        says too little.
 
-        The main thread cannot be asked to close the window, because a job may block its event loop for good.
+        The main thread cannot be asked to close the window, because a job may block its event loop
+        for good.
         """
         time.sleep(REPEAT_WINDOW - TURNS * TURN)
         for _ in range(TURNS):
@@ -102,11 +116,18 @@ class _Signals:
 
     def _check_exit(self, came_at: float) -> None:
         if self.came_at == came_at:  # otherwise the program has started another worker
-            log.warning('the worker has stopped after a signal, but the program runs on; close its servers when work() returns')
+            log.warning(
+                "the worker has stopped after a signal, but the program runs on; close its servers when work() returns"
+            )
 
     def window_left(self) -> float:
-        """A worker stays for this long. Otherwise the repeat of its signal would kill the program while that cleans up."""
-        return 0 if self.came_at is None else max(self.came_at + REPEAT_WINDOW - time.monotonic(), 0)
+        """A worker stays for this long.
+
+        Otherwise the repeat of its signal would kill the program while that cleans up.
+        """
+        return (
+            0 if self.came_at is None else max(self.came_at + REPEAT_WINDOW - time.monotonic(), 0)
+        )
 
     @contextlib.contextmanager
     def stopping(self, worker: Worker) -> Iterator[None]:
@@ -132,7 +153,7 @@ class _Signals:
                     signal.signal(number, previous)
             if not self.workers and self.came_at is not None and self.is_unheard:
                 timer = threading.Timer(EXIT_GRACE, self._check_exit, [self.came_at])
-                timer.name, timer.daemon = 'headway-worker', True
+                timer.name, timer.daemon = "headway-worker", True
                 timer.start()
             if worker.error is not None:  # the host must not exit with 0
                 self.raised = None

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A subscription without I/O: it turns the bytes of successive connections into events, each once and in order."""
+"""A subscription without I/O: it turns the bytes of successive connections into events, each once
+and in order.
+"""
 from __future__ import annotations
 
 from typing import Iterator, Mapping
@@ -12,20 +14,25 @@ SILENCE_MAX = 60  # seconds, which is four heartbeats
 
 def add_loss(bus: str, lost: int, gap: Json) -> int:
     """Logs a gap, because no event may follow to report it, and adds it to `lost`."""
-    count: int = gap.get('count') or -1
-    log.warning('%s events of bus "%s" were lost (%s)', 'an unknown number of' if count < 0 else count, bus, gap.get('reason'))
+    count: int = gap.get("count") or -1
+    log.warning(
+        '%s events of bus "%s" were lost (%s)',
+        "an unknown number of" if count < 0 else count,
+        bus,
+        gap.get("reason"),
+    )
     return -1 if count < 0 or lost < 0 else lost + count
 
 
 class Subscription:
     def __init__(self, bus: str, parameters: Json) -> None:
         self.bus = bus
-        self.path = f'{bus_path(bus)}/events'
+        self.path = f"{bus_path(bus)}/events"
         self.parameters = parameters
         self.position: str | None = None
         self.lost = 0
-        # While headwayd repeats the values after a gap: the positions delivered since. `position` stays before the gap
-        # until the values are complete, so that a new stream repeats them.
+        # While headwayd repeats the values after a gap: the positions delivered since. `position`
+        # stays before the gap until the values are complete, so that a new stream repeats them.
         self.delivered: set[str | None] | None = None
         self.counted_id = 0  # meanwhile, the events up to this one are delivered or counted as lost
         self.is_over = False
@@ -36,67 +43,71 @@ class Subscription:
 
     def request(self) -> Request:
         # The header takes precedence over the parameters that say where to start.
-        headers = {} if self.position is None else {'Last-Event-ID': self.position}
-        return Request('GET', with_query(self.path, self.parameters), headers=headers, timeout=SILENCE_MAX)
+        headers = {} if self.position is None else {"Last-Event-ID": self.position}
+        return Request(
+            "GET", with_query(self.path, self.parameters), headers=headers, timeout=SILENCE_MAX
+        )
 
     def begin(self, headers: Mapping[str, str]) -> None:
-        if not headers.get('content-type', '').startswith('text/event-stream'):
-            raise Error('the answer is not an event stream, so it is not from headwayd', 'invalid_answer')
+        if not headers.get("content-type", "").startswith("text/event-stream"):
+            raise Error(
+                "the answer is not an event stream, so it is not from headwayd", "invalid_answer"
+            )
         self.pieces, self.fields = [], {}
         # A subscription that is refused for now also has the status 200.
         self.retry_after = parse_retry_after(headers)
 
     def feed(self, chunk: bytes) -> Iterator[Event]:
         self.pieces.append(chunk)
-        if b'\n' not in chunk:
+        if b"\n" not in chunk:
             return
-        *lines, rest = b''.join(self.pieces).split(b'\n')
+        *lines, rest = b"".join(self.pieces).split(b"\n")
         self.pieces = [rest]
         for line in lines:
             if line:
-                name, _, value = line.partition(b':')
+                name, _, value = line.partition(b":")
                 self.fields[name] = value.strip()
                 continue
             fields, self.fields = self.fields, {}
-            position = fields[b'id'].decode() if b'id' in fields else self.position
-            event = self._accept(decode(fields[b'data']), position) if b'data' in fields else None
+            position = fields[b"id"].decode() if b"id" in fields else self.position
+            event = self._accept(decode(fields[b"data"]), position) if b"data" in fields else None
             if self.delivered is None:
                 self.position = position
             if event:
                 yield event
 
     def _accept(self, envelope: Json, position: str | None) -> Event | None:
-        kind, data = envelope['type'], envelope.get('data') or {}
-        if 'id' not in envelope and kind == 'closed':
-            self.is_over |= envelope['data'].get('reason') in ('bus', 'end')
-            if 'message' in envelope['data']:
-                log.warning('%s; trying again', envelope['data']['message'])
+        kind, data = envelope["type"], envelope.get("data") or {}
+        if "id" not in envelope and kind == "closed":
+            self.is_over |= envelope["data"].get("reason") in ("bus", "end")
+            if "message" in envelope["data"]:
+                log.warning("%s; trying again", envelope["data"]["message"])
             return None
         self.backoff = Backoff()
-        if 'id' in envelope:
+        if "id" in envelope:
             if self.delivered is not None:
                 if position in self.delivered:
                     return None
                 self.delivered.add(position)
-                self.counted_id, position = max(self.counted_id, envelope['id']), self.position
+                self.counted_id, position = max(self.counted_id, envelope["id"]), self.position
             lost, self.lost = self.lost, 0
-            self.is_over = kind == 'session_closed'
+            self.is_over = kind == "session_closed"
             return to_event(envelope, lost, position)
-        if kind == 'gap':
+        if kind == "gap":
             self._note_gap(data)
-        elif kind == 'position' and data.get('valuesComplete'):
+        elif kind == "position" and data.get("valuesComplete"):
             self.delivered = None
         return None
 
     def _note_gap(self, gap: Json) -> None:
-        count, last_id = gap.get('count') or 0, gap.get('lastId', 0)
+        count, last_id = gap.get("count") or 0, gap.get("lastId", 0)
         is_repeated = self.delivered is not None and count and last_id
         if is_repeated:
             count = min(count, last_id - self.counted_id)
         if count > 0 or not is_repeated:
-            self.lost = add_loss(self.bus, self.lost, {**gap, 'count': count})
+            self.lost = add_loss(self.bus, self.lost, {**gap, "count": count})
             self.counted_id = last_id if count else 0
-        if gap.get('valuesReset') and self.delivered is None:
+        if gap.get("valuesReset") and self.delivered is None:
             self.delivered = set()
 
     def pause_after(self, error: Error | None) -> float:
@@ -104,10 +115,12 @@ class Subscription:
         if self.is_over:
             return 0
         if error is None:
-            error = Error('headwayd has ended the stream', 'unavailable')
+            error = Error("headwayd has ended the stream", "unavailable")
             error.retry_after = self.retry_after
         if not is_temporary(error):
             raise error
         if self.backoff.delay == 0:
-            log.warning('the subscription to bus "%s" is interrupted: %s; trying again', self.bus, error)
+            log.warning(
+                'the subscription to bus "%s" is interrupted: %s; trying again', self.bus, error
+            )
         return self.backoff.next(error)

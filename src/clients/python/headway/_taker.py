@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The thread of a worker that asks for as many jobs as there are free slots, and carries acknowledgments along.
+"""The thread of a worker that asks for as many jobs as there are free slots, and carries
+acknowledgments along.
 
-A take that carries acknowledgments never waits for jobs. Its answer therefore confirms them promptly, and a long poll
-can end without leaving any in doubt.
+A take that carries acknowledgments never waits for jobs. Its answer therefore confirms them
+promptly, and a long poll can end without leaving any in doubt.
 
-A stop must not lose an answer with jobs, because their leases would run out and cost them an attempt. On a Unix socket,
-the worker closes the sending half, upon which headwayd ends the poll and still answers. TLS and proxies drop the
-answer then, and a proxy cannot be recognized, so over TCP the polls are short and a stop waits for the current one.
+A stop must not lose an answer with jobs, because their leases would run out and cost them an
+attempt. On a Unix socket, the worker closes the sending half, upon which headwayd ends the poll and
+still answers. TLS and proxies drop the answer then, and a proxy cannot be recognized, so over TCP
+the polls are short and a stop waits for the current one.
 """
 from __future__ import annotations
 
@@ -36,7 +38,9 @@ class Terms:
 
 
 class Taker:
-    def __init__(self, group: Group, leases: Leases, terms: Terms, on_jobs: Callable[[], None]) -> None:
+    def __init__(
+        self, group: Group, leases: Leases, terms: Terms, on_jobs: Callable[[], None]
+    ) -> None:
         self.group, self.leases, self.terms, self.on_jobs = group, leases, terms, on_jobs
         self.poll_ms = LONG_POLL_MS if terms.can_hang_up else SHORT_POLL_MS
         self.connection = connect(group.endpoint)
@@ -50,7 +54,12 @@ class Taker:
         while (take := self._prepare(is_drained)) is not None:
             members, acks = take
             try:
-                answer = self.group.post(self.connection, 'take', with_values(members, 'results', acks), TIMEOUT + members['waitMs'] / 1000)
+                answer = self.group.post(
+                    self.connection,
+                    "take",
+                    with_values(members, "results", acks),
+                    TIMEOUT + members["waitMs"] / 1000,
+                )
             except Error as error:
                 is_drained = False
                 with leases.lock:
@@ -60,9 +69,9 @@ class Taker:
                     continue
                 if not is_temporary(error):
                     return leases.give_up(error)
-                self._pause(backoff, error, f'{error}; trying again')
+                self._pause(backoff, error, f"{error}; trying again")
             else:
-                backoff.delay, is_drained = 0, len(answer['jobs']) < members['max']
+                backoff.delay, is_drained = 0, len(answer["jobs"]) < members["max"]
                 if acks:
                     leases.confirm([receipt for receipt, _ in acks])
                 self._accept(answer)
@@ -72,9 +81,13 @@ class Taker:
         leases = self.leases
         with leases.lock:
             leases.can_take.notify()
-        deadline = time.monotonic() + HANG_UP_WAIT + (0 if self.terms.can_hang_up else self.poll_ms / 1000)
+        deadline = (
+            time.monotonic() + HANG_UP_WAIT + (0 if self.terms.can_hang_up else self.poll_ms / 1000)
+        )
         while thread.is_alive():
-            if leases.phase is Phase.JOINING or (leases.phase is Phase.POLLING and time.monotonic() >= deadline):
+            if leases.phase is Phase.JOINING or (
+                leases.phase is Phase.POLLING and time.monotonic() >= deadline
+            ):
                 self.connection.shut_down(socket.SHUT_RDWR)
             elif leases.phase is Phase.POLLING and self.terms.can_hang_up:
                 self.connection.shut_down(socket.SHUT_WR)
@@ -85,7 +98,7 @@ class Taker:
 
     def _pause(self, backoff: Backoff, error: Error, message: str) -> None:
         if backoff.delay == 0 and not self.should_stop():
-            log.warning('%s', message)
+            log.warning("%s", message)
         with self.leases.lock:
             self.leases.can_take.wait_for(self.should_stop, backoff.next(error))
 
@@ -93,20 +106,34 @@ class Taker:
         group, backoff, is_bus_awaited = self.group, Backoff(), False
         while not self.should_stop():
             try:
-                return carry_out(_calls.join_group(group.bus, group.name, options, is_bus_awaited), self.connection.send)
+                return carry_out(
+                    _calls.join_group(group.bus, group.name, options, is_bus_awaited),
+                    self.connection.send,
+                )
             except Error as error:
-                is_missing = error.code in ('session_not_found', 'no_such_group', 'closed')
+                is_missing = error.code in ("session_not_found", "no_such_group", "closed")
                 if not is_missing and not is_temporary(error):
                     raise
-                is_bus_awaited |= error.code == 'session_not_found'
-                self._pause(backoff, error, f'waiting for group "{group.name}" of bus "{group.bus}": {error}')
+                is_bus_awaited |= error.code == "session_not_found"
+                self._pause(
+                    backoff,
+                    error,
+                    f'waiting for group "{group.name}" of bus "{group.bus}": {error}',
+                )
 
     def _prepare(self, is_drained: bool) -> tuple[Json, Values] | None:
-        """Waits until a take is due, and returns its members and acknowledgments. Returns None at a stop."""
+        """Waits until a take is due, and returns its members and acknowledgments.
+
+        Returns None at a stop.
+        """
         leases, slots = self.leases, self.leases.slots
         with leases.lock:
             leases.phase = Phase.READY
-            leases.can_take.wait_for(lambda: (is_drained and slots.polls_without_slot) or slots.count_free() > 0 or self.should_stop())
+            leases.can_take.wait_for(
+                lambda: (is_drained and slots.polls_without_slot)
+                or slots.count_free() > 0
+                or self.should_stop()
+            )
             if self.should_stop():
                 return None
             acks = leases.pop_acks() if slots.count_free() > 0 else []
@@ -115,19 +142,32 @@ class Taker:
                 if leases.acks:
                     leases.can_settle.notify()
             wanted = slots.reserve(is_poll)
-        members: Json = {**self.group.identity, **self.terms.take_options, 'max': wanted, 'waitMs': self.poll_ms if is_poll else 0}
+        members: Json = {
+            **self.group.identity,
+            **self.terms.take_options,
+            "max": wanted,
+            "waitMs": self.poll_ms if is_poll else 0,
+        }
         if plain := [receipt for receipt, result in acks if not result]:
-            members['ack'] = plain
+            members["ack"] = plain
         return members, acks
 
     def _accept(self, answer: Json) -> None:
         group, leases = self.group, self.leases
-        if answer.get('lost'):
-            log.warning('group "%s" of bus "%s" has lost %s jobs', group.name, group.bus, answer['lost'])
-        if answer.get('lostUnknown'):
-            log.warning('headwayd cannot tell whether group "%s" of bus "%s" still has all its jobs: its state may have been restored '
-                        'from a backup, or a bus in memory has gone through a crash', group.name, group.bus)
-        jobs = [Job(to_event(job['event']), job['attempt'], job['receipt']) for job in answer['jobs']]
+        if answer.get("lost"):
+            log.warning(
+                'group "%s" of bus "%s" has lost %s jobs', group.name, group.bus, answer["lost"]
+            )
+        if answer.get("lostUnknown"):
+            log.warning(
+                'headwayd cannot tell whether group "%s" of bus "%s" still has all its jobs: its state may have been restored '
+                "from a backup, or a bus in memory has gone through a crash",
+                group.name,
+                group.bus,
+            )
+        jobs = [
+            Job(to_event(job["event"]), job["attempt"], job["receipt"]) for job in answer["jobs"]
+        ]
         if jobs:
             self.on_jobs()
         with leases.lock:
@@ -141,4 +181,4 @@ class Taker:
             if leases.acks and leases.is_settler_to_ack():
                 leases.can_settle.notify()
         if not is_stopping:
-            leases.owner.start(jobs, bool(answer.get('empty')))
+            leases.owner.start(jobs, bool(answer.get("empty")))

@@ -21,18 +21,22 @@ Json = dict[str, Any]
 PROGRESS_MAX_BYTES = 1024
 RETRY_MAX_MS = 24 * 3600 * 1000
 
-log = logging.getLogger('headway')
+log = logging.getLogger("headway")
 
 
 @functools.lru_cache(256)
 def warn_once(message: str) -> None:
-    log.warning('%s', message)
+    log.warning("%s", message)
 
 
 class Error(Exception):
-    """A failed call. `code` and `status` are those of the HTTP API; without an answer, they are "unavailable" and None.
+    """A failed call.
 
-    If `in_doubt` is true, the call may have taken effect all the same. A publish can then be repeated with `key`.
+    `code` and `status` are those of the HTTP API; without an answer, they are "unavailable" and
+    None.
+
+    If `in_doubt` is true, the call may have taken effect all the same. A publish can then be
+    repeated with `key`.
     """
 
     def __init__(self, message: str, code: str | None = None, status: int | None = None) -> None:
@@ -48,8 +52,8 @@ class Error(Exception):
 class JobFailed(Error):
     """The awaited job was not done. `state` is "failed", "cancelled" or "unknown"."""
 
-    def __init__(self, message: str, state: str = 'failed', reason: str | None = None) -> None:
-        super().__init__(message, 'job_failed')
+    def __init__(self, message: str, state: str = "failed", reason: str | None = None) -> None:
+        super().__init__(message, "job_failed")
         self.state = state
         self.reason = reason
 
@@ -59,30 +63,42 @@ class PermanentFailure(Exception):
 
 
 class Retry(Exception):
-    """Raised by a handler to fail this attempt and have the next one start after `delay` seconds, at most a day."""
+    """Raised by a handler to fail this attempt and have the next one start after `delay` seconds,
+    at most a day.
+    """
 
-    def __init__(self, reason: str = 'the handler asked for a retry', *, delay: Duration | None = None) -> None:
+    def __init__(
+        self, reason: str = "the handler asked for a retry", *, delay: Duration | None = None
+    ) -> None:
         if not isinstance(reason, str):
-            raise TypeError('the first argument of Retry is the reason; write Retry(delay=SECONDS)')
+            raise TypeError("the first argument of Retry is the reason; write Retry(delay=SECONDS)")
         super().__init__(reason)
-        self.delay_ms = None if delay is None else to_ms('delay', delay)
+        self.delay_ms = None if delay is None else to_ms("delay", delay)
         if (self.delay_ms or 0) > RETRY_MAX_MS:
-            raise ValueError(f'delay is {delay}; expected at most a day')
+            raise ValueError(f"delay is {delay}; expected at most a day")
 
 
 class Postpone(Exception):
-    """Raised by a handler to have its job start again after `delay` seconds, without using an attempt.
+    """Raised by a handler to have its job start again after `delay` seconds, without using an
+    attempt.
 
-    After a day, it starts again in any case. A negative delay, as for a time that has just passed, counts as 0.
+    After a day, it starts again in any case. A negative delay, as for a time that has just passed,
+    counts as 0.
     """
 
-    def __init__(self, reason: str = '', *, delay: Duration | None = None) -> None:
+    def __init__(self, reason: str = "", *, delay: Duration | None = None) -> None:
         if not isinstance(reason, str) or delay is None:
-            raise TypeError('Postpone takes a reason and the keyword delay; write Postpone(delay=SECONDS)')
+            raise TypeError(
+                "Postpone takes a reason and the keyword delay; write Postpone(delay=SECONDS)"
+            )
         seconds = delay.total_seconds() if isinstance(delay, datetime.timedelta) else delay
         super().__init__(reason)
         self.reason = reason
-        self.delay_ms = 0 if isinstance(seconds, (int, float)) and seconds < 0 else min(to_ms('delay', delay), RETRY_MAX_MS)
+        self.delay_ms = (
+            0
+            if isinstance(seconds, (int, float)) and seconds < 0
+            else min(to_ms("delay", delay), RETRY_MAX_MS)
+        )
 
     def __reduce__(self) -> tuple[Any, ...]:
         """A pool of processes pickles it, and by default would leave out the keyword."""
@@ -91,7 +107,8 @@ class Postpone(Exception):
 
 @dataclasses.dataclass
 class Event:
-    """`lost` is the number of events that are missing just before this one, or -1 if an unknown number may be.
+    """`lost` is the number of events that are missing just before this one, or -1 if an unknown
+    number may be.
 
     `position` is the `after` that resumes behind this event. `timestamp` is in seconds since 1970.
     """
@@ -99,8 +116,8 @@ class Event:
     id: int
     topic: str
     data: Any
-    type: str = 'message'
-    principal: str = ''
+    type: str = "message"
+    principal: str = ""
     timestamp: float = 0
     meta: Json = dataclasses.field(default_factory=dict)
     retain: bool = False
@@ -110,38 +127,57 @@ class Event:
     @property
     def priority(self) -> int:
         """That of its jobs, from -9 to 9. Like the fields, it can be set for this object alone."""
-        given = self.meta.get('jobPriority')
-        priority: int = vars(self).get('priority', given if isinstance(given, int) else 0)
+        given = self.meta.get("jobPriority")
+        priority: int = vars(self).get("priority", given if isinstance(given, int) else 0)
         return priority
 
     @priority.setter
     def priority(self, priority: int) -> None:
-        vars(self)['priority'] = priority
+        vars(self)["priority"] = priority
 
     @priority.deleter
     def priority(self) -> None:
-        vars(self).pop('priority', None)
+        vars(self).pop("priority", None)
 
 
 def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Event:
-    kind: str = envelope['type']
-    meta = envelope.get('_meta', {})
-    return Event(envelope['id'], envelope.get('topic', kind), envelope.get('data'), kind, envelope.get('principal', ''),
-                 meta.get('serverTimestamp', 0) / 1000, meta, envelope.get('retain', False), lost, position)
+    kind: str = envelope["type"]
+    meta = envelope.get("_meta", {})
+    return Event(
+        envelope["id"],
+        envelope.get("topic", kind),
+        envelope.get("data"),
+        kind,
+        envelope.get("principal", ""),
+        meta.get("serverTimestamp", 0) / 1000,
+        meta,
+        envelope.get("retain", False),
+        lost,
+        position,
+    )
 
 
 class Job:
     """One attempt at an event. `cancelled` is set when the job is cancelled or its lease is lost.
 
-    To test a handler, make one with `Job(data=…)`. The data passes through JSON, as it would on its way to a worker.
+    To test a handler, make one with `Job(data=…)`. The data passes through JSON, as it would on its
+    way to a worker.
     """
 
-    def __init__(self, event: Event | None = None, attempt: int = 1, receipt: str = '', *, data: Any = None, topic: str = 'test',
-                 id: int = 1) -> None:
+    def __init__(
+        self,
+        event: Event | None = None,
+        attempt: int = 1,
+        receipt: str = "",
+        *,
+        data: Any = None,
+        topic: str = "test",
+        id: int = 1,
+    ) -> None:
         if event is None:
             event = Event(id, topic, decode(encode(data)))
-        elif not hasattr(event, 'topic'):
-            raise TypeError('the first argument of Job is an Event; write Job(data=…)')
+        elif not hasattr(event, "topic"):
+            raise TypeError("the first argument of Job is an Event; write Job(data=…)")
         self.event = event
         self.id = event.id
         self.topic = event.topic
@@ -154,10 +190,12 @@ class Job:
         self._is_interrupted = False  # headwayd no longer wants it to run
 
     def __repr__(self) -> str:
-        return f'Job(id={self.id}, topic={self.topic!r}, attempt={self.attempt})'
+        return f"Job(id={self.id}, topic={self.topic!r}, attempt={self.attempt})"
 
     def progress(self, value: Any) -> None:
-        """Reports any JSON value of up to 1 KiB. It never blocks: the latest value is sent once a second."""
+        """Reports any JSON value of up to 1 KiB. It never blocks: the latest value is sent once a
+        second.
+        """
         self._progress = encode(value, PROGRESS_MAX_BYTES)
 
     @property
@@ -175,24 +213,29 @@ def _to_json(value: Any) -> Any:
         return str(value)
     if isinstance(value, os.PathLike):
         return os.fsdecode(value)
-    raise TypeError(f'Object of type {type(value).__name__} is not JSON serializable')
+    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
 
 
-_encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_json)
+_encoder = json.JSONEncoder(
+    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_to_json
+)
 _decoder = json.JSONDecoder()
 _CONVERTED_KEY = re.compile(rb'[{,]"(-?[0-9][0-9.e+-]*|true|false|null)":')
 
 
 def encode(value: Any, max_bytes: float = math.inf) -> bytes:
     # UTF-8 has no lone surrogates, and Python's escape for them is also that of JSON.
-    text = _encoder.encode(value).encode(errors='backslashreplace')
+    text = _encoder.encode(value).encode(errors="backslashreplace")
     if len(text) > max_bytes:
-        raise ValueError(f'the value has {len(text)} bytes as JSON; expected at most {max_bytes}')
+        raise ValueError(f"the value has {len(text)} bytes as JSON; expected at most {max_bytes}")
     return text
 
 
 def find_loss(text: bytes) -> str | None:
-    """Says what a reader of this result of encode() would miss. Keys such as 1 and "1" become the same, and only one value stays."""
+    """Says what a reader of this result of encode() would miss.
+
+    Keys such as 1 and "1" become the same, and only one value stays.
+    """
     repeated = []
 
     def check(pairs: list[tuple[str, Any]]) -> None:
@@ -209,7 +252,9 @@ def find_loss(text: bytes) -> str | None:
 
 def encode_and_warn(value: Any) -> bytes:
     if find_loss(text := encode(value)):
-        warn_once("two keys of a dictionary, such as 1 and '1', become the same in JSON, so a reader gets only one of their values")
+        warn_once(
+            "two keys of a dictionary, such as 1 and '1', become the same in JSON, so a reader gets only one of their values"
+        )
     return text
 
 
@@ -217,12 +262,18 @@ def decode(text: bytes) -> Any:
     try:
         return _decoder.decode(text.decode())
     except ValueError:
-        # Python refuses to convert very long integers, and one such event must not stop its readers for good.
-        return json.loads(text, parse_int=lambda digits: int(digits) if len(digits) <= 640 else decimal.Decimal(digits))
+        # Python refuses to convert very long integers, and one such event must not stop its readers
+        # for good.
+        return json.loads(
+            text,
+            parse_int=lambda digits: int(digits) if len(digits) <= 640 else decimal.Decimal(digits),
+        )
 
 
 def to_ms(name: str, duration: Duration) -> int:
     seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
     if not isinstance(seconds, (int, float)) or not 0 <= seconds < math.inf:
-        raise ValueError(f'{name} is {duration!r}; expected a number of seconds that is not negative, or a timedelta')
+        raise ValueError(
+            f"{name} is {duration!r}; expected a number of seconds that is not negative, or a timedelta"
+        )
     return math.ceil(round(seconds * 1000, 3))

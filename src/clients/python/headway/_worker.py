@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The worker of both clients, which differ only in the Runner of their handlers.
 
-It decides when to stop, and what the end of a handler means for its job. A Membership talks to headwayd.
+It decides when to stop, and what the end of a handler means for its job. A Membership talks to
+headwayd.
 """
 from __future__ import annotations
 
@@ -21,7 +22,19 @@ from ._membership import Membership
 from ._pool import connect
 from ._protocol import carry_out, fetch, with_retries
 from ._taker import Terms
-from ._types import Duration, Error, Job, Json, PermanentFailure, Postpone, Retry, decode, encode, find_loss, log
+from ._types import (
+    Duration,
+    Error,
+    Job,
+    Json,
+    PermanentFailure,
+    Postpone,
+    Retry,
+    decode,
+    encode,
+    find_loss,
+    log,
+)
 
 RESULT_MAX_BYTES = 64 << 10
 ABANDON_AFTER = 5  # seconds for which a handler may go on when its job is no longer wanted
@@ -31,22 +44,29 @@ ABANDONED_MIN = 4
 class Flag(Protocol):
     """A threading.Event or an asyncio.Event."""
 
-    def is_set(self) -> bool: ...
+    def is_set(self) -> bool:
+        ...
 
 
 class Runner(Protocol):
-    """Runs the handlers of a worker, and reports the end of each with Worker.finish(). No method may block."""
+    """Runs the handlers of a worker, and reports the end of each with Worker.finish(). No method
+    may block.
+    """
 
-    def start(self, jobs: list[Job]) -> None: ...
+    def start(self, jobs: list[Job]) -> None:
+        ...
 
     def abandon(self, job: Job) -> None:
-        """The handler of this job is overdue. Calls Worker.abandon() if another job can run in its place."""
+        """The handler of this job is overdue.
+
+        Calls Worker.abandon() if another job can run in its place.
+        """
 
 
 def _encode_result(job: Job, result: Any) -> bytes:
     text = encode(result, RESULT_MAX_BYTES)
     if loss := find_loss(text):
-        log.warning('the result of job %d is incomplete: %s', job.id, loss)
+        log.warning("the result of job %d is incomplete: %s", job.id, loss)
     return text
 
 
@@ -78,15 +98,38 @@ class _Slots:
 class Worker:
     """`run()` hands jobs to `runner` and keeps their leases until their outcomes are delivered."""
 
-    def __init__(self, endpoint: Endpoint, retry_for: float, bus: str, group: str, runner: Runner, *,
-                 concurrency: int, lease: Duration, until_empty: bool, stop: Flag | None, options: Json) -> None:
+    def __init__(
+        self,
+        endpoint: Endpoint,
+        retry_for: float,
+        bus: str,
+        group: str,
+        runner: Runner,
+        *,
+        concurrency: int,
+        lease: Duration,
+        until_empty: bool,
+        stop: Flag | None,
+        options: Json,
+    ) -> None:
         if not isinstance(concurrency, int) or isinstance(concurrency, bool) or concurrency < 1:
-            raise ValueError(f'concurrency is {concurrency!r}; expected a whole number of at least 1')
-        if stop is not None and not hasattr(stop, 'is_set'):
-            raise TypeError(f'stop is {stop!r}; expected a threading.Event or an asyncio.Event')
-        self.group, self.runner, self.concurrency, self.flag = Group(endpoint, bus, group, lease), runner, concurrency, stop
-        self.until_empty = check_flag('until_empty', until_empty)
-        terms = Terms(to_options(options), {'untilEmpty': self.until_empty}, can_hang_up=endpoint.socket_path is not None)
+            raise ValueError(
+                f"concurrency is {concurrency!r}; expected a whole number of at least 1"
+            )
+        if stop is not None and not hasattr(stop, "is_set"):
+            raise TypeError(f"stop is {stop!r}; expected a threading.Event or an asyncio.Event")
+        self.group, self.runner, self.concurrency, self.flag = (
+            Group(endpoint, bus, group, lease),
+            runner,
+            concurrency,
+            stop,
+        )
+        self.until_empty = check_flag("until_empty", until_empty)
+        terms = Terms(
+            to_options(options),
+            {"untilEmpty": self.until_empty},
+            can_hang_up=endpoint.socket_path is not None,
+        )
         # A signal handler may write to this kind of queue, but must not take a lock.
         self.alarm: queue.SimpleQueue[threading.Event | None] = queue.SimpleQueue()
         self.is_stopping = False
@@ -99,7 +142,8 @@ class Worker:
         self.abandoned: set[Job] = set()  # whose handlers still run
         self.is_bus_closed = False
         self.error: BaseException | None = None
-        self.refusal: TypeError | None = None  # of a handler of the wrong kind; a job that fails with it has not run
+        # of a handler of the wrong kind; a job that fails with it has not run
+        self.refusal: TypeError | None = None
 
     def stop(self) -> None:
         self.is_stopping = True
@@ -114,7 +158,9 @@ class Worker:
         return self.has_request or (self.flag is not None and self.flag.is_set())
 
     def await_signals(self, seconds: float) -> None:
-        """Returns when a stop is requested, or else after `seconds` and after the thread of run() has handled its pending signals."""
+        """Returns when a stop is requested, or else after `seconds` and after the thread of run()
+        has handled its pending signals.
+        """
         deadline = time.monotonic() + seconds
         while not self.should_stop() and time.monotonic() < deadline:
             time.sleep(TICK / 5)
@@ -128,15 +174,24 @@ class Worker:
         self.stop()
 
     def refuse_handler(self, message: str) -> TypeError:
-        """Ends the worker. Returns the error of the job, which uses an attempt because the handler may work for other jobs."""
+        """Ends the worker.
+
+        Returns the error of the job, which uses an attempt because the handler may work for other
+        jobs.
+        """
         with self.lock:
             self.refusal = self.refusal or TypeError(message)
             self.fail(self.refusal)
         return TypeError(message)
 
     def fail_as_stuck(self) -> None:
-        self.fail(Error(f'{len(self.abandoned)} abandoned handlers of group "{self.group.name}" are still running; '
-                        'only a restart of the process ends them', 'handlers_stuck'))
+        self.fail(
+            Error(
+                f'{len(self.abandoned)} abandoned handlers of group "{self.group.name}" are still running; '
+                "only a restart of the process ends them",
+                "handlers_stuck",
+            )
+        )
 
     def run(self) -> None:
         """Returns when the worker has stopped and the outcomes of all its jobs are delivered."""
@@ -156,38 +211,56 @@ class Worker:
 
     def _announce_stop(self) -> None:
         with self.lock:
-            n_running, n_finished = len(self.leases.running), len(self.leases.acks) + len(self.leases.singles)
+            n_running, n_finished = len(self.leases.running), len(self.leases.acks) + len(
+                self.leases.singles
+            )
         if n_running or n_finished:
-            what = _count(n_running, 'running job') if n_running else f'headwayd to confirm {_count(n_finished, "finished job")}'
-            log.warning('waiting for %s; send the signal again to stop at once', what)
+            what = (
+                _count(n_running, "running job")
+                if n_running
+                else f'headwayd to confirm {_count(n_finished, "finished job")}'
+            )
+            log.warning("waiting for %s; send the signal again to stop at once", what)
 
     def _judge(self, job: Job, error: BaseException) -> Json:
         """Returns the members of a nack."""
         if error is self.refusal:
             return RELEASE
         members = to_nack(error)
-        # The signal that stops the worker may have ended a program of the handler too. A handler can set the flag
-        # itself, and a job whose every failure was then excused would never leave the queue.
-        if not is_deliberate(error) and (self.has_request or (self.is_stop_requested() and is_interruption(error))):
+        # The signal that stops the worker may have ended a program of the handler too. A handler
+        # can set the flag itself, and a job whose every failure was then excused would never leave
+        # the queue.
+        if not is_deliberate(error) and (
+            self.has_request or (self.is_stop_requested() and is_interruption(error))
+        ):
             if not job.cancelled.is_set():
-                log.warning('job %d is returned without losing an attempt, because it failed during a stop: %s', job.id, members['reason'])
+                log.warning(
+                    "job %d is returned without losing an attempt, because it failed during a stop: %s",
+                    job.id,
+                    members["reason"],
+                )
             return RELEASE
         if isinstance(error, PermanentFailure) and not job.cancelled.is_set():
-            log.error('job %d failed and will not be retried: %s', job.id, members['reason'])
+            log.error("job %d failed and will not be retried: %s", job.id, members["reason"])
         elif not isinstance(error, (Postpone, Retry)) and not job.cancelled.is_set():
-            log.error('attempt %d of job %d failed: %s', job.attempt, job.id, members['reason'],
-                      exc_info=None if is_deliberate(error) else error)
+            log.error(
+                "attempt %d of job %d failed: %s",
+                job.attempt,
+                job.id,
+                members["reason"],
+                exc_info=None if is_deliberate(error) else error,
+            )
         return members
 
     def finish(self, job: Job, result: Any = None, error: BaseException | None = None) -> bool:
         """Returns whether this frees a slot, which the end of an abandoned handler does not."""
-        text = b''
+        text = b""
         if error is None and result is not None:
             try:
                 text = _encode_result(job, result)
             except Exception as refusal:
                 # A further attempt would repeat the work and end in the same way.
-                error = PermanentFailure(f'the result cannot be stored: {refusal}')
+                error = PermanentFailure(f"the result cannot be stored: {refusal}")
         nack = None if error is None else self._judge(job, error)
         with self.lock:
             if has_slot := job not in self.abandoned:
@@ -197,13 +270,21 @@ class Worker:
                 if nack is not None:
                     return False
                 if self.membership.settler.has_ended:
-                    threading.Thread(target=self._acknowledge_alone, args=(job, text), name='headway-worker', daemon=True).start()
+                    threading.Thread(
+                        target=self._acknowledge_alone,
+                        args=(job, text),
+                        name="headway-worker",
+                        daemon=True,
+                    ).start()
                     return False
             self.leases.add_outcome(job._receipt, nack, text)
         return has_slot
 
     def abandon(self, job: Job) -> bool:
-        """Frees the slot of a job whose handler goes on. Returns False if it has finished meanwhile."""
+        """Frees the slot of a job whose handler goes on.
+
+        Returns False if it has finished meanwhile.
+        """
         with self.lock:
             if not self.leases.settle(job, RELEASE):  # a cancelled job has its lease until then
                 return False
@@ -214,13 +295,17 @@ class Worker:
 
     def _acknowledge_alone(self, job: Job, result: bytes) -> None:
         """For an abandoned handler that returns after the end of the worker."""
-        call = fetch('POST', f'{self.group.path}/ack', {'receipts': [job._receipt], **({'result': decode(result)} if result else {})},
-                     is_repeatable=True)
+        call = fetch(
+            "POST",
+            f"{self.group.path}/ack",
+            {"receipts": [job._receipt], **({"result": decode(result)} if result else {})},
+            is_repeatable=True,
+        )
         try:
             with contextlib.closing(connect(self.group.endpoint)) as connection:
                 carry_out(with_retries(call, self.membership.settler.retry_for), connection.send)
         except Error as error:
-            log.error('the late result of job %d did not reach headwayd: %s', job.id, error)
+            log.error("the late result of job %d did not reach headwayd: %s", job.id, error)
 
     def should_stop(self) -> bool:
         return self.is_stopping or (self.flag is not None and self.flag.is_set())
@@ -233,7 +318,7 @@ class Worker:
 
     def cancel(self, jobs: list[Job]) -> None:
         timer = threading.Timer(ABANDON_AFTER, self._abandon_overdue, [weakref.WeakSet(jobs)])
-        timer.name, timer.daemon = 'headway-worker', True
+        timer.name, timer.daemon = "headway-worker", True
         timer.start()
 
     def _abandon_overdue(self, jobs: weakref.WeakSet[Job]) -> None:

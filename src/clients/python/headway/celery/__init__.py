@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Headway as the broker and result backend of Celery. Importing this module registers the URL scheme `headway`.
+"""Headway as the broker and result backend of Celery.
+
+Importing this module registers the URL scheme `headway`.
 
     import headway.celery
     app = Celery('shop', broker='headway://', backend='headway://')
@@ -14,10 +16,10 @@ from . import _startup
 from ._backend import Backend
 from ._transport import Transport
 
-__all__ = ['Backend', 'Transport']
+__all__ = ["Backend", "Transport"]
 
 transport = Transport  # kombu takes a scheme for the name of a class, but turns it into lower case
 
-TRANSPORT_ALIASES['headway'] = 'headway.celery:Transport'
-BACKEND_ALIASES['headway'] = 'headway.celery:Backend'
+TRANSPORT_ALIASES["headway"] = "headway.celery:Transport"
+BACKEND_ALIASES["headway"] = "headway.celery:Backend"
 _startup.connect()

@@ -29,29 +29,40 @@ from ._states import ResultTooLarge, States, Watch
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
 PARENTS_PERIOD = 0.5  # seconds between two looks at the earlier steps of the chains in a group
-WAITING_MAX, WAITING_SECONDS = 64, 1  # the callbacks of then() take turns, because each needs a connection
+# the callbacks of then() take turns, because each needs a connection
+WAITING_MAX, WAITING_SECONDS = 64, 1
 
 
 def _has_work(callback: Any) -> bool:
     """AsyncResult.get() passes an empty promise if it has nothing to do between two looks."""
-    return callback is not None and (getattr(callback, 'fun', callback) is not None or _private.has_listeners(callback))
+    return callback is not None and (
+        getattr(callback, "fun", callback) is not None or _private.has_listeners(callback)
+    )
 
 
 def _shorten(text: str) -> str:
     half = FAILURE_TEXT_MAX // 2
-    return text if len(text) <= FAILURE_TEXT_MAX else f'{text[:half]}…{text[-half:]}'
+    return text if len(text) <= FAILURE_TEXT_MAX else f"{text[:half]}…{text[-half:]}"
 
 
 def _list_leaves(result: Any) -> list[Any]:
-    return [leaf for child in result.results for leaf in _list_leaves(child)] if isinstance(result, ResultSet) else [result]
+    return (
+        [leaf for child in result.results for leaf in _list_leaves(child)]
+        if isinstance(result, ResultSet)
+        else [result]
+    )
 
 
 def _can_join_natively(group: Any) -> bool:
-    """Celery's join_native() returns None for a member that is listed twice, and ignores its options in nested groups."""
+    """Celery's join_native() returns None for a member that is listed twice, and ignores its
+    options in nested groups.
+    """
     members = group.results or []
     if not members or not isinstance(members[0].backend, Backend):
         return bool(members and members[0].supports_native_join)
-    return len({member.id for member in members if not isinstance(member, ResultSet)}) == len(members)
+    return len({member.id for member in members if not isinstance(member, ResultSet)}) == len(
+        members
+    )
 
 
 @contextlib.contextmanager
@@ -61,7 +72,7 @@ def _logging_errors(task_id: str) -> Iterator[None]:
         with reporting():
             yield
     except Error as error:
-        log.error('the state of task %s cannot be stored: %s', task_id, error)
+        log.error("the state of task %s cannot be stored: %s", task_id, error)
 
 
 class Backend(KeyValueStoreBackend):
@@ -70,14 +81,15 @@ class Backend(KeyValueStoreBackend):
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self.unsized_chords: dict[str, Callable[[], None]] = {}  # by id: starts one whose header is a generator
+        # by id: starts one whose header is a generator
+        self.unsized_chords: dict[str, Callable[[], None]] = {}
         self.waiting_slots = threading.Semaphore(WAITING_MAX)
         self.app.GroupResult.supports_native_join = property(_can_join_natively)
         if self.app.finalized and UNLOCK_TASK in self.app.tasks:
             _unlock.install(self.app, Backend)
 
     def __reduce__(self, args: tuple[Any, ...] = (), kwargs: Json | None = None) -> Any:
-        return super().__reduce__(args, {**(kwargs or {}), 'url': self.url})
+        return super().__reduce__(args, {**(kwargs or {}), "url": self.url})
 
     @functools.cached_property
     def buses(self) -> Buses:
@@ -90,19 +102,19 @@ class Backend(KeyValueStoreBackend):
 
     def as_uri(self, include_password: bool = False) -> str:
         url: str = super().as_uri(include_password)
-        return url if url.startswith('headway') else f'headway+{url}' if url else 'headway://'
+        return url if url.startswith("headway") else f"headway+{url}" if url else "headway://"
 
     # States
 
-    def get_key_for_task(self, task_id: object, key: str = '') -> str:
+    def get_key_for_task(self, task_id: object, key: str = "") -> str:
         return f'task.{to_segment(f"{task_id}{key}", 240)}'
 
-    def get_key_for_group(self, group_id: object, key: str = '') -> str:
+    def get_key_for_group(self, group_id: object, key: str = "") -> str:
         return f'group.{to_segment(f"{group_id}{key}", 240)}'
 
     def get(self, key: str) -> str | bytes | None:
         event = self.states.find_event(key)
-        return None if event is None else self.states.to_payload(event['data'])
+        return None if event is None else self.states.to_payload(event["data"])
 
     def mget(self, keys: list[str]) -> list[str | bytes | None]:
         return [self.get(key) for key in keys]
@@ -114,7 +126,9 @@ class Backend(KeyValueStoreBackend):
         if self.states.find_event(key) is not None:
             self.states.publish(key, None)
 
-    def store_result(self, task_id: str, result: Any, state: str, *arguments: Any, **options: Any) -> Any:
+    def store_result(
+        self, task_id: str, result: Any, state: str, *arguments: Any, **options: Any
+    ) -> Any:
         try:
             return super().store_result(task_id, result, state, *arguments, **options)
         except ResultTooLarge as error:
@@ -122,22 +136,38 @@ class Backend(KeyValueStoreBackend):
                 raise
             return super().store_result(task_id, error, state)
 
-    def _announce_failure(self, task_id: str, error: object, traceback: object, request: Any) -> None:
+    def _announce_failure(
+        self, task_id: str, error: object, traceback: object, request: Any
+    ) -> None:
         """As text, whatever the serializer is, and also for a task whose result is ignored."""
-        data = {'task': getattr(request, 'task', None), 'id': str(task_id), 'error': _shorten(repr(error)),
-                'traceback': _shorten(str(traceback)) if traceback else None, 'args': getattr(request, 'argsrepr', None),
-                'kwargs': getattr(request, 'kwargsrepr', None), 'worker': getattr(request, 'hostname', None)}
+        data = {
+            "task": getattr(request, "task", None),
+            "id": str(task_id),
+            "error": _shorten(repr(error)),
+            "traceback": _shorten(str(traceback)) if traceback else None,
+            "args": getattr(request, "argsrepr", None),
+            "kwargs": getattr(request, "kwargsrepr", None),
+            "worker": getattr(request, "hostname", None),
+        }
         try:
-            self.states.publish(f'failure.{to_segment(str(task_id), 240)}', data)
+            self.states.publish(f"failure.{to_segment(str(task_id), 240)}", data)
         except Error as refusal:
             if is_temporary(refusal):
                 raise
             warn_once(f'failures are not listed on bus "{self.buses.results}": {refusal}')
 
-    def mark_as_failure(self, task_id: str, exc: Any, traceback: Any = None, request: Any = None, *arguments: Any, **options: Any) -> None:
+    def mark_as_failure(
+        self,
+        task_id: str,
+        exc: Any,
+        traceback: Any = None,
+        request: Any = None,
+        *arguments: Any,
+        **options: Any,
+    ) -> None:
         """Celery calls this twice for a task that has exceeded its time limit."""
-        notes = getattr(request, '__dict__', {})  # a program may pass any object, or None
-        if not getattr(request, 'is_eager', False) and not notes.get('headway_has_failed'):
+        notes = getattr(request, "__dict__", {})  # a program may pass any object, or None
+        if not getattr(request, "is_eager", False) and not notes.get("headway_has_failed"):
             with contextlib.suppress(AttributeError):
                 request.headway_has_failed = True
             with _logging_errors(task_id):
@@ -151,10 +181,17 @@ class Backend(KeyValueStoreBackend):
 
     # Chords
 
-    def apply_chord(self, header_result_args: Any, body: Any, interval: float | None = None, **_: Any) -> None:
-        """The ids of a generator must be read now, or its tasks get others. Celery 5.2 would skip tasks then, so it does so last."""
+    def apply_chord(
+        self, header_result_args: Any, body: Any, interval: float | None = None, **_: Any
+    ) -> None:
+        """The ids of a generator must be read now, or its tasks get others.
+
+        Celery 5.2 would skip tasks then, so it does so last.
+        """
         (group_id, results), buses = header_result_args, self.buses
-        bus, is_early = buses.find_optional(buses.chords, is_fresh=True), type(results) is list or celery.VERSION >= (5, 3)
+        bus, is_early = buses.find_optional(buses.chords, is_fresh=True), type(
+            results
+        ) is list or celery.VERSION >= (5, 3)
 
         def start() -> None:
             shape, progress = to_shape(results), None
@@ -175,9 +212,11 @@ class Backend(KeyValueStoreBackend):
 
     def add_to_chord(self, chord_id: str, result: Any) -> None:
         if self.buses.find_optional(self.buses.chords) is None:
-            raise NotImplementedError(f'add_to_chord() needs the bus "{self.buses.chords}", which cannot be used or created')
+            raise NotImplementedError(
+                f'add_to_chord() needs the bus "{self.buses.chords}", which cannot be used or created'
+            )
         for leaf in _list_leaves(result):
-            Chord(self, chord_id).write('added', str(leaf.id))
+            Chord(self, chord_id).write("added", str(leaf.id))
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **_: Any) -> None:
         """Without the bus, the chord needs the result even if it is to be ignored."""
@@ -186,14 +225,22 @@ class Backend(KeyValueStoreBackend):
             return
         if buses.find_optional(buses.chords) is not None:
             with buses.using_optional(buses.chords):
-                return Chord(self, request.group).write_part(request.id, state, result, request.chord)
+                return Chord(self, request.group).write_part(
+                    request.id, state, result, request.chord
+                )
         if self.get_state(request.id) not in states.READY_STATES:
             self.store_result(request.id, result, state, request=request)
 
     # Waiting
 
-    def _watch(self, task_ids: list[str], timeout: float | None, period: float, on_interval: Callable[[], object] | None,
-               on_message: Callable[[Json], object] | None) -> Iterator[tuple[str, Json] | None]:
+    def _watch(
+        self,
+        task_ids: list[str],
+        timeout: float | None,
+        period: float,
+        on_interval: Callable[[], object] | None,
+        on_message: Callable[[Json], object] | None,
+    ) -> Iterator[tuple[str, Json] | None]:
         """Yields each task when it is ready, and None between two looks."""
         _private.warn_if_eager(self)
         ids = {self.get_key_for_task(task_id): task_id for task_id in task_ids}
@@ -207,35 +254,55 @@ class Backend(KeyValueStoreBackend):
             topic, meta = item
             if on_message is not None:
                 on_message(meta)
-            if meta['status'] in states.READY_STATES:
+            if meta["status"] in states.READY_STATES:
                 watch.topics.remove(topic)
                 yield ids[topic], meta
 
-    def wait_for(self, task_id: str, timeout: float | None = None, interval: float = 0.5, no_ack: bool = True,
-                 on_interval: Callable[[], object] | None = None, on_message: Callable[[Json], object] | None = None) -> Json:
+    def wait_for(
+        self,
+        task_id: str,
+        timeout: float | None = None,
+        interval: float = 0.5,
+        no_ack: bool = True,
+        on_interval: Callable[[], object] | None = None,
+        on_message: Callable[[Json], object] | None = None,
+    ) -> Json:
         period = interval or 0.5 if _has_work(on_interval) else math.inf
-        return next(filter(None, self._watch([task_id], timeout, period, on_interval, on_message)))[1]
+        return next(filter(None, self._watch([task_id], timeout, period, on_interval, on_message)))[
+            1
+        ]
 
-    def wait_for_pending(self, result: Any, callback: Any = None, propagate: bool = True, **options: Any) -> Any:
-        """Through `on_interval`, get() raises the exception of an earlier step, which comes before the ChordError of a callback."""
+    def wait_for_pending(
+        self, result: Any, callback: Any = None, propagate: bool = True, **options: Any
+    ) -> Any:
+        """Through `on_interval`, get() raises the exception of an earlier step, which comes before
+        the ChordError of a callback.
+        """
         meta = self.wait_for(result.id, **options)
         _private.set_known_state(result, meta)
-        if meta['status'] in states.PROPAGATE_STATES and options.get('on_interval') is not None:
-            options['on_interval']()
+        if meta["status"] in states.PROPAGATE_STATES and options.get("on_interval") is not None:
+            options["on_interval"]()
         return result.maybe_throw(propagate=propagate, callback=callback)
 
     def _find_failed_parent(self, result: Any) -> Json | None:
         """Celery passes a failure on to the later steps of a chain, except to those after a group."""
-        while (result := getattr(result, 'parent', None)) is not None:
-            if not isinstance(result, ResultSet) and (meta := self.get_task_meta(result.id))['status'] in states.PROPAGATE_STATES:
+        while (result := getattr(result, "parent", None)) is not None:
+            if (
+                not isinstance(result, ResultSet)
+                and (meta := self.get_task_meta(result.id))["status"] in states.PROPAGATE_STATES
+            ):
                 return dict(meta)
         return None
 
-    def _await_all(self, group: Any, timeout: float | None, period: float, **callbacks: Any) -> Iterator[tuple[Any, Json]]:
+    def _await_all(
+        self, group: Any, timeout: float | None, period: float, **callbacks: Any
+    ) -> Iterator[tuple[Any, Json]]:
         """Yields each AsyncResult with its state. As in get(), an ignored one is None at once."""
         pending = collections.defaultdict(list)
         for result in _list_leaves(group):
-            if meta := _private.get_known_state(result) or (result.ignored and {'status': states.PENDING, 'result': None}):
+            if meta := _private.get_known_state(result) or (
+                result.ignored and {"status": states.PENDING, "result": None}
+            ):
                 yield result, meta
             else:
                 pending[result.id].append(result)
@@ -248,34 +315,62 @@ class Backend(KeyValueStoreBackend):
             elif time.monotonic() >= checked_at + PARENTS_PERIOD:
                 checked_at, first = time.monotonic(), next(iter(pending))
                 if (meta := self._find_failed_parent(group)) is not None:
-                    yield from ((result, meta) for results in pending.values() for result in results)
+                    yield from (
+                        (result, meta) for results in pending.values() for result in results
+                    )
                     return
                 if (meta := self._find_failed_parent(pending[first][0])) is not None:
                     yield from ((result, meta) for result in pending.pop(first))
             if not pending:
                 return
 
-    def iter_native(self, result: Any, timeout: float | None = None, interval: float = 0.5, no_ack: bool = True,
-                    on_message: Callable[[Json], object] | None = None,
-                    on_interval: Callable[[], object] | None = None) -> Iterator[tuple[str, Any]]:
-        """Celery waits for the members of a nested group without a timeout, so these come last, when all are ready."""
+    def iter_native(
+        self,
+        result: Any,
+        timeout: float | None = None,
+        interval: float = 0.5,
+        no_ack: bool = True,
+        on_message: Callable[[Json], object] | None = None,
+        on_interval: Callable[[], object] | None = None,
+    ) -> Iterator[tuple[str, Any]]:
+        """Celery waits for the members of a nested group without a timeout, so these come last,
+        when all are ready.
+        """
         groups = [child for child in result.results if isinstance(child, ResultSet)]
         nested = {id(leaf) for group in groups for leaf in _list_leaves(group)}
-        has_parents = any(getattr(each, 'parent', None) is not None for each in [result, *_list_leaves(result)])
-        period = interval or 0.5 if _has_work(on_interval) else PARENTS_PERIOD if has_parents else math.inf
-        for leaf, meta in self._await_all(result, timeout, period, on_interval=on_interval, on_message=on_message):
+        has_parents = any(
+            getattr(each, "parent", None) is not None for each in [result, *_list_leaves(result)]
+        )
+        period = (
+            interval or 0.5
+            if _has_work(on_interval)
+            else PARENTS_PERIOD
+            if has_parents
+            else math.inf
+        )
+        for leaf, meta in self._await_all(
+            result, timeout, period, on_interval=on_interval, on_message=on_message
+        ):
             if id(leaf) not in nested:
                 yield leaf.id, meta
         yield from ((group.id, list(group.results)) for group in groups)
 
     def add_pending_result(self, result: Any, weak: bool = False) -> Any:
-        """As on Redis, a callback of then() runs by itself only where waiting takes a mere greenlet."""
+        """As on Redis, a callback of then() runs by itself only where waiting takes a mere
+        greenlet.
+        """
+
         def await_result() -> None:
             time.sleep(0)  # then() adds its callback after this call
             while _private.has_callbacks(result) and _private.get_known_state(result) is None:
                 with self.waiting_slots, contextlib.suppress(exceptions.TimeoutError):
                     _private.set_known_state(result, self.wait_for(result.id, WAITING_SECONDS))
 
-        if not weak and not isinstance(result, ResultSet) and not result.ignored and detect_environment() != 'default':
-            threading.Thread(target=await_result, name='headway-celery', daemon=True).start()
+        if (
+            not weak
+            and not isinstance(result, ResultSet)
+            and not result.ignored
+            and detect_environment() != "default"
+        ):
+            threading.Thread(target=await_result, name="headway-celery", daemon=True).start()
         return result

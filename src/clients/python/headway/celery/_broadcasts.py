@@ -22,11 +22,14 @@ CURSORS_MAX = 4096  # with rpc://, each thread of a web server has a queue
 
 
 def _to_id(position: str) -> int:
-    return int(position.partition('@')[0])
+    return int(position.partition("@")[0])
 
 
 class Cursor:
-    """Where a transient queue begins. The backend rpc:// declares its queue on one connection and reads it on others."""
+    """Where a transient queue begins.
+
+    The backend rpc:// declares its queue on one connection and reads it on others.
+    """
 
     def __init__(self, position: str) -> None:
         self.position = position  # after the last message that consumers have received
@@ -38,13 +41,19 @@ class Cursor:
         """Returns the next message, or None."""
         has_more = True
         while has_more and not self.fetched:
-            page = buses.read_page(buses.control, topic=selected.patterns, after=max(self.position, self.polled, key=_to_id))
+            page = buses.read_page(
+                buses.control,
+                topic=selected.patterns,
+                after=max(self.position, self.polled, key=_to_id),
+            )
             if page is None:
                 break
-            for gap in page['gaps']:
+            for gap in page["gaps"]:
                 add_loss(buses.control, 0, gap)
-            self.fetched.extend(filter(selected, (self.assembler.add(event['data']) for event in page['events'])))
-            self.polled, has_more = page['next'], page['more']
+            self.fetched.extend(
+                filter(selected, (self.assembler.add(event["data"]) for event in page["events"]))
+            )
+            self.polled, has_more = page["next"], page["more"]
         return self.fetched.popleft() if self.fetched else None
 
 
@@ -65,10 +74,20 @@ def close_cursor(buses: Buses, queue: str) -> None:
 
 
 class Broadcasts:
-    """A subscription. It holds back while its consumer has enough, so the rest waits in headwayd."""
+    """A subscription.
 
-    def __init__(self, endpoint: Endpoint, bus: str, parameters: Json, is_wanted: Callable[[Any], bool], window: Window,
-                 inbox: Inbox) -> None:
+    It holds back while its consumer has enough, so the rest waits in headwayd.
+    """
+
+    def __init__(
+        self,
+        endpoint: Endpoint,
+        bus: str,
+        parameters: Json,
+        is_wanted: Callable[[Any], bool],
+        window: Window,
+        inbox: Inbox,
+    ) -> None:
         self.subscription, self.connection = Subscription(bus, parameters), connect(endpoint)
         self.is_wanted, self.window, self.inbox = is_wanted, window, inbox
         self.assembler = Assembler()
@@ -76,7 +95,7 @@ class Broadcasts:
         self.stop = threading.Event()
 
     def begin(self) -> None:
-        threading.Thread(target=self._serve, name='headway-celery', daemon=True).start()
+        threading.Thread(target=self._serve, name="headway-celery", daemon=True).start()
 
     def _add_held(self, count: int) -> None:
         with self.window.lock:
@@ -85,8 +104,11 @@ class Broadcasts:
 
     def _hand_over(self, data: Any, position: str | None) -> None:
         with self.window.lock:
-            self.window.changed.wait_for(lambda: self.stop.is_set() or self.n_held == 0
-                                         or (self.n_held < BROADCASTS_MAX and self.window.count_room() > 0))
+            self.window.changed.wait_for(
+                lambda: self.stop.is_set()
+                or self.n_held == 0
+                or (self.n_held < BROADCASTS_MAX and self.window.count_room() > 0)
+            )
             self._add_held(1)
         self.inbox.put([Delivery(self, data, position=position)])
 
@@ -94,7 +116,7 @@ class Broadcasts:
         try:
             with self.connection.open(self.subscription.request()) as (headers, chunks):
                 self.subscription.begin(headers)
-                while not self.stop.is_set() and (chunk := next(chunks, b'')):
+                while not self.stop.is_set() and (chunk := next(chunks, b"")):
                     for event in self.subscription.feed(chunk):
                         if self.is_wanted(data := self.assembler.add(event.data)):
                             self._hand_over(data, event.position)
@@ -109,7 +131,7 @@ class Broadcasts:
                 if not self.stop.is_set():
                     self.stop.wait(self.subscription.pause_after(failure))
             if not self.stop.is_set():
-                raise Error(f'bus "{self.subscription.bus}" was closed', 'closed')
+                raise Error(f'bus "{self.subscription.bus}" was closed', "closed")
         except Error as error:
             self.inbox.put([error])
         finally:

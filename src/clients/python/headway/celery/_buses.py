@@ -16,15 +16,26 @@ from .. import _calls
 from .._endpoint import UNIX_SCHEME, Endpoint, default_address, parse_token
 from .._keeper import Keeper
 from .._pool import Pool
-from .._protocol import Answer, Call, Request, bus_path, carry_out, check_name, fetch, is_temporary, with_query, with_retries
+from .._protocol import (
+    Answer,
+    Call,
+    Request,
+    bus_path,
+    carry_out,
+    check_name,
+    fetch,
+    is_temporary,
+    with_query,
+    with_retries,
+)
 from .._types import Error, Json, log, warn_once
 from ._names import to_group, to_task_pattern
 from ._outages import worker_life
 
-T = TypeVar('T')
+T = TypeVar("T")
 
-SYSTEM_SOCKET = '/run/headway/http.sock'
-MISSING = 'closed', 'session_not_found', 'no_such_group'  # codes of errors
+SYSTEM_SOCKET = "/run/headway/http.sock"
+MISSING = "closed", "session_not_found", "no_such_group"  # codes of errors
 TIMEOUT = 10  # seconds for one request
 RETRY_FOR = 30  # seconds outside a worker, as in Client
 QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, CHORDS_MIB = 512, 384, 128, 128
@@ -35,8 +46,8 @@ ATTEMPTS = 20
 GROUPS_MAX = 256
 PATTERNS_MAX, PATTERN_BYTES_MAX = 64, 4000  # in one URL
 
-# A publisher that sends many tasks at once looks for the group again after this many seconds, or after this multiple of
-# the time that the last look took, which is longer in a cluster.
+# A publisher that sends many tasks at once looks for the group again after this many seconds, or
+# after this multiple of the time that the last look took, which is longer in a cluster.
 TRUST_MIN, TRUST_MAX, TRUST_FACTOR = 0.02, 5, 20
 
 
@@ -44,7 +55,7 @@ def in_batches(patterns: Iterable[str]) -> Iterator[list[str]]:
     """Yields as many as one request takes."""
     batch, size = list[str](), 0
     for pattern in patterns:
-        cost = len(with_query('', {'topic': pattern}))
+        cost = len(with_query("", {"topic": pattern}))
         if len(batch) == PATTERNS_MAX or size + cost > PATTERN_BYTES_MAX:
             yield batch
             batch, size = [], 0
@@ -70,8 +81,11 @@ class _Look:
 
 
 def _plan_history(keep_seconds: int, *mebibytes: int) -> _Plan:
-    return _Plan({'keepSeconds': keep_seconds}, ('--storage=durable', *([f'--keep-seconds={keep_seconds}'] if keep_seconds else [])),
-                 mebibytes)
+    return _Plan(
+        {"keepSeconds": keep_seconds},
+        ("--storage=durable", *([f"--keep-seconds={keep_seconds}"] if keep_seconds else [])),
+        mebibytes,
+    )
 
 
 class Buses:
@@ -83,12 +97,15 @@ class Buses:
         self.pool = Pool(self.endpoint)
         self.settings = self.endpoint.address, token, ca_file
         self.tasks, self.control, self.results, self.chords, self.revoked = (
-            check_name('bus', f'{name}{suffix}') for suffix in ('', '.control', '.results', '.chords', '.revoked'))
+            check_name("bus", f"{name}{suffix}")
+            for suffix in ("", ".control", ".results", ".chords", ".revoked")
+        )
         self.groups: dict[str, _Look] = {}  # by queue
         self.looks: dict[str, _Look] = {}  # by bus
         self.has_control = False
         self.is_queue: bool | None = None  # the task bus at the last look
-        self.keeper: Keeper | None = None  # in a worker whose tasks can block the threads that extend leases
+        # in a worker whose tasks can block the threads that extend leases
+        self.keeper: Keeper | None = None
 
     # Requests
 
@@ -96,8 +113,15 @@ class Buses:
         try:
             return self.pool.send(request)
         except Error as error:
-            if self.is_users and error.status is None and not error.in_doubt and os.path.exists(SYSTEM_SOCKET):
-                error.args = (f'{error}; headway:// is the headwayd of your user, and headway://system the system instance, which runs',)
+            if (
+                self.is_users
+                and error.status is None
+                and not error.in_doubt
+                and os.path.exists(SYSTEM_SOCKET)
+            ):
+                error.args = (
+                    f"{error}; headway:// is the headwayd of your user, and headway://system the system instance, which runs",
+                )
             raise
 
     def send(self, request: Request) -> Answer:
@@ -106,7 +130,10 @@ class Buses:
         return worker_life.outlast(lambda: self._send_once(request))
 
     def call(self, call: Call[T], retry_for: float = 0) -> T:
-        return carry_out(with_retries(call, 0 if retry_for and worker_life.is_patient() else retry_for), self.send)
+        return carry_out(
+            with_retries(call, 0 if retry_for and worker_life.is_patient() else retry_for),
+            self.send,
+        )
 
     def fetch(self, method: str, target: str, body: Any = None, retry_for: float = 0) -> Any:
         return self.call(fetch(method, target, body, timeout=TIMEOUT), retry_for)
@@ -114,22 +141,22 @@ class Buses:
     def find(self, target: str, retry_for: float = 0) -> Json | None:
         """Returns None if the bus or group does not exist."""
         try:
-            found: Json = self.fetch('GET', target, None, retry_for)
+            found: Json = self.fetch("GET", target, None, retry_for)
         except Error as error:
-            if error.code not in ('session_not_found', 'no_such_group'):
+            if error.code not in ("session_not_found", "no_such_group"):
                 raise
             return None
         return found
 
     def read_page(self, bus: str, retry_for: float = 0, **parameters: Any) -> Json | None:
-        return self.find(with_query(f'{bus_path(bus)}/log', parameters), retry_for)
+        return self.find(with_query(f"{bus_path(bus)}/log", parameters), retry_for)
 
     def read_pages(self, bus: str, topics: list[str], after: str | None = None) -> Iterator[Json]:
         while (page := self.read_page(bus, RETRY_FOR, topic=topics, after=after)) is not None:
             yield page
-            if not page['more']:
+            if not page["more"]:
                 break
-            after = page['next']
+            after = page["next"]
 
     def publish(self, bus: str, topic: str, data: Any) -> None:
         self.call(_calls.publish(bus, topic, data), RETRY_FOR)
@@ -138,129 +165,197 @@ class Buses:
         self.call(_calls.publish_many(bus, events), RETRY_FOR)
 
     def find_size_limit(self) -> int:
-        return int(self.fetch('GET', '/capabilities', None, RETRY_FOR)['limits']['eventMaxBytes'])
+        return int(self.fetch("GET", "/capabilities", None, RETRY_FOR)["limits"]["eventMaxBytes"])
 
     def explain_size(self, what: str, size: int, error: Error) -> str:
         """A proxy, a rate limit or a small queue can also refuse with the status 413."""
         limit = self.find_size_limit()
-        cause = f'the limit is {limit} bytes (event-max-bytes), which is a setting of headwayd' if size > limit else error
-        return f'the {what} is too large for Headway, with {size} bytes even when compressed; {cause}'
+        cause = (
+            f"the limit is {limit} bytes (event-max-bytes), which is a setting of headwayd"
+            if size > limit
+            else error
+        )
+        return (
+            f"the {what} is too large for Headway, with {size} bytes even when compressed; {cause}"
+        )
 
     def to_command(self, *words: str) -> str:
-        return shlex.join(['headway', *(['--system'] if self.endpoint.socket_path == SYSTEM_SOCKET else []), *words])
+        return shlex.join(
+            [
+                "headway",
+                *(["--system"] if self.endpoint.socket_path == SYSTEM_SOCKET else []),
+                *words,
+            ]
+        )
 
     # Buses
 
-    def _create(self, bus: str, plan: _Plan, retry_for: float = 0, method: str = 'PUT') -> None:
+    def _create(self, bus: str, plan: _Plan, retry_for: float = 0, method: str = "PUT") -> None:
         """A bus that somebody else has just created is good too."""
-        size_flags = [f'--keep-bytes={size}M' for size in plan.mebibytes[:1]]
+        size_flags = [f"--keep-bytes={size}M" for size in plan.mebibytes[:1]]
         for size in *plan.mebibytes, None:
-            options: Json = {'storage': 'persistent', **plan.options}
-            options.update({} if size is None else {'keepBytes': size << 20})
+            options: Json = {"storage": "persistent", **plan.options}
+            options.update({} if size is None else {"keepBytes": size << 20})
             try:
                 self.call(_calls.put_bus(bus, options, method, timeout=TIMEOUT), retry_for)
                 if size is None and plan.mebibytes:
-                    log.warning('bus "%s" has only the default size, because %d MiB could not be reserved; an administrator can run: %s',
-                                bus, plan.mebibytes[-1], self.to_command('set', bus, *size_flags))
+                    log.warning(
+                        'bus "%s" has only the default size, because %d MiB could not be reserved; an administrator can run: %s',
+                        bus,
+                        plan.mebibytes[-1],
+                        self.to_command("set", bus, *size_flags),
+                    )
                 return
             except Error as error:
-                if error.code == 'bus_exists':
+                if error.code == "bus_exists":
                     return
-                if error.code == 'not_authorized' and size is None:
-                    error.args = (f'{error}; create it with: {self.to_command("create", bus, *plan.flags, *size_flags)}',)
+                if error.code == "not_authorized" and size is None:
+                    error.args = (
+                        f'{error}; create it with: {self.to_command("create", bus, *plan.flags, *size_flags)}',
+                    )
                 if is_temporary(error) or size is None:
                     raise
 
     def _limit_sizes(self, bus: str, mebibytes: int) -> list[int]:
-        """Returns no size if large reservations for results and chords could leave none for the queues of further applications."""
+        """Returns no size if large reservations for results and chords could leave none for the
+        queues of further applications.
+        """
         with contextlib.suppress(Error):
-            sizes = [each['keepBytes'] >> 20 for each in self.fetch('GET', '/bus') if each['storage'] == 'durable']
+            sizes = [
+                each["keepBytes"] >> 20
+                for each in self.fetch("GET", "/bus")
+                if each["storage"] == "durable"
+            ]
             if sum(size for size in sizes if size > DEFAULT_BUS_MIB) >= CROWDED_MIB:
-                warn_once(f'bus "{bus}" gets less than {mebibytes} MiB, to leave room for other applications; an administrator can run: '
-                          f'{self.to_command("set", bus, f"--keep-bytes={mebibytes}M")}')
+                warn_once(
+                    f'bus "{bus}" gets less than {mebibytes} MiB, to leave room for other applications; an administrator can run: '
+                    f'{self.to_command("set", bus, f"--keep-bytes={mebibytes}M")}'
+                )
                 return []
         return [mebibytes]
 
     def create_results(self, keep_seconds: int, retry_for: float) -> None:
-        self._create(self.results, _plan_history(keep_seconds, *self._limit_sizes(self.results, RESULTS_MIB), RESULTS_MIN_MIB), retry_for)
+        self._create(
+            self.results,
+            _plan_history(
+                keep_seconds, *self._limit_sizes(self.results, RESULTS_MIB), RESULTS_MIN_MIB
+            ),
+            retry_for,
+        )
 
     @contextlib.contextmanager
     def using_optional(self, bus: str) -> Iterator[None]:
-        """A refusal of the bus for chords or for revocations ends the block with a warning. Celery works without them."""
+        """A refusal of the bus for chords or for revocations ends the block with a warning.
+
+        Celery works without them.
+        """
         try:
             yield
         except Error as error:
             if is_temporary(error):
                 raise
             self.looks[bus] = _Look(None, time.monotonic() + TRUST_MAX)
-            effect = ('a chord depends on the stored results of its tasks, and hangs if one has expired' if bus == self.chords
-                      else 'a delayed task that was revoked runs if all workers restart before it is due')
+            effect = (
+                "a chord depends on the stored results of its tasks, and hangs if one has expired"
+                if bus == self.chords
+                else "a delayed task that was revoked runs if all workers restart before it is due"
+            )
             warn_once(f'without bus "{bus}", {effect}: {error}')
 
     def has_cluster(self) -> bool:
-        return 'cluster' in self.fetch('GET', '/capabilities')['features']
+        return "cluster" in self.fetch("GET", "/capabilities")["features"]
 
     def is_in_cluster(self, optional_bus: str, retry_for: float = 0) -> bool | None:
-        """Whether all machines have to see the bus for chords or for revocations, like the bus that it belongs to.
+        """Whether all machines have to see the bus for chords or for revocations, like the bus that
+        it belongs to.
 
-        A caller that only revokes may have a permission on the bus of the commands, and none on that of the tasks. Returns None if
-        it can see neither.
+        A caller that only revokes may have a permission on the bus of the commands, and none on
+        that of the tasks. Returns None if it can see neither.
         """
         for bus in [self.results] if optional_bus == self.chords else [self.tasks, self.control]:
             try:
                 if (description := self.describe(bus, retry_for)) is not None:
-                    return bool(description['storage'] == 'cluster')
+                    return bool(description["storage"] == "cluster")
             except Error as error:
                 if is_temporary(error):
                     raise
         return None
 
     def _create_optional(self, bus: str) -> None:
-        plan = _plan_history(0, *self._limit_sizes(bus, CHORDS_MIB)) if bus == self.chords else _plan_history(REVOKED_SECONDS)
+        plan = (
+            _plan_history(0, *self._limit_sizes(bus, CHORDS_MIB))
+            if bus == self.chords
+            else _plan_history(REVOKED_SECONDS)
+        )
         if self.is_in_cluster(bus, RETRY_FOR):
-            plan = _Plan({**plan.options, 'storage': 'cluster'}, ('--storage=cluster', *plan.flags[1:]), plan.mebibytes)
+            plan = _Plan(
+                {**plan.options, "storage": "cluster"},
+                ("--storage=cluster", *plan.flags[1:]),
+                plan.mebibytes,
+            )
         self._create(bus, plan, RETRY_FOR)
 
     def find_optional(self, bus: str, is_fresh: bool = False) -> Json | None:
-        """Describes the bus for chords or for revocations, and creates it if need be. A publish would create it in memory."""
+        """Describes the bus for chords or for revocations, and creates it if need be.
+
+        A publish would create it in memory.
+        """
         look = self.looks.get(bus)
-        if look is None or time.monotonic() >= look.valid_until or (is_fresh and look.description is not None):
+        if (
+            look is None
+            or time.monotonic() >= look.valid_until
+            or (is_fresh and look.description is not None)
+        ):
             with self.using_optional(bus):
                 if (description := self.find(bus_path(bus), RETRY_FOR)) is None:
                     self._create_optional(bus)
-                    description = self.fetch('GET', bus_path(bus), None, RETRY_FOR)
+                    description = self.fetch("GET", bus_path(bus), None, RETRY_FOR)
                 self.looks[bus] = _Look(description, time.monotonic() + TRUST_MAX)
         return self.looks[bus].description
 
     def find_control_position(self) -> str:
-        """Returns the position after the last broadcast. Without permission to create the bus, the first publish does so."""
+        """Returns the position after the last broadcast.
+
+        Without permission to create the bus, the first publish does so.
+        """
         try:
-            bus = self.find(bus_path(self.control)) or self.fetch('PUT', bus_path(self.control), {'storage': 'memory'})
+            bus = self.find(bus_path(self.control)) or self.fetch(
+                "PUT", bus_path(self.control), {"storage": "memory"}
+            )
         except Error as error:
-            if error.code not in ('not_authorized', 'bus_exists'):
+            if error.code not in ("not_authorized", "bus_exists"):
                 raise
             bus = self.find(bus_path(self.control))
         self.has_control = True
-        return to_position(bus) if bus else '0'
+        return to_position(bus) if bus else "0"
 
     def describe(self, bus: str, retry_for: float = 0) -> Json | None:
         if (look := self.looks.get(bus)) is None or time.monotonic() >= look.valid_until:
-            look = self.looks[bus] = _Look(self.find(bus_path(bus), retry_for), time.monotonic() + TRUST_MIN)
+            look = self.looks[bus] = _Look(
+                self.find(bus_path(bus), retry_for), time.monotonic() + TRUST_MIN
+            )
         return look.description
 
     def _check_tasks(self, bus: Json | None) -> None:
-        is_queue = bus is None or bus.get('whenFull') == 'refuse'
+        is_queue = bus is None or bus.get("whenFull") == "refuse"
         if bus is not None and not is_queue and self.is_queue is not False:
-            storage = 'cluster' if bus['storage'] == 'cluster' else 'durable'
-            log.warning('bus "%s" can drop tasks; to keep them all, run: %s', self.tasks,
-                        self.to_command('set', self.tasks, f'--storage={storage}', '--when-full=refuse'))
+            storage = "cluster" if bus["storage"] == "cluster" else "durable"
+            log.warning(
+                'bus "%s" can drop tasks; to keep them all, run: %s',
+                self.tasks,
+                self.to_command("set", self.tasks, f"--storage={storage}", "--when-full=refuse"),
+            )
         self.is_queue = is_queue
 
     def _ensure_tasks(self) -> None:
         """A publish just after the bus was deleted creates it again, in memory."""
         bus = self.find(bus_path(self.tasks))
-        if bus is None or (self.is_queue and bus['storage'] == 'memory'):
-            self._create(self.tasks, _Plan({'whenFull': 'refuse'}, ('--queue',), (QUEUE_MIB,)), method='PUT' if bus is None else 'PATCH')
+        if bus is None or (self.is_queue and bus["storage"] == "memory"):
+            self._create(
+                self.tasks,
+                _Plan({"whenFull": "refuse"}, ("--queue",), (QUEUE_MIB,)),
+                method="PUT" if bus is None else "PATCH",
+            )
             bus = None
         self._check_tasks(bus)
 
@@ -274,16 +369,36 @@ class Buses:
         group, pattern = to_group(queue), to_task_pattern(queue)
         try:
             self._ensure_tasks()
-            options = {'topics': [pattern], 'by': 'topic', 'from': 'now', 'attempts': ATTEMPTS, 'retryMs': 1}
-            created: Json = self.fetch('PUT', bus_path(self.tasks, group), options)
+            options = {
+                "topics": [pattern],
+                "by": "topic",
+                "from": "now",
+                "attempts": ATTEMPTS,
+                "retryMs": 1,
+            }
+            created: Json = self.fetch("PUT", bus_path(self.tasks, group), options)
         except Error as error:
-            if error.code == 'not_authorized':
-                command = self.to_command('group', 'create', self.tasks, group, pattern, '--by=topic', '--from=now',
-                                          f'--attempts={ATTEMPTS}', '--retry-delay=1ms')
-                error.args = (f'queue "{queue}" has no group: {error}; create the group with: {command}',)
-            elif error.code == 'quota_exceeded' and not is_temporary(error):
-                advice = ('lower the keep-bytes of other buses with "headway set"' if 'keep-bytes' in str(error)
-                          else 'use fewer queues, or delete the groups of unused ones')
+            if error.code == "not_authorized":
+                command = self.to_command(
+                    "group",
+                    "create",
+                    self.tasks,
+                    group,
+                    pattern,
+                    "--by=topic",
+                    "--from=now",
+                    f"--attempts={ATTEMPTS}",
+                    "--retry-delay=1ms",
+                )
+                error.args = (
+                    f'queue "{queue}" has no group: {error}; create the group with: {command}',
+                )
+            elif error.code == "quota_exceeded" and not is_temporary(error):
+                advice = (
+                    'lower the keep-bytes of other buses with "headway set"'
+                    if "keep-bytes" in str(error)
+                    else "use fewer queues, or delete the groups of unused ones"
+                )
                 error.args = (f'queue "{queue}" cannot get a group: {error}; {advice}',)
             raise
         return created
@@ -293,16 +408,26 @@ class Buses:
         began = time.monotonic()
         group = self.find_group(queue) or self._create_group(queue)
         pattern = to_task_pattern(queue)
-        if not {'*', pattern} & set(group['topics'] or ['*']) or 'message' not in (group['types'] or ['message']):
-            raise Error(f'group "{group["name"]}" of bus "{self.tasks}" would not get the tasks of queue "{queue}", which have the '
-                        f'topics {pattern}; delete the group, or choose another bus in broker_transport_options', 'group_exists')
-        self.groups[queue] = _Look(group, began + min(max(TRUST_FACTOR * (time.monotonic() - began), TRUST_MIN), TRUST_MAX))
+        if not {"*", pattern} & set(group["topics"] or ["*"]) or "message" not in (
+            group["types"] or ["message"]
+        ):
+            raise Error(
+                f'group "{group["name"]}" of bus "{self.tasks}" would not get the tasks of queue "{queue}", which have the '
+                f"topics {pattern}; delete the group, or choose another bus in broker_transport_options",
+                "group_exists",
+            )
+        self.groups[queue] = _Look(
+            group, began + min(max(TRUST_FACTOR * (time.monotonic() - began), TRUST_MIN), TRUST_MAX)
+        )
         if self.is_queue is None:
             self._check_tasks(self.find(bus_path(self.tasks)))
         return group
 
     def verify_group(self, queue: str) -> Json:
-        """Like ensure_group(), before each publish. A cluster without a leader cannot tell, but still accepts tasks."""
+        """Like ensure_group(), before each publish.
+
+        A cluster without a leader cannot tell, but still accepts tasks.
+        """
         look = self.groups.get(queue)
         try:
             if look is None or time.monotonic() >= look.valid_until:
@@ -326,20 +451,37 @@ def _share(address: str, is_users: bool, token: str, ca_file: str | None, name: 
 
 
 def find_buses(url: str | None, options: Mapping[str, Any]) -> Buses:
-    """`url` is what Celery and kombu leave of "headway+http://HOST:PORT". All their objects share the connections."""
-    named = re.fullmatch(r'headway(?:\.celery\.\w+)?://(.*?)/*|(localhost)?/*', url or '')
-    host = named and (named[1] or 'localhost')
-    if host not in (None, 'localhost', 'system'):
-        raise ValueError('the URL headway:// takes no host but "system"; write headway+http://HOST:PORT or headway+https://HOST:PORT')
-    address = default_address() if host == 'localhost' else UNIX_SCHEME + SYSTEM_SOCKET if host == 'system' else url
-    if 'token' in options:
-        raise ValueError('"celery inspect stats" would show the option token; use token_file or HEADWAY_TOKEN')
+    """`url` is what Celery and kombu leave of "headway+http://HOST:PORT". All their objects share
+    the connections.
+    """
+    named = re.fullmatch(r"headway(?:\.celery\.\w+)?://(.*?)/*|(localhost)?/*", url or "")
+    host = named and (named[1] or "localhost")
+    if host not in (None, "localhost", "system"):
+        raise ValueError(
+            'the URL headway:// takes no host but "system"; write headway+http://HOST:PORT or headway+https://HOST:PORT'
+        )
+    address = (
+        default_address()
+        if host == "localhost"
+        else UNIX_SCHEME + SYSTEM_SOCKET
+        if host == "system"
+        else url
+    )
+    if "token" in options:
+        raise ValueError(
+            '"celery inspect stats" would show the option token; use token_file or HEADWAY_TOKEN'
+        )
     token = None
-    if options.get('token_file') is not None:
+    if options.get("token_file") is not None:
         try:
-            token = pathlib.Path(options['token_file']).expanduser().read_bytes()
+            token = pathlib.Path(options["token_file"]).expanduser().read_bytes()
         except OSError as error:
-            raise ValueError(f'cannot read the token_file: {error}') from None
-    ca_file = None if options.get('ca_file') is None else os.fspath(options['ca_file'])
-    return _share(address, host == 'localhost' and not os.environ.get('HEADWAY_ADDRESS'), parse_token(token), ca_file,
-                  options.get('bus') or 'celery')
+            raise ValueError(f"cannot read the token_file: {error}") from None
+    ca_file = None if options.get("ca_file") is None else os.fspath(options["ca_file"])
+    return _share(
+        address,
+        host == "localhost" and not os.environ.get("HEADWAY_ADDRESS"),
+        parse_token(token),
+        ca_file,
+        options.get("bus") or "celery",
+    )

@@ -7,7 +7,8 @@
     chord.ID.claim     the message of the unlock task that may start the callback; the first one counts
     chord.ID.done      the callback has been started, or has been failed
 
-A worker of version 0.4 publishes no parts, and Celery itself skips them after some failures. So a stored result counts too.
+A worker of version 0.4 publishes no parts, and Celery itself skips them after some failures. So a
+stored result counts too.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -32,7 +33,10 @@ Shape = list[Any]  # of ids and of further such lists
 
 
 def to_shape(results: Iterable[Any]) -> Shape:
-    return [to_shape(result.results) if isinstance(result, ResultSet) else result.id for result in results]
+    return [
+        to_shape(result.results) if isinstance(result, ResultSet) else result.id
+        for result in results
+    ]
 
 
 def flatten(shape: Shape) -> Iterator[Any]:
@@ -42,9 +46,17 @@ def flatten(shape: Shape) -> Iterator[Any]:
 
 def _ignores_arguments(callback: Any) -> bool:
     """That of a chain is decided by its first task."""
-    while isinstance(callback, dict) and callback.get('subtask_type') == 'chain' and callback['kwargs'].get('tasks'):
-        callback = callback['kwargs']['tasks'][0]
-    return isinstance(callback, dict) and not callback.get('subtask_type') and bool(callback.get('immutable'))
+    while (
+        isinstance(callback, dict)
+        and callback.get("subtask_type") == "chain"
+        and callback["kwargs"].get("tasks")
+    ):
+        callback = callback["kwargs"]["tasks"][0]
+    return (
+        isinstance(callback, dict)
+        and not callback.get("subtask_type")
+        and bool(callback.get("immutable"))
+    )
 
 
 @dataclasses.dataclass
@@ -56,7 +68,8 @@ class Record:
     began_ms: int = 0  # an earlier result belongs to another task with the same id
     added: dict[str, None] = dataclasses.field(default_factory=dict)
     parts: dict[str, Any] = dataclasses.field(default_factory=dict)  # the data by topic
-    results: dict[Any, Json] = dataclasses.field(default_factory=dict)  # by id, of tasks without a part
+    # by id, of tasks without a part
+    results: dict[Any, Json] = dataclasses.field(default_factory=dict)
     claims: list[str] = dataclasses.field(default_factory=list)
     is_done: bool = False
     is_damaged: bool = False
@@ -73,32 +86,45 @@ class Chord:
         self.backend = backend
         self.buses: Buses = backend.buses
         self.bus = self.buses.chords
-        self.prefix = f'chord.{to_segment(str(group_id))}'
+        self.prefix = f"chord.{to_segment(str(group_id))}"
 
     def _to_topic(self, task_id: object) -> str:
-        return f'{self.prefix}.part.{to_segment(str(task_id))}'
+        return f"{self.prefix}.part.{to_segment(str(task_id))}"
 
     def write(self, kind: str, data: Any) -> None:
-        self.buses.publish(self.bus, f'{self.prefix}.{kind}', data)
+        self.buses.publish(self.bus, f"{self.prefix}.{kind}", data)
 
     def write_header(self, shape: Shape, began_ms: int | None) -> None:
         """`began_ms` is None if none of its tasks has been sent yet, and 0 if the time is unknown."""
         text = json.dumps(shape, default=str)
-        content = {'pieces': write_pieces(self.buses, self.bus, text)} if len(text) > INLINE_BYTES_MAX else {'ids': json.loads(text)}
-        self.write('header', {'beganMs': began_ms, **content})
+        content = (
+            {"pieces": write_pieces(self.buses, self.bus, text)}
+            if len(text) > INLINE_BYTES_MAX
+            else {"ids": json.loads(text)}
+        )
+        self.write("header", {"beganMs": began_ms, **content})
 
     def write_copy(self, record: Record) -> None:
         assert record.header is not None
         self.write_header(record.header, record.began_ms)
-        if events := [*((f'{self.prefix}.added', task_id) for task_id in record.added), *record.parts.items()]:
+        if events := [
+            *((f"{self.prefix}.added", task_id) for task_id in record.added),
+            *record.parts.items(),
+        ]:
             self.buses.publish_all(self.bus, events)
 
     def write_part(self, task_id: object, state: str, result: Any, callback: Any) -> None:
         """Raises ResultTooLarge, upon which Celery fails the task and reports that."""
-        backend, is_needed = self.backend, state != states.SUCCESS or not _ignores_arguments(callback)
-        payload = backend.encode({'status': state, 'result': backend.encode_result(result, state) if is_needed else None})
+        backend, is_needed = self.backend, state != states.SUCCESS or not _ignores_arguments(
+            callback
+        )
+        payload = backend.encode(
+            {"status": state, "result": backend.encode_result(result, state) if is_needed else None}
+        )
         for is_compressed in False, True:
-            data = to_compressed(payload) if is_compressed else to_data(payload, backend.content_type)
+            data = (
+                to_compressed(payload) if is_compressed else to_data(payload, backend.content_type)
+            )
             try:
                 return self.buses.publish(self.bus, self._to_topic(task_id), data)
             except Error as error:
@@ -110,44 +136,63 @@ class Chord:
         self.write_part(task_id, state, refusal, callback)
 
     def _apply(self, record: Record, event: Json) -> None:
-        kind, data = event['topic'][len(self.prefix) + 1:], event['data']
-        if kind == 'header':
-            text = json.dumps(data['ids']) if 'ids' in data else read_pieces(self.buses, self.bus, data['pieces'])
+        kind, data = event["topic"][len(self.prefix) + 1 :], event["data"]
+        if kind == "header":
+            text = (
+                json.dumps(data["ids"])
+                if "ids" in data
+                else read_pieces(self.buses, self.bus, data["pieces"])
+            )
             record.header = None if text is None else json.loads(text)
-            record.began_ms = event['_meta']['serverTimestamp'] if data['beganMs'] is None else data['beganMs']
-        elif kind == 'added':
+            record.began_ms = (
+                event["_meta"]["serverTimestamp"] if data["beganMs"] is None else data["beganMs"]
+            )
+        elif kind == "added":
             record.added[data] = None
-        elif kind == 'claim':
+        elif kind == "claim":
             record.claims.append(data)
-        elif kind == 'done':
+        elif kind == "done":
             record.is_done = True
-        elif event['topic'] not in record.parts or self._decode(record.parts[event['topic']])['status'] != states.SUCCESS:
-            record.parts[event['topic']] = data
+        elif (
+            event["topic"] not in record.parts
+            or self._decode(record.parts[event["topic"]])["status"] != states.SUCCESS
+        ):
+            record.parts[event["topic"]] = data
 
     def read(self, record: Record) -> None:
         """Adds the events after the position of `record`."""
-        for page in self.buses.read_pages(self.bus, [f'{self.prefix}.*'], record.position):
-            record.position = page['next']
-            record.is_damaged |= any(gap['reason'] == 'damaged' for gap in page['gaps'])
-            for event in page['events']:
+        for page in self.buses.read_pages(self.bus, [f"{self.prefix}.*"], record.position):
+            record.position = page["next"]
+            record.is_damaged |= any(gap["reason"] == "damaged" for gap in page["gaps"])
+            for event in page["events"]:
                 self._apply(record, event)
 
     def find_result(self, task_id: object, began_ms: int) -> Json | None:
         event = self.backend.states.find_event(self.backend.get_key_for_task(task_id))
-        if event is None or event['_meta']['serverTimestamp'] < began_ms or not (payload := self.backend.states.to_payload(event['data'])):
+        if (
+            event is None
+            or event["_meta"]["serverTimestamp"] < began_ms
+            or not (payload := self.backend.states.to_payload(event["data"]))
+        ):
             return None
         meta: Json = self.backend.decode_result(payload)
-        return meta if meta['status'] in states.READY_STATES else None
+        return meta if meta["status"] in states.READY_STATES else None
 
     def find_missing(self, record: Record) -> list[Any]:
-        """Reads the rest of the chord, and returns the tasks that may not have ended. The last of them has not.
+        """Reads the rest of the chord, and returns the tasks that may not have ended.
 
-        A task can add to the chord until its result is stored, so the record is read again after a result was used.
+        The last of them has not.
+
+        A task can add to the chord until its result is stored, so the record is read again after a
+        result was used.
         """
         while True:
             self.read(record)
-            missing = [task_id for task_id in flatten(record.get_shape())
-                       if task_id not in record.results and self._to_topic(task_id) not in record.parts]
+            missing = [
+                task_id
+                for task_id in flatten(record.get_shape())
+                if task_id not in record.results and self._to_topic(task_id) not in record.parts
+            ]
             if not missing or record.is_done:
                 return missing
             while missing and (meta := self.find_result(missing[-1], record.began_ms)) is not None:
@@ -156,9 +201,15 @@ class Chord:
                 return missing
 
     def drop_ended(self, task_ids: list[Any], position: str, began_ms: int) -> list[Any]:
-        """Like find_missing(), for a few tasks, and at a cost that does not depend on the size of the chord."""
-        ended = {event['topic'] for topics in in_batches(map(self._to_topic, task_ids))
-                 for page in self.buses.read_pages(self.bus, topics, position) for event in page['events']}
+        """Like find_missing(), for a few tasks, and at a cost that does not depend on the size of
+        the chord.
+        """
+        ended = {
+            event["topic"]
+            for topics in in_batches(map(self._to_topic, task_ids))
+            for page in self.buses.read_pages(self.bus, topics, position)
+            for event in page["events"]
+        }
         missing = [task_id for task_id in task_ids if self._to_topic(task_id) not in ended]
         while missing and self.find_result(missing[-1], began_ms) is not None:
             missing.pop()

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Where a task waits for its `eta`: in the schedule of the bus, or as a job that workers postpone.
 
-The schedule needs no worker, but keeps its events in memory. A postponed job takes a quarter of that, but shares the queue and
-the quota with the tasks that are due, so the publisher leaves room for these.
+The schedule needs no worker, but keeps its events in memory. A postponed job takes a quarter of
+that, but shares the queue and the quota with the tasks that are due, so the publisher leaves room
+for these.
 """
 from __future__ import annotations
 
@@ -15,24 +16,30 @@ from ._buses import Buses
 
 HOLD_MAX_MS = 200  # Celery's own timer bridges this much
 SHORT_DELAY_MS = 300_000  # such a task soon frees its place in the schedule
-SPARE_JOBS_MIN = 300_000  # for which the schedule leaves room in the quota; the keys of recent publishes take a sixth of it
+# for which the schedule leaves room in the quota; the keys of recent publishes take a sixth of it
+SPARE_JOBS_MIN = 300_000
 
 
 def find_header(data: Any, name: str) -> Any:
     """With task_protocol=1, they are in the body."""
     try:
-        return data['headers' if 'task' in data else 'body'].get(name)
+        return data["headers" if "task" in data else "body"].get(name)
     except (AttributeError, KeyError, TypeError):
         return None
 
 
 def find_due_ms(data: Any) -> int | None:
-    """Returns the `eta` of a task. Celery takes one without a time zone for UTC, whatever its settings are."""
-    if (text := find_header(data, 'eta')) is None:
+    """Returns the `eta` of a task.
+
+    Celery takes one without a time zone for UTC, whatever its settings are.
+    """
+    if (text := find_header(data, "eta")) is None:
         return None
     try:
-        eta = datetime.datetime.fromisoformat(text.replace('Z', '+00:00'))
-        return max(int(eta.replace(tzinfo=eta.tzinfo or datetime.timezone.utc).timestamp() * 1000) + 1, 1)
+        eta = datetime.datetime.fromisoformat(text.replace("Z", "+00:00"))
+        return max(
+            int(eta.replace(tzinfo=eta.tzinfo or datetime.timezone.utc).timestamp() * 1000) + 1, 1
+        )
     except (AttributeError, ValueError, OverflowError):
         return None
 
@@ -43,28 +50,44 @@ def _count_ms_until(due_ms: int) -> int:
 
 def find_postponement(data: Any) -> Json | None:
     """Returns the nack for a task that is not due."""
-    if (due_ms := find_due_ms(data)) is None or (delay_ms := _count_ms_until(due_ms)) <= HOLD_MAX_MS:
+    if (due_ms := find_due_ms(data)) is None or (
+        delay_ms := _count_ms_until(due_ms)
+    ) <= HOLD_MAX_MS:
         return None
-    return {'release': True, 'delayMs': min(delay_ms, RETRY_MAX_MS)}
+    return {"release": True, "delayMs": min(delay_ms, RETRY_MAX_MS)}
 
 
 def suits_schedule(group: Json, due_ms: int) -> bool:
-    return group.get('spareJobs', SPARE_JOBS_MIN) >= SPARE_JOBS_MIN or _count_ms_until(due_ms) <= SHORT_DELAY_MS
+    return (
+        group.get("spareJobs", SPARE_JOBS_MIN) >= SPARE_JOBS_MIN
+        or _count_ms_until(due_ms) <= SHORT_DELAY_MS
+    )
 
 
 def check_room(buses: Buses, group: Json, due_ms: int) -> None:
-    """Raises an error if a further postponed job could get in the way of due ones. Each waiting job may yet become one."""
-    if 'spareJobs' not in group:
-        return warn_once(f'the schedule of bus "{buses.tasks}" is full, or a task is due in over a year, so workers hold such tasks '
-                         'until headwayd is upgraded')
+    """Raises an error if a further postponed job could get in the way of due ones.
+
+    Each waiting job may yet become one.
+    """
+    if "spareJobs" not in group:
+        return warn_once(
+            f'the schedule of bus "{buses.tasks}" is full, or a task is due in over a year, so workers hold such tasks '
+            "until headwayd is upgraded"
+        )
     if _count_ms_until(due_ms) <= HOLD_MAX_MS or (bus := buses.describe(buses.tasks)) is None:
         return
-    if group['backlogBytes'] >= bus['keepBytes'] // 2:
-        command = buses.to_command('set', buses.tasks, f'--keep-bytes={2 * bus["keepBytes"] >> 20}M')
+    if group["backlogBytes"] >= bus["keepBytes"] // 2:
+        command = buses.to_command(
+            "set", buses.tasks, f'--keep-bytes={2 * bus["keepBytes"] >> 20}M'
+        )
         cause = f'unfinished tasks take half of its {bus["keepBytes"] >> 20} MiB; to make room, run: {command}'
-    elif group['spareJobs'] <= bus.get('jobs', group)['waiting']:
-        cause = (f'its tasks have used up the quota of the creator of group "{group["name"]}"; to make room, raise the setting '
-                 'memory-max-bytes of headwayd')
+    elif group["spareJobs"] <= bus.get("jobs", group)["waiting"]:
+        cause = (
+            f'its tasks have used up the quota of the creator of group "{group["name"]}"; to make room, raise the setting '
+            "memory-max-bytes of headwayd"
+        )
     else:
         return
-    raise Error(f'bus "{buses.tasks}" accepts no further delayed task, because {cause}', 'bus_full', 429)
+    raise Error(
+        f'bus "{buses.tasks}" accepts no further delayed task, because {cause}', "bus_full", 429
+    )

@@ -16,21 +16,28 @@ QUIET = 600  # seconds between two messages about one bus
 
 
 def _to_resize(buses: Buses, bus: Json, mebibytes: int) -> str:
-    storage = ['--storage=durable'] if bus['storage'] == 'memory' else []
-    return buses.to_command('set', bus['name'], *storage, f'--keep-bytes={mebibytes}M')
+    storage = ["--storage=durable"] if bus["storage"] == "memory" else []
+    return buses.to_command("set", bus["name"], *storage, f"--keep-bytes={mebibytes}M")
 
 
 def describe_loss(buses: Buses, bus: Json) -> str:
-    mebibytes = max(2 * bus['keepBytes'] >> 20, RESULTS_MIB if bus['name'] == buses.results else 1)
-    return (f'bus "{bus["name"]}" is full, and drops {"results" if bus["name"] == buses.results else "events"} before their '
-            f'{bus["keepSeconds"]} s are over; to make room, run: {_to_resize(buses, bus, mebibytes)}')
+    mebibytes = max(2 * bus["keepBytes"] >> 20, RESULTS_MIB if bus["name"] == buses.results else 1)
+    return (
+        f'bus "{bus["name"]}" is full, and drops {"results" if bus["name"] == buses.results else "events"} before their '
+        f'{bus["keepSeconds"]} s are over; to make room, run: {_to_resize(buses, bus, mebibytes)}'
+    )
 
 
 def _mention_size(buses: Buses, bus: Json, least: int, usual: int) -> None:
-    room = bus['ringMaxBytes' if bus['storage'] == 'memory' else 'keepBytes']
+    room = bus["ringMaxBytes" if bus["storage"] == "memory" else "keepBytes"]
     if room < least << 20:
-        log.warning('bus "%s" has only %d MiB instead of %d MiB; an administrator can run: %s', bus['name'], room >> 20, usual,
-                    _to_resize(buses, bus, usual))
+        log.warning(
+            'bus "%s" has only %d MiB instead of %d MiB; an administrator can run: %s',
+            bus["name"],
+            room >> 20,
+            usual,
+            _to_resize(buses, bus, usual),
+        )
 
 
 def mention_queue(buses: Buses) -> None:
@@ -42,9 +49,13 @@ def mention_results(buses: Buses, expires: float | None, create: Callable[[], No
     if (bus := buses.find(bus_path(buses.results))) is None:
         return create()
     _mention_size(buses, bus, RESULTS_MIN_MIB, RESULTS_MIB)
-    if bus.get('keepSeconds', math.inf) < (expires or math.inf):
-        log.warning('bus "%s" keeps results for only %d s, which is less than result_expires; an administrator can run: %s', bus['name'],
-                    bus['keepSeconds'], buses.to_command('set', bus['name'], f'--keep-seconds={math.ceil(expires or 0)}'))
+    if bus.get("keepSeconds", math.inf) < (expires or math.inf):
+        log.warning(
+            'bus "%s" keeps results for only %d s, which is less than result_expires; an administrator can run: %s',
+            bus["name"],
+            bus["keepSeconds"],
+            buses.to_command("set", bus["name"], f"--keep-seconds={math.ceil(expires or 0)}"),
+        )
 
 
 class LossWatch:
@@ -60,8 +71,16 @@ class LossWatch:
         with contextlib.suppress(Error):
             if (bus := self.buses.find(bus_path(self.name))) is None:
                 return False
-            count = bus.get('droppedEarly', 0)
-            if count not in (0, self.n_dropped) and 'keepSeconds' in bus and time.monotonic() >= self.quiet_until:
-                log.warning('%s; it has lost %d since the start of headwayd', describe_loss(self.buses, bus), count)
+            count = bus.get("droppedEarly", 0)
+            if (
+                count not in (0, self.n_dropped)
+                and "keepSeconds" in bus
+                and time.monotonic() >= self.quiet_until
+            ):
+                log.warning(
+                    "%s; it has lost %d since the start of headwayd",
+                    describe_loss(self.buses, bus),
+                    count,
+                )
                 self.n_dropped, self.quiet_until = count, time.monotonic() + QUIET
         return True

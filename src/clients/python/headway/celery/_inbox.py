@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Where the threads that fetch messages hand them to Celery's own thread.
 
-So leases are extended and outages are bridged whatever Celery is doing, and Celery sees no lost connection, after which it
-would repeat its running tasks.
+So leases are extended and outages are bridged whatever Celery is doing, and Celery sees no lost
+connection, after which it would repeat its running tasks.
 """
 from __future__ import annotations
 
@@ -18,11 +18,14 @@ from .._types import Error, Job, Json
 class Source(Protocol):
     """Fetches the messages of one consumer."""
 
-    def begin(self) -> None: ...
+    def begin(self) -> None:
+        ...
 
-    def settle_delivery(self, delivery: Delivery, nack: Json | None) -> None: ...
+    def settle_delivery(self, delivery: Delivery, nack: Json | None) -> None:
+        ...
 
-    def request_stop(self) -> None: ...
+    def request_stop(self) -> None:
+        ...
 
 
 @dataclasses.dataclass(eq=False, slots=True)
@@ -41,7 +44,8 @@ class Inbox:
         self.changed = threading.Condition()
         self.broadcasts: collections.deque[Delivery | Error] = collections.deque()
         self.tasks: collections.deque[Delivery | Error] = collections.deque()
-        self.bell: tuple[socket.socket, socket.socket] | None = None  # its first end is readable while `is_ringing`
+        # its first end is readable while `is_ringing`
+        self.bell: tuple[socket.socket, socket.socket] | None = None
         self.is_ringing = False
 
     def open_bell(self) -> socket.socket:
@@ -61,7 +65,7 @@ class Inbox:
             (self.tasks if is_task else self.broadcasts).extend(items)
             self.changed.notify()
             if self.bell is not None and not self.is_ringing:
-                self.is_ringing = bool(self.bell[1].send(b'.'))
+                self.is_ringing = bool(self.bell[1].send(b"."))
 
     def get(self, timeout: float | None) -> Delivery | Error | None:
         with self.changed:

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A message of kombu as the data of an event.
 
-The name of the task and its arguments come first, because lists of jobs show the beginning of the data:
+The name of the task and its arguments come first, because lists of jobs show the beginning of the
+data:
 
     {"task": NAME, "args": […], "kwargs": {…}, "embed": {…}, "contentType": …, "contentEncoding": …, "headers": {…}, "properties": {…}}
 
 Any other JSON is in "body" instead, and any other format in "base64".
 
-Workers send each other all revoked ids, which need not fit into an event. Such a broadcast is sent in parts:
+Workers send each other all revoked ids, which need not fit into an event. Such a broadcast is sent
+in parts:
 
     {"part": [KEY, NUMBER, COUNT], "base64": …}
 """
@@ -27,54 +29,75 @@ from .._types import Json
 DEPTH_MAX = 32  # of JSON that is published as such, well within the limit of headwayd
 PART_BYTES, PARTS_MAX = 512 << 10, 32
 ASSEMBLIES_MAX = 16  # messages of which a consumer has only some parts
-_TASK_BODY = 'args', 'kwargs', 'embed'
+_TASK_BODY = "args", "kwargs", "embed"
 
 
 def _refuse_constant(name: str) -> None:
-    raise ValueError(f'{name} is not JSON')
+    raise ValueError(f"{name} is not JSON")
 
 
 _decoder = json.JSONDecoder(parse_constant=_refuse_constant)
 
 
 class _Data(Json):
-    arguments = ''  # the members of _TASK_BODY as kombu has encoded them, so that encode() need not do it again
+    # the members of _TASK_BODY as kombu has encoded them, so that encode() need not do it again
+    arguments = ""
 
 
 def _decode_task_body(payload: str, texts: list[str]) -> Any:
-    """Also appends the text of each of the three items to `texts`, if `payload` has the form that kombu gives it."""
+    """Also appends the text of each of the three items to `texts`, if `payload` has the form that
+    kombu gives it.
+    """
     values, end = [], 0
-    for separator in '[', ', ', ', ':
-        if not payload.startswith(separator, end) or payload[(start := end + len(separator)):start + 1] in ' \t\r\n]':
+    for separator in "[", ", ", ", ":
+        if (
+            not payload.startswith(separator, end)
+            or payload[(start := end + len(separator)) : start + 1] in " \t\r\n]"
+        ):
             break
         value, end = _decoder.raw_decode(payload, start)
         values.append(value)
         texts.append(payload[start:end])
-    if len(values) == len(_TASK_BODY) and payload[end:] == ']':
+    if len(values) == len(_TASK_BODY) and payload[end:] == "]":
         return values
     texts.clear()
     return _decoder.decode(payload)
 
 
 def _is_compact(payload: str) -> bool:
-    """kombu escapes all but ASCII, and puts a blank after each comma. Where that takes much room, encoding again is worth its time."""
-    return '\\u' not in payload and payload.count(', ') + payload.count(': ') < 64 + len(payload) // 16
+    """kombu escapes all but ASCII, and puts a blank after each comma.
+
+    Where that takes much room, encoding again is worth its time.
+    """
+    return (
+        "\\u" not in payload and payload.count(", ") + payload.count(": ") < 64 + len(payload) // 16
+    )
 
 
-def parse(payload: str | bytes, content_type: str | None, decode: Callable[[str], Any] = _decoder.decode) -> Any:
+def parse(
+    payload: str | bytes, content_type: str | None, decode: Callable[[str], Any] = _decoder.decode
+) -> Any:
     """Returns None unless `payload` is JSON that headwayd accepts."""
-    if content_type != 'application/json' or not isinstance(payload, str):
+    if content_type != "application/json" or not isinstance(payload, str):
         return None
     try:
         value = decode(payload)
-        return None if payload.count('[') + payload.count('{') > DEPTH_MAX and _is_deeper(value, DEPTH_MAX) else value
+        return (
+            None
+            if payload.count("[") + payload.count("{") > DEPTH_MAX and _is_deeper(value, DEPTH_MAX)
+            else value
+        )
     except (ValueError, RecursionError):
         return None
 
 
 def _is_deeper(value: Any, depth: int) -> bool:
-    members = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return depth < 0 or any(_is_deeper(member, depth - 1) for member in members if isinstance(member, (dict, list)))
+    members = (
+        value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    )
+    return depth < 0 or any(
+        _is_deeper(member, depth - 1) for member in members if isinstance(member, (dict, list))
+    )
 
 
 def to_bytes(payload: str | bytes) -> bytes:
@@ -85,48 +108,68 @@ def to_base64(payload: str | bytes) -> str:
     return base64.b64encode(to_bytes(payload)).decode()
 
 
-def to_data(body: str | bytes, content_type: str | None, content_encoding: str | None, headers: Json, properties: Json) -> Json:
-    task, texts = headers.get('task'), list[str]()
+def to_data(
+    body: str | bytes,
+    content_type: str | None,
+    content_encoding: str | None,
+    headers: Json,
+    properties: Json,
+) -> Json:
+    task, texts = headers.get("task"), list[str]()
     value = parse(body, content_type, lambda payload: _decode_task_body(payload, texts))
     if task is not None and isinstance(value, list) and len(value) == len(_TASK_BODY):
         content = dict(zip(_TASK_BODY, value))
     else:
-        content = {'base64': to_base64(body)} if value is None else {'body': value}
-    data = _Data({} if task is None else {'task': task}, **content, contentType=content_type, contentEncoding=content_encoding,
-                 headers=headers, properties=properties)
-    if texts and 'args' in data and isinstance(task, str) and _is_compact(str(body)):
-        data.arguments = ','.join(f'"{name}":{text}' for name, text in zip(_TASK_BODY, texts))
+        content = {"base64": to_base64(body)} if value is None else {"body": value}
+    data = _Data(
+        {} if task is None else {"task": task},
+        **content,
+        contentType=content_type,
+        contentEncoding=content_encoding,
+        headers=headers,
+        properties=properties,
+    )
+    if texts and "args" in data and isinstance(task, str) and _is_compact(str(body)):
+        data.arguments = ",".join(f'"{name}":{text}' for name, text in zip(_TASK_BODY, texts))
     return data
 
 
 def _to_body(data: Json) -> bytes:
-    if 'base64' in data:
-        return base64.b64decode(data['base64'], validate=True)
-    return json.dumps(data['body'] if 'body' in data else [data[name] for name in _TASK_BODY]).encode()
+    if "base64" in data:
+        return base64.b64decode(data["base64"], validate=True)
+    return json.dumps(
+        data["body"] if "body" in data else [data[name] for name in _TASK_BODY]
+    ).encode()
 
 
 def compress(data: Json) -> Json:
     """As with Celery's option compression="zlib", so that every worker can read it."""
-    if 'headers' not in data or data['headers'].get('compression'):
+    if "headers" not in data or data["headers"].get("compression"):
         return data
-    rest = {name: value for name, value in data.items() if name not in ('body', 'base64', *_TASK_BODY)}
-    return {**rest, 'base64': to_base64(zlib.compress(_to_body(data))), 'headers': {**data['headers'], 'compression': 'application/x-gzip'}}
+    rest = {
+        name: value for name, value in data.items() if name not in ("body", "base64", *_TASK_BODY)
+    }
+    return {
+        **rest,
+        "base64": to_base64(zlib.compress(_to_body(data))),
+        "headers": {**data["headers"], "compression": "application/x-gzip"},
+    }
 
 
 def encode(envelope: Json) -> bytes:
     """Headers can have the types that kombu adds to JSON, such as datetime."""
-    if arguments := getattr(envelope.get('data'), 'arguments', ''):
-        envelope = {**envelope, 'data': {**envelope['data'], **dict.fromkeys(_TASK_BODY, 0)}}
-    text: str = kombu.utils.json.dumps(envelope, ensure_ascii=False, separators=(',', ':'))
+    if arguments := getattr(envelope.get("data"), "arguments", ""):
+        envelope = {**envelope, "data": {**envelope["data"], **dict.fromkeys(_TASK_BODY, 0)}}
+    text: str = kombu.utils.json.dumps(envelope, ensure_ascii=False, separators=(",", ":"))
     if arguments:
         # Only the topic and the name of the task come before, and a quote in a string is escaped.
         text = text.replace('"args":0,"kwargs":0,"embed":0', arguments, 1)
-    return text.encode(errors='backslashreplace')
+    return text.encode(errors="backslashreplace")
 
 
 def is_task(data: Json) -> bool:
     """With task_protocol=1, the name of the task is only in the body."""
-    return 'task' in data or {'correlation_id', 'reply_to'} <= data['properties'].keys()
+    return "task" in data or {"correlation_id", "reply_to"} <= data["properties"].keys()
 
 
 def split(data: Json, key: str) -> list[Json]:
@@ -134,8 +177,10 @@ def split(data: Json, key: str) -> list[Json]:
     starts = range(0, len(whole), PART_BYTES)
     if is_task(data) or not 1 < len(starts) <= PARTS_MAX:
         return [data]
-    return [{'part': [key, number, len(starts)], 'base64': to_base64(whole[start:start + PART_BYTES])}
-            for number, start in enumerate(starts)]
+    return [
+        {"part": [key, number, len(starts)], "base64": to_base64(whole[start : start + PART_BYTES])}
+        for number, start in enumerate(starts)
+    ]
 
 
 class Assembler:
@@ -144,13 +189,13 @@ class Assembler:
 
     def add(self, data: Any) -> Any:
         """Returns the data of a whole message, or None."""
-        if not isinstance(data, dict) or 'part' not in data:
+        if not isinstance(data, dict) or "part" not in data:
             return data
         try:
-            key, number, count = data['part']
-            parts = [*self.parts.pop(key, ()), base64.b64decode(data['base64'])]
+            key, number, count = data["part"]
+            parts = [*self.parts.pop(key, ()), base64.b64decode(data["base64"])]
             if len(parts) == count:
-                return json.loads(b''.join(parts))
+                return json.loads(b"".join(parts))
         except (LookupError, TypeError, ValueError, RecursionError):
             return None
         if number == len(parts) - 1 and len(parts) < PARTS_MAX:
@@ -159,7 +204,10 @@ class Assembler:
 
 
 class Message(kombu.message.Message):
-    """`failure` says why it could not be decoded. Celery acknowledges such a message, which must not count as done."""
+    """`failure` says why it could not be decoded.
+
+    Celery acknowledges such a message, which must not count as done.
+    """
 
     failure: Exception | None = None
 
@@ -167,13 +215,23 @@ class Message(kombu.message.Message):
         """Raises ValueError if `data` is not a message."""
         try:
             body = _to_body(data)
-            headers, properties = kombu.utils.json.loads(json.dumps([{**data['headers']}, {**data['properties']}]))
-            super().__init__(body, tag, data['contentType'], data['contentEncoding'],
-                             {**properties['delivery_info'], 'redelivered': is_redelivered}, properties, headers, channel=channel)
+            headers, properties = kombu.utils.json.loads(
+                json.dumps([{**data["headers"]}, {**data["properties"]}])
+            )
+            super().__init__(
+                body,
+                tag,
+                data["contentType"],
+                data["contentEncoding"],
+                {**properties["delivery_info"], "redelivered": is_redelivered},
+                properties,
+                headers,
+                channel=channel,
+            )
         except Exception as error:  # the hooks of kombu for its types can raise anything
-            cause = f'it has no member {error}' if isinstance(error, KeyError) else repr(error)
-            cause = cause if isinstance(data, dict) else 'it is no object'
-            raise ValueError(f'the event is not a Celery message: {cause}') from None
+            cause = f"it has no member {error}" if isinstance(error, KeyError) else repr(error)
+            cause = cause if isinstance(data, dict) else "it is no object"
+            raise ValueError(f"the event is not a Celery message: {cause}") from None
         if self.errors:
             self.failure = self.errors[0][1]
 

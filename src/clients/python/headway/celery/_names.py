@@ -1,75 +1,99 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The topics and groups for Celery's names, which can be any text. Different names never get the same one."""
+"""The topics and groups for Celery's names, which can be any text.
+
+Different names never get the same one.
+"""
 from __future__ import annotations
 
 import functools
 import hashlib
 import re
 
-UNLOCK_TASK = 'celery.chord_unlock'
+UNLOCK_TASK = "celery.chord_unlock"
 KEY_WORDS_MAX = 4  # of a routing key that are in the topic of a broadcast
 
 
 def _to_bytes(text: str) -> bytes:
-    return text.encode(errors='surrogatepass')
+    return text.encode(errors="surrogatepass")
 
 
 def _escape(match: re.Match[str]) -> str:
-    return ''.join(f'%{byte:02X}' for byte in _to_bytes(match[0]))
+    return "".join(f"%{byte:02X}" for byte in _to_bytes(match[0]))
 
 
 def _hash(text: str) -> str:
-    return '~' + hashlib.sha256(_to_bytes(text)).hexdigest()[:32]
+    return "~" + hashlib.sha256(_to_bytes(text)).hexdigest()[:32]
 
 
 def to_segment(text: str, max_bytes: int = 96) -> str:
     """Percent-encodes what a segment cannot have. The end of a long text is replaced by a hash."""
-    escaped = re.sub(r'[^\w@:=+,/-]', _escape, text) or '%'
-    escaped = '%68eadway' if escaped == 'headway' else escaped  # a topic cannot begin with it
-    return escaped if len(escaped.encode()) <= max_bytes else escaped.encode()[:max_bytes - 33].decode(errors='ignore') + _hash(text)
+    escaped = re.sub(r"[^\w@:=+,/-]", _escape, text) or "%"
+    escaped = "%68eadway" if escaped == "headway" else escaped  # a topic cannot begin with it
+    return (
+        escaped
+        if len(escaped.encode()) <= max_bytes
+        else escaped.encode()[: max_bytes - 33].decode(errors="ignore") + _hash(text)
+    )
 
 
 def to_group(queue: str) -> str:
-    if re.fullmatch(r'[A-Za-z0-9_][A-Za-z0-9._-]{0,63}', queue):
+    if re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,63}", queue):
         return queue
-    return re.sub(r'[^A-Za-z0-9_]', '_', queue)[:31] + _hash(queue)
+    return re.sub(r"[^A-Za-z0-9_]", "_", queue)[:31] + _hash(queue)
 
 
 def to_task_pattern(queue: str) -> str:
-    return f'{to_segment(queue)}.*'
+    return f"{to_segment(queue)}.*"
 
 
 @functools.lru_cache(maxsize=1024)
 def to_task_topic(queue: str, key: str) -> str:
     """The dots of a key such as "shop.tasks.send" stay, so that patterns can select a module."""
-    is_dotted = len(key) <= 150 and re.fullmatch(r'[\w-]+(\.[\w-]+){1,15}', key, re.ASCII)
-    return f'{to_segment(queue)}.{key if is_dotted else to_segment(key, 150)}'
+    is_dotted = len(key) <= 150 and re.fullmatch(r"[\w-]+(\.[\w-]+){1,15}", key, re.ASCII)
+    return f"{to_segment(queue)}.{key if is_dotted else to_segment(key, 150)}"
 
 
 def to_held_topic(topic: str) -> str:
-    """Tasks that workers will postpone must take neither the turns nor the room of the due tasks of their tenant."""
-    return f'{topic}.%held'
+    """Tasks that workers will postpone must take neither the turns nor the room of the due tasks of
+    their tenant.
+    """
+    return f"{topic}.%held"
 
 
 def to_broadcast_topic(exchange: str, key: str) -> str:
-    return '.'.join([to_segment(exchange, 64), *(to_segment(word, 44) for word in key.split('.')[:KEY_WORDS_MAX])])
+    return ".".join(
+        [
+            to_segment(exchange, 64),
+            *(to_segment(word, 44) for word in key.split(".")[:KEY_WORDS_MAX]),
+        ]
+    )
 
 
 def to_broadcast_pattern(exchange: str, kind: str, binding: str) -> str:
     """Covers at least the keys that is_routed() accepts."""
-    words = binding.split('.')
-    wildcards = [0] if kind == 'fanout' else [index for index, word in enumerate(words) if kind == 'topic' and word in ('*', '#')]
+    words = binding.split(".")
+    wildcards = (
+        [0]
+        if kind == "fanout"
+        else [index for index, word in enumerate(words) if kind == "topic" and word in ("*", "#")]
+    )
     if not wildcards:
         return to_broadcast_topic(exchange, binding)
     # "#" can also stand for no word, whereas the last "*" of a pattern needs one.
-    n_fixed = min(wildcards[0] - (set(words[wildcards[0]:]) == {'#'}), KEY_WORDS_MAX - 1)
+    n_fixed = min(wildcards[0] - (set(words[wildcards[0] :]) == {"#"}), KEY_WORDS_MAX - 1)
     return f'{to_broadcast_topic(exchange, ".".join(words[:n_fixed])) if n_fixed > 0 else to_segment(exchange, 64)}.*'
 
 
 def is_routed(kind: str, binding: str, key: str) -> bool:
     """Whether an exchange of that kind passes `key` on to a queue with this binding, as in AMQP."""
-    if kind != 'topic':
-        return kind == 'fanout' or binding == key
-    wildcards = {'*': r'\.[^.]*', '#': r'(\..*)?'}
-    return re.fullmatch(''.join(wildcards.get(word, re.escape(f'.{word}')) for word in binding.split('.')), f'.{key}',
-                        re.DOTALL) is not None
+    if kind != "topic":
+        return kind == "fanout" or binding == key
+    wildcards = {"*": r"\.[^.]*", "#": r"(\..*)?"}
+    return (
+        re.fullmatch(
+            "".join(wildcards.get(word, re.escape(f".{word}")) for word in binding.split(".")),
+            f".{key}",
+            re.DOTALL,
+        )
+        is not None
+    )

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A worker waits for headwayd when it has something to deliver, because nobody else would repeat the next step of a chain."""
+"""A worker waits for headwayd when it has something to deliver, because nobody else would repeat
+the next step of a chain.
+"""
 # mypy: disable-error-code="import"
 from __future__ import annotations
 
@@ -17,32 +19,34 @@ import celery
 from .._protocol import Backoff, is_temporary
 from .._types import Error, log
 
-T = TypeVar('T')
+T = TypeVar("T")
 
-STOP_GRACE = 20  # seconds for which a stopping worker still waits, since a deploy may restart headwayd too
+# seconds for which a stopping worker still waits, since a deploy may restart headwayd too
+STOP_GRACE = 20
 
-_is_reporting = contextvars.ContextVar('headway_is_reporting', default=False)
+_is_reporting = contextvars.ContextVar("headway_is_reporting", default=False)
 
 
 class WorkerLife:
     """Tells all processes of a worker when it was asked to stop. Celery tells only the main one."""
 
     def __init__(self) -> None:
-        self.shared: mmap.mmap | None = None  # the monotonic time of the request; None outside a worker
+        # the monotonic time of the request; None outside a worker
+        self.shared: mmap.mmap | None = None
         self.main_pid = 0
         self.outage_began = math.inf
 
     def begin(self) -> None:
         self.shared, self.main_pid = mmap.mmap(-1, 8), os.getpid()
-        struct.pack_into('d', self.shared, 0, math.inf)
+        struct.pack_into("d", self.shared, 0, math.inf)
 
     def stop(self) -> None:
         if self.shared is not None and self._get_stop_time() == math.inf:
-            struct.pack_into('d', self.shared, 0, time.monotonic())
+            struct.pack_into("d", self.shared, 0, time.monotonic())
 
     def _get_stop_time(self) -> float:
         assert self.shared is not None
-        return float(struct.unpack_from('d', self.shared)[0])
+        return float(struct.unpack_from("d", self.shared)[0])
 
     def _has_main_process(self) -> bool:
         try:
@@ -72,7 +76,7 @@ class WorkerLife:
                     self.outage_began = math.inf
                     raise
                 if self.outage_began == math.inf and error.status != 429:
-                    log.warning('%s; trying again until headwayd is back', error)
+                    log.warning("%s; trying again until headwayd is back", error)
                 self.outage_began = min(self.outage_began, time.monotonic())
                 if not self._has_main_process():
                     self.stop()
@@ -89,7 +93,9 @@ worker_life = WorkerLife()
 
 @contextlib.contextmanager
 def reporting() -> Iterator[None]:
-    """The main process of a worker stores the state of a task that was killed or revoked, and is in no task then."""
+    """The main process of a worker stores the state of a task that was killed or revoked, and is in
+    no task then.
+    """
     token = _is_reporting.set(True)
     try:
         yield

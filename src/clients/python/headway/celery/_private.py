@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Everything that this package uses of Celery and kombu beyond their documented interfaces.
 
-Importing it checks that all of it is there, so that a new version fails at once and by name, and not in the middle of a task.
+Importing it checks that all of it is there, so that a new version fails at once and by name, and
+not in the middle of a task.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -18,47 +19,63 @@ from .._types import Json
 
 # An override of a name that Celery has dropped would have no effect, and cause no error.
 BACKEND_OVERRIDES = (
-    'add_pending_result', 'add_to_chord', 'apply_chord', 'as_uri', 'delete', 'get',
-    'get_key_for_group', 'get_key_for_task', 'iter_native', 'mark_as_failure', 'mark_as_revoked',
-    'mget', 'on_chord_part_return', 'set', 'set_chord_size', 'store_result', 'supports_autoexpire',
-    'supports_native_join', 'wait_for', 'wait_for_pending',
+    "add_pending_result",
+    "add_to_chord",
+    "apply_chord",
+    "as_uri",
+    "delete",
+    "get",
+    "get_key_for_group",
+    "get_key_for_task",
+    "iter_native",
+    "mark_as_failure",
+    "mark_as_revoked",
+    "mget",
+    "on_chord_part_return",
+    "set",
+    "set_chord_size",
+    "store_result",
+    "supports_autoexpire",
+    "supports_native_join",
+    "wait_for",
+    "wait_for_pending",
 )
-TRANSPORT_OVERRIDES = 'can_parse_url', 'close_connection', 'register_with_event_loop'
+TRANSPORT_OVERRIDES = "can_parse_url", "close_connection", "register_with_event_loop"
 
 NAMES = (
-    *(f'celery.backends.base:KeyValueStoreBackend.{name}' for name in BACKEND_OVERRIDES),
-    *(f'kombu.transport.base:Transport.{name}' for name in TRANSPORT_OVERRIDES),
-    'celery._state:_get_active_apps',
-    'celery.backends.base:KeyValueStoreBackend._ensure_not_eager',
-    'celery.backends.base:KeyValueStoreBackend.chord_error_from_stack',
-    'celery.result:AsyncResult._maybe_set_cache',
-    'celery.result:AsyncResult()._cache',
-    'celery.result:AsyncResult().on_ready.listeners',
-    'celery.result:GroupResult.supports_native_join',
-    'kombu.asynchronous.hub:Hub.call_soon',
-    'kombu.message:Message.decode',
-    'kombu.transport.base:StdChannel.after_reply_message_received',
+    *(f"celery.backends.base:KeyValueStoreBackend.{name}" for name in BACKEND_OVERRIDES),
+    *(f"kombu.transport.base:Transport.{name}" for name in TRANSPORT_OVERRIDES),
+    "celery._state:_get_active_apps",
+    "celery.backends.base:KeyValueStoreBackend._ensure_not_eager",
+    "celery.backends.base:KeyValueStoreBackend.chord_error_from_stack",
+    "celery.result:AsyncResult._maybe_set_cache",
+    "celery.result:AsyncResult()._cache",
+    "celery.result:AsyncResult().on_ready.listeners",
+    "celery.result:GroupResult.supports_native_join",
+    "kombu.asynchronous.hub:Hub.call_soon",
+    "kombu.message:Message.decode",
+    "kombu.transport.base:StdChannel.after_reply_message_received",
 )
 # A publisher does not import these modules.
 WORKER_NAMES = (
-    'celery.app.builtins:add_unlock_chord_task',
-    'celery.concurrency:get_implementation',
-    'celery.worker.consumer:Gossip.compatible_transports',
-    'celery.worker.consumer:Mingle.compatible_transports',
-    'celery.worker.state:revoked.add',
+    "celery.app.builtins:add_unlock_chord_task",
+    "celery.concurrency:get_implementation",
+    "celery.worker.consumer:Gossip.compatible_transports",
+    "celery.worker.consumer:Mingle.compatible_transports",
+    "celery.worker.state:revoked.add",
 )
 
 
 def _get_member(owner: Any, name: str) -> Any:
     """Only an instance has some attributes. It must not make Celery create its default app."""
-    if name == 'AsyncResult()':
-        return owner.AsyncResult('', app=types.SimpleNamespace(backend=None))
+    if name == "AsyncResult()":
+        return owner.AsyncResult("", app=types.SimpleNamespace(backend=None))
     return getattr(owner, name)
 
 
 def _find(name: str) -> Any:
-    module, _, path = name.partition(':')
-    return functools.reduce(_get_member, path.split('.'), importlib.import_module(module))
+    module, _, path = name.partition(":")
+    return functools.reduce(_get_member, path.split("."), importlib.import_module(module))
 
 
 def check(names: tuple[str, ...]) -> None:
@@ -66,15 +83,17 @@ def check(names: tuple[str, ...]) -> None:
         try:
             _find(name)
         except (AttributeError, ImportError):
-            raise ImportError(f'headway.celery does not work with Celery {celery.__version__}, which lacks {name.replace(":", ".")}; '
-                              'install a newer headway-client, or an older Celery') from None
+            raise ImportError(
+                f'headway.celery does not work with Celery {celery.__version__}, which lacks {name.replace(":", ".")}; '
+                "install a newer headway-client, or an older Celery"
+            ) from None
 
 
 check(NAMES)
 
 
 def list_apps() -> list[Any]:
-    return list(_find('celery._state:_get_active_apps')())
+    return list(_find("celery._state:_get_active_apps")())
 
 
 def warn_if_eager(backend: Any) -> None:
@@ -97,26 +116,36 @@ def has_listeners(promise: Any) -> bool:
 
 
 def has_callbacks(result: Any) -> bool:
-    """Every group listens to its members with a barrier, which has an effect only with an asynchronous backend."""
-    return any(listener and not isinstance(listener, vine.barrier) for listener in result.on_ready.listeners)
+    """Every group listens to its members with a barrier, which has an effect only with an
+    asynchronous backend.
+    """
+    return any(
+        listener and not isinstance(listener, vine.barrier)
+        for listener in result.on_ready.listeners
+    )
 
 
 def revoke_in_this_worker(task_id: str) -> None:
-    _find('celery.worker.state:revoked').add(task_id)
+    _find("celery.worker.state:revoked").add(task_id)
 
 
 def allow_talk_between_workers(driver_type: str) -> None:
-    """Celery does this only on brokers that it knows. Without it, a new worker would run the tasks that were revoked before."""
-    for name in 'Gossip', 'Mingle':
-        step = _find(f'celery.worker.consumer:{name}')
+    """Celery does this only on brokers that it knows.
+
+    Without it, a new worker would run the tasks that were revoked before.
+    """
+    for name in "Gossip", "Mingle":
+        step = _find(f"celery.worker.consumer:{name}")
         step.compatible_transports = {*step.compatible_transports, driver_type}
 
 
 def notice_calls(loop: Any, wake: Callable[[], None]) -> Callable[[], None]:
-    """Celery acknowledges through call_soon(). From a thread or a timer, the loop would notice that only after seconds.
+    """Celery acknowledges through call_soon(). From a thread or a timer, the loop would notice that
+    only after seconds.
 
     Returns the function that undoes this.
     """
+
     def call_soon(*arguments: Any) -> Any:
         result = type(loop).call_soon(loop, *arguments)
         wake()

@@ -23,15 +23,21 @@ from ._outages import worker_life
 from ._revocations import SENT_AT
 
 RATE_WAIT = 10  # seconds for which a publish waits for a rate limit
-ROOM_WAIT = 30  # seconds for which a task waits for room in a full queue; with no end, all workers could wait for each other
+# seconds for which a task waits for room in a full queue; with no end, all workers could wait for
+# each other
+ROOM_WAIT = 30
 
-_fixed_keys: contextvars.ContextVar[Iterator[str] | None] = contextvars.ContextVar('headway_fixed_keys', default=None)
+_fixed_keys: contextvars.ContextVar[Iterator[str] | None] = contextvars.ContextVar(
+    "headway_fixed_keys", default=None
+)
 
 
 @contextlib.contextmanager
 def publishing_once(key: str) -> Iterator[None]:
-    """If this block runs again with the same `key`, as after a crash, it publishes only the tasks that are still missing."""
-    token = _fixed_keys.set(f'{key}.{number}' for number in itertools.count())
+    """If this block runs again with the same `key`, as after a crash, it publishes only the tasks
+    that are still missing.
+    """
+    token = _fixed_keys.set(f"{key}.{number}" for number in itertools.count())
     try:
         yield
     finally:
@@ -39,19 +45,26 @@ def publishing_once(key: str) -> Iterator[None]:
 
 
 def _is_retry(data: Json) -> bool:
-    return worker_life.is_in_task() and _delays.find_header(data, 'id') == celery.current_task.request.id
+    return (
+        worker_life.is_in_task()
+        and _delays.find_header(data, "id") == celery.current_task.request.id
+    )
 
 
 def _find_lane(data: Json, fair_by: str | None) -> str:
     """Celery 5.2 leaves the headers of an application out of a retry."""
-    if _delays.find_header(data, 'task') == UNLOCK_TASK:
+    if _delays.find_header(data, "task") == UNLOCK_TASK:
         return UNLOCK_TASK
     if fair_by is None:
-        return 'all'
-    if data['headers'].get(fair_by) is None and _is_retry(data) and (tenant := vars(celery.current_task.request).get(fair_by)) is not None:
-        data['headers'][fair_by] = tenant
-    tenant = data['headers'].get(fair_by)
-    return str(data.get('task', 'all') if tenant is None else tenant)
+        return "all"
+    if (
+        data["headers"].get(fair_by) is None
+        and _is_retry(data)
+        and (tenant := vars(celery.current_task.request).get(fair_by)) is not None
+    ):
+        data["headers"][fair_by] = tenant
+    tenant = data["headers"].get(fair_by)
+    return str(data.get("task", "all") if tenant is None else tenant)
 
 
 class Publication:
@@ -59,38 +72,62 @@ class Publication:
 
     def __init__(self, is_task: bool) -> None:
         keys = _fixed_keys.get() if is_task else None
-        self.key, self.is_key_fixed = os.urandom(16).hex() if keys is None else next(keys), keys is not None
+        self.key, self.is_key_fixed = (
+            os.urandom(16).hex() if keys is None else next(keys),
+            keys is not None,
+        )
         self.began_at = time.time()
         self.is_compressed = False
         self.is_scheduled: dict[str, bool] = {}  # by queue
-        self.caveat = ''  # what earlier attempts have done, for the message of a later error
+        self.caveat = ""  # what earlier attempts have done, for the message of a later error
         self.has_stored_revocation = False
 
     def describe_effects(self) -> str:
-        return self.caveat + ('; the revocation has been stored, and applies to delayed tasks' if self.has_stored_revocation else '')
+        return self.caveat + (
+            "; the revocation has been stored, and applies to delayed tasks"
+            if self.has_stored_revocation
+            else ""
+        )
 
     def _post(self, buses: Buses, bus: str, envelope: Json, number: int) -> Json:
         deadline = time.monotonic() + RATE_WAIT
         while True:
-            body = encode({**envelope, 'data': compress(envelope['data'])} if self.is_compressed else envelope)
+            body = encode(
+                {**envelope, "data": compress(envelope["data"])} if self.is_compressed else envelope
+            )
             try:
-                answer: Json = buses.send(Request('POST', f'{bus_path(bus)}/events', body, {'Idempotency-Key': f'{self.key}.{number}'},
-                                                  TIMEOUT)).json()
+                answer: Json = buses.send(
+                    Request(
+                        "POST",
+                        f"{bus_path(bus)}/events",
+                        body,
+                        {"Idempotency-Key": f"{self.key}.{number}"},
+                        TIMEOUT,
+                    )
+                ).json()
                 return answer
             except Error as error:
                 if error.in_doubt:
-                    self.caveat = '; the message may have been published'
-                if error.code == 'key_reused' and self.is_key_fixed:
+                    self.caveat = "; the message may have been published"
+                if error.code == "key_reused" and self.is_key_fixed:
                     return {}
                 if error.status == 413 and not self.is_compressed:
                     self.is_compressed = True
                     continue
                 if error.status == 413:
-                    error.args = (buses.explain_size('message', len(body), error),)
-                if error.code == 'bus_full':
-                    error.args = (f'{error}; to make room, run: {buses.to_command("set", bus, "--keep-bytes=SIZE")}',)
-                awaits_room = error.code == 'bus_full' and worker_life.is_in_task() and time.time() < self.began_at + ROOM_WAIT
-                if not awaits_room and (error.code != 'rate_limited' or time.monotonic() > deadline):
+                    error.args = (buses.explain_size("message", len(body), error),)
+                if error.code == "bus_full":
+                    error.args = (
+                        f'{error}; to make room, run: {buses.to_command("set", bus, "--keep-bytes=SIZE")}',
+                    )
+                awaits_room = (
+                    error.code == "bus_full"
+                    and worker_life.is_in_task()
+                    and time.time() < self.began_at + ROOM_WAIT
+                )
+                if not awaits_room and (
+                    error.code != "rate_limited" or time.monotonic() > deadline
+                ):
                     raise
                 time.sleep(error.retry_after or 0.1)
 
@@ -98,41 +135,55 @@ class Publication:
         if not buses.has_control:
             buses.find_control_position()
         for number, part in enumerate(split(data, self.key)):
-            self._post(buses, buses.control, {'topic': to_broadcast_topic(exchange, routing_key), 'data': part}, number)
+            self._post(
+                buses,
+                buses.control,
+                {"topic": to_broadcast_topic(exchange, routing_key), "data": part},
+                number,
+            )
 
     def _schedule(self, buses: Buses, envelope: Json, number: int) -> bool:
         """Returns False if the schedule does not take it."""
         try:
-            if 'tokenExpiresAt' in self._post(buses, buses.tasks, envelope, number):
-                warn_once('the token expires before a delayed task is due; renew it in time, or the task will not run')
+            if "tokenExpiresAt" in self._post(buses, buses.tasks, envelope, number):
+                warn_once(
+                    "the token expires before a delayed task is due; renew it in time, or the task will not run"
+                )
         except Error as error:
-            if error.code not in ('quota_exceeded', 'invalid_option') or error.details.get('scope') == 'connection':
+            if (
+                error.code not in ("quota_exceeded", "invalid_option")
+                or error.details.get("scope") == "connection"
+            ):
                 raise
             return False
         return True
 
-    def _delay(self, buses: Buses, queue: str, group: Json, envelope: Json, due_ms: int, number: int) -> None:
+    def _delay(
+        self, buses: Buses, queue: str, group: Json, envelope: Json, due_ms: int, number: int
+    ) -> None:
         """A retry takes the place of its task, and a refusal would end that for good."""
-        envelope['data']['properties'][SENT_AT] = int(self.began_at)
+        envelope["data"]["properties"][SENT_AT] = int(self.began_at)
         if self.is_scheduled.setdefault(queue, _delays.suits_schedule(group, due_ms)):
-            self.is_scheduled[queue] = self._schedule(buses, {**envelope, 'at': due_ms}, number)
+            self.is_scheduled[queue] = self._schedule(buses, {**envelope, "at": due_ms}, number)
         if not self.is_scheduled[queue]:
-            if not self.caveat and not _is_retry(envelope['data']):
+            if not self.caveat and not _is_retry(envelope["data"]):
                 _delays.check_room(buses, group, due_ms)
-            self._post(buses, buses.tasks, {**envelope, 'topic': to_held_topic(envelope['topic'])}, number)
+            self._post(
+                buses, buses.tasks, {**envelope, "topic": to_held_topic(envelope["topic"])}, number
+            )
 
     def enqueue(self, buses: Buses, queues: list[str], ordering: Ordering, data: Json) -> None:
         lane, due_ms = _find_lane(data, ordering.fair_by), _delays.find_due_ms(data)
-        priority = ordering.to_job_priority(data['properties']['priority'])
+        priority = ordering.to_job_priority(data["properties"]["priority"])
         groups = [buses.verify_group(queue) for queue in queues]
         for number, (queue, group) in enumerate(zip(queues, groups), 1):
-            envelope: Json = {'topic': to_task_topic(queue, lane), 'data': data}
-            if priority and 'postponed' in group:
-                envelope['priority'] = priority
+            envelope: Json = {"topic": to_task_topic(queue, lane), "data": data}
+            if priority and "postponed" in group:
+                envelope["priority"] = priority
             elif priority:
-                warn_once('this headwayd ignores the priority of a task; upgrade it to 0.5')
+                warn_once("this headwayd ignores the priority of a task; upgrade it to 0.5")
             if due_ms is None:
                 self._post(buses, buses.tasks, envelope, number)
             else:
                 self._delay(buses, queue, group, envelope, due_ms, number)
-            self.caveat = f'; the message has been published to the queues {queues[:number]}'
+            self.caveat = f"; the message has been published to the queues {queues[:number]}"

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Revocations are kept on a bus of their own, because a delayed task reaches a worker only when it is due.
+"""Revocations are kept on a bus of their own, because a delayed task reaches a worker only when it
+is due.
 
-By then, workers may have restarted or forgotten the command. Each is an event on the topic task.ID or stamp.HEADER.VALUE.
+By then, workers may have restarted or forgotten the command. Each is an event on the topic task.ID
+or stamp.HEADER.VALUE.
 """
 from __future__ import annotations
 
@@ -15,8 +17,9 @@ from ._buses import Buses, in_batches
 from ._delays import find_header
 from ._names import to_segment
 
-SENT_AT = 'headway_sent_at'  # a property of a delayed task, in seconds since 1970
-MEMORY = 3 * 3600  # seconds for which Celery's workers also apply a revocation to tasks that are sent after it
+SENT_AT = "headway_sent_at"  # a property of a delayed task, in seconds since 1970
+# seconds for which Celery's workers also apply a revocation to tasks that are sent after it
+MEMORY = 3 * 3600
 EVENTS_MAX = 1000  # in one publish
 REFUSAL_PAUSE = 60  # seconds
 
@@ -24,12 +27,20 @@ _refused_until: dict[Buses, float] = {}
 
 
 def _to_list(value: Any) -> list[Any]:
-    return list(value) if isinstance(value, (list, tuple, set)) else [] if value is None else [value]
+    return (
+        list(value) if isinstance(value, (list, tuple, set)) else [] if value is None else [value]
+    )
 
 
 def _to_topics(task_ids: Any, stamps: Iterable[tuple[Any, Any]]) -> list[str]:
-    return [*(f'task.{to_segment(str(task_id))}' for task_id in _to_list(task_ids)),
-            *(f'stamp.{to_segment(str(name))}.{to_segment(str(value))}' for name, values in stamps for value in _to_list(values))]
+    return [
+        *(f"task.{to_segment(str(task_id))}" for task_id in _to_list(task_ids)),
+        *(
+            f"stamp.{to_segment(str(name))}.{to_segment(str(value))}"
+            for name, values in stamps
+            for value in _to_list(values)
+        ),
+    ]
 
 
 def _may_have_other_machines(buses: Buses) -> bool:
@@ -42,25 +53,34 @@ def _find_bus(buses: Buses) -> bool:
     bus = buses.find_optional(buses.revoked)
     # The check for a warning must not keep a revocation from being stored.
     with contextlib.suppress(Error):
-        if bus is not None and bus['storage'] != 'cluster' and _may_have_other_machines(buses):
-            warn_once(f'bus "{buses.revoked}" is local, so a delayed task that was revoked on one machine may run on another; close '
-                      f'it if the cluster has one of that name, or else run: {buses.to_command("set", buses.revoked, "--storage=cluster")}')
+        if bus is not None and bus["storage"] != "cluster" and _may_have_other_machines(buses):
+            warn_once(
+                f'bus "{buses.revoked}" is local, so a delayed task that was revoked on one machine may run on another; close '
+                f'it if the cluster has one of that name, or else run: {buses.to_command("set", buses.revoked, "--storage=cluster")}'
+            )
     return bus is not None
 
 
 def record(buses: Buses, method: object, arguments: Json) -> bool:
     """Returns whether the command for the workers is a revocation, and has been stored."""
-    if method == 'revoke':
-        topics = _to_topics(arguments.get('task_id'), ())
-    elif method == 'revoke_by_stamped_headers':
-        headers = arguments.get('headers') or {}
-        topics = _to_topics(None, headers.items() if isinstance(headers, dict) else (text.partition('=')[::2] for text in headers))
+    if method == "revoke":
+        topics = _to_topics(arguments.get("task_id"), ())
+    elif method == "revoke_by_stamped_headers":
+        headers = arguments.get("headers") or {}
+        topics = _to_topics(
+            None,
+            headers.items()
+            if isinstance(headers, dict)
+            else (text.partition("=")[::2] for text in headers),
+        )
     else:
         return False
     if topics and _find_bus(buses):
         with buses.using_optional(buses.revoked):
             for first in range(0, len(topics), EVENTS_MAX):
-                buses.publish_all(buses.revoked, [(topic, None) for topic in topics[first:first + EVENTS_MAX]])
+                buses.publish_all(
+                    buses.revoked, [(topic, None) for topic in topics[first : first + EVENTS_MAX]]
+                )
             return True
     return False
 
@@ -69,19 +89,32 @@ def is_revoked(buses: Buses, data: Json) -> bool:
     """Raises only temporary errors."""
     if time.monotonic() < _refused_until.get(buses, 0):
         return False
-    stamps, properties = find_header(data, 'stamps'), data.get('properties')
+    stamps, properties = find_header(data, "stamps"), data.get("properties")
     sent_at = properties.get(SENT_AT) if isinstance(properties, dict) else None
     since_ms = (sent_at - MEMORY) * 1000 if isinstance(sent_at, (int, float)) else 0
     try:
         # A machine that has not joined the bus answers as if nothing had ever been revoked.
         if buses.is_in_cluster(buses.revoked):
             _find_bus(buses)
-        pages = (buses.read_page(buses.revoked, topic=topics, last=1)
-                 for topics in in_batches(_to_topics(find_header(data, 'id'), stamps.items() if isinstance(stamps, dict) else ())))
-        return any(event['_meta']['serverTimestamp'] >= since_ms for page in pages if page for event in page['events'])
+        pages = (
+            buses.read_page(buses.revoked, topic=topics, last=1)
+            for topics in in_batches(
+                _to_topics(
+                    find_header(data, "id"), stamps.items() if isinstance(stamps, dict) else ()
+                )
+            )
+        )
+        return any(
+            event["_meta"]["serverTimestamp"] >= since_ms
+            for page in pages
+            if page
+            for event in page["events"]
+        )
     except Error as error:
         if is_temporary(error):
             raise
         _refused_until[buses] = time.monotonic() + REFUSAL_PAUSE
-        warn_once(f'a delayed task that was revoked may run all the same, because bus "{buses.revoked}" cannot be read: {error}')
+        warn_once(
+            f'a delayed task that was revoked may run all the same, because bus "{buses.revoked}" cannot be read: {error}'
+        )
         return False

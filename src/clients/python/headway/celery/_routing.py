@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Exchanges and bindings, which headwayd does not have.
 
-The publisher decides which lasting queues get a message, by the bindings that it knows. A transient queue, which is
-exclusive or deleted with its consumer, needs no such knowledge: it subscribes to the exchange on the control bus.
+The publisher decides which lasting queues get a message, by the bindings that it knows. A transient
+queue, which is exclusive or deleted with its consumer, needs no such knowledge: it subscribes to
+the exchange on the control bus.
 """
 from __future__ import annotations
 
@@ -27,16 +28,23 @@ class Routes:
         self.has_settings = False
 
     def _add_settings(self) -> None:
-        """A publisher declares at most one of its task_queues, and kombu does not tell a transport about the application."""
+        """A publisher declares at most one of its task_queues, and kombu does not tell a transport
+        about the application.
+        """
         for app in list_apps():
-            if (app.configured and str(app.conf.broker_write_url).startswith('headway')
-                    and (app.conf.broker_transport_options.get('bus') or 'celery') == self.bus):
+            if (
+                app.configured
+                and str(app.conf.broker_write_url).startswith("headway")
+                and (app.conf.broker_transport_options.get("bus") or "celery") == self.bus
+            ):
                 for queue in list(app.amqp.queues.values()):
                     self.is_transient.setdefault(queue.name, queue.auto_delete or queue.exclusive)
                     for binding in (queue, *queue.bindings):
                         if binding.exchange and binding.exchange.name:
                             self.kinds.setdefault(binding.exchange.name, binding.exchange.type)
-                            self.bindings[binding.exchange.name].add((binding.routing_key or '', queue.name))
+                            self.bindings[binding.exchange.name].add(
+                                (binding.routing_key or "", queue.name)
+                            )
         self.has_settings = True
 
     def find(self, exchange: str, key: str, is_task: bool) -> tuple[list[str], bool]:
@@ -46,11 +54,18 @@ class Routes:
             return [] if is_transient else [key], is_transient
         if not self.has_settings:
             self._add_settings()
-        kind = self.kinds.get(exchange, 'direct')
-        queues = {queue for binding, queue in self.bindings.get(exchange, ()) if is_routed(kind, binding, key)}
+        kind = self.kinds.get(exchange, "direct")
+        queues = {
+            queue
+            for binding, queue in self.bindings.get(exchange, ())
+            if is_routed(kind, binding, key)
+        }
         if is_task and not queues:
-            raise Error(f'no queue is bound to the exchange "{exchange}" with the routing key "{key}", so the task would be lost; '
-                        'add its queue to task_queues of the publisher', 'not_found')
+            raise Error(
+                f'no queue is bound to the exchange "{exchange}" with the routing key "{key}", so the task would be lost; '
+                "add its queue to task_queues of the publisher",
+                "not_found",
+            )
         lasting = sorted(queue for queue in queues if not self.is_transient.get(queue))
         return lasting, not is_task or len(lasting) < len(queues)
 
@@ -61,17 +76,26 @@ class Routes:
 
 
 class Filter:
-    """Selects the broadcasts for a transient queue: roughly in headwayd, by `patterns`, and exactly here."""
+    """Selects the broadcasts for a transient queue: roughly in headwayd, by `patterns`, and exactly
+    here.
+    """
 
     def __init__(self, routes: Routes, queue: str) -> None:
-        self.bindings = [(exchange, routes.kinds.get(exchange, 'direct'), key)
-                         for exchange, bindings in routes.bindings.items() for key, name in bindings if name == queue]
-        self.bindings.append(('', 'direct', queue))
+        self.bindings = [
+            (exchange, routes.kinds.get(exchange, "direct"), key)
+            for exchange, bindings in routes.bindings.items()
+            for key, name in bindings
+            if name == queue
+        ]
+        self.bindings.append(("", "direct", queue))
         self.patterns = sorted({to_broadcast_pattern(*binding) for binding in self.bindings})
 
     def __call__(self, data: Any) -> bool:
         try:
-            info = data['properties']['delivery_info']
-            return any(exchange == info['exchange'] and is_routed(kind, key, info['routing_key']) for exchange, kind, key in self.bindings)
+            info = data["properties"]["delivery_info"]
+            return any(
+                exchange == info["exchange"] and is_routed(kind, key, info["routing_key"])
+                for exchange, kind, key in self.bindings
+            )
         except (LookupError, TypeError):
             return False

@@ -23,7 +23,8 @@ from ._window import Window
 
 LEASE = 20  # seconds
 SETTLE_FOR = 10  # seconds for which a closing channel tries to report outcomes
-SLOT_WAIT = 0.1  # seconds for which a polled job waits for a slot in a worker that has just finished another
+# seconds for which a polled job waits for a slot in a worker that has just finished another
+SLOT_WAIT = 0.1
 
 
 class _Group(Group):
@@ -31,21 +32,29 @@ class _Group(Group):
         super().__init__(buses.endpoint, buses.tasks, to_group(queue), LEASE)
         self.buses, self.queue, self.stop = buses, queue, stop
 
-    def post(self, connection: Connection, action: str, body: bytes, timeout: float = TIMEOUT) -> Any:
-        """If Celery heard of a deleted group, it would connect again, and return the tasks of its other queues."""
+    def post(
+        self, connection: Connection, action: str, body: bytes, timeout: float = TIMEOUT
+    ) -> Any:
+        """If Celery heard of a deleted group, it would connect again, and return the tasks of its
+        other queues.
+        """
         try:
             return super().post(connection, action, body, timeout)
         except Error as error:
             if error.code not in MISSING or self.stop.is_set():
                 raise
             self.buses.ensure_group(self.queue)
-            raise Error(f'the group of queue "{self.queue}" was deleted, and has been created again', 'unavailable') from error
+            raise Error(
+                f'the group of queue "{self.queue}" was deleted, and has been created again',
+                "unavailable",
+            ) from error
 
 
 class _Slots:
     """The part of a Window that one queue has.
 
-    A poll asks for one job and reserves no slot, or an idle queue would keep the others from filling the window.
+    A poll asks for one job and reserves no slot, or an idle queue would keep the others from
+    filling the window.
     """
 
     polls_without_slot = True
@@ -57,17 +66,27 @@ class _Slots:
         self.asked_at = 0.0
 
     def can_ask(self) -> bool:
-        return self.source.leases.phase is Phase.READY and self.n_asked == 0 and not self.source.should_stop()
+        return (
+            self.source.leases.phase is Phase.READY
+            and self.n_asked == 0
+            and not self.source.should_stop()
+        )
 
     def wake(self) -> None:
         self.source.leases.can_take.notify()
 
     def count_free(self) -> int:
-        """While a take is on its way, acknowledgments wait for the next one instead of costing a request of their own."""
+        """While a take is on its way, acknowledgments wait for the next one instead of costing a
+        request of their own.
+        """
         return self.n_asked or self.window.count_free(self)
 
     def reserve(self, is_poll: bool) -> int:
-        self.n_asked, self.is_poll, self.asked_at = 0 if is_poll else self.count_free(), is_poll, time.monotonic()
+        self.n_asked, self.is_poll, self.asked_at = (
+            0 if is_poll else self.count_free(),
+            is_poll,
+            time.monotonic(),
+        )
         if is_poll:
             self.window.leave(self)
         self.offer()
@@ -84,7 +103,10 @@ class _Slots:
 
 
 class Jobs:
-    """The Owner of a Membership. Its handler is Celery, which it gives only tasks that are due and that have a slot."""
+    """The Owner of a Membership.
+
+    Its handler is Celery, which it gives only tasks that are due and that have a slot.
+    """
 
     def __init__(self, buses: Buses, queue: str, window: Window, inbox: Inbox) -> None:
         self.buses, self.window, self.inbox = buses, window, inbox
@@ -92,8 +114,10 @@ class Jobs:
         self.group = _Group(buses, queue, self.stop)
         self.slots = _Slots(window, self)
         self.leases = Leases(window.lock, self.slots, self)
-        self.membership = Membership(self.group, self.leases, Terms(None, {'isolated': True}, can_hang_up=True), SETTLE_FOR)
-        self.ender = threading.Thread(target=self._end, name='headway-celery', daemon=True)
+        self.membership = Membership(
+            self.group, self.leases, Terms(None, {"isolated": True}, can_hang_up=True), SETTLE_FOR
+        )
+        self.ender = threading.Thread(target=self._end, name="headway-celery", daemon=True)
 
     def begin(self) -> None:
         self.membership.begin()
@@ -103,7 +127,9 @@ class Jobs:
         self.leases.settle(delivery.job, nack)
 
     def request_stop(self) -> None:
-        """The messages that Celery has keep their leases until it settles them, which may take hours."""
+        """The messages that Celery has keep their leases until it settles them, which may take
+        hours.
+        """
         with self.window.lock:
             if not self.stop.is_set():
                 self.stop.set()
@@ -144,7 +170,13 @@ class Jobs:
     def fail(self, error: BaseException) -> None:
         if not self.stop.is_set():
             self.request_stop()
-            self.inbox.put([error if isinstance(error, Error) else Error(f'cannot fetch tasks: {error!r}', 'unavailable')])
+            self.inbox.put(
+                [
+                    error
+                    if isinstance(error, Error)
+                    else Error(f"cannot fetch tasks: {error!r}", "unavailable")
+                ]
+            )
 
     def start(self, jobs: list[Job], is_empty: bool) -> None:
         due = []
@@ -156,16 +188,27 @@ class Jobs:
         if not due:
             return
         self._keep(due)
-        unwanted = due if self.slots.is_poll and not self._may_keep_polled_job() else self._find_expired(due)
+        unwanted = (
+            due
+            if self.slots.is_poll and not self._may_keep_polled_job()
+            else self._find_expired(due)
+        )
         for job in unwanted:
             self.leases.settle(job, RELEASE)
-        if deliveries := [Delivery(self, job.data, job, is_revoked=self._is_revoked(job)) for job in due if job not in unwanted]:
+        if deliveries := [
+            Delivery(self, job.data, job, is_revoked=self._is_revoked(job))
+            for job in due
+            if job not in unwanted
+        ]:
             self.inbox.put([*deliveries], is_task=True)
 
     def _keep(self, jobs: list[Job]) -> None:
         if self.buses.keeper is not None:
             with self.window.lock:
-                self.buses.keeper.add(self.group, [job._receipt for job in jobs if job._receipt in self.leases.running])
+                self.buses.keeper.add(
+                    self.group,
+                    [job._receipt for job in jobs if job._receipt in self.leases.running],
+                )
 
     def _may_keep_polled_job(self) -> bool:
         """The window may have filled up during the poll, and another worker may be idle.
@@ -174,22 +217,29 @@ class Jobs:
         """
         window = self.window
         with window.lock:
-            if window.changed.wait_for(lambda: window.count_room() >= 0, window.freed_at + SLOT_WAIT - time.monotonic()):
+            if window.changed.wait_for(
+                lambda: window.count_room() >= 0, window.freed_at + SLOT_WAIT - time.monotonic()
+            ):
                 return True
         with contextlib.suppress(Error):
-            return bool(self.buses.fetch('GET', self.group.path)['rate'])
+            return bool(self.buses.fetch("GET", self.group.path)["rate"])
         return False
 
     def _find_expired(self, jobs: list[Job]) -> list[Job]:
-        """While a task blocks the interpreter, an answer waits in its socket, and its jobs can go to another worker."""
+        """While a task blocks the interpreter, an answer waits in its socket, and its jobs can go
+        to another worker.
+        """
         if time.monotonic() - self.slots.asked_at < LEASE * 0.75:
             return []
         try:
-            answer = self.buses.fetch('POST', f'{self.group.path}/extend',
-                                      {**self.group.identity, 'receipts': [job._receipt for job in jobs]})
+            answer = self.buses.fetch(
+                "POST",
+                f"{self.group.path}/extend",
+                {**self.group.identity, "receipts": [job._receipt for job in jobs]},
+            )
         except Error:
             return jobs
-        return [job for job in jobs if job._receipt in answer['expired']]
+        return [job for job in jobs if job._receipt in answer["expired"]]
 
     def _is_revoked(self, job: Job) -> bool:
         """After a stop, the answer does not matter, because Celery gets no further task."""

@@ -40,11 +40,19 @@ def _prepare(sender: Any, **_: Any) -> None:
     _unlock.install(app, Backend)
     if (buses := _find_broker(app)) is None:
         return
-    count = sum(not queue.auto_delete and not queue.exclusive for queue in app.amqp.queues.consume_from.values())
+    count = sum(
+        not queue.auto_delete and not queue.exclusive
+        for queue in app.amqp.queues.consume_from.values()
+    )
     if count > GROUPS_MAX:
-        raise SystemExit(f'this worker has {count} queues, but bus "{buses.tasks}" can have at most {GROUPS_MAX}; to keep customers apart '
-                         'in one queue, use the header "tenant"')
-    if not any(kind.__module__.endswith('.prefork') for kind in concurrency.get_implementation(sender.pool_cls).__mro__):
+        raise SystemExit(
+            f'this worker has {count} queues, but bus "{buses.tasks}" can have at most {GROUPS_MAX}; to keep customers apart '
+            'in one queue, use the header "tenant"'
+        )
+    if not any(
+        kind.__module__.endswith(".prefork")
+        for kind in concurrency.get_implementation(sender.pool_cls).__mro__
+    ):
         buses.keeper = buses.keeper or Keeper(buses.settings)
 
 
@@ -58,27 +66,46 @@ def _watch_buses(broker: Buses | None, backend: Backend | None) -> None:
             watches.append(_health.LossWatch(backend.buses, backend.buses.results))
             _health.mention_results(backend.buses, backend.expires, backend.states.create_bus)
     except Error as error:
-        log.warning('%s', error)
+        log.warning("%s", error)
     # Most applications never revoke a task, and an idle worker should be quiet.
-    while watches := [watch for watch in watches if watch.look() or watch.name == watch.buses.results]:
+    while watches := [
+        watch for watch in watches if watch.look() or watch.name == watch.buses.results
+    ]:
         time.sleep(_health.PERIOD)
 
 
 def _start_watching(sender: Any, **_: Any) -> None:
     backend = sender.app.backend
-    threading.Thread(target=_watch_buses, args=(_find_broker(sender.app), backend if isinstance(backend, Backend) else None),
-                     name='headway-celery', daemon=True).start()
+    threading.Thread(
+        target=_watch_buses,
+        args=(_find_broker(sender.app), backend if isinstance(backend, Backend) else None),
+        name="headway-celery",
+        daemon=True,
+    ).start()
 
 
 def _stop(**_: Any) -> None:
     worker_life.stop()
 
 
-def _fail_lost_retry(task_id: str, task: Any, retval: Any = None, state: str | None = None, **_: Any) -> None:
-    """If retry() cannot publish, Celery drops the task and leaves its state as it was, so get() and its chord would wait for ever."""
-    if state == states.REJECTED and not retval.requeue and isinstance(retval.reason, (Error, OperationalError)):
-        task.backend.mark_as_failure(task_id, retval.reason, None, task.request,
-                                     store_result=not task.ignore_result or task.store_errors_even_if_ignored)
+def _fail_lost_retry(
+    task_id: str, task: Any, retval: Any = None, state: str | None = None, **_: Any
+) -> None:
+    """If retry() cannot publish, Celery drops the task and leaves its state as it was, so get() and
+    its chord would wait for ever.
+    """
+    if (
+        state == states.REJECTED
+        and not retval.requeue
+        and isinstance(retval.reason, (Error, OperationalError))
+    ):
+        task.backend.mark_as_failure(
+            task_id,
+            retval.reason,
+            None,
+            task.request,
+            store_result=not task.ignore_result or task.store_errors_even_if_ignored,
+        )
 
 
 def connect() -> None:

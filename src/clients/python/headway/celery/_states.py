@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The results bus. Each state of a task is an event on the topic task.ID, and the last one counts. After forget(), it is null."""
+"""The results bus.
+
+Each state of a task is an event on the topic task.ID, and the last one counts. After forget(), it
+is null.
+"""
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
 
@@ -18,7 +22,8 @@ from ._buses import RETRY_FOR, Buses, in_batches, to_position
 from ._health import describe_loss
 from ._values import read_pieces, to_compressed, to_data, to_payload, write_pieces
 
-BOOKKEEPING = 'children', 'args', 'kwargs'  # the members of a state that a task has not chosen to store
+# the members of a state that a task has not chosen to store
+BOOKKEEPING = "children", "args", "kwargs"
 SILENCE = 10  # seconds after which a wait asks whether its result may have been dropped
 
 
@@ -27,7 +32,7 @@ class ResultTooLarge(EncodeError):
 
 
 def refuse_result(buses: Buses, data: Any, error: Error) -> ResultTooLarge:
-    return ResultTooLarge(buses.explain_size('result', len(encode(data)), error))
+    return ResultTooLarge(buses.explain_size("result", len(encode(data)), error))
 
 
 class States:
@@ -43,16 +48,22 @@ class States:
     def find_event(self, topic: str) -> Json | None:
         page = self.buses.read_page(self.bus, RETRY_FOR, topic=topic, last=1)
         self.has_bus = page is not None
-        return page['events'][-1] if page and page['events'] and page['events'][-1]['data'] is not None else None
+        return (
+            page["events"][-1]
+            if page and page["events"] and page["events"][-1]["data"] is not None
+            else None
+        )
 
     def to_payload(self, data: Any) -> str | bytes | None:
         """A state whose pieces were dropped is about to be dropped too."""
-        if not isinstance(data, dict) or 'pieces' not in data:
+        if not isinstance(data, dict) or "pieces" not in data:
             return to_payload(data)
-        if (pieces := read_pieces(self.buses, self.bus, data['pieces'])) is None:
+        if (pieces := read_pieces(self.buses, self.bus, data["pieces"])) is None:
             return None
-        rest = to_payload({name: value for name, value in data.items() if name != 'pieces'})
-        payload: str | bytes = self.backend.encode({**self.backend.decode(rest), **self.backend.decode(pieces)})
+        rest = to_payload({name: value for name, value in data.items() if name != "pieces"})
+        payload: str | bytes = self.backend.encode(
+            {**self.backend.decode(rest), **self.backend.decode(pieces)}
+        )
         return payload
 
     def publish(self, topic: str, data: Any) -> None:
@@ -63,16 +74,29 @@ class States:
         self.buses.publish(self.bus, topic, data)
 
     def _shrink(self, topic: str, payload: str | bytes) -> Iterator[Any]:
-        """Yields ever smaller forms. Version 0.4 can read all but the last, and would fail on that."""
+        """Yields ever smaller forms.
+
+        Version 0.4 can read all but the last, and would fail on that.
+        """
         backend, extra = self.backend, {}
         yield to_data(payload, backend.content_type)
-        meta = kombu.serialization.loads(payload, backend.content_type, backend.content_encoding, accept={backend.content_type})
-        if bulk := {name: meta[name] for name in (['result'] if topic.startswith('group.') else BOOKKEEPING) if meta.get(name)}:
-            extra = {'pieces': write_pieces(self.buses, self.bus, backend.encode(bulk))}
+        meta = kombu.serialization.loads(
+            payload, backend.content_type, backend.content_encoding, accept={backend.content_type}
+        )
+        if bulk := {
+            name: meta[name]
+            for name in (["result"] if topic.startswith("group.") else BOOKKEEPING)
+            if meta.get(name)
+        }:
+            extra = {"pieces": write_pieces(self.buses, self.bus, backend.encode(bulk))}
             payload = backend.encode({**meta, **dict.fromkeys(bulk, [])})
             if isinstance(data := to_data(payload, backend.content_type), dict):
                 yield {**data, **extra}
-        yield {**{name: meta[name] for name in ('status', 'task_id') if name in meta}, **to_compressed(payload), **extra}
+        yield {
+            **{name: meta[name] for name in ("status", "task_id") if name in meta},
+            **to_compressed(payload),
+            **extra,
+        }
 
     def write(self, topic: str, payload: str | bytes) -> None:
         for data in self._shrink(topic, payload):
@@ -86,9 +110,14 @@ class States:
 
 
 class Watch:
-    """Follows the states of some tasks, also through restarts of headwayd. Remove a topic from `topics` when it is done."""
+    """Follows the states of some tasks, also through restarts of headwayd.
 
-    def __init__(self, states: States, topics: set[str], timeout: float | None, period: float) -> None:
+    Remove a topic from `topics` when it is done.
+    """
+
+    def __init__(
+        self, states: States, topics: set[str], timeout: float | None, period: float
+    ) -> None:
         self.states, self.buses, self.topics, self.period = states, states.buses, topics, period
         self.deadline = time.monotonic() + (timeout or math.inf)
         self.checks_at = time.monotonic() + SILENCE
@@ -97,15 +126,25 @@ class Watch:
     def _try(self, path: str, parameters: Json, wait: float = 0) -> Json | None:
         """Returns None after an error that may pass, and after a pause."""
         try:
-            answer: Json = self.buses.call(fetch('GET', with_query(bus_path(self.states.bus) + path, parameters),
-                                                 timeout=wait + _calls.WAIT_SLACK, is_long_poll=True))
+            answer: Json = self.buses.call(
+                fetch(
+                    "GET",
+                    with_query(bus_path(self.states.bus) + path, parameters),
+                    timeout=wait + _calls.WAIT_SLACK,
+                    is_long_poll=True,
+                )
+            )
         except Error as error:
-            if error.code == 'session_not_found' and self.backoff.delay == 0 and self._try_to_create_bus():
+            if (
+                error.code == "session_not_found"
+                and self.backoff.delay == 0
+                and self._try_to_create_bus()
+            ):
                 return self._try(path, parameters, wait)
-            if not is_temporary(error) and error.code not in ('session_not_found', 'closed'):
+            if not is_temporary(error) and error.code not in ("session_not_found", "closed"):
                 raise
             if self.backoff.delay == 0 and is_temporary(error):
-                log.warning('%s; trying again', error)
+                log.warning("%s; trying again", error)
             time.sleep(min(self.backoff.next(error), self._count_seconds_left()))
             return None
         self.backoff = Backoff()
@@ -121,15 +160,21 @@ class Watch:
         return True
 
     def _count_seconds_left(self) -> float:
-        return min(max(self.deadline - time.monotonic(), 0), self.period, SILENCE if self.checks_at < math.inf else _calls.WAIT_MAX)
+        return min(
+            max(self.deadline - time.monotonic(), 0),
+            self.period,
+            SILENCE if self.checks_at < math.inf else _calls.WAIT_MAX,
+        )
 
     def _check_time(self) -> None:
         if time.monotonic() >= min(self.checks_at, self.deadline):
             self.checks_at = math.inf
-            if self.backoff.delay == 0 and (bus := self._try('', {})) and bus.get('droppedEarly'):
-                warn_once(f'a result that does not come may be lost: {describe_loss(self.buses, bus)}')
+            if self.backoff.delay == 0 and (bus := self._try("", {})) and bus.get("droppedEarly"):
+                warn_once(
+                    f"a result that does not come may be lost: {describe_loss(self.buses, bus)}"
+                )
         if time.monotonic() >= self.deadline:
-            raise exceptions.TimeoutError('The operation timed out.')
+            raise exceptions.TimeoutError("The operation timed out.")
 
     def _insist(self, path: str, parameters: Json) -> Json:
         while (answer := self._try(path, parameters)) is None:
@@ -139,34 +184,49 @@ class Watch:
     def _read_current(self, before: int) -> Iterator[Json]:
         for topics in in_batches(list(self.topics)):
             latest: dict[str, Json] = {}
-            page: Json = {'more': True, 'next': None}
-            while page['more']:
-                page = self._insist('/log', {'topic': topics, 'after': page['next'], 'before': before})
-                latest.update((event['topic'], event) for event in page['events'])
+            page: Json = {"more": True, "next": None}
+            while page["more"]:
+                page = self._insist(
+                    "/log", {"topic": topics, "after": page["next"], "before": before}
+                )
+                latest.update((event["topic"], event) for event in page["events"])
             yield from latest.values()
 
     def _read(self) -> Iterator[Json | None]:
-        start: Json = {'last': 1}
+        start: Json = {"last": 1}
         if len(self.topics) > 1:
-            bus = self._insist('', {})
-            start = {'after': to_position(bus)}
-            yield from self._read_current(bus['lastEventId'] + 1)
+            bus = self._insist("", {})
+            start = {"after": to_position(bus)}
+            yield from self._read_current(bus["lastEventId"] + 1)
         while self.topics:
             patterns = next(in_batches(self.topics))
             wait = self._count_seconds_left()
-            page = self._try('/log', {'topic': patterns if len(patterns) == len(self.topics) else 'task.*', **start,
-                                      'wait': f'{math.ceil(wait * 1000)}ms'}, wait)
+            page = self._try(
+                "/log",
+                {
+                    "topic": patterns if len(patterns) == len(self.topics) else "task.*",
+                    **start,
+                    "wait": f"{math.ceil(wait * 1000)}ms",
+                },
+                wait,
+            )
             if page is not None:
-                start = {'after': page['next']}
-                yield from page['events']
+                start = {"after": page["next"]}
+                yield from page["events"]
             if self.topics:
                 self._check_time()
                 yield None
 
     def __iter__(self) -> Iterator[tuple[str, Json] | None]:
-        """Yields the current state of each topic and every further one, and None at least every `period` seconds."""
+        """Yields the current state of each topic and every further one, and None at least every
+        `period` seconds.
+        """
         for event in self._read():
             if event is None:
                 yield None
-            elif event['topic'] in self.topics and event['data'] is not None and (payload := self.states.to_payload(event['data'])):
-                yield event['topic'], self.states.backend.decode_result(payload)
+            elif (
+                event["topic"] in self.topics
+                and event["data"] is not None
+                and (payload := self.states.to_payload(event["data"]))
+            ):
+                yield event["topic"], self.states.backend.decode_result(payload)

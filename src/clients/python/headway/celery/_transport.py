@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The transport of kombu. A lasting queue is a group of the task bus, and a transient one a subscription to the control bus."""
+"""The transport of kombu.
+
+A lasting queue is a group of the task bus, and a transient one a subscription to the control bus.
+"""
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
 
@@ -42,26 +45,38 @@ REFUSAL_PAUSE = 0.2  # seconds; kombu pauses between attempts only if it cannot 
 ACK_WAIT_MIN, ACK_WAIT_MAX = 0.001, 0.1  # seconds, see Transport.drain_events()
 REQUEUED_MAX = 10000
 
-# The correlation ids of messages that this process has rejected with `requeue`. headwayd counts no attempt for that, but a task may
-# ask whether it is redelivered.
+# The correlation ids of messages that this process has rejected with `requeue`. headwayd counts no
+# attempt for that, but a task may ask whether it is redelivered.
 _requeued: collections.OrderedDict[str, None] = collections.OrderedDict()
 
 
 class Unavailable(OperationalError):
-    """kombu tries again after this error, and Celery's worker connects again. Any other is final."""
+    """kombu tries again after this error, and Celery's worker connects again.
+
+    Any other is final.
+    """
 
     publication: Publication | None = None
 
 
 @contextlib.contextmanager
-def _retryable(publication: Publication | None = None, is_quota_final: bool = False) -> Iterator[None]:
-    """kombu reports only the last error of a publish. That may be the error of a new connection, made while it handles the first."""
-    publication = publication or getattr(sys.exc_info()[1], 'publication', None)
+def _retryable(
+    publication: Publication | None = None, is_quota_final: bool = False
+) -> Iterator[None]:
+    """kombu reports only the last error of a publish.
+
+    That may be the error of a new connection, made while it handles the first.
+    """
+    publication = publication or getattr(sys.exc_info()[1], "publication", None)
     try:
         yield
     except Error as error:
         error.args = (f'{error}{publication.describe_effects() if publication else ""}',)
-        if not is_temporary(error) and (error.status != 429 or is_quota_final) and error.code not in MISSING:
+        if (
+            not is_temporary(error)
+            and (error.status != 429 or is_quota_final)
+            and error.code not in MISSING
+        ):
             raise
         time.sleep(REFUSAL_PAUSE if error.status else 0)
         failure = Unavailable(str(error))
@@ -70,7 +85,11 @@ def _retryable(publication: Publication | None = None, is_quota_final: bool = Fa
 
 
 def _to_dead_letter(delivery: Delivery, reason: object) -> Json:
-    log.error('%s is rejected: %s', 'a broadcast' if delivery.job is None else f'job {delivery.job.id}', reason)
+    log.error(
+        "%s is rejected: %s",
+        "a broadcast" if delivery.job is None else f"job {delivery.job.id}",
+        reason,
+    )
     return to_nack(PermanentFailure(reason))
 
 
@@ -88,29 +107,42 @@ class Channel(base.StdChannel):
 
     # Declarations
 
-    def exchange_declare(self, exchange: str, type: str = 'direct', **_: Any) -> None:
+    def exchange_declare(self, exchange: str, type: str = "direct", **_: Any) -> None:
         self.transport.routes.kinds.setdefault(exchange, type)
 
-    def queue_declare(self, queue: str | None = None, passive: bool = False, exclusive: bool = False, auto_delete: bool = False,
-                      **_: Any) -> Any:
-        queue, transport = queue or f'amq.gen-{uuid.uuid4()}', self.transport
+    def queue_declare(
+        self,
+        queue: str | None = None,
+        passive: bool = False,
+        exclusive: bool = False,
+        auto_delete: bool = False,
+        **_: Any,
+    ) -> Any:
+        queue, transport = queue or f"amq.gen-{uuid.uuid4()}", self.transport
         with _retryable(is_quota_final=worker_life.is_consumer()):
             if exclusive or auto_delete:
-                # Celery declares its reply queue, sends a command, and declares the queue again before it reads the replies.
+                # Celery declares its reply queue, sends a command, and declares the queue again
+                # before it reads the replies.
                 transport.cursors[queue] = open_cursor(transport.buses, queue)
-                group: Json | None = {'waiting': 0, 'workers': 0}
+                group: Json | None = {"waiting": 0, "workers": 0}
             else:
-                group = transport.buses.find_group(queue) if passive else transport.buses.ensure_group(queue)
+                group = (
+                    transport.buses.find_group(queue)
+                    if passive
+                    else transport.buses.ensure_group(queue)
+                )
         if group is None:
-            raise ChannelError(f'NOT_FOUND - no queue {queue!r}', (50, 10), 'Channel.queue_declare', '404')
+            raise ChannelError(
+                f"NOT_FOUND - no queue {queue!r}", (50, 10), "Channel.queue_declare", "404"
+            )
         transport.routes.is_transient[queue] = exclusive or auto_delete
-        return queue_declare_ok_t(queue, group['waiting'], group['workers'])
+        return queue_declare_ok_t(queue, group["waiting"], group["workers"])
 
-    def queue_bind(self, queue: str, exchange: str, routing_key: str = '', **_: Any) -> None:
-        self.transport.routes.bindings[exchange].add((routing_key or '', queue))
+    def queue_bind(self, queue: str, exchange: str, routing_key: str = "", **_: Any) -> None:
+        self.transport.routes.bindings[exchange].add((routing_key or "", queue))
 
-    def queue_unbind(self, queue: str, exchange: str, routing_key: str = '', **_: Any) -> None:
-        self.transport.routes.bindings[exchange].discard((routing_key or '', queue))
+    def queue_unbind(self, queue: str, exchange: str, routing_key: str = "", **_: Any) -> None:
+        self.transport.routes.bindings[exchange].discard((routing_key or "", queue))
 
     def queue_purge(self, queue: str, **_: Any) -> int:
         """Cancels the waiting and the scheduled tasks."""
@@ -118,25 +150,40 @@ class Channel(base.StdChannel):
         with _retryable():
             if self.transport.routes.is_transient.get(queue) or buses.find_group(queue) is None:
                 return 0
-            jobs: Json = {'group': to_group(queue), 'states': ['waiting', 'retrying']}
-            n_chords = buses.call(_calls.cancel_jobs(buses.tasks, **jobs, topics=[f'{prefix}{UNLOCK_TASK}']))
+            jobs: Json = {"group": to_group(queue), "states": ["waiting", "retrying"]}
+            n_chords = buses.call(
+                _calls.cancel_jobs(buses.tasks, **jobs, topics=[f"{prefix}{UNLOCK_TASK}"])
+            )
             count = n_chords + buses.call(_calls.cancel_jobs(buses.tasks, **jobs))
             for item in buses.call(_calls.list_scheduled(buses.tasks)):
-                topic = item['event'].get('topic', '')
-                if item.get('key') and topic.startswith(prefix) and buses.call(_calls.cancel_scheduled(buses.tasks, item['key'])):
-                    count, n_chords = count + 1, n_chords + (topic == f'{prefix}{UNLOCK_TASK}')
+                topic = item["event"].get("topic", "")
+                if (
+                    item.get("key")
+                    and topic.startswith(prefix)
+                    and buses.call(_calls.cancel_scheduled(buses.tasks, item["key"]))
+                ):
+                    count, n_chords = count + 1, n_chords + (topic == f"{prefix}{UNLOCK_TASK}")
         if n_chords:
-            log.warning('the purge of queue "%s" has also ended %d chords; their callbacks will not run', queue, n_chords)
+            log.warning(
+                'the purge of queue "%s" has also ended %d chords; their callbacks will not run',
+                queue,
+                n_chords,
+            )
         return count
 
-    def queue_delete(self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any) -> None:
+    def queue_delete(
+        self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any
+    ) -> None:
         """The group of a lasting queue stays, because other publishers may have seen it."""
         if self.transport.cursors.pop(queue, None) is not None:
             close_cursor(self.transport.buses, queue)
         else:
             with _retryable():
                 group = self.transport.buses.find_group(queue)
-            if group and ((if_unused and group['workers']) or (if_empty and group['waiting'] + group['retrying'])):
+            if group and (
+                (if_unused and group["workers"])
+                or (if_empty and group["waiting"] + group["retrying"])
+            ):
                 return
             if not if_empty:
                 self.queue_purge(queue)
@@ -148,15 +195,31 @@ class Channel(base.StdChannel):
 
     # Publishing
 
-    def prepare_message(self, body: str | bytes, priority: int | None = None, content_type: str | None = None,
-                        content_encoding: str | None = None, headers: Json | None = None,
-                        properties: Json | None = None) -> tuple[Publication, Json]:
+    def prepare_message(
+        self,
+        body: str | bytes,
+        priority: int | None = None,
+        content_type: str | None = None,
+        content_encoding: str | None = None,
+        headers: Json | None = None,
+        properties: Json | None = None,
+    ) -> tuple[Publication, Json]:
         """kombu calls this for each attempt, with the same `properties`."""
         properties = {} if properties is None else properties
-        sent = {'priority': priority or 0, **{name: getattr(value, 'name', value) if name == 'reply_to' else value
-                                              for name, value in properties.items() if name != '_publication'}}
+        sent = {
+            "priority": priority or 0,
+            **{
+                name: getattr(value, "name", value) if name == "reply_to" else value
+                for name, value in properties.items()
+                if name != "_publication"
+            },
+        }
         data = to_data(body, content_type, content_encoding, headers or {}, sent)
-        return properties.get('_publication') or properties.setdefault('_publication', Publication(is_task(data))), data
+        return (
+            properties.get("_publication")
+            or properties.setdefault("_publication", Publication(is_task(data))),
+            data,
+        )
 
     def _notice_command(self, publication: Publication, data: Json) -> None:
         """Two commands for the workers concern delayed tasks, which the workers do not have."""
@@ -166,41 +229,65 @@ class Channel(base.StdChannel):
             command = {**message.decode()}
         except (ContentDisallowed, DecodeError, TypeError):
             return
-        if command.get('method') in ('scheduled', 'dump_schedule'):
-            commands = buses.to_command('scheduled', buses.tasks), buses.to_command('jobs', buses.tasks, '--state=retrying')
-            warn_once('"inspect scheduled" does not list the delayed tasks, which wait in headwayd; '
-                      f'use "{commands[0]}" and "{commands[1]}"')
-        # kombu repeats a command without limit, and copies of its ids would push earlier revocations out of their bus.
+        if command.get("method") in ("scheduled", "dump_schedule"):
+            commands = buses.to_command("scheduled", buses.tasks), buses.to_command(
+                "jobs", buses.tasks, "--state=retrying"
+            )
+            warn_once(
+                '"inspect scheduled" does not list the delayed tasks, which wait in headwayd; '
+                f'use "{commands[0]}" and "{commands[1]}"'
+            )
+        # kombu repeats a command without limit, and copies of its ids would push earlier
+        # revocations out of their bus.
         if not publication.has_stored_revocation:
-            publication.has_stored_revocation = _revocations.record(buses, command.get('method'), command.get('arguments') or {})
+            publication.has_stored_revocation = _revocations.record(
+                buses, command.get("method"), command.get("arguments") or {}
+            )
 
-    def basic_publish(self, message: tuple[Publication, Json], exchange: str = '', routing_key: str = '', **_: Any) -> None:
+    def basic_publish(
+        self, message: tuple[Publication, Json], exchange: str = "", routing_key: str = "", **_: Any
+    ) -> None:
         (publication, data), transport = message, self.transport
-        exchange, routing_key = exchange or '', routing_key or ''
-        data['properties']['delivery_info'] = {'exchange': exchange, 'routing_key': routing_key}
+        exchange, routing_key = exchange or "", routing_key or ""
+        data["properties"]["delivery_info"] = {"exchange": exchange, "routing_key": routing_key}
         queues, is_broadcast = transport.routes.find(exchange, routing_key, is_task(data))
         with _retryable(publication):
             if queues:
                 publication.enqueue(transport.buses, queues, transport.ordering, data)
-            if exchange.endswith('.pidbox') and not exchange.startswith('reply.'):
+            if exchange.endswith(".pidbox") and not exchange.startswith("reply."):
                 self._notice_command(publication, data)
             if is_broadcast:
                 publication.broadcast(transport.buses, exchange, routing_key, data)
 
     # Consuming
 
-    def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
+    def basic_qos(
+        self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False
+    ) -> None:
         self.transport.claim()
         self.window.resize(prefetch_count or math.inf)
 
-    def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Message], object], consumer_tag: str, **_: Any) -> str:
+    def basic_consume(
+        self,
+        queue: str,
+        no_ack: bool,
+        callback: Callable[[Message], object],
+        consumer_tag: str,
+        **_: Any,
+    ) -> str:
         transport, buses = self.transport, self.transport.buses
         transport.claim()
         source: Source
         if (cursor := transport.cursors.get(queue)) is not None:
             selected = Filter(transport.routes, queue)
-            source = Broadcasts(buses.endpoint, buses.control, {'topic': selected.patterns, 'after': cursor.position}, selected,
-                                self.window, transport.inbox)
+            source = Broadcasts(
+                buses.endpoint,
+                buses.control,
+                {"topic": selected.patterns, "after": cursor.position},
+                selected,
+                self.window,
+                transport.inbox,
+            )
         else:
             with _retryable():
                 buses.verify_group(queue)
@@ -212,13 +299,21 @@ class Channel(base.StdChannel):
         return consumer_tag
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
-        """The tag has all that a requeue needs, because rpc:// never acknowledges some of its messages."""
+        """The tag has all that a requeue needs, because rpc:// never acknowledges some of its
+        messages.
+        """
         transport = self.transport
         if (cursor := transport.cursors.get(queue)) is None:
-            raise NotImplementedError(f'Headway cannot get a single message of the lasting queue "{queue}"; use a consumer')
+            raise NotImplementedError(
+                f'Headway cannot get a single message of the lasting queue "{queue}"; use a consumer'
+            )
         with _retryable():
             data = cursor.poll(transport.buses, Filter(transport.routes, queue))
-        return None if data is None else Message(data, self, functools.partial(cursor.fetched.appendleft, data), False)
+        return (
+            None
+            if data is None
+            else Message(data, self, functools.partial(cursor.fetched.appendleft, data), False)
+        )
 
     def basic_cancel(self, consumer_tag: str, **_: Any) -> None:
         """The messages that Celery has keep their leases."""
@@ -228,19 +323,25 @@ class Channel(base.StdChannel):
             source.request_stop()
             self.after_reply_message_received(queue)
 
-    def _receive(self, callback: Callable[[Message], object], no_ack: bool, cursor: Cursor | None, delivery: Delivery) -> None:
+    def _receive(
+        self,
+        callback: Callable[[Message], object],
+        no_ack: bool,
+        cursor: Cursor | None,
+        delivery: Delivery,
+    ) -> None:
         job = delivery.job
         if cursor is not None:
             cursor.position = delivery.position or cursor.position
         if delivery.is_revoked:
-            _private.revoke_in_this_worker(find_header(delivery.data, 'id'))
+            _private.revoke_in_this_worker(find_header(delivery.data, "id"))
         tag = str(id(delivery))
         try:
             message = Message(delivery.data, self, tag, job is not None and job.attempt > 1)
         except ValueError as error:
             return delivery.source.settle_delivery(delivery, _to_dead_letter(delivery, error))
-        if str(message.properties.get('correlation_id')) in _requeued:
-            message.delivery_info['redelivered'] = True
+        if str(message.properties.get("correlation_id")) in _requeued:
+            message.delivery_info["redelivered"] = True
         if no_ack:
             delivery.source.settle_delivery(delivery, None)
             callback(message)
@@ -253,21 +354,28 @@ class Channel(base.StdChannel):
             if message.acknowledged:
                 raise
             message.reject()
-        if find_header(delivery.data, 'eta'):
-            self.transport.inbox.put([])  # Celery 5.2 starts a task that is due only in the turn after the next
+        if find_header(delivery.data, "eta"):
+            # Celery 5.2 starts a task that is due only in the turn after the next
+            self.transport.inbox.put([])
 
     def _settle(self, tag: Any, requeue: bool = False, reason: object = None) -> None:
         if callable(tag) and requeue:
             tag()
         elif (found := self.unacknowledged.pop(tag, None)) is not None:
             delivery, message = found
-            if requeue and 'correlation_id' in message.properties:
-                _requeued[str(message.properties['correlation_id'])] = None
+            if requeue and "correlation_id" in message.properties:
+                _requeued[str(message.properties["correlation_id"])] = None
                 if len(_requeued) > REQUEUED_MAX:
                     _requeued.popitem(last=False)
-            reason = reason if message.failure is None else f'the message cannot be decoded: {message.failure}'
-            delivery.source.settle_delivery(delivery, RELEASE if requeue else _to_dead_letter(delivery, reason)
-                                            if reason else None)
+            reason = (
+                reason
+                if message.failure is None
+                else f"the message cannot be decoded: {message.failure}"
+            )
+            delivery.source.settle_delivery(
+                delivery,
+                RELEASE if requeue else _to_dead_letter(delivery, reason) if reason else None,
+            )
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         self._settle(delivery_tag)
@@ -275,10 +383,18 @@ class Channel(base.StdChannel):
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         """Celery gives no reason, but is handling the exception if there is one."""
         error, found = sys.exc_info()[1], self.unacknowledged.get(delivery_tag)
-        if found and isinstance(error, KeyError) and error.args == (task := found[1].headers.get('task'),):
+        if (
+            found
+            and isinstance(error, KeyError)
+            and error.args == (task := found[1].headers.get("task"),)
+        ):
             self._settle(delivery_tag, requeue, f'the worker has no task "{task}"')
         else:
-            self._settle(delivery_tag, requeue, 'the worker has rejected the message' + ('' if error is None else f': {error!r}'))
+            self._settle(
+                delivery_tag,
+                requeue,
+                "the worker has rejected the message" + ("" if error is None else f": {error!r}"),
+            )
 
     def close(self) -> None:
         """In a forked process, the messages are those of the parent."""
@@ -295,21 +411,26 @@ class Channel(base.StdChannel):
 
 
 class Transport(base.Transport):
-    driver_type = driver_name = 'headway'
+    driver_type = driver_name = "headway"
     can_parse_url = True
-    connection_errors = recoverable_connection_errors = (Unavailable, RecoverableConnectionError)  # kombu raises that for a closed channel
+    # kombu raises that for a closed channel
+    connection_errors = recoverable_connection_errors = (Unavailable, RecoverableConnectionError)
     recoverable_channel_errors = ()
-    implements = base.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(['direct', 'topic', 'fanout']))
+    implements = base.Transport.implements.extend(
+        asynchronous=True, exchange_type=frozenset(["direct", "topic", "fanout"])
+    )
 
     def __init__(self, client: Any = None, **_: Any) -> None:
         if client is None:
-            raise ValueError('only the URL of the broker can begin with headway.celery.transport; that of the backend begins with headway')
+            raise ValueError(
+                "only the URL of the broker can begin with headway.celery.transport; that of the backend begins with headway"
+            )
         super().__init__(client)
         # Otherwise kombu 5.2 would connect for ever, whatever the retry policy of the task says.
-        client.transport_options.setdefault('max_retries', 0)
+        client.transport_options.setdefault("max_retries", 0)
         self.ordering = Ordering(client.transport_options)
         if len(client.alt) > 1:
-            raise ValueError('Headway takes one URL; put a load balancer before several machines')
+            raise ValueError("Headway takes one URL; put a load balancer before several machines")
         self.pid = os.getpid()
         self.inbox = Inbox()
         self.channels: set[Channel] = set()
@@ -331,7 +452,7 @@ class Transport(base.Transport):
         self.buses = find_buses(self.client.hostname, self.client.transport_options)
         self.routes = Routes(self.buses.tasks)
         with _retryable():
-            self.buses.fetch('GET', '/capabilities')
+            self.buses.fetch("GET", "/capabilities")
         return self
 
     def create_channel(self, connection: Transport) -> Channel:
@@ -347,7 +468,9 @@ class Transport(base.Transport):
     def _deliver(self, timeout: float | None) -> bool:
         """Returns False if no message has come."""
         deadline = None if timeout is None else time.monotonic() + timeout
-        while (item := self.inbox.get(deadline and max(deadline - time.monotonic(), 0))) is not None:
+        while (
+            item := self.inbox.get(deadline and max(deadline - time.monotonic(), 0))
+        ) is not None:
             if isinstance(item, Error):
                 with _retryable():
                     raise item
@@ -359,9 +482,15 @@ class Transport(base.Transport):
         return False
 
     def drain_events(self, connection: Transport, timeout: float | None = None) -> None:
-        """Celery's blocking loop acknowledges only between two calls, so this returns early while it has messages."""
+        """Celery's blocking loop acknowledges only between two calls, so this returns early while
+        it has messages.
+        """
         pause = min(max((time.monotonic() - self.delivered_at) / 4, ACK_WAIT_MIN), ACK_WAIT_MAX)
-        if timeout is not None and pause < timeout and any(channel.unacknowledged for channel in self.channels):
+        if (
+            timeout is not None
+            and pause < timeout
+            and any(channel.unacknowledged for channel in self.channels)
+        ):
             self._deliver(pause)
         elif not self._deliver(timeout):
             raise socket.timeout()

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The task that starts the callback of a chord.
 
-It is Celery's own celery.chord_unlock with one more argument, so that a worker of version 0.4 can run it too. That argument
-has a few tasks which have not ended. Only when these have does it read the whole chord, which happens a few times at most.
+It is Celery's own celery.chord_unlock with one more argument, so that a worker of version 0.4 can
+run it too. That argument has a few tasks which have not ended. Only when these have does it read
+the whole chord, which happens a few times at most.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -27,13 +28,15 @@ from ._names import UNLOCK_TASK
 from ._publisher import publishing_once
 
 WATCHED_MAX = 32
-FIRST_DELAY = 0.125  # seconds; it doubles up to the interval of the application, so that a short chord ends soon
+# seconds; it doubles up to the interval of the application, so that a short chord ends soon
+FIRST_DELAY = 0.125
 COPIED_SHARE = 16  # a chord is copied only if it takes at most this part of the bus
 
-# Celery's own task needs all ids in its message. The first message has them if version 0.4 could have sent them, and later
-# ones if they are few. Otherwise an older worker waits for this task, which does not exist, until a newer one takes over.
+# Celery's own task needs all ids in its message. The first message has them if version 0.4 could
+# have sent them, and later ones if they are few. Otherwise an older worker waits for this task,
+# which does not exist, until a newer one takes over.
 FIRST_IDS_MAX, LATER_IDS_MAX = 20_000, 100
-NO_IDS = [[['headway-chord', None], None]]
+NO_IDS = [[["headway-chord", None], None]]
 
 TIME_LIMIT = 24 * 3600  # instead of that of the application, which would end the chord in silence
 
@@ -48,49 +51,79 @@ class Progress:
     began_ms: int = 0
     watched: list[Any] = dataclasses.field(default_factory=list)
     is_large: bool = False  # too large to be copied
-    nonce: str = ''  # tells the two messages apart that a repeated run has sent
+    nonce: str = ""  # tells the two messages apart that a repeated run has sent
 
     def to_json(self) -> Json:
-        return {**vars(self), 'nonce': os.urandom(8).hex()}
+        return {**vars(self), "nonce": os.urandom(8).hex()}
 
 
 def begin_progress(bus: Json) -> Progress:
-    return Progress(bus['epoch'], bus['lastEventId'], str(bus['lastEventId']))
+    return Progress(bus["epoch"], bus["lastEventId"], str(bus["lastEventId"]))
 
 
 def _to_tuples(shape: Shape, group_id: str) -> list[Any]:
     """As from as_tuple(), but without the parents, which Celery would look up one by one."""
-    return [[[f'{group_id}.{index}', None], _to_tuples(item, f'{group_id}.{index}')] if isinstance(item, list) else [[item, None], None]
-            for index, item in enumerate(shape)]
+    return [
+        [[f"{group_id}.{index}", None], _to_tuples(item, f"{group_id}.{index}")]
+        if isinstance(item, list)
+        else [[item, None], None]
+        for index, item in enumerate(shape)
+    ]
 
 
 def _find_queue(app: Any, callback: Any) -> str:
-    """That of the first real task, because no worker needs to serve the one to which a chain or a group would be routed."""
-    queue = callback.options.get('queue')
-    while queue is None and callback.get('subtask_type') in ('chain', 'group', 'chord'):
+    """That of the first real task, because no worker needs to serve the one to which a chain or a
+    group would be routed.
+    """
+    queue = callback.options.get("queue")
+    while queue is None and callback.get("subtask_type") in ("chain", "group", "chord"):
         tasks = callback.tasks.tasks if isinstance(callback.tasks, group) else callback.tasks
         if not isinstance(tasks, (list, tuple)) or not tasks:
             break
         callback = maybe_signature(tasks[0], app)
-        queue = callback.options.get('queue')
+        queue = callback.options.get("queue")
     task = app.tasks.get(callback.task)
-    route = {name: callback.options.get(name, getattr(task, name, None)) for name in ('queue', 'exchange', 'routing_key')}
-    return str(app.amqp.router.route(route, callback.name, callback.args, callback.kwargs, task)['queue'].name)
+    route = {
+        name: callback.options.get(name, getattr(task, name, None))
+        for name in ("queue", "exchange", "routing_key")
+    }
+    return str(
+        app.amqp.router.route(route, callback.name, callback.args, callback.kwargs, task)[
+            "queue"
+        ].name
+    )
 
 
-def send(backend: Any, group_id: str, shape: Shape, callback: Any, progress: Progress | None, interval: float | None) -> None:
+def send(
+    backend: Any,
+    group_id: str,
+    shape: Shape,
+    callback: Any,
+    progress: Progress | None,
+    interval: float | None,
+) -> None:
     """Without `progress`, the message is for Celery's own task."""
     app = backend.app
     task = app.tasks.get(callback.task)
-    queue, delay = _find_queue(app, callback), interval or min(app.conf.result_chord_retry_interval, FIRST_DELAY)
+    queue, delay = _find_queue(app, callback), interval or min(
+        app.conf.result_chord_retry_interval, FIRST_DELAY
+    )
 
     def apply(ids: list[Any]) -> None:
-        kwargs: Json = {'result': ids, 'interval': interval}
+        kwargs: Json = {"result": ids, "interval": interval}
         if progress is not None:
-            kwargs['progress'] = progress.to_json()
+            kwargs["progress"] = progress.to_json()
         app.tasks[UNLOCK_TASK].apply_async(
-            (group_id, callback), kwargs, countdown=delay, queue=queue, expires=None, add_to_parent=False,
-            priority=callback.options.get('priority', getattr(task, 'priority', 0)), time_limit=TIME_LIMIT, soft_time_limit=TIME_LIMIT)
+            (group_id, callback),
+            kwargs,
+            countdown=delay,
+            queue=queue,
+            expires=None,
+            add_to_parent=False,
+            priority=callback.options.get("priority", getattr(task, "priority", 0)),
+            time_limit=TIME_LIMIT,
+            soft_time_limit=TIME_LIMIT,
+        )
 
     try:
         if progress is None or sum(1 for _ in flatten(shape)) <= FIRST_IDS_MAX:
@@ -112,28 +145,42 @@ class _Run:
     def _find_intact_bus(self) -> Json | None:
         """Returns None if events of the chord may have been lost."""
         bus, progress = self.chord.buses.find(bus_path(self.chord.bus)), self.progress
-        if bus is None or bus['epoch'] != progress.epoch or (bus['firstEventId'] or bus['lastEventId'] + 1) > progress.last_id + 1:
+        if (
+            bus is None
+            or bus["epoch"] != progress.epoch
+            or (bus["firstEventId"] or bus["lastEventId"] + 1) > progress.last_id + 1
+        ):
             return None
         return bus
 
     def _is_getting_old(self, bus: Json) -> bool:
         """Whether the chord began in the older half of a bus that has to drop events soon."""
-        return (not self.progress.is_large and bus.get('storeBytes', 0) > bus['keepBytes'] // 4
-                and 2 * self.progress.last_id < bus['firstEventId'] + bus['lastEventId'])
+        return (
+            not self.progress.is_large
+            and bus.get("storeBytes", 0) > bus["keepBytes"] // 4
+            and 2 * self.progress.last_id < bus["firstEventId"] + bus["lastEventId"]
+        )
 
     def _renew(self, record: Record, bus: Json) -> None:
-        """Lets a slow chord outlast the traffic of others. `bus` was described before `record` was read."""
+        """Lets a slow chord outlast the traffic of others.
+
+        `bus` was described before `record` was read.
+        """
         progress = self.progress
-        progress.is_large = record.count_bytes() > bus['keepBytes'] // COPIED_SHARE
+        progress.is_large = record.count_bytes() > bus["keepBytes"] // COPIED_SHARE
         if not progress.is_large and not record.claims:
             self.chord.write_copy(record)
-            progress.last_id, progress.after = bus['lastEventId'], str(bus['lastEventId'])
+            progress.last_id, progress.after = bus["lastEventId"], str(bus["lastEventId"])
 
     def _describe_loss(self) -> ChordError:
         buses = self.chord.buses
-        mebibytes = max(2 * (buses.find(bus_path(buses.chords)) or {}).get('keepBytes', 0) >> 20, CHORDS_MIB)
-        return ChordError(f'parts of chord {self.group_id} were lost, because bus "{buses.chords}" was full, or was deleted or restored; '
-                          f'to make room, run: {buses.to_command("set", buses.chords, f"--keep-bytes={mebibytes}M")}')
+        mebibytes = max(
+            2 * (buses.find(bus_path(buses.chords)) or {}).get("keepBytes", 0) >> 20, CHORDS_MIB
+        )
+        return ChordError(
+            f'parts of chord {self.group_id} were lost, because bus "{buses.chords}" was full, or was deleted or restored; '
+            f'to make room, run: {buses.to_command("set", buses.chords, f"--keep-bytes={mebibytes}M")}'
+        )
 
     def is_over(self) -> bool:
         """Updates the progress, and ends the chord if its time has come."""
@@ -147,7 +194,11 @@ class _Run:
         missing = chord.find_missing(record)
         if record.is_done:
             return True
-        if record.header is None or record.is_damaged or (missing and self._find_intact_bus() is None):
+        if (
+            record.header is None
+            or record.is_damaged
+            or (missing and self._find_intact_bus() is None)
+        ):
             self._end(record, lambda: self.fail(self._describe_loss()))
         elif not missing:
             self._end(record, lambda: self._call_back(record))
@@ -162,28 +213,36 @@ class _Run:
         """The message that has the first claim is delivered again until it has got to the end."""
         chord, progress = self.chord, self.progress
         chord.buses.find_optional(chord.bus, is_fresh=record.header is None)
-        chord.write('claim', progress.nonce)
+        chord.write("claim", progress.nonce)
         chord.read(record)
         if record.claims[:1] in ([], [progress.nonce]) and not record.is_done:
-            with publishing_once(hashlib.sha256(f'{self.group_id} {progress.epoch} {progress.last_id}'.encode()).hexdigest()):
+            with publishing_once(
+                hashlib.sha256(
+                    f"{self.group_id} {progress.epoch} {progress.last_id}".encode()
+                ).hexdigest()
+            ):
                 action()
-            chord.write('done', None)
+            chord.write("done", None)
 
     def _collect(self, record: Record, shape: Iterable[Any]) -> list[Any]:
         values = []
         for item in shape:
             if isinstance(item, list):
                 values.append(self._collect(record, item))
-            elif (meta := self.chord.get_outcome(record, item))['status'] in states.PROPAGATE_STATES:
-                raise ChordError(f'Dependency {item} raised {meta["result"]!r}') from meta['result']
+            elif (meta := self.chord.get_outcome(record, item))[
+                "status"
+            ] in states.PROPAGATE_STATES:
+                raise ChordError(f'Dependency {item} raised {meta["result"]!r}') from meta["result"]
             else:
-                values.append(meta['result'])
+                values.append(meta["result"])
         return values
 
     def _call_back(self, record: Record) -> None:
         """As on Redis, a member of the chord is the parent of the callback."""
         shape = record.get_shape()
-        self.task.push_request(**{**vars(self.task.request), 'id': [self.task.request.id, *flatten(shape)][-1]})
+        self.task.push_request(
+            **{**vars(self.task.request), "id": [self.task.request.id, *flatten(shape)][-1]}
+        )
         try:
             self.callback.delay(self._collect(record, shape))
         except ChordError as error:
@@ -191,12 +250,12 @@ class _Run:
         except Exception as error:
             if _may_pass(error):
                 raise
-            self.fail(ChordError(f'Callback error: {error!r}'))
+            self.fail(ChordError(f"Callback error: {error!r}"))
         finally:
             self.task.pop_request()
 
     def fail(self, error: ChordError) -> None:
-        log.error('chord %s has failed: %s', self.group_id, error)
+        log.error("chord %s has failed: %s", self.group_id, error)
         try:
             raise error
         except ChordError:  # Celery takes the traceback from the exception that is being handled
@@ -204,7 +263,9 @@ class _Run:
 
 
 def _may_pass(error: Exception) -> bool:
-    return isinstance(error, (OperationalError, Reject)) or (isinstance(error, Error) and is_temporary(error))
+    return isinstance(error, (OperationalError, Reject)) or (
+        isinstance(error, Error) and is_temporary(error)
+    )
 
 
 def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
@@ -212,20 +273,34 @@ def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
     buses = backend.buses
     if (bus := buses.find_optional(buses.chords, is_fresh=True)) is not None:
         with buses.using_optional(buses.chords):
-            Chord(backend, group_id).write_header(to_shape(result_from_tuple(item, backend.app) for item in ids), began_ms=0)
-            return dataclasses.replace(begin_progress(bus), after='0', nonce=os.urandom(8).hex())
+            Chord(backend, group_id).write_header(
+                to_shape(result_from_tuple(item, backend.app) for item in ids), began_ms=0
+            )
+            return dataclasses.replace(begin_progress(bus), after="0", nonce=os.urandom(8).hex())
     return None
 
 
 def _look_again(task: Any, kwargs: Json, progress: Progress) -> None:
-    ids = kwargs['result'] if len(kwargs['result']) <= LATER_IDS_MAX else NO_IDS
-    delay = kwargs.get('interval') or min(task.default_retry_delay, FIRST_DELAY * 2 ** min(task.request.retries, 20))
-    raise task.retry(kwargs={**kwargs, 'result': ids, 'progress': progress.to_json()}, countdown=delay, add_to_parent=False)
+    ids = kwargs["result"] if len(kwargs["result"]) <= LATER_IDS_MAX else NO_IDS
+    delay = kwargs.get("interval") or min(
+        task.default_retry_delay, FIRST_DELAY * 2 ** min(task.request.retries, 20)
+    )
+    raise task.retry(
+        kwargs={**kwargs, "result": ids, "progress": progress.to_json()},
+        countdown=delay,
+        add_to_parent=False,
+    )
 
 
-def _unlock(task: Any, stock: Callable[..., None], group_id: str, callback: Any, kwargs: Json) -> None:
+def _unlock(
+    task: Any, stock: Callable[..., None], group_id: str, callback: Any, kwargs: Json
+) -> None:
     backend = task.app.backend
-    progress = Progress(**kwargs['progress']) if 'progress' in kwargs else _adopt(backend, group_id, kwargs['result'])
+    progress = (
+        Progress(**kwargs["progress"])
+        if "progress" in kwargs
+        else _adopt(backend, group_id, kwargs["result"])
+    )
     if progress is None:
         return stock(group_id, callback, **kwargs)
     run = _Run(task, group_id, maybe_signature(callback, task.app), progress)
@@ -235,18 +310,24 @@ def _unlock(task: Any, stock: Callable[..., None], group_id: str, callback: Any,
     except Exception as error:
         if _may_pass(error):
             raise
-        if isinstance(error, Error) and error.code == 'not_authorized' and kwargs['result'] != NO_IDS:
+        if (
+            isinstance(error, Error)
+            and error.code == "not_authorized"
+            and kwargs["result"] != NO_IDS
+        ):
             with backend.buses.using_optional(backend.buses.chords):
                 raise
             return stock(group_id, callback, **kwargs)
-        return run.fail(ChordError(f'Join error: {error!r}'))
+        return run.fail(ChordError(f"Join error: {error!r}"))
     _look_again(task, kwargs, progress)
 
 
 def install(app: Any, backend_class: type) -> None:
-    """The chord would hang if this task were lost with its worker, or ended by an option that is meant for all tasks."""
+    """The chord would hang if this task were lost with its worker, or ended by an option that is
+    meant for all tasks.
+    """
     task = app.tasks[UNLOCK_TASK]
-    if vars(task).get('is_for_headway'):
+    if vars(task).get("is_for_headway"):
         return
     stock: Callable[..., None] = task.run
 
@@ -261,5 +342,10 @@ def install(app: Any, backend_class: type) -> None:
             time.sleep(task.default_retry_delay)
             raise Reject(error, requeue=True) from error
 
-    task.run, task.is_for_headway, task.acks_late, task.reject_on_worker_lost = run, True, True, True
+    task.run, task.is_for_headway, task.acks_late, task.reject_on_worker_lost = (
+        run,
+        True,
+        True,
+        True,
+    )
     task.rate_limit = task.max_retries = task.expires = None

@@ -13,13 +13,17 @@ from .._group import TAKE_MAX
 class Rival(Protocol):
     """A queue that may have tasks. Its methods are called with the lock."""
 
-    def can_ask(self) -> bool: ...
+    def can_ask(self) -> bool:
+        ...
 
-    def wake(self) -> None: ...
+    def wake(self) -> None:
+        ...
 
 
 class Window:
-    """Queues that have tasks get equal shares, and take turns. Idle queues are in no loop here, so they cost nothing.
+    """Queues that have tasks get equal shares, and take turns.
+
+    Idle queues are in no loop here, so they cost nothing.
 
     `lock` protects it and the leases of all its queues.
     """
@@ -28,7 +32,8 @@ class Window:
         self.lock = threading.RLock()
         self.changed = threading.Condition(self.lock)
         self.size: float = math.inf
-        self.held: dict[object, int] = {}  # the slots of each source that has some, including those of a take
+        # the slots of each source that has some, including those of a take
+        self.held: dict[object, int] = {}
         self.n_held = 0
         self.rivals: dict[Rival, None] = {}  # the one that has asked longest ago is the first
         self.freed_at = -math.inf
@@ -64,10 +69,17 @@ class Window:
     def _find_next(self) -> Rival | None:
         if self.count_room() < 1:
             return None
-        return next((rival for rival in self.rivals if rival.can_ask() and self._count_share(rival) >= 1), None)
+        return next(
+            (rival for rival in self.rivals if rival.can_ask() and self._count_share(rival) >= 1),
+            None,
+        )
 
     def count_free(self, rival: Rival) -> int:
-        return int(min(self.count_room(), self._count_share(rival), TAKE_MAX)) if rival is self._find_next() else 0
+        return (
+            int(min(self.count_room(), self._count_share(rival), TAKE_MAX))
+            if rival is self._find_next()
+            else 0
+        )
 
     def announce(self) -> None:
         self.changed.notify_all()
