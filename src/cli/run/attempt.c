@@ -32,7 +32,7 @@ hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code, guint attempts)
   mark->cause = (guint8) cause;
   mark->code = (guint16) code;
   mark->state = has_failed ? HW_RUN_FAILED : HW_RUN_SUCCEEDED;
-  /* A further attempt would fill the disk again. */
+  /* A command that has filled the disk gets no further attempt, which would fill it again. */
   if (has_failed && cause != HW_RUN_CANCELLED && cause != HW_RUN_NO_ROOM &&
       ++mark->n_failures % HW_RUN_HAS_OUTPUT < attempts)
     {

@@ -6,8 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* Counts a start in the mark, without writing it, and removes the output and the times of the
- * previous one. */
+/* Counts a start in the mark of @job, without saving the mark, and removes the output and the times
+ * of the previous start. */
 void hw_run_job_begin (HwRunJob *job);
 /* Records the end of an attempt in the mark. The job is queued again if it has some of its
  * @attempts left. */

@@ -36,15 +36,15 @@ typedef struct
   guint64 n_unsent; /* the last rows of an earlier batch, which may have to be queued again */
   gboolean is_cancelled;
   gboolean can_print;
-  gboolean has_error; /* which the user has been told */
-  guint64 n_outcomes; /* that were read from the file `finished` */
+  gboolean has_error; /* an error has been printed */
+  guint64 n_outcomes; /* entries read from the file `finished` */
   guint64 n_in_order; /* rows that --keep-order has printed */
   guint64 last_finished_id;
   guint64 n_done;
   guint64 n_failed;
   guint64 n_timed; /* jobs that have ended since `began_us` */
   gint64 began_us;
-  gint64 publish_us; /* when these are due */
+  gint64 publish_us; /* when the next publish, check and redraw are due */
   gint64 check_us;
   gint64 draw_us;
   HwCliBar bar;
@@ -73,12 +73,14 @@ is_queuing (const Batch *self)
   return hw_run_items_has_more (self->items) || self->n_unsent > 0;
 }
 
-/* Returns: whether it has queued anything. */
+/* Reads items, and publishes some of the pending ones. Returns: whether the queuing has
+ * advanced. */
 static gboolean
 queue_items (Batch *self)
 {
   HwRunSubmission *submission = self->submission;
   g_autoptr (GError) error = NULL;
+  gboolean is_queued;
 
   if (!hw_run_items_read (self->items, &error))
     fail (self, error);
@@ -90,9 +92,11 @@ queue_items (Batch *self)
   if (self->items->pending->len + self->n_unsent == 0 ||
       g_get_monotonic_time () < self->publish_us || hw_run_get_signal () != 0)
     return FALSE;
-  if (self->n_unsent > 0
-        ? hw_run_submission_resend (submission, &self->n_unsent, &self->n_done, &error)
-        : hw_run_submission_add (submission, self->items->pending, &error))
+  if (self->n_unsent > 0)
+    is_queued = hw_run_submission_resend (submission, &self->n_unsent, &self->n_done, &error);
+  else
+    is_queued = hw_run_submission_add (submission, self->items->pending, &error);
+  if (is_queued)
     return TRUE;
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK))
     self->publish_us = g_get_monotonic_time () + FULL_US;
@@ -132,8 +136,8 @@ show (Batch *self, HwRunJob *job)
     }
   if (g_error_matches (error, G_FILE_ERROR, G_FILE_ERROR_PIPE))
     hw_run_set_signal (SIGPIPE);
-  else if (error != NULL ? error->code != G_FILE_ERROR_INTR
-                         : !hw_run_output_check (job, FALSE, &error))
+  else if ((error != NULL && error->code != G_FILE_ERROR_INTR) ||
+           (error == NULL && !hw_run_output_check (job, FALSE, &error)))
     fail (self, error);
   if (!self->can_print)
     return;
@@ -145,7 +149,8 @@ show (Batch *self, HwRunJob *job)
     hw_run_output_remove (job);
 }
 
-/* After Ctrl-C, the output stays in order, so that --continue can add the rest. */
+/* Whether --keep-order must stop printing at @job, because Ctrl-C has kept it from finishing.
+ * --continue can then print the rest in order. */
 static gboolean
 is_gap (const Batch *self, const HwRunJob *job)
 {
@@ -153,8 +158,8 @@ is_gap (const Batch *self, const HwRunJob *job)
          job->row.mark.state != HW_RUN_SUCCEEDED && !hw_run_job_has_failed (job);
 }
 
-/* Prints the jobs from the first one that has not been. @is_final: also after one that has not
- * ended. */
+/* Prints the output of further jobs in the order of their items. Stops at the first job that has
+ * not ended, unless @is_final. */
 static void
 show_in_order (Batch *self, gboolean is_final)
 {
@@ -165,7 +170,8 @@ show_in_order (Batch *self, gboolean is_final)
     show (self, &job);
 }
 
-/* @is_retry: its failure has been counted. */
+/* Counts the outcome of @job. @is_retry: an earlier failure of the job was counted, and this
+ * outcome replaces it. */
 static void
 count (Batch *self, const HwRunJob *job, gboolean is_retry)
 {
@@ -176,7 +182,8 @@ count (Batch *self, const HwRunJob *job, gboolean is_retry)
   self->last_finished_id = job->row.id;
 }
 
-/* Returns: whether there were any. */
+/* Counts and prints the jobs that are new in the file `finished`. Returns: whether there were
+ * any. */
 static gboolean
 show_outcomes (Batch *self)
 {
@@ -192,7 +199,7 @@ show_outcomes (Batch *self)
       g_autoptr (HwRunJob) job = hw_run_job_load (self->submission->record, indexes[i], NULL);
       gboolean is_passed = job != NULL && (!keeps_order || job->index < self->n_in_order);
 
-      /* With --keep-order, a job can have been printed before its turn in that file. */
+      /* With --keep-order, a job may have been printed before its entry in `finished` is read. */
       if (job != NULL && keeps_order && !is_new (job))
         count (self, job, FALSE);
       else if (job != NULL && is_new (job))
@@ -228,7 +235,8 @@ draw (Batch *self)
   self->draw_us = now_us + DRAW_US;
 }
 
-/* Returns: whether there is nothing more to wait for. */
+/* Asks headwayd for unfinished jobs of the batch, and replaces a dead worker. Returns: TRUE if the
+ * wait is over, because the batch has ended or an error has occurred. */
 static gboolean
 check (Batch *self)
 {
@@ -251,7 +259,7 @@ check (Batch *self)
   return TRUE;
 }
 
-/* Returns: FALSE if the jobs go on. */
+/* Cancels all jobs of the batch. Returns: FALSE if that failed, so that they may still run. */
 static gboolean
 cancel (Batch *self)
 {
@@ -273,7 +281,8 @@ cancel (Batch *self)
 
 /* --- The end --------------------------------------------------------------------------------- */
 
-/* Until headwayd has stored the outcomes, a crash would deliver jobs that have no record. */
+/* Removes the record once headwayd has stored the outcomes. If headwayd crashed before that, it
+ * would deliver the jobs again, and the worker would need the record. */
 static void
 remove_record (Batch *self)
 {
@@ -287,7 +296,8 @@ remove_record (Batch *self)
     hw_run_remove_folder (self->submission->record);
 }
 
-/* Returns: FALSE if it leaves the jobs before they are finished. */
+/* Queues the items and prints outcomes until the batch ends. Returns: FALSE if the jobs are left
+ * running after SIGHUP or a failed cancellation. */
 static gboolean
 await_jobs (Batch *self)
 {
@@ -320,7 +330,8 @@ await_jobs (Batch *self)
     }
 }
 
-/* Returns: whether every job has succeeded. */
+/* Runs the batch in the foreground, and prints its summary. Returns: whether every job has
+ * succeeded. */
 static gboolean
 attend (Batch *self)
 {
@@ -328,7 +339,7 @@ attend (Batch *self)
 
   if (!await_jobs (self))
     return FALSE;
-  /* The summary tells the caller of any input that is missing, and so does that of --continue. */
+  /* Record that input is missing, so that the summary of a later --continue reports it too. */
   if (!self->items->is_whole && self->submission->n_jobs > 0)
     hw_run_record_write (self->submission->record, HW_RUN_UNREAD, O_CREAT, 0, "", 0, NULL);
   hw_run_submission_end_input (self->submission);
@@ -380,7 +391,7 @@ carry_out (Batch *self, gboolean detaches)
   is_good = (detaches ? detach (self) : attend (self)) && self->items->is_whole;
   if (submission->n_jobs == 0 && !self->has_error && hw_run_get_signal () == 0)
     hw_cli_say (_ ("standard input has no items"));
-  /* A reader that has left is no failure of jobs that were all done by then. */
+  /* A closed output pipe is not a failure if all jobs have succeeded anyway. */
   if (is_good && hw_run_get_signal () == SIGPIPE)
     hw_run_set_signal (0);
   return is_good && submission->n_jobs > 0 && !self->has_error && hw_run_get_signal () == 0

@@ -10,7 +10,8 @@
 
 #define BELL_FILE "worker.bell"
 
-/* With both ends open, a write raises no SIGPIPE, and a read sees no end. */
+/* Opens the FIFO for both reading and writing, so that a write never raises SIGPIPE and a read
+ * never sees the end of the file. */
 static int
 open_fifo (const char *path)
 {

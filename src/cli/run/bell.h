@@ -7,7 +7,7 @@
 
 G_BEGIN_DECLS
 
-/* Has no effect without a worker. */
+/* Tells the worker of @queue to look for cancelled jobs. Does nothing if there is no worker. */
 void hw_run_bell_ring (HwRunQueue *queue);
 
 /* Returns: a descriptor that becomes readable when the bell rings, or -1. */

@@ -37,12 +37,17 @@ hw_run_command_clear (HwRunCommand *self)
 const char *
 hw_run_command_find_new_option (const HwRunCommand *self)
 {
-  return self->has_input     ? "--stdin"
-         : self->at_us != 0  ? "--at, --in"
-         : self->n_after > 0 ? "--after"
-         : self->halts       ? "--halt"
-         : self->has_numbers ? "{#}, {%}"
-                             : NULL;
+  if (self->has_input)
+    return "--stdin";
+  if (self->at_us != 0)
+    return "--at, --in";
+  if (self->n_after > 0)
+    return "--after";
+  if (self->halts)
+    return "--halt";
+  if (self->has_numbers)
+    return "{#}, {%}";
+  return NULL;
 }
 
 /* --- Placeholders ---------------------------------------------------------------------------- */
@@ -76,16 +81,20 @@ append_item (GString *word, const Placeholder *placeholder, const char *item)
   folder = g_path_get_dirname (path);
   name = strrchr (path, '/');
   name = name != NULL && name[1] != '\0' ? name + 1 : path;
-  /* The dots that hide a file start no extension. */
+  /* Leading dots, as in ".bashrc", do not start an extension. */
   dot = strrchr (name + strspn (name, "."), '.');
   if (placeholder->drops_extension && dot != NULL)
     *dot = '\0';
-  g_string_append (word, placeholder->drops_name     ? folder
-                         : placeholder->drops_folder ? name
-                                                     : path);
+  if (placeholder->drops_name)
+    g_string_append (word, folder);
+  else if (placeholder->drops_folder)
+    g_string_append (word, name);
+  else
+    g_string_append (word, path);
 }
 
-/* In a shell script, ${#} is the number of arguments. */
+/* Whether the placeholder {#} or {%} begins at @at in @word. Neither counts after a "$", because
+ * ${#} is the number of arguments in a shell script. */
 static gboolean
 is_number_at (const char *word, const char *at)
 {
@@ -114,7 +123,8 @@ hw_run_command_find_numbers (char **arguments)
   return has_number;
 }
 
-/* Appends the first @length bytes of @rest, which is a part of @word. */
+/* Appends the first @length bytes of @rest, which is a part of @word. @numbers: (nullable): the two
+ * values that replace {#} and {%}. */
 static void
 append_text (GString *out, const char *word, const char *rest, gsize length, const guint64 *numbers)
 {
@@ -183,7 +193,7 @@ find_script (char **arguments)
         return *arguments;
       has_script =
         has_script || strchr (letters, 'c') != NULL || g_str_equal (*arguments, "--command");
-      /* These take a value, as in "-euo pipefail" and "--rcfile x". */
+      /* Skip the value of an option, as in "-euo pipefail" and "--rcfile x". */
       if ((strpbrk (letters, "oO") != NULL || g_str_equal (*arguments, "--rcfile") ||
            g_str_equal (*arguments, "--init-file")) &&
           arguments[1] != NULL)

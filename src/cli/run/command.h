@@ -6,7 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* A folder as its caller sees it. All zeros: that is not known. */
+/* Identifies the working directory of the process that queued a command. All members are 0 if the
+ * directory is not known. */
 typedef struct
 {
   guint64 mounts; /* the inode of the mount namespace */
@@ -24,14 +25,15 @@ typedef struct
   guint32 attempts;
   gboolean takes_item;
 
-  /* The terms, which are all zeros in a record of version 0.4. */
+  /* The remaining members are the terms of the command: the options that are stored in the file
+   * `terms`. They are all 0 for a record of version 0.4, which lacks that file. */
   HwRunPlace place;
   gboolean has_input;
   gboolean has_numbers; /* {#} or {%} is a placeholder in the arguments */
   gboolean halts;
   gboolean keeps_order;
   gboolean merges_output; /* one pipe for both streams, which keeps their order */
-  guint32 cap;            /* of the jobs of a batch that run at once; 0: that of the queue */
+  guint32 cap;            /* how many jobs of the batch may run at once; 0: the queue's limit */
   gint32 priority;
   gint64 at_us;   /* since 1970; 0: at once */
   guint64 *after; /* owned, nullable: the ids of the jobs that must have succeeded */
@@ -43,13 +45,13 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRunCommand, hw_run_command_clear)
 
 /* Fails with HW_CLI_ERROR_USAGE if no job could run @arguments, or an item could become code. */
 gboolean hw_run_command_check (char **arguments, gboolean takes_item, GError **error);
-/* Whether @arguments have {#} or {%}. Warns of those placeholders of GNU parallel that are none
- * here. */
+/* Whether @arguments contain {#} or {%}. Also warns of GNU parallel's placeholders for columns,
+ * such as {1}, which Headway does not replace. */
 gboolean hw_run_command_find_numbers (char **arguments);
-/* Returns: (nullable): an option that a worker of version 0.4 would not honor, if it has one. */
+/* Returns: (nullable): the name of an option of @self that a worker of version 0.4 would ignore. */
 const char *hw_run_command_find_new_option (const HwRunCommand *self);
-/* Returns: (transfer full): the arguments with @item, (nullable), in place of its placeholders, or
- * else at their end. @number: that of the item. @slot: 0 leaves {%} as it is. */
+/* Returns: (transfer full): the arguments with @item, (nullable), in place of the placeholders, or
+ * appended if there are none. @number replaces {#}. @slot replaces {%}, unless it is 0. */
 char **hw_run_command_expand (const HwRunCommand *self,
                               const char *item,
                               guint64 number,

@@ -19,7 +19,7 @@ get_reserve (const struct statvfs *disk)
   return MIN ((guint64) disk->f_blocks * disk->f_frsize / RESERVE_DIVISOR, RESERVE_MAX);
 }
 
-/* A file system without a size has no reserve. */
+/* Whether writing @n_bytes would use the reserve. A file system that reports no size has none. */
 static gboolean
 lacks (const struct statvfs *disk, guint64 n_bytes)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Output and stored input leave a reserve on their disk, which is usually that of headwayd too. */
+/* Output and stored input must leave a reserve of free space, because headwayd usually keeps its
+ * database on the same disk. */
 #pragma once
 
 #include <glib.h>
@@ -10,7 +11,7 @@ G_BEGIN_DECLS
 gboolean hw_run_disk_is_exhausted_by (int fd, gsize n_bytes);
 /* Whether the disk of the queues has too little room for a command to start. */
 gboolean hw_run_disk_is_short (void);
-/* Returns: (transfer none): the translated words for that. */
+/* Returns: (transfer none): the translated message that the disk is too full to start commands. */
 const char *hw_run_disk_explain (void);
 
 G_END_DECLS

@@ -63,7 +63,8 @@ visit_jobs (HwRunQueue *queue, const char *record, gboolean discards)
     }
 }
 
-/* @queue: (nullable): NULL if the bus is closed. */
+/* Removes @record unless it is locked or has unfinished jobs. @queue: (nullable): NULL if the bus
+ * is closed. */
 static void
 expire_record (HwRunQueue *queue, const char *record)
 {
@@ -104,8 +105,8 @@ expire_folder (HwRunExpiry *self, const char *folder)
     hw_run_remove_folder (folder);
 }
 
-/* The time of the file `version` is that of the last complete pass. One in the future comes from a
- * wrong clock, and would put the work off for good. */
+/* The modification time of the file `version` tells when the last complete pass ended. A time in
+ * the future comes from a wrong clock, and must not delay the next pass. */
 static gboolean
 is_due (const char *root)
 {

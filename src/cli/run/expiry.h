@@ -6,8 +6,8 @@
 G_BEGIN_DECLS
 
 /* Removes the records, of all queues, whose jobs finished more than seven days ago, and their dead
- * letters. It does so in a thread, at most once an hour. What fails is left for the next time. All
- * zeros, with the first two members set, is the beginning. */
+ * letters. A pass runs in a thread, at most once an hour, and leaves what it cannot remove to the
+ * next pass. To initialize the struct, zero it and set `cli` and `stop`. */
 typedef struct
 {
   HwCli *cli;         /* borrowed, outlives self, as does the next */
@@ -16,9 +16,9 @@ typedef struct
   int is_busy;        /* atomic */
 } HwRunExpiry;
 
-/* Starts the work if it is due. */
+/* Starts a pass if one is due. */
 void hw_run_expiry_poll (HwRunExpiry *self);
-/* Waits for its end. */
+/* Waits until the current pass, if any, has ended. */
 void hw_run_expiry_finish (HwRunExpiry *self);
 
 G_END_DECLS

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define FOLLOW_MS 100
-/* The worker is looked for after this many of those periods. */
+/* How many periods of FOLLOW_MS pass between two checks that the worker is alive. */
 #define PERIODS_PER_CHECK 10
 
 typedef struct
@@ -24,7 +24,7 @@ typedef struct
   const HwRunCommand *command; /* nullable */
   GVariant *selector;
   HwRunCursor cursor;
-  HwRunCursor held;    /* of standard output, if `cursor` leaves that out */
+  HwRunCursor held;    /* for standard output, if that is held back until the last attempt */
   GError *print_error; /* owned, nullable */
   gboolean is_cancelled;
   gboolean is_explained;
@@ -95,7 +95,8 @@ explain (Follow *self)
               HW_CLI_NUMBER (self->job->row.id), queue->name);
 }
 
-/* The status of the command would hide that a signal has interrupted the printing. */
+/* Whether a signal has interrupted the printing although the command has exited. This needs an
+ * error, because the command's own exit status would hide that output is missing. */
 static gboolean
 is_cut_short (const HwRunJob *job, const GError *print_error)
 {

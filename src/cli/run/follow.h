@@ -6,10 +6,12 @@
 
 G_BEGIN_DECLS
 
-/* Returns when the job is finished, and updates @job. It keeps a worker running.
+/* Prints the output of @job until the job is finished, and updates @job. Restarts the worker if it
+ * dies meanwhile.
  *
- * @command: (nullable): that of the job if the caller has queued it. A signal other than SIGHUP, or
- * a reader that has left, then cancels the job. The latter sets the signal SIGPIPE. */
+ * @command: (nullable): the command of the job, if this process has queued it. The job is then
+ * cancelled by any signal except SIGHUP, and by a closed output pipe, which is recorded as
+ * SIGPIPE. */
 gboolean hw_run_follow (HwRunQueue *queue,
                         HwRunJob *job,
                         const HwRunCommand *command,

@@ -23,7 +23,8 @@ hw_run_items_clear (HwRunItems *self)
   g_clear_pointer (&self->pending, g_ptr_array_unref);
 }
 
-/* Only a list with a NUL is examined, because a file name need not be text of any encoding. */
+/* Refuses input in an encoding such as UTF-16. Only input with a NUL is examined, because a file
+ * name need not be valid text. */
 static gboolean
 check_encoding (HwRunItems *self, const char *text, GError **error)
 {
@@ -36,7 +37,8 @@ check_encoding (HwRunItems *self, const char *text, GError **error)
   return FALSE;
 }
 
-/* Such lines are valid names of files, but more often the trace of another system or an editor. */
+/* Warns once of a line of white space, and once of a line with a CR. Both are valid file names, but
+ * more often come from an editor or another operating system. */
 static void
 warn_of_line (HwRunItems *self, HwLineKind kind, const char *text, gsize length)
 {
@@ -83,7 +85,8 @@ add (HwRunItems *self, HwLineKind kind, const char *text, gsize length, GError *
   return TRUE;
 }
 
-/* Returns: 1 if it has got bytes or the end, 0 if none have arrived, or -1. */
+/* Reads from standard input without blocking. Returns: 1 after data or the end of the input, 0 if
+ * nothing has arrived, or -1 on error. */
 static int
 fill (HwRunItems *self, GError **error)
 {
@@ -95,11 +98,13 @@ fill (HwRunItems *self, GError **error)
     return 0;
   room = hw_line_buffer_reserve (&self->input, READ_BYTES, &length);
   n = read (STDIN_FILENO, room, length);
+  if (n < 0 && (errno == EINTR || errno == EAGAIN))
+    return 0;
   if (n < 0)
-    return errno == EINTR || errno == EAGAIN ||
-               hw_run_set_file_error (_ ("cannot read standard input"), error)
-             ? 0
-             : -1;
+    {
+      hw_run_set_file_error (_ ("cannot read standard input"), error);
+      return -1;
+    }
   /* The signal has probably ended the program that writes the items, so this is not their end. */
   if (n == 0 && hw_run_get_signal () != 0)
     return 0;

@@ -8,13 +8,14 @@ G_BEGIN_DECLS
 
 #define HW_RUN_ITEMS_PER_PUBLISH 256
 
-/* All zeros, with `input.uses_nul` and `pending` set, is the beginning. */
+/* Splits standard input into items. To initialize the struct, zero it and set `input.uses_nul` and
+ * `pending`. */
 typedef struct
 {
   HwLineBuffer input;
   GPtrArray *pending; /* owned: read, but not queued yet */
   gboolean has_ended; /* nothing more is read */
-  gboolean is_whole;  /* because the input has ended */
+  gboolean is_whole;  /* the input was read to its end, and no item was dropped */
   gboolean has_warned_of_cr;
   gboolean has_warned_of_blank;
 } HwRunItems;

@@ -23,9 +23,9 @@
 #define OLD_WORKER_LOOKS   5
 #define RESTARTS_MAX       10
 #define STOPPING_US        (20 * G_TIME_SPAN_MILLISECOND)
-#define MANAGER_TIMEOUT_US (25 * G_TIME_SPAN_SECOND) /* as for a call */
+#define MANAGER_TIMEOUT_US (25 * G_TIME_SPAN_SECOND) /* the default timeout of D-Bus */
 
-/* The time of the lock, in seconds since 1970. */
+/* How far a worker has got. The value is stored as the modification time of the lock file. */
 typedef enum
 {
   STAGE_STARTING = 1,
@@ -46,8 +46,8 @@ has_stage (int lock, Stage stage)
   return fstat (lock, &status) == 0 && status.st_mtime == stage;
 }
 
-/* @environment: (transfer full). Returns: (transfer full): with the variables that make the worker
- * find the same headwayd and the same files. */
+/* Adds the variables that make the worker find the same headwayd and the same files. @environment:
+ * (transfer full). Returns: (transfer full). */
 static char **
 add_addresses (HwRunQueue *queue, char **environment)
 {
@@ -62,8 +62,8 @@ add_addresses (HwRunQueue *queue, char **environment)
 
 /* --- As a transient unit --------------------------------------------------------------------- */
 
-/* systemd hangs up if a descriptor arrives in one read with the last line of the authentication,
- * and that line has no reply to wait for. */
+/* Waits until systemd has read all that was sent. systemd hangs up if a descriptor arrives in one
+ * read with the last line of the authentication, and that line has no reply to wait for. */
 static gboolean
 wait_until_read (GDBusConnection *manager)
 {
@@ -81,7 +81,8 @@ wait_until_read (GDBusConnection *manager)
   return TRUE;
 }
 
-/* Unlike the session bus, this socket exists wherever there is a user manager. */
+/* Returns the path of systemd's private socket, which unlike the session bus exists wherever there
+ * is a user manager. */
 static char *
 dup_manager_path (void)
 {
@@ -100,7 +101,8 @@ hw_run_has_manager (void)
   return g_file_test (path, G_FILE_TEST_EXISTS);
 }
 
-/* On a desktop, a logout is a deliberate end, unlike that of a connection. A script that queues
+/* A desktop gets no warning, because its user logs out on purpose, whereas a remote connection may
+ * just drop. Without a terminal, only the call that starts the worker warns, so that a script with
  * many commands is told once. */
 void
 hw_run_warn_of_logout (HwRunQueue *queue)
@@ -195,7 +197,8 @@ start_unit (HwRunQueue *queue, char **command, int lock, GError **error)
 
 /* --- As a detached process ------------------------------------------------------------------- */
 
-/* Commands would inherit the signals that nohup or a shell has set aside for the first caller. */
+/* Gives the worker its own session and default signal handling. Otherwise all commands would
+ * inherit the signals that nohup or a shell has ignored or blocked for the first caller. */
 static void
 detach (gpointer user_data)
 {
@@ -256,7 +259,8 @@ start (HwRunQueue *queue, int lock, GError **error)
   return FALSE;
 }
 
-/* Returns: whether it has the lock. Otherwise errno says why not. */
+/* Takes the lock, and waits for it only if its holder is a worker that is stopping. Returns: FALSE,
+ * with errno set, if the lock was not taken. */
 static gboolean
 acquire (int lock)
 {
@@ -269,7 +273,8 @@ acquire (int lock)
   return ftruncate (lock, 0) == 0;
 }
 
-/* Returns: 1 if it has started a worker, 0 if there was one, or -1. */
+/* Starts a worker unless the queue has one. Returns: 1 if one was started, 0 if not, or -1 on
+ * error. */
 static int
 launch (HwRunQueue *queue, GError **error)
 {
@@ -296,8 +301,8 @@ set_exiting (HwRunQueue *queue, GError **error)
     queue->folder);
 }
 
-/* A worker that has died frees the lock, and gets a successor here. One that is merely slow is left
- * to start in its own time. */
+/* A worker that dies while starting frees the lock, and the loop starts another. A worker that is
+ * still starting at the deadline is not an error. */
 gboolean
 hw_run_launch_worker (HwRunQueue *queue, GError **error)
 {
@@ -329,8 +334,9 @@ hw_run_has_old_worker (HwRunQueue *queue)
   int lock = hw_run_record_open (queue->folder, LOCK_FILE, O_RDONLY, NULL);
   gboolean is_old = lock >= 0;
 
-  /* A new launcher sets the stage just after it has got the lock. A look at the lock itself could
-   * make a publisher believe in a worker, so this starts one if there is none. */
+  /* This version sets the stage just after it has taken the lock, so check several times. Merely
+   * testing the lock would hold it for a moment, and a publisher could mistake that for a worker.
+   * So launch() does the test, and starts a worker if the lock is free. */
   for (guint i = 0; is_old && i < OLD_WORKER_LOOKS; i++)
     {
       g_usleep (i > 0 ? STOPPING_US : 0);
@@ -442,7 +448,7 @@ hw_run_is_job_of (const char *name)
         return TRUE;
       n = hw_run_record_read (process, "stat", 0, text, sizeof text - 1, NULL);
       text[MAX (n, 0)] = '\0';
-      /* The parent follows the name and the state. */
+      /* In /proc/PID/stat, the id of the parent follows the name and the state. */
       name_end = strrchr (text, ')');
       pid =
         name_end != NULL && strlen (name_end) > 4 ? g_ascii_strtoll (name_end + 4, NULL, 10) : 0;

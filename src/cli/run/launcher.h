@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A queue has a worker while its file `worker.lock` is locked. Whoever gets the lock starts one,
- * and hands it the lock as its standard input.
+/* A queue has a worker while its file `worker.lock` is locked. The process that gets the lock
+ * starts a worker, and passes it the locked file as standard input.
  *
- * A publisher looks at the lock after it has published, and a worker that wants to exit looks at
- * the queue after it has unlocked. So one of them always sees the other. A worker that has been
- * told to stop makes the file one byte long, and a publisher waits for its end.
+ * A publisher checks the lock after it has published, and a worker that wants to exit checks the
+ * queue after it has unlocked, so no job is left without a worker. A worker that has been told to
+ * stop makes the file one byte long. A publisher then waits for the lock, to start a successor.
  *
- * The time of the file tells how far a worker has got with its start. Version 0.4 leaves the
- * current time there, which is how one of its workers is recognized. */
+ * The modification time of the file encodes whether the worker is starting or running. Version 0.4
+ * leaves a real time there, which is how its workers are recognized. */
 #pragma once
 
 #include "cli/run/queue.h"
@@ -22,18 +22,20 @@ gboolean hw_run_has_old_worker (HwRunQueue *queue);
 gboolean hw_run_has_manager (void);
 /* Warns if the worker will be stopped when a remote or text login ends. */
 void hw_run_warn_of_logout (HwRunQueue *queue);
-/* Returns: (transfer full) (nullable): this program with `run`, @option and the queue. */
+/* Returns: (transfer full) (nullable): the arguments for `headway run OPTION --queue=NAME`, with
+ * the path of the running program. */
 char **hw_run_dup_own_command (HwRunQueue *queue, const char *option, GError **error);
 
-/* For the worker: takes the lock on its standard input, or makes a new one after the directory of
- * the queue was deleted. */
+/* For the worker: hw_run_lock_take() locks the file on standard input, and hw_run_lock_repair()
+ * creates and locks a new file if the directory of the queue was deleted. */
 gboolean hw_run_lock_take (HwRunQueue *queue);
 void hw_run_lock_repair (HwRunQueue *queue);
-/* A unit that systemd has restarted does not get the lock again. Returns: FALSE if another worker
- * has taken its place. */
+/* Opens and locks the file in a worker that systemd has restarted, because systemd passes the
+ * descriptor only to the first start. Returns: FALSE if another worker has the lock by now. */
 gboolean hw_run_lock_reopen (HwRunQueue *queue);
 
-/* Whether this process belongs to a job of the queue @name, whose place it would wait for. */
+/* Whether this process descends from the worker of the queue @name. Such a process must not wait
+ * for that queue, because its own job occupies one of the slots. */
 gboolean hw_run_is_job_of (const char *name);
 /* For a caller that is waiting for unfinished jobs: replaces a worker that has died, and fails if
  * its successors keep dying. Says so when the queue is paused or the disk is short. */

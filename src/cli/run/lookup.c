@@ -34,7 +34,8 @@ hw_run_complete_words (HwCli *cli, char ***words)
   *words = g_strv_builder_end (all);
 }
 
-/* Returns: (transfer full) (nullable). */
+/* Returns: (transfer full) (nullable): the signal or nonzero status that ended the command, as
+ * text. */
 static char *
 describe_exit (const HwRunMark *mark)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What the commands for all kinds of jobs add for a queue of commands. */
+/* What the general subcommands, such as `headway jobs`, do in addition for a queue of commands. */
 #pragma once
 
 #include "cli/run/queue.h"

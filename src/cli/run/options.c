@@ -11,7 +11,7 @@
 #include <glib/gi18n.h>
 
 #define ATTEMPTS_MAX 100
-/* They have to fit into the `_meta` of an event. */
+/* The ids of --after have to fit into the `_meta` of an event. */
 #define AFTER_MAX 100
 
 static gboolean
@@ -38,7 +38,8 @@ parse_holds (HwRunOptions *options, GError **error)
        !hw_cli_calendar_parse_in (options->in_text, &delay_ms, error)) ||
       (ids != NULL && !hw_cli_parse_ids (ids, options->after, error)))
     return FALSE;
-  /* An empty variable must not let the command start. */
+  /* Refuse an empty list, so that --after="$id" with an unset variable does not start the command
+   * at once. */
   if (ids != NULL && (options->after->len == 0 || options->after->len > AFTER_MAX))
     return hw_cli_refuse (error, _ ("--after expects from 1 to %d ids"), AFTER_MAX);
   if (past != NULL)
@@ -107,7 +108,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
          check_combination (options, error);
 }
 
-/* Elsewhere in this program, -0 is a number. */
+/* Replaces -0 with --null, because the common option parser takes -0 for a number. */
 static void
 spell_out_null (char **words)
 {

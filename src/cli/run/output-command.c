@@ -82,7 +82,8 @@ print (HwRunQueue *queue, HwRunJob *job, const Options *options, GError **error)
   return FALSE;
 }
 
-/* This writes nothing, neither here nor in headwayd, so it works on a full disk. */
+/* Removes the output of all jobs that have ended, and stored input that is no longer needed. This
+ * writes nothing to files or to headwayd, so it works on a full disk. */
 static void
 remove_all (HwRunQueue *queue)
 {

@@ -12,10 +12,11 @@
 #define NAMESPACE_FILE "worker.ns"
 #define POLL_US        (5 * G_TIME_SPAN_MILLISECOND)
 #define POLLS_PER_LOOK 40
-/* A worker that does not answer compares the folders when the command is to start. */
+/* After this many polls without an answer, the caller queues the command anyway. The worker
+ * compares the folders again before it starts the command. */
 #define POLLS_MAX 1000
 
-/* Returns: 0 if it is not known. */
+/* Returns: the inode of the mount namespace of this process, or 0 if it is not known. */
 static guint64
 get_namespace (void)
 {
@@ -33,7 +34,8 @@ hw_run_place_get (void)
                                     : (HwRunPlace){ 0 };
 }
 
-/* @is_recent: the numbers of devices can change at a reboot. */
+/* @is_recent: the command is being queued right now. Only then are the device numbers compared,
+ * because they can change at a reboot. */
 static gboolean
 differs (const HwRunCommand *command, gboolean is_recent)
 {
@@ -73,7 +75,8 @@ hw_run_place_answer (HwRunQueue *queue, const char *name)
     g_unlink (path);
 }
 
-/* Without a service manager, the first worker is a child of this process. */
+/* Whether the worker may be in a mount namespace other than @own. Without a service manager, the
+ * first worker is a child of this process, and shares its namespace. */
 static gboolean
 may_be_elsewhere (HwRunQueue *queue, guint64 own)
 {

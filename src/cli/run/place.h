@@ -4,7 +4,8 @@
  * in the directory of the queue:
  *
  *   worker.ns     the namespace of the latest worker
- *   probe.RECORD  a question, which the worker removes if the folder is the same, or else fills
+ *   probe.RECORD  an empty file that asks about the folder of RECORD; the worker removes the file
+ *                 if it sees the same folder, and otherwise writes a byte into it
  */
 #pragma once
 
@@ -16,17 +17,18 @@ G_BEGIN_DECLS
 
 /* Describes the current folder of this process. */
 HwRunPlace hw_run_place_get (void);
-/* Whether the folder of @command is another one here than where it was queued. One that has been
- * replaced within the same namespace counts as the same. */
+/* Whether the path of the folder of @command leads to a different directory in this mount namespace
+ * than in the caller's. A directory that was replaced within one namespace counts as the same. */
 gboolean hw_run_place_differs (const HwRunCommand *command);
 
-/* For the caller: fails if the worker has another folder than the command of @record. */
+/* For the caller: fails if the worker sees a different directory at the path of the folder of
+ * @command. */
 gboolean hw_run_place_check (HwRunQueue *queue,
                              const char *record,
                              const HwRunCommand *command,
                              GError **error);
 
-/* For the worker. @name: that of a probe. */
+/* For the worker: these write `worker.ns`, and answer the probe file @name. */
 void hw_run_place_announce (HwRunQueue *queue);
 void hw_run_place_answer (HwRunQueue *queue, const char *name);
 

@@ -16,7 +16,7 @@
 
 #define VERSION    "1\n"
 #define KEEP_BYTES ((guint64) 32 * 1024 * 1024)
-/* A file name has room for this and an epoch, and so has the name of a unit. */
+/* The name of a queue must fit into a file name together with an epoch, and into a unit name. */
 #define NAME_LENGTH_MAX  128
 #define ADOPTION_POLLS   30
 #define ADOPTION_POLL_US (100 * G_TIME_SPAN_MILLISECOND)
@@ -88,7 +88,7 @@ hw_run_dup_root (GError **error)
   g_autoptr (GError) cause = NULL;
   char version[16] = "";
 
-  /* A container may have no id. */
+  /* A container may have no machine id. */
   g_file_get_contents ("/etc/machine-id", &machine, NULL, NULL);
   root =
     g_build_filename (home, "headway", "run",
@@ -151,7 +151,7 @@ find_youngest (const char *name, guint64 since_us)
   return g_strdup (youngest);
 }
 
-/* Returns: (transfer full). */
+/* Returns: (transfer full): the path ROOT/NAME@EPOCH for the description @bus. */
 static char *
 dup_folder (const char *root, GVariant *bus)
 {
@@ -198,7 +198,9 @@ hw_run_queue_open (HwCli *cli, const char *name, GError **error)
     return NULL;
   if (!g_file_test (folder, G_FILE_TEST_IS_DIR))
     {
-      /* A restored bus has events from the time of our files, but its successor has none. */
+      /* A bus that was restored from a backup has a new epoch, so look for its earlier directory.
+       * That directory was still in use after the first event of the bus, unlike the directory of a
+       * closed bus of the same name. */
       guint64 since_us = hw_cli_dbus_get_number (bus, "first-event-time");
 
       if (hw_cli_dbus_get_number (bus, "last-event-id") >= RESTORED_ID_MIN && since_us > 0)
@@ -240,14 +242,16 @@ make_folder (const char *root, const char *folder, GError **error)
 
   if (g_mkdir_with_parents (folder, 0700) < 0)
     return hw_run_set_file_error (folder, error);
-  /* The time of this file is that of the last expiry, which writing it again would put off. */
+  /* Do not rewrite `version`: its modification time tells when records last expired, so a write
+   * would delay the next pass. */
   return hw_run_record_read (root, "version", 0, &first, 1, NULL) == 1 ||
          hw_run_record_write (root, "version", O_CREAT | O_DSYNC, 0, VERSION, strlen (VERSION),
                               error);
 }
 
-/* Gives a queue whose directory was deleted a new one. Its worker does that itself, so a worker
- * that does not has its files in another place, and the queue is not ours. */
+/* Creates the directory of an existing queue again after it was deleted. A running worker does that
+ * itself, so wait for it. If the directory does not appear, the worker keeps its files elsewhere,
+ * and the queue is not ours. */
 static gboolean
 adopt_bus (HeadwayClient *client, const char *root, GVariant *bus, const char *name, GError **error)
 {
@@ -278,8 +282,8 @@ hw_run_queue_repair (HwRunQueue *self)
   return g_strcmp0 (folder, self->folder) == 0 && make_folder (root, folder, NULL);
 }
 
-/* The directory is made first, and gets its name once the epoch is known. After a crash in between,
- * it shows that the bus is ours. */
+/* Creates the bus and its directory. The directory is made first, as NAME.new, and is renamed once
+ * the epoch is known. After a crash in between, NAME.new shows that the bus is ours. */
 static gboolean
 create_bus (HeadwayClient *client, const char *root, const char *name, GError **error)
 {
@@ -317,7 +321,8 @@ create_bus (HeadwayClient *client, const char *root, const char *name, GError **
                                        : errno == ENOENT || hw_run_set_file_error (folder, error);
 }
 
-/* A group that is created again must not deliver the jobs of its predecessor. */
+/* Creates the group or changes its limit. A new group starts from now, so that it does not deliver
+ * the jobs of a deleted predecessor. */
 static gboolean
 ensure_group (HwRunQueue *self, guint parallel, guint initial, GError **error)
 {

@@ -26,8 +26,8 @@ typedef struct
   char *folder;
   gboolean is_restored;        /* from a backup, so `folder` is that of an earlier epoch */
   guint n_restarts;            /* of the worker, since one was last seen running */
-  gboolean has_obstacle;       /* as far as the user has been told */
-  gboolean has_started_worker; /* this process */
+  gboolean has_obstacle;       /* the user was told of a pause or a full disk */
+  gboolean has_started_worker; /* this process has started a worker */
 } HwRunQueue;
 
 /* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */
@@ -41,12 +41,14 @@ GPtrArray *hw_run_list_folders (GError **error);
 /* Returns: (transfer full): the name of the queue of such a directory. */
 char *hw_run_dup_name_of_folder (const char *folder);
 
-/* Returns: (transfer full) (nullable). The error is HEADWAY_ERROR_NO_SUCH_BUS if there is no bus,
- * and HW_CLI_ERROR_FAILED if it is not a queue of commands. */
+/* Returns: (transfer full) (nullable): the existing queue @name. The error is
+ * HEADWAY_ERROR_NO_SUCH_BUS if there is no such bus, and HW_CLI_ERROR_FAILED if the bus is not a
+ * queue of commands. */
 HwRunQueue *hw_run_queue_open (HwCli *cli, const char *name, GError **error);
 /* Returns: (transfer full) (nullable): NULL if @bus is not a queue of commands of this user. */
 HwRunQueue *hw_run_queue_find (HwCli *cli, const char *bus);
-/* Creates what is missing. @parallel: 0 keeps the limit of the queue, or else sets @initial. */
+/* Opens the queue, and creates its bus, directory and group if they are missing. @parallel: the new
+ * limit of running jobs. With 0, an existing group keeps its limit and a new one gets @initial. */
 HwRunQueue *hw_run_queue_ensure (
   HwCli *cli, const char *name, guint parallel, guint initial, GError **error);
 void hw_run_queue_free (HwRunQueue *self);
@@ -56,17 +58,20 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunQueue, hw_run_queue_free)
 gboolean hw_run_queue_is_closed (HwRunQueue *self);
 /* Fails with HW_CLI_ERROR_FAILED if the bus or its group is known to be gone. */
 gboolean hw_run_queue_check (HwRunQueue *self, GError **error);
-/* Makes its directory again after somebody has deleted it, unless the bus has gone too. */
+/* Creates the directory of the queue again after it was deleted, unless the bus is gone too. */
 gboolean hw_run_queue_repair (HwRunQueue *self);
 /* Removes all files of a queue that has been closed. */
 void hw_run_queue_remove (HwRunQueue *self);
-/* @topic: (nullable). Returns: 1 if it has an unfinished job, 0 if not, or -1. */
+/* Returns: 1 if the queue has an unfinished job, 0 if not, or -1 on error. @topic: (nullable): only
+ * jobs with this topic count. */
 int hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error);
 /* Whether @listed, a job of headway_client_list_jobs(), is waiting, running or retrying. */
 gboolean hw_run_is_unfinished (GVariant *listed);
-/* @listed: such a job. Returns: (transfer full) (nullable). */
+/* Loads the row of @listed, a job of headway_client_list_jobs(). Returns: (transfer full)
+ * (nullable). */
 HwRunJob *hw_run_queue_load_listed (HwRunQueue *self, GVariant *listed);
-/* Returns: (transfer full) (nullable). */
+/* Loads the row of the job @id, even if the bus has dropped its event. Returns: (transfer full)
+ * (nullable). */
 HwRunJob *hw_run_queue_find_job (HwRunQueue *self, guint64 id, GError **error);
 
 G_END_DECLS

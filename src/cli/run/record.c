@@ -142,7 +142,8 @@ set_damaged (const char *record, GError **error)
   return hw_run_set_file_error (record, error);
 }
 
-/* The place alone is not worth a sync. */
+/* Writes the file `terms`. It is synced only for a batch, or for options that the worker must obey.
+ * For other commands, losing it does too little harm to justify a sync. */
 static gboolean
 write_terms (const char *record, const HwRunCommand *command, GError **error)
 {
@@ -290,9 +291,10 @@ hw_run_record_dup_meta (const char *record,
   if (command->at_us != 0)
     g_string_append_printf (meta, ",\"at\":%s", HW_CLI_NUMBER ((guint64) command->at_us / 1000));
   for (gsize i = 0; i < command->n_after; i++)
-    g_string_append_printf (meta, "%s%s%s", i == 0 ? ",\"after\":[" : ",",
-                            HW_CLI_NUMBER (command->after[i]),
-                            i + 1 == command->n_after ? "]" : "");
+    g_string_append_printf (meta, "%s%s", i == 0 ? ",\"after\":[" : ",",
+                            HW_CLI_NUMBER (command->after[i]));
+  if (command->n_after > 0)
+    g_string_append_c (meta, ']');
   return g_string_free (g_string_append_c (meta, '}'), FALSE);
 }
 
@@ -325,7 +327,8 @@ hw_run_record_find_batch (const char *parent, const char *topic)
   return NULL;
 }
 
-/* The publisher holds this lock from before it sends events until their rows have the ids. */
+/* Whether a publisher has locked the file `jobs`. It holds that lock from before it sends events
+ * until their rows have the ids. */
 static gboolean
 is_publishing (const char *record)
 {
@@ -416,7 +419,7 @@ hw_run_job_confirm (HwRunJob *self, GError **error)
 
   if (mark->state != HW_RUN_FAILED && mark->state != HW_RUN_STARTED)
     return TRUE;
-  /* A power cut has lost the outcome. */
+  /* If a failed job is still marked as started, a power cut has lost its outcome. */
   if (mark->state == HW_RUN_STARTED)
     mark->cause = HW_RUN_INTERRUPTED;
   mark->state = HW_RUN_DEAD_LETTER;

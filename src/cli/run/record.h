@@ -4,7 +4,7 @@
  * its id. So nothing that others can publish is ever executed.
  *
  *   command   an HwRunCommand, as a GVariant
- *   terms     its terms, as an a{sv}; a record of version 0.4 has none
+ *   terms     the further options of the command, as an a{sv}; version 0.4 does not write it
  *   input     the standard input of the command, with --stdin
  *   jobs      an HwRunRow for each job, in the order of their items
  *   items     the items of a batch, one after the other
@@ -30,9 +30,10 @@ G_BEGIN_DECLS
 #define HW_RUN_HALTED "halted"
 #define HW_RUN_UNREAD "unread"
 
-/* In `n_failures` of a job that has ended: its output has been written to the end. */
+/* A flag in `n_failures` of a job that has ended: its output file was written completely. */
 #define HW_RUN_HAS_OUTPUT 0x8000
-/* As `shown_start`: the row has been queued again, and none of its new starts has been printed. */
+/* A value of `shown_start`: --continue has queued the row again, and none of its new starts has
+ * been printed. */
 #define HW_RUN_RESENT 0x10000
 
 typedef enum
@@ -56,10 +57,12 @@ typedef enum
   HW_RUN_NO_ROOM,
   HW_RUN_OTHER_FOLDER,
   HW_RUN_UNMET,   /* the code is the index of the id in `after` */
-  HW_RUN_CUT_OFF, /* its row has no item */
+  HW_RUN_CUT_OFF, /* the job stands for batch input that was cut off, and has no item */
 } HwRunCause;
 
-/* The part of a row that the worker writes. */
+/* A mark is the state of a job as the worker stores it in the job's row: how often the command has
+ * started and failed, and how the last attempt ended. headwayd may deliver a job more than once, so
+ * the mark decides whether a delivery starts the command. */
 typedef struct
 {
   guint16 n_starts;
@@ -137,7 +140,8 @@ HwRunJob *hw_run_job_load (const char *record, guint64 index, GError **error);
  * event @id with this `_meta`, (nullable). The error is G_FILE_ERROR_NOENT if there is none, and
  * G_FILE_ERROR_AGAIN if there is none yet. */
 HwRunJob *hw_run_job_load_event (const char *parent, guint64 id, const char *meta, GError **error);
-/* The same for a job of which only the id is known. This reads every record. */
+/* Like hw_run_job_load_event(), for a job of which only the id is known. This may read every
+ * record. */
 HwRunJob *hw_run_job_search (const char *parent, guint64 id);
 void hw_run_job_free (HwRunJob *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunJob, hw_run_job_free)
@@ -150,18 +154,20 @@ char *hw_run_record_dup_meta (const char *record,
                               gboolean is_cut);
 
 gboolean hw_run_job_reload (HwRunJob *self, GError **error);
-/* Writes the mark. Only that of a start is synced. */
+/* Writes the mark to the row. Only the state HW_RUN_STARTED is synced, because losing it in a power
+ * cut could run the command twice. */
 gboolean hw_run_job_save_mark (const HwRunJob *self, GError **error);
-/* Records that headwayd has made a dead letter of the job, if that has been started. */
+/* Records that headwayd has made a dead letter of the job, so that the next delivery counts as a
+ * retry. Does nothing unless the mark says that the job has started or failed. */
 gboolean hw_run_job_confirm (HwRunJob *self, GError **error);
-/* Returns: (transfer full) (nullable). */
+/* Returns: (transfer full) (nullable): the item of a job of a batch. */
 char *hw_run_job_dup_item (const HwRunJob *self, GError **error);
 /* Lets the job start without waiting for --at or for the pause between its attempts, once. */
 gboolean hw_run_job_hurry (const HwRunJob *self, GError **error);
 gboolean hw_run_job_is_hurried (const HwRunJob *self);
 void hw_run_job_clear_hurry (const HwRunJob *self);
-/* Returns: (transfer full): why the job has failed. It has no output, path or variable, because
- * others may read it. */
+/* Returns: (transfer full): why the job has failed. The text contains no output, path or
+ * environment variable, because other users of the bus may read it. */
 char *hw_run_job_dup_reason (const HwRunJob *self);
 
 G_END_DECLS

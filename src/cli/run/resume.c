@@ -28,8 +28,9 @@ hw_run_read_notes (HwRunQueue *queue, gboolean is_worker)
 
 /* --- Retrying -------------------------------------------------------------------------------- */
 
-/* headwayd counts a postponed job although the worker will postpone it again, and no other that the
- * worker holds back. @correction: (inout). */
+/* Prepares the files of @job for a retry. @correction: (inout): adjusts headwayd's count of retried
+ * jobs, which includes postponed jobs that the worker will only postpone again, and omits jobs
+ * whose delay only the worker knows of. */
 static gboolean
 prepare_job (GVariant *listed, HwRunJob *job, gboolean has_ids, gint64 *correction, GError **error)
 {

@@ -28,7 +28,8 @@
 
 /* --- One command ----------------------------------------------------------------------------- */
 
-/* The statuses are those of a shell. */
+/* Returns the exit status for @job, by the conventions of a shell. Prints the reason if the command
+ * has not exited by itself. */
 static int
 report_end (const HwRunJob *job)
 {
@@ -41,7 +42,8 @@ report_end (const HwRunJob *job)
 
   if (has_ended && mark->cause == HW_RUN_EXITED)
     {
-      /* It has ended before its reader left. */
+      /* The command has exited by itself, so its status counts even if our output pipe was
+       * closed. */
       hw_run_set_signal (0);
       return mark->code;
     }
@@ -115,7 +117,8 @@ describe_caller (const HwRunOptions *options, mode_t mask, HwRunCommand *command
          hw_run_set_file_error (_ ("cannot find the current folder"), error);
 }
 
-/* Returns: (transfer full) (nullable): the record of the job @id. */
+/* For --again: fills @command from the job @id. Returns: (transfer full) (nullable): the record of
+ * that job. */
 static char *
 read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, GError **error)
 {
@@ -143,7 +146,7 @@ read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, G
                              FALSE,
                              earlier.place,
                              earlier.has_input };
-  /* A command that has never run is still meant to follow those jobs. */
+  /* A command that has never run must still wait for the jobs of its --after. */
   if (job->row.mark.n_starts == 0 || job->row.mark.cause == HW_RUN_UNMET)
     {
       command->after = g_steal_pointer (&earlier.after);
@@ -157,7 +160,7 @@ read_earlier (HwCli *cli, const char *name, guint64 id, HwRunCommand *command, G
   return g_strdup (job->record);
 }
 
-/* As after 2>&1, or on a terminal. */
+/* Whether standard output and standard error are the same file, as after 2>&1 or on a terminal. */
 static gboolean
 has_one_output (void)
 {
@@ -210,7 +213,8 @@ check_after (HwCli *cli, const char *name, const HwRunCommand *command, GError *
   return jobs != NULL && g_variant_n_children (jobs) >= command->n_after;
 }
 
-/* An upgrade replaces neither a running worker nor a running headwayd. */
+/* Fails if the worker or headwayd is too old for the options of @command. An upgrade does not
+ * replace processes that are running. */
 static gboolean
 check_versions (HwRunQueue *queue, HwRunCommand *command, GError **error)
 {
@@ -256,12 +260,27 @@ say_conditions (HwRunQueue *queue, const HwRunCommand *command)
 
 /* --- The call -------------------------------------------------------------------------------- */
 
+/* Gives the record its standard input: ours with --stdin, or else that of the record @earlier. */
+static gboolean
+store_input (HwRunSubmission *submission,
+             const char *earlier,
+             const HwRunOptions *options,
+             GError **error)
+{
+  if (options->reads_input)
+    return hw_run_stdin_store (submission->record, error);
+  if (submission->command->has_input)
+    return hw_run_stdin_share (submission->record, earlier, error);
+  return TRUE;
+}
+
 /* @earlier: (nullable): the record of --again. */
 static int
 submit (HwRunQueue *queue, HwRunCommand *command, const char *earlier, const HwRunOptions *options)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (HwRunSubmission) submission = NULL;
+  gboolean is_detached = options->is_batch ? options->detaches : !options->waits;
   int status;
 
   if (!check_versions (queue, command, &error))
@@ -271,13 +290,11 @@ submit (HwRunQueue *queue, HwRunCommand *command, const char *earlier, const HwR
   hw_run_catch_signals ();
   submission = hw_run_submission_new (queue, command, &error);
   if (submission == NULL || !hw_run_place_check (queue, submission->record, command, &error) ||
-      (options->reads_input
-         ? !hw_run_stdin_store (submission->record, &error)
-         : command->has_input && !hw_run_stdin_share (submission->record, earlier, &error)))
+      !store_input (submission, earlier, options, &error))
     return hw_cli_fail (error);
   status = options->is_batch ? hw_run_batch (submission, options->uses_nul, options->detaches)
                              : run_one (submission, options);
-  if (status == HW_CLI_EXIT_OK && (options->is_batch ? options->detaches : !options->waits))
+  if (status == HW_CLI_EXIT_OK && is_detached)
     say_conditions (queue, command);
   return status;
 }
@@ -291,9 +308,13 @@ queue_command (HwCli *cli, const HwRunOptions *options, const char *name, mode_t
   g_autoptr (HwRunQueue) queue = NULL;
   g_autoptr (GError) error = NULL;
 
-  if (options->again > 0
-        ? (earlier = read_earlier (cli, name, options->again, &command, &error)) == NULL
-        : !describe_caller (options, mask, &command, &error))
+  if (options->again > 0)
+    {
+      earlier = read_earlier (cli, name, options->again, &command, &error);
+      if (earlier == NULL)
+        return hw_cli_fail (error);
+    }
+  else if (!describe_caller (options, mask, &command, &error))
     return hw_cli_fail (error);
   add_terms (&command, options);
   if (!check_after (cli, name, &command, &error) ||
@@ -329,9 +350,8 @@ run (HwCli *cli, gpointer user_data)
 {
   const HwRunOptions *options = user_data;
   gboolean is_batch = options->is_batch || options->continued != NULL;
-  const char *name = options->queue != NULL ? options->queue
-                     : is_batch             ? HW_RUN_BATCH_QUEUE
-                                            : HW_RUN_QUEUE;
+  const char *default_name = is_batch ? HW_RUN_BATCH_QUEUE : HW_RUN_QUEUE;
+  const char *name = options->queue != NULL ? options->queue : default_name;
   mode_t mask = umask (077);
   g_autoptr (HwRunQueue) queue = NULL;
   g_autoptr (GError) error = NULL;

@@ -66,8 +66,9 @@ hw_run_roster_get (HwRunRoster *self, const char *record, GError **error)
 
 /* --- Slots ----------------------------------------------------------------------------------- */
 
-/* A slot often stands for a device, so two batches get different ones as far as their limits allow.
- */
+/* Commands often use their slot to choose a device, such as a GPU. So prefer a slot that no job
+ * occupies, and share one with another series only if all slots within the batch's limit are
+ * taken. */
 guint
 hw_run_roster_occupy (HwRunRoster *self, HwRunSeries *series)
 {
@@ -95,7 +96,8 @@ hw_run_roster_vacate (HwRunRoster *self, HwRunSeries *series, guint slot)
 
 /* --- Halting --------------------------------------------------------------------------------- */
 
-/* A job that headwayd delivers all the same is cancelled then. */
+/* Cancels the jobs of a halted batch that are not running. hw_run_roster_judge() cancels any that
+ * headwayd delivers nevertheless. */
 static void
 cancel_waiting (HwRunRoster *self, HwRunSeries *series)
 {
@@ -127,7 +129,8 @@ typedef enum
   OUTCOME_BAD,
 } Outcome;
 
-/* The mark knows best, but a batch that has succeeded removes its files. */
+/* Returns the outcome of the job @id, preferring the state in the job's file. A successful batch
+ * deletes its files, so fall back to headwayd's state. */
 static Outcome
 find_outcome (HwRunQueue *queue, guint64 id)
 {
@@ -145,20 +148,22 @@ find_outcome (HwRunQueue *queue, guint64 id)
   if (jobs == NULL)
     return OUTCOME_OPEN;
   if (listed != NULL && hw_run_is_unfinished (listed))
-    return job == NULL                               ? OUTCOME_OPEN
-           : job->row.mark.state == HW_RUN_SUCCEEDED ? OUTCOME_GOOD
-           : job->row.mark.state == HW_RUN_FAILED    ? OUTCOME_BAD
-                                                     : OUTCOME_OPEN;
+    {
+      if (job != NULL && job->row.mark.state == HW_RUN_SUCCEEDED)
+        return OUTCOME_GOOD;
+      if (job != NULL && job->row.mark.state == HW_RUN_FAILED)
+        return OUTCOME_BAD;
+      return OUTCOME_OPEN;
+    }
   if (job == NULL)
     job = hw_run_job_search (queue->folder, id);
-  return (job == NULL || job->row.mark.state == HW_RUN_STARTED
-            ? is_done
-            : job->row.mark.state == HW_RUN_SUCCEEDED)
-           ? OUTCOME_GOOD
-           : OUTCOME_BAD;
+  if (job == NULL || job->row.mark.state == HW_RUN_STARTED)
+    return is_done ? OUTCOME_GOOD : OUTCOME_BAD;
+  return job->row.mark.state == HW_RUN_SUCCEEDED ? OUTCOME_GOOD : OUTCOME_BAD;
 }
 
-/* Returns: the outcome of the first job to follow that has not succeeded, if there is one. */
+/* Checks the jobs of --after in order. Returns: the outcome of the first one that has not
+ * succeeded, or OUTCOME_GOOD if all have. */
 static Outcome
 follow (HwRunRoster *self, HwRunSeries *series)
 {
@@ -173,7 +178,7 @@ follow (HwRunRoster *self, HwRunSeries *series)
 
 /* --- Judging --------------------------------------------------------------------------------- */
 
-/* @reason: (transfer full). */
+/* Postpones @job and remembers its id for wake(). @reason: (transfer full). */
 static HwRunVerdict
 park (HwRunSeries *series, const HwRunJob *job, HeadwayJob *delivery, char *reason)
 {
@@ -191,7 +196,8 @@ refuse (HwRunJob *job, HwRunCause cause, int code)
   return HW_RUN_VERDICT_FAILED;
 }
 
-/* The earlier jobs of its batch go first. */
+/* Whether starting the job @id would exceed the limit of its batch. Parked jobs with lower ids
+ * count as running, so that they start first. */
 static gboolean
 exceeds_cap (HwRunSeries *series, guint64 id)
 {
@@ -228,7 +234,8 @@ hw_run_roster_judge (HwRunRoster *self, HwRunSeries *series, HwRunJob *job, Head
       g_autofree char *time = hw_cli_format_time (command->at_us);
       g_autofree char *reason = g_strdup_printf (_ ("waits until %s"), time);
 
-      /* With a delay of its own, each job of a batch would come back at another moment. */
+      /* Park the jobs of a batch, to wake them together and in order. With a delay of its own, each
+       * would come back at a slightly different time. */
       if (command->takes_item)
         return park (series, job, delivery, g_steal_pointer (&reason));
       headway_job_postpone (delivery, reason, (guint) MIN (early_us / 1000 + 1, PARKED_MS));
@@ -249,7 +256,7 @@ hw_run_roster_judge (HwRunRoster *self, HwRunSeries *series, HwRunJob *job, Head
 
 /* --- Bringing jobs back ---------------------------------------------------------------------- */
 
-/* Returns: how many of the first @max parked jobs there are. */
+/* Stores the lowest ids of the parked jobs in @ids, at most @max. Returns: their number. */
 static guint
 list_parked (HwRunSeries *series, guint64 *ids, guint max)
 {
@@ -282,8 +289,9 @@ get_awaited (HwRunSeries *series)
            : 0;
 }
 
-/* A job of a batch with a limit stays parked until it is delivered, to keep its place. If it was
- * not yet postponed when it was to come back, the next tick asks again. */
+/* Asks headwayd to deliver the parked jobs of @series whose wait is over. In a batch with a limit,
+ * a job stays in `parked` until it is delivered, so that later jobs cannot overtake it. If the
+ * retry reaches headwayd before the postponement, the next tick repeats the retry. */
 static void
 wake (HwRunRoster *self, HwRunSeries *series)
 {
@@ -348,7 +356,8 @@ hw_run_roster_wake_inherited (HwRunRoster *self)
     }
 }
 
-/* Returns: whether all of the first parked jobs were cancelled, so that more may be. */
+/* Forgets those of the first @max parked jobs that were cancelled or have otherwise ended. Returns:
+ * whether all of them had, so that the caller should check further ones. */
 static gboolean
 drop_cancelled (HwRunRoster *self, HwRunSeries *series, guint max)
 {

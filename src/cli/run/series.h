@@ -1,66 +1,77 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What the worker knows of the jobs of one record, and whether the next of them may start.
+/* Decides whether a job that headwayd has delivered may start.
  *
- * A job that may not is postponed, so it takes no slot. headwayd brings it back at its time, and
- * otherwise the worker does, with a retry. A further delivery is therefore never a reason to start
- * a job: each one is judged anew. */
+ * A job that may not start yet is postponed in headwayd, so that it occupies no slot. headwayd
+ * delivers a single command with --at again when it is due. Any other such job is "parked": the
+ * worker postpones it for a day, remembers its id, and wakes it with a retry as soon as it may
+ * start. Parked jobs wait for --after, or for the --at or the --parallel limit of their batch.
+ *
+ * A postponed job can also come back too early, so the conditions are checked at every delivery. */
 #pragma once
 
 #include "cli/run/queue.h"
 
 G_BEGIN_DECLS
 
+/* A series is what the worker keeps in memory about the jobs of one record, that is, of one batch
+ * or one single command. The roster owns it, and frees it when it is idle. */
 typedef struct
 {
   char *record; /* owned */
   HwRunCommand command;
   guint n_running;
-  guint n_followed; /* the first ids of `command.after`, whose jobs have succeeded */
-  GTree *parked;    /* owned: the ids (owned) of the jobs that the worker has to bring back */
-  guint8 slots[HW_RUN_PARALLEL_MAX + 1]; /* whether one of its jobs has that number */
-  gboolean is_recent;
+  guint n_followed; /* how many jobs at the start of `command.after` have succeeded */
+  GTree *parked;    /* owned: the ids (owned) of the parked jobs */
+  guint8 slots[HW_RUN_PARALLEL_MAX + 1]; /* by slot: whether a job of this series occupies it */
+  gboolean is_recent;                    /* the series was used since the last tick */
 } HwRunSeries;
 
-/* All series of a worker. */
+/* The roster is a worker's table of all its series, and of the slots in use. A slot is the number
+ * of a running job, which a batch sees as {%}. The worker owns one roster for as long as it
+ * runs. */
 typedef struct
 {
   HwRunQueue *queue;                      /* borrowed, outlives self */
   HeadwayWorker *worker;                  /* borrowed, nullable: the current one */
   GHashTable *series;                     /* owned: record → HwRunSeries (owned) */
-  guint16 slots[HW_RUN_PARALLEL_MAX + 1]; /* how many running jobs have that number */
+  guint16 slots[HW_RUN_PARALLEL_MAX + 1]; /* by slot: how many running jobs occupy it */
 } HwRunRoster;
 
 void hw_run_roster_init (HwRunRoster *self, HwRunQueue *queue);
 void hw_run_roster_clear (HwRunRoster *self);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRunRoster, hw_run_roster_clear)
 
-/* Returns: (transfer none) (nullable): it lasts while it has a running job, or else until the next
- * tick. */
+/* Returns: (transfer none) (nullable): the series of @record, which is loaded if necessary. It is
+ * valid while it has a running job, and otherwise until the next hw_run_roster_tick(). */
 HwRunSeries *hw_run_roster_get (HwRunRoster *self, const char *record, GError **error);
 
 typedef enum
 {
   HW_RUN_VERDICT_START,
   HW_RUN_VERDICT_SETTLED, /* the delivery has been postponed or cancelled */
-  HW_RUN_VERDICT_FAILED,  /* the mark says why */
+  HW_RUN_VERDICT_FAILED,  /* the job cannot run; the cause is in its mark */
 } HwRunVerdict;
 
+/* Decides whether @job may start now. If not, the job is postponed, cancelled or marked failed. */
 HwRunVerdict hw_run_roster_judge (HwRunRoster *self,
                                   HwRunSeries *series,
                                   HwRunJob *job,
                                   HeadwayJob *delivery);
 
-/* Returns: the slot of a job that starts, from 1. */
+/* Assigns a slot to a job of @series that is starting. Returns: the slot, counted from 1. */
 guint hw_run_roster_occupy (HwRunRoster *self, HwRunSeries *series);
 void hw_run_roster_vacate (HwRunRoster *self, HwRunSeries *series, guint slot);
-/* @job has a new outcome, which has not been reported yet. */
+/* Halts a batch with --halt if @job has failed. Call this before reporting the outcome, so that the
+ * waiting jobs are cancelled before headwayd can deliver the next one. */
 void hw_run_roster_note_outcome (HwRunRoster *self, HwRunSeries *series, const HwRunJob *job);
 
-/* Brings back the jobs that may start now that the job @ended_id has an outcome. */
+/* Wakes the parked jobs that may start now that the job @ended_id has an outcome. */
 void hw_run_roster_wake (HwRunRoster *self, guint64 ended_id);
-/* Brings back those that an earlier worker has postponed. */
+/* Wakes all postponed jobs, because a new worker does not know which ones its predecessor
+ * parked. */
 void hw_run_roster_wake_inherited (HwRunRoster *self);
-/* About once a second: notices cancelled jobs, and forgets idle series. */
+/* Forgets cancelled parked jobs, wakes those that may start, and frees idle series. Call this about
+ * once a second. */
 void hw_run_roster_tick (HwRunRoster *self);
 
 G_END_DECLS

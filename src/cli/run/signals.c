@@ -26,7 +26,7 @@ on_signal (int number)
 void
 hw_run_catch_signals (void)
 {
-  /* Without SA_RESTART, they also end a write to a reader that has stopped. */
+  /* Omit SA_RESTART, so that the signals also interrupt a write to a full pipe. */
   const struct sigaction action = { .sa_handler = on_signal };
   struct sigaction hangup;
 

@@ -10,13 +10,14 @@ G_BEGIN_DECLS
 void hw_run_catch_signals (void);
 /* Returns: SIGINT, SIGTERM, SIGHUP, SIGPIPE or 0. */
 int hw_run_get_signal (void);
-/* SIGPIPE is ignored, and is set with this after a failed write, or taken back with 0. Any other
- * signal stays. */
+/* Records SIGPIPE after a write to a closed pipe, since the real signal is ignored. A @number of 0
+ * clears a recorded SIGPIPE. Neither replaces another signal that was received. */
 void hw_run_set_signal (int number);
-/* Ends the process by SIGINT or SIGPIPE if it has got that. A shell goes on with its script after
- * Ctrl-C unless the command has died of it. */
+/* Ends the process with SIGINT or SIGPIPE if that signal was recorded. After Ctrl-C, a shell stops
+ * its script only if the command has died of the signal. */
 void hw_run_die_of_signal (void);
-/* While @is_deferred, Ctrl-Z has to wait, because the worker is waiting for this process. */
+/* Delays Ctrl-Z while @is_deferred, so that this process is not suspended while it holds a lock
+ * that the worker waits for. */
 void hw_run_defer_suspension (gboolean is_deferred);
 
 G_END_DECLS

@@ -16,8 +16,8 @@
 
 #define COPY_BYTES ((gsize) 256 * 1024)
 
-/* Returns: the number of bytes, or -1. A signal has probably ended the writer too, so an end after
- * it is not that of the input. */
+/* Reads from standard input. Returns: the number of bytes, or -1. A signal is an error, because it
+ * has probably ended the writer too, and the input would look complete when it is not. */
 static gssize
 read_some (char *buffer, GError **error)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The standard input of a single command. It is read only on request, so that a loop such as
- * `while read` keeps its own. */
+/* The standard input of a single command. It is read only with --stdin, so that `headway run` does
+ * not consume the input of a surrounding `while read` loop. */
 #pragma once
 
 #include "cli/run/record.h"
@@ -14,7 +14,7 @@ gboolean hw_run_stdin_share (const char *record, const char *earlier, GError **e
 
 /* Warns if our standard input is a file with data of which nobody has read any. */
 void hw_run_stdin_warn_of_file (void);
-/* Warns if it is a pipe with data. */
+/* Warns if our standard input is a pipe or socket with unread data. */
 void hw_run_stdin_warn_of_pipe (void);
 
 G_END_DECLS

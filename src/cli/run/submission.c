@@ -15,7 +15,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-/* A rate limit gives the same error as a full queue, but ends sooner than this. */
+/* How long publishes to an idle queue may be refused before the queue counts as permanently full. A
+ * rate limit gives the same error, but ends sooner. */
 #define STUCK_US (2 * G_TIME_SPAN_SECOND)
 
 /* @record: (transfer full). */
@@ -55,14 +56,15 @@ hw_run_submission_new (HwRunQueue *queue, const HwRunCommand *command, GError **
            : NULL;
 }
 
-/* Returns: (transfer full) (nullable): NULL if somebody else holds it. @record: (transfer full). */
+/* Opens and locks the existing @record, (transfer full). Returns: (transfer full) (nullable): NULL
+ * if another process has locked it. */
 static HwRunSubmission *
 take_over (HwRunQueue *queue, const HwRunCommand *command, char *record)
 {
   g_autoptr (HwRunSubmission) self = create (queue, command, record);
   HwRunJob last = { record };
 
-  /* Until then, it must not take the record for an empty one. */
+  /* Keep hw_run_submission_free() from removing the record as empty if the lock is refused. */
   self->n_jobs = 1;
   if (flock (self->lock, LOCK_EX | LOCK_NB) < 0)
     return NULL;
@@ -109,7 +111,8 @@ hw_run_submission_end_input (HwRunSubmission *self)
 {
   g_autofree char *name = self->is_reading ? dup_reading_name (self) : NULL;
 
-  /* After a power cut, the file would tell of a cut that has not happened. */
+  /* Sync the removal. If the file came back after a power cut, the input would seem to have been
+   * cut off. */
   if (name != NULL && hw_run_record_remove (self->queue->folder, name))
     hw_run_sync_folder (self->queue->folder, NULL);
   self->is_reading = FALSE;
@@ -125,7 +128,7 @@ hw_run_submission_free (HwRunSubmission *self)
     }
   if (self->lock >= 0)
     close (self->lock);
-  /* The worker notices the cut. */
+  /* The input was cut off. Start a worker, which finds reading.RECORD and reports that. */
   if (self->is_reading)
     hw_run_launch_worker (self->queue, NULL);
   g_free (self->record);
@@ -143,7 +146,7 @@ hw_run_submission_has_started (HwRunSubmission *self)
 
 /* --- Publishing ------------------------------------------------------------------------------ */
 
-/* Rows that are to get a job. */
+/* The rows and events of one publish. */
 typedef struct
 {
   guint n;
@@ -161,7 +164,7 @@ parcel_clear (Parcel *self)
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Parcel, parcel_clear)
 
-/* @line: what lists of jobs show. */
+/* Adds @row and its event to @parcel. @line: the text that lists of jobs show. */
 static void
 pack (HwRunSubmission *self, Parcel *parcel, guint64 index, HwRunRow row, const char *line)
 {
@@ -180,7 +183,7 @@ pack (HwRunSubmission *self, Parcel *parcel, guint64 index, HwRunRow row, const 
   parcel->rows[parcel->n++] = row;
 }
 
-/* @item: (nullable). */
+/* Calls pack() with the command line for @item, (nullable). */
 static void
 pack_command (HwRunSubmission *self, Parcel *parcel, guint64 index, HwRunRow row, const char *item)
 {
@@ -190,7 +193,8 @@ pack_command (HwRunSubmission *self, Parcel *parcel, guint64 index, HwRunRow row
   pack (self, parcel, index, row, line);
 }
 
-/* Writes each run of neighbors at once. */
+/* Writes the rows of @parcel, with one write for consecutive rows. Then syncs @fd, unless it is
+ * -1. */
 static gboolean
 write_rows (HwRunSubmission *self, const Parcel *parcel, int fd, GError **error)
 {
@@ -205,7 +209,8 @@ write_rows (HwRunSubmission *self, const Parcel *parcel, int fd, GError **error)
   return fd < 0 || fdatasync (fd) == 0 || hw_run_set_file_error (self->record, error);
 }
 
-/* If this process dies between the two steps, the events have no row, and fail without effect. */
+/* Publishes the events, and then writes their ids into the rows. If this process dies in between,
+ * no row has those ids, so the jobs fail without running anything. */
 static gboolean
 publish_and_bind (HwRunSubmission *self, Parcel *parcel, int fd, GError **error)
 {
@@ -228,7 +233,8 @@ publish_and_bind (HwRunSubmission *self, Parcel *parcel, int fd, GError **error)
   return TRUE;
 }
 
-/* The rows have no id meanwhile, which tells the worker to wait. */
+/* Writes the rows without ids, and publishes their events while the file `jobs` is locked. A worker
+ * that finds a row without an id waits for as long as the file is locked. */
 static gboolean
 publish (HwRunSubmission *self, Parcel *parcel, GError **error)
 {
@@ -246,7 +252,8 @@ publish (HwRunSubmission *self, Parcel *parcel, GError **error)
   return is_published;
 }
 
-/* Sets @error to say whether waiting will help against @refusal. */
+/* Sets @error for a publish that a quota has refused: to G_IO_ERROR_WOULD_BLOCK if waiting may
+ * help, and otherwise to a final error. */
 static void
 judge_refusal (HwRunSubmission *self, const GError *refusal, GError **error)
 {
@@ -274,7 +281,8 @@ judge_refusal (HwRunSubmission *self, const GError *refusal, GError **error)
     g_propagate_error (error, g_error_copy (refusal));
 }
 
-/* A rate limit may never accept @n at once. */
+/* Returns: how many of @n items to publish at once. The number is halved after each refusal,
+ * because a rate limit may never accept a large publish. */
 static guint
 limit_size (const HwRunSubmission *self, guint64 n)
 {
@@ -287,7 +295,8 @@ send_parcel (HwRunSubmission *self, Parcel *parcel, GError **error)
 {
   g_autoptr (GError) cause = NULL;
 
-  /* A publish would create a closed bus again, and makes no job without the group. */
+  /* Check that the queue still exists if time may have passed since it was opened. A publish would
+   * create a closed bus again, and would make no job without the group. */
   if ((self->command->takes_item || self->command->has_input || self->n_refused > 0) &&
       !hw_run_queue_check (self->queue, error))
     return FALSE;
@@ -366,8 +375,8 @@ clear_failed (HwRunSubmission *self, guint64 first, guint n, GError **error)
   return NULL;
 }
 
-/* A job that is done although its mark says only that it has started has lost that mark in a power
- * cut. */
+/* Whether @job need not be queued again, according to headwayd's list @jobs: it is unfinished, or
+ * it is done but still marked as started, because a power cut has lost the outcome. */
 static gboolean
 is_taken_care_of (const HwRunJob *job, GVariant *jobs)
 {
@@ -436,7 +445,8 @@ hw_run_submission_note_cut (HwRunQueue *queue, const char *name)
   shown = hw_run_command_describe ((char *[]){ item, NULL });
   line = g_strdup_printf (_ ("(the input after %s)"), shown);
   pack (self, &parcel, self->n_jobs, (HwRunRow){ 0 }, line);
-  /* The last row is such a job already if its publisher has died before the next line. */
+  /* If the last row has no item, another process has already queued the failing job, and died
+   * before it could remove reading.RECORD. */
   if (*item != '\0' && (!hw_run_queue_check (queue, NULL) || !publish (self, &parcel, NULL)))
     return FALSE;
   g_unlink (path);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The side of a record that queues its jobs.
+/* A submission writes the rows of a record and publishes an event for each.
  *
- * While a batch has input left, the directory of its queue has the file reading.RECORD. If nobody
- * holds the record any more, the input was cut off, and one more job is queued to fail for that. */
+ * While a batch has input left, the directory of its queue has the file reading.RECORD. If that
+ * file exists but the record is not locked, the process has ended before the input did. One more
+ * job is then queued, which fails, so that the incomplete batch does not look successful. */
 #pragma once
 
 #include "cli/run/queue.h"
@@ -17,7 +18,7 @@ typedef struct
   const HwRunCommand *command;
   char *record; /* owned, as is the next */
   char *topic;
-  int lock; /* on the record, which keeps it from expiring */
+  int lock; /* a descriptor that locks the record, to keep it from expiring */
   guint64 n_jobs;
   guint64 first_id;
   guint64 last_id;
@@ -41,23 +42,26 @@ HwRunSubmission *hw_run_submission_reopen (HwRunQueue *queue,
 void hw_run_submission_free (HwRunSubmission *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunSubmission, hw_run_submission_free)
 
-/* Queues a job for the first few of @items and removes them, or with NULL the one job of a command
- * without items, and sees to a worker. The error G_IO_ERROR_WOULD_BLOCK means that the queue is
- * full for now. After any error, `n_jobs` tells whether the jobs are queued. */
+/* Queues jobs for as many of @items as fit into one publish, removes those items, and starts a
+ * worker if necessary. If @items is NULL, queues the one job of a single command. The error
+ * G_IO_ERROR_WOULD_BLOCK means that the queue is full for now. After any error, `n_jobs` tells
+ * whether the jobs were queued. */
 gboolean hw_run_submission_add (HwRunSubmission *self, GPtrArray *items, GError **error);
-/* The same for the first few of the last @n_unsent rows, (inout), as far as they have neither
- * succeeded nor an unfinished job. They get new ids. Adds those that have succeeded to @n_done. */
+/* Like hw_run_submission_add(), for --continue. @n_unsent: (inout): how many rows at the end of the
+ * record remain to be examined. Each call examines some, and queues those again, with new ids, that
+ * have neither succeeded nor an unfinished job. Adds the number of successful rows to @n_done. */
 gboolean hw_run_submission_resend (HwRunSubmission *self,
                                    guint64 *n_unsent,
                                    guint64 *n_done,
                                    GError **error);
-/* No further item will come, and the caller knows whether any is missing. */
+/* Removes reading.RECORD. Call this when all input is queued, or when the user is told that some is
+ * missing. */
 void hw_run_submission_end_input (HwRunSubmission *self);
-/* Whether its first job has. */
+/* Whether the first job of the record has started. */
 gboolean hw_run_submission_has_started (HwRunSubmission *self);
 
-/* Queues the job that fails for the batch of the file @name, if its input was cut off. Returns:
- * whether it has. */
+/* Queues the failing job that stands for lost input, if the input of a batch was cut off. @name:
+ * the batch's file reading.RECORD. Returns: whether that job is queued. */
 gboolean hw_run_submission_note_cut (HwRunQueue *queue, const char *name);
 
 G_END_DECLS

@@ -38,7 +38,8 @@ say_unread (HwRunSubmission *submission)
                 HW_CLI_NUMBER (submission->n_jobs), item);
 }
 
-/* @n_left: the items that have not succeeded. */
+/* Prints the commands that continue or retry the batch. @n_left: how many items have not
+ * succeeded. */
 static void
 say_commands (HwRunSubmission *submission, guint64 n_left, guint64 n_failed)
 {
@@ -68,7 +69,7 @@ hw_run_summarize (HwRunSubmission *submission, gboolean has_unread_input)
       n_done += job.row.mark.state == HW_RUN_SUCCEEDED ? 1 : 0;
       n_failed += hw_run_job_has_failed (&job) ? 1 : 0;
       n_cuts += job.row.item_length == 0 ? 1 : 0;
-      /* This includes those that were cancelled halfway. */
+      /* The list of failures also names jobs that were cancelled while they ran. */
       if (job.row.mark.state >= HW_RUN_FAILED && ++n_unsuccessful <= NAMED_FAILURES)
         append_failure (lines, &job);
     }

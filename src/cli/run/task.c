@@ -97,7 +97,8 @@ hw_run_task_cancel (HwRunTask *self)
   terminate (self, HW_RUN_CANCELLED, 0);
 }
 
-/* A lost lease stops nothing, because the job comes back to this worker. */
+/* A lost lease also cancels the delivery. The command keeps running then, because headwayd will
+ * deliver the job to this worker again. */
 static gboolean
 on_cancelled (GCancellable *cancellable, gpointer self)
 {
@@ -106,7 +107,8 @@ on_cancelled (GCancellable *cancellable, gpointer self)
   return G_SOURCE_REMOVE;
 }
 
-/* An earlier delivery cannot be released, because after a crash it may have the same receipt. */
+/* Earlier deliveries are kept. After a crash of headwayd, one may have the same receipt as the new
+ * delivery, so releasing it would release the running job. */
 void
 hw_run_task_add_delivery (HwRunTask *self, HeadwayJob *delivery)
 {
@@ -145,9 +147,10 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
   /* A program that catches SIGTERM may exit with 0 although its work is not done. */
   if (self->cause != HW_RUN_EXITED)
     finish (self, self->cause, self->code);
+  else if (result->signal != 0)
+    finish (self, HW_RUN_KILLED, result->signal);
   else
-    finish (self, result->signal != 0 ? HW_RUN_KILLED : HW_RUN_EXITED,
-            result->signal != 0 ? result->signal : result->status);
+    finish (self, HW_RUN_EXITED, result->status);
 }
 
 static int
@@ -278,7 +281,8 @@ hw_run_task_start (HwRunRoster *roster,
   cause = start (self, &code, &error);
   if (cause == HW_RUN_EXITED)
     return self;
-  /* Unlike the reason, the output is private, so it can name the file. */
+  /* Write the full error to the job's output. The output is private, unlike the reason that goes to
+   * headwayd, so it may contain paths. */
   message = g_string_new ("headway: ");
   hw_cli_append_neutralised (message, error->message, -1);
   g_string_append_c (message, '\n');

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* One start of a command, from the mark before it to the outcome after it. */
+/* A task is one start of a command: it records the start in the job's mark, runs the process,
+ * stores the output, and records the outcome. */
 #pragma once
 
 #include "cli/run/series.h"
@@ -8,11 +9,11 @@
 
 G_BEGIN_DECLS
 
-/* It frees itself after its callback. */
+/* A task frees itself after it has called its HwRunTaskFunc. */
 typedef struct _HwRunTask HwRunTask;
 
-/* The outcome is in the mark of @job, (transfer full). @deliveries: each HeadwayJob that has
- * brought this job, to be settled. */
+/* Called when a task has ended. The outcome is in the mark of @job, (transfer full). @deliveries: a
+ * HeadwayJob for each time that headwayd has delivered the job; the callee must settle them. */
 typedef void (*HwRunTaskFunc) (HwRunSeries *series,
                                HwRunJob *job,
                                GPtrArray *deliveries,
@@ -26,9 +27,10 @@ HwRunTask *hw_run_task_start (HwRunRoster *roster,
                               HeadwayJob *delivery,
                               HwRunTaskFunc func,
                               gpointer user_data);
-/* headwayd has delivered the job again. */
+/* Adds a further delivery of the running job, to be settled when the command ends. */
 void hw_run_task_add_delivery (HwRunTask *self, HeadwayJob *delivery);
-/* Whether no delivery is left that would tell of a cancellation. */
+/* Whether the latest delivery has lost its lease, so that headwayd cannot report a cancellation
+ * through it. */
 gboolean hw_run_task_has_lost_lease (HwRunTask *self);
 void hw_run_task_cancel (HwRunTask *self);
 /* Sends SIGTERM, and SIGKILL later or on the second call. */

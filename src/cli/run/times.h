@@ -11,7 +11,7 @@ G_BEGIN_DECLS
 
 #define HW_RUN_TIMES_PREFIX "times."
 
-/* Each is 0 while it is not known. */
+/* The times of one attempt. A member is 0 while it is not known. */
 typedef struct
 {
   gint64 started_us; /* since 1970 */

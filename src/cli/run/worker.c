@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* headwayd delivers a job at least once, but a command may be `rm`. So the mark of a job decides
- * what a delivery means: one that was started is never started again, and one that has an outcome
- * reports it again. Only when headwayd has stored a failure can the next delivery be a retry. */
+/* headwayd delivers a job at least once, but a command such as `rm` must not run twice by accident.
+ * So the job's mark (see record.h) decides what a delivery means. If the mark says that the command
+ * was started, and it is not running, that attempt counts as interrupted. If the mark has an
+ * outcome, the outcome is reported again. A delivery counts as a retry by the user only after
+ * headwayd has confirmed that it has stored the failure. */
 #include "config.h"
 
 #include "cli/run/worker.h"
@@ -54,15 +56,15 @@ typedef struct
   HwRunExpiry expiry;
   GQueue deliveries; /* HeadwayJob (owned): the first one cannot start yet */
   guint limit;
-  gboolean is_paused; /* the group, when the limit was last asked for */
+  gboolean is_paused; /* whether the group was paused at the last update_limit() */
   guint64 pausing_id; /* of a job that keeps its place between two attempts */
   gint64 pause_end_us;
   guint n_ticks;
-  gboolean lacks_disk; /* so it takes no job */
+  gboolean lacks_disk; /* the disk is almost full, so no job is taken */
   guint timer;
   gboolean is_taking;
   gboolean is_confirming;
-  gboolean has_ended; /* the HeadwayWorker */
+  gboolean has_ended; /* `worker` delivers no further job */
   int status;
 } Worker;
 
@@ -140,12 +142,13 @@ report (
 {
   const HwRunMark *mark = &job->row.mark;
   g_autofree char *cause = hw_run_job_dup_reason (job);
-  /* A retry that overtakes the confirmation looks like a delivery after a crash. */
+  /* A retry that arrives before the failure is confirmed looks like a repeated delivery after a
+   * crash, and starts nothing. So the reason tells the user to retry again. */
   g_autofree char *reason =
     is_repeat ? g_strdup_printf (_ ("%s; it was not started again, so repeat a retry"), cause)
               : g_strdup (cause);
 
-  /* This only makes the batch print sooner: at its end, it reads all rows. */
+  /* An error here only delays the output of the batch, which reads all rows at its end. */
   if (mark->state != HW_RUN_QUEUED && job->row.item_length > 0)
     hw_run_record_write (job->record, "finished", O_APPEND, 0, &job->index, sizeof job->index,
                          NULL);
@@ -189,7 +192,8 @@ is_serial (Worker *self)
   return self->limit == 1 && !g_cancellable_is_cancelled (self->stop);
 }
 
-/* The next command may depend on this one, so the job keeps its lease until its next attempt. */
+/* Begins the pause between two attempts in a queue that runs one command at a time. The next
+ * command may depend on this one, so the job keeps its lease and with it its place. */
 static void
 begin_pause (Worker *self, const HwRunJob *job, GPtrArray *deliveries)
 {
@@ -205,7 +209,8 @@ begin_pause (Worker *self, const HwRunJob *job, GPtrArray *deliveries)
     g_queue_push_head (&self->deliveries, g_object_ref (deliveries->pdata[i]));
 }
 
-/* @job: (transfer full). */
+/* Reports the new outcome of @job, (transfer full), and wakes the parked jobs that may start
+ * now. */
 static void
 finish (
   Worker *self, HwRunSeries *series, HwRunJob *job, HeadwayJob **deliveries, guint n_deliveries)
@@ -213,7 +218,9 @@ finish (
   guint64 id = job->row.id;
 
   hw_run_roster_note_outcome (self->roster, series, job);
-  /* A caller that waits for the queue must not see it empty before a batch's last job. */
+  /* If the input of the batch was cut off, queue the job that says so before the last outcome is
+   * reported. Otherwise a caller that waits for the queue could see it empty, and miss the
+   * failure. */
   if (series->command.takes_item &&
       (job->index + 1) * sizeof job->row >= hw_run_record_measure (job->record, "jobs"))
     hw_run_read_notes (self->queue, TRUE);
@@ -240,7 +247,8 @@ on_finished (HwRunSeries *series, HwRunJob *job, GPtrArray *deliveries, gpointer
 
 /* --- Deliveries ------------------------------------------------------------------------------ */
 
-/* headwayd enforces the limit too, but not for a command whose lease it has lost. */
+/* Whether another command may start. headwayd enforces the limit too, but does not count a running
+ * command that has lost its lease. */
 static gboolean
 has_room (Worker *self)
 {
@@ -269,7 +277,9 @@ refuse (Worker *self, HeadwayJob *delivery, const GError *error)
                                      "that was killed while it queued the job"));
 }
 
-/* Returns: whether @delivery is still to wait. It is settled if the queue has got further slots. */
+/* Returns: whether the pause before the next attempt goes on. @delay_ms: (out): when to check
+ * again, or 0 if @delivery was returned to headwayd for the rest of the pause. That happens if the
+ * queue now runs several commands at a time, or the worker is stopping. */
 static gboolean
 continue_pause (Worker *self, const HwRunJob *job, HeadwayJob *delivery, guint *delay_ms)
 {
@@ -294,7 +304,8 @@ continue_pause (Worker *self, const HwRunJob *job, HeadwayJob *delivery, guint *
   return TRUE;
 }
 
-/* For a job that has not been started. @job: (transfer full). Returns: as handle(). */
+/* Starts @job, (transfer full), if its conditions, the disk and the limit allow that. Returns: the
+ * same as handle(). */
 static guint
 start (Worker *self, HwRunSeries *series, HwRunJob *job, HeadwayJob *delivery)
 {
@@ -371,7 +382,8 @@ is_cancelled (HwRunQueue *queue, guint64 id)
   return (jobs != NULL && g_variant_n_children (jobs) > 0) || !hw_run_queue_check (queue, NULL);
 }
 
-/* Without a lease, no heartbeat tells that a job is cancelled or deleted. */
+/* Asks headwayd whether running jobs without a lease were cancelled or deleted. For other jobs, the
+ * worker learns that when it extends the lease. */
 static void
 check_leases (Worker *self)
 {
@@ -461,7 +473,8 @@ advance (Worker *self)
   guint delay_ms = 0;
 
   g_clear_handle_id (&self->timer, g_source_remove);
-  /* The next job is on its way while this thread waits for the disk and for execve(). */
+  /* Ask for the next job first, so that it arrives while this thread waits for the disk and for
+   * execve(). */
   take_if_wanted (self);
   while (self->deliveries.length > 0 && delay_ms == 0)
     {
@@ -472,11 +485,10 @@ advance (Worker *self)
         g_queue_push_head (&self->deliveries, g_steal_pointer (&delivery));
     }
   take_if_wanted (self);
-  if (delay_ms > 0 || (!self->is_taking && !self->has_ended))
-    self->timer = g_timeout_add_once (delay_ms > 0       ? delay_ms
-                                      : self->lacks_disk ? TICK_MS
-                                                         : FULL_MS,
-                                      on_timer, self);
+  if (delay_ms == 0 && !self->is_taking && !self->has_ended)
+    delay_ms = self->lacks_disk ? TICK_MS : FULL_MS;
+  if (delay_ms > 0)
+    self->timer = g_timeout_add_once (delay_ms, on_timer, self);
 }
 
 /* --- Start and exit -------------------------------------------------------------------------- */
@@ -488,7 +500,8 @@ on_signal (gpointer user_data)
   GHashTableIter iter;
   gpointer task;
 
-  /* After the last job, the lock may be that of a successor. */
+  /* Show publishers that this worker is stopping (see launcher.h), but only while it serves the
+   * queue. Afterwards, the lock may belong to a successor. */
   if (self->worker != NULL && ftruncate (STDIN_FILENO, 1) < 0)
     hw_cli_say ("%s", g_strerror (errno));
   hw_cli_watchdog_dismiss ();
@@ -547,13 +560,13 @@ serve (Worker *self)
   g_clear_object (&self->worker);
 }
 
-/* Serves the queue until it is empty after the lock was given up. */
+/* Serves the queue, unlocks it, and starts over if a job has arrived meanwhile; see launcher.h. */
 static void
 serve_all (Worker *self)
 {
   HwRunQueue *queue = self->queue;
 
-  /* A HeadwayWorker would create a missing group. */
+  /* Check the queue first, because a HeadwayWorker would create a deleted group again. */
   for (gboolean has_work = TRUE;
        has_work && hw_run_queue_check (queue, NULL) && hw_run_lock_take (queue);)
     {
