@@ -18,7 +18,8 @@ from ._transport import Transport
 
 __all__ = ["Backend", "Transport"]
 
-transport = Transport  # kombu takes a scheme for the name of a class, but turns it into lower case
+# kombu accepts the path of a class as a URL scheme, but converts it to lower case.
+transport = Transport
 
 TRANSPORT_ALIASES["headway"] = "headway.celery:Transport"
 BACKEND_ALIASES["headway"] = "headway.celery:Backend"

@@ -28,13 +28,17 @@ from ._outages import reporting
 from ._states import ResultTooLarge, States, Watch
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
-PARENTS_PERIOD = 0.5  # seconds between two looks at the earlier steps of the chains in a group
-# the callbacks of then() take turns, because each needs a connection
+PARENTS_PERIOD = 0.5  # seconds between two checks of the earlier steps of the chains in a group
+# How many results with a then() callback are polled at once, and for how long each. They take
+# turns, because each poll needs a connection.
 WAITING_MAX, WAITING_SECONDS = 64, 1
 
 
 def _has_work(callback: Any) -> bool:
-    """AsyncResult.get() passes an empty promise if it has nothing to do between two looks."""
+    """Returns whether calling the `on_interval` callback would do anything.
+
+    AsyncResult.get() passes an empty promise if it has nothing to do between two polls.
+    """
     return callback is not None and (
         getattr(callback, "fun", callback) is not None or _private.has_listeners(callback)
     )
@@ -54,8 +58,10 @@ def _list_leaves(result: Any) -> list[Any]:
 
 
 def _can_join_natively(group: Any) -> bool:
-    """Celery's join_native() returns None for a member that is listed twice, and ignores its
-    options in nested groups.
+    """Returns whether join_native() gives the right result for `group`.
+
+    Celery's join_native() returns None for a member that is listed twice, and ignores its options
+    in nested groups.
     """
     members = group.results or []
     if not members or not isinstance(members[0].backend, Backend):
@@ -67,7 +73,10 @@ def _can_join_natively(group: Any) -> bool:
 
 @contextlib.contextmanager
 def _logging_errors(task_id: str) -> Iterator[None]:
-    """The main process of a worker stores some states, and any exception would end it."""
+    """Logs a Headway error from storing the state of a task, instead of raising it.
+
+    The main process of a worker stores some states, and any exception would end it.
+    """
     try:
         with reporting():
             yield
@@ -77,11 +86,11 @@ def _logging_errors(task_id: str) -> Iterator[None]:
 
 class Backend(KeyValueStoreBackend):
     supports_autoexpire = True
-    supports_native_join = False  # each group decides for itself
+    supports_native_join = False  # _can_join_natively() decides for each group
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        # by id: starts one whose header is a generator
+        # By group id: the function that starts a chord whose header is a generator.
         self.unsized_chords: dict[str, Callable[[], None]] = {}
         self.waiting_slots = threading.Semaphore(WAITING_MAX)
         self.app.GroupResult.supports_native_join = property(_can_join_natively)
@@ -139,7 +148,11 @@ class Backend(KeyValueStoreBackend):
     def _announce_failure(
         self, task_id: str, error: object, traceback: object, request: Any
     ) -> None:
-        """As text, whatever the serializer is, and also for a task whose result is ignored."""
+        """Publishes a failure on the topic failure.ID.
+
+        The event is readable text whatever the serializer is, and is published even if the result
+        of the task is ignored.
+        """
         data = {
             "task": getattr(request, "task", None),
             "id": str(task_id),
@@ -165,7 +178,10 @@ class Backend(KeyValueStoreBackend):
         *arguments: Any,
         **options: Any,
     ) -> None:
-        """Celery calls this twice for a task that has exceeded its time limit."""
+        """Stores the failure of a task, and announces it once.
+
+        Celery calls this twice for a task that has exceeded its time limit.
+        """
         notes = getattr(request, "__dict__", {})  # a program may pass any object, or None
         if not getattr(request, "is_eager", False) and not notes.get("headway_has_failed"):
             with contextlib.suppress(AttributeError):
@@ -184,9 +200,11 @@ class Backend(KeyValueStoreBackend):
     def apply_chord(
         self, header_result_args: Any, body: Any, interval: float | None = None, **_: Any
     ) -> None:
-        """The ids of a generator must be read now, or its tasks get others.
+        """Records the members of a chord, and sends its unlock task.
 
-        Celery 5.2 would skip tasks then, so it does so last.
+        If the header is a generator, its ids must be read now, or its tasks would get different
+        ones. Celery 5.2 would then skip tasks, so with that version the work is left to
+        set_chord_size().
         """
         (group_id, results), buses = header_result_args, self.buses
         bus, is_early = buses.find_optional(buses.chords, is_fresh=True), type(
@@ -213,13 +231,18 @@ class Backend(KeyValueStoreBackend):
     def add_to_chord(self, chord_id: str, result: Any) -> None:
         if self.buses.find_optional(self.buses.chords) is None:
             raise NotImplementedError(
-                f'add_to_chord() needs the bus "{self.buses.chords}", which cannot be used or created'
+                f'add_to_chord() needs the bus "{self.buses.chords}", '
+                "which cannot be used or created"
             )
         for leaf in _list_leaves(result):
             Chord(self, chord_id).write("added", str(leaf.id))
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **_: Any) -> None:
-        """Without the bus, the chord needs the result even if it is to be ignored."""
+        """Records the outcome of a member of a chord.
+
+        If the chord bus cannot be used, the chord depends on the ordinary result, which is then
+        stored even if the task ignores results.
+        """
         buses = self.buses
         if not request.id or not request.group:
             return
@@ -241,7 +264,7 @@ class Backend(KeyValueStoreBackend):
         on_interval: Callable[[], object] | None,
         on_message: Callable[[Json], object] | None,
     ) -> Iterator[tuple[str, Json] | None]:
-        """Yields each task when it is ready, and None between two looks."""
+        """Yields the id and state of each task when it is ready, and None between two polls."""
         _private.warn_if_eager(self)
         ids = {self.get_key_for_task(task_id): task_id for task_id in task_ids}
         watch = Watch(self.states, set(ids), timeout, period)
@@ -275,8 +298,10 @@ class Backend(KeyValueStoreBackend):
     def wait_for_pending(
         self, result: Any, callback: Any = None, propagate: bool = True, **options: Any
     ) -> Any:
-        """Through `on_interval`, get() raises the exception of an earlier step, which comes before
-        the ChordError of a callback.
+        """Waits for `result`, and returns its value or raises its exception.
+
+        After a failure, `on_interval` is called once more. It raises the exception of an earlier
+        step, which takes precedence over the ChordError of a callback.
         """
         meta = self.wait_for(result.id, **options)
         _private.set_known_state(result, meta)
@@ -285,7 +310,10 @@ class Backend(KeyValueStoreBackend):
         return result.maybe_throw(propagate=propagate, callback=callback)
 
     def _find_failed_parent(self, result: Any) -> Json | None:
-        """Celery passes a failure on to the later steps of a chain, except to those after a group."""
+        """Returns the state of an earlier step of the chain that has failed, or None.
+
+        Celery passes a failure on to the later steps of a chain, except to those after a group.
+        """
         while (result := getattr(result, "parent", None)) is not None:
             if (
                 not isinstance(result, ResultSet)
@@ -297,7 +325,10 @@ class Backend(KeyValueStoreBackend):
     def _await_all(
         self, group: Any, timeout: float | None, period: float, **callbacks: Any
     ) -> Iterator[tuple[Any, Json]]:
-        """Yields each AsyncResult with its state. As in get(), an ignored one is None at once."""
+        """Yields each AsyncResult of `group` with its state, as it becomes ready.
+
+        As in get(), an ignored result has the value None at once.
+        """
         pending = collections.defaultdict(list)
         for result in _list_leaves(group):
             if meta := _private.get_known_state(result) or (
@@ -333,8 +364,10 @@ class Backend(KeyValueStoreBackend):
         on_message: Callable[[Json], object] | None = None,
         on_interval: Callable[[], object] | None = None,
     ) -> Iterator[tuple[str, Any]]:
-        """Celery waits for the members of a nested group without a timeout, so these come last,
-        when all are ready.
+        """Yields the id and state of each member of a group, as it becomes ready.
+
+        Celery waits for the members of a nested group without a timeout, so nested groups come
+        last, when all their members are ready.
         """
         groups = [child for child in result.results if isinstance(child, ResultSet)]
         nested = {id(leaf) for group in groups for leaf in _list_leaves(group)}
@@ -356,8 +389,9 @@ class Backend(KeyValueStoreBackend):
         yield from ((group.id, list(group.results)) for group in groups)
 
     def add_pending_result(self, result: Any, weak: bool = False) -> Any:
-        """As on Redis, a callback of then() runs by itself only where waiting takes a mere
-        greenlet.
+        """Waits for `result` in the background, to run the callbacks of then().
+
+        As on Redis, this happens only under gevent or eventlet, where a thread is a cheap greenlet.
         """
 
         def await_result() -> None:

@@ -17,7 +17,7 @@ from ._messages import Assembler
 from ._routing import Filter
 from ._window import Window
 
-BROADCASTS_MAX = 1000  # that wait in the inbox for a consumer without a prefetch count
+BROADCASTS_MAX = 1000  # messages in the inbox for a consumer without a prefetch count
 CURSORS_MAX = 4096  # with rpc://, each thread of a web server has a queue
 
 
@@ -26,9 +26,10 @@ def _to_id(position: str) -> int:
 
 
 class Cursor:
-    """Where a transient queue begins.
+    """The read position of a transient queue on the control bus.
 
-    The backend rpc:// declares its queue on one connection and reads it on others.
+    Connections share it, because the backend rpc:// declares its queue on one connection and reads
+    it on others.
     """
 
     def __init__(self, position: str) -> None:
@@ -61,7 +62,10 @@ _cursors: dict[tuple[Buses, str], Cursor] = {}
 
 
 def open_cursor(buses: Buses, queue: str) -> Cursor:
-    """The cursors are in the order of their last use."""
+    """Returns the cursor of `queue`. A new cursor starts after the last broadcast.
+
+    Beyond CURSORS_MAX, the least recently used cursor is dropped.
+    """
     known = _cursors.pop((buses, queue), None)
     cursor = _cursors[buses, queue] = known or Cursor(buses.find_control_position())
     if len(_cursors) > CURSORS_MAX:
@@ -74,9 +78,9 @@ def close_cursor(buses: Buses, queue: str) -> None:
 
 
 class Broadcasts:
-    """A subscription.
+    """The Source of a transient queue: a subscription to the control bus.
 
-    It holds back while its consumer has enough, so the rest waits in headwayd.
+    It stops reading while its consumer has enough messages, so the rest wait in headwayd.
     """
 
     def __init__(

@@ -37,10 +37,10 @@ T = TypeVar("T")
 SYSTEM_SOCKET = "/run/headway/http.sock"
 MISSING = "closed", "session_not_found", "no_such_group"  # codes of errors
 TIMEOUT = 10  # seconds for one request
-RETRY_FOR = 30  # seconds outside a worker, as in Client
+RETRY_FOR = 30  # seconds for which a request is retried outside a worker, as in Client
 QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, CHORDS_MIB = 512, 384, 128, 128
 CROWDED_MIB = 1536  # half of what the default store can reserve
-DEFAULT_BUS_MIB = 32  # reserves nothing
+DEFAULT_BUS_MIB = 32  # a bus of this size reserves no room in the store
 REVOKED_SECONDS = 366 * 24 * 3600
 ATTEMPTS = 20
 GROUPS_MAX = 256
@@ -52,7 +52,7 @@ TRUST_MIN, TRUST_MAX, TRUST_FACTOR = 0.02, 5, 20
 
 
 def in_batches(patterns: Iterable[str]) -> Iterator[list[str]]:
-    """Yields as many as one request takes."""
+    """Splits topic patterns into lists that each fit into the URL of one request."""
     batch, size = list[str](), 0
     for pattern in patterns:
         cost = len(with_query("", {"topic": pattern}))
@@ -70,12 +70,14 @@ class _Plan:
     """How a bus is created."""
 
     options: Json
-    flags: tuple[str, ...]  # the same for `headway create`
+    flags: tuple[str, ...]  # the same options, as flags of `headway create`
     mebibytes: tuple[int, ...]  # the sizes to try before the default one
 
 
 @dataclasses.dataclass(frozen=True)
 class _Look:
+    """A cached description of a bus or group, which is None if that is missing or unusable."""
+
     description: Json | None
     valid_until: float  # monotonic
 
@@ -89,10 +91,13 @@ def _plan_history(keep_seconds: int, *mebibytes: int) -> _Plan:
 
 
 class Buses:
-    """Threads share it, and it works after fork()."""
+    """Makes the requests of one application, and creates its buses and groups on demand.
+
+    An instance can be shared by threads, and keeps working after fork().
+    """
 
     def __init__(self, address: str | None, token: str, ca_file: str | None, name: str) -> None:
-        """Without `address`, it is the headwayd of the user."""
+        """Uses the headwayd at `address`, or the user's own if that is None."""
         self.endpoint, self.is_users = Endpoint(address, token, ca_file), address is None
         self.pool = Pool(self.endpoint)
         self.settings = self.endpoint.address, token, ca_file
@@ -103,8 +108,8 @@ class Buses:
         self.groups: dict[str, _Look] = {}  # by queue
         self.looks: dict[str, _Look] = {}  # by bus
         self.has_control = False
-        self.is_queue: bool | None = None  # the task bus at the last look
-        # in a worker whose tasks can block the threads that extend leases
+        self.is_queue: bool | None = None  # whether the task bus was a queue when last checked
+        # Set only in a worker whose tasks can block the threads that extend leases.
         self.keeper: Keeper | None = None
 
     # Requests
@@ -120,7 +125,8 @@ class Buses:
                 and os.path.exists(SYSTEM_SOCKET)
             ):
                 error.args = (
-                    f"{error}; headway:// is the headwayd of your user, and headway://system the system instance, which runs",
+                    f"{error}; headway:// is the headwayd of your user, "
+                    "and headway://system the system instance, which runs",
                 )
             raise
 
@@ -139,7 +145,7 @@ class Buses:
         return self.call(fetch(method, target, body, timeout=TIMEOUT), retry_for)
 
     def find(self, target: str, retry_for: float = 0) -> Json | None:
-        """Returns None if the bus or group does not exist."""
+        """Returns the answer to a GET request, or None if the bus or group does not exist."""
         try:
             found: Json = self.fetch("GET", target, None, retry_for)
         except Error as error:
@@ -168,7 +174,11 @@ class Buses:
         return int(self.fetch("GET", "/capabilities", None, RETRY_FOR)["limits"]["eventMaxBytes"])
 
     def explain_size(self, what: str, size: int, error: Error) -> str:
-        """A proxy, a rate limit or a small queue can also refuse with the status 413."""
+        """Returns the error message for a publish that was refused with the status 413.
+
+        The cause need not be event-max-bytes: a proxy, a rate limit or a small queue gives the same
+        status.
+        """
         limit = self.find_size_limit()
         cause = (
             f"the limit is {limit} bytes (event-max-bytes), which is a setting of headwayd"
@@ -191,7 +201,10 @@ class Buses:
     # Buses
 
     def _create(self, bus: str, plan: _Plan, retry_for: float = 0, method: str = "PUT") -> None:
-        """A bus that somebody else has just created is good too."""
+        """Creates a bus with the first size of `plan` that headwayd grants.
+
+        It is not an error if another process has just created the bus.
+        """
         size_flags = [f"--keep-bytes={size}M" for size in plan.mebibytes[:1]]
         for size in *plan.mebibytes, None:
             options: Json = {"storage": "persistent", **plan.options}
@@ -200,7 +213,8 @@ class Buses:
                 self.call(_calls.put_bus(bus, options, method, timeout=TIMEOUT), retry_for)
                 if size is None and plan.mebibytes:
                     log.warning(
-                        'bus "%s" has only the default size, because %d MiB could not be reserved; an administrator can run: %s',
+                        'bus "%s" has only the default size, because %d MiB could not be reserved; '
+                        "an administrator can run: %s",
                         bus,
                         plan.mebibytes[-1],
                         self.to_command("set", bus, *size_flags),
@@ -211,14 +225,17 @@ class Buses:
                     return
                 if error.code == "not_authorized" and size is None:
                     error.args = (
-                        f'{error}; create it with: {self.to_command("create", bus, *plan.flags, *size_flags)}',
+                        f"{error}; create it with: "
+                        f'{self.to_command("create", bus, *plan.flags, *size_flags)}',
                     )
                 if is_temporary(error) or size is None:
                     raise
 
     def _limit_sizes(self, bus: str, mebibytes: int) -> list[int]:
-        """Returns no size if large reservations for results and chords could leave none for the
-        queues of further applications.
+        """Returns [mebibytes], or an empty list if much of the store is already reserved.
+
+        Large reservations for results and chords could otherwise leave no room for the queues of
+        further applications.
         """
         with contextlib.suppress(Error):
             sizes = [
@@ -228,7 +245,8 @@ class Buses:
             ]
             if sum(size for size in sizes if size > DEFAULT_BUS_MIB) >= CROWDED_MIB:
                 warn_once(
-                    f'bus "{bus}" gets less than {mebibytes} MiB, to leave room for other applications; an administrator can run: '
+                    f'bus "{bus}" gets less than {mebibytes} MiB, '
+                    "to leave room for other applications; an administrator can run: "
                     f'{self.to_command("set", bus, f"--keep-bytes={mebibytes}M")}'
                 )
                 return []
@@ -245,9 +263,10 @@ class Buses:
 
     @contextlib.contextmanager
     def using_optional(self, bus: str) -> Iterator[None]:
-        """A refusal of the bus for chords or for revocations ends the block with a warning.
+        """Turns a permanent error of the chord bus or the revocation bus into a warning.
 
-        Celery works without them.
+        The rest of the block is skipped. These two buses are optional: Celery works without them,
+        with weaker guarantees.
         """
         try:
             yield
@@ -266,11 +285,10 @@ class Buses:
         return "cluster" in self.fetch("GET", "/capabilities")["features"]
 
     def is_in_cluster(self, optional_bus: str, retry_for: float = 0) -> bool | None:
-        """Whether all machines have to see the bus for chords or for revocations, like the bus that
-        it belongs to.
+        """Returns whether an optional bus has to be a cluster bus, or None if that is unknown.
 
-        A caller that only revokes may have a permission on the bus of the commands, and none on
-        that of the tasks. Returns None if it can see neither.
+        The chord bus follows the results bus, and the revocation bus follows the task bus. A caller
+        that only revokes may have no permission on the task bus, so the control bus is tried next.
         """
         for bus in [self.results] if optional_bus == self.chords else [self.tasks, self.control]:
             try:
@@ -296,9 +314,9 @@ class Buses:
         self._create(bus, plan, RETRY_FOR)
 
     def find_optional(self, bus: str, is_fresh: bool = False) -> Json | None:
-        """Describes the bus for chords or for revocations, and creates it if need be.
+        """Returns the description of the chord bus or revocation bus, or None if it is unusable.
 
-        A publish would create it in memory.
+        A missing bus is created here, because a publish would create it only in memory.
         """
         look = self.looks.get(bus)
         if (
@@ -314,9 +332,9 @@ class Buses:
         return self.looks[bus].description
 
     def find_control_position(self) -> str:
-        """Returns the position after the last broadcast.
+        """Returns the position after the last broadcast, and creates the control bus if need be.
 
-        Without permission to create the bus, the first publish does so.
+        If this caller may not create the bus, the first publish creates it.
         """
         try:
             bus = self.find(bus_path(self.control)) or self.fetch(
@@ -348,7 +366,10 @@ class Buses:
         self.is_queue = is_queue
 
     def _ensure_tasks(self) -> None:
-        """A publish just after the bus was deleted creates it again, in memory."""
+        """Creates the task bus, or makes it persistent again.
+
+        The latter is needed because a publish just after the bus was deleted creates it in memory.
+        """
         bus = self.find(bus_path(self.tasks))
         if bus is None or (self.is_queue and bus["storage"] == "memory"):
             self._create(
@@ -365,7 +386,11 @@ class Buses:
         return self.find(bus_path(self.tasks, to_group(queue)))
 
     def _create_group(self, queue: str) -> Json:
-        """It starts now, or a group that was deleted would repeat all tasks that the bus still has."""
+        """Creates the group of `queue`, and returns its description.
+
+        The group starts from now. Otherwise, after a group was deleted, its successor would repeat
+        all tasks that the bus still has.
+        """
         group, pattern = to_group(queue), to_task_pattern(queue)
         try:
             self._ensure_tasks()
@@ -404,7 +429,7 @@ class Buses:
         return created
 
     def ensure_group(self, queue: str) -> Json:
-        """Returns its description."""
+        """Returns the description of the group of `queue`, which is created if it is missing."""
         began = time.monotonic()
         group = self.find_group(queue) or self._create_group(queue)
         pattern = to_task_pattern(queue)
@@ -412,8 +437,10 @@ class Buses:
             group["types"] or ["message"]
         ):
             raise Error(
-                f'group "{group["name"]}" of bus "{self.tasks}" would not get the tasks of queue "{queue}", which have the '
-                f"topics {pattern}; delete the group, or choose another bus in broker_transport_options",
+                f'group "{group["name"]}" of bus "{self.tasks}" would not get the tasks of queue '
+                f'"{queue}", which have the '
+                f"topics {pattern}; delete the group, "
+                "or choose another bus in broker_transport_options",
                 "group_exists",
             )
         self.groups[queue] = _Look(
@@ -424,9 +451,10 @@ class Buses:
         return group
 
     def verify_group(self, queue: str) -> Json:
-        """Like ensure_group(), before each publish.
+        """Like ensure_group(), but briefly cached, because it is called before each publish.
 
-        A cluster without a leader cannot tell, but still accepts tasks.
+        A cluster without a leader cannot describe the group but still accepts tasks, so the last
+        description is used then.
         """
         look = self.groups.get(queue)
         try:
@@ -451,14 +479,17 @@ def _share(address: str, is_users: bool, token: str, ca_file: str | None, name: 
 
 
 def find_buses(url: str | None, options: Mapping[str, Any]) -> Buses:
-    """`url` is what Celery and kombu leave of "headway+http://HOST:PORT". All their objects share
-    the connections.
+    """Returns the Buses for a URL and the transport options.
+
+    `url` may lack the prefix "headway+", which Celery and kombu remove. Callers with the same
+    settings get the same instance, and so share its connections.
     """
     named = re.fullmatch(r"headway(?:\.celery\.\w+)?://(.*?)/*|(localhost)?/*", url or "")
     host = named and (named[1] or "localhost")
     if host not in (None, "localhost", "system"):
         raise ValueError(
-            'the URL headway:// takes no host but "system"; write headway+http://HOST:PORT or headway+https://HOST:PORT'
+            'the URL headway:// takes no host but "system"; '
+            "write headway+http://HOST:PORT or headway+https://HOST:PORT"
         )
     address = (
         default_address()

@@ -4,7 +4,7 @@
     chord.ID.header    the ids of its tasks, nested like the argument of the callback
     chord.ID.added     a further id, from add_to_chord()
     chord.ID.part.ID   the outcome of a task
-    chord.ID.claim     the message of the unlock task that may start the callback; the first one counts
+    chord.ID.claim     an unlock message asks to start the callback; the first claim wins
     chord.ID.done      the callback has been started, or has been failed
 
 A worker of version 0.4 publishes no parts, and Celery itself skips them after some failures. So a
@@ -26,10 +26,10 @@ from ._names import to_segment
 from ._states import refuse_result
 from ._values import read_pieces, to_compressed, to_data, to_payload, write_pieces
 
-INLINE_BYTES_MAX = 8 << 10  # of a header
+INLINE_BYTES_MAX = 8 << 10  # a larger header is published in pieces
 ENVELOPE_BYTES = 200  # of an event, besides its topic and its data
 
-Shape = list[Any]  # of ids and of further such lists
+Shape = list[Any]  # the members of a chord: task ids, and a nested Shape for each group
 
 
 def to_shape(results: Iterable[Any]) -> Shape:
@@ -45,7 +45,7 @@ def flatten(shape: Shape) -> Iterator[Any]:
 
 
 def _ignores_arguments(callback: Any) -> bool:
-    """That of a chain is decided by its first task."""
+    """Returns whether `callback` is immutable. For a chain, its first task decides."""
     while (
         isinstance(callback, dict)
         and callback.get("subtask_type") == "chain"
@@ -68,7 +68,7 @@ class Record:
     began_ms: int = 0  # an earlier result belongs to another task with the same id
     added: dict[str, None] = dataclasses.field(default_factory=dict)
     parts: dict[str, Any] = dataclasses.field(default_factory=dict)  # the data by topic
-    # by id, of tasks without a part
+    # The stored results of the tasks that have published no part, by task id.
     results: dict[Any, Json] = dataclasses.field(default_factory=dict)
     claims: list[str] = dataclasses.field(default_factory=list)
     is_done: bool = False
@@ -95,7 +95,11 @@ class Chord:
         self.buses.publish(self.bus, f"{self.prefix}.{kind}", data)
 
     def write_header(self, shape: Shape, began_ms: int | None) -> None:
-        """`began_ms` is None if none of its tasks has been sent yet, and 0 if the time is unknown."""
+        """Publishes the ids of the members of the chord.
+
+        `began_ms` is the time when the chord began: None if none of its tasks has been sent yet,
+        and 0 if the time is unknown.
+        """
         text = json.dumps(shape, default=str)
         content = (
             {"pieces": write_pieces(self.buses, self.bus, text)}
@@ -114,7 +118,11 @@ class Chord:
             self.buses.publish_all(self.bus, events)
 
     def write_part(self, task_id: object, state: str, result: Any, callback: Any) -> None:
-        """Raises ResultTooLarge, upon which Celery fails the task and reports that."""
+        """Publishes the outcome of one member of the chord.
+
+        Raises ResultTooLarge if a result does not fit into an event. Celery then fails the task,
+        and reports that failure as the outcome.
+        """
         backend, is_needed = self.backend, state != states.SUCCESS or not _ignores_arguments(
             callback
         )
@@ -179,12 +187,11 @@ class Chord:
         return meta if meta["status"] in states.READY_STATES else None
 
     def find_missing(self, record: Record) -> list[Any]:
-        """Reads the rest of the chord, and returns the tasks that may not have ended.
+        """Reads the rest of the chord, and returns the ids of the tasks that may not have ended.
 
-        The last of them has not.
-
-        A task can add to the chord until its result is stored, so the record is read again after a
-        result was used.
+        Stored results are checked from the end, up to the first task without one, so only the last
+        id is known to be unfinished. A task can add to the chord until its result is stored, so the
+        record is read again before the chord counts as complete.
         """
         while True:
             self.read(record)
@@ -201,8 +208,9 @@ class Chord:
                 return missing
 
     def drop_ended(self, task_ids: list[Any], position: str, began_ms: int) -> list[Any]:
-        """Like find_missing(), for a few tasks, and at a cost that does not depend on the size of
-        the chord.
+        """Returns those of `task_ids` that may not have ended.
+
+        Unlike find_missing(), this has a cost that does not depend on the size of the chord.
         """
         ended = {
             event["topic"]

@@ -2,8 +2,8 @@
 """Where a task waits for its `eta`: in the schedule of the bus, or as a job that workers postpone.
 
 The schedule needs no worker, but keeps its events in memory. A postponed job takes a quarter of
-that, but shares the queue and the quota with the tasks that are due, so the publisher leaves room
-for these.
+that memory, but shares the queue and the quota with the tasks that are due, so the publisher leaves
+room for due tasks.
 """
 from __future__ import annotations
 
@@ -14,14 +14,15 @@ from typing import Any
 from .._types import RETRY_MAX_MS, Error, Json, warn_once
 from ._buses import Buses
 
-HOLD_MAX_MS = 200  # Celery's own timer bridges this much
-SHORT_DELAY_MS = 300_000  # such a task soon frees its place in the schedule
-# for which the schedule leaves room in the quota; the keys of recent publishes take a sixth of it
+HOLD_MAX_MS = 200  # a task that is due this soon waits in Celery's own timer
+SHORT_DELAY_MS = 300_000  # a task with at most this delay soon frees its place in the schedule
+# The schedule leaves room in the quota for this many jobs. The idempotency keys of recent
+# publishes take a sixth of that room.
 SPARE_JOBS_MIN = 300_000
 
 
 def find_header(data: Any, name: str) -> Any:
-    """With task_protocol=1, they are in the body."""
+    """Returns a header of a task, or None. With task_protocol=1, the headers are in the body."""
     try:
         return data["headers" if "task" in data else "body"].get(name)
     except (AttributeError, KeyError, TypeError):
@@ -29,9 +30,9 @@ def find_header(data: Any, name: str) -> Any:
 
 
 def find_due_ms(data: Any) -> int | None:
-    """Returns the `eta` of a task.
+    """Returns the `eta` of a task in milliseconds since 1970, or None.
 
-    Celery takes one without a time zone for UTC, whatever its settings are.
+    Celery reads an `eta` without a time zone as UTC, whatever its settings are.
     """
     if (text := find_header(data, "eta")) is None:
         return None
@@ -65,13 +66,14 @@ def suits_schedule(group: Json, due_ms: int) -> bool:
 
 
 def check_room(buses: Buses, group: Json, due_ms: int) -> None:
-    """Raises an error if a further postponed job could get in the way of due ones.
+    """Raises an error if a further postponed job could take the room of tasks that are due.
 
-    Each waiting job may yet become one.
+    Waiting jobs count against the quota too, because a worker may yet postpone each of them.
     """
     if "spareJobs" not in group:
         return warn_once(
-            f'the schedule of bus "{buses.tasks}" is full, or a task is due in over a year, so workers hold such tasks '
+            f'the schedule of bus "{buses.tasks}" is full, or a task is due in over a year, '
+            "so workers hold such tasks "
             "until headwayd is upgraded"
         )
     if _count_ms_until(due_ms) <= HOLD_MAX_MS or (bus := buses.describe(buses.tasks)) is None:
@@ -80,10 +82,14 @@ def check_room(buses: Buses, group: Json, due_ms: int) -> None:
         command = buses.to_command(
             "set", buses.tasks, f'--keep-bytes={2 * bus["keepBytes"] >> 20}M'
         )
-        cause = f'unfinished tasks take half of its {bus["keepBytes"] >> 20} MiB; to make room, run: {command}'
+        cause = (
+            f'unfinished tasks take half of its {bus["keepBytes"] >> 20} MiB; to make room, run: '
+            f"{command}"
+        )
     elif group["spareJobs"] <= bus.get("jobs", group)["waiting"]:
         cause = (
-            f'its tasks have used up the quota of the creator of group "{group["name"]}"; to make room, raise the setting '
+            f'its tasks have used up the quota of the creator of group "{group["name"]}"; '
+            "to make room, raise the setting "
             "memory-max-bytes of headwayd"
         )
     else:

@@ -11,7 +11,7 @@ from .._protocol import bus_path
 from .._types import Error, Json, log
 from ._buses import QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, Buses
 
-PERIOD = 20  # seconds between two looks
+PERIOD = 20  # seconds between two checks of a bus
 QUIET = 600  # seconds between two messages about one bus
 
 
@@ -23,7 +23,8 @@ def _to_resize(buses: Buses, bus: Json, mebibytes: int) -> str:
 def describe_loss(buses: Buses, bus: Json) -> str:
     mebibytes = max(2 * bus["keepBytes"] >> 20, RESULTS_MIB if bus["name"] == buses.results else 1)
     return (
-        f'bus "{bus["name"]}" is full, and drops {"results" if bus["name"] == buses.results else "events"} before their '
+        f'bus "{bus["name"]}" is full, '
+        f'and drops {"results" if bus["name"] == buses.results else "events"} before their '
         f'{bus["keepSeconds"]} s are over; to make room, run: {_to_resize(buses, bus, mebibytes)}'
     )
 
@@ -51,7 +52,8 @@ def mention_results(buses: Buses, expires: float | None, create: Callable[[], No
     _mention_size(buses, bus, RESULTS_MIN_MIB, RESULTS_MIB)
     if bus.get("keepSeconds", math.inf) < (expires or math.inf):
         log.warning(
-            'bus "%s" keeps results for only %d s, which is less than result_expires; an administrator can run: %s',
+            'bus "%s" keeps results for only %d s, which is less than result_expires; '
+            "an administrator can run: %s",
             bus["name"],
             bus["keepSeconds"],
             buses.to_command("set", bus["name"], f"--keep-seconds={math.ceil(expires or 0)}"),
@@ -63,11 +65,11 @@ class LossWatch:
 
     def __init__(self, buses: Buses, name: str) -> None:
         self.buses, self.name = buses, name
-        self.n_dropped = 0  # at the last message
+        self.n_dropped = 0  # the count of dropped events at the last warning
         self.quiet_until = 0.0
 
     def look(self) -> bool:
-        """Returns whether the bus may exist."""
+        """Checks the bus for new losses. Returns False if the bus is known not to exist."""
         with contextlib.suppress(Error):
             if (bus := self.buses.find(bus_path(self.name))) is None:
                 return False

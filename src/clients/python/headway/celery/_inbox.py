@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Where the threads that fetch messages hand them to Celery's own thread.
+"""Passes messages from the threads that fetch them to Celery's own thread.
 
-So leases are extended and outages are bridged whatever Celery is doing, and Celery sees no lost
-connection, after which it would repeat its running tasks.
+Separate threads can extend leases and wait out an outage whatever Celery is doing. Celery thus sees
+no lost connection, after which it would repeat its running tasks.
 """
 from __future__ import annotations
 
@@ -38,13 +38,16 @@ class Delivery:
 
 
 class Inbox:
-    """Broadcasts go first, so that a command does not wait for prefetched tasks."""
+    """A thread-safe queue of the deliveries and errors that Celery has yet to receive.
+
+    Broadcasts go first, so that a command does not wait for prefetched tasks.
+    """
 
     def __init__(self) -> None:
         self.changed = threading.Condition()
         self.broadcasts: collections.deque[Delivery | Error] = collections.deque()
         self.tasks: collections.deque[Delivery | Error] = collections.deque()
-        # its first end is readable while `is_ringing`
+        # A socket pair that wakes Celery's event loop. The first is readable while `is_ringing`.
         self.bell: tuple[socket.socket, socket.socket] | None = None
         self.is_ringing = False
 

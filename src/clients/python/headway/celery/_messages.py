@@ -4,7 +4,8 @@
 The name of the task and its arguments come first, because lists of jobs show the beginning of the
 data:
 
-    {"task": NAME, "args": […], "kwargs": {…}, "embed": {…}, "contentType": …, "contentEncoding": …, "headers": {…}, "properties": {…}}
+    {"task": NAME, "args": […], "kwargs": {…}, "embed": {…},
+     "contentType": …, "contentEncoding": …, "headers": {…}, "properties": {…}}
 
 Any other JSON is in "body" instead, and any other format in "base64".
 
@@ -26,7 +27,7 @@ import kombu.utils.json
 
 from .._types import Json
 
-DEPTH_MAX = 32  # of JSON that is published as such, well within the limit of headwayd
+DEPTH_MAX = 32  # deeper JSON is published as base64, to stay well within headwayd's limit
 PART_BYTES, PARTS_MAX = 512 << 10, 32
 ASSEMBLIES_MAX = 16  # messages of which a consumer has only some parts
 _TASK_BODY = "args", "kwargs", "embed"
@@ -45,8 +46,10 @@ class _Data(Json):
 
 
 def _decode_task_body(payload: str, texts: list[str]) -> Any:
-    """Also appends the text of each of the three items to `texts`, if `payload` has the form that
-    kombu gives it.
+    """Decodes the JSON body of a message.
+
+    If `payload` is a list of three items as kombu formats it, the JSON text of each item is also
+    appended to `texts`.
     """
     values, end = [], 0
     for separator in "[", ", ", ", ":
@@ -65,9 +68,10 @@ def _decode_task_body(payload: str, texts: list[str]) -> Any:
 
 
 def _is_compact(payload: str) -> bool:
-    """kombu escapes all but ASCII, and puts a blank after each comma.
+    """Returns whether kombu's JSON text is compact enough to be published unchanged.
 
-    Where that takes much room, encoding again is worth its time.
+    kombu escapes all but ASCII, and puts a blank after each comma. Where that takes much room,
+    encoding again is worth its time.
     """
     return (
         "\\u" not in payload and payload.count(", ") + payload.count(": ") < 64 + len(payload) // 16
@@ -77,7 +81,7 @@ def _is_compact(payload: str) -> bool:
 def parse(
     payload: str | bytes, content_type: str | None, decode: Callable[[str], Any] = _decoder.decode
 ) -> Any:
-    """Returns None unless `payload` is JSON that headwayd accepts."""
+    """Returns the decoded `payload`, or None unless it is JSON that headwayd accepts."""
     if content_type != "application/json" or not isinstance(payload, str):
         return None
     try:
@@ -143,7 +147,10 @@ def _to_body(data: Json) -> bytes:
 
 
 def compress(data: Json) -> Json:
-    """As with Celery's option compression="zlib", so that every worker can read it."""
+    """Returns the message with a compressed body.
+
+    The format is that of Celery's option compression="zlib", so that every worker can read it.
+    """
     if "headers" not in data or data["headers"].get("compression"):
         return data
     rest = {
@@ -157,7 +164,10 @@ def compress(data: Json) -> Json:
 
 
 def encode(envelope: Json) -> bytes:
-    """Headers can have the types that kombu adds to JSON, such as datetime."""
+    """Encodes an event as JSON.
+
+    This uses kombu's encoder, because headers can have the types that it adds, such as datetime.
+    """
     if arguments := getattr(envelope.get("data"), "arguments", ""):
         envelope = {**envelope, "data": {**envelope["data"], **dict.fromkeys(_TASK_BODY, 0)}}
     text: str = kombu.utils.json.dumps(envelope, ensure_ascii=False, separators=(",", ":"))
@@ -168,7 +178,10 @@ def encode(envelope: Json) -> bytes:
 
 
 def is_task(data: Json) -> bool:
-    """With task_protocol=1, the name of the task is only in the body."""
+    """Returns whether a message is a task.
+
+    With task_protocol=1, the name of the task is only in the body, so the properties decide.
+    """
     return "task" in data or {"correlation_id", "reply_to"} <= data["properties"].keys()
 
 
@@ -188,7 +201,7 @@ class Assembler:
         self.parts: dict[str, list[bytes]] = {}
 
     def add(self, data: Any) -> Any:
-        """Returns the data of a whole message, or None."""
+        """Takes a message or a part of one. Returns the message once it is whole, or else None."""
         if not isinstance(data, dict) or "part" not in data:
             return data
         try:
@@ -204,9 +217,9 @@ class Assembler:
 
 
 class Message(kombu.message.Message):
-    """`failure` says why it could not be decoded.
+    """A received message, which keeps any error from decoding it in `failure`.
 
-    Celery acknowledges such a message, which must not count as done.
+    Celery acknowledges a message that it cannot decode, but the job must not count as done.
     """
 
     failure: Exception | None = None

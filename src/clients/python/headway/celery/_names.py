@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The topics and groups for Celery's names, which can be any text.
+"""Maps Celery's names, which can be any text, to valid topics and group names.
 
-Different names never get the same one.
+Different names never get the same topic segment or group.
 """
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import hashlib
 import re
 
 UNLOCK_TASK = "celery.chord_unlock"
-KEY_WORDS_MAX = 4  # of a routing key that are in the topic of a broadcast
+KEY_WORDS_MAX = 4  # how many words of a routing key go into the topic of a broadcast
 
 
 def _to_bytes(text: str) -> bytes:
@@ -48,14 +48,19 @@ def to_task_pattern(queue: str) -> str:
 
 @functools.lru_cache(maxsize=1024)
 def to_task_topic(queue: str, key: str) -> str:
-    """The dots of a key such as "shop.tasks.send" stay, so that patterns can select a module."""
+    """Returns the topic for the tasks of `queue` in the lane `key`.
+
+    The dots of a key such as "shop.tasks.send" stay, so that patterns can select a module.
+    """
     is_dotted = len(key) <= 150 and re.fullmatch(r"[\w-]+(\.[\w-]+){1,15}", key, re.ASCII)
     return f"{to_segment(queue)}.{key if is_dotted else to_segment(key, 150)}"
 
 
 def to_held_topic(topic: str) -> str:
-    """Tasks that workers will postpone must take neither the turns nor the room of the due tasks of
-    their tenant.
+    """Returns the topic for delayed tasks that workers will postpone.
+
+    These tasks get a lane of their own, so that they take neither the turns nor the room of the due
+    tasks of their tenant.
     """
     return f"{topic}.%held"
 
@@ -70,7 +75,7 @@ def to_broadcast_topic(exchange: str, key: str) -> str:
 
 
 def to_broadcast_pattern(exchange: str, kind: str, binding: str) -> str:
-    """Covers at least the keys that is_routed() accepts."""
+    """Returns a topic pattern that covers at least the routing keys that is_routed() accepts."""
     words = binding.split(".")
     wildcards = (
         [0]
@@ -81,7 +86,9 @@ def to_broadcast_pattern(exchange: str, kind: str, binding: str) -> str:
         return to_broadcast_topic(exchange, binding)
     # "#" can also stand for no word, whereas the last "*" of a pattern needs one.
     n_fixed = min(wildcards[0] - (set(words[wildcards[0] :]) == {"#"}), KEY_WORDS_MAX - 1)
-    return f'{to_broadcast_topic(exchange, ".".join(words[:n_fixed])) if n_fixed > 0 else to_segment(exchange, 64)}.*'
+    if n_fixed > 0:
+        return f'{to_broadcast_topic(exchange, ".".join(words[:n_fixed]))}.*'
+    return f"{to_segment(exchange, 64)}.*"
 
 
 def is_routed(kind: str, binding: str, key: str) -> bool:

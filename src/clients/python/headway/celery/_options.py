@@ -18,7 +18,9 @@ _LEASES = "workers extend their leases, and the tasks of a killed one return wit
 _TOKEN = "use the transport option token_file, or HEADWAY_TOKEN"
 
 _IGNORED_OPTIONS = {
-    "global_keyprefix": 'to keep applications apart, give each its own "bus" in broker_transport_options',
+    "global_keyprefix": (
+        'to keep applications apart, give each its own "bus" in broker_transport_options'
+    ),
     "queue_order_strategy": "queues take turns, and the priority of a task counts within its queue",
     **dict.fromkeys(["visibility_timeout", "ack_emulation", "unacked_restore_limit"], _LEASES),
     **dict.fromkeys(["master_name", "sentinel_kwargs", "min_other_sentinels"], _ONE_URL),
@@ -97,19 +99,23 @@ class Ordering:
         self.direction = str(options.get("priority_direction") or "redis").lower()
         if self.direction not in ("redis", "rabbitmq"):
             raise ValueError(
-                f'priority_direction is {options["priority_direction"]!r}; expected "redis" or "rabbitmq"'
+                f'priority_direction is {options["priority_direction"]!r}; '
+                'expected "redis" or "rabbitmq"'
             )
         default = REDIS_STEPS if self.direction == "redis" else range(PRIORITY_MAX + 1)
         try:
             self.steps = sorted(int(step) for step in options.get("priority_steps") or default)
         except (TypeError, ValueError):
             warn_once(
-                f'priority_steps is {options["priority_steps"]!r} and is ignored; expected a list of numbers from 0 to 9'
+                f'priority_steps is {options["priority_steps"]!r} and is ignored; '
+                "expected a list of numbers from 0 to 9"
             )
             self.steps = list(default)
 
     def to_job_priority(self, priority: Any) -> int:
-        """As on Redis, a value that is no number counts as 0, and one below all steps as the last
+        """Converts the priority of a Celery task to the priority of a Headway job.
+
+        As on Redis, a value that is no number counts as 0, and one below all steps as the last
         step.
         """
         try:

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A worker waits for headwayd when it has something to deliver, because nobody else would repeat
-the next step of a chain.
+"""Lets a worker wait for headwayd during an outage.
+
+A worker must not give up on publishing a result or the next step of a chain, because no other
+process would repeat that.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -31,7 +33,7 @@ class WorkerLife:
     """Tells all processes of a worker when it was asked to stop. Celery tells only the main one."""
 
     def __init__(self) -> None:
-        # the monotonic time of the request; None outside a worker
+        # Shared memory with the monotonic time of the request to stop; None outside a worker.
         self.shared: mmap.mmap | None = None
         self.main_pid = 0
         self.outage_began = math.inf
@@ -93,8 +95,9 @@ worker_life = WorkerLife()
 
 @contextlib.contextmanager
 def reporting() -> Iterator[None]:
-    """The main process of a worker stores the state of a task that was killed or revoked, and is in
-    no task then.
+    """Makes a worker's requests in this block wait out an outage, as they do inside a task.
+
+    The main process needs this to store the state of a task that was killed or revoked.
     """
     token = _is_reporting.set(True)
     try:

@@ -67,7 +67,11 @@ WORKER_NAMES = (
 
 
 def _get_member(owner: Any, name: str) -> Any:
-    """Only an instance has some attributes. It must not make Celery create its default app."""
+    """Like getattr(), but the name "AsyncResult()" gives an instance of that class.
+
+    Some attributes exist only on an instance. The instance gets a dummy app, so that Celery does
+    not create its default app.
+    """
     if name == "AsyncResult()":
         return owner.AsyncResult("", app=types.SimpleNamespace(backend=None))
     return getattr(owner, name)
@@ -84,7 +88,8 @@ def check(names: tuple[str, ...]) -> None:
             _find(name)
         except (AttributeError, ImportError):
             raise ImportError(
-                f'headway.celery does not work with Celery {celery.__version__}, which lacks {name.replace(":", ".")}; '
+                f"headway.celery does not work with Celery {celery.__version__}, "
+                f'which lacks {name.replace(":", ".")}; '
                 "install a newer headway-client, or an older Celery"
             ) from None
 
@@ -101,13 +106,13 @@ def warn_if_eager(backend: Any) -> None:
 
 
 def get_known_state(result: Any) -> Json | None:
-    """That of an AsyncResult which has been seen to be ready."""
+    """Returns the state that an AsyncResult has cached since it became ready, or None."""
     meta: Json | None = result._cache
     return meta
 
 
 def set_known_state(result: Any, meta: Json) -> None:
-    """Also runs the callbacks of then()."""
+    """Caches a ready state in an AsyncResult, which also runs the callbacks of then()."""
     result._maybe_set_cache(meta)
 
 
@@ -116,8 +121,10 @@ def has_listeners(promise: Any) -> bool:
 
 
 def has_callbacks(result: Any) -> bool:
-    """Every group listens to its members with a barrier, which has an effect only with an
-    asynchronous backend.
+    """Returns whether then() has added a callback to `result`.
+
+    The barrier with which a group listens to its members does not count, because it has an effect
+    only with an asynchronous backend.
     """
     return any(
         listener and not isinstance(listener, vine.barrier)
@@ -130,9 +137,10 @@ def revoke_in_this_worker(task_id: str) -> None:
 
 
 def allow_talk_between_workers(driver_type: str) -> None:
-    """Celery does this only on brokers that it knows.
+    """Enables Celery's gossip and mingle steps for this transport.
 
-    Without it, a new worker would run the tasks that were revoked before.
+    Celery enables them only for brokers that it knows. Without mingle, a new worker would run the
+    tasks that were revoked before it started.
     """
     for name in "Gossip", "Mingle":
         step = _find(f"celery.worker.consumer:{name}")
@@ -140,10 +148,10 @@ def allow_talk_between_workers(driver_type: str) -> None:
 
 
 def notice_calls(loop: Any, wake: Callable[[], None]) -> Callable[[], None]:
-    """Celery acknowledges through call_soon(). From a thread or a timer, the loop would notice that
-    only after seconds.
+    """Makes loop.call_soon() also call `wake`, and returns a function that undoes this.
 
-    Returns the function that undoes this.
+    Celery acknowledges through call_soon(). If it does so from a thread or a timer, the loop would
+    otherwise notice only after seconds.
     """
 
     def call_soon(*arguments: Any) -> Any:

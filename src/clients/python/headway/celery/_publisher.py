@@ -34,8 +34,10 @@ _fixed_keys: contextvars.ContextVar[Iterator[str] | None] = contextvars.ContextV
 
 @contextlib.contextmanager
 def publishing_once(key: str) -> Iterator[None]:
-    """If this block runs again with the same `key`, as after a crash, it publishes only the tasks
-    that are still missing.
+    """Derives the idempotency keys of the tasks published in this block from `key`.
+
+    If this block runs again with the same `key`, as after a crash, it publishes only the tasks that
+    are still missing.
     """
     token = _fixed_keys.set(f"{key}.{number}" for number in itertools.count())
     try:
@@ -52,7 +54,11 @@ def _is_retry(data: Json) -> bool:
 
 
 def _find_lane(data: Json, fair_by: str | None) -> str:
-    """Celery 5.2 leaves the headers of an application out of a retry."""
+    """Returns the lane of a task: usually its `fair_by` header, or else its name.
+
+    Celery 5.2 leaves the headers of an application out of a retry, so this also restores that
+    header in `data`.
+    """
     if _delays.find_header(data, "task") == UNLOCK_TASK:
         return UNLOCK_TASK
     if fair_by is None:
@@ -68,7 +74,7 @@ def _find_lane(data: Json, fair_by: str | None) -> str:
 
 
 class Publication:
-    """What has to be the same in each attempt."""
+    """The publishing of one message, with the state that all of kombu's attempts share."""
 
     def __init__(self, is_task: bool) -> None:
         keys = _fixed_keys.get() if is_task else None
@@ -118,7 +124,8 @@ class Publication:
                     error.args = (buses.explain_size("message", len(body), error),)
                 if error.code == "bus_full":
                     error.args = (
-                        f'{error}; to make room, run: {buses.to_command("set", bus, "--keep-bytes=SIZE")}',
+                        f"{error}; to make room, run: "
+                        f'{buses.to_command("set", bus, "--keep-bytes=SIZE")}',
                     )
                 awaits_room = (
                     error.code == "bus_full"
@@ -143,11 +150,12 @@ class Publication:
             )
 
     def _schedule(self, buses: Buses, envelope: Json, number: int) -> bool:
-        """Returns False if the schedule does not take it."""
+        """Adds a task to the schedule of the bus. Returns False if the schedule refuses it."""
         try:
             if "tokenExpiresAt" in self._post(buses, buses.tasks, envelope, number):
                 warn_once(
-                    "the token expires before a delayed task is due; renew it in time, or the task will not run"
+                    "the token expires before a delayed task is due; renew it in time, "
+                    "or the task will not run"
                 )
         except Error as error:
             if (
@@ -161,7 +169,11 @@ class Publication:
     def _delay(
         self, buses: Buses, queue: str, group: Json, envelope: Json, due_ms: int, number: int
     ) -> None:
-        """A retry takes the place of its task, and a refusal would end that for good."""
+        """Publishes a delayed task to the schedule, or else as a job that workers postpone.
+
+        A retry skips the check for room, because it only replaces the running task, and a refusal
+        would end that task permanently.
+        """
         envelope["data"]["properties"][SENT_AT] = int(self.began_at)
         if self.is_scheduled.setdefault(queue, _delays.suits_schedule(group, due_ms)):
             self.is_scheduled[queue] = self._schedule(buses, {**envelope, "at": due_ms}, number)

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Revocations are kept on a bus of their own, because a delayed task reaches a worker only when it
-is due.
+"""Stores revocations on a bus of their own, and checks delayed tasks against them.
 
-By then, workers may have restarted or forgotten the command. Each is an event on the topic task.ID
-or stamp.HEADER.VALUE.
+A delayed task reaches a worker only when it is due. By then, the workers may have restarted or
+forgotten the revocation. Each revocation is an event on the topic task.ID or stamp.HEADER.VALUE.
 """
 from __future__ import annotations
 
@@ -55,14 +54,16 @@ def _find_bus(buses: Buses) -> bool:
     with contextlib.suppress(Error):
         if bus is not None and bus["storage"] != "cluster" and _may_have_other_machines(buses):
             warn_once(
-                f'bus "{buses.revoked}" is local, so a delayed task that was revoked on one machine may run on another; close '
-                f'it if the cluster has one of that name, or else run: {buses.to_command("set", buses.revoked, "--storage=cluster")}'
+                f'bus "{buses.revoked}" is local, '
+                "so a delayed task that was revoked on one machine may run on another; close "
+                "it if the cluster has one of that name, or else run: "
+                f'{buses.to_command("set", buses.revoked, "--storage=cluster")}'
             )
     return bus is not None
 
 
 def record(buses: Buses, method: object, arguments: Json) -> bool:
-    """Returns whether the command for the workers is a revocation, and has been stored."""
+    """Stores a control command if it is a revocation, and returns whether it was stored."""
     if method == "revoke":
         topics = _to_topics(arguments.get("task_id"), ())
     elif method == "revoke_by_stamped_headers":
@@ -86,7 +87,10 @@ def record(buses: Buses, method: object, arguments: Json) -> bool:
 
 
 def is_revoked(buses: Buses, data: Json) -> bool:
-    """Raises only temporary errors."""
+    """Returns whether a stored revocation applies to the task in `data`.
+
+    A temporary error is raised. After a permanent one, the task counts as not revoked.
+    """
     if time.monotonic() < _refused_until.get(buses, 0):
         return False
     stamps, properties = find_header(data, "stamps"), data.get("properties")
@@ -115,6 +119,7 @@ def is_revoked(buses: Buses, data: Json) -> bool:
             raise
         _refused_until[buses] = time.monotonic() + REFUSAL_PAUSE
         warn_once(
-            f'a delayed task that was revoked may run all the same, because bus "{buses.revoked}" cannot be read: {error}'
+            "a delayed task that was revoked may run all the same, "
+            f'because bus "{buses.revoked}" cannot be read: {error}'
         )
         return False

@@ -18,17 +18,19 @@ Binding = tuple[str, str]  # a routing key or pattern, and a queue
 
 
 class Routes:
-    """Of one connection."""
+    """The exchanges, queues and bindings that one connection knows."""
 
     def __init__(self, bus: str) -> None:
         self.bus = bus
-        self.kinds: dict[str, str] = {}  # of the exchanges
+        self.kinds: dict[str, str] = {}  # the type of each exchange
         self.bindings: dict[str, set[Binding]] = collections.defaultdict(set)  # by exchange
         self.is_transient: dict[str, bool] = {}  # by queue
         self.has_settings = False
 
     def _add_settings(self) -> None:
-        """A publisher declares at most one of its task_queues, and kombu does not tell a transport
+        """Adds the bindings from the task_queues of every application that uses this bus.
+
+        A publisher declares at most one of its task_queues, and kombu does not tell a transport
         about the application.
         """
         for app in list_apps():
@@ -62,7 +64,8 @@ class Routes:
         }
         if is_task and not queues:
             raise Error(
-                f'no queue is bound to the exchange "{exchange}" with the routing key "{key}", so the task would be lost; '
+                f'no queue is bound to the exchange "{exchange}" with the routing key "{key}", '
+                "so the task would be lost; "
                 "add its queue to task_queues of the publisher",
                 "not_found",
             )
@@ -76,8 +79,9 @@ class Routes:
 
 
 class Filter:
-    """Selects the broadcasts for a transient queue: roughly in headwayd, by `patterns`, and exactly
-    here.
+    """Selects the broadcasts for a transient queue.
+
+    headwayd makes a rough selection by `patterns`, and calling the filter makes the exact one.
     """
 
     def __init__(self, routes: Routes, queue: str) -> None:

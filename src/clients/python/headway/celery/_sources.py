@@ -35,8 +35,10 @@ class _Group(Group):
     def post(
         self, connection: Connection, action: str, body: bytes, timeout: float = TIMEOUT
     ) -> Any:
-        """If Celery heard of a deleted group, it would connect again, and return the tasks of its
-        other queues.
+        """Sends a request to the group, and creates the group again if it was deleted.
+
+        The deletion is raised as a temporary error. If Celery heard of it, it would connect again,
+        and return the tasks of its other queues.
         """
         try:
             return super().post(connection, action, body, timeout)
@@ -62,7 +64,7 @@ class _Slots:
     def __init__(self, window: Window, source: Jobs) -> None:
         self.window, self.source = window, source
         self.n_asked = 0
-        self.is_poll = False  # the last take
+        self.is_poll = False  # whether the last take was a poll
         self.asked_at = 0.0
 
     def can_ask(self) -> bool:
@@ -76,7 +78,9 @@ class _Slots:
         self.source.leases.can_take.notify()
 
     def count_free(self) -> int:
-        """While a take is on its way, acknowledgments wait for the next one instead of costing a
+        """Returns how many jobs this queue may take, or has asked for in a pending take.
+
+        Counting the pending take makes acknowledgments wait for the next take, instead of costing a
         request of their own.
         """
         return self.n_asked or self.window.count_free(self)
@@ -103,9 +107,9 @@ class _Slots:
 
 
 class Jobs:
-    """The Owner of a Membership.
+    """The Source of a lasting queue: takes the jobs of its group, and passes them to Celery.
 
-    Its handler is Celery, which it gives only tasks that are due and that have a slot.
+    It is the Owner of a Membership. Celery gets only tasks that are due and that have a slot.
     """
 
     def __init__(self, buses: Buses, queue: str, window: Window, inbox: Inbox) -> None:
@@ -127,8 +131,9 @@ class Jobs:
         self.leases.settle(delivery.job, nack)
 
     def request_stop(self) -> None:
-        """The messages that Celery has keep their leases until it settles them, which may take
-        hours.
+        """Stops taking jobs, without waiting.
+
+        The messages that Celery has keep their leases until it settles them, which may take hours.
         """
         with self.window.lock:
             if not self.stop.is_set():
@@ -158,7 +163,7 @@ class Jobs:
         return self.stop.is_set()
 
     def cancel(self, jobs: list[Job]) -> None:
-        """Only Celery can end a task."""
+        """Does nothing, because only Celery can end a running task."""
 
     def forget(self, receipts: list[str]) -> None:
         if self.buses.keeper is not None:
@@ -211,9 +216,11 @@ class Jobs:
                 )
 
     def _may_keep_polled_job(self) -> bool:
-        """The window may have filled up during the poll, and another worker may be idle.
+        """Returns whether to keep a job that a poll has fetched without reserving a slot.
 
-        Under a rate limit, each release would use up a start, and the queue might never get a slot.
+        If the window has filled up during the poll, the job should go back, because another worker
+        may be idle. A group with a rate limit is the exception: each release would use up a start,
+        and the queue might never get a slot.
         """
         window = self.window
         with window.lock:
@@ -226,8 +233,10 @@ class Jobs:
         return False
 
     def _find_expired(self, jobs: list[Job]) -> list[Job]:
-        """While a task blocks the interpreter, an answer waits in its socket, and its jobs can go
-        to another worker.
+        """Returns those of the newly taken `jobs` whose leases may have expired already.
+
+        While a task blocks the interpreter, the answer to a take waits in its socket, and its jobs
+        can go to another worker.
         """
         if time.monotonic() - self.slots.asked_at < LEASE * 0.75:
             return []
@@ -242,7 +251,10 @@ class Jobs:
         return [job for job in jobs if job._receipt in answer["expired"]]
 
     def _is_revoked(self, job: Job) -> bool:
-        """After a stop, the answer does not matter, because Celery gets no further task."""
+        """Returns whether `job` is a delayed task that was revoked, and waits out an outage.
+
+        After a stop, the answer does not matter, because Celery gets no further task.
+        """
         backoff = Backoff()
         while find_due_ms(job.data) is not None and not self.stop.is_set():
             try:

@@ -21,7 +21,10 @@ from ._transport import Transport
 
 
 def _find_broker(app: Any) -> Buses | None:
-    """An invalid URL or option is reported when the worker connects."""
+    """Returns the Buses of the broker of `app`, or None if the broker is not Headway.
+
+    An invalid URL or option also gives None, and is reported when the worker connects.
+    """
     with app.connection_for_read() as connection, contextlib.suppress(ValueError, Error):
         if isinstance(connection.transport, Transport):
             return find_buses(connection.hostname, connection.transport_options)
@@ -29,7 +32,10 @@ def _find_broker(app: Any) -> Buses | None:
 
 
 def _prepare(sender: Any, **_: Any) -> None:
-    """Celery would only log any other exception than SystemExit."""
+    """Checks and sets up a worker that is starting.
+
+    A failed check raises SystemExit, because Celery would only log any other exception.
+    """
     app = sender.app
     try:
         _private.check(_private.WORKER_NAMES)
@@ -46,7 +52,8 @@ def _prepare(sender: Any, **_: Any) -> None:
     )
     if count > GROUPS_MAX:
         raise SystemExit(
-            f'this worker has {count} queues, but bus "{buses.tasks}" can have at most {GROUPS_MAX}; to keep customers apart '
+            f"this worker has {count} queues, "
+            f'but bus "{buses.tasks}" can have at most {GROUPS_MAX}; to keep customers apart '
             'in one queue, use the header "tenant"'
         )
     if not any(
@@ -91,8 +98,10 @@ def _stop(**_: Any) -> None:
 def _fail_lost_retry(
     task_id: str, task: Any, retval: Any = None, state: str | None = None, **_: Any
 ) -> None:
-    """If retry() cannot publish, Celery drops the task and leaves its state as it was, so get() and
-    its chord would wait for ever.
+    """Marks a task as failed if its retry could not be published.
+
+    Celery drops such a task and leaves its state as it was, so get() and its chord would wait for
+    ever.
     """
     if (
         state == states.REJECTED

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The results bus.
+"""Stores and reads the states of tasks on the results bus.
 
-Each state of a task is an event on the topic task.ID, and the last one counts. After forget(), it
-is null.
+Each state of a task is an event on the topic task.ID, and the last event counts. forget() publishes
+an event whose data is null.
 """
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
@@ -22,13 +22,16 @@ from ._buses import RETRY_FOR, Buses, in_batches, to_position
 from ._health import describe_loss
 from ._values import read_pieces, to_compressed, to_data, to_payload, write_pieces
 
-# the members of a state that a task has not chosen to store
+# The members that Celery itself adds to a state. They go into pieces if the state is too large.
 BOOKKEEPING = "children", "args", "kwargs"
 SILENCE = 10  # seconds after which a wait asks whether its result may have been dropped
 
 
 class ResultTooLarge(EncodeError):
-    """Celery fails a task after an EncodeError."""
+    """A result does not fit into an event.
+
+    This is an EncodeError, so that Celery fails the task.
+    """
 
 
 def refuse_result(buses: Buses, data: Any, error: Error) -> ResultTooLarge:
@@ -40,7 +43,9 @@ class States:
 
     def __init__(self, backend: Any, buses: Buses) -> None:
         self.backend, self.buses, self.bus = backend, buses, buses.results
-        self.has_bus = False  # at the last look, which Celery takes before it stores a state
+        # Whether the last read found the bus. Celery reads a state before it stores one, so
+        # publish() seldom has to check.
+        self.has_bus = False
 
     def create_bus(self) -> None:
         self.buses.create_results(math.ceil(self.backend.expires or 0), RETRY_FOR)
@@ -55,7 +60,10 @@ class States:
         )
 
     def to_payload(self, data: Any) -> str | bytes | None:
-        """A state whose pieces were dropped is about to be dropped too."""
+        """Returns the serialized state in the data of an event, joined with its pieces.
+
+        Returns None if the bus has dropped a piece, since it is about to drop the state too.
+        """
         if not isinstance(data, dict) or "pieces" not in data:
             return to_payload(data)
         if (pieces := read_pieces(self.buses, self.bus, data["pieces"])) is None:
@@ -67,16 +75,19 @@ class States:
         return payload
 
     def publish(self, topic: str, data: Any) -> None:
-        """A publish would create the bus in memory."""
+        """Publishes an event on the results bus.
+
+        A missing bus is created first, because a publish would create it only in memory.
+        """
         has_bus, self.has_bus = self.has_bus, False
         if not has_bus and self.buses.find(bus_path(self.bus), RETRY_FOR) is None:
             self.create_bus()
         self.buses.publish(self.bus, topic, data)
 
     def _shrink(self, topic: str, payload: str | bytes) -> Iterator[Any]:
-        """Yields ever smaller forms.
+        """Yields ever smaller forms of a state, as the data of an event.
 
-        Version 0.4 can read all but the last, and would fail on that.
+        The compressed form comes last, because version 0.4 cannot read it.
         """
         backend, extra = self.backend, {}
         yield to_data(payload, backend.content_type)
@@ -124,7 +135,7 @@ class Watch:
         self.backoff = Backoff()
 
     def _try(self, path: str, parameters: Json, wait: float = 0) -> Json | None:
-        """Returns None after an error that may pass, and after a pause."""
+        """Sends a GET request to the bus. After a temporary error, pauses and returns None."""
         try:
             answer: Json = self.buses.call(
                 fetch(
@@ -151,7 +162,7 @@ class Watch:
         return answer
 
     def _try_to_create_bus(self) -> bool:
-        """Otherwise the first worker does so."""
+        """Creates the results bus, or returns False to leave that to the first worker."""
         self.backoff.next()
         try:
             self.states.create_bus()
@@ -218,8 +229,9 @@ class Watch:
                 yield None
 
     def __iter__(self) -> Iterator[tuple[str, Json] | None]:
-        """Yields the current state of each topic and every further one, and None at least every
-        `period` seconds.
+        """Yields the current state of each topic, and then every new state.
+
+        Also yields None at least every `period` seconds.
         """
         for event in self._read():
             if event is None:

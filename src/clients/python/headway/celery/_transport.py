@@ -51,9 +51,9 @@ _requeued: collections.OrderedDict[str, None] = collections.OrderedDict()
 
 
 class Unavailable(OperationalError):
-    """kombu tries again after this error, and Celery's worker connects again.
+    """A temporary failure, after which kombu tries again and Celery's worker reconnects.
 
-    Any other is final.
+    Any other error of Headway is final.
     """
 
     publication: Publication | None = None
@@ -63,9 +63,11 @@ class Unavailable(OperationalError):
 def _retryable(
     publication: Publication | None = None, is_quota_final: bool = False
 ) -> Iterator[None]:
-    """kombu reports only the last error of a publish.
+    """Converts errors that are worth a retry to Unavailable.
 
-    That may be the error of a new connection, made while it handles the first.
+    The message also says what earlier attempts of `publication` have done, because kombu reports
+    only the last error of a publish. That error may come from reconnecting, so `publication`
+    defaults to that of the exception that kombu is handling.
     """
     publication = publication or getattr(sys.exc_info()[1], "publication", None)
     try:
@@ -174,7 +176,10 @@ class Channel(base.StdChannel):
     def queue_delete(
         self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any
     ) -> None:
-        """The group of a lasting queue stays, because other publishers may have seen it."""
+        """Deletes a transient queue, or purges a lasting one.
+
+        The group of a lasting queue stays, because other publishers may still rely on it.
+        """
         if self.transport.cursors.pop(queue, None) is not None:
             close_cursor(self.transport.buses, queue)
         else:
@@ -204,7 +209,11 @@ class Channel(base.StdChannel):
         headers: Json | None = None,
         properties: Json | None = None,
     ) -> tuple[Publication, Json]:
-        """kombu calls this for each attempt, with the same `properties`."""
+        """Returns the Publication and the event data of a message.
+
+        kombu calls this for each attempt with the same `properties`, so the Publication is kept
+        there.
+        """
         properties = {} if properties is None else properties
         sent = {
             "priority": priority or 0,
@@ -222,7 +231,10 @@ class Channel(base.StdChannel):
         )
 
     def _notice_command(self, publication: Publication, data: Json) -> None:
-        """Two commands for the workers concern delayed tasks, which the workers do not have."""
+        """Handles the control commands that concern delayed tasks, which workers do not hold.
+
+        A revocation is stored, and "inspect scheduled" gets a warning.
+        """
         buses, message = self.transport.buses, Message(data, self, None, False)
         message.accept = {message.content_type}
         try:
@@ -299,13 +311,16 @@ class Channel(base.StdChannel):
         return consumer_tag
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
-        """The tag has all that a requeue needs, because rpc:// never acknowledges some of its
-        messages.
+        """Returns the next message of a transient queue, or None.
+
+        The delivery tag is a function that requeues the message. The channel keeps no entry for it,
+        because rpc:// never acknowledges some of its messages.
         """
         transport = self.transport
         if (cursor := transport.cursors.get(queue)) is None:
             raise NotImplementedError(
-                f'Headway cannot get a single message of the lasting queue "{queue}"; use a consumer'
+                f'Headway cannot get a single message of the lasting queue "{queue}"; '
+                "use a consumer"
             )
         with _retryable():
             data = cursor.poll(transport.buses, Filter(transport.routes, queue))
@@ -316,7 +331,7 @@ class Channel(base.StdChannel):
         )
 
     def basic_cancel(self, consumer_tag: str, **_: Any) -> None:
-        """The messages that Celery has keep their leases."""
+        """Stops a consumer. The messages that Celery has already received keep their leases."""
         if consumer_tag in self.consumers and self.transport.pid == os.getpid():
             queue, source = self.consumers.pop(consumer_tag)
             del self.transport.receivers[source]
@@ -350,12 +365,13 @@ class Channel(base.StdChannel):
         try:
             callback(message)
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError):
-            # Celery expects the headers and the body of a task to be complete, and would end.
+            # Celery raises these for a task with incomplete headers or an incomplete body, and
+            # the exception would end the worker.
             if message.acknowledged:
                 raise
             message.reject()
         if find_header(delivery.data, "eta"):
-            # Celery 5.2 starts a task that is due only in the turn after the next
+            # Wake the event loop again: Celery 5.2 starts a due task only two iterations later.
             self.transport.inbox.put([])
 
     def _settle(self, tag: Any, requeue: bool = False, reason: object = None) -> None:
@@ -381,7 +397,10 @@ class Channel(base.StdChannel):
         self._settle(delivery_tag)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
-        """Celery gives no reason, but is handling the exception if there is one."""
+        """Requeues a message, or makes it a dead letter.
+
+        Celery passes no reason, so the reason comes from the exception that it is handling, if any.
+        """
         error, found = sys.exc_info()[1], self.unacknowledged.get(delivery_tag)
         if (
             found
@@ -397,7 +416,10 @@ class Channel(base.StdChannel):
             )
 
     def close(self) -> None:
-        """In a forked process, the messages are those of the parent."""
+        """Stops the consumers, and returns their unacknowledged jobs to headwayd.
+
+        A forked process skips that, because the jobs belong to its parent.
+        """
         if self.connection is not None and self.transport.pid == os.getpid():
             for tag in list(self.consumers):
                 self.basic_cancel(tag)
@@ -413,7 +435,7 @@ class Channel(base.StdChannel):
 class Transport(base.Transport):
     driver_type = driver_name = "headway"
     can_parse_url = True
-    # kombu raises that for a closed channel
+    # kombu raises RecoverableConnectionError for a closed channel.
     connection_errors = recoverable_connection_errors = (Unavailable, RecoverableConnectionError)
     recoverable_channel_errors = ()
     implements = base.Transport.implements.extend(
@@ -423,7 +445,8 @@ class Transport(base.Transport):
     def __init__(self, client: Any = None, **_: Any) -> None:
         if client is None:
             raise ValueError(
-                "only the URL of the broker can begin with headway.celery.transport; that of the backend begins with headway"
+                "only the URL of the broker can begin with headway.celery.transport; "
+                "that of the backend begins with headway"
             )
         super().__init__(client)
         # Otherwise kombu 5.2 would connect for ever, whatever the retry policy of the task says.
@@ -440,7 +463,10 @@ class Transport(base.Transport):
         self.leave_loop: Callable[[], None] | None = None
 
     def claim(self) -> None:
-        """A forked process may use an inherited connection, but has none of its threads."""
+        """Forgets the consumers of the parent process after a fork.
+
+        A forked process may use an inherited connection, but has none of its threads.
+        """
         if self.pid != os.getpid():
             self.pid, self.inbox, self.receivers, self.leave_loop = os.getpid(), Inbox(), {}, None
             for channel in self.channels:
@@ -466,7 +492,7 @@ class Transport(base.Transport):
             self.leave_loop()
 
     def _deliver(self, timeout: float | None) -> bool:
-        """Returns False if no message has come."""
+        """Passes one message to its consumer. Returns False if none has come within `timeout`."""
         deadline = None if timeout is None else time.monotonic() + timeout
         while (
             item := self.inbox.get(deadline and max(deadline - time.monotonic(), 0))
@@ -482,8 +508,10 @@ class Transport(base.Transport):
         return False
 
     def drain_events(self, connection: Transport, timeout: float | None = None) -> None:
-        """Celery's blocking loop acknowledges only between two calls, so this returns early while
-        it has messages.
+        """Waits for a message, and passes it to its consumer.
+
+        Celery's blocking loop acknowledges only between two calls, so this returns early while any
+        message is unacknowledged.
         """
         pause = min(max((time.monotonic() - self.delivered_at) / 4, ACK_WAIT_MIN), ACK_WAIT_MAX)
         if (

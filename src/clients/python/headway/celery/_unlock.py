@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The task that starts the callback of a chord.
 
-It is Celery's own celery.chord_unlock with one more argument, so that a worker of version 0.4 can
-run it too. That argument has a few tasks which have not ended. Only when these have does it read
-the whole chord, which happens a few times at most.
+It is Celery's own celery.chord_unlock with one more argument, `progress`, so that a worker of
+version 0.4 can run it too. That argument lists a few members that have not ended. The task reads
+the whole chord only when those members have ended, which happens a few times at most.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -28,22 +28,24 @@ from ._names import UNLOCK_TASK
 from ._publisher import publishing_once
 
 WATCHED_MAX = 32
-# seconds; it doubles up to the interval of the application, so that a short chord ends soon
+# Seconds before the first check of a chord, so that a short chord ends soon. The delay then
+# doubles up to the application's retry interval.
 FIRST_DELAY = 0.125
 COPIED_SHARE = 16  # a chord is copied only if it takes at most this part of the bus
 
 # Celery's own task needs all ids in its message. The first message has them if version 0.4 could
-# have sent them, and later ones if they are few. Otherwise an older worker waits for this task,
-# which does not exist, until a newer one takes over.
+# have sent them, and later ones if they are few. Otherwise an older worker waits for the task in
+# NO_IDS, which does not exist, until a newer worker takes over.
 FIRST_IDS_MAX, LATER_IDS_MAX = 20_000, 100
 NO_IDS = [[["headway-chord", None], None]]
 
-TIME_LIMIT = 24 * 3600  # instead of that of the application, which would end the chord in silence
+# Replaces the application's time limit, which could kill the unlock task and leave the chord open.
+TIME_LIMIT = 24 * 3600
 
 
 @dataclasses.dataclass
 class Progress:
-    """The further argument of the task."""
+    """What one run of the unlock task passes to the next, as the argument `progress`."""
 
     epoch: str  # of the bus for chords
     last_id: int  # of that bus when the chord began
@@ -51,7 +53,7 @@ class Progress:
     began_ms: int = 0
     watched: list[Any] = dataclasses.field(default_factory=list)
     is_large: bool = False  # too large to be copied
-    nonce: str = ""  # tells the two messages apart that a repeated run has sent
+    nonce: str = ""  # identifies the message in a claim, since a repeated run sends a second one
 
     def to_json(self) -> Json:
         return {**vars(self), "nonce": os.urandom(8).hex()}
@@ -62,7 +64,10 @@ def begin_progress(bus: Json) -> Progress:
 
 
 def _to_tuples(shape: Shape, group_id: str) -> list[Any]:
-    """As from as_tuple(), but without the parents, which Celery would look up one by one."""
+    """Converts `shape` to the format of AsyncResult.as_tuple().
+
+    The parents are left out, because Celery would look them up one by one.
+    """
     return [
         [[f"{group_id}.{index}", None], _to_tuples(item, f"{group_id}.{index}")]
         if isinstance(item, list)
@@ -72,8 +77,9 @@ def _to_tuples(shape: Shape, group_id: str) -> list[Any]:
 
 
 def _find_queue(app: Any, callback: Any) -> str:
-    """That of the first real task, because no worker needs to serve the one to which a chain or a
-    group would be routed.
+    """Returns the queue for the unlock task, which is that of the first real task of `callback`.
+
+    The queue to which a chain or a group itself would be routed may have no worker.
     """
     queue = callback.options.get("queue")
     while queue is None and callback.get("subtask_type") in ("chain", "group", "chord"):
@@ -102,7 +108,10 @@ def send(
     progress: Progress | None,
     interval: float | None,
 ) -> None:
-    """Without `progress`, the message is for Celery's own task."""
+    """Sends the first unlock task of a chord.
+
+    Without `progress`, the message has only the arguments of Celery's own task.
+    """
     app = backend.app
     task = app.tasks.get(callback.task)
     queue, delay = _find_queue(app, callback), interval or min(
@@ -143,7 +152,7 @@ class _Run:
         self.chord = Chord(self.backend, group_id)
 
     def _find_intact_bus(self) -> Json | None:
-        """Returns None if events of the chord may have been lost."""
+        """Returns the description of the chord bus, or None if it may have lost chord events."""
         bus, progress = self.chord.buses.find(bus_path(self.chord.bus)), self.progress
         if (
             bus is None
@@ -162,9 +171,10 @@ class _Run:
         )
 
     def _renew(self, record: Record, bus: Json) -> None:
-        """Lets a slow chord outlast the traffic of others.
+        """Copies a slow chord to the end of the bus, so that newer events do not push it out.
 
-        `bus` was described before `record` was read.
+        `bus` must have been described before `record` was read, so that reading from its last id
+        misses no event.
         """
         progress = self.progress
         progress.is_large = record.count_bytes() > bus["keepBytes"] // COPIED_SHARE
@@ -178,12 +188,14 @@ class _Run:
             2 * (buses.find(bus_path(buses.chords)) or {}).get("keepBytes", 0) >> 20, CHORDS_MIB
         )
         return ChordError(
-            f'parts of chord {self.group_id} were lost, because bus "{buses.chords}" was full, or was deleted or restored; '
-            f'to make room, run: {buses.to_command("set", buses.chords, f"--keep-bytes={mebibytes}M")}'
+            f'parts of chord {self.group_id} were lost, because bus "{buses.chords}" was full, '
+            "or was deleted or restored; "
+            "to make room, run: "
+            f'{buses.to_command("set", buses.chords, f"--keep-bytes={mebibytes}M")}'
         )
 
     def is_over(self) -> bool:
-        """Updates the progress, and ends the chord if its time has come."""
+        """Updates the progress, ends a complete or lost chord, and returns whether it has ended."""
         chord, progress = self.chord, self.progress
         bus = self._find_intact_bus() if progress.watched else None
         if bus is not None and not self._is_getting_old(bus):
@@ -210,7 +222,11 @@ class _Run:
         return True
 
     def _end(self, record: Record, action: Callable[[], None]) -> None:
-        """The message that has the first claim is delivered again until it has got to the end."""
+        """Claims the chord, and runs `action` unless another unlock message has claimed it first.
+
+        If the worker dies before it has written "done", the same message is delivered again and
+        repeats `action`, without publishing any task twice.
+        """
         chord, progress = self.chord, self.progress
         chord.buses.find_optional(chord.bus, is_fresh=record.header is None)
         chord.write("claim", progress.nonce)
@@ -238,7 +254,10 @@ class _Run:
         return values
 
     def _call_back(self, record: Record) -> None:
-        """As on Redis, a member of the chord is the parent of the callback."""
+        """Sends the callback with the results of the members, or fails the chord.
+
+        As on Redis, a member of the chord is the parent of the callback.
+        """
         shape = record.get_shape()
         self.task.push_request(
             **{**vars(self.task.request), "id": [self.task.request.id, *flatten(shape)][-1]}
@@ -269,7 +288,10 @@ def _may_pass(error: Exception) -> bool:
 
 
 def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
-    """For a chord of a publisher that is older, or that could not use the bus."""
+    """Records a chord that is not on the chord bus yet. Returns None if the bus is unusable.
+
+    Such a chord comes from a publisher that is older, or that could not use the bus.
+    """
     buses = backend.buses
     if (bus := buses.find_optional(buses.chords, is_fresh=True)) is not None:
         with buses.using_optional(buses.chords):
@@ -323,8 +345,11 @@ def _unlock(
 
 
 def install(app: Any, backend_class: type) -> None:
-    """The chord would hang if this task were lost with its worker, or ended by an option that is
-    meant for all tasks.
+    """Replaces the body of the celery.chord_unlock task of `app`.
+
+    The task also gets late acknowledgment, and no rate limit, retry limit or expiry. The chord
+    would hang if this task were lost with its worker, or ended by an option that is meant for all
+    tasks.
     """
     task = app.tasks[UNLOCK_TASK]
     if vars(task).get("is_for_headway"):

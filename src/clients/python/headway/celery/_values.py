@@ -40,7 +40,7 @@ def to_payload(data: Any) -> str | bytes:
 
 
 def write_pieces(buses: Buses, bus: str, payload: str | bytes) -> Json:
-    """Returns the argument of read_pieces()."""
+    """Publishes `payload` in compressed pieces, and returns the reference for read_pieces()."""
     size = min(buses.find_size_limit() // 2, PIECE_BYTES_MAX)
     whole, topic = zlib.compress(to_bytes(payload)), f"piece.{os.urandom(16).hex()}"
     starts = range(0, len(whole), size)
@@ -50,7 +50,7 @@ def write_pieces(buses: Buses, bus: str, payload: str | bytes) -> Json:
 
 
 def read_pieces(buses: Buses, bus: str, reference: Json) -> bytes | None:
-    """Returns None if the bus has dropped one."""
+    """Returns the payload from write_pieces(), or None if the bus has dropped a piece."""
     pieces = dict(
         event["data"]
         for page in buses.read_pages(bus, [reference["topic"]])

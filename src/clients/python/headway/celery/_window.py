@@ -11,7 +11,7 @@ from .._group import TAKE_MAX
 
 
 class Rival(Protocol):
-    """A queue that may have tasks. Its methods are called with the lock."""
+    """A queue that competes for slots. Its methods are called with the lock of the Window held."""
 
     def can_ask(self) -> bool:
         ...
@@ -21,18 +21,19 @@ class Rival(Protocol):
 
 
 class Window:
-    """Queues that have tasks get equal shares, and take turns.
+    """The prefetch count of a channel, as slots that its queues share.
 
-    Idle queues are in no loop here, so they cost nothing.
+    Queues that have tasks get equal shares, and take turns. Idle queues are not in `rivals`, so
+    they cost no time.
 
-    `lock` protects it and the leases of all its queues.
+    `lock` protects the window and the leases of all its queues.
     """
 
     def __init__(self) -> None:
         self.lock = threading.RLock()
         self.changed = threading.Condition(self.lock)
         self.size: float = math.inf
-        # the slots of each source that has some, including those of a take
+        # How many slots each source holds, including those reserved for a pending take.
         self.held: dict[object, int] = {}
         self.n_held = 0
         self.rivals: dict[Rival, None] = {}  # the one that has asked longest ago is the first
@@ -56,7 +57,7 @@ class Window:
         self.announce()
 
     def join(self, rival: Rival) -> None:
-        """Moves it to the end of the order."""
+        """Adds `rival` at the end of the order of turns, or moves it there."""
         self.leave(rival)
         self.rivals[rival] = None
 
