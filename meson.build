@@ -57,7 +57,9 @@ endif
 # What runs in headwayd is optimised across files; the tests link the same objects as they are, which takes a tenth of the
 # time. Sanitizers and link-time optimisation hide each other's reports.
 lto_link_args = []
-if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('optimization') not in ['plain', '0', 'g']
+is_optimized = get_option('optimization') not in ['plain', '0', 'g']
+has_lto = get_option('lto') and is_optimized and cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none'
+if has_lto
   add_project_arguments('-flto', '-ffat-lto-objects', language: 'c')
   add_project_link_arguments('-fno-lto', language: 'c')
   # Only the plain -flto cancels -fno-lto. Some warnings appear only in the link, which `werror` does not reach.
@@ -107,4 +109,22 @@ subdir('po')
 subdir('docs')
 if get_option('tests')
   subdir('tests')
+endif
+
+summary(
+  {
+    'Cluster buses (postgresql)': has_cluster,
+    'libsystemd (systemd)': systemd_dep.found(),
+    'Python and GJS (introspection)': has_bindings,
+    'Vala (vapi)': has_vapi,
+    'Man pages (docs)': docs_enabled,
+    'Link-time optimization (lto)': has_lto or get_option('b_lto'),
+    'Tests (tests)': get_option('tests'),
+  },
+  section: 'Features',
+  bool_yn: true,
+)
+summary({'prefix': prefix} + install_dirs, section: 'Directories')
+if has_bindings
+  summary('python_dir', python_dir, section: 'Directories')
 endif

@@ -12,7 +12,8 @@ rm -rf build/deb
 mkdir -p build/deb/headway
 tar --create --exclude=./build* --exclude=./.git --exclude=node_modules --exclude=__pycache__ . | tar --extract --directory=build/deb/headway
 cd build/deb/headway
-dpkg-buildpackage --build=binary --no-sign
+# pybuild would take a Python of pyenv or of a virtual environment.
+PATH=/usr/sbin:/usr/bin:/sbin:/bin dpkg-buildpackage --build=binary --no-sign
 cd ..
 lintian --fail-on=error,warning --info ./*.changes
 ls "$PWD"/*.deb

@@ -97,8 +97,9 @@ import('pkgconfig').generate(libheadway,
 # Interpreters cannot load a library that is built with sanitizers.
 introspection = get_option('introspection').disable_auto_if(get_option('b_sanitize') != 'none')
 has_bindings = dependency('gobject-introspection-1.0', required: introspection).found()
-vapigen = find_program('vapigen', required: false)
-has_vapi = has_bindings and vapigen.found()
+vapi = get_option('vapi').require(has_bindings, error_message: 'it needs the option introspection')
+vapigen = find_program('vapigen', required: vapi)
+has_vapi = vapigen.found()
 lib_bindings = []
 if has_bindings
   lib_gir = gnome.generate_gir(libheadway,

@@ -54,6 +54,12 @@ def main(bindir, launcher, metainfo, icon):
     out.check(
         "the AppStream file names the launcher", differs(launchable, os.path.basename(launcher))
     )
+    releases = [each.get("version") for each in ElementTree.parse(metainfo).iter("release")]
+    news = tap.read(os.path.dirname(__file__), "../../NEWS.md")
+    out.check(
+        "the AppStream file has the releases of NEWS.md",
+        differs(releases, re.findall(r"(?m)^## ([\d.]+)$", news)),
+    )
     return out.finish()
 
 

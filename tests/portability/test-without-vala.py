@@ -12,10 +12,9 @@ import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
+from unittest_tap import main
+
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(1, str(SOURCE / "tests"))
-from unittest_tap import main  # noqa: E402
 
 USE = "import gi; gi.require_version('Headway', '1'); from gi.repository import Headway; print(Headway.Client.__gtype__.name)"
 
@@ -40,7 +39,15 @@ class WithoutVala(unittest.TestCase):
 
     def test_the_typelib_is_built_and_installed(self):
         build = self.folder / "build"
-        self.output("meson", "setup", build, SOURCE, "--buildtype=plain", "-Dintrospection=enabled")
+        self.output(
+            "meson",
+            "setup",
+            build,
+            SOURCE,
+            "--buildtype=plain",
+            "-Dintrospection=enabled",
+            "-Dtests=false",
+        )
         installed = {
             os.path.basename(path)
             for path in json.loads(
@@ -66,6 +73,14 @@ class WithoutVala(unittest.TestCase):
             ),
             "HeadwayClient\n",
         )
+
+    def test_options_turn_off_vala_and_link_time_optimization(self):
+        build = self.folder / "build"
+        options = "-Dvapi=disabled", "-Dlto=false", "-Dtests=false", "-Ddocs=disabled"
+        summary = self.output("meson", "setup", build, SOURCE, *options, PATH=os.environ["PATH"])
+        self.assertRegex(summary, r"\(introspection\) *: YES\s+Vala \(vapi\) *: NO")
+        rules = (build / "build.ninja").read_text()
+        self.assertEqual([word for word in (" -O2 ", "-flto", ".vapi") if word in rules], [" -O2 "])
 
 
 if __name__ == "__main__":

@@ -22,7 +22,7 @@ sys.path.insert(1, str(SOURCE / "tests"))
 import container  # noqa: E402
 from unittest_tap import main  # noqa: E402
 
-PACKAGES = "headway libheadway-1-0 gir1.2-headway-1 libheadway-dev libheadway-doc"
+PACKAGES = "headway libheadway-1-0 gir1.2-headway-1 libheadway-dev libheadway-doc python3-headway"
 INSTALL = "apt-get install --yes --no-install-recommends"
 
 
@@ -97,6 +97,16 @@ class Packages(unittest.TestCase):
         self.inside(f"{INSTALL} ./*.deb")
         self.assertIn("-lheadway-1", self.inside("pkg-config --libs headway-1"))
         self.assertIn("Start here", self.inside("cat /usr/share/doc/libheadway-1/start.html"))
+
+    def test_3_celery_runs_a_task_without_pip(self):
+        (self.root / "tmp/tasks.py").write_text(
+            "import celery, headway.celery\n"
+            "app = celery.Celery('tasks', broker='headway://', backend='headway://')\n"
+            "double = app.task(name='double')(lambda n: 2 * n)\n")
+        self.inside(f"{INSTALL} ./python3-headway_*.deb python3-celery")
+        script = ('headway buses >&2; python3 -m celery -A tasks worker -P solo >&2 & '
+                  'python3 -c "import tasks; print(tasks.double.delay(21).get())"')
+        self.assertEqual(self.first_line(f"sh -ec '{script}'"), "42")
 
     def test_3_the_links_between_the_pages_of_the_manual_work(self):
         manual = self.root / "usr/share/doc/headway"
