@@ -8,3 +8,4 @@ overrides:
       semi: false
       bracketSpacing: false
       arrowParens: avoid
+      quoteProps: consistent

@@ -27,13 +27,13 @@ const END = '-' // of a list, as its position
 
 Object.assign(GERMAN, {
   'in %': 'in %',
-  due: 'fällig',
+  'due': 'fällig',
   'every %': 'alle %',
-  once: 'einmal',
-  refused: 'abgelehnt',
+  'once': 'einmal',
+  'refused': 'abgelehnt',
   'postponed job': 'aufgeschobener Auftrag',
   'key %': 'Schlüssel %',
-  Remove: 'Entfernen',
+  'Remove': 'Entfernen',
   'Celery will go on showing this task as pending. To tell its caller, use revoke() instead.':
     'Celery zeigt diese Aufgabe weiter als ausstehend. Damit ihr Aufrufer davon erfährt, verwenden Sie stattdessen revoke().',
 })

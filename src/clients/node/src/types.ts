@@ -5,8 +5,7 @@
 /**
  * The type of data for which the caller has named none. As with `JSON.parse()`, it is not checked.
  */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only the application knows its
-// data
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only its user knows the type
 export type Data = any;
 
 export interface ClientOptions {
