@@ -18,6 +18,7 @@ QUICK_LINTS = {
     "lint-references",
     "lint-schema",
     "lint-source-rules",
+    "lint-test-rules",
 }
 
 

@@ -10,7 +10,16 @@ test_env = environment({
   'HEADWAYD': headwayd_exe.full_path(),
   'HEADWAY': headway_exe.full_path(),
 })
+# The package `support`, and the areas whose helper modules others use. Python looks beside the script first.
 test_env.prepend('PYTHONPATH', meson.current_source_dir())
+foreach area : ['cli', 'clients', 'daemon', 'dbus', 'groups', 'packages']
+  test_env.append('PYTHONPATH', meson.current_source_dir() / area)
+endforeach
+# For scripts that must not find the programs and the library of this build.
+support_env = {'PYTHONPATH': meson.current_source_dir(), 'PYTHONDONTWRITEBYTECODE': '1'}
+if get_option('b_sanitize') != 'none'
+  test_env.set('HEADWAY_SANITIZED', '1')
+endif
 if has_bindings
   # Interpreters and compilers find the library of this build.
   bindings_dir = meson.project_source_root() / 'src/lib/bindings'
@@ -26,6 +35,14 @@ if has_bindings
   endforeach
   test_env.set('LIBRARY_DIR', lib_build_dir)
 endif
+# With this, a script runs its cases that have @long.
+long_env = test_env
+long_env.set('HEADWAY_LONG', '1')
+# For scripts that import the Python package from the sources.
+package_env = test_env
+package_env.prepend('PYTHONPATH', meson.project_source_root() / 'src/clients/python')
+long_package_env = package_env
+long_package_env.set('HEADWAY_LONG', '1')
 # G_TEST_OPTION_ISOLATE_DIRS leaks, which scripts/lsan.supp knows by the whole stack only.
 isolated_env = test_env
 isolated_env.set('ASAN_OPTIONS', 'fast_unwind_on_malloc=0:detect_stack_use_after_return=1')
@@ -48,6 +65,7 @@ endforeach
 # What the scripts among the tests run or load.
 alias_target('test-subjects', headwayd_exe, headway_exe, http_module, schema_compiled, lib_bindings)
 
+subdir('support')
 subdir('base')
 subdir('engine')
 subdir('access')

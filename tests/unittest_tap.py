@@ -10,6 +10,16 @@ import traceback
 import unittest
 from typing import Any
 
+from support.sizes import is_selected
+
+
+class SuiteLoader(unittest.TestLoader):
+    """Leaves out the cases of a class that @long assigns to another suite."""
+
+    def getTestCaseNames(self, case: type[unittest.TestCase]) -> list[str]:
+        names = super().getTestCaseNames(case)
+        return [name for name in names if is_selected(getattr(case, name), is_selected(case))]
+
 
 class TapResult(unittest.TestResult):
     def __init__(self) -> None:
@@ -72,9 +82,11 @@ def main(lack: str = "") -> None:
             if isinstance(value, type) and issubclass(value, unittest.TestCase):
                 unittest.skip(lack)(value)
     if names := os.environ.pop("HEADWAY_CASE", "").split() or sys.argv[1:]:
-        suite = unittest.defaultTestLoader.loadTestsFromNames(names, module)
+        suite = SuiteLoader().loadTestsFromNames(names, module)
     else:
-        suite = unittest.defaultTestLoader.loadTestsFromModule(module)
+        suite = SuiteLoader().loadTestsFromModule(module)
+    if suite.countTestCases() == 0:
+        sys.exit("no case is in this suite; see @long in tests/support/sizes.py")
     print(f"1..{suite.countTestCases()}", flush=True)
     result = TapResult()
     suite.run(result)

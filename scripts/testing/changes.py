@@ -23,7 +23,8 @@ AFFECTED = [
 ]
 # These affect only the tests that name them, and in tests/ also their own area.
 NAMED_ONLY = re.compile(
-    r"(docs|debian|po|scripts|tests/\w+|\.ci)/|[^/]*\.md$|\.[^/]*$|(COPYING|Containerfile|Makefile)$"
+    r"(docs|debian|po|scripts|tests/(?!support/)\w+|\.ci)/"
+    r"|[^/]*\.md$|\.[^/]*$|(COPYING|Containerfile|Makefile)$"
 )
 
 

@@ -11,11 +11,9 @@ import sys
 import unittest
 import xml.etree.ElementTree as ElementTree
 
-sys.dont_write_bytecode = True
-TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(1, TESTS)
-from unittest_tap import main  # noqa: E402
+from unittest_tap import main
 
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TABLES = json.loads(subprocess.run([sys.argv.pop(1)], check=True, capture_output=True).stdout)
 OPERATIONS = TABLES["operations"]
 UNSET = 2**32 - 1

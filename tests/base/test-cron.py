@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """test-cron.py PRINT-TIMES: the times of cron expressions, against croniter and Python's zoneinfo.
 """
-import os
 import random
 import subprocess
 import sys
@@ -9,8 +8,8 @@ import unittest
 from datetime import datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
 
-sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from unittest_tap import main  # noqa: E402
+from support import IS_SHORT, needs
+from unittest_tap import main
 
 try:
     from croniter import CroniterBadDateError, croniter
@@ -18,7 +17,7 @@ except ImportError:
     croniter = None
 
 PROGRAM = sys.argv.pop(1)
-ROUNDS = 150 if "HEADWAY_SHORT" in os.environ else 1500
+ROUNDS = 150 if IS_SHORT else 1500
 MONTHS = dict(enumerate("jan feb mar apr may jun jul aug sep oct nov dec".split(), 1))
 WEEKDAYS = dict(enumerate("sun mon tue wed thu fri sat".split()))
 # The days on which the clocks were set. Apia left out a whole day.
@@ -222,7 +221,7 @@ class ExampleTest(unittest.TestCase):
             self.assertIn(f'"{zone}" is unknown', calculate((zone, 0, 1, "@daily"))[0])
 
 
-@unittest.skipIf(croniter is None, "no croniter (package python3-croniter)")
+@needs("module:croniter")
 class OracleTest(unittest.TestCase):
     def test_random_expressions(self):
         rng = random.Random(1)

@@ -15,9 +15,6 @@ import time
 from celery import Celery, chord
 from timed import duration, repeat
 
-sys.path.insert(
-    1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../src/clients/python")
-)
 import headway.celery  # noqa: F401
 
 DATA = "x" * 80

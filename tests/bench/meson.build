@@ -124,7 +124,6 @@ timing_env.set('HTTP_TEST_SERVER', http_test_server.full_path())
 foreach area, programs : {
   'daemon': ['daemon-disk', 'daemon-start', 'daemon-stream'],
   'dbus': ['dbus-fetch', 'dbus-flood', 'dbus-pre-handlers', 'dbus-subscription'],
-  'faults': ['faults'],
   'http': ['cable', 'connection', 'limits', 'publish', 'rates', 'routed'],
 }
   foreach program : programs

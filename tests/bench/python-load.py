@@ -15,10 +15,6 @@ import struct
 import sys
 import time
 
-sys.path.insert(
-    1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../src/clients/python")
-)
-
 DATA = "x" * 80
 system, port, action, *numbers = sys.argv[1:]
 times = os.open(os.environ["BENCH_TIMES"], os.O_WRONLY | os.O_APPEND)

@@ -53,6 +53,7 @@ class Run:
             BENCH_TIMES=self.times,
             HEADWAY_TOKEN=getattr(server, "token", ""),
             C_FORCE_ROOT="1",
+            PYTHONPATH=os.path.join(os.path.dirname(__file__), "../../src/clients/python"),
             PYTHONDONTWRITEBYTECODE="1",
         )
 

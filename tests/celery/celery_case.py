@@ -13,11 +13,13 @@ import subprocess
 import sys
 import textwrap
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(1, str(HERE.parent / "packages"))
+from support import require
+
+require("module:celery", "module:httpx")
 import rig
 from rig import PATIENCE, wait_for
 
+HERE = pathlib.Path(__file__).resolve().parent
 PRELUDE = """import json, os, sys, time, celery, kombu
 from shop import *
 def show(*values): print(json.dumps(values[0] if len(values) == 1 else values), flush=True)

@@ -3,10 +3,9 @@
 """Chords under failures and at large sizes. test-twins.py has their ordinary uses."""
 import json
 import signal
-import sys
 
-sys.dont_write_bytecode = True
 from celery_case import Case, rig, wait_for
+from support import long
 
 
 class ChordCase(Case):
@@ -105,6 +104,7 @@ class Chords(ChordCase):
         )
 
 
+@long
 class Long(ChordCase):
     client_patience = 1400
 

@@ -2,10 +2,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Delayed tasks beyond the schedule and beyond the limits, and their revocation."""
 import json
-import sys
 
-sys.dont_write_bytecode = True
 from celery_case import Case, resident_kib, rig, wait_for
+from support import long
 
 FILL = """
     count = 0
@@ -116,6 +115,7 @@ class Delays(DelayCase):
         )
 
 
+@long
 class Long(DelayCase):
     client_patience = 1400
 

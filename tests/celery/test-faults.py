@@ -5,10 +5,11 @@ import os
 import pathlib
 import re
 import signal
-import sys
 import time
 
-sys.dont_write_bytecode = True
+from support import long, require
+
+require("module:celery")
 import celery
 from celery_case import Case, rig, wait_for
 
@@ -130,6 +131,7 @@ class Faults(FaultCase):
         self.assertEqual(self.daemon.ask("GET", "/bus/celery")[0], 404)
 
 
+@long
 class Long(FaultCase):
     def test_a_long_outage_and_a_stop_during_one(self):
         worker = self.assert_an_outage_breaks_nothing(40)

@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 from celery_case import Case, rig, wait_for
+from support import long
 
 PAGE = pathlib.Path(rig.ROOT, "docs/celery.md").read_text()
 EXAMPLES = dict(re.findall(r"<!-- ([^>\n]+) -->\n```python\n(.*?)```", PAGE, re.DOTALL))
@@ -221,6 +222,7 @@ class Manual(Project):
         self.assertEqual(self.errors, "")
 
 
+@long
 class Draining(Project):
     def test_a_worker_drains_redis_and_stores_its_results_in_headway(self):
         self.create_project(EXAMPLES["proj/settings.py"])

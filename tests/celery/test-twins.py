@@ -14,18 +14,17 @@ import re
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
 from celery_case import HERE, rig
 
-sys.path[1:1] = str(HERE / "twins"), rig.PYTHON_PACKAGE
 import celery
 from scenarios import SCENARIOS
 from setups import SETUPS
+from support import IS_LONG, long
 
-IS_LONG = "HEADWAY_LONG" in os.environ
 RECORD = HERE / "twins/redis.json"
 
 
+@long(also_small=True)
 class Twins(rig.Case):
     maxDiff = None
 
@@ -97,6 +96,7 @@ for name, setup in SETUPS.items():
         setattr(Twins, f'test_{name.replace("-", "_")}', lambda self, name=name: self.compare(name))
 
 
+@long(also_small=True)
 class Table(rig.Case):
     def test_redis_has_played_every_scenario_and_each_declared_difference_is_one(self):
         redis = json.loads(RECORD.read_text())["outcomes"]

@@ -7,16 +7,13 @@ import gzip
 import json
 import os
 import shutil
-import sys
 import textwrap
-import unittest
 from unittest import mock
 
-sys.dont_write_bytecode = True
 from celery_case import HERE, Case, rig
 
-sys.path.insert(1, str(HERE.parent))
 import releases
+from support import long, needs
 
 
 class Upgrade(Case):
@@ -111,7 +108,8 @@ class Upgrade05(Upgrade):
         self.assertEqual(self.await_runs(3), ["0", "3", "9"])
 
 
-@unittest.skipUnless(releases.has_release("0.5.0"), "the history of the repository is missing")
+@long
+@needs("release:0.5.0")
 class Deploy(Case):
     """Workers, publishers and headwayd of both versions."""
 

@@ -18,19 +18,20 @@ import unittest
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from headwayd import wait_until  # noqa: E402
 from program import Program  # noqa: E402
+from support import IS_LONG, MessageBus, needs
 from unittest_tap import main  # noqa: E402, F401
 
 HEADWAY = os.environ["HEADWAY"]
 HEADWAYD = os.environ["HEADWAYD"]
-LONG = bool(os.environ.get("HEADWAY_LONG"))
-SHORT = "HEADWAY_SHORT" in os.environ
+LONG = IS_LONG
 PATIENCE = 20  # seconds until something that must happen counts as missing
 
 
+@needs("dbus-daemon")
 class Case(unittest.TestCase):
     http = False
     flags = ()  # of headwayd
-    bus_config = f"--config-file={os.path.dirname(os.path.abspath(__file__))}/../session.conf"
+    bus_kind = "session"
     via = None  # of `sub`, where it is not the default
     wait = staticmethod(wait_until)
 
@@ -40,21 +41,16 @@ class Case(unittest.TestCase):
         self.programs = []
         self.addCleanup(self.stop_programs)
         self.bus_socket = f"{self.folder}/session"
-        self.bus = subprocess.Popen(["dbus-daemon", self.bus_config, "--nofork", "--nopidfile", "--print-address", f"--address=unix:path={self.bus_socket}"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        self.addCleanup(self.stop_bus)
+        self.bus = MessageBus(self.folder, self.bus_kind, name="session")
+        self.addCleanup(self.bus.stop)
         self.env = dict(
-            os.environ, DBUS_SESSION_BUS_ADDRESS=self.bus.stdout.readline().strip(), LC_ALL="C.UTF-8",
+            os.environ, DBUS_SESSION_BUS_ADDRESS=self.bus.address, LC_ALL="C.UTF-8",
             XDG_RUNTIME_DIR=self.folder, XDG_STATE_HOME=self.folder, XDG_CONFIG_HOME=self.folder,
         )
         self.env.pop("HEADWAY_TOKEN", None)
         self.daemon = None
         self.settings = ""
         self.start_daemon()
-
-    def stop_bus(self):
-        self.bus.kill()
-        self.bus.wait()
-        self.bus.stdout.close()
 
     def stop_programs(self):
         for program in self.programs:

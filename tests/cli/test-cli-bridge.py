@@ -9,10 +9,8 @@ import tempfile
 import time
 from unittest import mock
 
-sys.dont_write_bytecode = True
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../dbus"))
-from bridged_service import STANDARD, GLib, Service  # noqa: E402
-from cli_case import PATIENCE, Case, main  # noqa: E402
+from bridged_service import STANDARD, GLib, Service
+from cli_case import PATIENCE, Case, main
 
 NAME = "org.example.S"
 THING = {"org.example.Thing": {"Size": GLib.Variant("u", 7)}}
@@ -131,7 +129,7 @@ class Messages(Case):
 
 
 class Activation(Case):
-    bus_config = "--session"
+    bus_kind = "stock"
 
     def setUp(self):
         data = self.enterContext(tempfile.TemporaryDirectory())

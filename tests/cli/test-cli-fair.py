@@ -12,6 +12,7 @@ import threading
 import time
 
 from cli_case import HEADWAY, LONG, Case, main
+from support import long, needs
 
 spec = importlib.util.spec_from_file_location("integration", os.path.join(os.path.dirname(__file__), "test-cli-integration.py"))
 integration = importlib.util.module_from_spec(spec)
@@ -58,6 +59,7 @@ class SlowReader(threading.Thread):
         self.process.stdout.close()
 
 
+@needs("module:gi")
 class Fair(Case):
     def publish(self, name, *arguments):
         path = os.path.join(self.folder, name)
@@ -68,6 +70,7 @@ class Fair(Case):
         self.addCleanup(process.kill)
         return process
 
+    @long(also_small=True)
     def test_a_flood_does_not_hide_a_chat(self):
         self.run_headway("create", "news")
         self.env["HEADWAY_TOKEN"] = self.run_headway("token")[0].strip()

@@ -11,6 +11,7 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, LONG, PATIENCE, Case, Program, main  # noqa: E402
+from support import long
 from timing import stretched  # noqa: E402
 
 # A command that runs for as long as the handler does.
@@ -280,6 +281,7 @@ class Handle(Case):
         self.assertEqual(self.run_headway("pub", f"--http={self.unix_url}", "demo", "free", "1")[0], "1\n")
         self.assertIsNone(held.process.poll())
 
+    @long(also_small=True)
     def test_many_lines(self):
         """More lines than may wait for a handler: each is published once, in order, beside another writer of the same principal."""
         self.handle("demo", "t.*", "--phase=pre", "--", "true")

@@ -6,10 +6,9 @@ import json
 import os
 import pty
 import subprocess
-import sys
 
-sys.dont_write_bytecode = True
-from cli_case import HEADWAY, HEADWAYD, PATIENCE, Case, main  # noqa: E402
+from cli_case import HEADWAY, HEADWAYD, PATIENCE, Case, main
+from support import needs
 
 BOM = "\ufeff"
 
@@ -41,6 +40,7 @@ class Input(Case):
                     self.assertIn("iconv -f UTF-16", err)
         self.assertEqual(self.data(), [])
 
+    @needs("jq")
     def test_output_of_jq(self):
         values = [
             {"data": {"s": 'a } " [ b\\', "list": [1, [], {}]}},
@@ -263,6 +263,7 @@ class Input(Case):
         os.symlink(f"{self.folder}/run", f"{runtime}/headway")
         self.assertEqual(worker.wait_lines(1), ["7"])
 
+    @needs("user namespace", "pkill")
     def test_a_daemon_without_a_runtime_directory(self):
         for name in "DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "XDG_CACHE_HOME":
             self.env.pop(name, None)
@@ -304,17 +305,11 @@ class Input(Case):
         )
         self.assertIn("HEADWAY_ADDRESS", self.run_headway("handle", "b", "--", "true", status=2)[1])
 
+    @needs("user namespace")
     def test_under_cron(self):
         """cron sets no XDG_RUNTIME_DIR either. The test has a /run of its own."""
         self.run_headway("create", "b")
         private = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
-        if (
-            subprocess.run(
-                [*private, "mount -t tmpfs none /run"], capture_output=True, check=False
-            ).returncode
-            != 0
-        ):
-            self.skipTest("no mount namespace")
         script = 'mount -t tmpfs none /run; mkdir -p /run/user/0; ln -s "$1" /run/user/0/bus; exec "$2" info b'
         env = {
             key: value

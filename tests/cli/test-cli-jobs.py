@@ -15,12 +15,11 @@ import select
 import signal
 import struct
 import subprocess
-import sys
 import termios
 import time
 
-sys.dont_write_bytecode = True
-from cli_case import HEADWAY, PATIENCE, SHORT, Case, main  # noqa: E402
+from cli_case import HEADWAY, PATIENCE, Case, main
+from support import IS_SHORT, long
 
 ROOT = pathlib.Path(__file__).parent.parent.parent
 # Runs until the file $0 exists.
@@ -387,10 +386,11 @@ class Commands(JobCase):
         self.run_headway("jobs", "--group=g")
         self.assertIn('no bus has a group "h"', self.run_headway("jobs", "--group=h", status=1)[1])
 
+    @long(also_small=True)
     def test_a_pipe_gets_each_job_of_a_busy_queue_once(self):
         self.queue(3000)
         self.work("true")
-        for _ in range(2 if SHORT else 12):
+        for _ in range(2 if IS_SHORT else 12):
             ids = sorted(map(int, re.findall(r"(?m)^\d+", self.run_headway("jobs", "b")[0])))
             self.assertEqual(ids[2:], list(range(3001 - len(ids[2:]), 3001)))
             self.assertEqual(len(set(ids)), len(ids))

@@ -17,8 +17,8 @@ import sys
 import termios
 import time
 
-sys.dont_write_bytecode = True
-from cli_case import HEADWAY, PATIENCE, Case, Program, main  # noqa: E402
+from cli_case import HEADWAY, PATIENCE, Case, Program, main
+from support import needs
 
 UNTIL_GO = "while [ ! -e go ]; do sleep 0.02; done"
 
@@ -223,9 +223,8 @@ class Session(ProcessCase):
         worker.wait_error("job 11 has failed for good")
         self.wait(lambda: resources()[1] == before[1] and resources()[0] <= before[0])
 
+    @needs("root")
     def test_jobs_that_cannot_be_killed_are_abandoned_and_end_the_worker(self):
-        if os.geteuid() != 0:
-            self.skipTest("only root can change its user")
         self.run_headway("pub", "jobs", "t", "--lines", stdin="x\n" * 4)
         os.chmod(self.folder, 0o755)
         job = [
@@ -295,9 +294,8 @@ class Death(ProcessCase):
         handler.kill()
         self.wait(lambda: not is_alive(pid))
 
+    @needs("root")
     def test_a_command_that_changes_its_user_ends_too(self):
-        if os.geteuid() != 0:
-            self.skipTest("only root can change its user")
         worker = self.work(
             "exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c 'echo $$; exec sleep 60'"
         )

@@ -14,13 +14,12 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-sys.dont_write_bytecode = True
 from cli_case import PATIENCE, main
-from releases import build_release, has_release
+from releases import build_release
 from run_case import HOLD, RECORD, RunCase
+from support import long, needs
 
 
 class Holds(RunCase):
@@ -299,13 +298,6 @@ class Accidents(RunCase):
         self.wait(lambda: len(self.files("command")) == 1)
 
     def unshare(self, script, **variables):
-        if (
-            subprocess.run(
-                ["unshare", "--map-current-user", "--mount", "true"], check=False
-            ).returncode
-            != 0
-        ):
-            self.skipTest("no user namespaces")
         return subprocess.run(
             ["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec", script],
             capture_output=True,
@@ -315,6 +307,7 @@ class Accidents(RunCase):
             check=False,
         )
 
+    @needs("user namespace")
     def test_output_leaves_room_on_the_disk(self):
         os.mkdir("small")
         done = self.unshare(
@@ -335,6 +328,7 @@ class Accidents(RunCase):
         )
         self.assertRegex(done.stderr, r"(?s)job 1: .*disk.*no command starts")
 
+    @needs("user namespace")
     def test_another_folder_of_the_same_name_is_refused(self):
         os.mkdir("shared")
         self.queue("-j2", *HOLD, "outside")
@@ -346,6 +340,7 @@ class Accidents(RunCase):
         self.assertIn("another mount namespace", done.stderr)
 
 
+@long
 class Long(RunCase):
     def test_a_command_that_has_exited_keeps_its_status_while_its_output_is_awaited(self):
         number = self.queue("sh", "-c", "sleep 3 & echo $$ >> starts")
@@ -391,9 +386,8 @@ class Long(RunCase):
             self.headway("retry", head)
             self.headway("wait", last, status=status)
 
+    @needs("release:0.4.0")
     def test_a_worker_of_the_last_release_gets_nothing_that_it_cannot_honour(self):
-        if not has_release("0.4.0"):
-            self.skipTest("no history")
         old = build_release("0.4.0") / "build"
         subprocess.run(
             [old / "src/cli/headway", "run", *HOLD, "old"],

@@ -11,23 +11,23 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 
-sys.dont_write_bytecode = True
-from cli_case import LONG, PATIENCE, main
+from cli_case import PATIENCE, main
 from run_case import RunCase
 from run_twins import SCENARIOS, SHARED, SIDES
+from support import IS_LONG, long
 
 HERE = pathlib.Path(__file__).resolve().parent
 RECORD = HERE / "run-twins.json"
 
 
+@long(also_small=True)
 class Twins(RunCase):
     def play(self, side):
         outcomes = {}
         for name, scenario in SCENARIOS.items():
-            if LONG or not scenario.is_slow:
+            if IS_LONG or not scenario.is_slow:
                 folder = tempfile.mkdtemp(dir=self.home)
                 # The tests may run under nohup, or in the background of a shell.
                 outcomes[name] = subprocess.run(
@@ -53,7 +53,7 @@ class Twins(RunCase):
         if "HEADWAY_RENEW" in os.environ:
             RECORD.write_text(json.dumps(self.play("twin"), indent=2) + "\n")
         twin = json.loads(RECORD.read_text())
-        if LONG:
+        if IS_LONG:
             self.assertEqual(self.play("twin"), twin)
         outcomes = self.play("headway")
         self.assertEqual(

@@ -14,14 +14,13 @@ import shlex
 import signal
 import struct
 import subprocess
-import sys
 import time
 import zlib
 
-sys.dont_write_bytecode = True
-from cli_case import HEADWAY, LONG, PATIENCE, SHORT, main  # noqa: E402
-from run_case import HOLD, RECORD, RunCase  # noqa: E402
-from timing import SOAK  # noqa: E402
+from cli_case import HEADWAY, PATIENCE, main
+from run_case import HOLD, RECORD, RunCase
+from support import IS_LONG, IS_SHORT, long
+from timing import SOAK
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 ODD_NAMES = [
@@ -303,11 +302,12 @@ class CommandOverHttp(RunCase):
 
 
 class Files(RunCase):
+    @long(also_small=True)
     def test_binary_and_large_output(self):
         data = random.Random(1).randbytes(300000)
         (self.home / "data").write_bytes(data)
         self.assertEqual(self.headway("run", "--wait", "cat", "data"), data)
-        size = 1 << (30 if LONG else 25)
+        size = 1 << (30 if IS_LONG else 25)
         number = self.queue("head", "-c", str(size), "/dev/zero")
         self.assertEqual(
             int(
@@ -682,10 +682,11 @@ class Crashes(RunCase):
         self.assertEqual((batch.wait_exit(), self.starts()), (1, ["a", "b"]))
         batch.wait_error("job 1, a: the command was interrupted")
 
+    @long(also_small=True)
     def test_many_at_once_on_a_queue_whose_worker_keeps_exiting(self):
         self.headway("run", "-j2")
         script = 'echo "$0" >> starts; echo 1 >> trace; sleep 0.005; echo -1 >> trace'
-        sizes = [40, 1, 1, 2, 3, 5] if SHORT else [200, 1, *[1, 2, 3, 5] * 3]
+        sizes = [40, 1, 1, 2, 3, 5] if IS_SHORT else [200, 1, *[1, 2, 3, 5] * 3]
         for size in sizes:
             with concurrent.futures.ThreadPoolExecutor(size) as pool:
                 ids = list(pool.map(lambda n: self.queue("sh", "-c", script, str(n)), range(size)))
@@ -695,11 +696,12 @@ class Crashes(RunCase):
             max(itertools.accumulate(map(int, (self.home / "trace").read_text().split()))), 2
         )
 
+    @long(also_small=True)
     def test_random_kills(self):
         seed = int(os.environ.get("HEADWAY_SEED", 1))
         chance, printed, victims = random.Random(seed), {}, []
         self.headway("run", "-j3")
-        count = 1500 if LONG else 60 if SHORT else 150
+        count = 1500 if IS_LONG else 60 if IS_SHORT else 150
         for number in range(count):
             script = f'echo "$0" >> starts; sleep 0.0{chance.randrange(6)}; exit {int(chance.random() < 0.2)}'
             with subprocess.Popen(
@@ -739,6 +741,7 @@ class Crashes(RunCase):
                 )
 
 
+@long
 class Memory(RunCase):
     def measure(self, count):
         """Returns the peak KiB of the batch and of its worker together."""

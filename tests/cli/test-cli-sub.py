@@ -13,6 +13,7 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, LONG, PATIENCE, Case, Program, main, numbers, own_id, weigh  # noqa: E402
+from support import long
 from timing import stretched  # noqa: E402
 
 
@@ -40,6 +41,7 @@ class Ways:
         last = json.loads(reader.wait_lines(2)[1])
         self.assertEqual((last["id"], last["type"], last["data"]["reason"]), (2, "session_closed", "closed"))
 
+    @long(also_small=True)
     def test_a_closed_bus_ends_a_fair_reader_behind_all_that_waits(self):
         self.run_headway("create", "b")
         reader = self.subscribe("b", "--fair", "--json")
@@ -138,6 +140,7 @@ class Ways:
         self.run_headway("pub", "demo", "t", "7")
         reader.wait_until(lambda: numbers(reader) == [7], "the event")
 
+    @long(also_small=True)
     def test_eviction(self):
         self.run_headway("create", "demo")
         reader = subprocess.Popen(self.command("sub", "demo", "--json", "--max-queued=16"), env=self.env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
@@ -250,6 +253,7 @@ class Kept:
 class Bursts:
     """A reader with no option is never too slow for a burst."""
 
+    @long(also_small=True)
     def test_burst(self):
         self.run_headway("create", "demo")
         reader = self.subscribe("demo", "--json")

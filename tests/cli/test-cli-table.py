@@ -17,10 +17,10 @@ import termios
 import time
 import unittest.mock
 
-sys.dont_write_bytecode = True
 from cli_case import PATIENCE, main
-from releases import build_release, has_release
+from releases import build_release
 from run_case import HOLD, RunCase
+from support import long, needs
 
 WORK = "--until-empty", "--attempts=1", "--", "sh", "-c"
 
@@ -231,12 +231,11 @@ class Jobs(TableCase):
         )
 
 
+@needs("release:0.4.0")
 class OlderDaemon(TableCase):
-    """Building it takes a minute, so only the suite `long` names this check."""
+    """Building it takes a minute."""
 
     def setUp(self):
-        if not has_release("0.4.0"):
-            self.skipTest("no history")
         self.enterContext(
             unittest.mock.patch(
                 "cli_case.HEADWAYD", str(build_release("0.4.0") / "build/src/daemon/headwayd")
@@ -244,7 +243,8 @@ class OlderDaemon(TableCase):
         )
         super().setUp()
 
-    def check_that_the_newest_jobs_are_found_without_its_help(self):
+    @long
+    def test_the_newest_jobs_are_found_without_its_help(self):
         self.headway("group", "create", "q", "g")
         self.publish("q", *({"topic": "t", "data": number} for number in range(8)))
         self.headway("work", "q", "g", *WORK, "false")

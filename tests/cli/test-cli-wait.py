@@ -4,10 +4,9 @@
 import json
 import os
 import signal
-import sys
 
-sys.dont_write_bytecode = True
-from cli_case import Case, main  # noqa: E402
+from cli_case import Case, main
+from support import long
 
 HINT = "with --strict it is 1"
 
@@ -136,7 +135,8 @@ class LateDaemon(Case):
             )[1],
         )
 
-    def check_that_a_worker_gives_up_after_a_minute(self):
+    @long
+    def test_a_worker_gives_up_after_a_minute(self):
         self.stop_daemon()
         worker = self.start("work", "q", "g", "--", "cat")
         worker.patience += 60

@@ -4,7 +4,6 @@
 Environment: HEADWAYD is the daemon; HEADWAY_TEST_VERBOSE lets its messages through.
 """
 import fcntl
-import filecmp
 import http.client
 import json
 import os
@@ -17,6 +16,9 @@ import sys
 import tempfile
 import unittest
 
+import support
+
+support.require('module:gi', 'dbus-daemon')
 import gi
 
 gi.require_version('Gio', '2.0')
@@ -30,7 +32,6 @@ from unittest_tap import main  # noqa: E402, F401
 
 NAME = 'org.headway.Headway1'
 ROOT = '/org/headway/Headway1'
-NODE_MAJOR = 18
 
 OPTION_TYPES = {'type': 's', 'principal': 's', 'meta': 's', 'seed': 'b', 'ring-size': 'u', 'ring-max-bytes': 't',
                 'max-subscribers': 'u', 'max-queued-bytes': 't', 'replay-budget-bytes': 't'}
@@ -94,10 +95,8 @@ class Daemon(Headwayd):
         self.process = None
         self.connection = None
         self.listener = None
-        self.message_bus = subprocess.Popen(
-            ['dbus-daemon', f'--config-file={HERE}/../session.conf', '--nofork', '--nopidfile', '--nosyslog', '--print-address',
-             f'--address=unix:path={self.folder}/bus'], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        self.address = self.message_bus.stdout.readline().strip()
+        self.message_bus = support.MessageBus(self.folder, name='bus')
+        self.address = self.message_bus.address
         self.environment = dict(os.environ, DBUS_SESSION_BUS_ADDRESS=self.address, LC_ALL='C.UTF-8', HOME=self.folder,
                                 XDG_RUNTIME_DIR=self.folder, XDG_STATE_HOME=self.folder, XDG_CONFIG_HOME=self.folder)
         if settings:
@@ -168,9 +167,7 @@ class Daemon(Headwayd):
         finally:
             if self.connection is not None and not self.connection.is_closed():
                 self.connection.close_sync(None)
-            self.message_bus.kill()
-            self.message_bus.wait()
-            self.message_bus.stdout.close()
+            self.message_bus.stop()
             if self.listener is not None:
                 self.listener.close()
             shutil.rmtree(self.folder)
@@ -333,15 +330,4 @@ class SharedCase(Case):
 
 def missing(*programs, has_packages=False):
     """Says what a machine lacks of what these tests need, else an empty string."""
-    for program, package in programs:
-        if shutil.which(program) is None:
-            return f'no {program}: scripts/install-packages.sh clients (package {package})'
-    if has_packages:
-        version = subprocess.run(['node', '--version'], capture_output=True, text=True, check=True).stdout.strip()
-        if int(version.removeprefix('v').partition('.')[0]) < NODE_MAJOR:
-            return f'node {version} is too old, the published clients want {NODE_MAJOR}'
-        mark = os.path.join(HERE, 'node_modules', '.headway-lock')
-        lock = os.path.join(HERE, 'package-lock.json')
-        if not os.path.exists(mark) or not filecmp.cmp(mark, lock, shallow=False):
-            return 'the published clients are not installed: scripts/install-npm.sh'
-    return ''
+    return support.missing(*(name for name, _ in programs), *['npm packages'] * has_packages)

@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Published clients against a real headwayd, and the programs of docs/clients.md and docs/handlers.md. scripts/install-npm.sh brings the clients;
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
-# Of these programs only some classes run in every check; the suite `long` has the others.
-short_cases = {'chromium': ['Pages'], 'openapi': ['OpenApiTest'], 'docs-web': ['FirstPageTest', 'ExportTest', 'SiteTest'], 'docs-recipes': ['Recipes', 'Triggers'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest'], 'page-jobs': ['JobsTest', 'SourceTest']}
 foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
-    args: [files('test-@0@.py'.format(client)), short_cases.get(client, [])],
+    args: files('test-@0@.py'.format(client)),
     env: test_env,
     depends: [headway_exe, headwayd_exe],
     protocol: 'tap',
@@ -30,12 +28,10 @@ static_library('examples', '../../docs/examples/c-codegen.c', '../../docs/exampl
   build_by_default: false,
 )
 
-long_browser_env = test_env
-long_browser_env.set('HEADWAY_LONG', '1')
-foreach client, cases : {'chromium': ['SlowPages'], 'openapi': ['OddValuesTest'], 'docs-recipes': ['Waybar'], 'docs-web': [], 'page': ['SpeedTest', 'TabTest', 'HistoryTest'], 'page-jobs': ['SizeTest']}
+foreach client : ['chromium', 'docs-recipes', 'docs-web', 'openapi', 'page', 'page-jobs']
   test('client-@0@-long'.format(client), python,
-    args: [files('test-@0@.py'.format(client)), cases],
-    env: long_browser_env,
+    args: files('test-@0@.py'.format(client)),
+    env: long_env,
     depends: [headway_exe, headwayd_exe],
     protocol: 'tap',
     suite: 'long',

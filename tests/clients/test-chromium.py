@@ -8,6 +8,7 @@ import sys
 sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
+from support import long
 
 CONNECTING, CLOSED = 0, 2
 # An EventSource keeps what it hears in `heard`; `until` waits for a condition on it.
@@ -216,6 +217,7 @@ class Pages(TabCase):
         self.assertEqual(daemon.subscribers('b'), 0)
 
 
+@long
 class SlowPages(TabCase):
     """Each reconnection takes Chromium 3 s. test-eventsource.py covers the same cases in every check."""
 
@@ -268,5 +270,5 @@ class SlowPages(TabCase):
 
 if __name__ == '__main__':
     if chromium.find() is None:
-        harness.main('no Chromium: scripts/install-packages.sh clients (package chromium)')
+        harness.main('chromium is missing')
     harness.main('')

@@ -8,6 +8,9 @@ import sys
 
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
+from support import require
+
+require("module:gi")
 from gi.repository import GLib  # noqa: E402
 from shell_case import ROOT, ShellCase, blocks  # noqa: E402
 

@@ -3,17 +3,13 @@
 """The commands of docs/jobs.md, run as they stand there."""
 import pathlib
 import re
-import sys
-import unittest
 
-sys.dont_write_bytecode = True
-import harness  # noqa: E402
-from shell_case import ROOT, ShellCase, blocks  # noqa: E402
+import harness
+from shell_case import ROOT, ShellCase, blocks
+from support import needs
 
 
-@unittest.skipIf(
-    *[harness.missing(("curl", "curl"), ("jq", "jq"), ("notify-send", "libnotify-bin"))] * 2
-)
+@needs("curl", "jq", "notify-send")
 class Jobs(ShellCase):
     def start_recipe(self, text, bus, group):
         """The last command of @text starts the worker of @group."""

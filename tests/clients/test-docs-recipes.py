@@ -10,14 +10,12 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
-import unittest
 
-sys.dont_write_bytecode = True
 import harness
 from shell_case import ShellCase, blocks
+from support import long, needs
 
 JOURNAL_REMOTE = "/lib/systemd/systemd-journal-remote"
 MPV_PLUGIN = "/usr/lib/mpv-mpris/mpris.so"
@@ -155,16 +153,7 @@ class Triggers(RecipeCase):
         self.assertEqual(self.finish(worker), ["session.lock"])
 
 
-@unittest.skipIf(
-    *[
-        harness.missing(
-            ("jq", "jq"),
-            ("notify-send", "libnotify-bin"),
-            (JOURNAL_REMOTE, "systemd-journal-remote"),
-        )
-    ]
-    * 2
-)
+@needs("jq", "notify-send", JOURNAL_REMOTE)
 class Recipes(RecipeCase):
     def start_module(self, name):
         return self.start(waybar_modules()[name]["exec"])
@@ -195,7 +184,7 @@ class Recipes(RecipeCase):
             )
         self.assertEqual(module.wait_lines(3), ["41%", "40%", "0%"])
 
-    @unittest.skipUnless(shutil.which("mpv") and os.path.exists(MPV_PLUGIN), "mpv-mpris is missing")
+    @needs("mpv", MPV_PLUGIN)
     def test_the_track_module_shows_only_what_is_playing(self):
         def play(title):
             """Returns the name of the player, whose suffix depends on the version of mpv-mpris."""
@@ -291,14 +280,8 @@ class Recipes(RecipeCase):
         self.assertEqual(self.run_shell("headway scheduled alarms --json"), "")
 
 
-@unittest.skipIf(
-    *[
-        harness.missing(
-            ("sway", "sway"), ("waybar", "waybar"), ("grim", "grim"), ("jq", "jq"), ("mpv", "mpv")
-        )
-    ]
-    * 2
-)
+@long
+@needs("sway", "waybar", "grim", "jq", "mpv")
 class Waybar(RecipeCase):
     """The recipe's bar is on one screen.
 

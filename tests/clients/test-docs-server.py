@@ -6,14 +6,13 @@ import os
 import pathlib
 import re
 import socket
-import sys
 import tempfile
 import urllib.request
 
-sys.dont_write_bytecode = True
-import chromium  # noqa: E402
-import harness  # noqa: E402
-from browser_case import DOCS, BrowserCase  # noqa: E402
+import chromium
+import harness
+from browser_case import DOCS, BrowserCase
+from support import require
 
 ROOT = pathlib.Path(DOCS).parent
 
@@ -98,6 +97,5 @@ class ServerTest(BrowserCase):
 
 
 if __name__ == "__main__":
-    harness.main(
-        harness.missing((chromium.find() or "chromium", "chromium"), ("promtool", "prometheus"))
-    )
+    require(chromium.find() or "chromium", "promtool")
+    harness.main()

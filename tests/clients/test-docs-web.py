@@ -14,6 +14,7 @@ sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
 from browser_case import DOCS, IS_LONG, BrowserCase  # noqa: E402
+from support import long
 
 AWAY_SECONDS = 30 if IS_LONG else 0
 HANG_SECONDS = 10 if IS_LONG else 1
@@ -77,6 +78,7 @@ class WebCase(BrowserCase):
         self.assert_shows('before', 'closed', 'after')
 
 
+@long(also_small=True)
 class FirstPageTest(WebCase):
     def test_it_waits_for_a_bus_that_nobody_has_made(self):
         self.assertEqual(len(example('python', 'http.server').splitlines()), 5)
@@ -157,6 +159,7 @@ class FirstPageTest(WebCase):
         self.assertIn('"buses":0', self.shell(example('sh', 'totals', page='http-api.md')))
 
 
+@long(also_small=True)
 class ExportTest(WebCase):
     def setUp(self):
         super().setUp()
@@ -197,6 +200,7 @@ class ExportTest(WebCase):
         self.page.wait_text('body', r'^Failed: \w')
 
 
+@long(also_small=True)
 class SiteTest(WebCase):
     def restart_with(self, settings):
         self.write('site.conf', settings)
@@ -232,6 +236,7 @@ class SiteTest(WebCase):
         self.page.wait_text('#rows', 'encrypted')
 
 
+@long
 class ProxyTest(WebCase):
     def setUp(self):
         super().setUp()

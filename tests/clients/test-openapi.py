@@ -13,13 +13,11 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
-import unittest
 import urllib.parse
 
-sys.dont_write_bytecode = True
 import harness
+from support import long, needs
 
 ROOT = os.path.join(harness.HERE, "..", "..")
 MODULES = os.path.join(harness.HERE, "node_modules")
@@ -304,7 +302,7 @@ def variations(method, path):
             yield {**valid, "body": body}, {"schema": schema, "value": body}, is_usual
 
 
-@unittest.skipIf(*[harness.missing(("node", "nodejs"), has_packages=True)] * 2)
+@needs("npm packages")
 class OpenApiTest(harness.Case):
     def setUp(self):
         self.server = self.daemon()
@@ -628,7 +626,8 @@ class OpenApiTest(harness.Case):
             )
 
 
-@unittest.skipIf(*[harness.missing(("node", "nodejs"), has_packages=True)] * 2)
+@long
+@needs("npm packages")
 class OddValuesTest(harness.Case):
     def setUp(self):
         self.server = self.daemon()

@@ -9,16 +9,15 @@ import importlib
 import json
 import os
 import re
-import sys
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-import chromium  # noqa: E402
-import harness  # noqa: E402
-from browser_case import DOCS  # noqa: E402
-from timing import limit  # noqa: E402
-from unittest_tap import diagnose  # noqa: E402
+import chromium
+import harness
+from browser_case import DOCS
+from support import long, require
+from timing import limit
+from unittest_tap import diagnose
 
 test_page = importlib.import_module("test-page")
 
@@ -586,6 +585,7 @@ class JobsTest(JobsCase):
         self.page.wait_text("#job-advice", "headway run --resume")
 
 
+@long
 class SizeTest(JobsCase):
     def test_the_list_of_a_million_jobs_appears_within_a_second(self):
         self.shell(
@@ -621,8 +621,5 @@ class SourceTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    harness.main(
-        harness.missing(
-            (chromium.find() or "chromium", "chromium"), ("node", "nodejs"), has_packages=True
-        )
-    )
+    require(chromium.find() or "chromium", "npm packages")
+    harness.main()

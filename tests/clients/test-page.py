@@ -17,6 +17,7 @@ sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
 from browser_case import DOCS, BrowserCase  # noqa: E402
+from support import long
 from unittest_tap import diagnose  # noqa: E402
 
 PAGE = os.path.join(os.path.dirname(DOCS), 'data', 'page')
@@ -292,6 +293,7 @@ class BoardTest(PageCase):
         self.assertEqual(self.page.text('#rows').count('Events may be missing: the bus was reset'), 1)
 
 
+@long
 class TabTest(PageCase):
     hides_tabs = True
 
@@ -308,6 +310,7 @@ class TabTest(PageCase):
         self.page.wait_text('#rows', r'#44\s+[\d:.]+\s+40 events are missing: the ring buffer was too small\s+[\d:.]+\s+door')
 
 
+@long
 class HistoryTest(PageCase):
     def test_older_events_are_loaded_searched_and_jumped_to(self):
         self.shell('headway create news --storage=durable; headway pub news rare.one \'[12345678901234567890, "]}"]\'')
@@ -341,6 +344,7 @@ class HistoryTest(PageCase):
         self.page.wait_text('#reach', 'No older events')
 
 
+@long
 class SpeedTest(PageCase):
     def test_10000_events_a_second_keep_30_frames_and_flat_memory(self):
         self.open_page()

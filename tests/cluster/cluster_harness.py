@@ -18,6 +18,9 @@ from typing import Any
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../daemon"))
 from daemon_harness import BUS, NAME, NO_RATES, Case, Client, Daemon, MessageBus, Stream, ask, diagnose, main, path_of_bus, read_text, start_thread, wait_until  # noqa: E402, F401
 from servers import PROGRAMS, Servers  # noqa: E402
+from support import require
+
+require(os.path.join(PROGRAMS, "initdb"))
 
 HERE = pathlib.Path(__file__).resolve().parent
 SCRIPT = pathlib.Path(os.environ["HEADWAYD"]).parent / "../cluster/schema.sql"
@@ -47,7 +50,7 @@ class Machine:
         self.case, self.name, self.wrapper, self.flags = case, name, wrapper, flags
         self.folder = os.path.join(case.folder, name)
         os.mkdir(self.folder)
-        self.message_bus = MessageBus(self.folder)
+        self.message_bus = MessageBus(self.folder, "small")
         case.addCleanup(self.message_bus.stop)
         with open(f"{self.folder}/conf", "w", encoding="utf-8") as file:
             file.write(f"[headway]\ncluster-node='{name}'\n{NO_RATES}{settings}")

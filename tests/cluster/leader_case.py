@@ -1,14 +1,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A queue on two machines, and the requests of its workers."""
 import contextlib
-import os
 import subprocess
 
 from cluster_harness import ClusterCase, wait_until
 from servers import PROGRAMS
 
-IS_LONG = "HEADWAY_LONG" in os.environ
-IS_SHORT = "HEADWAY_SHORT" in os.environ
 MIB = 2**20
 DAY_MS = 86_400_000
 COUNTERS = ("waiting", "inFlight", "retrying", "done", "failed", "lost", "cancelled", "lostUnknown")

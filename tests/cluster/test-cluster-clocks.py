@@ -4,17 +4,15 @@
 clock alone.
 """
 import contextlib
-import glob
 import os
 import pathlib
 import re
 import signal
-import sys
 import time
 
-sys.dont_write_bytecode = True
-from cluster_harness import Machine, main, wait_until  # noqa: E402
-from leader_case import JobsCase, count, settle, take  # noqa: E402
+from cluster_harness import Machine, main, wait_until
+from leader_case import JobsCase, count, settle, take
+from support import faketime_library, needs
 
 HALF_HOUR_MS = 1_800_000
 SUSPEND = os.path.join(os.environ["G_TEST_BUILDDIR"], "daemon", "libsuspend.so")
@@ -31,6 +29,7 @@ def get_offset(machine):
         )
 
 
+@needs("libfaketime")
 class ClockTest(JobsCase):
     def set_clock(self, offset):
         pathlib.Path(self.folder, "clock.new").write_text(offset)
@@ -40,7 +39,7 @@ class ClockTest(JobsCase):
         self.set_clock(offset)
         wrapper = [
             "env",
-            f"LD_PRELOAD={glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0]}",
+            f"LD_PRELOAD={faketime_library()}",
             "FAKETIME_NO_CACHE=1",
             f"FAKETIME_TIMESTAMP_FILE={self.folder}/clock",
             "FAKETIME_DONT_FAKE_MONOTONIC=1",
@@ -84,9 +83,8 @@ class ClockTest(JobsCase):
         self.assertAlmostEqual(get_offset(wrong), -3600, delta=5)
         self.assertEqual(get_offset(leader), 0)
 
+    @needs("preloading")
     def test_a_delay_through_a_machine_that_has_just_resumed(self):
-        if not os.path.exists(SUSPEND):
-            self.skipTest("nothing can be preloaded beside a sanitizer")
         self.lead(self.machine("a"))
         seconds = pathlib.Path(self.folder, "suspended")
         wrapper = ["env", f"LD_PRELOAD={SUSPEND}", f"HEADWAY_SUSPENDED={seconds}"]

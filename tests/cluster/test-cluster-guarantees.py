@@ -15,12 +15,10 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
 from cluster_harness import (
     ClusterCase,
     Machine,
@@ -28,10 +26,10 @@ from cluster_harness import (
     enter_own_network,
     main,
     wait_until,
-)  # noqa: E402
-from servers import HOST  # noqa: E402
+)
+from servers import HOST
+from support import IS_LONG, long
 
-IS_LONG = "HEADWAY_LONG" in os.environ
 N_JOBS, N_SCHEDULED = (20_000, 1000) if IS_LONG else (2000, 100)
 BATCH = 10
 LEASE_MS = 3000
@@ -193,6 +191,7 @@ def run(*command):
     subprocess.run(" ".join(map(str, command)), shell=True, check=True)
 
 
+@long(also_small=True)
 class FaultTest(GuaranteeCase):
     def isolate(self, number, name):
         """Without a loopback device of its own, the namespace reaches that of the servers through
@@ -328,6 +327,7 @@ class FaultTest(GuaranteeCase):
         )
 
 
+@long(also_small=True)
 class FenceTest(GuaranteeCase):
     @contextlib.contextmanager
     def two_leaders(self):

@@ -9,25 +9,16 @@ import random
 import re
 import signal
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-from cluster_harness import HERE, main, read_text, wait_until  # noqa: E402
-from leader_case import (
-    IS_LONG,
-    IS_SHORT,
-    MIB,
-    JobsCase,
-    count,
-    settle,
-    take,
-    work_off,
-)  # noqa: E402
-from servers import PROGRAMS  # noqa: E402
+from cluster_harness import HERE, main, read_text, wait_until
+from leader_case import MIB, JobsCase, count, settle, take, work_off
+from servers import PROGRAMS
+from support import IS_LONG, IS_SHORT, long
 
 
+@long(also_small=True)
 class InboxTest(JobsCase):
     def data(self, machine, total):
         wait_until(
@@ -305,6 +296,7 @@ class RowsAreJobsTest(JobsCase):
         a.shell("headway cancel jobs --all; headway wait jobs")
         self.assertEqual((count(a), self.count_rows()), ({"cancelled": 690}, 0))
 
+    @long(also_small=True)
     def test_other_topics_pass_a_flood_in_their_order(self):
         a = self.machine("a").join(whenFull="refuse", keepBytes=2 * MIB)
         a.call("PUT", "/groups/g", {"by": "topic"}, 201)

@@ -19,9 +19,11 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from support import IS_LONG, IS_SANITIZED, long, require
+
+require("module:gi")
 from gi.repository import Gio, GLib
 
-sys.dont_write_bytecode = True
 from cluster_harness import (
     HERE,
     ClusterCase,
@@ -30,9 +32,9 @@ from cluster_harness import (
     main,
     read_text,
     wait_until,
-)  # noqa: E402
-from leader_case import DAY_MS, IS_LONG, MIB, JobsCase, count, settle, take, work_off  # noqa: E402
-from program import Program  # noqa: E402
+)
+from leader_case import DAY_MS, MIB, JobsCase, count, settle, take, work_off
+from program import Program
 
 SLOW_DISK = os.path.join(os.environ["G_TEST_BUILDDIR"], "daemon", "libfailing-disk.so")
 
@@ -275,6 +277,7 @@ class LeaderTest(JobsCase):
         self.assertEqual(answers(), before)
         self.assertLess(max(abs(old - new) for old, new in zip(*starts)), 1000)
 
+    @long(also_small=True)
     def test_jobs_that_share_a_row_survive_their_leader(self):
         machines = list(self.queue())
         for pause in 0, *[10] * IS_LONG:
@@ -437,6 +440,7 @@ class LeaderTest(JobsCase):
         self.assertEqual(b.shell("headway scheduled jobs --cancel-all --owner=token:web"), "2\n")
 
 
+@long(also_small=True)
 class LateRequestTest(JobsCase):
     def test_a_cancellation_spares_the_jobs_that_come_while_the_leader_is_frozen(self):
         a, b = self.queue()
@@ -585,6 +589,7 @@ class LateRequestTest(JobsCase):
             time.sleep(2)
         self.assertEqual(a.call("DELETE", "/scheduled?all=1")["count"], 1)
 
+    @long
     def test_a_cancellation_that_is_older_than_what_the_leader_remembers_changes_nothing(self):
         a, b = self.queue()
         a.post({"delayMs": DAY_MS})
@@ -592,9 +597,6 @@ class LateRequestTest(JobsCase):
             for _ in range(1030):
                 a.post({"delayMs": DAY_MS})
         self.assertEqual(a.call("DELETE", "/scheduled?all=1")["count"], 1031)
-
-    if not IS_LONG:
-        del test_a_cancellation_that_is_older_than_what_the_leader_remembers_changes_nothing
 
     def test_a_request_that_waits_for_a_stalled_database_is_withdrawn(self):
         a, b = self.queue()
@@ -653,6 +655,7 @@ class LateRequestTest(JobsCase):
         self.assertEqual(len(take(b)), 1)
 
 
+@long(also_small=IS_SANITIZED)
 class MoveTest(JobsCase):
     def fill(self, machine, storage="durable"):
         """Returns the running job.
@@ -693,6 +696,7 @@ class MoveTest(JobsCase):
         )
         self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], 1500)
 
+    @long(also_small=True)
     def test_a_takeover_during_the_join_loses_no_held_job(self):
         a = self.machine("a")
         b = Machine(
@@ -832,6 +836,7 @@ class MoveTest(JobsCase):
             )
 
 
+@long(also_small=IS_SANITIZED)
 class BoundsTest(JobsCase):
     def test_an_idle_cluster_asks_little(self):
         machines = [self.machine(name) for name in "ab"]
@@ -1004,6 +1009,7 @@ def start_celery(case, address, secret, *words):
     return program
 
 
+@long(also_small=IS_SANITIZED)
 class CeleryTest(ClusterCase):
     def revoke_on_one_machine_and_work_on_another(
         self, settings="", rights="manage,publish,subscribe", before="", revoker="celery*"
@@ -1066,6 +1072,7 @@ shop.note.apply_async(['wanted'], countdown=0.1)""",
         worker.wait_error("succeeded")
         return "\n".join(worker.err), sorted(read_text(f"{self.folder}/runs").split())
 
+    @long(also_small=True)
     def test_a_revocation_reaches_a_worker_on_another_machine(self):
         self.assertEqual(self.revoke_on_one_machine_and_work_on_another()[1], ["wanted"])
 
@@ -1107,6 +1114,7 @@ shop.note.apply_async(['wanted'], countdown=0.1)""",
         self.assertRegex("\n".join(client.err), '"celery.revoked" is local.*--storage=cluster')
 
 
+@long(also_small=IS_SANITIZED)
 class LoadBalancerTest(ClusterCase):
     def start_machines(self, rights):
         """Returns them, the port of nginx and a token."""
@@ -1196,6 +1204,7 @@ assert shop.app.control.ping(limit=1, timeout=20)""",
         )
         self.assertNotRegex("\n".join(worker.err), "Connection to broker lost|has only")
 
+    @long
     def test_a_worker_carries_on_when_a_machine_is_frozen(self):
         machines, port, secret = self.start_machines("publish,work jobs")
         for machine in machines:
@@ -1219,11 +1228,7 @@ assert shop.app.control.ping(limit=1, timeout=20)""",
         time.sleep(90)
         self.assertGreater(count(machines[1])["done"] - before, 90 / 0.05 / 2)
 
-    if not IS_LONG:
-        del test_a_worker_carries_on_when_a_machine_is_frozen
-
     def test_clients_carry_on_when_a_machine_is_killed(self):
-        sys.path.insert(1, str(HERE / "../../src/clients/python"))
         import headway
 
         machines, port, secret = self.start_machines("publish,work jobs")

@@ -4,13 +4,10 @@
 import json
 import signal
 import socket
-import sys
 
-sys.dont_write_bytecode = True
-from cluster_harness import HERE, ClusterCase, Machine, main, wait_until  # noqa: E402
+from cluster_harness import ClusterCase, Machine, main, wait_until
 
-sys.path.insert(1, str(HERE / "../../src/clients/python"))
-import headway  # noqa: E402
+import headway
 
 RELEASED_QUEUE = {"storage": "durable", "whenFull": "refuse", "keepBytes": 128 << 20}
 

@@ -8,21 +8,17 @@ Environment: HEADWAYD, HEADWAY: the programs.
 from __future__ import annotations
 
 import contextlib
-import os
 import select
-import shutil
 import signal
 import socket
 import ssl
 import subprocess
-import sys
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.dont_write_bytecode = True
 from cluster_harness import (
     SCRIPT,
     ClusterCase,
@@ -30,9 +26,10 @@ from cluster_harness import (
     main,
     start_thread,
     wait_until,
-)  # noqa: E402
-from releases import has_release, running_release  # noqa: E402
-from servers import AS_OWNER, HOST, PROGRAMS, Server, run  # noqa: E402
+)
+from releases import has_release, running_release
+from servers import AS_OWNER, HOST, PROGRAMS, Server, run
+from support import IS_LONG, find_program, long, needs
 
 HERE = Path(__file__).resolve().parent
 OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
@@ -76,6 +73,7 @@ class SetupCase(ClusterCase):
         return process
 
 
+@long
 class OneCopyTest(SetupCase):
     def test_one_server_is_enough_once_the_setting_says_so(self) -> None:
         self.use_standby_names("")
@@ -97,6 +95,7 @@ class OneCopyTest(SetupCase):
             self.assertEqual([a.post({})["lastId"] for _ in range(2)], [1, 2])
 
 
+@long
 class TwoCopiesTest(SetupCase):
     def assert_waits_for_the_standby(self, machine: Machine, release: str = "") -> None:
         """With @release, the test ends the wait of the commit.
@@ -182,6 +181,7 @@ class TwoCopiesTest(SetupCase):
                 self.assertEqual((here.result()["lastId"], int(there.result())), (number, number))
 
 
+@long(also_small=True)
 class LaterStepTest(SetupCase):
     def test_a_later_step_can_add_a_column_to_every_table_of_every_release(self) -> None:
         last = "  UPDATE headway.revision SET"
@@ -206,6 +206,7 @@ class LaterStepTest(SetupCase):
                 )
 
 
+@long
 class UpgradeTest(SetupCase):
     def load_fixture(self, name: str = "schema-5.sql") -> None:
         self.assertEqual(self.run_file(HERE / name).stderr, b"")
@@ -270,7 +271,7 @@ class UpgradeTest(SetupCase):
         ):
             self.assertIn("run schema.sql", a.shell(f"headway {command}", 1), command)
         self.assertEqual(self.run_file(SCRIPT).stderr, b"")
-        if "HEADWAY_LONG" not in os.environ:
+        if not IS_LONG:
             a.stop()
             a.start()
         wait_until(lambda: a.ask("PUT", "/groups/g", {})[0] == 201, "the new schema", 40)
@@ -358,6 +359,7 @@ class UpgradeTest(SetupCase):
             self.assertEqual((a.replay(), b.replay()), (list(range(1, 9)),) * 2)
 
 
+@long
 class ServerListTest(SetupCase):
     def address(self, *ports: int) -> str:
         return f"postgresql://postgres@{','.join(f'{HOST}:{port}' for port in ports)}/postgres"
@@ -401,11 +403,11 @@ class ServerListTest(SetupCase):
         self.assertGreater(times[-1] - times[-2], 0.9)
 
 
+@needs("pgbouncer")
+@long(also_small=True)
 class PoolerTest(SetupCase):
     def pooler(self, mode: str, size: int = 20) -> str:
-        program = shutil.which("pgbouncer", path="/usr/sbin:/usr/bin") or self.skipTest(
-            "PgBouncer is not installed"
-        )
+        program = find_program("pgbouncer")
         port, users, settings = (
             6432 + len(mode) + 20 * size,
             Path(self.servers.folder, "users"),
@@ -480,6 +482,7 @@ class PoolerTest(SetupCase):
             machine.stop()
 
 
+@long(also_small=True)
 class DumpTest(SetupCase):
     def test_rows_from_a_server_with_later_transactions_are_cancelled(self) -> None:
         machine = self.machine("a").join(whenFull="refuse")
@@ -497,6 +500,7 @@ class DumpTest(SetupCase):
         )
 
 
+@long
 class ProxyTest(SetupCase):
     def relay(self, listener: socket.socket, context: ssl.SSLContext) -> None:
         """Ends TLS for each client.
@@ -583,6 +587,7 @@ class ProxyTest(SetupCase):
                 self.assertNotIn("cluster_away", b.daemon.errors())
 
 
+@long
 class DeletionTest(SetupCase):
     def slow_down_deletes(self) -> None:
         """A few hundred rows then take as long as a few hundred thousand."""

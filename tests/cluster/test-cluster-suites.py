@@ -8,15 +8,10 @@ machines. With HEADWAY_LONG in the environment, all the tests run.
 """
 import contextlib
 import importlib.util
-import os
 import pathlib
 import shlex
 import signal
-import sys
 
-sys.dont_write_bytecode = True
-TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path[1:1] = [str(TESTS / name) for name in ("groups", "cli")]
 from cluster_harness import (
     NO_RATES,
     Machine,
@@ -24,9 +19,11 @@ from cluster_harness import (
     main,
     read_text,
     wait_until,
-)  # noqa: E402
+)
+from support import IS_LONG, long
 
-IS_LONG = "HEADWAY_LONG" in os.environ
+TESTS = pathlib.Path(__file__).resolve().parent.parent
+
 
 LEFT_OUT = {
     "they make the local disk fail": "a_failed_commit_says_that_the_outcome_is_unknown an_outcome_that_is_not_stored_is_not_reported "
@@ -167,7 +164,8 @@ def adopt(path, mixin, *names):
             for test in tests.split()
             if hasattr(base, f"test_{test}")
         ]
-        globals()[name] = type(name, (mixin, base), {f"test_{test}": None for test in left_out})
+        adopted = type(name, (mixin, base), {f"test_{test}": None for test in left_out})
+        globals()[name] = long(adopted, also_small=True)
 
 
 adopt("groups/test-states.py", OverHttp, "ListTest", "TrackTest")

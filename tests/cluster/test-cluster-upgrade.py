@@ -5,15 +5,15 @@ With HEADWAY_LONG in the environment, those releases also run beside this one.
 """
 
 import re
-import sys
 
-sys.dont_write_bytecode = True
-from cluster_harness import HERE, SCRIPT, main, wait_until  # noqa: E402
-from leader_case import IS_LONG, JobsCase  # noqa: E402
-from release_case import ReleaseChecks  # noqa: E402
-from releases import has_release, running_release  # noqa: E402
+from cluster_harness import HERE, SCRIPT, main, wait_until
+from leader_case import JobsCase
+from release_case import ReleaseChecks
+from releases import running_release
+from support import long, needs
 
 
+@long(also_small=True)
 class Checks(ReleaseChecks):
     """For a JobsCase with the members `release` and `fixture`."""
 
@@ -95,27 +95,25 @@ class Checks(ReleaseChecks):
         )
         self.assertNotRegex(machine.daemon.errors(), "WARNING|HINT")
 
-    if IS_LONG and has_release("0.5.0"):
-
-        def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
-            with running_release(self.release):
-                old = self.machine("old")
-            self.join(old)
-            self.join(self.machine("new"))
-            self.assert_migrated()
-            self.assert_remaining_jobs("states/groups/late", [13])
-            # It connects to the migrated schema too, and then sends its requests to the new leader.
-            old.stop()
-            wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
-            with running_release(self.release):
-                old.start()
-            self.join(old)
-            self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
-            self.sql("SELECT headway.publish('topics', 't', '1')")
-            wait_until(
-                lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL"
-            )
-            self.assert_migrated()
+    @long
+    @needs("release:0.5.0")
+    def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
+        with running_release(self.release):
+            old = self.machine("old")
+        self.join(old)
+        self.join(self.machine("new"))
+        self.assert_migrated()
+        self.assert_remaining_jobs("states/groups/late", [13])
+        # It connects to the migrated schema too, and then sends its requests to the new leader.
+        old.stop()
+        wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
+        with running_release(self.release):
+            old.start()
+        self.join(old)
+        self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
+        self.sql("SELECT headway.publish('topics', 't', '1')")
+        wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
+        self.assert_migrated()
 
 
 class UpgradeTest(Checks, JobsCase):
@@ -189,18 +187,18 @@ class Upgrade05Test(Upgrade04Test):
         self.assert_priorities_hold()
         self.assert_inbox_has_priorities()
 
-    if IS_LONG and has_release("0.5.0"):
-
-        def test_that_release_leads_again_after_a_new_one(self):
-            new = self.machine("new")
-            self.join(new)
-            self.assert_migrated()
-            new.stop()
-            with running_release(self.release):
-                self.join(self.machine("old"), [*self.buses, "ranked"])
-            self.assert_same_answers()
-            self.assert_priorities_hold()
-            self.assert_inbox_has_priorities()
+    @long
+    @needs("release:0.5.0")
+    def test_that_release_leads_again_after_a_new_one(self):
+        new = self.machine("new")
+        self.join(new)
+        self.assert_migrated()
+        new.stop()
+        with running_release(self.release):
+            self.join(self.machine("old"), [*self.buses, "ranked"])
+        self.assert_same_answers()
+        self.assert_priorities_hold()
+        self.assert_inbox_has_priorities()
 
 
 if __name__ == "__main__":

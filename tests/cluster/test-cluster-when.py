@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Priorities, postponed jobs and calendar events in a cluster, also beside 0.4.0."""
 import signal
-import sys
 import time
-import unittest
 
-sys.dont_write_bytecode = True
-from cluster_harness import HERE, main, wait_until  # noqa: E402
-from leader_case import DAY_MS, JobsCase, settle, take, work_off  # noqa: E402
-from releases import has_release, running_release  # noqa: E402
+from cluster_harness import HERE, main, wait_until
+from leader_case import DAY_MS, JobsCase, settle, take, work_off
+from releases import running_release
+from support import long, needs
 
 YEARLY = {"topic": "t", "data": 1, "key": "k", "cron": "@yearly", "timeZone": "Europe/Berlin"}
 
@@ -121,7 +119,8 @@ class CalendarTest(JobsCase):
         self.assertIn("schema", answer["error"])
 
 
-@unittest.skipUnless(has_release("0.4.0"), "a tarball has no history")
+@long
+@needs("release:0.4.0")
 class ReleaseTest(JobsCase):
     def old_machine(self):
         with running_release("0.4.0"):

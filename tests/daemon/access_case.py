@@ -11,17 +11,13 @@ import os
 import resource
 import socket
 import subprocess
-import sys
 from collections.abc import Iterable, Iterator
 from typing import Any
 
 from daemon_harness import PATIENCE, Case, Client, Daemon, ask, read_text, wait_until
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "dbus"))
-from system_bus import KINDS  # noqa: E402
+from support import IS_LONG, MessageBus
 
 # The suite `long` has the full numbers, and holds headwayd to its times. A loaded machine could not.
-IS_LONG = "HEADWAY_LONG" in os.environ
 SECOND = 1.0 if IS_LONG else PATIENCE
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
@@ -57,14 +53,14 @@ class AccessCase(Case):
     def setUp(self) -> None:
         if os.getuid() != 0:
             self.skipTest("only root can be other users")
-        kind = KINDS[os.environ.get("HEADWAY_MESSAGE_BUS", "dbus-daemon")]
-        if problem := kind.missing():
+        if problem := MessageBus.missing("system", MessageBus.CHOSEN):
             self.skipTest(problem)
         super().setUp()
-        self.message_bus = kind(self.folder)
-        self.addCleanup(self.message_bus.stop)
         os.chmod(self.folder, 0o755)
         self.root = self.client()
+
+    def start_message_bus(self) -> MessageBus:
+        return MessageBus(self.folder, "system", MessageBus.CHOSEN)
 
     def rules(self, *lines: str, settings: str = "") -> str:
         """Returns the path of the settings file."""

@@ -13,15 +13,16 @@ import os
 import shutil
 import signal
 import socket
-import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
+from support import MessageBus, require
+
+require("module:gi", "dbus-daemon")
 import gi
 
 gi.require_version("Gio", "2.0")
@@ -58,16 +59,6 @@ NOBODY_THERE = {
     "org.freedesktop.DBus.Error.NoReply",
 }
 
-CONFIG = """<busconfig>
-<type>session</type>
-<listen>unix:path={socket}</listen>
-<auth>EXTERNAL</auth>
-<policy context="default"><allow user="*"/><allow own="*"/><allow send_destination="*"/><allow receive_sender="*"/>
-<allow send_type="method_call"/><allow send_requested_reply="true"/></policy>
-<limit name="max_connections_per_user">4096</limit>
-</busconfig>
-"""
-
 
 def path_of_bus(name: str) -> str:
     """As sd_bus_path_encode() does it."""
@@ -75,26 +66,6 @@ def path_of_bus(name: str) -> str:
         return c if c.isascii() and (c.isalpha() or c.isdigit() and i > 0) else f"_{ord(c):02x}"
 
     return f"{ROOT}/bus/" + "".join(escaped(i, c) for i, c in enumerate(name))
-
-
-class MessageBus:
-    """A private dbus-daemon, without services to activate."""
-
-    def __init__(self, folder: str):
-        config = os.path.join(folder, "message-bus.conf")
-        with open(config, "w", encoding="utf-8") as file:
-            file.write(CONFIG.format(socket=os.path.join(folder, "message-bus")))
-        self.process = subprocess.Popen(
-            ["dbus-daemon", "--nofork", "--nosyslog", "--print-address", f"--config-file={config}"],
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        assert self.process.stdout is not None
-        self.address = self.process.stdout.readline().strip()
-
-    def stop(self) -> None:
-        self.process.kill()
-        self.process.wait()
-        if self.process.stdout is not None:
-            self.process.stdout.close()
 
 
 class Refused(Exception):
@@ -316,8 +287,11 @@ class Case(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = tempfile.mkdtemp(prefix="headway-daemon-")
         self.addCleanup(shutil.rmtree, self.folder)
-        self.message_bus = MessageBus(self.folder)
+        self.message_bus = self.start_message_bus()
         self.addCleanup(self.message_bus.stop)
+
+    def start_message_bus(self) -> MessageBus:
+        return MessageBus(self.folder, "small")
 
     def start(self, *options: str, **arguments: Any) -> Daemon:
         """Started, maybe not ready."""

@@ -20,6 +20,7 @@ programs = {'daemon-start': test_env, 'daemon-watch': test_env, 'daemon-stream':
   'daemon-page': test_env,
   'daemon-durable': test_env, 'daemon-storage': test_env, 'daemon-access': test_env}
 programs += {'daemon-tokens': test_env, 'daemon-declared': test_env, 'daemon-shares': test_env, 'daemon-group-metrics': test_env}
+programs += {'daemon-upgrade': test_env, 'daemon-wear': test_env}
 # The library of a sanitizer must come first, so that no other one can be preloaded.
 if get_option('b_sanitize') == 'none'
   failing_disk = shared_module('failing-disk', 'disk.c', dependencies: cc.find_library('dl'))
@@ -42,16 +43,6 @@ foreach name, env : programs
   )
 endforeach
 
-test('daemon-upgrade', python,
-  args: [files('test-daemon-upgrade.py'), get_option('b_sanitize') == 'none' ? [] : [
-    'UpgradeTest', 'Upgrade04Test', 'Upgrade05Test', 'Killed05Test']],
-  env: test_env,
-  depends: headwayd_exe,
-  suite: 'integration',
-  protocol: 'tap',
-  timeout: 180,
-)
-
 test('daemon-crash-long', python,
   args: files('test-daemon-crash.py'),
   env: test_env,
@@ -62,11 +53,9 @@ test('daemon-crash-long', python,
 )
 
 if get_option('b_sanitize') == 'none'
-  long_slow_env = test_env
-  long_slow_env.set('HEADWAY_LONG', '1')
   test('daemon-slow-long', python,
     args: files('test-daemon-slow.py'),
-    env: long_slow_env,
+    env: long_env,
     depends: headwayd_exe,
     suite: 'long',
     protocol: 'tap',
@@ -74,40 +63,17 @@ if get_option('b_sanitize') == 'none'
   )
 endif
 
-durable_env = test_env
+durable_env = long_env
 durable_env.set('HEADWAY_CRASHES', '200')
-durable_env.set('HEADWAY_LONG', '1')
-# name: the cases that are larger there
-foreach name, cases : {
-    'daemon-durable': ['DurableTest.test_a_bus_keeps_as_much_as_it_was_told', 'DurableTest.test_a_backup_is_whole_while_others_publish', 'EndsTest'],
-    'daemon-storage': ['ValuesTest', 'RetentionTest', 'ErasingTest'],
-  }
-  test(name + '-long', python,
-    args: [files('test-' + name + '.py'), cases],
-    env: durable_env,
+foreach name : ['durable', 'shares', 'start', 'storage', 'tokens', 'wear']
+  test('daemon-' + name + '-long', python,
+    args: files('test-daemon-' + name + '.py'),
+    env: name == 'durable' ? durable_env : long_env,
     depends: [headwayd_exe, headway_exe],
-    suite: 'long',
     protocol: 'tap',
+    suite: 'long',
     timeout: 3600,
-  )
-endforeach
-
-long_access_env = test_env
-long_access_env.set('HEADWAY_LONG', '1')
-# name: program, the cases that are larger there, whether they judge no time
-foreach name, parts : {
-    'daemon-start': ['daemon-start', ['RaceTest', 'ReplaceTest.test_old_one_that_hangs', 'SettingsTest.test_many_saves_in_place'], true],
-    'daemon-tokens': ['daemon-tokens', ['EndTest'], false],
-    'daemon-shares': ['daemon-shares', ['ShareTest', 'MemoryTest'], false],
-    'daemon-wear': ['daemon-shares', ['WearTest'], true],
-  }
-  test(name + '-long', python,
-    args: [files('test-' + parts[0] + '.py'), parts[1]],
-    env: long_access_env,
-    depends: [headwayd_exe, headway_exe],
-    suite: 'long',
-    protocol: 'tap',
-    kwargs: parts[2] ? {} : alone,
-    timeout: 1800,
+    # These two judge times.
+    kwargs: name in ['shares', 'tokens'] ? alone : {},
   )
 endforeach

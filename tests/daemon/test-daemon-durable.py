@@ -25,6 +25,7 @@ from collections.abc import Callable
 sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, ask, diagnose, main, read_text, start_thread, summary, wait_until)
+from support import long
 
 CRASHES = int(os.environ.get("HEADWAY_CRASHES", "4"))
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -157,6 +158,7 @@ class DurableTest(DurableCase):
         daemon = self.run_daemon()
         self.assertEqual(self.read_all(daemon).count(b"\nid: "), 300)
 
+    @long(also_small=True)
     def test_a_bus_keeps_as_much_as_it_was_told(self) -> None:
         daemon = self.run_daemon()
         client = self.client()
@@ -203,6 +205,7 @@ class DurableTest(DurableCase):
         self.assertRegex(output, r"oldest event 2.*\non the disk  1\d\d.bytes of 953.7.MiB, state ok\nkept for     86400 s")
         self.assertRegex(output, r"\A1\n1\n")
 
+    @long(also_small=True)
     def test_a_backup_is_whole_while_others_publish(self) -> None:
         self.run_daemon()
         client = self.client()
@@ -296,6 +299,7 @@ class Publisher:
             self.test.pause()
 
 
+@long(also_small=True)
 class EndsTest(DurableCase):
     def pause(self) -> None:
         """Publishers in memory would outrun the readers, who share one interpreter."""

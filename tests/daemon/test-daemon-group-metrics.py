@@ -7,18 +7,15 @@ import contextlib
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
-import unittest
+
+from daemon_harness import main, wait_until
+from jobs_case import G, JobsCase
+from limits_case import DAY_MS, QUEUE, event
+from support import needs
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
-sys.path.insert(1, str(HERE.parent / "groups"))
-from daemon_harness import main, wait_until  # noqa: E402
-from jobs_case import G, JobsCase  # noqa: E402
-from limits_case import DAY_MS, QUEUE, event  # noqa: E402
-
 RULES = HERE.parent.parent / "data" / "prometheus" / "alerts.yml"
 
 
@@ -110,7 +107,7 @@ class MetricsTest(JobsCase):
         )
         self.assertEqual(checked.returncode, 0, checked.stdout)
 
-    @unittest.skipUnless(shutil.which("promtool"), "needs the package prometheus")
+    @needs("promtool")
     def test_promtool_accepts_the_metrics_and_the_alert_rules(self):
         self.begin_jobs("a")
         text = self.scrape()

@@ -8,81 +8,19 @@ import collections
 import contextlib
 import itertools
 import json
-import os
-import random
 import select
 import socket
 import sys
-import threading
 import time
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
 sys.dont_write_bytecode = True
-from access_case import IS_LONG, SECOND, AccessCase, as_user, bearer, next_event  # noqa: E402
+from access_case import IS_LONG, as_user, bearer, next_event  # noqa: E402
 from daemon_harness import NO_RATES, PATIENCE, SUBSCRIPTION, BUS, NAME, Client, GLib, Refused, ask, diagnose, main, path_of_bus, read_text, wait_until  # noqa: E402
-from timing import SOAK  # noqa: E402
-
-MIB = 1024 * 1024
-OPEN = "everyone publish,subscribe,manage u*"
-ROUTED = {"mode": GLib.Variant("s", "routed")}
+from shares_case import MIB, OPEN, ROUTED, SharesCase, text_of
+from support import long
 
 
-def text_of(size: int) -> str:
-    return json.dumps("x" * size)
-
-
-class SharesCase(AccessCase):
-    def take_all(self, take: Callable[[int], Any], word: str, setting: str) -> int:
-        """How often @take works before a refusal that names @setting."""
-        for number in range(100_000):
-            try:
-                take(number)
-            except Refused as refused:
-                self.assertEqual((refused.word, setting in refused.message), (word, True), refused)
-                return number
-        self.fail("no limit")
-
-    @contextlib.contextmanager
-    def owner_at_work(self) -> Iterator[Callable[[], bool]]:
-        """The owner publishes over TCP and D-Bus meanwhile. Yields whether his time still runs."""
-        token, client, is_over = self.own_token(), self.client(), threading.Event()
-        end = time.monotonic() + (6 * SOAK if IS_LONG else 0.2)
-        client.create("own")
-
-        def work() -> list[float]:
-            times: list[float] = []
-            while not times or not is_over.is_set() or time.monotonic() < end:
-                began = time.monotonic()
-                self.assertEqual(self.post(token, "own"), 200)
-                client.publish("own")
-                times.append(time.monotonic() - began)
-                time.sleep(0.05)
-            return times
-
-        with ThreadPoolExecutor() as pool:
-            result = pool.submit(work)
-            try:
-                yield lambda: time.monotonic() < end
-            finally:
-                is_over.set()
-        diagnose(f"the owner's slowest of {len(result.result())} rounds took {max(result.result()):.3f} s")
-        self.assertLess(max(result.result()), SECOND)
-
-    def status_bytes(self, key: str) -> int:
-        return int(read_text(f"/proc/{self.daemon.pid}/status").split(f"{key}:")[1].split()[0]) * 1024
-
-    def descriptors(self) -> int:
-        return len(os.listdir(f"/proc/{self.daemon.pid}/fd"))
-
-    def total(self, name: str) -> float:
-        return sum(value for key, value in self.root.metrics().items() if key[0] == name)
-
-    def silent(self) -> socket.socket:
-        return socket.create_connection(self.daemon.tcp_address(), PATIENCE)
-
-
+@long(also_small=True)
 class ShareTest(SharesCase):
     def test_silent_connections_shut_nobody_out(self) -> None:
         self.run_system(settings="" if IS_LONG else "http-max-connections=64\n")
@@ -211,6 +149,7 @@ class ShareTest(SharesCase):
         self.assertEqual([self.post(token, "a"), self.post(self.token("other", "publish a"), "a")], [503, 200])
 
 
+@long(also_small=True)
 class MemoryTest(SharesCase):
     def start_with_a_small_user(self, limit: int) -> None:
         self.limit = limit
@@ -291,72 +230,6 @@ class MemoryTest(SharesCase):
         self.assert_refused("QuotaExceeded", self.large.bus, "u", "SetSnapshot", "(s)", text_of(MIB // 8))
         retain(self.large, "u", 0, "null")
         retain(self.small, "usmall", 0)
-
-
-class WearTest(SharesCase):
-    def visit(self, number: int, token: str) -> Callable[[], None]:
-        """A client of one of four kinds comes. Returns how it goes."""
-        bus = f"b{number % 64}"
-        if number % 16 == 0:
-            client = Client(self.message_bus.address)
-            client.subscribe(bus)
-            client.bus(bus, "RegisterHandler", "(asoa{sv})", ["none"], "/handler", {})
-            client.publish(bus)
-            return client.leave
-        if number % 4 == 1:
-            return self.silent().close
-        connection = self.daemon.http() if number % 2 else self.tcp()
-        ticket = ask(connection, "POST", "/tickets", {"bus": bus, "origin": "http://page"}, **bearer(token))[1]["ticket"]
-        connection.request("GET", f"/bus/{bus}/events?ticket={ticket}", headers={"Origin": "http://page"})
-        self.assertNotIn("Retry-After", connection.getresponse().headers)
-        return connection.close
-
-    def test_clients_that_come_and_go_leave_nothing_behind(self) -> None:
-        self.run_system(settings="ring-size=4\nmax-subscribers=256\nhttp-max-connections=4096\n")
-        token, present = self.token("t", "subscribe *"), 2000 if IS_LONG else 32
-        for number in range(64):
-            self.root.create(f"b{number}")
-
-        def count() -> list[float]:
-            return [self.descriptors(), *(self.total(f"headway_{name}") for name in ("connections", "subscriptions", "handlers", "buses"))]
-
-        before, resident = count(), []
-        # The first minute brings the allocator to its working size.
-        for seconds in (60, 60 * SOAK) if IS_LONG else (0.2,):
-            end, clients = time.monotonic() + seconds, collections.deque()
-            for number in itertools.takewhile(lambda number: number < present or time.monotonic() < end, itertools.count()):  # noqa: B023
-                clients.append(self.visit(number, token))
-                if len(clients) > present:
-                    clients.popleft()()
-                    time.sleep(0.01)
-            for leave in clients:
-                leave()
-            wait_until(lambda: all(now <= then for now, then in zip(count(), before)), "the counts of the beginning")
-            resident.append(self.status_bytes("VmRSS"))
-            diagnose(f"{number} clients in {seconds} s: {resident[-1]} bytes resident; descriptors and objects {before}, now {count()}")
-        self.assertLess(resident[-1], resident[0] * 1.05)
-
-    def test_broken_requests_leave_no_critical(self) -> None:
-        self.run_system()
-        token = self.token("t", "publish,subscribe a")
-        ticket = self.root.manager("CreateTicket", "(sasss)", "a", ["b"], "http://page", "")[0]
-        host = "Host: %s:%d\r\nRange: bytes=0-1\r\n" % self.daemon.tcp_address()
-        requests = [f"GET /bus/a/events?ticket={ticket}&topic=b HTTP/1.1\r\n{host}Origin: http://page\r\nLast-Event-ID: 1\r\n\r\n"]
-        for path, body in (("/tickets", '{"bus":"a","topics":["b"],"origin":"http://page","expires":"1h"}'), ("/bus/a/events", '{"topic":"b","data":1}')):
-            requests.append(f"POST {path} HTTP/1.1\r\n{host}Authorization: Bearer {token}\r\nContent-Type: application/json; charset=\"utf-8\"\r\n"
-                            f"Expect: 100-continue\r\nContent-Length: {len(body)}\r\n\r\n{body}")
-        dice = random.Random(15)
-        for _ in range(10_000 if IS_LONG else 1000):
-            request = bytearray(dice.choice(requests).encode())
-            for _ in range(dice.randint(1, 3)):
-                at = dice.randrange(len(request))
-                request[at:at + dice.choice((0, 1, 1, 1, 9))] = [dice.choice(b'\0\r\n :;,.%/*="[]\\\xff\xc3a0')]
-            with self.silent() as peer, contextlib.suppress(OSError):
-                peer.sendall(request)
-                peer.shutdown(socket.SHUT_WR)
-                peer.recv(1)
-        self.assertEqual(self.post(token, "a"), 200)
-        self.assertNotRegex(self.daemon.errors(), "CRITICAL|WARNING|hw_|hwt_")
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ import time
 
 sys.dont_write_bytecode = True
 from daemon_harness import NO_RATES, Case, Daemon, GLib, Stream, ask, main, start_thread, wait_until  # noqa: E402
+from support import long
 
 MIB = 1024 * 1024
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -70,6 +71,7 @@ class Slow:
                 time.sleep(0.001)
 
 
+@long(also_small=True)
 class SlowCase(Case):
     def publish(self, daemon: Daemon) -> None:
         connection = daemon.http()

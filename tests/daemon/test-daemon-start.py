@@ -30,6 +30,7 @@ sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     BUS, HEADWAYD, MANAGER, NAME, NOBODY_THERE, ROOT, Case, Client, Daemon, GLib, MessageBus, Refused, Stream, UnixConnection, ask, main, path_of_bus, read_text,
     start_thread, wait_until)
+from support import long
 from timing import limit, stretched  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -634,6 +635,7 @@ class StopTest(Case):
         self.assertNotIn("WARNING", daemon.errors())
 
 
+@long(also_small=True)
 class RaceTest(Case):
     """Callers in a tight loop while headwayd comes and goes."""
 
@@ -833,20 +835,20 @@ class ReplaceTest(Case):
         owners = {os.stat(os.path.join(folder, name)).st_uid for folder, _, names in os.walk(f"{self.folder}/state") for name in names}
         self.assertEqual(owners, {nobody.pw_uid})
 
-    if IS_LONG:
-        def test_old_one_that_hangs(self) -> None:
-            """It is waited for, 13 s long, and then the new one says why it leaves."""
-            old = self.run_daemon()
-            client = self.client()
-            client.create("b")
-            old.kill(signal.SIGSTOP)
-            try:
-                started = time.monotonic()
-                self.assert_fails(self.start("--replace", log="log2"), 1, f"{self.folder}/state")
-                self.assertGreater(time.monotonic() - started, 12)
-            finally:
-                old.kill(signal.SIGCONT)
-            self.assertEqual(old.wait(), 0)
+    @long
+    def test_old_one_that_hangs(self) -> None:
+        """It is waited for, 13 s long, and then the new one says why it leaves."""
+        old = self.run_daemon()
+        client = self.client()
+        client.create("b")
+        old.kill(signal.SIGSTOP)
+        try:
+            started = time.monotonic()
+            self.assert_fails(self.start("--replace", log="log2"), 1, f"{self.folder}/state")
+            self.assertGreater(time.monotonic() - started, 12)
+        finally:
+            old.kill(signal.SIGCONT)
+        self.assertEqual(old.wait(), 0)
 
 
 class IdleTest(Case):
@@ -972,6 +974,7 @@ class SettingsTest(Case):
         self.config("http-addresses=['127.0.0.1:0']\n")
         wait_until(lambda: "http-addresses=['127.0.0.1:0'] (takes effect after a restart)" in daemon.errors(), "the hint")
 
+    @long(also_small=True)
     def test_many_saves_in_place(self) -> None:
         """Not one of them applies halves, though each is written in three steps."""
         texts = [f"[headway]\nmax-buses={n}\n# A long comment\nring-size={n}\nheartbeat-ms={n}\n" for n in (11, 22)]

@@ -25,6 +25,7 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 from daemon_harness import NO_RATES, Case, Client, GLib, ask, diagnose, main, read_text, start_thread, wait_until  # noqa: E402
+from support import long
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 MIB = 1 << 20
@@ -119,6 +120,7 @@ def value(topic: str, data: Any) -> dict[str, Any]:
     return {"topic": topic, "data": data, "retain": True}
 
 
+@long(also_small=True)
 class ValuesTest(StorageCase):
     def check_restart(self, storage: str) -> None:
         self.begin(storage=storage, ringSize=1)
@@ -273,6 +275,7 @@ class KeysTest(StorageCase):
         self.assertGreater(min(self.publish(range(3, 5))), 3)
 
 
+@long(also_small=True)
 class RetentionTest(StorageCase):
     def test_events_expire_in_every_storage_and_values_stay(self) -> None:
         self.begin(storage="durable", keepSeconds=2)
@@ -367,6 +370,7 @@ class RetentionTest(StorageCase):
             self.assertEqual([name for name, in file.execute("SELECT name FROM records")], ["closed/b", "floor", "head/serial"])
 
 
+@long(also_small=True)
 class ErasingTest(StorageCase):
     def fill(self) -> None:
         """Rows of three buses share pages, so that deleting some of them moves the others."""

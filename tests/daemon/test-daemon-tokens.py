@@ -19,6 +19,7 @@ from typing import Any
 sys.dont_write_bytecode = True
 from access_case import IS_LONG, SECOND, AccessCase, bearer, next_event  # noqa: E402
 from daemon_harness import PATIENCE, GLib, ask, diagnose, main, wait_until  # noqa: E402
+from support import long
 
 PAGE = "https://page.example"
 
@@ -290,6 +291,7 @@ class TicketTest(AccessCase):
             self.assert_closed(stream, "expired")
 
 
+@long(also_small=True)
 class EndTest(AccessCase):
     STREAMS = 1000 if IS_LONG else 50
     SETTINGS = "max-subscribers=4096\nhttp-max-connections=4096\n"

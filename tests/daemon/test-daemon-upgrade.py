@@ -2,15 +2,13 @@
 """The state directories of 0.3.0 and later open whole, and their jobs and timers go on."""
 
 import datetime
-import glob
 import gzip
 import pathlib
 import shutil
-import sys
 
-sys.dont_write_bytecode = True
-from daemon_harness import Case, main, wait_until  # noqa: E402
-from release_case import ReleaseChecks  # noqa: E402
+from daemon_harness import Case, main, wait_until
+from release_case import ReleaseChecks
+from support import faketime_library, needs
 
 STATES = pathlib.Path(__file__).parent / "state"
 
@@ -97,12 +95,13 @@ class UpgradeTest(FixtureCase):
         self.assertEqual([each["event"]["topic"] for each in own], ["of-token"])
 
 
+@needs("libfaketime")
 class ClockTest(FixtureCase):
     def setUp(self):
         super().setUp()
         self.daemon = self.run_daemon(
             env={
-                "LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+                "LD_PRELOAD": faketime_library(),
                 "TZ": "UTC",
                 "FAKETIME": "@2100-01-02 12:00:00",
                 "FAKETIME_DONT_FAKE_MONOTONIC": "1",

@@ -6,6 +6,9 @@ from __future__ import annotations
 import threading
 from typing import Any
 
+from support import require
+
+require("module:gi")
 from gi.repository import Gio, GLib
 
 STANDARD = "org.freedesktop.DBus."

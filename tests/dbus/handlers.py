@@ -4,6 +4,9 @@ import atexit
 import subprocess
 import sys
 
+from support import require
+
+require("module:gi")
 from gi.repository import Gio, GLib
 
 from harness import DEADLINE, NAME, wait_until

@@ -10,17 +10,15 @@ import sys
 import tempfile
 import time
 import traceback
+import unittest
 
-try:
-    import gi
-    gi.require_version('Gio', '2.0')
-    from gi.repository import Gio, GLib
-except ImportError:
-    print('1..0 # SKIP python3-gi is missing')
-    sys.exit(77)
+from support import IS_LONG, IS_SHORT, MessageBus, require  # noqa: F401
+from support.sizes import is_selected
 
-# For timing.py.
-sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+require('module:gi', 'dbus-daemon')
+import gi
+gi.require_version('Gio', '2.0')
+from gi.repository import Gio, GLib
 
 NAME = 'org.headway.Headway1'
 ROOT = '/org/headway/Headway1'
@@ -31,26 +29,6 @@ PROPERTIES = 'org.freedesktop.DBus.Properties'
 OBJECT_MANAGER = 'org.freedesktop.DBus.ObjectManager'
 MAX_ID = 2 ** 53 - 1
 DEADLINE = 90  # seconds; the only timeout of a test
-IS_LONG = 'HEADWAY_LONG' in os.environ  # full sizes and real waits
-IS_SHORT = 'HEADWAY_SHORT' in os.environ
-
-CONFIG = '''<busconfig>
-<listen>unix:path={socket}</listen>
-<auth>EXTERNAL</auth>
-<policy context="default">
-<allow user="*"/><allow own="*"/><allow send_destination="*"/><allow receive_sender="*"/>
-<allow send_type="method_call"/><allow send_requested_reply="true"/>
-</policy>
-<limit name="max_incoming_bytes">1000000000</limit>
-<limit name="max_outgoing_bytes">1000000000</limit>
-<limit name="max_message_size">1000000000</limit>
-<limit name="max_connections_per_user">100000</limit>
-<limit name="max_completed_connections">100000</limit>
-<limit name="max_replies_per_connection">50000</limit>
-<limit name="max_match_rules_per_connection">50000</limit>
-{policy}
-</busconfig>
-'''
 
 
 class Refused(Exception):
@@ -265,24 +243,16 @@ def variants(options):
 class Server:
     """The test server on a message bus of its own."""
 
-    def __init__(self, *arguments, policy='', is_stock=False, message_bus=None):
+    def __init__(self, *arguments, policy='', is_stock=False, system_bus=None):
         """@policy: more of the message bus's rules, or other limits; @is_stock: those of a session as they are delivered;
-        @message_bus: a class of system_bus.py instead."""
+        @system_bus: the program of a system bus instead."""
         self.folder = tempfile.mkdtemp(prefix='headway-dbus-')
         os.chmod(self.folder, 0o755)
-        path = os.path.join(self.folder, 'bus')
-        config = os.path.join(self.folder, 'bus.conf')
-        with open(config, 'w', encoding='utf-8') as file:
-            file.write(CONFIG.format(socket=path, policy=policy))
-        # As root it complains about a limit that it cannot raise, on a standard error that it would keep open.
-        rules = ['--session', '--address=unix:path=' + path] if is_stock else ['--config-file=' + config]
-        if message_bus is None:
-            self.daemon = subprocess.Popen(['dbus-daemon', '--nofork', '--print-address=1', *rules],
-                                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-            self.socket, self.address = path, self.daemon.stdout.readline().strip()
+        if system_bus is None:
+            started = MessageBus(self.folder, 'stock' if is_stock else 'session', rules=policy, name='bus')
         else:
-            started = message_bus(self.folder)
-            self.daemon, self.socket, self.address = started.process, started.socket, started.address
+            started = MessageBus(self.folder, 'system', system_bus)
+        self.daemon, self.socket, self.address = started.process, started.socket, started.address
         self.is_stopped = False
         atexit.register(self.stop)
         self.environment = dict(os.environ, DBUS_SESSION_BUS_ADDRESS=self.address, XDG_RUNTIME_DIR=self.folder)
@@ -325,12 +295,10 @@ class Suite:
         self.tests = []
 
     def test(self, function):
-        self.tests.append(function)
+        """The suite `long` repeats all tests at their full size, and adds those with @long."""
+        if is_selected(function, default=True):
+            self.tests.append(function)
         return function
-
-    def long_test(self, function):
-        """For a test that has to wait in real time."""
-        return self.test(function) if IS_LONG else function
 
     def main(self):
         if 'HEADWAY_CASE' in os.environ:
@@ -348,6 +316,8 @@ class Suite:
             try:
                 problem = test(server, f'bus{number}')
                 verdict = 'ok'
+            except unittest.SkipTest as reason:
+                problem, verdict = str(reason), 'ok'
             except Exception:  # pylint: disable=broad-except
                 problem = traceback.format_exc()
                 verdict = 'not ok'

@@ -16,7 +16,7 @@ import tempfile
 from collections.abc import Callable
 
 from harness import DEADLINE, NAME, ROOT, Gio, GLib, Suite, refused_from, same
-from system_bus import KINDS
+from support import MessageBus
 
 suite = Suite()
 
@@ -77,15 +77,15 @@ def by_library(address: str) -> str:
     return done.stdout
 
 
-def check(kind: type, publish: Callable[[str], str], is_installed: bool, *_: object) -> str | None:
-    if problem := kind.missing():
+def check(title: str, publish: Callable[[str], str], is_installed: bool, *_: object) -> str | None:
+    if problem := MessageBus.missing("system", title):
         return problem
     with tempfile.TemporaryDirectory(prefix="headway-dbus-") as folder:
         services = pathlib.Path(folder, "system-services")
         services.mkdir()
         if is_installed:
             (services / f"{NAME}.service").write_text(SERVICE)
-        message_bus = kind(folder)
+        message_bus = MessageBus(folder, "system", title)
         try:
             reason, said = ask_for_the_reason(message_bus.address), publish(message_bus.address)
         finally:
@@ -99,13 +99,13 @@ def check(kind: type, publish: Callable[[str], str], is_installed: bool, *_: obj
 # A build with sanitizers has no bindings, because Python cannot load such a library.
 CLIENTS = (by_command, by_library) if "LIBRARY_DIR" in os.environ else (by_command,)
 
-for title, message_bus_kind in KINDS.items():
+for title in MessageBus.PROGRAMS:
     for client in CLIENTS:
         for what, has_service in ("a_failed_activation_keeps_the_reason", True), (
             "a_missing_service_is_no_failed_activation",
             False,
         ):
-            case = functools.partial(check, message_bus_kind, client, has_service)
+            case = functools.partial(check, title, client, has_service)
             case.__name__ = f"{what}_{client.__name__}_under_{title}"
             suite.test(case)
 

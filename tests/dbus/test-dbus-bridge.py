@@ -6,39 +6,27 @@ misbehave.
 
 from __future__ import annotations
 
-import importlib.util
 import json
 import os
 import pathlib
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import sys
 import time
 import types
-import unittest
 from typing import Any
 
-sys.dont_write_bytecode = True
+from daemon_harness import PATIENCE, Case, Client, GLib, Refused, main, wait_until
+from bridged_service import STANDARD, Service
+from raw import MIB, Raw, is_sanitized, memory
+from support import IS_LONG, MessageBus, long, needs
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "daemon"))
-from daemon_harness import (
-    PATIENCE,
-    Case,
-    Client,
-    GLib,
-    MessageBus,
-    Refused,
-    main,
-    wait_until,
-)  # noqa: E402
-from bridged_service import STANDARD, Service  # noqa: E402
-from raw import MIB, Raw, is_sanitized, memory  # noqa: E402
 
 # Only the suite `long` holds the bridge to its second, which a loaded machine could not.
-SECOND = 1.0 if "HEADWAY_LONG" in os.environ else PATIENCE
+SECOND = 1.0 if IS_LONG else PATIENCE
 V = GLib.Variant
 MOCK = "org.freedesktop.DBus.Mock"
 UPOWER, LOGIND, NETWORK = (
@@ -48,9 +36,6 @@ DISPLAY = "/org/freedesktop/UPower/devices/DisplayDevice"
 MPRIS, PLAYER = "/org/mpris/MediaPlayer2", "org.mpris.MediaPlayer2.Player"
 THING = "org.example.Thing"
 MPV_PLUGIN = "/usr/lib/mpv-mpris/mpris.so"
-needs_mocks = unittest.skipUnless(
-    importlib.util.find_spec("dbusmock"), "python3-dbusmock is missing"
-)
 
 
 class BridgeCase(Case):
@@ -133,6 +118,7 @@ class BridgeCase(Case):
         self.assertEqual(seen, wanted, self.log.read_text())
 
 
+@long(also_small=True)
 class DesktopTest(BridgeCase):
     def mock(self, template: str, name: str) -> subprocess.Popen[bytes]:
         process = self.spawn(sys.executable, "-m", "dbusmock", "--system", "--template", template)
@@ -174,7 +160,7 @@ class DesktopTest(BridgeCase):
             1,
         )
 
-    @needs_mocks
+    @needs("module:dbusmock")
     def test_power_follows_upower_through_restarts_of_both_sides(self) -> None:
         self.start_bridge()
         upower = self.mock("upower", UPOWER)
@@ -211,7 +197,7 @@ class DesktopTest(BridgeCase):
         self.expect(self.values, {"power.source": "ac"})
         self.assertEqual(self.log.read_text(), "")
 
-    @needs_mocks
+    @needs("module:dbusmock")
     def test_lock_sleep_and_network(self) -> None:
         self.mock("logind", LOGIND)
         self.mock("networkmanager", NETWORK)
@@ -265,7 +251,7 @@ class DesktopTest(BridgeCase):
             emit(member, "so", V("s", "c3"), V("o", later))
             self.expect(lambda: self.values()["session.locked"], is_locked)
 
-    @unittest.skipUnless(shutil.which("mpv") and os.path.exists(MPV_PLUGIN), "mpv-mpris is missing")
+    @needs("mpv", MPV_PLUGIN)
     def test_a_real_player(self) -> None:
         self.start_bridge()
         # If mpv-mpris needs more than 100 ms to connect, it emits a signal without a connection.
@@ -417,7 +403,7 @@ class DesktopTest(BridgeCase):
         self.expect(lambda: sorted(self.events()[2:]), [("media.p", None), ("playback", None)])
         self.assertIn("system bus", self.log.read_text())
 
-    @needs_mocks
+    @needs("module:dbusmock")
     def test_the_command_of_the_page(self) -> None:
         page = (HERE.parents[1] / "docs" / "bridge.md").read_text("utf-8")
         self.bus, *words = shlex.split(re.search(r"(?m)^headway bridge (.*)", page)[1])
@@ -437,6 +423,7 @@ class DesktopTest(BridgeCase):
         self.expect(lambda: "UPower.mouse.Device" in self.values(), False)
 
 
+@long(also_small=True)
 class LockTest(BridgeCase):
     ROOT, SESSION = "/org/freedesktop/login1", LOGIND + ".Session"
 
@@ -564,6 +551,7 @@ class LockTest(BridgeCase):
             self.expect_events(*["lock", "unlock"] * (number + 1))
 
 
+@long(also_small=True)
 class AnyServiceTest(BridgeCase):
     def test_every_type_becomes_plain_json(self) -> None:
         cases = {

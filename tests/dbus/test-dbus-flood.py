@@ -8,6 +8,7 @@ import time
 from harness import (BUS, IS_LONG, IS_SHORT, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Gio, GLib, Server, Suite, ids,
                      same, settle, wait_until)
 from raw import MIB, Raw, is_sanitized, memory
+from support import long
 from timing import IS_TIMED, limit
 
 suite = Suite()
@@ -116,7 +117,8 @@ def who_reads_one_by_one_needs_no_main_loop(server, name):
     same(own.stop(), 0)
 
 
-@suite.long_test
+@suite.test
+@long
 def what_waits_too_long_is_refused(server, name):
     own = Server(policy=NO_STATS)
     bus = own.client().bus(name)

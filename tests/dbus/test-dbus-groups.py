@@ -8,16 +8,12 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import textwrap
 import time
 import types
 from typing import Any
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "daemon"))
-from access_case import AccessCase  # noqa: E402
+from access_case import AccessCase
 from daemon_harness import (
     BUS,
     MANAGER,
@@ -30,9 +26,10 @@ from daemon_harness import (
     main,
     path_of_bus,
     wait_until,
-)  # noqa: E402
-from raw import Raw  # noqa: E402
+)
+from raw import Raw
 
+HERE = pathlib.Path(__file__).resolve().parent
 GROUP = NAME + ".Group"
 PROPERTIES = "org.freedesktop.DBus.Properties"
 TYPES = {bool: "b", int: "u", str: "s", list: "as"}

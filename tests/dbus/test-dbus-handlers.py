@@ -4,6 +4,9 @@
 import json
 import signal
 
+from support import require
+
+require("module:gi")
 from gi.repository import GLib
 
 from handlers import REGISTRATION, Handler, Program, verdict

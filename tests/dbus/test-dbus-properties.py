@@ -7,13 +7,9 @@ Against a real headwayd.
 
 from __future__ import annotations
 
-import pathlib
-import sys
 from xml.etree import ElementTree
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "daemon"))
-from daemon_harness import BUS, Case, GLib, main, path_of_bus  # noqa: E402
+from daemon_harness import BUS, Case, GLib, main, path_of_bus
 
 CHANGES = {
     "RingSize": ("ring-size", "u", 5),

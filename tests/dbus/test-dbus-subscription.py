@@ -6,6 +6,7 @@ import time
 
 from harness import (MAX_ID, PROPERTIES, ROOT, SUBSCRIPTION, UNKNOWN_POSITION, GLib, Server, Suite, complete, evict,
                      expect, gap, ids, over, resync, same, short, wait_until, warn)
+from support import long
 from timing import limit
 
 suite = Suite()
@@ -217,7 +218,8 @@ def receive_times_out_empty(server, name):
     assert 0.1 <= elapsed < limit(5, guard=19), elapsed
 
 
-@suite.long_test
+@suite.test
+@long
 def receive_waits_at_most_20_seconds(server, name):
     bus = server.client().bus(name)
     before = time.monotonic()

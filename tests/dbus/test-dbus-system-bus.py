@@ -29,7 +29,7 @@ from harness import (
     wait_until,
 )
 from raw import DRIVER, MIB, Raw
-from system_bus import KINDS
+from support import MessageBus, long, missing
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
@@ -42,14 +42,14 @@ HANDLER = Gio.DBusNodeInfo.new_for_xml(
 ).interfaces[0]
 
 
-def on(*titles, is_long=False):
+def on(*titles):
     """Registers a test once for each of these message buses."""
 
-    def run(test, kind, server, name):
-        if problem := kind.missing() or (os.getuid() != 0 and "only root can be other users"):
+    def run(test, title, server, name):
+        if problem := MessageBus.missing("system", title) or missing("root"):
             return problem
         own = Server(
-            "--system", "--rule=everyone publish,subscribe *", "--max-buses=20000", message_bus=kind
+            "--system", "--rule=everyone publish,subscribe *", "--max-buses=20000", system_bus=title
         )
         try:
             test(own, own.client().bus(name))
@@ -63,14 +63,14 @@ def on(*titles, is_long=False):
 
     def register(test):
         for title in titles:
-            case = functools.partial(run, test, KINDS[title])
+            case = functools.wraps(test)(functools.partial(run, test, title))
             case.__name__ = f"{test.__name__}_under_{title}"
-            (suite.long_test if is_long else suite.test)(case)
+            suite.test(case)
 
     return register
 
 
-on_both = on(*KINDS)
+on_both = on(*MessageBus.PROGRAMS)
 
 
 @contextlib.contextmanager
@@ -275,7 +275,8 @@ def small_events_count_with_their_size_on_the_wire(server, bus):
     stalled.leave()
 
 
-@on("dbus-daemon", is_long=True)
+@on("dbus-daemon")
+@long
 def small_unread_replies_of_many_users_hold_up_no_reader(server, bus):
     bus.publish(data=PAYLOAD)
     small = bus.client.bus("small")
@@ -316,7 +317,8 @@ def create_buses(client, numbers):
         client.bus(f"{number}".rjust(255, "-"))
 
 
-@on(*KINDS, is_long=True)
+@on(*MessageBus.PROGRAMS)
+@long
 def unread_listings_hold_up_nobody(server, bus):
     create_buses(bus.client, range(800))
     stalled = [raw_of(server, 1) for _ in range(200)]
@@ -339,7 +341,8 @@ def unread_listings_hold_up_nobody(server, bus):
     same(len(neighbor.call(ROOT, OBJECT_MANAGER, "GetManagedObjects")[0]), 801)
 
 
-@on("dbus-daemon", is_long=True)
+@on("dbus-daemon")
+@long
 def a_reply_is_at_most_20_mib(server, bus):
     """The message bus would disconnect headwayd for a message of 32 MiB."""
 

@@ -5,14 +5,10 @@
 from __future__ import annotations
 
 import json
-import pathlib
 import socket
-import sys
 import time
 from typing import Any
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "daemon"))
 from daemon_harness import (
     BUS,
     NAME,
@@ -23,7 +19,7 @@ from daemon_harness import (
     main,
     path_of_bus,
     wait_until,
-)  # noqa: E402
+)
 
 HOUR_MS = 3600 * 1000
 

@@ -1,38 +1,40 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# name: arguments
-foreach name, arguments : {
-    'faults-dbus-daemon': [files('test-faults.py'), 'FaultCase.test_dbus_daemon'],
-    'faults-dbus-broker': [files('test-faults.py'), 'FaultCase.test_dbus_broker'],
-    'faults-publishers': files('test-faults-publishers.py'),
-  }
-  test(name, python,
-    args: arguments,
-    env: test_env,
-    depends: headwayd_exe,
-    suite: name == 'faults-dbus-broker' ? ['integration', 'long'] : 'integration',
-    protocol: 'tap',
+foreach program : ['dbus-daemon', 'dbus-broker']
+  faults_env = test_env
+  faults_env.set('HEADWAY_MESSAGE_BUS', program)
+  faults = {'args': files('test-faults.py'), 'depends': headwayd_exe, 'protocol': 'tap'}
+  test('faults-' + program, python,
+    env: faults_env,
+    suite: program == 'dbus-broker' ? ['integration', 'long'] : 'integration',
     timeout: 240,
+    kwargs: faults,
   )
+
+  # It judges how long a ping takes: nothing else runs beside it.
+  long_faults_env = faults_env
+  long_faults_env.set('HEADWAY_LONG', '1')
+  test('faults-' + program + '-long', python, env: long_faults_env, suite: 'long', timeout: 900, kwargs: faults + alone)
+
+  timed_faults_env = faults_env
+  timed_faults_env.set('HEADWAY_TIMING', '1')
+  if get_option('b_sanitize') == 'none'
+    benchmark('timing-faults-' + program, python, env: timed_faults_env, suite: 'timing', timeout: 300, kwargs: faults)
+  endif
 endforeach
 
-long_faults_env = test_env
-long_faults_env.set('HEADWAY_FAULTS', 'long')
-
-# It judges how long a ping takes: nothing else runs beside it.
-test('faults-long', python,
-  args: files('test-faults.py'),
-  env: long_faults_env,
+test('faults-publishers', python,
+  args: files('test-faults-publishers.py'),
+  env: test_env,
   depends: headwayd_exe,
-  suite: 'long',
+  suite: 'integration',
   protocol: 'tap',
-  kwargs: alone,
-  timeout: 1800,
+  timeout: 240,
 )
 
 # The tests of the system instance run under dbus-daemon in tests/daemon, and here under dbus-broker.
 broker_env = test_env
 broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
-foreach name, suite : { 'daemon-access': 'integration', 'daemon-tokens': 'long', 'daemon-shares': 'long' }
+foreach name, suite : { 'daemon-access': 'integration', 'daemon-tokens': 'long', 'daemon-shares': 'long', 'daemon-wear': 'long' }
   test(name + '-dbus-broker', python,
     args: files('..' / 'daemon' / 'test-' + name + '.py'),
     env: broker_env,

@@ -6,7 +6,7 @@ For each way to read, subscribers of all three modes are stopped (SIGSTOP), and 
 are well get everything in order, headwayd keeps what the subscriptions may hold and no more, nobody is disconnected, pings do
 not wait. Once they go on, the stopped ones have every event, or are told how many they lost.
 
-Environment: HEADWAYD: the program. HEADWAY_FAULTS: `short` or `long`, which judges rates and times as on a quiet machine;
+Environment: HEADWAYD: the program. HEADWAY_MESSAGE_BUS: its message bus. HEADWAY_LONG judges rates and times as on a quiet machine;
 HEADWAY_FAULTS_SECONDS replaces its 20 s, or 60 s with HEADWAY_SOAK.
 """
 
@@ -30,10 +30,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "daemon"))
 from daemon_harness import BUS, NAME, PATIENCE, Case, Client, Daemon, Gio, GLib, diagnose, main, path_of_bus, start_thread, wait_until  # noqa: E402
 
-from message_broker import Broker, StockDaemon  # noqa: E402
+from support import IS_LONG, MessageBus, long, needs
 from timing import IS_TIMED, SOAK  # noqa: E402
 
-IS_LONG = os.environ.get("HEADWAY_FAULTS", "short") == "long"
 SECONDS = float(os.environ.get("HEADWAY_FAULTS_SECONDS", 60 if SOAK > 1 else 20)) if IS_LONG else 2.5
 MIB = 1024 * 1024
 VOLUME = int(200e6 / 60 * SECONDS) if IS_LONG else 20_000_000
@@ -334,14 +333,12 @@ class FaultCase(Case):
             program.stop()
         self.assert_clean(self.daemon)
 
-    def test_dbus_daemon(self) -> None:
-        self.check(StockDaemon(self.folder))
-
-    def test_dbus_broker(self) -> None:
-        if not Broker.is_installed():
-            self.skipTest("dbus-broker is missing")
+    @long(also_small=True)
+    @needs(MessageBus.CHOSEN)
+    def test_faults(self) -> None:
         # Streams do not pass through the message bus.
-        self.check(Broker(self.folder), (*WAYS, "handler") if IS_LONG else ("receive", "signals", "handler"))
+        ways = WAYS if IS_LONG or MessageBus.CHOSEN == "dbus-daemon" else ("receive", "signals")
+        self.check(MessageBus(self.folder, program=MessageBus.CHOSEN, name="stock-bus"), (*ways, "handler"))
 
 
 if __name__ == "__main__":

@@ -5,14 +5,11 @@ tokens.
 
 import contextlib
 import json
-import os
 import pathlib
 import resource
 import signal
-import sys
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "daemon"))
-from daemon_harness import NO_RATES, Case, ask, wait_until  # noqa: E402
+from daemon_harness import NO_RATES, Case, ask, wait_until
 
 MIB = 2**20
 DAY_MS = 86_400_000

@@ -13,41 +13,20 @@ foreach name : ['jobs', 'model', 'model-options', 'retention', 'serialize', 'thr
   endif
 endforeach
 
+sized_tests = ['limits', 'postponing', 'priorities']
 # A Python process cannot load a library that was built with a sanitizer.
 if has_bindings and get_option('b_sanitize') == 'none'
-  long_env = test_env
-  long_env.set('HEADWAY_LONG', '1')
-  foreach name, arguments : {
-      'groups-workers': {'env': test_env, 'suite': 'integration', 'args': files('test-workers.py')},
-      'groups-workers-long': {'env': long_env, 'suite': 'long', 'args': [files('test-workers.py'), 'CrashTest', 'FairnessTest']},
-    }
-    test(name, python,
-      depends: [headway_exe, headwayd_exe],
-      protocol: 'tap',
-      timeout: 900,
-      kwargs: arguments,
-    )
-  endforeach
+  sized_tests += 'workers'
 endif
-
-long_limits_env = test_env
-long_limits_env.set('HEADWAY_LONG', '1')
-# name: its cases in every check, and those that are larger in the suite `long`; none for all. A sanitizer rules out libfaketime.
-foreach name, cases : {
-    'limits': [[], []],
-    'postponing': [get_option('b_sanitize') == 'none' ? [] : ['StateTest', 'SizeTest'], ['SizeTest']],
-    'priorities': [[], ['FloodTest']],
+foreach name : sized_tests
+  script = {
+    'args': files('test-' + name + '.py'),
+    'depends': [headway_exe, headwayd_exe],
+    'protocol': 'tap',
+    'timeout': 900,
   }
-  foreach suite : ['integration', 'long']
-    test('groups-' + name + (suite == 'long' ? '-long' : ''), python,
-      args: [files('test-' + name + '.py'), cases[suite == 'long' ? 1 : 0]],
-      depends: [headway_exe, headwayd_exe],
-      env: suite == 'long' ? long_limits_env : test_env,
-      protocol: 'tap',
-      suite: suite,
-      timeout: 900,
-    )
-  endforeach
+  test('groups-' + name, python, env: test_env, suite: 'integration', kwargs: script)
+  test('groups-' + name + '-long', python, env: long_env, suite: 'long', kwargs: script)
 endforeach
 
 foreach name : ['crashes', 'listing', 'results', 'states']

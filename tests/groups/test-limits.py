@@ -18,14 +18,16 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 
 from limits_case import DAY_MS, DURABLE, MIB, QUEUE, LimitsCase, event
-from access_case import IS_LONG, AccessCase, bearer
+from access_case import AccessCase, bearer
 from daemon_harness import ask, diagnose, main, read_text, wait_until
+from support import IS_LONG, long
 from timing import stretched
 
 SCALE = 4 if IS_LONG else 1
 UNIT = SCALE * MIB
 
 
+@long(also_small=True)
 class StoreTest(LimitsCase):
     def begin_store(self, size):
         self.begin(store_max_bytes=size)
@@ -300,6 +302,7 @@ class StoreTest(LimitsCase):
         )
 
 
+@long(also_small=True)
 class MemoryTest(LimitsCase):
     """Each load would take several times the limit."""
 
@@ -409,6 +412,7 @@ class MemoryTest(LimitsCase):
         self.assert_within_limit()
 
 
+@long(also_small=True)
 class AccountTest(LimitsCase):
     def test_jobs_in_flight_move_into_memory_only_within_the_quota(self):
         self.begin(memory_max_bytes=16 * UNIT)
@@ -461,6 +465,7 @@ class AccountTest(LimitsCase):
         self.call("POST", "app.0/events", event(1, delayMs=DAY_MS), creator)
 
 
+@long(also_small=True)
 class NewerValueTest(LimitsCase):
     """The store lets principals take turns, so an event of B passes those that the busy A has
     queued.
@@ -553,6 +558,7 @@ class NewerValueTest(LimitsCase):
         self.assert_new_values()
 
 
+@long(also_small=True)
 class FailingDiskTest(LimitsCase):
     # Each change has a bus of its name.
     CHANGES = {
@@ -716,6 +722,7 @@ class FailingDiskTest(LimitsCase):
             self.start_daemon()
 
 
+@long(also_small=True)
 class OwnerTest(LimitsCase):
     def begin_with_token(self, delay_ms, **options):
         self.begin()
@@ -825,6 +832,7 @@ class OwnerTest(LimitsCase):
         self.assertEqual((status, answer.get("code")), (422, "key_reused"))
 
 
+@long(also_small=True)
 class TokensOfOneUserTest(AccessCase):
     def test_they_share_a_quota_but_no_events_or_groups(self):
         def call(token, method, path, body=None):
@@ -861,6 +869,7 @@ class TokensOfOneUserTest(AccessCase):
         self.assertEqual(call(first, "DELETE", "groups/g")[0], 204)
 
 
+@long(also_small=True)
 class FloodTest(LimitsCase):
     """A bus that holds all jobs of a flood and of a quiet principal gets less room."""
 
@@ -935,6 +944,7 @@ class FloodTest(LimitsCase):
         self.assertEqual(self.work_off("b/groups/g"), 1000 * SCALE)
 
 
+@long(also_small=True)
 class MoveTest(LimitsCase):
     """The records of jobs go to the disk in several commits."""
 
@@ -1051,6 +1061,7 @@ class MoveTest(LimitsCase):
         self.assert_counts("b/groups/h", done=20_000)
 
 
+@long(also_small=True)
 class RebootTest(LimitsCase):
     def setUp(self):
         super().setUp()
@@ -1117,6 +1128,7 @@ class RebootTest(LimitsCase):
         self.assertTrue(self.losses()[1])
 
 
+@long(also_small=True)
 class UpgradeTest(LimitsCase):
     """A store that 0.2.0 has filled. tests/daemon/state/README.md says what it holds."""
 

@@ -5,15 +5,14 @@ workers.
 
 With HEADWAY_LONG in the environment, a queue holds as many as docs/limits.md promises.
 """
-import glob
 import os
 import pathlib
 import time
 
 from jobs_case import G, JobsCase
 from limits_case import DAY_MS, MIB, QUEUE, event
-from access_case import IS_LONG
 from daemon_harness import diagnose, main, read_text, wait_until
+from support import IS_LONG, faketime_library, long, needs
 
 
 class PostponeCase(JobsCase):
@@ -85,6 +84,7 @@ class StateTest(PostponeCase):
         self.assertIn(str(DAY_MS), answer["error"])
 
 
+@needs("libfaketime")
 class ClockTest(PostponeCase):
     def start_daemon(self):
         self.clock = pathlib.Path(self.folder, "clock")
@@ -92,7 +92,7 @@ class ClockTest(PostponeCase):
         self.daemon = self.run_daemon(
             f"--config={self.settings}",
             env={
-                "LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+                "LD_PRELOAD": faketime_library(),
                 "FAKETIME_TIMESTAMP_FILE": str(self.clock),
                 "FAKETIME_NO_CACHE": "1",
                 "FAKETIME_DONT_FAKE_MONOTONIC": "1",
@@ -108,6 +108,7 @@ class ClockTest(PostponeCase):
         self.assertEqual([job["event"]["id"] for job in self.take(G, 2, waitMs=20_000)], [1])
 
 
+@long(also_small=True)
 class SizeTest(PostponeCase):
     def time_other_jobs(self, token):
         self.call("POST", "b/events", [event(1000)] * 400, token)

@@ -10,8 +10,8 @@ import subprocess
 
 from jobs_case import G, JobsCase
 from limits_case import MIB, QUEUE, event
-from access_case import IS_LONG
 from daemon_harness import GLib, main, wait_until
+from support import IS_LONG, long
 
 FLOOD = 100_000 if IS_LONG else 5000
 
@@ -229,6 +229,7 @@ class NeighborTest(PriorityCase):
         self.assertEqual(order, ["flood"] * 8 + ["restless"] + ["flood"] * 8 + ["patient"])
 
 
+@long(also_small=True)
 class FloodTest(PriorityCase):
     def flood(self, priority, bus=QUEUE):
         self.begin_jobs([], bus={**bus, "keepBytes": 256 * MIB})

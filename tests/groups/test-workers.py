@@ -15,12 +15,12 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[1:1] = [os.path.join(HERE, "..", "cli"), os.path.join(HERE, "..", "daemon")]
-from cli_case import HEADWAY, Case, main  # noqa: E402
-from daemon_harness import NO_RATES, UnixConnection, ask, read_text, wait_until  # noqa: E402
+from cli_case import HEADWAY, Case, main
+from daemon_harness import NO_RATES, UnixConnection, ask, read_text, wait_until
+from support import IS_LONG, long, needs
 
-IS_LONG = "HEADWAY_LONG" in os.environ
+HERE = os.path.dirname(os.path.abspath(__file__))
+
 
 # Appends "DATA PID TIME" to a file for each job, and works for the given time.
 WORKER = """
@@ -36,6 +36,7 @@ for job in Headway.Worker(client=Headway.Client(), bus='jobs', group='g', lease_
 """
 
 
+@needs("module:gi")
 class GroupsCase(Case):
     def start_daemon(self):
         self.settings = NO_RATES
@@ -110,6 +111,7 @@ class GroupsCase(Case):
                 return events, lost
 
 
+@long(also_small=True)
 class CrashTest(GroupsCase):
     def kill_until_done(self, n_jobs, seconds, worker_interval, kills_per_crash, max_crashes):
         """Returns the pids of the killed workers, and the times at which headwayd was killed."""
@@ -187,6 +189,7 @@ class CrashTest(GroupsCase):
         self.assertEqual(sorted(number for number, _, _ in self.runs()), list(range(6)))
 
 
+@long(also_small=True)
 class FairnessTest(GroupsCase):
     def test_an_urgent_job_passes_a_stored_backlog(self):
         n_jobs = 1_000_000 if IS_LONG else 70_000

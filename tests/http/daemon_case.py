@@ -5,12 +5,8 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(
-    1, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "clients")
-)
-import harness  # noqa: E402
+import harness
 
 DOCS = pathlib.Path(__file__).parents[2] / "docs"
 main = harness.main

@@ -14,12 +14,15 @@ import sys
 import tempfile
 import time
 import traceback
+import unittest
 
 from sse_strict import BusStream, StrictStream
 
 # For timing.py too.
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from headwayd import wait_until  # noqa: E402
+from support import require
+from support.sizes import is_selected
 
 SERVER = os.environ.get("HTTP_TEST_SERVER", "http-test-server")
 
@@ -302,7 +305,6 @@ class Stream:
 # -- TAP -----------------------------------------------------------------------------------------
 
 TESTS = []
-LONG_TESTS = []
 
 
 def test(function):
@@ -315,15 +317,11 @@ def plain_test(function):
     return function if USES_TLS else test(function)
 
 
-def long_test(function):
-    """A test that waits in real time, and runs only when it is named."""
-    LONG_TESTS.append(function)
-    return function
-
-
 def main():
+    if USES_TLS:
+        require("openssl")
     wanted = os.environ.get("HEADWAY_CASE", "").replace("-", "_").split() or sys.argv[1:]
-    tests = [t for t in TESTS + LONG_TESTS if t.__name__ in wanted] if wanted else TESTS
+    tests = [t for t in TESTS if t.__name__ in wanted] if wanted else list(filter(is_selected, TESTS))
     failed = 0
     print("1..%d" % len(tests), flush=True)
     for number, function in enumerate(tests, 1):
@@ -332,6 +330,8 @@ def main():
         try:
             function()
             print("ok %d - %s (%.2f s)" % (number, name, time.monotonic() - began), flush=True)
+        except unittest.SkipTest as reason:
+            print("ok %d - %s # SKIP %s" % (number, name, reason), flush=True)
         except Exception:
             failed += 1
             for line in traceback.format_exc().splitlines():

@@ -16,7 +16,7 @@ foreach name, more : {
   )
 endforeach
 
-http_protocol_env = {'HTTP_TEST_SERVER': http_test_server.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
+http_protocol_env = support_env + {'HTTP_TEST_SERVER': http_test_server.full_path()}
 if get_option('b_sanitize') != 'none'
   # Memory is not measured under sanitizers, which keep what was freed.
   http_protocol_env += {'HTTP_TEST_SANITIZED': '1'}
@@ -72,37 +72,36 @@ foreach name, suite : {
 endforeach
 
 # These wait for the default timers. The unit tests and `limits` check the same with shorter times.
-foreach name, cases : {'heartbeat': [], 'connection': ['timers_of_headers_and_idle_connections']}
-  test('http/' + name + '-long',
-    python,
-    args: [files('test-' + name + '.py'), cases],
-    depends: [http_test_server],
-    suite: 'long',
+foreach name : ['connection', 'heartbeat']
+  test('http/' + name + '-long', python,
+    args: files('test-' + name + '.py'),
+    env: http_protocol_env + {'HEADWAY_LONG': '1'},
+    depends: http_test_server,
     protocol: 'tap',
+    suite: 'long',
     timeout: 120,
-    env: http_protocol_env,
   )
 endforeach
 
 # These run against a real headwayd.
-foreach name, cases : {
-  'admin': ['AdminTest', 'NoAuthenticationTest', 'FullServerTest'],
-  'admin-long': ['ManyPagesTest'],
-  'docs': [],
-  'groups': [],
-  'https': ['HttpsTest', 'CertificateTest', 'SenderTest', 'WrongSchemeTest'],
-  'https-long': ['TimeoutTest'],
-  'log': [],
-  'refusals': [],
-  'timed': [],
-}
-  test('http/' + name,
-    python,
-    args: [files('test-' + name.split('-')[0] + '.py'), cases],
-    depends: [headway_exe, headwayd_exe],
-    suite: name.endswith('-long') ? 'long' : 'integration',
-    protocol: 'tap',
-    timeout: 120,
+foreach name : ['admin', 'docs', 'groups', 'https', 'log', 'refusals', 'timed']
+  test('http/' + name, python,
+    args: files('test-' + name + '.py'),
     env: test_env,
+    depends: [headwayd_exe, headway_exe],
+    protocol: 'tap',
+    suite: 'integration',
+    timeout: 120,
+  )
+endforeach
+
+foreach name : ['admin', 'https']
+  test('http/' + name + '-long', python,
+    args: files('test-' + name + '.py'),
+    env: long_env,
+    depends: [headwayd_exe, headway_exe],
+    protocol: 'tap',
+    suite: 'long',
+    timeout: 120,
   )
 endforeach

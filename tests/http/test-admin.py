@@ -9,6 +9,7 @@ import socket
 import sqlite3
 
 from daemon_case import DaemonCase, main
+from support import long
 
 ORIGIN = "https://app.example"
 PRIVILEGED = (
@@ -199,6 +200,7 @@ class FullServerTest(AdminCase):
         self.assertIsNone(self.get("/bus/b/events", **own).headers["Retry-After"])
 
 
+@long
 class ManyPagesTest(AdminCase):
     def test_5000_pages_read_with_the_default_settings_while_their_token_publishes(self):
         resource.setrlimit(

@@ -11,7 +11,8 @@ import sys
 import tempfile
 import time
 
-from http_case import PATIENCE, SERVER, Server, long_test, main, read_answer, test
+from http_case import PATIENCE, SERVER, Server, main, read_answer, test
+from support import long
 from timing import limit
 
 # Seconds until a closed connection is gone: less than the 10 s after which a timer would end it anyway.
@@ -135,7 +136,8 @@ def the_cap_on_connections():
             stream.close()
 
 
-@long_test
+@test
+@long
 def timers_of_headers_and_idle_connections():
     with Server() as server:
         with server.connect() as silent, server.connect() as partial, server.connect() as idle, server.connect() as again:

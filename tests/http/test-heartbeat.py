@@ -5,9 +5,11 @@ import sys
 import time
 
 from http_case import Server, main, test
+from support import long
 
 
 @test
+@long
 def case_81_heartbeats_at_15_30_and_45_seconds():
     with Server() as server:
         server.create("b")

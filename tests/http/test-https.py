@@ -16,6 +16,7 @@ import time
 import urllib.request
 
 from daemon_case import DOCS, DaemonCase, example, harness, main, wait_for
+from support import long
 
 
 class HttpsCase(DaemonCase):
@@ -323,6 +324,7 @@ class WrongSchemeTest(HttpsCase):
         self.assertIn("try http://", said)
 
 
+@long
 class TimeoutTest(HttpsCase):
     def test_silent_connections_are_closed_after_10_seconds(self):
         began = time.monotonic()

@@ -21,7 +21,7 @@ lib_env.set('READER', lib_reader.full_path())
 # The allocator of GLib 2.74 would hide objects from the sanitizers.
 lib_env.set('G_SLICE', 'always-malloc')
 lib_long_env = lib_env
-lib_long_env.set('HEADWAY_TEST_LONG', '1')
+lib_long_env.set('HEADWAY_LONG', '1')
 lib_test = { 'depends': lib_programs + lib_reader + lib_bindings, 'protocol': 'tap', 'timeout': 600 }
 
 test('lib-api', lib_api, env: lib_env, suite: 'integration', kwargs: lib_test)
@@ -41,13 +41,7 @@ if has_bindings
   foreach name : ['doubt', 'history', 'jobs', 'languages', 'programs', 'properties', 'releases', 'stopping', 'timed', 'transports', 'values', 'workers']
     test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
   endforeach
-  lease_test = 'check_that_a_lease_outlasts_a_blocked_application_and_a_restart'
-  test('lib-workers-long', python,
-    args: [files('test-lib-workers.py'), 'Workers.' + lease_test, 'WorkersOverHttp.' + lease_test],
-    env: test_env,
-    suite: 'long',
-    kwargs: lib_test,
-  )
+  test('lib-workers-long', python, args: files('test-lib-workers.py'), env: long_env, suite: 'long', kwargs: lib_test)
 
   abi_args = [files('abi/check.py'), libheadway, lib_gir[0], meson.project_build_root() / 'meson-private/headway-1.pc', headway_exe]
   test('lint-abi', python, args: abi_args, suite: 'lint', kwargs: lib_test)

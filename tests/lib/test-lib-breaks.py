@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Subscriptions in each way of reading and over each transport, while things break.
 
-Environment: READER: the program of reader.c. HEADWAY_TEST_LONG: many rounds in place of a few.
+Environment: READER: the program of reader.c. HEADWAY_LONG: many rounds in place of a few.
 """
 
 import contextlib
@@ -17,8 +17,9 @@ import time
 
 sys.dont_write_bytecode = True
 from lib_case import HEADWAYD, PATIENCE, Case, main  # noqa: E402
+from support import IS_LONG, long
 
-ROUNDS, KILLS, STOP_SECONDS, EVENTS_A_SECOND = (20, 50, 10, 2000) if os.environ.get("HEADWAY_TEST_LONG") else (2, 3, 0, 100)
+ROUNDS, KILLS, STOP_SECONDS, EVENTS_A_SECOND = (20, 50, 10, 2000) if IS_LONG else (2, 3, 0, 100)
 WAYS = "start", "async", "next"
 
 
@@ -26,6 +27,7 @@ def ids(reader):
     return [int(line.split()[0]) for line in reader.out]
 
 
+@long(also_small=True)
 class Breaks(Case):
     def read(self, *uris, max_queued=0):
         self.readers += [self.launch(os.environ["READER"], way, uri, "b", str(max_queued))

@@ -234,7 +234,7 @@ class Bindings(Case):
                               "    one.connect('closed', lambda _, error: print(error.message)); one.start()",
                               "one.connect('notify::registered', lambda *_: one.props.registered and print())", "GLib.MainLoop().run()")
         program.wait_lines(1)
-        self.bus.kill()
+        self.bus.stop()
         self.assertEqual((program.wait_lines(4)[1:], program.err), (["the connection to the message bus was lost"] * 3, []))
 
     def test_a_thread_iterates_to_the_end_of_the_bus(self):

@@ -10,17 +10,18 @@ Environment: LIBRARY_DIR: the folder of the built library.
 
 import dataclasses
 import json
-import os
 import pathlib
 import subprocess
 import sys
 
+from support import needs, require
+
+require("module:gi")
 import gi
 
-sys.dont_write_bytecode = True
 gi.require_version("Headway", "1")
-from gi.repository import GObject, Headway  # noqa: E402
-from lib_case import Case, main  # noqa: E402
+from gi.repository import GObject, Headway
+from lib_case import Case, main
 
 
 @dataclasses.dataclass
@@ -143,9 +144,8 @@ class Ranges(Case):
         self.assertEqual((status, complaints), (0, []))
         self.check(program.out)
 
+    @needs("vala bindings")
     def test_vala(self):
-        if not any(pathlib.Path(os.environ["LIBRARY_DIR"]).glob("*.vapi")):
-            self.skipTest("built without vapigen")
         self.compile_and_check(
             "trials.vala",
             f"void main () {{\n{write_trials(to_vala)}\n}}",

@@ -14,8 +14,8 @@ import re
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-from lib_case import TESTS, Case, main  # noqa: E402
+from lib_case import TESTS, Case, main
+from support import needs
 
 VAPI = pathlib.Path(os.environ["LIBRARY_DIR"], "headway-1.vapi")
 CC = "cc -Wall -Werror -I. {source} -o {source}.out $(pkg-config --cflags --libs headway-1)"
@@ -36,10 +36,6 @@ def vala_members(text):
 
 
 class Compiling(Case):
-    def need_vala(self):
-        if not VAPI.exists():
-            self.skipTest("built without vapigen")
-
     def build(self, name, text):
         """Returns the command that runs the program."""
         path = pathlib.Path(self.folder, name)
@@ -79,8 +75,8 @@ class Release:
         pathlib.Path(self.folder, "headway.h").write_text(self.read("headway.h.txt"), "utf-8")
         self.take_tour("tour.c")
 
+    @needs("vala bindings")
     def test_the_tour_in_vala(self):
-        self.need_vala()
         self.take_tour("tour.vala")
 
     def test_the_tour_in_python(self):
@@ -102,8 +98,8 @@ class Release:
         uses = [f"{prototype} void *use_{name} = {name};" for prototype, name in functions]
         self.build("declarations.c", "\n".join([self.sources()["tour.c"], *uses, *constants]))
 
+    @needs("vala bindings")
     def test_the_current_vala_api_has_every_member(self):
-        self.need_vala()
         self.assertEqual(
             vala_members(self.read("headway-1.vapi"))
             - vala_members(VAPI.read_text("utf-8"))
@@ -153,8 +149,8 @@ class Release020(Release, Compiling):
 
 
 class ValaNames(Compiling):
+    @needs("vala bindings")
     def test_both_kinds_of_lost_reach_the_library(self):
-        self.need_vala()
         program = self.launch(
             *self.build(
                 "lost.vala",

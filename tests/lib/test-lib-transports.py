@@ -16,19 +16,17 @@ import multiprocessing
 import os
 import re
 import sqlite3
-import sys
 import tempfile
 import time
 import unittest
 from concurrent.futures import ProcessPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(
-    1, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "daemon")
-)
+from support import MessageBus, needs, require
+
+require("module:gi")
 import gi
 from access_case import as_user
-from daemon_harness import ID_MAX, PATIENCE, Daemon, MessageBus, main
+from daemon_harness import ID_MAX, PATIENCE, Daemon, main
 
 gi.require_version("Headway", "1")
 from gi.repository import GLib, GObject, Headway
@@ -1022,7 +1020,7 @@ class Transports(unittest.TestCase):
     def check(self, scenario):
         self.assert_same(record(scenario, DBUS), record(scenario, HTTP))
 
-    @unittest.skipIf(os.getuid() != 0, "only root can be another user")
+    @needs("root")
     def test_another_user(self):
         self.check(another_user)
 

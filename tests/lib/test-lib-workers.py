@@ -3,10 +3,9 @@
 """HeadwayWorker, HeadwayJob and the calls that manage groups, over both transports."""
 
 import signal
-import sys
 
-sys.dont_write_bytecode = True
-from lib_case import Case, main  # noqa: E402
+from lib_case import Case, main
+from support import long
 
 PRELUDE = """
             def worker(**options): return Headway.Worker(client=client, bus='b', group='g', **options)
@@ -144,10 +143,9 @@ class Workers(Case):
         self.proceed(program)
         self.assertEqual(self.output(program), ["taken", "[0, 1]"])
 
-    def check_that_a_lease_outlasts_a_blocked_application_and_a_restart(self):
-        """Only the suite `long` runs this, because it needs a lease that a busy machine cannot
-        miss.
-        """
+    @long
+    def test_a_lease_outlasts_a_blocked_application_and_a_restart(self):
+        """It needs a lease that a busy machine cannot miss."""
         program = self.work(
             """
             jobs(1)

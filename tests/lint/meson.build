@@ -21,13 +21,14 @@ lint_tests = {
   'hardening': lint_programs,
   'manuals': [lint_root] + lint_programs,
   'linters': ['--build', meson.project_build_root()],
+  'test-rules': [lint_root, meson.project_build_root()],
   'test-linters': [],
   'test-test-scripts': [],
 }
 foreach name, arguments : lint_tests
   test('lint-' + name, python,
     args: [files(name + '.py')] + arguments,
-    env: { 'PYTHONDONTWRITEBYTECODE': '1' },
+    env: support_env,
     protocol: 'tap',
     suite: 'lint',
     timeout: name == 'linters' ? 1200 : 400,

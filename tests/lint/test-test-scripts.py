@@ -7,15 +7,14 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
+import unittest_tap
+from headwayd import wait_until
+from support import needs
+
 TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TESTS))
-import unittest_tap  # noqa: E402
-from headwayd import wait_until  # noqa: E402
 
 # name: area, suite, whether it needs the command
 PROGRAMS = {
@@ -38,6 +37,7 @@ SECOND_FAILS = """
     echo 'not ok 2 A.test_b'; echo '# the reason'; exit 1"""
 
 
+@needs("git")
 class Project(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -132,6 +132,10 @@ class Selection(Project):
         self.write("src/http/log.c", "edited\n")
         self.assertEqual(self.listed("--changed"), USUAL - {"lint-linters"})
         self.git("add", ".")
+        self.assertEqual(self.listed("--changed"), USUAL - {"lint-linters"})
+
+    def test_a_change_of_the_support_package_selects_all(self):
+        self.write("tests/support/sizes.py")
         self.assertEqual(self.listed("--changed"), USUAL - {"lint-linters"})
 
     def test_a_new_file_counts(self):
@@ -345,4 +349,4 @@ class Running(Project):
 
 
 if __name__ == "__main__":
-    unittest_tap.main("" if shutil.which("git") else "no git")
+    unittest_tap.main()

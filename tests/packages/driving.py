@@ -8,9 +8,6 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(
-    1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../src/clients/python")
-)
 # httpx can do without its command line, whose imports take a quarter of the time of a scenario.
 sys.modules["httpx._main"] = None
 

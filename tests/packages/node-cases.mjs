@@ -119,6 +119,7 @@ export async function aBadResultFailsOnlyItsJob(bus) {
   );
 }
 
+// @long
 export async function badProgressThrowsInTheHandler(bus) {
   const jobs = await outcomesOf(
     bus,
@@ -130,6 +131,7 @@ export async function badProgressThrowsInTheHandler(bus) {
   );
 }
 
+// @long
 export async function aBlockedEventLoopLosesTheLease(bus) {
   const [id] = await fill(bus, [1], { attempts: 1 });
   await client.work(
@@ -151,6 +153,7 @@ export async function aBlockedEventLoopLosesTheLease(bus) {
   assert.match(warnings.join(), /may run twice/);
 }
 
+// @long
 export async function manyWorkersShareSignalsAndLeaveNoListener(bus) {
   await client.createBus(bus, { queue: true });
   const workers = Array.from({ length: 12 }, (_, n) => client.work(bus, `g${n}`, () => {}));
@@ -160,6 +163,7 @@ export async function manyWorkersShareSignalsAndLeaveNoListener(bus) {
   assert.equal(process.listenerCount('SIGTERM') + process.listenerCount('SIGINT'), 0);
 }
 
+// @long
 export async function stoppingLeavesNoJobLeased(bus) {
   await client.createBus(bus, { queue: true });
   for (let round = 0; round < 30; round++) {
@@ -224,6 +228,7 @@ export async function aMethodCanBeTheCallbackOfMap(bus) {
   );
 }
 
+// @long
 export async function aSignalAbortsCallsAndEndsSubscriptions(bus) {
   const [id] = await fill(bus, [1, 2]);
   const stop = new AbortController();
@@ -261,6 +266,7 @@ export async function anIdleClientDoesNotKeepTheProcessAlive(bus) {
   );
 }
 
+// @long
 export async function leavingALoopClosesItsStream(bus) {
   await fill(bus, [1, 2]);
   let position;
@@ -296,6 +302,7 @@ export async function textStaysText(bus) {
   );
 }
 
+// @long
 export async function valuesThatWereRemovedInAGapArriveAsNull(bus) {
   await client.createBus(bus, { ringSize: 16 });
   await client.publishMany(
@@ -396,6 +403,7 @@ export async function badArgumentsAreRefused(bus) {
   }
 }
 
+// @long
 export async function listsFollowTheirPages(bus) {
   const ids = await fill(bus, Array(2100).fill(0));
   assert.deepEqual(
@@ -415,6 +423,7 @@ export async function listsFollowTheirPages(bus) {
   assert.match(await client.createTicket(bus, 'https://example.org'), /^hwt_/);
 }
 
+// @long
 export async function manyPublishesShareFewConnections(bus) {
   const sockets = new Set();
   await withServer(
@@ -427,6 +436,7 @@ export async function manyPublishesShareFewConnections(bus) {
   assert.ok(sockets.size <= 64, `${sockets.size} connections`);
 }
 
+// @long
 export async function aSignalAbortsAPublishThatWaitsForAConnection(bus) {
   const gate = new AbortController();
   const opened = once(gate.signal, 'abort');
@@ -454,6 +464,7 @@ export async function aSignalAbortsAPublishThatWaitsForAConnection(bus) {
   );
 }
 
+// @long
 export async function misspelledOptionsAreRefused(bus) {
   await fill(bus, [1]);
   for (const call of [
@@ -469,6 +480,7 @@ export async function misspelledOptionsAreRefused(bus) {
     await assert.rejects(call, HeadwayError, String(call));
 }
 
+// @long
 export async function onlySafeRequestsAreRepeated(bus) {
   const seen = [];
   await withServer(
@@ -495,6 +507,7 @@ export async function onlySafeRequestsAreRepeated(bus) {
   ]);
 }
 
+// @long
 export async function anotherServerIsNotTakenForHeadwayd(bus) {
   await withServer(
     (request, response) => response.end('<html>'),
@@ -714,6 +727,7 @@ export async function guessesNameTheRightWay(bus) {
   assert.deepEqual(tokens, [undefined, 'Bearer secret']);
 }
 
+// @long
 export async function aReasonHasEachCauseOnce(bus) {
   const circle = new Error('circle');
   circle.cause = new Error('back', { cause: circle });
@@ -783,6 +797,7 @@ export async function aClosedConnectionIsNotUsedAfterABlockedEventLoop(bus) {
   server.stdin.end();
 }
 
+// @long
 export async function allIdsOfABatchCanBeListed(bus) {
   const ids = await fill(bus, Array(4096).fill(0));
   assert.deepEqual(
@@ -795,6 +810,7 @@ export async function allIdsOfABatchCanBeListed(bus) {
   );
 }
 
+// @long
 export async function manyWaitsShareFewConnectionsAndHoldUpNothing(bus) {
   const ids = await fill(bus, [...Array(300).keys()]);
   const stop = new AbortController();

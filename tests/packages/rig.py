@@ -10,19 +10,17 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
-PYTHON_PACKAGE = os.path.join(ROOT, "src/clients/python")
-sys.path.insert(1, os.path.dirname(HERE))
 from headwayd import PATIENCE, Headwayd, wait_until as wait_for  # noqa: F401
 from program import Program
 from unittest_tap import main  # noqa: F401
 
+HERE = os.path.dirname(os.path.abspath(__file__))
+ROOT = os.path.dirname(os.path.dirname(HERE))
+PYTHON_PACKAGE = os.path.join(ROOT, "src/clients/python")
 QUEUE = {"storage": "durable", "whenFull": "refuse", "keepBytes": 16 << 20}
 
 

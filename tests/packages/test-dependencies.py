@@ -2,14 +2,15 @@
 """What the Python package and the overrides need of their dependencies beyond the documentation."""
 import ast
 import pathlib
-import sys
 import unittest
 import unittest.mock
 
+from support import require
+
+require("module:celery")
 import celery.backends.base
 import rig
 
-sys.path.insert(1, rig.PYTHON_PACKAGE)
 from headway.celery import Backend, Transport, _private, _transport
 
 PACKAGE = pathlib.Path(rig.PYTHON_PACKAGE, "headway")

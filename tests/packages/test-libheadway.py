@@ -3,20 +3,18 @@
 connection breaks.
 """
 import contextlib
-import os
 import pathlib
-import shutil
 import socket
 import ssl
 import struct
 import sys
 import threading
 import time
-import unittest
 import urllib.parse
 
 import rig
 from rig import QUEUE
+from support import find_program, long, needs
 
 PRELUDE = """
 import gi, os, sys, threading
@@ -58,7 +56,7 @@ UNREPEATABLE = {
 # the end of an idle connection.
 CUTS = "request", 0
 NO_APPLICATION_PROTOCOL = bytes.fromhex("15030300020278")  # the alert of RFC 7301
-NGHTTPX = shutil.which("nghttpx", path=f'{os.environ["PATH"]}:/usr/sbin')
+NGHTTPX = find_program("nghttpx")
 
 
 class Connections(rig.Case):
@@ -163,8 +161,8 @@ class Connections(rig.Case):
             self.call(line)
         self.assertEqual(self.connections(), [1, 1, 2])
 
-    def check_that_a_connection_is_given_up_before_headwayd_closes_it(self):
-        """Only the suite `long` runs this."""
+    @long
+    def test_a_connection_is_given_up_before_headwayd_closes_it(self):
         self.start_client()
         self.call(PUBLISH)
         time.sleep(26)
@@ -282,7 +280,7 @@ class Tls(rig.Case):
         self.assertEqual(self.cuts, [])
 
 
-@unittest.skipUnless(NGHTTPX, "nghttpx is not installed")
+@needs("nghttpx")
 class Protocols(rig.Case):
     """nghttpx, which closes a connection after the handshake if it has no protocol in common with
     the client.

@@ -14,6 +14,7 @@ import unittest
 import node_package
 import rig
 from node_package import SOURCE
+from support import long, needs
 
 with open(f"{SOURCE}/README.md", encoding="utf-8") as readme:
     EXAMPLES = dict(
@@ -30,6 +31,8 @@ def write(path, text):
         file.write(text)
 
 
+@needs("node", "npm")
+@long(also_small=True)
 class Installed(rig.Case):
     """Outside the checkout, where nothing but the tarball can provide the package."""
 
@@ -70,6 +73,7 @@ class Installed(rig.Case):
         self.start_daemon()
         self.run_examples()
 
+    @long
     def test_the_examples_without_a_runtime_directory(self):
         for variables in {}, {"XDG_CACHE_HOME": f"{self.folder}/cache"}:
             self.daemon = rig.Daemon(
@@ -82,6 +86,7 @@ class Installed(rig.Case):
             self.run_examples()
             self.daemon.end()
 
+    @long
     def test_the_examples_over_http(self):
         token = self.start_with_tcp()
         self.run_examples(HEADWAY_ADDRESS=self.daemon.addresses["http"], HEADWAY_TOKEN=token)
@@ -100,6 +105,7 @@ class Installed(rig.Case):
         program = self.node("trust", **variables)
         self.assertEqual((program.wait_exit(), program.out), (0, ["connection_failed", "1"]))
 
+    @long
     def test_the_example_that_fails_jobs(self):
         self.start_daemon()
         self.start_proxy().spoil("/busy", (429, {}, ""))
@@ -187,6 +193,7 @@ class Installed(rig.Case):
         program = self.launch(["node", *[option] * is_known, f"{self.app}/required.cjs"])
         self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["false true 1"], []))
 
+    @long
     def test_undici_drains_a_backlog_if_it_is_installed_and_leaves_fetch_alone(self):
         token = self.start_with_tcp()
         program = """import { subscribe } from 'node:diagnostics_channel';
@@ -228,6 +235,7 @@ class Installed(rig.Case):
         for name in "handler-test", "queue-test":
             node_package.run("node", f"{name}.js", cwd=self.app, timeout=rig.PATIENCE)
 
+    @long
     def test_an_abandoned_handler_does_not_hold_up_the_exit_after_a_signal(self):
         self.start_daemon()
         write(
@@ -246,6 +254,7 @@ class Installed(rig.Case):
         program.process.terminate()
         self.assertEqual((program.wait_exit(), program.out), (0, ["started", "returned"]))
 
+    @long
     def test_a_server_ends_with_its_own_listener_and_is_told_if_it_has_none(self):
         self.start_daemon()
         write(
@@ -281,6 +290,7 @@ class Installed(rig.Case):
         )
 
 
+@needs("node", "npm")
 class Cases(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -302,9 +312,14 @@ class Cases(unittest.TestCase):
         )
 
 
+def add_case(name, is_long):
+    case = long(lambda self: self.run_case(name), also_small=not is_long)
+    setattr(Cases, f"test_{name}", case)
+
+
 with open(f"{rig.HERE}/node-cases.mjs", encoding="utf-8") as cases:
-    for case in re.findall(r"(?m)^export async function (\w+)", cases.read()):
-        setattr(Cases, f"test_{case}", lambda self, case=case: self.run_case(case))
+    for mark, name in re.findall(r"(?m)^(// @long\n)?export async function (\w+)", cases.read()):
+        add_case(name, is_long=bool(mark))
 
 if __name__ == "__main__":
     rig.main()

@@ -27,9 +27,9 @@ import uuid
 
 import rig
 from rig import QUEUE, wait_for
+from support import long
 from timing import limit, stretched
 
-sys.path.insert(1, rig.PYTHON_PACKAGE)
 import headway
 
 logging.getLogger("headway").addHandler(logging.NullHandler())
@@ -1328,12 +1328,14 @@ class Answers(rig.Case):
         )
 
 
+@long
 class CallsWithoutHttptools(Calls):
     def setUp(self):
         self.enterContext(unittest.mock.patch("headway._http.HAS_HTTPTOOLS", False))
         super().setUp()
 
 
+@long
 class Races(Case):
     def arguments(self):
         return ["--http-address=127.0.0.1:0"]

@@ -2,7 +2,7 @@
 """What a client does without being asked: one table of scenarios for all clients and workers,
 against a real headwayd.
 
-    test-scenarios.py CLIENT [--long | --all | SCENARIO...]
+    test-scenarios.py CLIENT [CASE...]
 
 HEADWAY_TEST_PYTHON names another interpreter for the Python package, such as one with another
 version of httpx.
@@ -63,6 +63,7 @@ import time
 import node_package
 import rig
 from rig import HERE, QUEUE, wait_for
+from support import long
 from timing import stretched
 
 PYTHON = os.environ.get("HEADWAY_TEST_PYTHON", sys.executable)
@@ -83,17 +84,12 @@ REPEAT_WINDOW = 0.5  # seconds in which a further signal is the same request
 GROUP = "/bus/q/groups/g"
 
 
-def needs(feature):
+def uses(feature):
     def mark(scenario):
         scenario.feature = feature
         return scenario
 
     return mark
-
-
-def long(scenario):
-    scenario.is_long = True
-    return scenario
 
 
 class Driver(rig.Program):
@@ -326,7 +322,7 @@ class Scenarios(rig.Case):
         self.assertEqual(len(self.proxy.seen("/events")), 1)
 
     @long
-    @needs("package")
+    @uses("package")
     def test_2_the_deadline_starts_at_the_first_failure(self):
         driver = self.drive(retry_ms=300)
         self.proxy.spoil("/events", "silence")
@@ -343,7 +339,7 @@ class Scenarios(rig.Case):
         self.assertEqual(self.stored(), [1])
 
     @long
-    @needs("package")
+    @uses("package")
     def test_2_a_503_or_a_refusal_after_a_cut_is_in_doubt(self):
         driver = self.drive(retry_ms=2000)
         self.proxy.spoil(
@@ -369,7 +365,7 @@ class Scenarios(rig.Case):
         self.assertEqual(len(self.proxy.seen("/events")), 1)
 
     @long
-    @needs("package")
+    @uses("package")
     def test_2_a_name_cannot_select_another_route(self):
         driver = self.drive()
         for bus in "q/topics/x?", "..", ".", "", "q#", "q%2Fx", "q\r\nX: y", "ü":
@@ -430,7 +426,7 @@ class Scenarios(rig.Case):
         self.assertEqual(driver.expect("event", 18)[-1]["lost"], -1)
 
     @long
-    @needs("package")
+    @uses("package")
     def test_3_a_cut_in_the_values_after_a_gap_repeats_nothing(self):
         self.daemon.call("PUT", "/bus/q", {"ringSize": 16})
         self.daemon.call("POST", "/bus/q/events", {"topic": "first", "data": 0, "retain": True})
@@ -469,7 +465,7 @@ class Scenarios(rig.Case):
 
     # 4. Leases
 
-    @needs("worker")
+    @uses("worker")
     @stretched
     def test_4_a_lease_is_extended_until_the_job_is_cancelled(self, factor):
         self.queue({"hold": True, "progress": {"page": 3}})
@@ -497,7 +493,7 @@ class Scenarios(rig.Case):
         driver.expect("cancelled")
 
     @long
-    @needs("package")
+    @uses("package")
     @stretched
     def test_4_a_silent_extension_is_repeated_within_the_lease(self, factor):
         self.queue({"hold": True})
@@ -509,7 +505,7 @@ class Scenarios(rig.Case):
         self.assertEqual((self.job(1)["state"], self.job(1)["attempts"]), ("running", 1))
 
     @long
-    @needs("package")
+    @uses("package")
     @stretched
     def test_4_a_lease_is_extended_until_its_outcome_is_confirmed(self, factor):
         self.queue({"result": 7}, *[{"raise": "permanent", "hold": True}] * 3, retryMs=1)
@@ -534,7 +530,7 @@ class Scenarios(rig.Case):
 
     # 5. Taking and acknowledging
 
-    @needs("package")
+    @uses("package")
     def test_5_a_worker_fills_its_slots_and_acknowledges_with_a_take(self):
         self.queue(*[{"hold": True, "result": number} for number in range(1, 6)])
         driver = self.drive()
@@ -550,7 +546,7 @@ class Scenarios(rig.Case):
             (take["max"], list(take["results"].values()), self.proxy.seen("/ack")), (1, [2], [])
         )
 
-    @needs("worker")
+    @uses("worker")
     @stretched
     def test_5_no_acknowledgment_waits_for_a_long_poll(self, _factor):
         self.queue({"hold": True})
@@ -562,7 +558,7 @@ class Scenarios(rig.Case):
         self.wait_job(1, "done")
         self.assertFalse(poll.is_answered)
 
-    @needs("package")
+    @uses("package")
     def test_5_each_outcome_of_a_handler_is_stored(self):
         self.queue(
             {"result": {"a": "ü"}},
@@ -595,7 +591,7 @@ class Scenarios(rig.Case):
             self.assertIn("result", driver.error(wait(number))["message"])
         driver.wait_error("boom")
 
-    @needs("worker")
+    @uses("worker")
     def test_5_a_postponed_job_keeps_its_attempt_and_frees_its_slot(self):
         self.queue({"postponeMs": 3600000}, {}, attempts=1, retryMs=3600000)
         driver = self.drive()
@@ -610,7 +606,7 @@ class Scenarios(rig.Case):
         self.assertEqual([start["attempt"] for start in driver.reports("started")], [1, 1, 1])
         self.assertNotIn("busy", "".join(driver.err) if "calls" in self.features else "")
 
-    @needs("worker")
+    @uses("worker")
     def test_5_a_job_is_kept_for_a_headwayd_that_cannot_postpone(self):
         self.queue({"postponeMs": 1500}, {}, attempts=1, retryMs=1500)
         refusal = {"code": "invalid_option", "error": '"release" excludes "delayMs"'}
@@ -634,7 +630,7 @@ class Scenarios(rig.Case):
         )
 
     @long
-    @needs("package")
+    @uses("package")
     def test_5_many_large_results_arrive(self):
         self.queue(*[{"result": "x" * 60000}] * 40)
         driver = self.drive()
@@ -645,7 +641,7 @@ class Scenarios(rig.Case):
         self.assertEqual(self.job(40)["result"], "x" * 60000)
 
     @long
-    @needs("package")
+    @uses("package")
     def test_5_a_backlog_of_short_jobs_outlasts_a_cut_and_a_refusal(self):
         """The Node.js worker changes to another HTTP library for these."""
         self.queue(*[{"result": "ü"}] * 1500, retryMs=1)
@@ -735,7 +731,7 @@ class Scenarios(rig.Case):
         wait_for(lambda: self.proxy.seen("/ack"), "an attempt to acknowledge")
         return tag
 
-    @needs("handler")
+    @uses("handler")
     def test_6_a_stopping_worker_waits_for_headwayd(self):
         driver = self.drive()
         tag = self.stop_without_daemon(driver)
@@ -745,7 +741,7 @@ class Scenarios(rig.Case):
         self.assertEqual(self.job(1)["state"], "done")
 
     @long
-    @needs("package")
+    @uses("package")
     def test_6_a_stopping_worker_gives_up_with_an_error(self):
         driver = self.drive(retry_ms=500)
         driver.error(self.stop_without_daemon(driver))
@@ -759,13 +755,13 @@ class Scenarios(rig.Case):
         driver.expect("started")
         return driver, tag
 
-    @needs("worker")
+    @uses("worker")
     @stretched
     def test_7_a_signal_and_its_repeat_let_running_jobs_finish(self, _factor):
         self.check_one_stop(signal.SIGTERM)
 
     @long
-    @needs("worker")
+    @uses("worker")
     @stretched
     def test_7_ctrl_c_does_the_same(self, _factor):
         self.check_one_stop(signal.SIGINT)
@@ -788,7 +784,7 @@ class Scenarios(rig.Case):
         )
         self.assertEqual(len(driver.err), 1, driver.err)
 
-    @needs("worker")
+    @uses("worker")
     @stretched
     def test_7_the_repeat_of_a_signal_spares_an_idle_worker(self, _factor):
         driver, tag = self.start_idle_worker(address=f"http+unix:{self.daemon.socket}")
@@ -799,7 +795,7 @@ class Scenarios(rig.Case):
         driver.value(tag)
         self.assertEqual((driver.process.poll(), driver.err), (None, []))
 
-    @needs("worker")
+    @uses("worker")
     def test_7_a_second_signal_stops_at_once(self):
         driver, tag = self.start_job({"hold": True})
         driver.signal(signal.SIGINT)
@@ -811,7 +807,7 @@ class Scenarios(rig.Case):
         else:
             driver.error(tag)
 
-    @needs("worker")
+    @uses("worker")
     def test_7_a_signal_that_also_kills_a_program_costs_no_attempt(self):
         driver, tag = self.start_job({"program": True})
         program = driver.expect("program")[0]["pid"]
@@ -822,7 +818,7 @@ class Scenarios(rig.Case):
         self.wait_job(1, "waiting")
 
     @long
-    @needs("package")
+    @uses("package")
     @stretched
     def test_7_nor_if_the_program_gets_it_first(self, _factor):
         driver, tag = self.start_job({"program": True})
@@ -833,14 +829,14 @@ class Scenarios(rig.Case):
         self.assertEqual(self.job(1)["state"], "waiting")
 
     @long
-    @needs("worker")
+    @uses("worker")
     def test_7_a_killed_program_without_a_stop_costs_an_attempt(self):
         driver, _ = self.start_job({"program": True})
         os.kill(driver.expect("program")[0]["pid"], signal.SIGTERM)
         self.wait_job(1, "failed")
 
     @long
-    @needs("worker")
+    @uses("worker")
     def test_7_a_permanent_failure_during_a_stop_stands(self):
         driver, tag = self.start_job({"hold": True, "raise": "permanent"})
         driver.signal(signal.SIGTERM)
@@ -875,12 +871,12 @@ class Scenarios(rig.Case):
             (self.daemon.call("GET", GROUP)["waiting"], len(driver.reports("started"))), (1, 1)
         )
 
-    @needs("worker")
+    @uses("worker")
     def test_7_a_stop_through_a_proxy_returns_the_job_that_is_on_its_way(self):
         self.check_stop_with_a_job_on_its_way("http")
 
     @long
-    @needs("worker")
+    @uses("worker")
     def test_7_so_does_a_stop_over_https(self):
         self.check_stop_with_a_job_on_its_way("https")
 
@@ -895,7 +891,7 @@ class Scenarios(rig.Case):
         driver.signal(signal.SIGTERM)
         driver.expect("signal", 2)
 
-    @needs("package")
+    @uses("package")
     def test_7_each_handler_has_the_context_of_the_caller(self):
         self.queue({}, {}, {})
         driver = self.drive()
@@ -917,7 +913,7 @@ class Scenarios(rig.Case):
 
     # 8. Jobs that misbehave
 
-    @needs("package")
+    @uses("package")
     def test_8_a_hung_handler_is_abandoned_and_its_late_result_counts(self):
         self.queue({"hang": True, "result": "late"}, {}, attempts=1, timeoutMs=500)
         driver = self.drive()
@@ -930,7 +926,7 @@ class Scenarios(rig.Case):
         self.assertEqual(self.wait_job(1, "done")["result"], "late")
 
     @long
-    @needs("handler")
+    @uses("handler")
     def test_8_a_hung_handler_frees_its_slot_after_a_cancel(self):
         driver, _ = self.start_job({"hang": True})
         self.post({})
@@ -939,7 +935,7 @@ class Scenarios(rig.Case):
         self.wait_job(1, "cancelled")
 
     @long
-    @needs("handler")
+    @uses("handler")
     def test_8_a_stop_abandons_no_handler_until_its_job_is_cancelled(self):
         driver, tag = self.start_job({"hang": True})
         driver.signal(signal.SIGTERM)
@@ -950,7 +946,7 @@ class Scenarios(rig.Case):
         self.wait_job(1, "cancelled")
 
     @long
-    @needs("package")
+    @uses("package")
     def test_8_too_many_abandoned_handlers_end_the_worker(self):
         self.queue(*[{"hang": True, "result": "late"}] * 3, attempts=1, timeoutMs=500)
         driver = self.drive()
@@ -962,7 +958,7 @@ class Scenarios(rig.Case):
         driver.send("finish", id=1)
         self.assertEqual(self.wait_job(1, "done")["result"], "late")
 
-    @needs("python")
+    @uses("python")
     def test_8_failed_jobs_leave_nothing_behind(self):
         def peak_mb():
             return (
@@ -982,14 +978,14 @@ class Scenarios(rig.Case):
         self.wait_job(31, "failed")
         self.assertLess(peak_mb() - before, 35)
 
-    @needs("worker")
+    @uses("worker")
     def test_8_a_reason_has_the_chain_of_causes(self):
         self.start_job({"raise": "chain"})
         reason = self.wait_job(1, "failed")["reason"]
         for text in "boom", "first cause", "root cause":
             self.assertIn(text, reason)
 
-    @needs("package")
+    @uses("package")
     def test_8_a_stack_names_the_handler_and_the_causes(self):
         self.start_job({"raise": "chain"})
         job = self.wait_job(1, "failed")
@@ -998,7 +994,7 @@ class Scenarios(rig.Case):
         self.assertNotRegex(job["reason"], "driv")
         self.assertNotRegex(job["stack"], r"_runners\.py|worker\.js")
 
-    @needs("package")
+    @uses("package")
     def test_8_a_headwayd_that_refuses_the_stack_gets_the_rest(self):
         self.queue({"raise": "permanent"})
         refusal = {"code": "invalid_option", "error": 'unknown option "stack"'}
@@ -1018,7 +1014,7 @@ class Scenarios(rig.Case):
         ids = [driver.value(tag) for tag in [driver.publish(number) for number in range(40)]]
         self.assertEqual([self.stored()[number - 1] for number in ids], list(range(40)))
 
-    @needs("python")
+    @uses("python")
     def test_9_a_client_works_after_fork(self):
         driver = self.drive()
         driver.value(driver.publish("before"))
@@ -1037,7 +1033,7 @@ class Scenarios(rig.Case):
 
     # The queue and the group of a worker
 
-    @needs("package")
+    @uses("package")
     def test_a_worker_creates_its_queue(self):
         driver = self.drive()
         driver.value(driver.work(untilEmpty=True))
@@ -1052,7 +1048,7 @@ class Scenarios(rig.Case):
         driver.wait_error("lossy.* drop")
 
     @long
-    @needs("package")
+    @uses("package")
     def test_a_worker_waits_for_what_it_may_not_create(self):
         driver = self.drive(token=self.daemon.token("worker", "work q"))
         driver.work()
@@ -1075,7 +1071,7 @@ class Scenarios(rig.Case):
         return driver, tag
 
     @long
-    @needs("worker")
+    @uses("worker")
     def test_a_deleted_group_ends_its_worker_with_an_error(self):
         driver, tag = self.start_idle_worker()
         self.daemon.call("DELETE", GROUP)
@@ -1083,14 +1079,14 @@ class Scenarios(rig.Case):
         self.assertEqual(self.daemon.call("GET", "/bus/q/groups"), [])
 
     @long
-    @needs("worker")
+    @uses("worker")
     def test_a_revoked_token_ends_its_worker_with_an_error(self):
         driver, tag = self.start_idle_worker(token=self.daemon.token("worker", "work q"))
         self.daemon.call("DELETE", "/tokens/worker")
         self.assertIn(driver.error(tag)["status"], (401, 403, None))
 
     @long
-    @needs("worker")
+    @uses("worker")
     def test_a_closed_bus_ends_its_worker(self):
         driver, tag = self.start_idle_worker()
         self.daemon.call("DELETE", "/bus/q")
@@ -1100,25 +1096,17 @@ class Scenarios(rig.Case):
             driver.wait_error("closed")
 
 
-def select(words):
-    """The scenarios that apply to the client.
-
-    `make check` runs those that are not marked as long.
-    """
-    for name, scenario in vars(Scenarios).items():
-        if name.startswith("test_") and getattr(scenario, "feature", "calls") in Scenarios.features:
-            is_long = getattr(scenario, "is_long", False)
-            if (
-                words == ["--all"]
-                or words == (["--long"] if is_long else [])
-                or any(word in name for word in words)
-            ):
-                yield f"Scenarios.{name}"
+def choose_client(client):
+    """Removes the scenarios that do not apply to it."""
+    Scenarios.command, Scenarios.features = CLIENTS[client]
+    for name, scenario in list(vars(Scenarios).items()):
+        feature = getattr(scenario, "feature", "calls")
+        if name.startswith("test_") and feature not in Scenarios.features:
+            delattr(Scenarios, name)
 
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[1] not in CLIENTS:
-        sys.exit(f'usage: test-scenarios.py {"|".join(CLIENTS)} [--long | --all | SCENARIO...]')
-    Scenarios.command, Scenarios.features = CLIENTS[sys.argv[1]]
-    sys.argv[1:] = list(select(sys.argv[2:])) or sys.exit("no such scenario")
+        sys.exit(f'usage: test-scenarios.py {"|".join(CLIENTS)} [CASE...]')
+    choose_client(sys.argv.pop(1))
     rig.main()

@@ -11,6 +11,7 @@ import sys
 
 import rig
 from rig import PYTHON_PACKAGE, ROOT, wait_for
+from support import long
 
 
 class Installed(rig.Case):
@@ -147,6 +148,7 @@ asyncio.run(main())""",
         )
 
 
+@long
 class Elsewhere(Installed):
     def test_it_installs_from_a_git_url(self):
         # A repository of its own has the uncommitted changes too, and exists even if the checkout

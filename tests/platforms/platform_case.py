@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Tests in a fresh release of Debian. After a failure, scripts/platform.sh can still enter it."""
 
-import os
 import pathlib
 import re
 import subprocess
 import unittest
 
+from support import needs
 from unittest_tap import diagnose
 
 PLATFORM = pathlib.Path(__file__).resolve().parents[2] / "scripts/platform.sh"
 
 
-@unittest.skipUnless(os.geteuid() == 0, "only root can create another Debian")
+@needs("root")
 class PlatformCase(unittest.TestCase):
     """The tests run in the order of their names, in one system."""
 

@@ -7,14 +7,11 @@ Otherwise it works only on a machine that has run `make check`.
 
 import pathlib
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(1, str(SOURCE / "tests"))
-from unittest_tap import main  # noqa: E402
+from unittest_tap import main
 
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
 PROVIDERS = {
     "debhelper-compat": "debhelper",
     "dh-sequence-gir": "gobject-introspection",

@@ -10,15 +10,11 @@ Environment: HEADWAY_BINARIES: the programs and libraries, separated by colons.
 """
 
 import os
-import pathlib
 import re
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1]))
-from unittest_tap import main  # noqa: E402
+from unittest_tap import main
 
 
 class Glibc(unittest.TestCase):

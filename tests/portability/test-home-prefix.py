@@ -9,14 +9,12 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
+from unittest_tap import main
+
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(1, str(SOURCE / "tests"))
-from unittest_tap import main  # noqa: E402
 
 
 class HomePrefix(unittest.TestCase):

@@ -16,11 +16,9 @@ import venv
 
 import gi
 
-sys.dont_write_bytecode = True
-SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(1, str(SOURCE / "tests"))
-from unittest_tap import main  # noqa: E402
+from unittest_tap import main
 
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BINDINGS = SOURCE / "src/lib/bindings"
 PYGOBJECT = pathlib.Path(gi.__file__).parent
 VERSION = f"python{sys.version_info.major}.{sys.version_info.minor}"

@@ -10,14 +10,11 @@ import pathlib
 import random
 import re
 import sqlite3
-import sys
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "groups"))
-from limits_case import DURABLE, MIB, LimitsCase, event  # noqa: E402
-from daemon_harness import main, wait_until  # noqa: E402
+from limits_case import DURABLE, MIB, LimitsCase, event
+from daemon_harness import main, wait_until
 
 
 def matches(pattern, topic):

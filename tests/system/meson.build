@@ -25,5 +25,5 @@ test('session', python,
 )
 
 # Alone, because building the packages takes every processor.
-test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
-test('image', python, args: files('test-image.py'), suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
+test('packages', python, args: files('test-packages.py'), env: support_env, suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
+test('image', python, args: files('test-image.py'), env: support_env, suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)

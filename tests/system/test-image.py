@@ -8,16 +8,14 @@ Needs root. The container has no network, so the test calls its port from inside
 import os
 import pathlib
 import re
-import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
+import unittest_tap
+from support import needs
+
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(SOURCE / "tests"))
-import unittest_tap  # noqa: E402
 
 # The default limits of podman exceed the hard limits of some machines.
 PODMAN = """
@@ -34,10 +32,7 @@ podman() {
 """
 
 
-@unittest.skipUnless(
-    os.geteuid() == 0 and all(map(shutil.which, ("mmdebstrap", "podman", "runc"))),
-    "needs root, mmdebstrap, podman and runc",
-)
+@needs("root", "mmdebstrap", "podman", "runc")
 class ImageTest(unittest.TestCase):
     def shell(self, script):
         done = subprocess.run(

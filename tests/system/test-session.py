@@ -10,13 +10,10 @@ import os
 import re
 import shlex
 import subprocess
-import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-import container  # noqa: E402
-from unittest_tap import main  # noqa: E402
+import container
+from unittest_tap import main
 
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FOLDER = '/home/alice/50% of $HOME\'s "files" '

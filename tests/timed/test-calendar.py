@@ -3,7 +3,6 @@
 """Calendar events in a real headwayd. tests/base/test-cron.py has the calculation of their times.
 """
 import contextlib
-import glob
 import json
 import os
 import pathlib
@@ -11,16 +10,14 @@ import pty
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import zoneinfo
 from datetime import datetime
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[1:1] = [os.path.join(HERE, "..", "cli"), os.path.join(HERE, "..", "groups")]
-from cli_case import Case, main  # noqa: E402
-from limits_case import DURABLE, LimitsCase  # noqa: E402
-from daemon_harness import GLib, path_of_bus, wait_until  # noqa: E402
+from cli_case import Case, main
+from limits_case import DURABLE, LimitsCase
+from daemon_harness import GLib, path_of_bus, wait_until
+from support import faketime_library, needs
 
 LEAP_DAY = "0 0 29 2 *"
 
@@ -248,6 +245,7 @@ class ZoneTest(CalendarCase):
         wait_until(lambda: self.listed() == before, "the zone")
 
 
+@needs("libfaketime")
 class ClockTest(CalendarCase):
     """libfaketime sets the wall clock of headwayd and leaves its monotonic clock alone, as a
     suspend does.
@@ -262,7 +260,7 @@ class ClockTest(CalendarCase):
     def begin_at(self, text, **variables):
         self.set_clock(text)
         self.environment = {
-            "LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+            "LD_PRELOAD": faketime_library(),
             "FAKETIME_NO_CACHE": "1",
             "FAKETIME_TIMESTAMP_FILE": f"{self.folder}/clock",
             "FAKETIME_DONT_FAKE_MONOTONIC": "1",

@@ -4,21 +4,20 @@
 jumps, and docs/scheduled.md.
 """
 import contextlib
-import glob
 import json
 import os
 import pathlib
 import re
 import signal
 import subprocess
-import sys
 import time
 
+from cli_case import HEADWAY, Case, main
+from daemon_harness import Case as DaemonCase, ask, read_text, wait_until
+from support import faketime_library, needs
+from timing import stretched
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[1:1] = [os.path.join(HERE, "..", "cli"), os.path.join(HERE, "..", "daemon")]
-from cli_case import HEADWAY, Case, main  # noqa: E402
-from daemon_harness import Case as DaemonCase, ask, read_text, wait_until  # noqa: E402
-from timing import stretched  # noqa: E402
 
 
 class TimedCase(Case):
@@ -220,6 +219,7 @@ class EndTest(DaemonCase):
         self.assertEqual(wait_until(lambda: signals, "the signal"), [(2,)])
 
 
+@needs("libfaketime")
 class ClockTest(TimedCase):
     """libfaketime sets the wall clock of headwayd and leaves its monotonic clock alone, as a
     suspend does.
@@ -235,7 +235,7 @@ class ClockTest(TimedCase):
         self.set_clock("+0")
         self.env = dict(
             plain,
-            LD_PRELOAD=glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+            LD_PRELOAD=faketime_library(),
             FAKETIME_TIMESTAMP_FILE=f"{self.folder}/clock",
             FAKETIME_NO_CACHE="1",
             FAKETIME_DONT_FAKE_MONOTONIC="1",

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the Python tests of all areas share. CONTRIBUTING.md shows how to use it."""
+
+from .message_bus import MessageBus
+from .requirements import IS_SANITIZED, faketime_library, find_program, missing, needs, require
+from .sizes import IS_LONG, IS_SHORT, long
+
+__all__ = [
+    "IS_LONG",
+    "IS_SANITIZED",
+    "IS_SHORT",
+    "MessageBus",
+    "faketime_library",
+    "find_program",
+    "long",
+    "missing",
+    "needs",
+    "require",
+]
