@@ -29,9 +29,9 @@ for part; do
     fi
 done
 
-scripts/install-packages.sh clients || echo "check-long: the tests with third-party clients may be skipped" >&2
+scripts/install-packages.sh clients || echo "check-long: the tests with third-party clients cannot run" >&2
 scripts/install-npm.sh || echo "check-long: the npm packages are missing, so the tests that need them cannot run" >&2
-export WERROR=true
+export WERROR=true HEADWAY_REQUIRE_TOOLS=1
 
 run_part()
 {

@@ -7,12 +7,14 @@ build/cli-run:Batch.test_halt. A GTest program takes a random seed as @SEED at t
 of each program is kept in FOLDER/test-logs. The summary
 "N passed, N failed" counts cases, and a program that fails as a whole, by a crash or a leak, as one
 more. With CI=true a skipped case is a failed one, unless its reason begins with "only with", and so
-names another version of a tool.
+names another version of a tool. With HEADWAY_REQUIRE_TOOLS=1 on Debian 12 or 13, so is a case that
+is skipped because a tool "is missing".
 """
 import argparse
 import dataclasses
 import os
 import pathlib
+import platform
 import re
 import shlex
 import subprocess
@@ -30,15 +32,29 @@ COLUMNS_MAX = 1000  # an assertion can quote a whole file
 LOAD_TO_RUN = 1.3
 # A program that has to wait for a processor would seem to need less of it.
 LOAD_TO_MEASURE = 0.75
+# scripts/packages.txt provides every tool on these.
+TESTED_SYSTEMS = {("debian", "12"), ("debian", "13")}
+
+
+def are_tools_required() -> bool:
+    if os.environ.get("HEADWAY_REQUIRE_TOOLS") != "1":
+        return False
+    try:
+        system = platform.freedesktop_os_release()
+    except OSError:
+        return False
+    return (system["ID"], system.get("VERSION_ID")) in TESTED_SYSTEMS
 
 
 def may_skip(case: str) -> bool:
+    if case.endswith(" is missing") and are_tools_required():
+        return False
     return os.environ.get("CI") != "true" or "# SKIP only with " in case
 
 
 def failures(result: Result) -> list[str]:
     skipped = [
-        f"{case}: skipped, which is a failure in CI"
+        f"{case}: skipped, which is a failure in this run"
         for case in result.skipped
         if not may_skip(case)
     ]

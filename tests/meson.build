@@ -65,6 +65,22 @@ endforeach
 # What the scripts among the tests run or load.
 alias_target('test-subjects', headwayd_exe, headway_exe, http_module, schema_compiled, lib_bindings)
 
+# `meson test` builds only what the selected tests depend on.
+daemon_files = [headwayd_exe, schema_compiled]
+command_files = [headway_exe, http_module]
+
+# Plain `meson test` takes about five minutes on two cores, and needs no server or network. The
+# machines that build packages can be many times slower.
+add_test_setup('quick',
+  is_default: true,
+  exclude_suites: ['clients', 'cluster', 'lint', 'long', 'slow'],
+  env: {'HEADWAY_SHORT': '1'},
+  timeout_multiplier: 5,
+)
+add_test_setup('full')
+# The suites of a program that `make check` runs, but plain `meson test` has no time for.
+slow_integration = ['integration', 'slow']
+
 subdir('support')
 subdir('base')
 subdir('engine')

@@ -77,6 +77,6 @@ PARTS: dict[str, Callable[[], list[Program]]] = {
     "sanitized-clients": lambda: sanitized_tests(of_clients=True),
     "debian-12": lambda: platform_tests("debian-12"),
     "debian-13": lambda: platform_tests("debian-13"),
-    "other-systems": lambda: platform_tests("without-dpkg", "arm"),
+    "other-systems": lambda: platform_tests("without-dpkg", "dist", "arm"),
     "unstable": lambda: platform_tests("unstable"),
 }

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Bursts: 20 000 events of 60 bytes at once, to readers that read all the time. Does each get all of them, in order, none twice?
 
-    meson test -C build --suite long bench/burst      or, with HEADWAYD and HEADWAY set:  tests/bench/burst.py --runs=10
+    meson test -C build --setup=full bench/burst      or, with HEADWAYD and HEADWAY set:  tests/bench/burst.py --runs=10
 
 headwayd runs as it comes, without a single option. All ways to read it read at the same time. Redis and NATS get the same events,
 one reader each. Ends with 1 if a reader of headwayd missed anything.

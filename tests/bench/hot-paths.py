@@ -62,7 +62,7 @@ def main(program, budgets_file, compiler, *options):
         budgets = json.load(file)
     reason = None
     if shutil.which('valgrind') is None:
-        reason = 'valgrind is not installed'
+        reason = 'valgrind is missing'
     elif '--renew' not in options and (budgets['compiler'], budgets['machine']) != (compiler, machine):
         reason = f'only with {budgets["compiler"]} on {budgets["machine"]}, this is {compiler} on {machine}'
     if reason:

@@ -27,7 +27,8 @@ if get_option('buildtype') == 'debugoptimized' and get_option('optimization') ==
   ]
   test('bench/hot-paths', python,
     args: hot_paths_args,
-    suite: 'unit',
+    # The flags of a distribution change the counts, so plain `meson test` leaves it out.
+    suite: ['unit', 'slow'],
     protocol: 'tap',
     timeout: 120,
   )
@@ -77,7 +78,7 @@ bench_tools += failing_disk
 benchmark('bench', python,
   args: [files('bench.py'), '--build=' + meson.project_build_root()],
   env: test_env,
-  depends: [headwayd_exe, headway_exe] + bench_tools,
+  depends: [daemon_files, command_files] + bench_tools,
   suite: 'bench',
   timeout: 3600,
   verbose: true,
@@ -87,8 +88,8 @@ benchmark('bench', python,
 test('bench/harness', python,
   args: [files('test-bench.py'), meson.project_build_root()],
   env: test_env,
-  depends: [headwayd_exe, headway_exe] + bench_tools,
-  suite: 'integration',
+  depends: [daemon_files, command_files] + bench_tools,
+  suite: slow_integration,
   protocol: 'tap',
   timeout: 150,
 )
@@ -97,7 +98,7 @@ test('bench/harness', python,
 test('bench/burst', python,
   args: [files('burst.py')],
   env: test_env,
-  depends: [headwayd_exe, headway_exe],
+  depends: [daemon_files, command_files],
   suite: 'long',
   timeout: 1800,
 )
@@ -116,7 +117,7 @@ benchmark('library', python,
   verbose: true,
 )
 
-# The tests that have bounds on time (tests/timing.py), alone on the machine: `meson test --benchmark --suite timing`.
+# The tests that have bounds on time (tests/timing.py), alone on the machine: `meson test --benchmark --setup=full --suite timing`.
 timing_env = dbus_test_env
 timing_env.set('HEADWAY_TIMING', '1')
 timing_env.set('HEADWAY_FAILING_DISK', failing_disk.full_path())
@@ -130,7 +131,7 @@ foreach area, programs : {
     benchmark('timing-' + program, python,
       args: files('..' / area / 'test-' + program + '.py'),
       env: timing_env,
-      depends: [headwayd_exe, headway_exe, dbus_test_server, http_test_server, failing_disk],
+      depends: [daemon_files, command_files, dbus_test_server, http_test_server, failing_disk],
       suite: 'timing',
       protocol: 'tap',
       timeout: 300,

@@ -12,17 +12,18 @@ endforeach
 test('cli-arguments', python,
   args: files('test-cli-arguments.py'),
   env: test_env,
-  depends: [headway_exe, http_module],
+  depends: [command_files],
   suite: 'unit',
   protocol: 'tap',
 )
+slow_scripts = ['jobs', 'log', 'processes', 'run', 'run-habits', 'scheduled', 'upgrade']
 foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes',
   'run', 'run-habits', 'run-twins', 'scheduled', 'sub', 'table', 'upgrade', 'wait', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
-    depends: [headway_exe, headwayd_exe, http_module],
-    suite: 'integration',
+    depends: [command_files, daemon_files],
+    suite: script in slow_scripts ? slow_integration : 'integration',
     protocol: 'tap',
     timeout: 300,
   )
@@ -32,7 +33,7 @@ foreach name : ['fair', 'handle', 'jobs', 'run', 'run-habits', 'run-twins', 'sub
   test('cli-' + name + '-long', python,
     args: files('test-cli-' + name + '.py'),
     env: long_env,
-    depends: [headway_exe, headwayd_exe, http_module],
+    depends: [command_files, daemon_files],
     protocol: 'tap',
     suite: 'long',
     timeout: name.startswith('run') ? 3600 : 300,

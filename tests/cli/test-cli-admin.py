@@ -11,6 +11,7 @@ from unittest import mock
 
 sys.dont_write_bytecode = True
 from cli_case import Case, main  # noqa: E402
+from support import needs
 
 
 class Admin(Case):
@@ -74,6 +75,7 @@ class Admin(Case):
         self.assertEqual(self.run_headway("log", "b", "--data")[0], "1\n")
         self.assertIn("may be missing", self.run_headway("log", "b", "--after=1", status=3)[1])
 
+    @needs("openssl")
     def test_https(self):
         certificate, key = f"{self.folder}/tls.crt", f"{self.folder}/tls.key"
         subprocess.run(

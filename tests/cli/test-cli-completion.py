@@ -11,6 +11,7 @@ import sys
 
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, PATIENCE, Case, main  # noqa: E402
+from support import needs
 
 DATA = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../data")
 
@@ -67,6 +68,7 @@ class Completion(Case):
                 re.sub(r".*=(?=.)", "", expected) + "\n",
             )
 
+    @needs("fish")
     def test_fish(self):
         for line, expected in CASES:
             out = self.output(
@@ -81,6 +83,7 @@ class Completion(Case):
                 sorted({row.split("\t")[0] for row in out.splitlines()}), [expected], line
             )
 
+    @needs("zsh")
     def test_zsh(self):
         with open(f"{self.folder}/.zshrc", "w", encoding="utf-8") as file:
             file.write(

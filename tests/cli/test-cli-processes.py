@@ -421,6 +421,7 @@ class Unit(ProcessCase):
             check=False,
         )
 
+    @needs("systemd-analyze")
     def test_systemd_accepts_the_unit(self):
         def verify(*command, **options):
             unit = pathlib.Path(self.folder, "worker.service")

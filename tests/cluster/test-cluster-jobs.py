@@ -19,7 +19,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from support import IS_LONG, IS_SANITIZED, long, require
+from support import IS_LONG, IS_SANITIZED, long, needs, require
 
 require("module:gi")
 from gi.repository import Gio, GLib
@@ -696,6 +696,7 @@ class MoveTest(JobsCase):
         )
         self.assertEqual(machine.call("DELETE", "/scheduled?all=1")["count"], 1500)
 
+    @needs("preloading")
     @long(also_small=True)
     def test_a_takeover_during_the_join_loses_no_held_job(self):
         a = self.machine("a")
@@ -731,10 +732,6 @@ class MoveTest(JobsCase):
             finally:
                 mode.unlink()
         self.assert_whole(joined.result(), running)
-
-    # A build with a sanitizer cannot preload a library.
-    if not os.path.exists(SLOW_DISK):
-        del test_a_takeover_during_the_join_loses_no_held_job
 
     def test_all_jobs_move_in_and_none_moves_out(self):
         a, b = self.machine("a"), self.machine("b")

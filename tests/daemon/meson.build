@@ -9,6 +9,7 @@ foreach name, helpers : {
     suite: 'unit',
     protocol: 'tap',
     env: isolated_env,
+    depends: schema_compiled,
   )
 endforeach
 
@@ -36,8 +37,8 @@ foreach name, env : programs
   test(name, python,
     args: files('test-' + name + '.py'),
     env: env,
-    depends: [headwayd_exe, headway_exe, name == 'daemon-disk' ? failing_disk : []],
-    suite: 'integration',
+    depends: [daemon_files, command_files, name == 'daemon-disk' ? failing_disk : []],
+    suite: name in ['daemon-disk', 'daemon-watch'] ? slow_integration : 'integration',
     protocol: 'tap',
     timeout: 180,
   )
@@ -46,7 +47,7 @@ endforeach
 test('daemon-crash-long', python,
   args: files('test-daemon-crash.py'),
   env: test_env,
-  depends: headwayd_exe,
+  depends: daemon_files,
   suite: 'long',
   protocol: 'tap',
   timeout: 3600,
@@ -56,7 +57,7 @@ if get_option('b_sanitize') == 'none'
   test('daemon-slow-long', python,
     args: files('test-daemon-slow.py'),
     env: long_env,
-    depends: headwayd_exe,
+    depends: daemon_files,
     suite: 'long',
     protocol: 'tap',
     timeout: 300,
@@ -69,7 +70,7 @@ foreach name : ['durable', 'shares', 'start', 'storage', 'tokens', 'wear']
   test('daemon-' + name + '-long', python,
     args: files('test-daemon-' + name + '.py'),
     env: name == 'durable' ? durable_env : long_env,
-    depends: [headwayd_exe, headway_exe],
+    depends: [daemon_files, command_files],
     protocol: 'tap',
     suite: 'long',
     timeout: 3600,

@@ -30,7 +30,7 @@ sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     BUS, HEADWAYD, MANAGER, NAME, NOBODY_THERE, ROOT, Case, Client, Daemon, GLib, MessageBus, Refused, Stream, UnixConnection, ask, main, path_of_bus, read_text,
     start_thread, wait_until)
-from support import long
+from support import long, needs
 from timing import limit, stretched  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -318,6 +318,7 @@ class ContainerTest(Case):
                        cwd=self.folder, check=True, capture_output=True)
         return ssl.PEM_cert_to_DER_cert(read_text(f"{self.folder}/certificate"))
 
+    @needs("openssl")
     def test_a_reload_takes_a_renewed_certificate_but_no_broken_one(self) -> None:
         options = ["--http-address=https://127.0.0.1:0", f"--set=tls-certificate={self.folder}/certificate", f"--set=tls-key={self.folder}/key"]
         self.make_certificate()

@@ -19,7 +19,7 @@ from typing import Any
 sys.dont_write_bytecode = True
 from access_case import IS_LONG, SECOND, AccessCase, bearer, next_event  # noqa: E402
 from daemon_harness import PATIENCE, GLib, ask, diagnose, main, wait_until  # noqa: E402
-from support import long
+from support import long, needs
 
 PAGE = "https://page.example"
 
@@ -382,6 +382,7 @@ class EndTest(AccessCase):
 
 
 class HostTest(AccessCase):
+    @needs("curl", "ip", "mount namespace")
     def test_hosts_and_origins(self) -> None:
         config = self.config(f"http-host-names=['events.example', 'box:81']\nhttp-allowed-origins=['{PAGE}']\n")
         # A network of its own has no way out, and its address outside loopback is ours to choose.

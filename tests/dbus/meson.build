@@ -18,9 +18,9 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
   test(name,
     python,
     args: files('test-' + name + '.py'),
-    depends: [dbus_test_server, headway_exe],
+    depends: [dbus_test_server, command_files],
     protocol: 'tap',
-    suite: 'integration',
+    suite: name in ['dbus-burst', 'dbus-flood'] ? slow_integration : 'integration',
     env: dbus_test_env,
     timeout: 300,
   )
@@ -29,9 +29,9 @@ endforeach
 foreach name : ['dbus-bridge', 'dbus-groups', 'dbus-properties', 'dbus-timed']
   test(name, python,
     args: files('test-' + name + '.py'),
-    depends: [headwayd_exe, headway_exe],
+    depends: [daemon_files, command_files],
     protocol: 'tap',
-    suite: 'integration',
+    suite: name == 'dbus-bridge' ? slow_integration : 'integration',
     env: dbus_test_env,
     timeout: 240,
   )
@@ -43,7 +43,7 @@ foreach name : ['dbus-bridge', 'dbus-flood', 'dbus-stream', 'dbus-subscription',
   test(name + '-long',
     python,
     args: files('test-' + name + '.py'),
-    depends: [dbus_test_server, headwayd_exe, headway_exe],
+    depends: [dbus_test_server, daemon_files, command_files],
     protocol: 'tap',
     suite: 'long',
     # The bridge has a second to publish each change.

@@ -2,10 +2,10 @@
 foreach program : ['dbus-daemon', 'dbus-broker']
   faults_env = test_env
   faults_env.set('HEADWAY_MESSAGE_BUS', program)
-  faults = {'args': files('test-faults.py'), 'depends': headwayd_exe, 'protocol': 'tap'}
+  faults = {'args': files('test-faults.py'), 'depends': daemon_files, 'protocol': 'tap'}
   test('faults-' + program, python,
     env: faults_env,
-    suite: program == 'dbus-broker' ? ['integration', 'long'] : 'integration',
+    suite: slow_integration + (program == 'dbus-broker' ? ['long'] : []),
     timeout: 240,
     kwargs: faults,
   )
@@ -25,7 +25,7 @@ endforeach
 test('faults-publishers', python,
   args: files('test-faults-publishers.py'),
   env: test_env,
-  depends: headwayd_exe,
+  depends: daemon_files,
   suite: 'integration',
   protocol: 'tap',
   timeout: 240,
@@ -38,7 +38,7 @@ foreach name, suite : { 'daemon-access': 'integration', 'daemon-tokens': 'long',
   test(name + '-dbus-broker', python,
     args: files('..' / 'daemon' / 'test-' + name + '.py'),
     env: broker_env,
-    depends: [headwayd_exe, headway_exe],
+    depends: [daemon_files, command_files],
     suite: suite,
     protocol: 'tap',
     timeout: 240,

@@ -32,6 +32,7 @@ foreach name, sources : fuzz_targets + access_targets
   common += name == 'topic' ? ['HEADWAY_FUZZ_SCALES=1'] : []
   test('fuzz-' + name, target,
     suite: 'fuzz',
+    depends: schema_compiled,
     # Seconds under sanitizers; more by the environment of a hand-run.
     env: common + ['HEADWAY_FUZZ_RUNS=' + (name in access_targets ? '500' : fewer_runs.get(name, '50000'))],
     timeout: 120,

@@ -21,21 +21,21 @@ endif
 foreach name : sized_tests
   script = {
     'args': files('test-' + name + '.py'),
-    'depends': [headway_exe, headwayd_exe],
+    'depends': [command_files, daemon_files, lib_bindings],
     'protocol': 'tap',
     'timeout': 900,
   }
-  test('groups-' + name, python, env: test_env, suite: 'integration', kwargs: script)
+  test('groups-' + name, python, env: test_env, suite: name == 'limits' ? slow_integration : 'integration', kwargs: script)
   test('groups-' + name + '-long', python, env: long_env, suite: 'long', kwargs: script)
 endforeach
 
 foreach name : ['crashes', 'listing', 'results', 'states']
   test('groups-' + name, python,
     args: files('test-' + name + '.py'),
-    depends: [headwayd_exe],
+    depends: [daemon_files],
     env: test_env,
     protocol: 'tap',
-    suite: 'integration',
+    suite: name == 'results' ? slow_integration : 'integration',
     timeout: 300,
   )
 endforeach

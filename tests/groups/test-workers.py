@@ -307,6 +307,7 @@ class ExamplesTest(GroupsCase):
         wait_until(lambda: self.ask("GET", "/groups/thumbnails")[1]["done"] == 1, "the second run")
         self.assertEqual(read_text(f"{self.folder}/seen"), "cat.jpg\ncat.jpg\n")
 
+    @needs("inotifywait")
     def test_new_files(self):
         for name in "incoming", "done":
             os.mkdir(f"{self.folder}/{name}")
@@ -380,6 +381,7 @@ class ExamplesTest(GroupsCase):
             "the new delay",
         )
 
+    @needs("curl", "jq", "ps")
     def test_the_worker_over_http(self):
         self.run_headway("create", "jobs", "--queue")
         self.ask("PUT", "/groups/mail", {"attempts": 1})

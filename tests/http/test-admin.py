@@ -9,7 +9,7 @@ import socket
 import sqlite3
 
 from daemon_case import DaemonCase, main
-from support import long
+from support import long, needs
 
 ORIGIN = "https://app.example"
 PRIVILEGED = (
@@ -60,6 +60,7 @@ class AdminTest(AdminCase):
         ):
             self.ask("POST", "/tokens", body, 400)
 
+    @needs("curl")
     def test_the_own_token_is_renewed_on_the_unix_socket(self):
         token = json.loads(self.shell("curl -fsS --unix-socket $S -X POST localhost/token/renew"))[
             "token"
@@ -71,6 +72,7 @@ class AdminTest(AdminCase):
         ) as file:
             self.assertEqual(file.read().strip(), token)
 
+    @needs("curl")
     def test_named_tokens_tickets_and_other_sites_are_refused(self):
         named = self.create_token("manage,subscribe,publish *")
         ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN})["ticket"]
@@ -94,6 +96,7 @@ class AdminTest(AdminCase):
                 ),
             )
 
+    @needs("curl")
     def test_a_backup_is_the_response_body(self):
         self.ask("PUT", "/bus/b", {"storage": "durable"}, 201)
         self.publish(*(os.urandom(2000).hex() for _ in range(300)), "the last one")
@@ -133,6 +136,7 @@ class AdminTest(AdminCase):
 class NoAuthenticationTest(AdminCase):
     arguments = ["--no-dbus", "--http-auth=none"]
 
+    @needs("curl")
     def test_tcp_without_a_token_is_refused(self):
         for method, path in PRIVILEGED:
             self.assertEqual(self.ask(method, path, status=403)["code"], "not_authorized")

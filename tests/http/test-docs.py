@@ -6,8 +6,10 @@ import hmac
 import json
 
 from daemon_case import DaemonCase, example, main, wait_for
+from support import needs
 
 
+@needs("curl", "jq")
 class ReferenceTest(DaemonCase):
     def run_example(self, part):
         return json.loads(self.shell(example("http-api.md", part)))
@@ -76,6 +78,7 @@ class ReferenceTest(DaemonCase):
         self.assertEqual(self.run_example("ringSize")["ringSize"], 20000)
 
 
+@needs("curl", "jq", "openssl")
 class WebhookTest(DaemonCase):
     def test_a_signed_webhook_reaches_the_worker_and_a_forged_one_does_not(self):
         token = self.shell(example("webhooks.md", "token create") + "echo $TOKEN").split()[-1]

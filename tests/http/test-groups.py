@@ -6,6 +6,7 @@ import json
 import socket
 
 from daemon_case import DaemonCase, main, wait_for
+from support import needs
 
 GROUP = "/bus/b/groups/g"
 COUNTERS = ("waiting", "inFlight", "retrying", "done", "failed", "lost")
@@ -162,6 +163,7 @@ class RouteTest(GroupCase):
         self.ask("PUT", GROUP, {"topics": ["t"]}, 201, Authorization=token)
         self.ask("PUT", GROUP, {"topics": []}, 409)
 
+    @needs("curl")
     def test_taking_needs_the_permission_to_work(self):
         self.publish(1)
         self.ask("PUT", GROUP, status=201)

@@ -16,9 +16,10 @@ import time
 import urllib.request
 
 from daemon_case import DOCS, DaemonCase, example, harness, main, wait_for
-from support import long
+from support import long, needs
 
 
+@needs("curl", "openssl")
 class HttpsCase(DaemonCase):
     has_tcp = False
 
@@ -242,6 +243,7 @@ class SenderTest(HttpsCase):
         self.environment["CURL_CA_BUNDLE"] = f"{self.keys}/fullchain.pem"
         self.shell(command.replace("URL", "'" + url.replace("//", f"//hook:{self.token}@") + "'"))
 
+    @needs("wget")
     def test_each_sender_delivers_once(self):
         self.token = self.shell(example("webhooks.md", "token create") + "echo $TOKEN").split()[-1]
         # The parameters that the sender adds, its body, the headers that the event has to keep, and

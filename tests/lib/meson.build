@@ -13,7 +13,7 @@ foreach unit : ['cursor', 'errors', 'event', 'line-window', 'metrics-text', 'ret
   )
 endforeach
 
-lib_programs = [headwayd_exe, headway_exe, http_module]
+lib_programs = [daemon_files, command_files]
 lib_reader = executable('reader', 'reader.c', dependencies: lib_dep)
 lib_api = executable('test-lib-api', 'test-api.c', dependencies: lib_dep)
 lib_env = test_env
@@ -24,7 +24,12 @@ lib_long_env = lib_env
 lib_long_env.set('HEADWAY_LONG', '1')
 lib_test = { 'depends': lib_programs + lib_reader + lib_bindings, 'protocol': 'tap', 'timeout': 600 }
 
-test('lib-api', lib_api, env: lib_env, suite: 'integration', kwargs: lib_test)
+test('lib-api', find_program('sh'),
+  args: ['-c', 'command -v dbus-daemon >&2 && exec "$0" "$@"; echo "1..0 # SKIP dbus-daemon is missing"', lib_api.full_path()],
+  env: lib_env,
+  suite: 'integration',
+  kwargs: lib_test + {'depends': lib_programs + lib_api},
+)
 test('lib-breaks', python, args: files('test-lib-breaks.py'), env: lib_env, suite: 'integration', kwargs: lib_test)
 test('lib-breaks-long', python, args: files('test-lib-breaks.py'), env: lib_long_env, suite: 'long', kwargs: lib_test)
 test('lib-valgrind', find_program('env'),

@@ -37,7 +37,7 @@ def problems(root, program, chosen):
 def main(root, chosen):
     program = formatter()
     if program is None:
-        reason = 'only with clang-format 14' if shutil.which('clang-format') else 'no clang-format'
+        reason = 'only with clang-format 14' if shutil.which('clang-format') else 'clang-format is missing'
         print(f'1..0 # SKIP {reason}')
         return 0
     out = tap.Tap()

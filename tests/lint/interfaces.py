@@ -97,7 +97,7 @@ def main(root):
         out.check(f'{name} has the promised members', compare(golden[name], interface))
         out.check(f'{name} is documented', undocumented(path, interface) if path else ['no such interface'])
         if qt_tool is None:
-            out.check(f'{name} is code for Qt # SKIP no qdbusxml2cpp', [])
+            out.check(f'{name} is code for Qt # SKIP qdbusxml2cpp is missing', [])
         else:
             out.check(f'{name} is code for Qt', refused_by_qt(qt_tool, path) if path else ['no such interface'])
         expected = f'{name}.xml'

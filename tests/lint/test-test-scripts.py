@@ -107,7 +107,7 @@ class Project(unittest.TestCase):
         inherited = {
             name: value
             for name, value in os.environ.items()
-            if name not in ("CI", "HEADWAY_CASE", "HEADWAY_SHORT")
+            if name not in ("CI", "HEADWAY_CASE", "HEADWAY_REQUIRE_TOOLS", "HEADWAY_SHORT")
         }
         return subprocess.run(
             command, cwd=self.root, env={**inherited, **env}, capture_output=True, text=True
@@ -245,6 +245,15 @@ class Running(Project):
                 "0 passed, 1 failed\nTo repeat what failed: CI=true ",
                 self.run_one(f'echo 1..1; echo "{line}"', CI="true"),
             )
+
+    def test_a_missing_tool_fails_the_check_on_a_tested_system(self):
+        script = 'echo 1..2; echo "ok 1 a # SKIP jq is missing"; echo "ok 2 b # SKIP not root"'
+        self.assertIn("0 failed, 2 skipped", self.run_one(script))
+        self.write(self.script_of("http/log-long"), script)
+        system = pathlib.Path("/etc/os-release").read_text()
+        is_tested = "Debian GNU/Linux 12 " in system or "Debian GNU/Linux 13 " in system
+        expected = "1 failed, 1 skipped" if is_tested else "0 failed, 2 skipped"
+        self.assertIn(expected, self.call("scripts/check-long.sh", "daemon").stdout)
 
     def test_a_case_for_another_version_of_a_tool_is_reported_as_skipped_in_ci_too(self):
         for script in (

@@ -19,7 +19,7 @@ if has_bindings
 endif
 
 foreach name, parts : package_tests
-  script = {'args': parts[0], 'depends': [headwayd_exe, parts[1]], 'protocol': 'tap', 'timeout': 400}
+  script = {'args': parts[0], 'depends': [daemon_files, parts[1]], 'protocol': 'tap', 'timeout': 400}
   # The sources must not stand in for the installed wheel.
   envs = name == 'wheel' ? [test_env, long_env] : [package_env, long_package_env]
   test('packages-' + name, python, env: envs[0], suite: 'clients', kwargs: script)

@@ -28,8 +28,8 @@ endif
 test('store-topic-index', python,
   args: files('test-topic-index.py'),
   env: test_env,
-  depends: [headwayd_exe],
-  suite: 'integration',
+  depends: [daemon_files],
+  suite: slow_integration,
   protocol: 'tap',
   timeout: 180,
 )

@@ -5,7 +5,7 @@ A requirement is the name of a program, an absolute path, "module:NAME" for a Py
 "release:VERSION" for a release in the history of the repository, or a key of CONDITIONS.
 
 If a package can meet the requirement, the reason for the skip ends with "is missing".
-`scripts/run-tests.py --require-tools` counts such a skip as a failure.
+`make check` counts such a skip as a failure on the tested systems.
 """
 
 import functools

@@ -10,7 +10,7 @@ foreach name : ['calendar', 'daemon']
   test('timed-' + name, python,
     args: files('test-' + name + '.py'),
     env: test_env,
-    depends: [headway_exe, headwayd_exe, http_module],
+    depends: [command_files, daemon_files],
     protocol: 'tap',
     suite: 'integration',
     timeout: 300,
