@@ -119,15 +119,27 @@ hw_field_quote (const char *text)
   return g_strdup_printf ("\"%s%s\"", escaped, shown < length ? "…" : "");
 }
 
+static guint64
+get_maximum (const HwField *self)
+{
+  if (self->maximum > 0)
+    return self->maximum;
+  return self->type == HW_FIELD_UINT64 ? G_MAXUINT64 : G_MAXUINT32;
+}
+
+static const char *
+get_unit (const HwField *self)
+{
+  if (self->type > HW_FIELD_JSON)
+    return " entries";
+  return self->type > HW_FIELD_WORD ? " bytes" : "";
+}
+
 gboolean
 hw_field_check_range (const HwField *self, const char *name, guint64 n, GError **error)
 {
-  guint64 maximum = self->maximum > 0               ? self->maximum
-                    : self->type == HW_FIELD_UINT64 ? G_MAXUINT64
-                                                    : G_MAXUINT32;
-  const char *unit = self->type > HW_FIELD_JSON   ? " entries"
-                     : self->type > HW_FIELD_WORD ? " bytes"
-                                                  : "";
+  guint64 maximum = get_maximum (self);
+  const char *unit = get_unit (self);
 
   if (n >= self->minimum && n <= maximum)
     return TRUE;
@@ -144,13 +156,14 @@ hw_field_refuse_integer (const HwField *self, const char *name, const char *text
 {
   g_autofree char *quoted = hw_field_quote (text + (*text == '"' ? 1 : 0));
   gsize length = strlen (quoted);
+  int n_added_quotes = *text == '"' ? 0 : 1; /* at each end */
 
   /* A JSON string has brought its own closing quote. */
   if (*text == '"' && g_str_has_suffix (quoted, "\"\""))
     quoted[--length] = '\0';
   hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) self->maximum,
                            "option \"%s\" is %.*s; expected a whole number from -%u to %u", name,
-                           (int) length - (*text == '"' ? 0 : 2), quoted + (*text == '"' ? 0 : 1),
+                           (int) length - 2 * n_added_quotes, quoted + n_added_quotes,
                            (guint) self->maximum, (guint) self->maximum);
   return FALSE;
 }
@@ -274,9 +287,12 @@ hw_field_set (
     return set_string (self, name, g_variant_get_string (value, NULL), values, error);
   if (self->type >= HW_FIELD_STRV)
     return set_list (self, name, value, values, error);
-  number = self->type == HW_FIELD_BOOLEAN  ? (guint64) g_variant_get_boolean (value)
-           : self->type == HW_FIELD_UINT32 ? g_variant_get_uint32 (value)
-                                           : g_variant_get_uint64 (value);
+  if (self->type == HW_FIELD_BOOLEAN)
+    number = (guint64) g_variant_get_boolean (value);
+  else if (self->type == HW_FIELD_UINT32)
+    number = g_variant_get_uint32 (value);
+  else
+    number = g_variant_get_uint64 (value);
   if (!hw_field_check_range (self, name, number, error))
     return FALSE;
   hw_field_set_number (self, values, number);

@@ -70,6 +70,10 @@ complete (const GMatchInfo *match, gint64 now_us, GTimeZone *zone)
   g_autofree char *time = dup_group (match, "time");
   g_autofree char *seconds = dup_group (match, "seconds");
   g_autofree char *offset = dup_group (match, "offset");
+  const char *padding = strlen (time) == strlen ("9:00") ? "0" : "";
+  const char *iso_time = *time != '\0' ? time : "00:00";
+  const char *iso_seconds = *seconds != '\0' ? seconds : ":00";
+  const char *iso_offset = g_ascii_isalpha (*offset) ? "Z" : offset;
   g_autofree char *day = NULL;
 
   if (g_ascii_isdigit (*date) && (zone != NULL || *offset != '\0'))
@@ -78,9 +82,7 @@ complete (const GMatchInfo *match, gint64 now_us, GTimeZone *zone)
     day = dup_date (now_us, zone, g_str_equal (date, "tomorrow") - g_str_equal (date, "yesterday"));
   if (day == NULL)
     return NULL;
-  return g_strconcat (day, strlen (time) == strlen ("9:00") ? "T0" : "T",
-                      *time != '\0' ? time : "00:00", *seconds != '\0' ? seconds : ":00",
-                      g_ascii_isalpha (*offset) ? "Z" : offset, NULL);
+  return g_strconcat (day, "T", padding, iso_time, iso_seconds, iso_offset, NULL);
 }
 
 static gboolean
@@ -123,6 +125,7 @@ hw_timestamp_parse (
   const char *text, gint64 now_us, GTimeZone *zone, gint64 *time_us, GError **error)
 {
   g_autofree char *stripped = g_strstrip (g_strdup (text));
+  const char *advice = "";
   gint64 result_us;
 
   if (parse_relative (stripped, now_us, &result_us) || parse_unix (stripped, &result_us) ||
@@ -131,11 +134,10 @@ hw_timestamp_parse (
       *time_us = MAX (result_us, 1);
       return TRUE;
     }
+  if (*stripped != '\0' && stripped[strspn (stripped, "0123456789")] == '\0')
+    advice = "; a number needs a unit, or a leading @ if it is seconds since 1970";
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                "expected a time such as 10m (ago), %s2026-12-24T18:00:00Z or @1798135200%s",
-               zone != NULL ? "yesterday, 18:00, \"2026-12-24 18:00\", " : "",
-               *stripped != '\0' && stripped[strspn (stripped, "0123456789")] == '\0'
-                 ? "; a number needs a unit, or a leading @ if it is seconds since 1970"
-                 : "");
+               zone != NULL ? "yesterday, 18:00, \"2026-12-24 18:00\", " : "", advice);
   return FALSE;
 }

@@ -38,11 +38,13 @@ hw_cli_calendar_check_arguments (char **argv)
 
   for (char **at = argv; *at != NULL && !g_str_equal (*at, "--"); at++)
     {
-      const char *value = g_str_has_prefix (*at, "--cron=")              ? *at + strlen ("--cron=")
-                          : g_str_equal (*at, "--cron") && at[1] != NULL ? *++at
-                                                                         : NULL;
+      const char *value = NULL;
       guint n_words = 0;
 
+      if (g_str_has_prefix (*at, "--cron="))
+        value = *at + strlen ("--cron=");
+      else if (g_str_equal (*at, "--cron") && at[1] != NULL)
+        value = *++at;
       if (value == NULL || *value == '@' || strpbrk (value, " \t") != NULL)
         continue;
       while (at[n_words + 1] != NULL && !g_str_has_prefix (at[n_words + 1], "--"))
@@ -87,14 +89,19 @@ hw_cli_calendar_check (const char *cron, GError **error)
   return hw_cli_refuse (error, "%s", cause->message);
 }
 
+static const char *
+skip_colon (const char *text)
+{
+  return *text == ':' ? text + 1 : text;
+}
+
 /* GLib takes a $TZ that it cannot read for UTC, which would move the event in silence. */
 char *
 hw_cli_calendar_dup_zone (GError **error)
 {
   const char *variable = g_getenv ("TZ");
   g_autoptr (GTimeZone) local = g_time_zone_new_local ();
-  const char *given =
-    variable != NULL ? variable + (*variable == ':' ? 1 : 0) : g_time_zone_get_identifier (local);
+  const char *given = variable != NULL ? skip_colon (variable) : g_time_zone_get_identifier (local);
   g_autofree char *target = *given == '/' ? g_file_read_link (given, NULL) : NULL;
   const char *name = target != NULL ? target : given;
   g_autoptr (GTimeZone) zone = NULL;

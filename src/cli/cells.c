@@ -10,7 +10,9 @@ measure_character (const char *at)
 {
   gunichar c = g_utf8_get_char (at);
 
-  return g_unichar_iszerowidth (c) ? 0 : g_unichar_iswide (c) ? 2 : 1;
+  if (g_unichar_iszerowidth (c))
+    return 0;
+  return g_unichar_iswide (c) ? 2 : 1;
 }
 
 guint

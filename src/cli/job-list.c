@@ -176,7 +176,9 @@ typedef enum
 static Class
 classify (const char *state)
 {
-  return g_str_equal (state, "running") ? RUNNING : g_str_equal (state, "failed") ? FAILED : OTHERS;
+  if (g_str_equal (state, "running"))
+    return RUNNING;
+  return g_str_equal (state, "failed") ? FAILED : OTHERS;
 }
 
 /* Returns: (transfer full): the selected states in @class. */

@@ -123,7 +123,9 @@ get_pressure (const Column *self)
                        self->width + hw_cli_measure (self->common) > self->full_width + 1);
   guint width_min = MAX (self->spec->width_min, CELL_WIDTH_MIN);
 
-  return self->width > width_min ? self->width * (is_ample ? AMPLE_WEIGHT : self->spec->weight) : 0;
+  if (self->width <= width_min)
+    return 0;
+  return self->width * (is_ample ? AMPLE_WEIGHT : self->spec->weight);
 }
 
 /* Narrows @columns until they fit into @width, or none can be narrowed further. Returns: the width

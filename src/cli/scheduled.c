@@ -180,15 +180,16 @@ static int
 cancel (HwCli *cli, const char *bus, const Options *options)
 {
   g_autoptr (GError) error = NULL;
-  guint64 count =
-    options->owner != NULL
-      ? headway_client_cancel_scheduled_of (hw_cli_get_client (cli), bus, options->owner, NULL,
-                                            &error)
-      : (options->refused ? headway_client_discard_refused
-                          : headway_client_cancel_scheduled) (hw_cli_get_client (cli), bus,
-                                                              options->key, NULL, &error);
+  HeadwayClient *client = hw_cli_get_client (cli);
+  guint64 count;
   int status;
 
+  if (options->owner != NULL)
+    count = headway_client_cancel_scheduled_of (client, bus, options->owner, NULL, &error);
+  else if (options->refused)
+    count = headway_client_discard_refused (client, bus, options->key, NULL, &error);
+  else
+    count = headway_client_cancel_scheduled (client, bus, options->key, NULL, &error);
   if (error != NULL)
     return hw_cli_fail (error);
   status =

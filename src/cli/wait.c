@@ -98,12 +98,18 @@ has_state (GVariant *job, const char *state)
 static void
 count_job (Counts *counts, GVariant *job)
 {
-  (*(has_state (job, "done")       ? &counts->n_done
-     : has_state (job, "failed")   ? &counts->n_failed
-     : has_state (job, "running")  ? &counts->n_running
-     : has_state (job, "retrying") ? &counts->n_retrying
-     : has_state (job, "waiting")  ? &counts->n_waiting
-                                   : &counts->n_cancelled))++;
+  if (has_state (job, "done"))
+    counts->n_done++;
+  else if (has_state (job, "failed"))
+    counts->n_failed++;
+  else if (has_state (job, "running"))
+    counts->n_running++;
+  else if (has_state (job, "retrying"))
+    counts->n_retrying++;
+  else if (has_state (job, "waiting"))
+    counts->n_waiting++;
+  else
+    counts->n_cancelled++;
 }
 
 static void
@@ -742,9 +748,12 @@ run (HwCli *cli, gpointer user_data)
   /* If that fails, so does the next look. */
   if (commands != NULL)
     hw_run_resume_queue (commands, NULL);
-  status = options->topics != NULL  ? await_topics (&self, options->topics)
-           : options->ids->len == 0 ? await_groups (&self, first)
-                                    : await_given (&self, first, options);
+  if (options->topics != NULL)
+    status = await_topics (&self, options->topics);
+  else if (options->ids->len == 0)
+    status = await_groups (&self, first);
+  else
+    status = await_given (&self, first, options);
   if (status != HW_CLI_EXIT_OK || !self.has_reservation)
     return status;
   if (options->is_strict)

@@ -108,14 +108,23 @@ serve (HwHttpRequest *request)
                      &call->reply_to);
 }
 
-void
-hw_http_operations_handle (HwHttpRequest *request)
+static const HwHttpRequestClass *
+get_request_class (const Call *call)
 {
   static const HwHttpRequestClass plain = { .body = serve };
   static const HwHttpRequestClass long_poll = { .body = serve, .hang_up = on_hang_up };
   static const HwHttpRequestClass change = { .body = serve,
                                              .hang_up = on_hang_up,
                                              .is_final = TRUE };
+
+  if (is_long_poll (call))
+    return &long_poll;
+  return (hw_operations[call->id].flags & HW_OPERATION_COMMITS) != 0 ? &change : &plain;
+}
+
+void
+hw_http_operations_handle (HwHttpRequest *request)
+{
   HwHttpRoute routes[HW_N_PUBLIC_OPERATIONS + 1] = { 0 };
   const HwOperation *operation;
   const HwHttpRoute *route;
@@ -136,8 +145,5 @@ hw_http_operations_handle (HwHttpRequest *request)
                                      NULL))
     return;
   hw_http_request_set_data (request, g_memdup2 (&call, sizeof call), call_free);
-  hw_http_request_collect (request, BODY_BYTES_MAX,
-                           is_long_poll (&call)                             ? &long_poll
-                           : (operation->flags & HW_OPERATION_COMMITS) != 0 ? &change
-                                                                            : &plain);
+  hw_http_request_collect (request, BODY_BYTES_MAX, get_request_class (&call));
 }

@@ -12,10 +12,12 @@
 static gboolean
 refuse (HwHttpRequest *request, const char *parameter, const GError *error)
 {
-  const char *code = g_strcmp0 (parameter, "mode") == 0        ? "invalid_mode"
-                     : g_strcmp0 (parameter, "maxQueued") == 0 ? "invalid_max_queued"
-                                                               : NULL;
+  const char *code = NULL;
 
+  if (g_strcmp0 (parameter, "mode") == 0)
+    code = "invalid_mode";
+  else if (g_strcmp0 (parameter, "maxQueued") == 0)
+    code = "invalid_max_queued";
   hw_http_request_answer (request, hw_http_error_get_status (error),
                           g_string_append_c (hw_error_json_begin (error, code), '}'));
   return FALSE;

@@ -144,8 +144,8 @@ add_update (
   HwLeases *self, HwOperationId action, const char *receipt, GVariant *options, const char *value)
 {
   gsize n_bytes = value != NULL ? strlen (value) : 0;
-  Update *last =
-    self->updates.length > (self->update != NULL ? 1 : 0) ? self->updates.tail->data : NULL;
+  guint n_sent = self->update != NULL ? 1 : 0;
+  Update *last = self->updates.length > n_sent ? self->updates.tail->data : NULL;
 
   if (last == NULL || last->action != action || last->receipts->len == RECEIPTS_MAX ||
       last->n_bytes + n_bytes > VALUES_BYTES_MAX ||

@@ -37,6 +37,17 @@ judge_records (HwStateStore *self, GError **error)
   return TRUE;
 }
 
+static const char *
+explain_missing_ids (const HwStateStore *self)
+{
+  if (!self->lacks_heads)
+    return "they could not be stored";
+  if (self->folder->is_copy)
+    return "it may have been restored from a backup, copied, or "
+           "given another owner or mode after a crash";
+  return "it was lost, damaged, copied or restored";
+}
+
 HwStateStore *
 hw_state_store_open (const char *path, gint64 wait_us, GError **error)
 {
@@ -60,12 +71,7 @@ hw_state_store_open (const char *path, gint64 wait_us, GError **error)
       hw_marks_raise (&self->marks);
       g_warning ("%s/headway.db may lack the most recent event ids because %s. New ids start above "
                  "%" G_GUINT64_FORMAT " so that no id is reused",
-                 path,
-                 !self->lacks_heads      ? "they could not be stored"
-                 : self->folder->is_copy ? "it may have been restored from a backup, copied, or "
-                                           "given another owner or mode after a crash"
-                                         : "it was lost, damaged, copied or restored",
-                 self->marks.floor);
+                 path, explain_missing_ids (self), self->marks.floor);
     }
   return g_steal_pointer (&self);
 }

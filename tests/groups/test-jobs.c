@@ -363,7 +363,12 @@ test_receipt_cannot_be_made_up (void)
 
       if (*at == '-')
         continue;
-      *changed = (char) (*at == 'j' ? 'r' : (*at == '2' ? '1' : '2'));
+      if (*at == 'j')
+        *changed = 'r';
+      else if (*at == '2')
+        *changed = '1';
+      else
+        *changed = '2';
       test_ack (&m, G, &forged);
     }
   g_assert_cmpuint (test_count (&m, G).done, ==, 0);

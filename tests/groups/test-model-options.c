@@ -968,7 +968,8 @@ test_large_step (gconstpointer large_step)
 
   for (guint i = 0; i < n; i++)
     {
-      guint combination = g_test_slow () ? i % 8 | (i < 8 ? 0 : REPORTS) : usual[i];
+      guint reports = i < 8 ? 0 : REPORTS;
+      guint combination = g_test_slow () ? i % 8 | reports : usual[i];
 
       if (is_valid (combination))
         run_model (combination, TRUE, *(const LargeStep *) large_step, 1);

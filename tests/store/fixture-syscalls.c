@@ -44,7 +44,9 @@ must_fail (void)
   {                                                                                                \
     long (*real) (long, long, long, long) = dlsym (RTLD_NEXT, #name);                              \
                                                                                                    \
-    return must_fail () ? -1 : (is_skipped) ? 0 : real (a, b, c, d);                               \
+    if (must_fail ())                                                                              \
+      return -1;                                                                                   \
+    return (is_skipped) ? 0 : real (a, b, c, d);                                                   \
   }
 
 REPLACE (access, FALSE)

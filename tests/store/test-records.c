@@ -78,11 +78,10 @@ test_change_of_length (void)
 
       for (int n = g_test_rand_int_range (1, 30); n > 0; n--)
         {
-          char *text =
-            g_test_rand_int_range (0, 3) == 0
-              ? NULL
-              : g_strnfill (g_test_rand_bit () ? SHORT : LONG, (char) ('a' + round % 26));
+          char *text = NULL;
 
+          if (g_test_rand_int_range (0, 3) != 0)
+            text = g_strnfill (g_test_rand_bit () ? SHORT : LONG, (char) ('a' + round % 26));
           hw_records_put (changes, text, "%s%d", g_test_rand_bit () ? "e" : "é",
                           g_test_rand_int_range (0, 20));
         }

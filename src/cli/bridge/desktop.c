@@ -104,6 +104,7 @@ rank_session (GVariant *properties)
 {
   const char *id = "", *state = "", *class = "";
   gboolean is_active = FALSE;
+  guint rank = 1;
   guint32 uid;
 
   g_variant_lookup (properties, "State", "&s", &state);
@@ -113,9 +114,15 @@ rank_session (GVariant *properties)
   g_variant_lookup (properties, "Id", "&s", &id);
   g_variant_lookup (properties, "Class", "&s", &class);
   g_variant_lookup (properties, "Active", "b", &is_active);
-  return 1 + (is_active ? 1 : 0) + (g_str_equal (class, "user") ? 2 : 0) +
-         (g_strcmp0 (id, g_getenv ("XDG_SESSION_ID")) == 0 ? 4 : 0) +
-         (is_graphical (properties) ? 8 : 0);
+  if (is_active)
+    rank += 1;
+  if (g_str_equal (class, "user"))
+    rank += 2;
+  if (g_strcmp0 (id, g_getenv ("XDG_SESSION_ID")) == 0)
+    rank += 4;
+  if (is_graphical (properties))
+    rank += 8;
+  return rank;
 }
 
 static void
@@ -259,9 +266,12 @@ on_network_changed (HwMirror *mirror,
 
   if (properties != NULL)
     g_variant_lookup (properties, "State", "u", &state);
-  word = state >= NM_STATE_CONNECTED_GLOBAL  ? "online"
-         : state >= NM_STATE_CONNECTED_LOCAL ? "limited"
-                                             : "offline";
+  if (state >= NM_STATE_CONNECTED_GLOBAL)
+    word = "online";
+  else if (state >= NM_STATE_CONNECTED_LOCAL)
+    word = "limited";
+  else
+    word = "offline";
   publish (user_data, mirror, "network.state",
            state != NM_STATE_UNKNOWN ? g_variant_new_string (word) : NULL);
 }
@@ -303,9 +313,11 @@ get_status (GVariant *properties)
   const char *status = "";
 
   g_variant_lookup (properties, "PlaybackStatus", "&s", &status);
-  return g_ascii_strcasecmp (status, "playing") == 0  ? "playing"
-         : g_ascii_strcasecmp (status, "paused") == 0 ? "paused"
-                                                      : "stopped";
+  if (g_ascii_strcasecmp (status, "playing") == 0)
+    return "playing";
+  if (g_ascii_strcasecmp (status, "paused") == 0)
+    return "paused";
+  return "stopped";
 }
 
 /* @name: (nullable): for the member `player`. */

@@ -25,9 +25,10 @@ make_topic (const HwGenericBridge *self,
             const char *interface,
             const char *member)
 {
-  return g_strjoin (".", self->prefix != NULL ? self->prefix : get_last (service, '.'),
-                    path[1] != '\0' ? get_last (path, '/') : "root", get_last (interface, '.'),
-                    member, NULL);
+  const char *prefix = self->prefix != NULL ? self->prefix : get_last (service, '.');
+  const char *object = path[1] != '\0' ? get_last (path, '/') : "root";
+
+  return g_strjoin (".", prefix, object, get_last (interface, '.'), member, NULL);
 }
 
 /* D-Bus names and paths have no character that JSON would escape. @member: (nullable). */

@@ -93,9 +93,10 @@ item_new (const char *source, const char *topic, const char *data, const char *m
 static gsize
 get_bytes (const Item *item)
 {
-  return item->is_value ? 0
-                        : ITEM_BYTES + strlen (item->topic) + strlen (item->data) +
-                            (item->meta != NULL ? strlen (item->meta) : 0);
+  if (item->is_value)
+    return 0;
+  return ITEM_BYTES + strlen (item->topic) + strlen (item->data) +
+         (item->meta != NULL ? strlen (item->meta) : 0);
 }
 
 static void

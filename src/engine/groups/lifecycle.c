@@ -258,6 +258,7 @@ gboolean
 hw_group_change (
   HwGroup *self, HwGroupCall call, const HwGroupOptions *options, guint64 changed, GError **error)
 {
+  GVariant *reporter = NULL;
   Change *change;
 
   /* Even without a change, the answer must not show one that may yet be undone. */
@@ -270,11 +271,11 @@ hw_group_change (
   if (!check_changeable (self->groups, self->name, "the group is not changed", error))
     return FALSE;
   change = begin_change (self, CHANGE, call);
-  hw_group_set_options (self, options, changed,
-                        (changed & hw_group_option_get_bit ("report-to")) != 0
-                          ? save_reporter (options, call.caller)
-                        : self->reporter != NULL ? g_variant_ref (self->reporter)
-                                                 : NULL);
+  if ((changed & hw_group_option_get_bit ("report-to")) != 0)
+    reporter = save_reporter (options, call.caller);
+  else if (self->reporter != NULL)
+    reporter = g_variant_ref (self->reporter);
+  hw_group_set_options (self, options, changed, reporter);
   hw_group_put_definition (self);
   commit (change);
   return TRUE;

@@ -257,14 +257,21 @@ hw_job_queue_end_turn (HwJobQueue *self, const HwJobFacts *job, const HwEvent *e
   self->turn = group->queues->mixed_turn;
 }
 
+static HwWaitKind
+get_wait_kind (const HwJobQueue *self, const HwJobFacts *job, gboolean is_suspect)
+{
+  if (is_suspect)
+    return HW_WAIT_SUSPECT;
+  if (job->is_postponed && !self->group->options.is_ordered)
+    return HW_WAIT_DUE;
+  return HW_WAIT_PLAIN;
+}
+
 void
 hw_job_queue_count (
   HwJobQueue *self, HwJobFacts *job, HwJobState state, gboolean is_suspect, int sign)
 {
-  GTree **tree =
-    &self->waiting[is_suspect                                              ? HW_WAIT_SUSPECT
-                   : job->is_postponed && !self->group->options.is_ordered ? HW_WAIT_DUE
-                                                                           : HW_WAIT_PLAIN];
+  GTree **tree = &self->waiting[get_wait_kind (self, job, is_suspect)];
 
   unschedule (self);
   self->n_jobs += sign;

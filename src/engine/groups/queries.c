@@ -395,10 +395,10 @@ check_permission (const HwJobQuery *self,
   const HwCaller caller = { .standing = self->standing };
   const HwLog *log = self->groups->log;
 
-  return hw_query_is_tracked (self, group)
-           ? hw_rights_check (rights, &caller, HW_RIGHT_TRACK, log->name, log->creator, error)
-           : hw_rights_check_topics (rights, &caller, HW_VERB_WORK, log->name, log->creator,
-                                     group != NULL ? group->options.topics : NULL, error);
+  if (hw_query_is_tracked (self, group))
+    return hw_rights_check (rights, &caller, HW_RIGHT_TRACK, log->name, log->creator, error);
+  return hw_rights_check_topics (rights, &caller, HW_VERB_WORK, log->name, log->creator,
+                                 group != NULL ? group->options.topics : NULL, error);
 }
 
 void
@@ -458,15 +458,23 @@ check_places (HwGroups *self, const HwCaller *caller, guint n, GError **error)
   return hw_share_check (&share, caller->may_all, HW_ERROR_BUSY, error);
 }
 
+static guint
+count_places (const HwRequest *request, const HwSelection *selection)
+{
+  if (selection->wait_us == 0)
+    return (guint) awaits_reports (request->operation);
+  if (selection->ids == NULL)
+    return 1;
+  return 1 + selection->ids->len / IDS_PER_PLACE;
+}
+
 HwJobQuery *
 hw_groups_query (HwGroups *self, HwGroupCall call, HwSelection *selection, GError **error)
 {
   const HwRequest *request = call.request;
   const HwCaller *caller = call.caller;
   gint64 now_us = self->tasks->now.monotonic_us;
-  guint n_places = selection->wait_us == 0
-                     ? (guint) awaits_reports (request->operation)
-                     : 1 + (selection->ids != NULL ? selection->ids->len / IDS_PER_PLACE : 0);
+  guint n_places = count_places (request, selection);
   const HwCost cost = { .memory =
                           (gint64) (sizeof (HwJobQuery) + hw_selection_measure (selection)) };
   guint32 account = hw_caller_get_account (caller);

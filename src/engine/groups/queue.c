@@ -36,8 +36,9 @@ print_key (const HwGroupRecord *record)
 {
   const char *name = ((const HwJobQueue *) record)->name;
 
-  return *name == '*' ? g_strconcat (" ", name + 1, NULL)
-                      : g_strconcat (is_key_of_shared (name) ? "*" : "", name, NULL);
+  if (*name == '*')
+    return g_strconcat (" ", name + 1, NULL);
+  return g_strconcat (is_key_of_shared (name) ? "*" : "", name, NULL);
 }
 
 static gboolean
@@ -113,7 +114,9 @@ hw_job_queue_ensure (HwGroup *group, const char *key)
 {
   g_autofree char *shared = is_key_of_shared (key) ? g_strconcat ("*", key + 1, NULL) : NULL;
 
-  return ensure (group, shared != NULL ? shared : *key == '*' ? key + 1 : key);
+  if (shared != NULL)
+    return ensure (group, shared);
+  return ensure (group, *key == '*' ? key + 1 : key);
 }
 
 void

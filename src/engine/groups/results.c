@@ -27,13 +27,15 @@ print_result (const HwGroupRecord *record)
   const HwOrigin *origin = &self->job.origin;
   g_autofree char *reason =
     g_strdelimit (g_strdelimit (g_strdup (self->reason), "\t", ' '), "\n", '\f');
+  const char *sign = "";
 
+  if (*self->text == '\0')
+    sign = "-";
+  else if (*reason != '\0')
+    sign = "+";
   return g_strdup_printf ("%" G_GUINT64_FORMAT "\t%u\t%" G_GINT64_FORMAT "%s%s\t%s\t%s\n%s",
-                          self->job.id, self->job.attempts, origin->published_ms,
-                          *self->text == '\0' ? "-"
-                          : *reason != '\0'   ? "+"
-                                              : "",
-                          reason, origin->principal->name, origin->topic,
+                          self->job.id, self->job.attempts, origin->published_ms, sign, reason,
+                          origin->principal->name, origin->topic,
                           *self->text != '\0' ? self->text : "null");
 }
 

@@ -70,17 +70,21 @@ parse_wait (HwSelection *self, const char *text, GError **error)
 static guint
 get_states (const HwRequest *request, guint *default_states)
 {
-  gboolean has_ids = request->ids != NULL;
-  guint all = request->operation == HW_OPERATION_LIST_JOBS
-                ? UNFINISHED | FAILED | HW_STATUSES_WITHOUT_JOB
-              : request->operation == HW_OPERATION_CANCEL_JOBS ? UNFINISHED | FAILED
-              : request->operation == HW_OPERATION_RETRY_JOBS  ? 1u << HW_STATUS_RETRYING | FAILED
-                                                               : FAILED;
+  guint all = FAILED;
 
-  *default_states = has_ids ? all
-                    : request->operation == HW_OPERATION_CANCEL_JOBS
-                      ? UNFINISHED
-                      : all & ~HW_STATUSES_WITHOUT_JOB;
+  if (request->operation == HW_OPERATION_LIST_JOBS)
+    all |= UNFINISHED | HW_STATUSES_WITHOUT_JOB;
+  else if (request->operation == HW_OPERATION_CANCEL_JOBS)
+    all |= UNFINISHED;
+  else if (request->operation == HW_OPERATION_RETRY_JOBS)
+    all |= 1u << HW_STATUS_RETRYING;
+
+  if (request->ids != NULL)
+    *default_states = all;
+  else if (request->operation == HW_OPERATION_CANCEL_JOBS)
+    *default_states = UNFINISHED;
+  else
+    *default_states = all & ~HW_STATUSES_WITHOUT_JOB;
   return all;
 }
 

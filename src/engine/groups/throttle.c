@@ -128,7 +128,9 @@ hw_group_explain_wait (const HwGroup *self, gint64 now_us)
   if (!self->options.is_paused && self->workers->n == 0 &&
       now_us >= self->workers->last_seen_us + WORKER_GAP_US)
     return "no-worker";
-  return limit != NULL ? limit : self->throttle->lacks_budget ? "quota" : "";
+  if (limit != NULL)
+    return limit;
+  return self->throttle->lacks_budget ? "quota" : "";
 }
 
 void

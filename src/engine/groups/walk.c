@@ -69,8 +69,10 @@ find_id (HwJobQuery *self)
                                  ? hw_id_tree_next (group->results->by_id, self->id)
                                  : NULL;
 
-      id = MIN (id, MIN (job != NULL ? job->facts.id : G_MAXUINT64,
-                         result != NULL ? result->job.id : G_MAXUINT64));
+      if (job != NULL)
+        id = MIN (id, job->facts.id);
+      if (result != NULL)
+        id = MIN (id, result->job.id);
     }
   return id;
 }
@@ -123,7 +125,10 @@ find_lower_id (const HwJobQuery *self, int *work)
                                  ? hw_id_tree_previous (group->results->by_id, self->id)
                                  : NULL;
 
-      id = MAX (id, MAX (job != NULL ? job->facts.id : 0, result != NULL ? result->job.id : 0));
+      if (job != NULL)
+        id = MAX (id, job->facts.id);
+      if (result != NULL)
+        id = MAX (id, result->job.id);
     }
   if (!selection->is_unclaimed && wants_finished)
     event_id = find_lower_finished_id (self, id, work);
@@ -138,10 +143,12 @@ load_event (HwJobQuery *self, HwEvent **event)
   gboolean is_lost =
     self->id < hw_groups_get_first_kept (groups) && !hw_groups_need (groups, self->id);
 
-  *event = is_lost ? NULL
-           : self->selection.is_descending
-             ? hw_log_cache_get_descending (self->cache, self->id, &is_lost)
-             : hw_log_cache_get (self->cache, self->id, 1, &is_lost);
+  if (is_lost)
+    *event = NULL;
+  else if (self->selection.is_descending)
+    *event = hw_log_cache_get_descending (self->cache, self->id, &is_lost);
+  else
+    *event = hw_log_cache_get (self->cache, self->id, 1, &is_lost);
   return *event != NULL || is_lost;
 }
 
@@ -389,16 +396,15 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
   for (; *work > 0; (*work)--)
     {
       gsize bytes = self->bytes;
-      HwWalkStatus step;
+      HwWalkStatus step = HW_WALK_ON;
 
       if (self->index == 0)
         self->id = is_descending ? find_lower_id (self, work) : find_id (self);
       if ((is_descending ? self->id == 0 : self->id > self->last_id) || n == 0 ||
           (self->phase == HW_QUERY_WATCHING && !has_ids && self->n_unfinished > 0))
         return HW_WALK_END;
-      step = self->index >= n
-               ? HW_WALK_ON
-               : visit (self, groups->len > 0 ? groups->pdata[self->index] : NULL, work, error);
+      if (self->index < n)
+        step = visit (self, groups->len > 0 ? groups->pdata[self->index] : NULL, work, error);
       *work -= (int) ((self->bytes - bytes) / BYTES_PER_WORK);
       if (step != HW_WALK_ON)
         return step;

@@ -179,6 +179,8 @@ check_capacity (HwSchedule *self,
   guint64 max = (is_on_disk ? options->keep_bytes : options->ring_max_bytes) / CAPACITY_DIVISOR;
   guint64 freed = old != NULL ? hw_event_get_size (old->entry.event) : 0;
   gboolean is_own = old != NULL && old->lane == lane;
+  guint64 lane_bytes = lane != NULL ? lane->bytes : 0;
+  guint64 lane_freed = is_own ? freed : 0;
   guint64 size = hw_event_get_size (entry->event);
   HwCost cost = hw_schedule_entry_measure (entry);
 
@@ -186,7 +188,7 @@ check_capacity (HwSchedule *self,
     cost = hw_cost_subtract (cost, hw_schedule_entry_measure (&old->entry));
   if ((old != NULL || all->n_counted < EVENTS_MAX) && all->bytes + size - freed <= max &&
       (lane == NULL || is_own || lane->n_counted < EVENTS_MAX / 2) &&
-      (lane != NULL ? lane->bytes : 0) + size - (is_own ? freed : 0) <= max / 2)
+      lane_bytes + size - lane_freed <= max / 2)
     return hw_usage_check (&all->log->usage, entry->owner.account, cost, HW_PRIORITY_NORMAL, error);
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) max,
                            "bus \"%s\" has no room for this scheduled event; at most %d events "
@@ -673,16 +675,19 @@ hw_schedule_count (const HwSchedule *self, gboolean is_refused)
 const HwEvent *
 hw_schedule_find_due (const HwSchedule *self, const HwPrincipal *principal, HwInstant now)
 {
-  const HwTimetableLane *lane =
-    self != NULL ? g_hash_table_lookup (self->timetable.lanes, principal) : NULL;
-  const HwScheduleItem *first = lane != NULL ? hw_tree_peek (lane->shared.waiting)
-                                : self != NULL && principal == NULL
-                                  ? hw_tree_peek (self->timetable.items[FALSE])
-                                  : NULL;
+  const HwTimetableLane *lane;
+  const HwScheduleItem *first = NULL;
 
-  return first != NULL && first->entry.at_ms * 1000 <= hw_schedule_get_time (self, now).real_us
-           ? first->entry.event
-           : NULL;
+  if (self == NULL)
+    return NULL;
+  lane = g_hash_table_lookup (self->timetable.lanes, principal);
+  if (lane != NULL)
+    first = hw_tree_peek (lane->shared.waiting);
+  else if (principal == NULL)
+    first = hw_tree_peek (self->timetable.items[FALSE]);
+  if (first == NULL || first->entry.at_ms * 1000 > hw_schedule_get_time (self, now).real_us)
+    return NULL;
+  return first->entry.event;
 }
 
 /* @standings: `names` → HwStanding, for those that have been restored. */
