@@ -8,6 +8,7 @@
 #include "engine/caller.h"
 
 #define STATS_INTERFACE "org.freedesktop.DBus.Debug.Stats"
+#define ACCOUNTING_KEY  "org.bus1.DBus.Debug.Stats.PeerAccounting"
 #define PEER_INTERFACE  "org.freedesktop.DBus.Peer"
 
 /* The system dbus-daemon stops reading from a connection while it holds 127 MiB of its messages
@@ -35,10 +36,9 @@
  * FDS_OF_USER each of its connections gets only one, so that one stalled client blocks no other. */
 #define FDS_MAX     56
 #define FDS_OF_USER 8
-/* dbus-broker, which has no such statistics, charges descriptors to the receiving user instead, who
- * can have about 2000 from headwayd. Clients without a main loop never confirm any there, so this
- * is more than one connection can have open. */
-#define FDS_OF_PEER_WITHOUT_STATS 512
+/* dbus-broker charges descriptors to the receiving user instead, who can have about 2000 from
+ * headwayd. */
+#define FDS_OF_BROKER_PEER 512
 
 /* Unread bytes of one peer, or of our own output, for which the meter asks at once. */
 #define ASK_BYTES  (1024 * 1024)
@@ -46,8 +46,18 @@
 /* Between two questions about one peer. The pause doubles while the peer reads nothing. */
 #define PAUSE_FIRST_US (10 * G_TIME_SPAN_MILLISECOND)
 #define PAUSE_MAX_US   G_TIME_SPAN_SECOND
+/* An answer about all peers takes time for each of them, so the pause after it grows with them. */
+#define PAUSE_PER_PEER_US 200
 /* A waiter expires when its peer has read nothing for so long. */
 #define WAIT_US (20 * G_TIME_SPAN_SECOND)
+
+/* How the meter learns what a peer has read. It tries these in order. */
+typedef enum
+{
+  EVIDENCE_CONNECTION_STATS, /* dbus-daemon answers for one peer */
+  EVIDENCE_PEER_ACCOUNTING,  /* dbus-broker answers only for all peers at once */
+  EVIDENCE_PING,
+} Evidence;
 
 /* The sums of the accounts of one user. They own it together. */
 struct _HwDBusUser
@@ -74,9 +84,11 @@ struct _HwDBusMeter
   gboolean is_system;
   gboolean is_output_asked;
   gboolean has_warned;
-  gboolean has_no_stats;
-  guint run;     /* source: lets the next waiter go */
-  GSource *tick; /* owned: asks, ends what has waited too long */
+  Evidence evidence;
+  GHashTable *survey; /* owned: name (borrowed) → Question (owned), which one GetStats() answers */
+  gint64 survey_us;   /* when the next survey may begin; G_MAXINT64 while one is under way */
+  guint run;          /* source: lets the next waiter go */
+  GSource *tick;      /* owned: asks, ends what has waited too long */
 };
 
 /* A question to the message bus, or to a peer, that is under way. */
@@ -87,7 +99,7 @@ typedef struct
   guint64 sent;      /* value of the account when the question was asked */
   guint64 fds_sent;  /* likewise */
   guint64 output;
-  gboolean is_stats;
+  Evidence evidence;
 } Question;
 
 G_DEFINE_FINAL_TYPE (HwDBusMeter, hw_dbus_meter, G_TYPE_OBJECT)
@@ -204,8 +216,8 @@ hw_dbus_account_has_fd_room (HwDBusAccount *self)
 
   if (self->meter == NULL || !self->meter->is_system)
     return TRUE;
-  if (self->meter->has_no_stats)
-    return own < FDS_OF_PEER_WITHOUT_STATS;
+  if (self->meter->evidence != EVIDENCE_CONNECTION_STATS)
+    return own < FDS_OF_BROKER_PEER;
   of_user = self->user->unread_fds;
   return self->meter->unread_fds + of_user < FDS_MAX && (own == 0 || of_user < FDS_OF_USER);
 }
@@ -278,6 +290,7 @@ question_new (HwDBusMeter *self, HwDBusAccount *account)
   question->sent = account != NULL ? account->sent : 0;
   question->fds_sent = account != NULL ? account->fds_sent : 0;
   question->output = self->output;
+  question->evidence = self->evidence;
   return question;
 }
 
@@ -323,14 +336,14 @@ get_ask_time (HwDBusMeter *self, HwDBusAccount *account)
   guint64 unread = account->sent - account->read;
   gboolean has_fds = account->fds_sent > account->fds_read;
 
-  if (account->is_asked || (unread == 0 && !has_fds))
+  if (account->is_asked || self->survey_us == G_MAXINT64 || (unread == 0 && !has_fds))
     return -1;
-  /* Unconfirmed descriptors take room from other peers, unless there are no statistics. */
+  /* Under dbus-daemon, unconfirmed descriptors take room from other peers. */
   if (unread >= ASK_BYTES || !g_queue_is_empty (&account->waiters) ||
-      (has_fds && !self->has_no_stats))
-    return account->ask_us;
+      (has_fds && self->evidence == EVIDENCE_CONNECTION_STATS))
+    return MAX (account->ask_us, self->survey_us);
   if (unread >= UNREAD_MIN || self->unread >= UNREAD_MAX / 4)
-    return account->ask_us + PAUSE_MAX_US;
+    return MAX (account->ask_us + PAUSE_MAX_US, self->survey_us);
   return -1;
 }
 
@@ -379,63 +392,161 @@ warn_about_policy (HwDBusMeter *self)
   self->has_warned = TRUE;
 }
 
+/* A question has brought no statistics. Unless the cause is temporary, @evidence is given up.
+ * @error: (nullable). */
+static void
+fall_back (HwDBusMeter *self, Evidence evidence, const GError *error)
+{
+  if (error != NULL && (!g_dbus_error_is_remote_error (error) ||
+                        g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER) ||
+                        g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_LIMITS_EXCEEDED)))
+    return;
+  if (self->evidence == evidence)
+    self->evidence++;
+}
+
+/* Returns: (transfer full) (nullable): the `a{sv}` of a reply of STATS_INTERFACE. */
+static GVariant *
+get_stats (GVariant *reply)
+{
+  if (reply == NULL || !g_variant_is_of_type (reply, G_VARIANT_TYPE ("(a{sv})")))
+    return NULL;
+  return g_variant_get_child_value (reply, 0);
+}
+
 /* Returns: bytes that the message bus still holds for the peer; -1: it does not tell. @fds_left:
  * (inout): likewise, and unchanged if there are none or it does not tell. */
 static gint64
 get_left (Question *question, GVariant *reply, const GError *error, guint *fds_left)
 {
   HwDBusMeter *self = question->self;
-  g_autoptr (GVariant) stats = NULL;
+  g_autoptr (GVariant) stats = get_stats (reply);
+  gboolean is_ping = question->evidence == EVIDENCE_PING;
   guint left;
 
-  if (!question->is_stats && g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_ACCESS_DENIED))
+  if (is_ping && g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_ACCESS_DENIED))
     warn_about_policy (self);
   /* A peer that answers Ping() with an error has read its answers too. */
-  if (!question->is_stats)
+  if (is_ping)
     return reply != NULL || g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_UNKNOWN_METHOD) ? 0
                                                                                                : -1;
-  if (reply != NULL && g_variant_is_of_type (reply, G_VARIANT_TYPE ("(a{sv})")))
-    stats = g_variant_get_child_value (reply, 0);
   if (stats != NULL && g_variant_lookup (stats, "OutgoingBytes", "u", &left))
     {
       g_variant_lookup (stats, "OutgoingFDs", "u", fds_left);
       return left;
     }
-  if (reply != NULL || (g_dbus_error_is_remote_error (error) &&
-                        !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER) &&
-                        !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_LIMITS_EXCEEDED)))
-    self->has_no_stats = TRUE;
+  fall_back (self, EVIDENCE_CONNECTION_STATS, error);
   return -1;
+}
+
+/* @left, @fds_left: as from get_left(). */
+static void
+note_answer (const Question *question, gint64 left, guint fds_left)
+{
+  HwDBusAccount *account = g_hash_table_lookup (question->self->accounts, question->name);
+
+  note_output (question->self, question->output);
+  if (account == NULL)
+    return;
+  account->is_asked = FALSE;
+  if (left >= 0)
+    {
+      note_fds_read (account, question->fds_sent, fds_left);
+      note_read (account, question->sent, (guint64) left);
+    }
+  else
+    note_read (account, account->read, 0);
+  schedule_ask (account);
 }
 
 static void
 on_peer_answer (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   g_autoptr (Question) question = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply =
+               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
+  guint fds_left = 0;
+  gint64 left;
+
+  if (g_cancellable_is_cancelled (question->self->cancellable))
+    return;
+  left = get_left (question, reply, error, &fds_left);
+  note_answer (question, left, fds_left);
+  run (question->self);
+}
+
+/* Answers the questions of the survey about @peers. Returns: FALSE if they lack the counters. */
+static gboolean
+read_accounting (HwDBusMeter *self, GVariant *peers)
+{
+  for (gsize i = 0; i < g_variant_n_children (peers); i++)
+    {
+      g_autoptr (GVariant) counters = NULL;
+      g_autofree char *name = NULL;
+      const Question *question;
+      guint left, fds_left;
+
+      g_variant_get_child (peers, i, "(s@a{sv}@a{su})", &name, NULL, &counters);
+      question = g_hash_table_lookup (self->survey, name);
+      if (question == NULL)
+        continue;
+      if (!g_variant_lookup (counters, "OutgoingBytes", "u", &left) ||
+          !g_variant_lookup (counters, "OutgoingFds", "u", &fds_left))
+        return FALSE;
+      note_answer (question, left, fds_left);
+      g_hash_table_remove (self->survey, name);
+    }
+  return TRUE;
+}
+
+static gboolean
+leave_unanswered (gpointer name, gpointer question, gpointer user_data)
+{
+  note_answer (question, -1, 0);
+  return TRUE;
+}
+
+static void
+on_survey_answer (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  g_autoptr (Question) question = user_data;
   HwDBusMeter *self = question->self;
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) reply =
                g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
-  HwDBusAccount *account = g_hash_table_lookup (self->accounts, question->name);
-  guint fds_left = 0;
-  gint64 left;
+  g_autoptr (GVariant) stats = get_stats (reply);
+  g_autoptr (GVariant) peers = NULL;
 
   if (g_cancellable_is_cancelled (self->cancellable))
-    return;
-  left = get_left (question, reply, error, &fds_left);
-  note_output (self, question->output);
-  if (account != NULL)
     {
-      account->is_asked = FALSE;
-      if (left >= 0)
-        note_fds_read (account, question->fds_sent, fds_left);
-      note_read (account, left >= 0 ? question->sent : account->read,
-                 left >= 0 ? (guint64) left : 0);
-      schedule_ask (account);
+      g_hash_table_remove_all (self->survey);
+      return;
     }
+  if (stats != NULL)
+    peers = g_variant_lookup_value (stats, ACCOUNTING_KEY, G_VARIANT_TYPE ("a(sa{sv}a{su})"));
+  self->survey_us = g_get_monotonic_time ();
+  if (peers != NULL && read_accounting (self, peers))
+    self->survey_us += (gint64) g_variant_n_children (peers) * PAUSE_PER_PEER_US;
+  else
+    fall_back (self, EVIDENCE_PEER_ACCOUNTING, error);
+  g_hash_table_foreach_remove (self->survey, leave_unanswered, NULL);
+  /* Other accounts may have become due during the survey. */
+  schedule (self, self->survey_us);
   run (self);
 }
 
+static void
+send_survey (HwDBusMeter *self)
+{
+  if (self->survey_us == G_MAXINT64 || g_hash_table_size (self->survey) == 0)
+    return;
+  self->survey_us = G_MAXINT64;
+  call (question_new (self, NULL), HW_DBUS_DRIVER_NAME, STATS_INTERFACE, "GetStats", NULL,
+        on_survey_answer);
+}
+
+/* The caller then calls send_survey(). */
 static void
 ask (HwDBusAccount *account)
 {
@@ -443,10 +554,11 @@ ask (HwDBusAccount *account)
   Question *question = question_new (self, account);
 
   account->is_asked = TRUE;
-  question->is_stats = !self->has_no_stats;
-  if (question->is_stats)
+  if (self->evidence == EVIDENCE_CONNECTION_STATS)
     call (question, HW_DBUS_DRIVER_NAME, STATS_INTERFACE, "GetConnectionStats",
           g_variant_new ("(s)", account->name), on_peer_answer);
+  else if (self->evidence == EVIDENCE_PEER_ACCOUNTING)
+    g_hash_table_insert (self->survey, question->name, question);
   else
     call (question, account->name, PEER_INTERFACE, "Ping", NULL, on_peer_answer);
 }
@@ -484,6 +596,7 @@ on_tick (gpointer user_data)
       else
         schedule (self, now_us + PAUSE_MAX_US);
     }
+  send_survey (self);
   if (late == NULL)
     return G_SOURCE_CONTINUE;
   /* A turn of the loop expires one waiter, because that may change all queues. */
@@ -594,7 +707,7 @@ hw_dbus_account_send_fd (HwDBusAccount *self)
 void
 hw_dbus_account_claim (HwDBusAccount *self, guint64 sent)
 {
-  if (self->meter == NULL || !self->meter->has_no_stats || sent <= self->read)
+  if (self->meter == NULL || self->meter->evidence != EVIDENCE_PING || sent <= self->read)
     return;
   note_read (self, sent, 0);
   run (self->meter);
@@ -684,6 +797,7 @@ hw_dbus_meter_finalize (GObject *object)
   g_source_unref (self->tick);
   g_hash_table_unref (self->accounts);
   g_hash_table_unref (self->users);
+  g_hash_table_unref (self->survey);
   g_object_unref (self->cancellable);
   g_object_unref (self->connection);
   G_OBJECT_CLASS (hw_dbus_meter_parent_class)->finalize (object);
@@ -708,6 +822,8 @@ hw_dbus_meter_init (HwDBusMeter *self)
 
   self->accounts = g_hash_table_new (g_str_hash, g_str_equal);
   self->users = g_hash_table_new_full (NULL, NULL, NULL, g_free);
+  self->survey =
+    g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) question_free);
   self->cancellable = g_cancellable_new ();
   g_queue_init (&self->waiting);
   self->tick = g_source_new (&tick_funcs, sizeof (GSource));

@@ -243,15 +243,16 @@ def variants(options):
 class Server:
     """The test server on a message bus of its own."""
 
-    def __init__(self, *arguments, policy='', is_stock=False, system_bus=None):
+    def __init__(self, *arguments, policy='', is_stock=False, system_bus=None, program='dbus-daemon'):
         """@policy: more of the message bus's rules, or other limits; @is_stock: those of a session as they are delivered;
         @system_bus: the program of a system bus instead."""
         self.folder = tempfile.mkdtemp(prefix='headway-dbus-')
         os.chmod(self.folder, 0o755)
         if system_bus is None:
-            started = MessageBus(self.folder, 'stock' if is_stock else 'session', rules=policy, name='bus')
+            started = MessageBus(self.folder, 'stock' if is_stock else 'session', program, rules=policy, name='bus')
         else:
             started = MessageBus(self.folder, 'system', system_bus)
+        self.message_bus = started
         self.daemon, self.socket, self.address = started.process, started.socket, started.address
         self.is_stopped = False
         atexit.register(self.stop)

@@ -52,3 +52,20 @@ foreach name : ['dbus-bridge', 'dbus-flood', 'dbus-stream', 'dbus-subscription',
     timeout: 600,
   )
 endforeach
+
+sd_bus_client = []
+if systemd_dep.found()
+  sd_bus_client = executable('sd-bus-client', 'sd-bus-client.c', dependencies: systemd_dep, include_directories: root_inc)
+endif
+foreach suffix, variables : {'': dbus_test_env, '-long': long_dbus_env}
+  blocking_env = variables
+  blocking_env.set('HEADWAY_SD_BUS_CLIENT', meson.current_build_dir() / 'sd-bus-client')
+  test('dbus-blocking' + suffix, python,
+    args: files('test-dbus-blocking.py'),
+    depends: [dbus_test_server, sd_bus_client],
+    protocol: 'tap',
+    suite: suffix == '' ? 'integration' : 'long',
+    env: blocking_env,
+    timeout: 600,
+  )
+endforeach

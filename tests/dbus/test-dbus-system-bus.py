@@ -8,7 +8,6 @@ import ctypes
 import functools
 import os
 import resource
-import select
 import socket
 
 from harness import (
@@ -234,22 +233,28 @@ def unanswered_handler_calls_of_one_user_hold_up_no_other(server, bus):
 
 
 @on("dbus-broker")
-def a_connection_gets_512_descriptors_until_it_answers_a_ping(server, bus):
+def a_client_that_answers_no_ping_gets_any_number_of_descriptors(server, bus):
     """Raw closes the descriptors that it receives, so it never has too many publishers."""
     raw = raw_of(server, 1)
-    for _ in range(512):
+    for _ in range(520):
         same(raw.call(NAME, bus.path, BUS, "OpenPublisher", "(sa{sv})", "ndjson", {}), (0,))
-    serial = raw.send(NAME, bus.path, BUS, "OpenPublisher", "(sa{sv})", "ndjson", {})
-    if not raw.calls:
-        raw.read()
-    same([call.get_member() for call in raw.calls], ["Ping"])
-    publish_through_a_socket(bus.of(client_of(server, 1)))
-    same((raw.buffer, select.select([raw.socket], [], [], 0.1)[0]), (b"", []))
-    while (message := raw.calls.pop() if raw.calls else raw.read()).get_reply_serial() != serial:
-        raw.calls.clear()
-        raw.reply(message)
-    same(message.get_error_name(), None)
+    same(raw.calls, [])
     raw.leave()
+
+
+@on_both
+def the_calls_of_a_client_that_does_not_read_wait_until_it_does(server, bus):
+    bus.publish(data=PAYLOAD)
+    stalled = raw_of(server, 1)
+    stalled.fetch(bus.path, times=20)
+    serial = stalled.send(NAME, bus.path, BUS, "Publish", "(ssa{sv})", "a", "1", {})
+    # This is more than may be unread, so headwayd has consulted the message bus meanwhile.
+    reader = bus.of(client_of(server, 2))
+    for _ in range(30):
+        same(len(reader.fetch()), 1)
+    same(stalled.answer(serial).get_error_name(), None)
+    same(bus.get("LastEventId"), 2)
+    stalled.leave()
 
 
 @on_both
