@@ -18,7 +18,7 @@ foreach name, sources : {
 endforeach
 
 # The guard of the hot paths: in every check, since instructions are the same on a busy machine. Only as CI builds.
-if get_option('buildtype') == 'debugoptimized' and get_option('optimization') == '2' and cc.get_id() == 'gcc'
+if get_option('buildtype') == 'debugoptimized' and get_option('optimization') == '2' and has_lto
   hot_paths_args = [
     files('hot-paths.py'),
     executable('hot-paths', 'hot-paths.c', dependencies: optimised_engine_dep, link_args: lto_link_args),

@@ -617,7 +617,7 @@ class SourceTest(unittest.TestCase):
         )
         shared = test_page.read(test_page.PAGE, "page.js")
         own, known = (set(re.findall(r"(?m)^  '(.+?)':(?! \[)", text)) for text in (script, shared))
-        self.assertEqual(own, set(re.findall(r"\bt\('(.+?)'", script)) - known)
+        self.assertEqual(own, set(re.findall(r"\bt\(\s*'(.+?)'", script)) - known)
 
 
 if __name__ == "__main__":
