@@ -252,6 +252,7 @@ def the_calls_of_a_client_that_does_not_read_wait_until_it_does(server, bus):
     reader = bus.of(client_of(server, 2))
     for _ in range(30):
         same(len(reader.fetch()), 1)
+    same(bus.get("LastEventId"), 1)
     same(stalled.answer(serial).get_error_name(), None)
     same(bus.get("LastEventId"), 2)
     stalled.leave()
