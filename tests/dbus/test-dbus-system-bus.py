@@ -63,7 +63,7 @@ def on(*titles):
     def register(test):
         for title in titles:
             case = functools.wraps(test)(functools.partial(run, test, title))
-            case.__name__ = f"{test.__name__}_under_{title}"
+            case.__name__ = f"{test.__name__}_under_{title}".replace("-", "_")
             suite.test(case)
 
     return register
