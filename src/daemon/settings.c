@@ -264,10 +264,75 @@ take_overrides (HwSettings *self, HwConfigReader *reader, char **overrides, GErr
   return TRUE;
 }
 
-/* --- Loading -------------------------------------------------------------------------------- */
+/* --- GSettings ------------------------------------------------------------------------------ */
 
+/* The error names @key. */
 static gboolean
-read_gsettings (HwSettings *self, gboolean has_overrides, GError **error)
+check_stored (const char *key, GVariant *value, GError **error)
+{
+  if (g_str_equal (key, "access-rules"))
+    {
+      g_auto (GStrv) texts = g_variant_dup_strv (value, NULL);
+      g_autoptr (HwRules) rules = hw_access_load (NULL, texts, NULL, NULL, error);
+
+      return rules != NULL;
+    }
+  if (check_value (key, value, error))
+    return TRUE;
+  g_prefix_error (error, "%s: ", key);
+  return FALSE;
+}
+
+/* Every item of these lists only allows something, so leaving one out gives nobody more access.
+ * Returns: (transfer full). */
+static GVariant *
+skip_invalid_items (HwConfigReader *reader, const char *key, GVariant *list)
+{
+  g_autofree const char **items = g_variant_get_strv (list, NULL);
+  gssize n_kept = 0;
+
+  for (gsize i = 0; items[i] != NULL; i++)
+    {
+      /* Only addresses can conflict with earlier items. */
+      gssize first = g_str_equal (key, "http-addresses") ? 0 : n_kept;
+      g_autoptr (GVariant) trial = NULL;
+      g_autoptr (GError) error = NULL;
+
+      items[n_kept] = items[i];
+      trial = g_variant_ref_sink (g_variant_new_strv (items + first, n_kept + 1 - first));
+      if (check_stored (key, trial, &error))
+        n_kept++;
+      else
+        hw_config_reader_warn (reader, "skipping the item \"%s\" of %s", items[i], error->message);
+    }
+  return g_variant_ref_sink (g_variant_new_strv (items, n_kept));
+}
+
+/* gsettings(1) stores whatever has the right type, so its user has seen no error (decision 220).
+ * @old: (nullable). Returns: (transfer full) (nullable): what to use for the invalid @value. */
+static GVariant *
+find_substitute (const HwSettings *old,
+                 HwConfigReader *reader,
+                 const char *key,
+                 GVariant *value,
+                 const GError *cause)
+{
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY))
+    return skip_invalid_items (reader, key, value);
+  if (old == NULL)
+    return NULL;
+  hw_config_reader_warn (reader, "%s; keeping the previous value, but the next start will fail",
+                         cause->message);
+  return g_variant_ref (g_hash_table_lookup (old->values, key));
+}
+
+/* @old: (nullable). */
+static gboolean
+read_gsettings (HwSettings *self,
+                const HwSettings *old,
+                HwConfigReader *reader,
+                const HwSettingsSource *source,
+                GError **error)
 {
   g_autoptr (GSettingsBackend) backend = g_settings_backend_get_default ();
   g_autoptr (GSettings) settings = g_settings_new_full (self->schema, backend, NULL);
@@ -275,22 +340,31 @@ read_gsettings (HwSettings *self, gboolean has_overrides, GError **error)
   g_autoptr (GVariant) keep_bytes = g_settings_get_user_value (settings, "keep-bytes");
 
   self->has_keep_bytes = keep_bytes != NULL;
-  if (!has_overrides && strcmp (G_OBJECT_TYPE_NAME (backend), "GMemorySettingsBackend") == 0)
+  if (source->overrides == NULL &&
+      strcmp (G_OBJECT_TYPE_NAME (backend), "GMemorySettingsBackend") == 0)
     g_printerr ("headwayd: dconf is not available and no --config was given; "
                 "using the default settings\n");
   for (guint i = 0; keys[i] != NULL; i++)
     {
-      GVariant *value = g_settings_get_value (settings, keys[i]);
+      g_autoptr (GVariant) stored = g_settings_get_value (settings, keys[i]);
+      g_autoptr (GError) cause = NULL;
+      GVariant *value = NULL;
 
-      g_hash_table_insert (self->values, g_strdup (keys[i]), value);
-      if (!check_value (keys[i], value, error))
+      if (check_stored (keys[i], stored, &cause))
+        value = g_steal_pointer (&stored);
+      else if (!source->is_strict)
+        value = find_substitute (old, reader, keys[i], stored, cause);
+      if (value == NULL)
         {
-          g_prefix_error (error, "%s: ", keys[i]);
+          g_propagate_error (error, g_steal_pointer (&cause));
           return FALSE;
         }
+      g_hash_table_insert (self->values, g_strdup (keys[i]), value);
     }
   return TRUE;
 }
+
+/* --- Loading -------------------------------------------------------------------------------- */
 
 static void
 add_defaults (HwSettings *self)
@@ -331,6 +405,21 @@ warn_of_harm (const HwSettings *self)
                timeout, heartbeat);
 }
 
+/* A new address takes effect at the next start, when its author may have forgotten the change. */
+static void
+warn_of_missing_certificate (const HwSettings *self)
+{
+  g_auto (GStrv) addresses = hw_settings_get_strv (self, "http-addresses");
+
+  if (*hw_settings_get_string (self, "tls-certificate") != '\0' &&
+      *hw_settings_get_string (self, "tls-key") != '\0')
+    return;
+  for (guint i = 0; addresses[i] != NULL; i++)
+    if (g_str_has_prefix (addresses[i], HW_HTTP_TLS))
+      g_warning ("http-addresses: %s needs tls-certificate and tls-key before the next start",
+                 addresses[i]);
+}
+
 HwSettings *
 hw_settings_reload (const HwSettings *old,
                     const HwSettingsSource *source,
@@ -354,7 +443,7 @@ hw_settings_reload (const HwSettings *old,
     g_printerr ("headwayd: " NO_SCHEMA "; using the default settings\n");
   else if (file != NULL)
     add_defaults (self);
-  else if (!read_gsettings (self, source->overrides != NULL, error))
+  else if (!read_gsettings (self, old, &reader, source, error))
     return NULL;
   if (!take_overrides (self, &reader, source->overrides, error))
     return NULL;
@@ -366,6 +455,8 @@ hw_settings_reload (const HwSettings *old,
     g_warning ("%s", (const char *) g_ptr_array_index (reader.warnings, i));
   if (self->schema != NULL)
     warn_of_harm (self);
+  if (old != NULL)
+    warn_of_missing_certificate (self);
   return g_steal_pointer (&self);
 }
 

@@ -22,12 +22,14 @@ typedef struct
   char *file;           /* nullable: GSettings */
   gboolean is_optional; /* the defaults hold if there is no `file` */
   char **overrides;     /* nullable: `KEY=VALUE` of each --set */
+  gboolean is_strict;   /* an invalid list item is an error in GSettings too */
 } HwSettingsSource;
 
 /* Blocks. Warns of values that are allowed but do harm together. Errors name the bad line or key,
- * and what is allowed. */
+ * and what is allowed. An invalid item of a list in GSettings is skipped with a warning. */
 HwSettings *hw_settings_load (const HwSettingsSource *source, GError **error);
 /* The same while headwayd runs, when a file that has changed since @old may be half-written.
+ * Any other invalid key in GSettings keeps its value from @old.
  * @old: (nullable). @is_in_place: as in HwConfigReader. */
 HwSettings *hw_settings_reload (const HwSettings *old,
                                 const HwSettingsSource *source,
