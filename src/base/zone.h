@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Time zones by their IANA names. */
+/* Time zones by their IANA names, and the zone of the user. */
 #pragma once
 
 #include <glib.h>
@@ -15,5 +15,16 @@ gboolean hw_zone_check_name (const char *name, GError **error);
 gboolean hw_zone_refuse (const char *name, GError **error);
 /* Blocks. Returns: (transfer full) (nullable): NULL if the zone database lacks it. */
 GTimeZone *hw_zone_load (const char *name);
+
+/* Returns: $TZ without its leading colon, or else the path of the machine's zone file. */
+const char *hw_zone_get_local_source (void);
+/* Blocks. Returns: (transfer full) (nullable): NULL if that source cannot be read. */
+GTimeZone *hw_zone_load_local (void);
+/* Blocks. @is_certain: (out): FALSE if the result is a guess, which may have other times. Returns:
+ * (transfer full) (nullable): a name for the local zone; NULL if $TZ has no name or zone file. */
+char *hw_zone_find_local_name (gboolean *is_certain);
+/* Blocks; only for the main thread. Returns: (transfer full) (nullable): @time_s since 1970 in the
+ * local zone, or in UTC if that cannot be read. */
+GDateTime *hw_zone_new_local_time (gint64 time_s);
 
 G_END_DECLS

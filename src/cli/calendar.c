@@ -89,36 +89,27 @@ hw_cli_calendar_check (const char *cron, GError **error)
   return hw_cli_refuse (error, "%s", cause->message);
 }
 
-static const char *
-skip_colon (const char *text)
-{
-  return *text == ':' ? text + 1 : text;
-}
-
-/* GLib takes a $TZ that it cannot read for UTC, which would move the event in silence. */
 char *
 hw_cli_calendar_dup_zone (GError **error)
 {
-  const char *variable = g_getenv ("TZ");
-  g_autoptr (GTimeZone) local = g_time_zone_new_local ();
-  const char *given = variable != NULL ? skip_colon (variable) : g_time_zone_get_identifier (local);
-  g_autofree char *target = *given == '/' ? g_file_read_link (given, NULL) : NULL;
-  const char *name = target != NULL ? target : given;
-  g_autoptr (GTimeZone) zone = NULL;
+  gboolean is_certain;
+  char *name = hw_zone_find_local_name (&is_certain);
 
-  if (strstr (name, "zoneinfo/") != NULL)
-    name = strstr (name, "zoneinfo/") + strlen ("zoneinfo/");
-  name += g_str_has_prefix (name, "posix/") ? strlen ("posix/") : 0;
-  if (*name == '\0' || g_str_equal (name, "UTC0") || g_str_equal (name, "Etc/UTC"))
-    name = HW_ZONE_UTC;
-  zone = hw_zone_load (name);
-  if (zone != NULL)
-    return g_strdup (name);
-  hw_cli_refuse (error,
-                 _ ("your time zone \"%s\" is not in the zone database; name one, as in "
-                    "--time-zone=Europe/Berlin"),
-                 given);
-  return NULL;
+  if (name == NULL && error != NULL)
+    {
+      hw_cli_refuse (error,
+                     _ ("your time zone \"%s\" is not in the zone database; name one, as in "
+                        "--time-zone=Europe/Berlin"),
+                     hw_zone_get_local_source ());
+      return NULL;
+    }
+  if (name == NULL)
+    name = g_strdup (HW_ZONE_UTC);
+  if (!is_certain)
+    hw_cli_say (_ ("cannot find your time zone \"%s\" in the zone database, so %s is used; name "
+                   "yours, as in --time-zone=Europe/Berlin"),
+                hw_zone_get_local_source (), name);
+  return name;
 }
 
 char *

@@ -15,7 +15,8 @@ gboolean hw_cli_calendar_parse_in (const char *text, guint64 *delay_ms, GError *
 gboolean hw_cli_calendar_check_arguments (char **argv);
 /* FALSE with a usage error that shows the expected form. */
 gboolean hw_cli_calendar_check (const char *cron, GError **error);
-/* Returns: (transfer full) (nullable): the IANA name of the caller's time zone. */
+/* Returns: (transfer full) (nullable): the IANA name of the caller's time zone. It warns if that is
+ * a guess. Without @error, it guesses instead of failing. */
 char *hw_cli_calendar_dup_zone (GError **error);
 /* Returns: (transfer full): @at_us, and on a terminal the next two times of @event, in lines. */
 char *hw_cli_calendar_dup_times (HeadwayEvent *event, gint64 at_us);

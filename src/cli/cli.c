@@ -8,11 +8,13 @@
 #include "base/operations.h"
 #include "base/limits.h"
 #include "base/timestamp.h"
+#include "base/zone.h"
 
 #include <errno.h>
 #include <glib/gi18n.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #define RANGE_IDS_MAX 1000000
@@ -462,16 +464,51 @@ hw_cli_parse_seconds (const char *option,
                         option, text, from, to);
 }
 
+/* GLib and the C library read some values of $TZ differently, such as +09:00. */
+static gboolean
+agrees_with_clock (GDateTime *time)
+{
+  time_t seconds = (time_t) g_date_time_to_unix (time);
+  struct tm fields;
+
+  tzset ();
+  return localtime_r (&seconds, &fields) == NULL ||
+         fields.tm_gmtoff * G_TIME_SPAN_SECOND == g_date_time_get_utc_offset (time);
+}
+
+static void
+warn_of_doubtful_zone (gboolean has_zone, gint64 time_us)
+{
+  static gboolean has_warned;
+  g_autoptr (GDateTime) time = hw_zone_new_local_time (time_us / G_USEC_PER_SEC);
+  g_autofree char *offset = NULL;
+
+  if (has_warned || time == NULL || (has_zone && agrees_with_clock (time)))
+    return;
+  has_warned = TRUE;
+  offset = g_date_time_format (time, "%:z");
+  hw_cli_say (_ ("the time zone \"%s\" is unknown, so times are read as UTC%s; set TZ to a name "
+                 "from tzdata such as Europe/Berlin, or write a time as 2026-12-24T18:00+01:00"),
+              hw_zone_get_local_source (), offset);
+}
+
 gboolean
 hw_cli_parse_time (
   const char *option, const char *text, gint64 now_us, gint64 *time_us, GError **error)
 {
-  g_autoptr (GTimeZone) zone = text != NULL ? g_time_zone_new_local () : NULL;
+  g_autoptr (GTimeZone) utc = NULL;
+  g_autoptr (GTimeZone) zone = NULL;
   g_autoptr (GError) cause = NULL;
 
-  if (text == NULL || hw_timestamp_parse (text, now_us, zone, time_us, &cause))
+  /* A duration or a time with an offset needs no zone. */
+  if (text == NULL || hw_timestamp_parse (text, now_us, NULL, time_us, NULL))
     return TRUE;
-  return hw_cli_refuse (error, "--%s=%s: %s", option, text, cause->message);
+  utc = g_time_zone_new_utc ();
+  zone = hw_zone_load_local ();
+  if (!hw_timestamp_parse (text, now_us, zone != NULL ? zone : utc, time_us, &cause))
+    return hw_cli_refuse (error, "--%s=%s: %s", option, text, cause->message);
+  warn_of_doubtful_zone (zone != NULL, *time_us);
+  return TRUE;
 }
 
 gboolean
@@ -593,7 +630,7 @@ hw_cli_print_number (guint64 number, char *buffer)
 char *
 hw_cli_format_time (gint64 time_us)
 {
-  g_autoptr (GDateTime) time = g_date_time_new_from_unix_local (time_us / G_USEC_PER_SEC);
+  g_autoptr (GDateTime) time = hw_zone_new_local_time (time_us / G_USEC_PER_SEC);
 
   return time != NULL ? g_date_time_format (time, "%FT%T%:z") : g_strdup ("?");
 }

@@ -8,6 +8,7 @@
 #include "base/fields-json.h"
 #include "base/json-slice.h"
 #include "base/operations.h"
+#include "base/zone.h"
 #include "cli/dbus.h"
 #include "cli/group-options.h"
 #include "cli/printer.h"
@@ -562,7 +563,7 @@ append_dead_letter (GString *out, HeadwayJob *job, gboolean json)
 {
   const char *reason = headway_job_get_reason (job) != NULL ? headway_job_get_reason (job) : "";
   g_autoptr (GDateTime) time =
-               g_date_time_new_from_unix_local (headway_job_get_failed_at (job) / G_USEC_PER_SEC);
+               hw_zone_new_local_time (headway_job_get_failed_at (job) / G_USEC_PER_SEC);
   g_autofree char *when = time != NULL ? g_date_time_format (time, "%F %T") : g_strdup ("?");
   g_autofree char *event = json ? headway_event_to_json (headway_job_get_event (job)) : NULL;
   g_auto (GStrv) lines = g_strsplit (reason, "\n", -1);

@@ -6,6 +6,7 @@
 
 #include "base/fields-json.h"
 #include "base/operations.h"
+#include "base/zone.h"
 #include "cli/dbus.h"
 #include "cli/group.h"
 
@@ -120,8 +121,7 @@ describe_store (GVariant *bus, GString *text)
   guint64 n_waiting = hw_cli_dbus_get_number (bus, "inbox-waiting");
   guint64 n_refused = hw_cli_dbus_get_number (bus, "inbox-refused");
   guint64 first_us = hw_cli_dbus_get_number (bus, "first-event-time");
-  g_autoptr (GDateTime) first =
-               g_date_time_new_from_unix_local ((gint64) (first_us / G_USEC_PER_SEC));
+  g_autoptr (GDateTime) first = hw_zone_new_local_time ((gint64) (first_us / G_USEC_PER_SEC));
   g_autofree char *time = first != NULL ? g_date_time_format (first, "%F %T") : NULL;
 
   if (hw_cli_dbus_has_text (bus, "storage", "memory") || *state == '\0')

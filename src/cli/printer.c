@@ -7,6 +7,7 @@
 
 #include "base/json-slice.h"
 #include "base/json.h"
+#include "base/zone.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
@@ -37,8 +38,7 @@ is_today (GDateTime *time)
 static void
 append_time (GString *out, gint64 timestamp_us, gboolean dates)
 {
-  g_autoptr (GDateTime) utc = g_date_time_new_from_unix_utc (timestamp_us / G_USEC_PER_SEC);
-  g_autoptr (GDateTime) local = utc != NULL ? g_date_time_to_local (utc) : NULL;
+  g_autoptr (GDateTime) local = hw_zone_new_local_time (timestamp_us / G_USEC_PER_SEC);
   g_autofree char *text =
     local != NULL ? g_date_time_format (local, dates && !is_today (local) ? "%F %T" : "%T") : NULL;
   gint64 milliseconds = timestamp_us / 1000 % 1000;

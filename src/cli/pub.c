@@ -134,9 +134,8 @@ check_calendar (PubOptions *options, GError **error)
     return FALSE;
   if (options->key == NULL && !options->ndjson)
     return hw_cli_refuse (error, _ ("--cron requires --key"));
-  /* With --ndjson, a line may have an expression of its own. */
-  if (options->time_zone == NULL)
-    options->time_zone = hw_cli_calendar_dup_zone (options->cron != NULL ? error : NULL);
+  if (options->time_zone == NULL && options->cron != NULL)
+    options->time_zone = hw_cli_calendar_dup_zone (error);
   return options->time_zone != NULL || options->cron == NULL;
 }
 
@@ -496,6 +495,19 @@ get_first_line (Lines *self)
   return self->options->lines ? self->input.line : self->joiner.first_line;
 }
 
+/* Finding the zone can take long or warn, so it waits for the first line that needs one. */
+static void
+complete_zone (Lines *self, HeadwayEvent *event)
+{
+  g_autofree char *zone = NULL;
+
+  if (headway_event_get_cron (event) == NULL || headway_event_get_time_zone (event) != NULL)
+    return;
+  zone = hw_cli_calendar_dup_zone (NULL);
+  headway_event_set_time_zone (event, zone);
+  headway_event_set_time_zone (self->event, zone);
+}
+
 static gboolean
 send_line (Lines *self, HwJsonSlice line, GError **error)
 {
@@ -516,6 +528,8 @@ send_line (Lines *self, HwJsonSlice line, GError **error)
     headway_event_set_data (self->event, self->json->str);
   else if ((event = hw_cli_input_parse_event (self->json->str, self->event, error)) == NULL)
     return FALSE;
+  if (event != NULL)
+    complete_zone (self, event);
   if (self->groups != NULL)
     hw_cli_warn_if_unmatched (self->cli, self->options->words[0], &self->groups,
                               event != NULL ? event : self->event);

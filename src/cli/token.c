@@ -5,6 +5,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "base/token.h"
+#include "base/zone.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
@@ -127,7 +128,7 @@ revoke_token (HwCli *cli, const char *name)
 static char *
 describe_expiry (gint64 expires_us)
 {
-  g_autoptr (GDateTime) time = g_date_time_new_from_unix_local (expires_us / G_USEC_PER_SEC);
+  g_autoptr (GDateTime) time = hw_zone_new_local_time (expires_us / G_USEC_PER_SEC);
 
   if (expires_us == 0 || time == NULL)
     return g_strdup (_ ("never"));
