@@ -257,7 +257,7 @@ class ClockTest(CalendarCase):
         )
         os.rename(f"{self.folder}/clock.new", f"{self.folder}/clock")
 
-    def begin_at(self, text, **variables):
+    def begin_at(self, text, storage="durable", **variables):
         self.set_clock(text)
         self.environment = {
             "LD_PRELOAD": faketime_library(),
@@ -266,7 +266,7 @@ class ClockTest(CalendarCase):
             "FAKETIME_DONT_FAKE_MONOTONIC": "1",
             **variables,
         }
-        self.begin_bus()
+        self.begin_bus(storage=storage)
 
     def assert_published(self, next_time, *times, key="k"):
         with contextlib.suppress(AssertionError):
@@ -313,6 +313,49 @@ class ClockTest(CalendarCase):
         self.assert_published(
             "2030-01-10T07:30+01:00", "2030-01-04T07:30+01:00", "2030-01-07T07:30+01:00"
         )
+
+    def check_a_clock_that_was_ahead(self, storage):
+        def list_times():
+            return {each["key"]: each["at"] for each in self.listed()}
+
+        def wait_for(text):
+            expected = {**before, **dict.fromkeys(keys, to_ms(text))}
+            wait_until(lambda: list_times() == expected, text)
+
+        self.begin_at("2030-01-09T12:00Z", storage)
+        # More events than one slice of the search has.
+        keys = [f"k{number}" for number in range(300)]
+        hourly = {"topic": "t", "data": 1, "cron": "30 * * * *", "timeZone": "Asia/Tokyo"}
+        self.offer("b", [{**hourly, "key": key} for key in keys])
+        self.declare("0 13 * * *", "fixed")
+        for name in "everyMs", "delayMs":
+            self.call("POST", "b/events", {"topic": "t", "data": 1, "key": name, name: 3_600_000})
+        before = list_times()
+        self.set_clock("2030-01-07T10:00Z")
+        wait_for("2030-01-07T10:30Z")
+        self.daemon.stop()
+        self.set_clock("2030-01-05T08:00Z")
+        self.start_daemon()
+        wait_for("2030-01-05T08:30Z")
+        self.assertEqual(self.log("b"), [])
+
+    def test_a_clock_that_was_ahead_on_a_durable_bus(self):
+        self.check_a_clock_that_was_ahead("durable")
+
+    def test_a_clock_that_was_ahead_on_a_memory_bus(self):
+        self.check_a_clock_that_was_ahead("memory")
+
+    def test_the_earlier_time_is_answered_stored_and_published(self):
+        self.begin_at("2030-01-09T12:00Z")
+        self.declare("*/30 13 * * *")
+        self.set_clock("2030-01-08T12:00Z")
+        self.assertEqual(self.declare("*/30 13 * * *")["at"], to_ms("2030-01-08T13:00Z"))
+        self.set_clock("2030-01-07T12:00Z")
+        self.assert_published("2030-01-07T13:00Z")
+        self.daemon.stop()
+        self.set_clock("2030-01-07T13:10Z")
+        self.start_daemon()
+        self.assert_published("2030-01-07T13:30Z", "2030-01-07T13:00Z")
 
     def test_the_start_of_daylight_saving_time(self):
         self.begin_at("2030-03-31T01:50+01:00")

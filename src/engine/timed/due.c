@@ -33,6 +33,10 @@
 #define EXPIRED_PER_TICK 256
 #define STALLED_PER_TICK 4096
 
+#define REWOUND_PER_SLICE 256
+/* Each leader of a cluster bus may be up to a second away from the clock of the database. */
+#define LEADERS_APART_MS 2000
+
 typedef struct
 {
   HwSchedule *schedule; /* owned */
@@ -187,7 +191,7 @@ recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
   if (self->bus != NULL)
     next_ms =
       MAX (next_ms, hw_schedule_entry_get_next_ms (&item->entry,
-                                                   hw_schedule_get_time (self, self->tasks->now)));
+                                                   hw_schedule_note_time (self, self->tasks->now)));
   hw_timetable_set_time (&self->timetable, item, next_ms);
   hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
   /* In a cluster, the append of the next occurrence could overtake this record. */
@@ -353,7 +357,7 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       HwScheduleEntry next = *entry;
 
       next.at_ms = attempt->next_ms =
-        hw_schedule_entry_get_next_ms (entry, hw_schedule_get_time (self, now));
+        hw_schedule_entry_get_next_ms (entry, hw_schedule_note_time (self, now));
       batch->next_record = hw_schedule_entry_print (&next);
     }
   hw_timetable_set_flags (&self->timetable, item, HW_ITEM_PUBLISHING);
@@ -404,6 +408,108 @@ on_due (gpointer owner, HwInstant now)
         publish (self, item, now);
     }
   hw_schedule_wake (self);
+}
+
+/* --- A clock that is set back ---------------------------------------------------------------- */
+
+HwInstant
+hw_schedule_note_time (HwSchedule *self, HwInstant now)
+{
+  HwInstant time = hw_schedule_get_time (self, now);
+
+  self->rewind.latest_us = MAX (self->rewind.latest_us, time.real_us);
+  return time;
+}
+
+gint64
+hw_schedule_get_rewound_ms (const HwSchedule *self, const HwScheduleEntry *entry, HwInstant now)
+{
+  const HwCalendar *calendar = entry->calendar;
+  gint64 now_ms = hw_schedule_get_time (self, now).real_us / 1000;
+
+  if (!hw_schedule_entry_follows_clock (entry) || calendar->zone->rules == NULL)
+    return entry->at_ms;
+  /* A new leader must not repeat the occurrence that the last one has just published. */
+  if (hw_log_is_in_cluster (self->timetable.log) &&
+      entry->at_ms <=
+        hw_cron_get_next_ms (&calendar->cron, calendar->zone->rules, now_ms + LEADERS_APART_MS))
+    return entry->at_ms;
+  return MIN (hw_cron_get_next_ms (&calendar->cron, calendar->zone->rules, now_ms), entry->at_ms);
+}
+
+/* Lets a tick begin another search. */
+static void
+rewind_later (HwSchedule *self)
+{
+  self->rewind.latest_us = G_MAXINT64;
+}
+
+/* Returns: whether it has put a record. */
+static gboolean
+rewind_item (HwSchedule *self, HwScheduleItem *item, HwInstant now)
+{
+  gint64 at_ms;
+
+  if (!hw_schedule_entry_follows_clock (&item->entry))
+    return FALSE;
+  self->rewind.awaits_zone |= item->entry.calendar->zone->rules == NULL;
+  /* A commit with its record is in progress. */
+  if ((item->flags & ~HW_ITEM_STALLED) != 0)
+    {
+      rewind_later (self);
+      return FALSE;
+    }
+  at_ms = hw_schedule_get_rewound_ms (self, &item->entry, now);
+  if (at_ms == item->entry.at_ms)
+    return FALSE;
+  hw_timetable_set_time (&self->timetable, item, at_ms);
+  self->rewind.n_moved++;
+  /* The append of the occurrence could overtake the record, and the next leader searches anyway. */
+  if (hw_log_is_in_cluster (self->timetable.log))
+    return FALSE;
+  hw_timetable_put_record (&self->timetable, item);
+  return TRUE;
+}
+
+static void
+on_rewind (gpointer owner, HwInstant now)
+{
+  HwSchedule *self = owner;
+  HwRewind *search = &self->rewind;
+  gboolean has_clock =
+    !hw_log_is_in_cluster (self->timetable.log) || self->tasks->cluster_base_us != 0;
+  gboolean has_records = FALSE;
+
+  if (!has_clock || self->bus->is_closing || hw_bus_is_moving (self->bus))
+    {
+      rewind_later (self);
+      return;
+    }
+  hw_schedule_note_time (self, now);
+  for (guint i = 0; i < REWOUND_PER_SLICE; i++)
+    {
+      GTreeNode *node = hw_timetable_seek (&self->timetable, FALSE, search->after);
+
+      if (node == NULL)
+        break;
+      search->after = hw_timetable_get_position (g_tree_node_value (node));
+      has_records |= rewind_item (self, g_tree_node_value (node), now);
+    }
+  if (hw_timetable_seek (&self->timetable, FALSE, search->after) != NULL)
+    hw_tasks_add (self->tasks, &search->task, now.monotonic_us + 1, on_rewind, self);
+  hw_schedule_wake (self);
+  if (has_records)
+    hw_log_commit (self->timetable.log, NULL, NULL);
+}
+
+void
+hw_schedule_rewind (HwSchedule *self)
+{
+  self->rewind.after = (HwSchedulePosition){ 0 };
+  self->rewind.latest_us = 0;
+  self->rewind.awaits_zone = FALSE;
+  if (g_hash_table_size (self->zones.by_name) > 0)
+    hw_tasks_add (self->tasks, &self->rewind.task, 0, on_rewind, self);
 }
 
 /* --- Delayed and refused events -------------------------------------------------------------- */
@@ -460,6 +566,9 @@ hw_schedule_tick (HwSchedule *self, HwInstant now)
       finish (self, item, TRUE);
     }
   hw_zones_tick (&self->zones, now);
+  if (hw_schedule_get_time (self, now).real_us < self->rewind.latest_us &&
+      !hw_timer_is_set (&self->rewind.task.timer))
+    hw_schedule_rewind (self);
   if (self->has_stalled)
     review_stalled (self, now);
   /* The clocks may have moved apart since the timer was set. */

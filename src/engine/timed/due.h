@@ -6,6 +6,16 @@
 
 G_BEGIN_DECLS
 
+/* The search for calendar events whose time stems from a clock that was ahead. */
+typedef struct
+{
+  HwTask task;
+  HwSchedulePosition after; /* the next slice */
+  gint64 latest_us;         /* no time was calculated from a later reading of the clock */
+  gboolean awaits_zone;     /* the last search met an event whose zone was not loaded */
+  guint64 n_moved;
+} HwRewind;
+
 /* schedule.c serves the callers, and due.c publishes their events. A GRcBox, which each unanswered
  * commit or publish holds. */
 struct _HwSchedule
@@ -28,6 +38,7 @@ struct _HwSchedule
   /* For due.c. */
   HwTask task;
   HwTask unblock;
+  HwRewind rewind;
   guint n_blocked;    /* queues, when it last ran */
   GQueue in_progress; /* of the struct in due.c (owned by its batch), in order */
   gsize in_progress_bytes;
@@ -48,6 +59,15 @@ void hw_schedule_wake (HwSchedule *self);
 /* These two complete and undo the removal of @item, of which an occurrence may be in progress. */
 void hw_schedule_remove (HwSchedule *self, HwScheduleItem *item);
 void hw_schedule_keep (HwSchedule *self, HwScheduleItem *item);
+
+/* Begins the search of HwRewind. */
+void hw_schedule_rewind (HwSchedule *self);
+/* Returns: the time of @entry, or its next match if it follows the clock and that is earlier. */
+gint64 hw_schedule_get_rewound_ms (const HwSchedule *self,
+                                   const HwScheduleEntry *entry,
+                                   HwInstant now);
+/* Like hw_schedule_get_time(), for a reading from which the time of an event is calculated. */
+HwInstant hw_schedule_note_time (HwSchedule *self, HwInstant now);
 
 static inline HwInstant
 hw_schedule_get_time (const HwSchedule *self, HwInstant now)

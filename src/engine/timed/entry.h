@@ -50,6 +50,13 @@ hw_schedule_entry_recurs (const HwScheduleEntry *self)
   return self->every_ms > 0 || self->calendar != NULL;
 }
 
+/* Whether it is a calendar event whose minute or hour starts with `*`. */
+static inline gboolean
+hw_schedule_entry_follows_clock (const HwScheduleEntry *self)
+{
+  return self->calendar != NULL && self->calendar->cron.follows_clock;
+}
+
 /* Precondition: it has its caller. FALSE if @cron or the name @zone is malformed. */
 gboolean hw_schedule_entry_set_calendar (HwScheduleEntry *self,
                                          const char *cron,

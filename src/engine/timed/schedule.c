@@ -248,12 +248,12 @@ check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError *
 
 /* Gives @entry the time of @old, (nullable), if both are the same recurring event. */
 static void
-keep_time (HwScheduleEntry *entry, HwBatch *batch, const HwScheduleItem *old)
+keep_time (HwSchedule *self, HwScheduleEntry *entry, HwBatch *batch, const HwScheduleItem *old)
 {
   if (old == NULL || !hw_schedule_entry_recurs_like (entry, &old->entry) ||
       !is_repetition (old->entry.event, entry->event))
     return;
-  batch->at_ms = entry->at_ms = old->entry.at_ms;
+  batch->at_ms = entry->at_ms = hw_schedule_get_rewound_ms (self, &old->entry, self->tasks->now);
   /* A replacement could lose or repeat the occurrence, whose outcome is not known yet. */
   batch->is_repetition = (old->flags & HW_ITEM_PUBLISHING) != 0;
 }
@@ -299,8 +299,8 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
   if (entry->calendar != NULL && entry->calendar->zone->rules != NULL)
     batch->at_ms = entry->at_ms =
       hw_cron_get_next_ms (&entry->calendar->cron, entry->calendar->zone->rules,
-                           hw_schedule_get_time (self, self->tasks->now).real_us / 1000);
-  keep_time (entry, batch, old);
+                           hw_schedule_note_time (self, self->tasks->now).real_us / 1000);
+  keep_time (self, entry, batch, old);
   if (!check_key (self, batch, old, &error) || !check_storage (self, &error) ||
       !check_zone (entry, &error) ||
       (!batch->is_repetition &&
@@ -384,6 +384,8 @@ on_zone_loaded (gpointer owner, HwInstant now)
     return;
   self->tasks->now = now;
   hw_schedule_wake (self);
+  if (self->rewind.awaits_zone)
+    hw_schedule_rewind (self);
   hw_tasks_add (self->tasks, &self->unpark, 0, on_unpark, self);
 }
 
@@ -480,6 +482,7 @@ struct _Cancellation
   char *snapshot;           /* owned, nullable: decides instead for those that were rows */
   guint64 delivery;         /* with that: decides for those that the same machine has sent */
   HwSchedulePosition after; /* the next slice */
+  guint64 n_rewound;        /* `n_moved` of HwRewind at the last slice */
   gboolean has_more;
   guint count;
   guint n_in_slice;
@@ -543,7 +546,7 @@ cancel_slice (gpointer owner, HwInstant now)
 {
   Cancellation *self = owner;
   HwSchedule *schedule = self->schedule;
-  GTreeNode *node = hw_timetable_seek (&schedule->timetable, self->is_refused, self->after);
+  GTreeNode *node;
   g_autoptr (GPtrArray) found = g_ptr_array_new ();
   g_autoptr (GError) error = NULL;
 
@@ -553,6 +556,11 @@ cancel_slice (gpointer owner, HwInstant now)
       end_cancellation (self, error);
       return;
     }
+  /* An event may have moved into the part that is done. */
+  if (self->n_rewound != schedule->rewind.n_moved)
+    self->after = (HwSchedulePosition){ 0 };
+  self->n_rewound = schedule->rewind.n_moved;
+  node = hw_timetable_seek (&schedule->timetable, self->is_refused, self->after);
   for (guint i = 0; i < SLICE_ITEMS && node != NULL; i++, node = g_tree_node_next (node))
     {
       HwScheduleItem *item = g_tree_node_value (node);
@@ -576,6 +584,8 @@ has_been_at (const HwScheduleItem *item, HwSchedulePosition position)
   HwSchedulePosition present = hw_timetable_get_position (item);
   gboolean recurs = item->entry.every_ms != 0 || item->entry.calendar != NULL;
 
+  if (hw_schedule_entry_follows_clock (&item->entry))
+    return present.number == position.number;
   return present.number == position.number &&
          (recurs ? present.at_ms >= position.at_ms : present.at_ms == position.at_ms);
 }
@@ -772,6 +782,7 @@ hw_schedule_resume (HwSchedule *self)
                                                            hw_schedule_count (self, TRUE));
 
   hw_schedule_wake (self);
+  hw_schedule_rewind (self);
   if (self->n_at_stop > 0)
     hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, STOP_RECORD, NULL);
   hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_LOST, n_lost);
@@ -848,6 +859,7 @@ hw_schedule_free (HwSchedule *self)
   self->bus = NULL;
   hw_tasks_cancel (self->tasks, &self->task);
   hw_tasks_cancel (self->tasks, &self->unblock);
+  hw_tasks_cancel (self->tasks, &self->rewind.task);
   hw_tasks_cancel (self->tasks, &self->unpark);
   while (self->parked.length > 0)
     unpark (self, error);
