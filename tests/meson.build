@@ -11,6 +11,7 @@ test_env = environment({
   'HEADWAY': headway_exe.full_path(),
 })
 # The package `support`, and the areas whose helper modules others use. Python looks beside the script first.
+# Elsewhere than in tests/dbus, the module `harness` is that of tests/clients.
 test_env.prepend('PYTHONPATH', meson.current_source_dir())
 foreach area : ['cli', 'clients', 'daemon', 'dbus', 'groups', 'packages']
   test_env.append('PYTHONPATH', meson.current_source_dir() / area)

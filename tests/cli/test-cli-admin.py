@@ -4,6 +4,7 @@
 
 import contextlib
 import os
+import pwd
 import sqlite3
 import subprocess
 import sys
@@ -54,7 +55,8 @@ class Admin(Case):
         )
         self.assertTrue(self.run_headway("open", "--print")[0].startswith(self.tcp_url))
         self.run_headway("access", "work", "b")
-        self.run_headway("access", "user:nobody", "publish", "b", status=1)
+        stranger = "user:daemon" if os.getuid() == pwd.getpwnam("nobody").pw_uid else "user:nobody"
+        self.run_headway("access", stranger, "publish", "b", status=1)
 
     def test_backup(self):
         self.run_headway("create", "b", "--storage=durable")

@@ -309,8 +309,11 @@ class Input(Case):
     def test_under_cron(self):
         """cron sets no XDG_RUNTIME_DIR either. The test has a /run of its own."""
         self.run_headway("create", "b")
-        private = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
-        script = 'mount -t tmpfs none /run; mkdir -p /run/user/0; ln -s "$1" /run/user/0/bus; exec "$2" info b'
+        # The message bus refuses a client that takes itself for another user.
+        private = ["unshare", "--map-current-user", "--keep-caps", "--mount", "sh", "-ec"]
+        runtime = f"/run/user/{os.getuid()}"
+        script = f"""mount -t tmpfs none /run; mkdir -p {runtime}; ln -s "$1" {runtime}/bus
+                     exec "$2" info b"""
         env = {
             key: value
             for key, value in self.env.items()

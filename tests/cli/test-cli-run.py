@@ -19,7 +19,7 @@ import zlib
 
 from cli_case import HEADWAY, PATIENCE, main
 from run_case import HOLD, RECORD, RunCase
-from support import IS_LONG, IS_SHORT, long
+from support import IS_LONG, IS_SHORT, long, needs
 from timing import SOAK
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
@@ -54,6 +54,7 @@ def write_png(path, shade=0):
 
 
 class Command(RunCase):
+    @needs("cwebp")
     def test_the_examples_of_the_manual(self):
         (self.home / "photos").mkdir()
         write_png(self.home / "photos/cat.png")
@@ -512,6 +513,7 @@ class Batch(RunCase):
             ([line for line in batch.out[::3] for _ in range(3)], batch.out, 13),
         )
 
+    @needs("cwebp")
     def test_images_of_which_five_are_corrupt(self):
         corrupt = {f"{n} x.png" for n in (0, 7, 150, 151, 299)}
         for number in range(300):

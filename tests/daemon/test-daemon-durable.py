@@ -25,7 +25,7 @@ from collections.abc import Callable
 sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, ask, diagnose, main, read_text, start_thread, summary, wait_until)
-from support import long
+from support import long, needs
 
 CRASHES = int(os.environ.get("HEADWAY_CRASHES", "4"))
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -183,6 +183,7 @@ class DurableTest(DurableCase):
             client.create(name, storage=DURABLE, keep_bytes=mega)
         self.assert_refused("QuotaExceeded", lambda: client.create("d", storage=DURABLE, keep_bytes=mega))
 
+    @needs("sqlite3", "/etc/machine-id")
     def test_the_commands_of_the_document_work(self) -> None:
         """Runs docs/idempotency.md, values.md and durable.md, except that the test stops and starts headwayd."""
         state = ".local/state/headway/" + read_text("/etc/machine-id").strip()

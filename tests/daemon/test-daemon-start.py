@@ -112,6 +112,7 @@ class CommandLineTest(Case):
         self.assertEqual(ask(UnixConnection(path), "GET", "/health"), (200, {"status": "ok"}))
         self.assertFalse(os.path.exists(daemon.socket))
 
+    @needs("/etc/machine-id")
     def test_buses_and_folders_of_the_environment(self) -> None:
         """Without options: the session bus, the XDG folders; systemd's folders win."""
         xdg = {"DBUS_SESSION_BUS_ADDRESS": self.message_bus.address, "XDG_STATE_HOME": f"{self.folder}/xs", "XDG_RUNTIME_DIR": f"{self.folder}/xr"}

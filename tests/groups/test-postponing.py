@@ -60,12 +60,10 @@ class StateTest(PostponeCase):
         self.begin_jobs("a" * 100)
         before = self.call("GET", G)
         self.postpone(self.take(G, 100))
-        after = wait_until(
-            lambda: (group := self.call("GET", G))["spareJobs"] < before["spareJobs"] - 50
-            and group,
-            "the charge",
-        )
-        self.assertAlmostEqual(before["spareJobs"] - after["spareJobs"], 100, delta=25)
+        # The charge lags behind, and at first may still include the leases.
+        expected = before["spareJobs"] - 100
+        wait_until(lambda: abs(self.call("GET", G)["spareJobs"] - expected) <= 25, "the charge")
+        after = self.call("GET", G)
         self.assertEqual(
             [before["backlogBytes"], after["backlogBytes"]],
             [self.call("GET", "b")["storeBytes"]] * 2,

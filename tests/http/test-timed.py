@@ -9,6 +9,7 @@ import signal
 import time
 
 from daemon_case import DaemonCase, example, main, wait_for
+from support import needs
 
 HOUR = 3_600_000
 
@@ -182,6 +183,7 @@ class PresenceTest(DaemonCase):
         self.assertEqual(answered.getresponse().status, 204)
         return waiting
 
+    @needs("curl")
     def test_the_example_keeps_a_value_until_it_is_stopped(self):
         script = self.start(example("http-api.md", "presences/player"))
         wait_for(

@@ -37,7 +37,7 @@ class Dist(PlatformCase):
     def meson_test(self):
         """Returns Meson's record of each program, by name."""
         self.shell(f"{AS_PACKAGER} meson test -C build --print-errorlogs")
-        lines = self.shell("cat /srv/headway/build/meson-logs/testlog-quick.json").splitlines()
+        lines = self.shell("cat /srv/headway/build/meson-logs/testlog.json").splitlines()
         return {record["name"].split()[-1]: record for record in map(json.loads, lines)}
 
     def test_1_with_only_the_build_dependencies(self):
@@ -50,7 +50,7 @@ class Dist(PlatformCase):
             self.assertEqual(records[name]["result"], "OK")
         self.assertIn("# SKIP the Python module gi is missing", records["dbus-bus"]["stdout"])
 
-    def test_2_with_a_message_bus_but_no_other_tool(self):
+    def test_2_with_a_message_bus_and_pygobject(self):
         self.shell(f"{APT} install dbus-daemon python3-gi")
         records = self.meson_test()
         for name in "cli-sub", "daemon-start", "dbus-bus", "lib-api":
