@@ -47,7 +47,8 @@ class Workers(Case):
             self.output(program),
             [
                 "[(1, 1), (2, 1), (2, 2), (3, 1), (4, 1), (4, 1), (5, 1), (5, 2), (6, 1), (6, 2)] [3, 3, 0, 2]",
-                "[(2, 2, 'try \U0001f600', True), (3, 1, 'never', True), (6, 2, 'the worker dropped the job without acknowledging it', True)]",
+                "[(2, 2, 'try \U0001f600', True), (3, 1, 'never', True), "
+                "(6, 2, 'the worker dropped the job without acknowledging it', True)]",
                 "[] 1 0 2 [1, 0]",
             ],
         )
