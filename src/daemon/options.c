@@ -98,6 +98,7 @@ check (HwDaemonOptions *self, const Raw *raw, GError **error)
   if (self->token_file != NULL && (!self->has_auth || !self->has_http))
     return bad_usage (error, _ ("--token-file cannot be used with --no-http or --http-auth=none"));
   self->idle_exit_seconds = (guint) idle_exit;
+  self->settings.is_strict = self->is_check;
   if (self->settings.file == NULL && self->is_system)
     {
       self->settings.file = g_strdup (SYSTEM_CONFIG_FILE);

@@ -121,6 +121,23 @@ class ClockTest(JobsCase):
             lambda: "agrees with that of the database again" in wrong.daemon.errors(), "the message"
         )
 
+    def test_a_calendar_event_follows_only_the_clock_of_the_database(self):
+        def is_due_within_an_hour():
+            events = wrong.ask("GET", "/scheduled")[1].get("events")
+            return events and 0 < events[0]["at"] / 1000 - time.time() < 3600
+
+        wrong = self.wrong_machine("+3h")
+        wrong.call("PUT", "", {"storage": "durable"}, 201)
+        cron = f"{(time.gmtime().tm_min + 30) % 60} * * * *"
+        wrong.call("POST", "/events", {"topic": "t", "data": 1, "key": "k", "cron": cron})
+        wrong.call("PATCH", "", {"storage": "cluster"})
+        wait_until(is_due_within_an_hour, "the next match")
+        wrong.stop()
+        self.set_clock("-3h")
+        wrong.start()
+        wait_until(is_due_within_an_hour, "the next match after a start")
+        self.assertEqual(wrong.call("GET", "/log")["events"], [])
+
     def test_a_retry_keeps_its_time_under_the_next_leader(self):
         wrong, other = self.lead(self.wrong_machine("-1h")), self.machine("b").join()
         other.post({})

@@ -71,6 +71,12 @@ class GSettingsTest(Case):
         self.assert_clean(daemon)
         self.assert_fails(self.start(env=self.env, log="next"), 1, "cluster-node")
 
+    def test_the_check_is_strict(self):
+        for key, items in LISTS.items():
+            self.set(key, items)
+            self.assert_fails(self.start("--check-config", env=self.env, log=key), 1, key)
+            self.set(key, [])
+
     def test_files_and_overrides_are_strict(self):
         for key, items in LISTS.items():
             line = f"{key}={items}\n"
