@@ -60,6 +60,7 @@ foreach template : [
   ['dbus', 'org.headway.Headway1', 'system.service', 'dbus_system_services_dir'],
   ['systemd', 'headwayd', 'user.service', 'systemduserunitdir'],
   ['systemd', 'headwayd-autostart', 'user.service', 'systemduserunitdir'],
+  ['systemd', 'headwayd-handover', 'user.service', 'systemduserunitdir'],
   ['systemd', 'headway-bridge', 'user.service', 'systemduserunitdir'],
   ['systemd', 'headwayd', 'user.socket', 'systemduserunitdir'],
   ['systemd', 'headwayd', 'system.service', 'systemdsystemunitdir'],

@@ -33,6 +33,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 /* Descriptors that no client gets: 64 stay free, and headwayd itself has up to 32 open. */
@@ -73,6 +74,7 @@ struct _HwDaemon
   guint owner_id;
   guint tick_id;
   gint64 idle_since_us;
+  guint64 n_uses;  /* count_uses() at that time */
   gint64 leave_us; /* when headwayd gave up its name; 0: not yet */
   gint64 stop_us;  /* when readers must have drained; 0: the daemon still serves */
   int status;
@@ -321,13 +323,29 @@ is_idle (HwDaemon *self)
          self->engine->dispatcher->n_handlers == 0 && !has_schedule (self);
 }
 
+/* Most calls and connections begin and end between two ticks, where is_idle() misses them. */
+static guint64
+count_uses (HwDaemon *self)
+{
+  guint64 n_uses = 0;
+
+  if (self->service != NULL)
+    n_uses += hw_dbus_service_get_n_calls (self->service);
+  if (self->http != NULL)
+    n_uses += hw_http_server_get_n_closed (self->http);
+  return n_uses;
+}
+
 static void
 check_idle (HwDaemon *self, HwInstant now)
 {
   if (self->options->idle_exit_seconds == 0 || self->has_tcp)
     return;
-  if (!is_idle (self))
-    self->idle_since_us = now.monotonic_us;
+  if (!is_idle (self) || count_uses (self) != self->n_uses)
+    {
+      self->idle_since_us = now.monotonic_us;
+      self->n_uses = count_uses (self);
+    }
   else if (now.monotonic_us - self->idle_since_us >=
            self->options->idle_exit_seconds * (gint64) G_USEC_PER_SEC)
     hw_daemon_stop (self);
@@ -394,16 +412,36 @@ replace_running (HwDaemon *self, const char *message_bus, GError **error)
   return self->holder != NULL;
 }
 
+static char *
+dup_bus_address (HwDaemon *self, GError **error)
+{
+  GBusType type = self->options->is_system ? G_BUS_TYPE_SYSTEM : G_BUS_TYPE_SESSION;
+
+  if (self->options->bus_address != NULL)
+    return g_strdup (self->options->bus_address);
+  return g_dbus_address_get_for_bus_sync (type, NULL, error);
+}
+
+/* dbus-daemon does not learn that a unit has failed, and would let its callers wait for minutes. */
+static void
+refuse_waiting_calls (HwDaemon *self)
+{
+  g_autofree char *address = NULL;
+
+  if (self->options->has_dbus && hw_service_manager_is_present ())
+    address = dup_bus_address (self, NULL);
+  if (address != NULL)
+    hw_name_holder_report_invalid_settings (address, HW_DBUS_NAME);
+}
+
 static gboolean
 open_bus (HwDaemon *self, GError **error)
 {
-  GBusType type = self->options->is_system ? G_BUS_TYPE_SYSTEM : G_BUS_TYPE_SESSION;
-  g_autofree char *address = g_strdup (self->options->bus_address);
+  g_autofree char *address = NULL;
 
   if (!self->options->has_dbus)
     return TRUE;
-  if (address == NULL)
-    address = g_dbus_address_get_for_bus_sync (type, NULL, error);
+  address = dup_bus_address (self, error);
   if (address != NULL)
     self->connection =
       g_dbus_connection_new_for_address_sync (address,
@@ -606,8 +644,12 @@ hw_daemon_start (HwDaemon *self, GError **error)
 {
   self->settings_watch = hw_settings_watch_new (self->options->settings.file, reload, self);
   self->settings = hw_settings_load (&self->options->settings, error);
-  if (self->settings == NULL || !hw_preflight_check (self->options, self->settings, error) ||
-      !open_bus (self, error) || !open_state (self, error))
+  if (self->settings == NULL || !hw_preflight_check (self->options, self->settings, error))
+    {
+      refuse_waiting_calls (self);
+      return FALSE;
+    }
+  if (!open_bus (self, error) || !open_state (self, error))
     return FALSE;
   apply_settings (self);
   /* Clients find all buses, because there is neither a listener nor the name yet (decision 3). */
@@ -675,8 +717,9 @@ static void
 on_name_lost (GDBusConnection *connection, const char *name, gpointer user_data)
 {
   HwDaemon *self = user_data;
+  gboolean is_closed = g_dbus_connection_is_closed (self->connection);
 
-  if (!self->has_name)
+  if (!self->has_name && !is_closed)
     {
       g_autofree char *message =
         g_strdup_printf (_ ("another instance owns the D-Bus name %s; use --replace to replace it"),
@@ -685,9 +728,18 @@ on_name_lost (GDBusConnection *connection, const char *name, gpointer user_data)
       hw_service_manager_tell_failure (message);
       self->status = 1;
     }
-  self->has_lost_name = self->has_name;
-  if (self->has_name && self->leave_us == 0)
+  else if (self->leave_us == 0 && is_closed)
+    {
+      g_message ("the message bus has closed the connection, exiting");
+      /* The units start headwayd again after this status (decision 218). */
+      if (hw_service_manager_is_present ())
+        self->status = EX_TEMPFAIL;
+      else if (!self->has_name)
+        self->status = 1;
+    }
+  else if (self->leave_us == 0)
     g_message ("lost the D-Bus name %s, exiting", name);
+  self->has_lost_name = self->has_name;
   hw_daemon_stop (self);
 }
 

@@ -10,6 +10,26 @@
 #define REPLACE_EXISTING  2
 #define DO_NOT_QUEUE      4
 
+/* How the name is requested, and the answer to each call. */
+typedef struct
+{
+  guint32 flags;
+  const char *error_name;
+  const char *message;
+} Purpose;
+
+static const Purpose replacing = {
+  ALLOW_REPLACEMENT | REPLACE_EXISTING | DO_NOT_QUEUE,
+  HW_DBUS_ERROR_PREFIX "Unavailable",
+  "headwayd is being replaced, try again",
+};
+/* The callers are not identified, so they learn nothing about the settings. */
+static const Purpose failing = {
+  ALLOW_REPLACEMENT | DO_NOT_QUEUE,
+  "org.freedesktop.DBus.Error.Spawn.ChildExited",
+  "the settings of headwayd are invalid",
+};
+
 struct _HwNameHolder
 {
   GObject parent_instance;
@@ -64,6 +84,7 @@ on_message (GDBusConnection *connection,
             gboolean is_incoming,
             gpointer user_data)
 {
+  const Purpose *purpose = user_data;
   g_autoptr (GDBusMessage) owned = message;
   g_autoptr (GDBusMessage) reply = NULL;
 
@@ -71,14 +92,13 @@ on_message (GDBusConnection *connection,
     return g_steal_pointer (&owned);
   if ((g_dbus_message_get_flags (message) & G_DBUS_MESSAGE_FLAGS_NO_REPLY_EXPECTED) != 0)
     return NULL;
-  reply = g_dbus_message_new_method_error_literal (message, HW_DBUS_ERROR_PREFIX "Unavailable",
-                                                   "headwayd is being replaced, try again");
+  reply = g_dbus_message_new_method_error_literal (message, purpose->error_name, purpose->message);
   g_dbus_connection_send_message (connection, reply, G_DBUS_SEND_MESSAGE_FLAGS_NONE, NULL, NULL);
   return NULL;
 }
 
-HwNameHolder *
-hw_name_holder_new (const char *address, const char *name, GError **error)
+static HwNameHolder *
+hold (const char *address, const char *name, const Purpose *purpose, GError **error)
 {
   g_autoptr (HwNameHolder) self = g_object_new (HW_TYPE_NAME_HOLDER, NULL);
   g_autoptr (GVariant) reply = NULL;
@@ -90,13 +110,25 @@ hw_name_holder_new (const char *address, const char *name, GError **error)
                                             NULL, NULL, error);
   if (self->connection == NULL)
     return NULL;
-  g_dbus_connection_add_filter (self->connection, on_message, NULL, NULL);
+  g_dbus_connection_add_filter (self->connection, on_message, (gpointer) purpose, NULL);
   reply =
     g_dbus_connection_call_sync (self->connection, "org.freedesktop.DBus", "/org/freedesktop/DBus",
                                  "org.freedesktop.DBus", "RequestName",
-                                 g_variant_new ("(su)", name,
-                                                ALLOW_REPLACEMENT | REPLACE_EXISTING |
-                                                  DO_NOT_QUEUE),
+                                 g_variant_new ("(su)", name, purpose->flags),
                                  G_VARIANT_TYPE ("(u)"), G_DBUS_CALL_FLAGS_NONE, -1, NULL, error);
   return reply != NULL ? g_steal_pointer (&self) : NULL;
+}
+
+HwNameHolder *
+hw_name_holder_new (const char *address, const char *name, GError **error)
+{
+  return hold (address, name, &replacing, error);
+}
+
+void
+hw_name_holder_report_invalid_settings (const char *address, const char *name)
+{
+  HwNameHolder *self = hold (address, name, &failing, NULL);
+
+  g_clear_object (&self);
 }

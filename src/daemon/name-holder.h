@@ -19,4 +19,8 @@ G_DECLARE_FINAL_TYPE (HwNameHolder, hw_name_holder, HW, NAME_HOLDER, GObject)
 /* @address: of the message bus. Blocks, during start only. */
 HwNameHolder *hw_name_holder_new (const char *address, const char *name, GError **error);
 
+/* Takes @name for a moment, unless it has an owner, to tell the calls that wait for its activation
+ * that headwayd cannot start. Blocks. */
+void hw_name_holder_report_invalid_settings (const char *address, const char *name);
+
 G_END_DECLS

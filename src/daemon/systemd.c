@@ -67,6 +67,12 @@ take_socket_names (void)
 
 #endif
 
+gboolean
+hw_service_manager_is_present (void)
+{
+  return g_getenv ("NOTIFY_SOCKET") != NULL;
+}
+
 static const GLogField identifier = { "SYSLOG_IDENTIFIER", "headwayd", -1 };
 
 static GLogWriterOutput

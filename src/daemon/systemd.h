@@ -11,6 +11,9 @@ G_BEGIN_DECLS
 /* "READY=1", "STOPPING=1", … */
 void hw_service_manager_notify (const char *state);
 
+/* Whether a service manager has started headwayd and waits for its notifications. */
+gboolean hw_service_manager_is_present (void);
+
 /* All log messages carry the identifier `headwayd`, by which people look for them in the journal.
 
  * With @is_plain, a warning outside the journal has no process id and time. */

@@ -125,6 +125,7 @@ struct _HwDBusDoor
   HwDBusObject *(*find_object) (HwDBusDoor *self, const char *path);
   char *machine_id;   /* owned, nullable: of dbus/standard */
   HwDBusInbox *inbox; /* owned, NULL while the door is closed */
+  guint64 n_calls;    /* since the start, including refused ones */
   gboolean is_shut_down;
   gboolean is_session;
   guint linger_ms;

@@ -362,6 +362,13 @@ on_collect_metrics (HwEngine *engine, HwDBusService *self)
                   hw_dbus_peers_get_size (self->door->peers));
 }
 
+/* A job that one of these calls took now would reach nobody, and wait for its lease to expire. */
+static void
+on_message_bus_closed (HwDBusService *self)
+{
+  hw_dbus_take_stop_all (self->door);
+}
+
 void
 hw_dbus_service_export (HwDBusService *self)
 {
@@ -372,6 +379,8 @@ hw_dbus_service_export (HwDBusService *self)
   for (guint i = 0; i < buses->len; i++)
     hw_dbus_bus_add (self->door, g_ptr_array_index (buses, i));
   hw_dbus_door_open (self->door);
+  g_signal_connect_object (self->door->connection, "closed", G_CALLBACK (on_message_bus_closed),
+                           self, G_CONNECT_SWAPPED);
   g_signal_connect_object (engine, "bus-added", G_CALLBACK (on_bus_added), self, 0);
   g_signal_connect_object (engine, "bus-removed", G_CALLBACK (on_bus_removed), self, 0);
   g_signal_connect_object (engine, "collect-metrics", G_CALLBACK (on_collect_metrics), self, 0);
@@ -389,6 +398,12 @@ gboolean
 hw_dbus_service_is_idle (HwDBusService *self)
 {
   return hw_dbus_peers_is_idle (self->door->peers);
+}
+
+guint64
+hw_dbus_service_get_n_calls (HwDBusService *self)
+{
+  return self->door->n_calls;
 }
 
 gboolean

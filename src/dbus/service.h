@@ -56,6 +56,9 @@ void hw_dbus_service_set_http_uris (HwDBusService *self, const char *const *uris
 /* TRUE while nobody has a subscription or a pending call here. */
 gboolean hw_dbus_service_is_idle (HwDBusService *self);
 
+/* The number of method calls since the start. */
+guint64 hw_dbus_service_get_n_calls (HwDBusService *self);
+
 /* Whether calls wait here that have not been handled, or publishes that have not been decided. */
 gboolean hw_dbus_service_has_calls (HwDBusService *self);
 

@@ -40,6 +40,7 @@ struct _HwHttpServer
   HwLedger *known[2];      /* owned, by `is_unix`: the connections that have an account */
   GQueue strangers;        /* HwHttpConnection (borrowed): the others, oldest first */
   guint tick_id;           /* while there are connections */
+  guint64 n_closed;
 };
 
 enum
@@ -187,6 +188,7 @@ connection_closed (HwHttpConnection *connection, gpointer server)
   if (is_stranger (place))
     g_queue_unlink (&self->strangers, &place->link);
   g_hash_table_remove (self->connections, connection);
+  self->n_closed++;
   if (g_hash_table_size (self->connections) > 0)
     return;
   g_clear_handle_id (&self->tick_id, g_source_remove);
@@ -519,6 +521,12 @@ gboolean
 hw_http_server_is_idle (HwHttpServer *self)
 {
   return g_hash_table_size (self->connections) == 0;
+}
+
+guint64
+hw_http_server_get_n_closed (HwHttpServer *self)
+{
+  return self->n_closed;
 }
 
 guint

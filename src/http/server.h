@@ -54,5 +54,7 @@ void hw_http_server_shut_down (HwHttpServer *self);
 /* TRUE while nobody is connected. */
 gboolean hw_http_server_is_idle (HwHttpServer *self);
 guint hw_http_server_get_n_connections (HwHttpServer *self);
+/* The number of connections that have ended since the start. */
+guint64 hw_http_server_get_n_closed (HwHttpServer *self);
 
 G_END_DECLS

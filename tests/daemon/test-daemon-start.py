@@ -901,6 +901,30 @@ class IdleTest(Case):
         for daemon in (read, subscribed, connected):
             self.assertEqual(daemon.wait(), 0, daemon.log)
 
+    @stretched
+    def test_stays_while_it_is_called(self, stretch: int) -> None:
+        def request(daemon, _):
+            connection = daemon.http()
+            self.assertEqual(ask(connection, "GET", "/health")[0], 200)
+            connection.close()
+
+        self.idle_seconds = stretch
+        uses = {
+            "publish": lambda _, client: client.publish("b"),
+            "list": lambda _, client: client.list_buses(),
+            "ping": lambda _, client: client.call("/", "org.freedesktop.DBus.Peer", "Ping"),
+            "http": request,
+        }
+        instances = {name: self.instance(name) for name in uses}
+        instances["publish"][1].create("b")
+        end = time.monotonic() + stretch + 2.2
+        while time.monotonic() < end:
+            for name, use in uses.items():
+                use(*instances[name])
+            time.sleep(0.2)
+        for daemon, _ in instances.values():
+            self.assertEqual(daemon.wait(), 0)
+
     def test_never_by_default_nor_with_a_tcp_address(self) -> None:
         daemon = self.run_daemon("--idle-exit=0")
         tcp, _ = self.instance("tcp", "--http-address=127.0.0.1:0")
