@@ -193,6 +193,17 @@ hw_remote_call (HwRemote *self,
   hw_pump_leave (self->pump);
 }
 
+static GError *
+convert_error (HwRemote *self, const GError *failure)
+{
+  GError *error = headway_error_from_dbus (failure, self->bus);
+
+  if (g_error_matches (failure, G_IO_ERROR, G_IO_ERROR_CLOSED) &&
+      hw_link_reconnects (hw_pump_get_link (self->pump)))
+    error->code = HEADWAY_ERROR_UNAVAILABLE;
+  return error;
+}
+
 static GDBusMessage *
 take_reply (HwRemote *self, GAsyncResult *result, const char *signature, GError **error)
 {
@@ -201,7 +212,7 @@ take_reply (HwRemote *self, GAsyncResult *result, const char *signature, GError 
 
   reply = g_dbus_connection_send_message_with_reply_finish (self->connection, result, &failure);
   if (reply == NULL || g_dbus_message_to_gerror (reply, &failure))
-    g_propagate_error (error, headway_error_from_dbus (failure, self->bus));
+    g_propagate_error (error, convert_error (self, failure));
   else if (!g_str_equal (g_dbus_message_get_signature (reply), signature))
     g_propagate_error (error, hw_failure_new_bad_answer ());
   else

@@ -191,6 +191,13 @@ is_dbus (const GError *error, GDBusError code)
   return g_error_matches (error, G_DBUS_ERROR, (int) code);
 }
 
+static const char *
+get_start_advice (void)
+{
+  return _ ("check its settings with “headwayd --check-config”, and see "
+            "“journalctl --unit=headwayd”, with --user for your own instance");
+}
+
 /**
  * headway_error_from_dbus:
  * @error: the error of a call on [property@Headway.Client:connection]
@@ -224,9 +231,17 @@ headway_error_from_dbus (const GError *error, const char *bus)
       g_str_has_prefix (plain->message, "Could not activate remote peer") ||
       (remote != NULL && g_str_has_prefix (remote, "org.freedesktop.DBus.Error.Spawn.")))
     return g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
-                        _ ("headwayd failed to start; see “journalctl --unit=headwayd”, with "
-                           "--user for your own instance (%s)"),
+                        _ ("headwayd failed to start; %s (%s)"), get_start_advice (),
                         plain->message);
+  /* dbus-daemon sends no answer if systemd has given up on the unit. */
+  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT))
+    {
+      converted =
+        g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
+                     _ ("%s; if headwayd does not start, %s"), plain->message, get_start_advice ());
+      hw_failure_of (converted)->is_unanswered = TRUE;
+      return converted;
+    }
   if (is_dbus (error, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
       is_dbus (error, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
     return hw_failure_new_not_running ();
@@ -245,8 +260,7 @@ headway_error_from_dbus (const GError *error, const char *bus)
   if (is_dbus (error, G_DBUS_ERROR_ACCESS_DENIED))
     converted->code = HEADWAY_ERROR_NOT_AUTHORIZED;
   if (is_dbus (error, G_DBUS_ERROR_NO_REPLY) || is_dbus (error, G_DBUS_ERROR_DISCONNECTED) ||
-      is_dbus (error, G_DBUS_ERROR_TIMEOUT) ||
-      g_error_matches (error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT))
+      is_dbus (error, G_DBUS_ERROR_TIMEOUT))
     {
       converted->code = HEADWAY_ERROR_UNAVAILABLE;
       hw_failure_of (converted)->is_unanswered = TRUE;

@@ -698,6 +698,9 @@ step (HwLeases *self)
       end (self, NULL);
       return -1;
     }
+  /* headwayd has ended with the old message bus, so the next call may start it. */
+  if (hw_retry_follow_link (&self->retry))
+    self->has_called = FALSE;
   /* A new headwayd has the leases, but learns from an extension which connection holds them. */
   extend_if_due (self, hw_retry_watch_daemon (&self->retry), now_us);
   if (self->holds_signals && hw_stop_signals_have_come ())

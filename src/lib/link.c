@@ -3,7 +3,9 @@
 
 #include "lib/link.h"
 
+#include "base/reconnect.h"
 #include "base/text.h"
+#include "lib/activation.h"
 #include "lib/error.h"
 #include "lib/process.h"
 
@@ -45,23 +47,92 @@ dup_address (const char *uri, GCancellable *cancellable, GError **error)
   return g_strdup (uri);
 }
 
+/* The signal `closed` holds the connection until its context has run. */
+static void
+close_connection (GDBusConnection *connection, GMainContext *context)
+{
+  gpointer open = connection;
+  gulong handler =
+    g_signal_connect_swapped (connection, "closed", G_CALLBACK (g_nullify_pointer), &open);
+
+  g_dbus_connection_flush_sync (connection, NULL, NULL);
+  g_dbus_connection_close_sync (connection, NULL, NULL);
+  while (open != NULL)
+    g_main_context_iteration (context, TRUE);
+  g_signal_handler_disconnect (connection, handler);
+}
+
+/* A previous connection stays if this fails. */
 static gboolean
-open_connection (HwLink *self, GCancellable *cancellable, GError **error)
+open_connection (HwLink *self, const char *uri, GCancellable *cancellable, GError **error)
 {
   const GDBusConnectionFlags flags =
     G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT | G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION;
-  g_autofree char *address = dup_address (self->uri, cancellable, error);
+  g_autofree char *address = dup_address (uri, cancellable, error);
+  g_autoptr (GMainContext) context = g_main_context_new ();
+  g_autoptr (GDBusConnection) connection = NULL;
 
   if (address == NULL)
     return FALSE;
   self->generation = hw_process_get_generation ();
-  if (self->context == NULL)
-    self->context = g_main_context_new ();
-  g_main_context_push_thread_default (self->context);
-  self->connection =
-    g_dbus_connection_new_for_address_sync (address, flags, NULL, cancellable, error);
-  g_main_context_pop_thread_default (self->context);
-  return self->connection != NULL;
+  g_main_context_push_thread_default (context);
+  connection = g_dbus_connection_new_for_address_sync (address, flags, NULL, cancellable, error);
+  g_main_context_pop_thread_default (context);
+  if (connection == NULL)
+    return FALSE;
+  if (self->context != NULL)
+    {
+      close_connection (self->connection, self->context);
+      g_main_context_unref (self->context);
+    }
+  g_set_object (&self->connection, connection);
+  self->context = g_steal_pointer (&context);
+  return TRUE;
+}
+
+/* Returns: (nullable): NULL unless the link reconnects. */
+static const char *
+get_address_file (HwLink *self)
+{
+  if (self->connection == NULL)
+    return NULL;
+  return g_object_get_data (G_OBJECT (self->connection), HW_RECONNECT_KEY);
+}
+
+gboolean
+hw_link_reconnects (HwLink *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  return get_address_file (self) != NULL;
+}
+
+static gboolean
+open_announced (HwLink *self, const char *address_file, GCancellable *cancellable)
+{
+  g_autofree char *address = NULL;
+
+  return g_file_get_contents (address_file, &address, NULL, NULL) &&
+         open_connection (self, address, cancellable, NULL);
+}
+
+static gboolean
+replace_connection (HwLink *self, GCancellable *cancellable, GError **error)
+{
+  const char *address_file = get_address_file (self);
+  GError *failure;
+
+  if (address_file != NULL && (open_connection (self, self->uri, cancellable, NULL) ||
+                               open_announced (self, address_file, cancellable)))
+    {
+      g_object_set_data (G_OBJECT (self->connection), HW_RECONNECT_KEY, (gpointer) address_file);
+      return TRUE;
+    }
+  failure = hw_failure_new_message_bus_gone ();
+  if (address_file != NULL)
+    failure->code = HEADWAY_ERROR_UNAVAILABLE;
+  g_propagate_error (error, failure);
+  return FALSE;
 }
 
 GDBusConnection *
@@ -81,13 +152,16 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
     }
   if (!hw_process_check_dbus (error))
     return NULL;
-  if (self->connection != NULL && g_dbus_connection_is_closed (self->connection))
+  if (self->connection != NULL && g_dbus_connection_is_closed (self->connection) &&
+      !replace_connection (self, cancellable, error))
+    return NULL;
+  if (self->connection != NULL || open_connection (self, self->uri, cancellable, &failure))
     {
-      g_propagate_error (error, hw_failure_new_message_bus_gone ());
-      return NULL;
+      if (!self->was_used && g_strcmp0 (self->uri, "system") != 0)
+        hw_activation_prepare (self->connection);
+      self->was_used = TRUE;
+      return g_object_ref (self->connection);
     }
-  if (self->connection != NULL || open_connection (self, cancellable, &failure))
-    return g_object_ref (self->connection);
   if (!g_cancellable_set_error_if_cancelled (cancellable, error))
     g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
                  _ ("cannot connect to the message bus: %s"), failure->message);
@@ -130,21 +204,6 @@ hw_link_dup_token (HwLink *self, GError **error)
   g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
                        _ ("the token contains a line break; expected a single line"));
   return NULL;
-}
-
-/* The signal `closed` holds the connection until its context has run. */
-static void
-close_connection (GDBusConnection *connection, GMainContext *context)
-{
-  gpointer open = connection;
-  gulong handler =
-    g_signal_connect_swapped (connection, "closed", G_CALLBACK (g_nullify_pointer), &open);
-
-  g_dbus_connection_flush_sync (connection, NULL, NULL);
-  g_dbus_connection_close_sync (connection, NULL, NULL);
-  while (open != NULL)
-    g_main_context_iteration (context, TRUE);
-  g_signal_handler_disconnect (connection, handler);
 }
 
 void

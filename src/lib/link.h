@@ -27,6 +27,7 @@ typedef struct
   GDBusConnection *connection; /* owned, nullable */
   GMainContext *context;       /* owned: gets the signal `closed`; NULL for a given connection */
   int generation;              /* of the process that made the link or its connection */
+  gboolean was_used;           /* the connection has been handed out */
 } HwLink;
 
 void hw_link_init (HwLink *self);
@@ -39,6 +40,8 @@ gboolean hw_link_is_http (HwLink *self);
 gboolean hw_link_check (HwLink *self, GError **error);
 /* Returns: (transfer full). The first call waits for the greeting of the message bus. */
 GDBusConnection *hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error);
+/* Whether hw_link_connect() replaces a connection that has closed; see base/reconnect.h. */
+gboolean hw_link_reconnects (HwLink *self);
 /* Returns: (transfer full): the token of this moment; "" if there is none. */
 char *hw_link_dup_token (HwLink *self, GError **error);
 

@@ -21,6 +21,7 @@ lib_public_sources = files(
   'worker.c',
 )
 lib_sources = lib_public_sources + files(
+  'activation.c',
   'advice.c',
   'call.c',
   'cursor.c',

@@ -76,6 +76,23 @@ hw_retry_watch_daemon (HwRetry *self)
   return TRUE;
 }
 
+gboolean
+hw_retry_follow_link (HwRetry *self)
+{
+  HwLink *link = hw_pump_get_link (self->pump);
+  GDBusConnection *watched = self->watch.connection;
+  g_autoptr (GDBusConnection) current = NULL;
+
+  if (self->watch.pump == NULL || (watched != NULL && !g_dbus_connection_is_closed (watched)))
+    return FALSE;
+  if (hw_link_reconnects (link))
+    current = hw_link_connect (link, NULL, NULL);
+  if (current == NULL)
+    return FALSE;
+  hw_remote_close (&self->watch);
+  return TRUE;
+}
+
 void
 hw_retry_stop (HwRetry *self)
 {

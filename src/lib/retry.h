@@ -34,6 +34,9 @@ void hw_retry_schedule_in (HwRetry *self, guint delay_ms);
 /* Ends the pause and returns TRUE if headwayd has come back on the message bus since the last call.
  * Publishers do not use this, because they would overtake the handlers that register again. */
 gboolean hw_retry_watch_daemon (HwRetry *self);
+/* Returns: TRUE if the link has replaced the connection that hw_retry_watch_daemon() was using. The
+ * next call of that function then watches the new one. */
+gboolean hw_retry_follow_link (HwRetry *self);
 void hw_retry_stop (HwRetry *self);
 
 static inline void

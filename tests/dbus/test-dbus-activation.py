@@ -91,7 +91,8 @@ def check(title: str, publish: Callable[[str], str], is_installed: bool, *_: obj
         finally:
             message_bus.stop()
     # dbus-broker uses the same error name for both cases.
-    for text in ("failed to start", "journalctl", reason) if is_installed else ("not running",):
+    failure = "failed to start", "headwayd --check-config", "journalctl", reason
+    for text in failure if is_installed else ("not running",):
         assert text in said, f'"{text}" is not in "{said}"'
     return None
 
