@@ -45,6 +45,7 @@
 #define RESTART_MS 100
 
 static GSubprocessLauncher *watchdog_launcher; /* owned */
+static GDBusConnection *watchdog_connection;   /* owned, nullable */
 static char **watchdog_successor;              /* owned, nullable */
 static GSubprocess *watchdog;                  /* owned, nullable */
 static int watchdog_fd = -1;                   /* its standard input */
@@ -140,13 +141,13 @@ start_watchdog (gpointer user_data)
   send_sessions ();
 }
 
-void
-hw_cli_watchdog_start (HeadwayClient *client, char **successor)
+/* @connection: (nullable). */
+static void
+prepare_watchdog (GDBusConnection *connection)
 {
   g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
     G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDOUT_SILENCE |
     G_SUBPROCESS_FLAGS_STDERR_SILENCE);
-  g_autoptr (GDBusConnection) connection = headway_client_open_connection (client, NULL, NULL);
   GIOStream *stream = connection != NULL ? g_dbus_connection_get_stream (connection) : NULL;
   int fd =
     G_IS_SOCKET_CONNECTION (stream)
@@ -155,10 +156,31 @@ hw_cli_watchdog_start (HeadwayClient *client, char **successor)
 
   if (fd >= 0)
     g_subprocess_launcher_take_fd (launcher, fd, CONNECTION_FD);
-  watchdog_launcher = g_steal_pointer (&launcher);
+  g_set_object (&watchdog_launcher, launcher);
+  g_set_object (&watchdog_connection, connection);
+}
+
+void
+hw_cli_watchdog_start (HeadwayClient *client, char **successor)
+{
+  g_autoptr (GDBusConnection) connection = headway_client_open_connection (client, NULL, NULL);
+
+  prepare_watchdog (connection);
   sessions = g_hash_table_new (NULL, NULL);
   watchdog_successor = g_strdupv (successor);
   start_watchdog (NULL);
+}
+
+void
+hw_cli_watchdog_follow (HeadwayClient *client)
+{
+  g_autoptr (GDBusConnection) connection = headway_client_open_connection (client, NULL, NULL);
+
+  if (connection == NULL || connection == watchdog_connection)
+    return;
+  prepare_watchdog (connection);
+  if (watchdog != NULL)
+    g_subprocess_force_exit (watchdog);
 }
 
 void

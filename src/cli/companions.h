@@ -12,6 +12,8 @@ G_BEGIN_DECLS
  * earlier. One that dies is replaced. A failure is reported on standard error.
  * @successor: (nullable): a command that it runs a moment later, unless it was dismissed. */
 void hw_cli_watchdog_start (HeadwayClient *client, char **successor);
+/* Replaces the watchdog if @client has a new connection. */
+void hw_cli_watchdog_follow (HeadwayClient *client);
 /* This process is ending of its own accord. */
 void hw_cli_watchdog_dismiss (void);
 void hw_cli_watchdog_set (GPid session, gboolean is_watched);

@@ -33,6 +33,7 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'progress-bar.c',
     'pub.c',
     'reader.c',
+  'reconnect.c',
     'scheduled.c',
     'session.c',
     'stop-signals.c',

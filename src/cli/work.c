@@ -12,6 +12,7 @@
 #include "cli/group.h"
 #include "cli/output.h"
 #include "cli/printer.h"
+#include "cli/reconnect.h"
 #include "cli/stop-signals.h"
 #include "cli/user-unit.h"
 #include "cli/work-setup.h"
@@ -59,6 +60,7 @@ typedef struct
   guint give_up_source;
   guint logout_source;
   guint notice_source;
+  guint outage_source;
   gboolean is_empty; /* --until-empty has ended it */
   gboolean is_taking;
   gboolean is_flushing;
@@ -422,6 +424,8 @@ on_state (Work *self)
   if (headway_worker_get_state (self->worker) != HEADWAY_STATE_LIVE ||
       headway_worker_get_awaited (self->worker))
     return;
+  g_clear_handle_id (&self->outage_source, g_source_remove);
+  hw_cli_watchdog_follow (headway_worker_get_client (self->worker));
   if (self->options->is_unit)
     hw_cli_work_remember_group (headway_worker_get_client (self->worker), self->options);
   /* With --newest-only, the user does not want to keep every job. */
@@ -442,6 +446,19 @@ on_awaited (Work *self)
     on_state (self);
 }
 
+/* The next message bus may have another address, which a unit gets only when it starts again. */
+static gboolean
+on_long_outage (gpointer user_data)
+{
+  Work *self = user_data;
+  g_autoptr (GError) error = NULL;
+
+  if (g_hash_table_size (self->running) == 0 && !g_cancellable_is_cancelled (self->stop) &&
+      !hw_cli_reconnect_try (headway_worker_get_client (self->worker), &error))
+    fail (self, error);
+  return G_SOURCE_CONTINUE;
+}
+
 /* Unless await_daemon() has reached headwayd, its absence at the start is an error. One that
  * refuses the request has been reached. */
 static void
@@ -452,6 +469,8 @@ on_waiting (Work *self, const GError *reason)
   if (self->is_waiting)
     return;
   self->is_waiting = TRUE;
+  if (self->options->is_unit)
+    self->outage_source = g_timeout_add_seconds (HW_CLI_RECONNECT_SECONDS, on_long_outage, self);
   if (self->was_open || !self->options->until_empty || headway_worker_get_awaited (self->worker) ||
       g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED) ||
       g_strcmp0 (headway_error_get_name (reason), "Unavailable") == 0)
@@ -589,6 +608,7 @@ run_loop (Work *self)
   g_clear_handle_id (&self->give_up_source, g_source_remove);
   g_clear_handle_id (&self->logout_source, g_source_remove);
   g_clear_handle_id (&self->notice_source, g_source_remove);
+  g_clear_handle_id (&self->outage_source, g_source_remove);
   g_source_remove (signals);
 }
 
@@ -638,6 +658,8 @@ work (HwCli *cli, const HwCliWorkOptions *options)
                                  options->group_options, &error))
     return hw_cli_fail (error);
   hw_cli_watchdog_start (hw_cli_get_client (cli), NULL);
+  if (options->is_unit)
+    hw_cli_reconnect_enable (hw_cli_get_client (cli), "");
   hw_cli_explain_patterns (options->words + 2);
   g_signal_connect_swapped (worker, "notify::state", G_CALLBACK (on_state), &self);
   g_signal_connect_swapped (worker, "notify::awaited", G_CALLBACK (on_awaited), &self);

@@ -24,6 +24,15 @@ test('session', python,
   kwargs: alone,
 )
 
+test('desktop', python,
+  args: files('test-desktop.py'),
+  env: test_env,
+  depends: [daemon_files, command_files],
+  suite: 'long',
+  protocol: 'tap',
+  timeout: 600,
+)
+
 # Alone, because building the packages takes every processor.
 test('packages', python, args: files('test-packages.py'), env: support_env, suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
 test('image', python, args: files('test-image.py'), env: support_env, suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)

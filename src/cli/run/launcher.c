@@ -3,6 +3,7 @@
 
 #include "cli/run/launcher.h"
 
+#include "cli/run/address.h"
 #include "cli/run/disk.h"
 
 #include <errno.h>
@@ -281,6 +282,7 @@ launch (HwRunQueue *queue, GError **error)
   int lock = hw_run_record_open (queue->folder, LOCK_FILE, O_RDWR | O_CREAT, error);
   int outcome = -1;
 
+  hw_run_address_announce (queue);
   if (lock >= 0 && acquire (lock))
     outcome = start (queue, lock, error) ? 1 : -1;
   else if (lock >= 0 && (errno == EWOULDBLOCK || hw_run_set_file_error (queue->folder, error)))
@@ -350,6 +352,12 @@ hw_run_has_old_worker (HwRunQueue *queue)
 
 /* --- The worker's side ----------------------------------------------------------------------- */
 
+gboolean
+hw_run_is_unit (void)
+{
+  return g_getenv (UNIT_VARIABLE) != NULL;
+}
+
 static gboolean
 is_own_lock (HwRunQueue *queue)
 {
@@ -384,7 +392,7 @@ open_lock_as_input (HwRunQueue *queue)
 gboolean
 hw_run_lock_reopen (HwRunQueue *queue)
 {
-  if (g_getenv (UNIT_VARIABLE) != NULL && !is_own_lock (queue) && open_lock_as_input (queue))
+  if (hw_run_is_unit () && !is_own_lock (queue) && open_lock_as_input (queue))
     return acquire (STDIN_FILENO);
   return TRUE;
 }

@@ -26,6 +26,8 @@ void hw_run_warn_of_logout (HwRunQueue *queue);
  * the path of the running program. */
 char **hw_run_dup_own_command (HwRunQueue *queue, const char *option, GError **error);
 
+/* Whether this process is a worker that runs as a unit. */
+gboolean hw_run_is_unit (void);
 /* For the worker: hw_run_lock_take() locks the file on standard input, and hw_run_lock_repair()
  * creates and locks a new file if the directory of the queue was deleted. */
 gboolean hw_run_lock_take (HwRunQueue *queue);

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 run_sources = files(
+  'address.c',
   'attempt.c',
   'batch.c',
   'bell.c',

@@ -11,6 +11,8 @@
 #include "base/json-slice.h"
 #include "cli/companions.h"
 #include "cli/dbus.h"
+#include "cli/reconnect.h"
+#include "cli/run/address.h"
 #include "cli/run/attempt.h"
 #include "cli/run/bell.h"
 #include "cli/run/disk.h"
@@ -60,6 +62,8 @@ typedef struct
   guint64 pausing_id; /* of a job that keeps its place between two attempts */
   gint64 pause_end_us;
   guint n_ticks;
+  guint n_stale_ticks; /* in a row, at which the session was found to have ended */
+  gboolean hands_over; /* to a worker of the next session */
   gboolean lacks_disk; /* the disk is almost full, so no job is taken */
   guint timer;
   gboolean is_taking;
@@ -520,14 +524,40 @@ on_awaited (Worker *self)
 }
 
 static gboolean
+has_lost_session (Worker *self)
+{
+  return headway_worker_get_state (self->worker) != HEADWAY_STATE_LIVE &&
+         hw_run_address_is_stale (self->queue);
+}
+
+/* Ends a worker that has no session and no running command. The marks have the outcomes that it
+ * could not report. */
+static void
+check_session (Worker *self)
+{
+  guint ticks_max = hw_run_is_unit () ? HW_CLI_RECONNECT_SECONDS * TICKS_PER_SECOND : 0;
+
+  if (g_hash_table_size (self->tasks) > 0 || !has_lost_session (self))
+    self->n_stale_ticks = 0;
+  else if (++self->n_stale_ticks > ticks_max && !g_cancellable_is_cancelled (self->stop))
+    {
+      self->hands_over = TRUE;
+      g_cancellable_cancel (self->stop);
+      headway_client_close (self->queue->client);
+    }
+}
+
+static gboolean
 on_tick (gpointer user_data)
 {
   Worker *self = user_data;
 
   hw_run_read_notes (self->queue, TRUE);
+  check_session (self);
   if (++self->n_ticks % TICKS_PER_SECOND != 0)
     return G_SOURCE_CONTINUE;
   hw_run_lock_repair (self->queue);
+  hw_cli_watchdog_follow (self->queue->client);
   check_leases (self);
   hw_run_roster_tick (self->roster);
   if (self->n_ticks % TICKS_PER_EXPIRY == 0)
@@ -556,6 +586,9 @@ serve (Worker *self)
   if (bell >= 0)
     close (bell);
   self->roster->worker = NULL;
+  /* Do not wait for confirmations that cannot come. */
+  if (g_cancellable_is_cancelled (self->stop) && !hw_cli_reconnect_try (self->queue->client, NULL))
+    headway_client_close (self->queue->client);
   headway_worker_close (self->worker);
   g_clear_object (&self->worker);
 }
@@ -600,6 +633,7 @@ hw_run_work (HwRunQueue *queue)
       hw_cli_say (_ ("--worker is only for \"headway run\" itself; use --resume"));
       return HW_CLI_EXIT_USAGE;
     }
+  hw_run_address_follow (queue);
   hw_run_roster_init (&roster, queue);
   signals = hw_cli_watch_stop_signals (on_signal, &self);
   tick = g_timeout_add (TICK_MS, on_tick, &self);
@@ -609,6 +643,8 @@ hw_run_work (HwRunQueue *queue)
   flock (STDIN_FILENO, LOCK_UN);
   hw_cli_watchdog_dismiss ();
   g_source_remove (tick);
+  if (self.hands_over && successor != NULL)
+    hw_run_address_hand_over (queue, successor);
   while (g_atomic_int_get (&self.expiry.is_busy))
     if (!g_main_context_iteration (NULL, FALSE))
       g_usleep (FULL_MS * G_TIME_SPAN_MILLISECOND / 10);
