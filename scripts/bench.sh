@@ -27,7 +27,7 @@ scripts/build.sh build
 meson compile -C build bench-tools
 status=0
 if [[ $# -eq 0 ]]; then
-    meson test -C build --benchmark --print-errorlogs --suite timing || status=1
+    meson test -C build --benchmark --print-errorlogs --setup=full --suite timing || status=1
 fi
 /usr/bin/python3 tests/bench/bench.py --build="$PWD/build" "${options[@]}"
 exit "$status"
