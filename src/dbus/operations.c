@@ -4,6 +4,7 @@
 #include "dbus/operations.h"
 
 #include "base/clock.h"
+#include "base/names.h"
 #include "dbus/variant.h"
 #include "engine/requests.h"
 
@@ -224,6 +225,24 @@ hw_dbus_take_stop_all (HwDBusDoor *door)
 /* --- Workers --------------------------------------------------------------------------------- */
 
 static void
+worker_free (Worker *self)
+{
+  hw_dbus_peer_unref (self->peer);
+  hw_dbus_door_unref (self->door);
+  g_free (self);
+}
+
+static void
+on_departure_checked (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Worker *self = user_data;
+
+  if (!self->door->is_shut_down && !g_dbus_connection_is_closed (self->door->connection))
+    hw_engine_abandon_jobs (self->door->engine, self->peer->name, hw_clock_now ());
+  worker_free (self);
+}
+
+static void
 on_worker_left (HwDBusCharge *charge)
 {
   Worker *self = HW_DBUS_OWNER (charge, Worker, charge);
@@ -232,11 +251,16 @@ on_worker_left (HwDBusCharge *charge)
   while ((take = find_take (self->door, self->peer, NULL)) != NULL)
     end_without_jobs (take);
   /* A stopping headwayd drops all peers, but their jobs go on, and the leases outlive it. */
-  if (!self->door->is_shut_down)
-    hw_engine_abandon_jobs (self->door->engine, self->peer->name, hw_clock_now ());
-  hw_dbus_peer_unref (self->peer);
-  hw_dbus_door_unref (self->door);
-  g_free (self);
+  if (self->door->is_shut_down)
+    {
+      worker_free (self);
+      return;
+    }
+  /* A stopping dbus-daemon reports that peers have left, although they may reconnect with their
+   * jobs. By then it answers no call. */
+  g_dbus_connection_call (self->door->connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
+                          HW_DBUS_DRIVER_INTERFACE, "GetId", NULL, NULL, G_DBUS_CALL_FLAGS_NONE, -1,
+                          NULL, on_departure_checked, self);
 }
 
 /* Has the jobs of the sender of @call given back when it disconnects. */

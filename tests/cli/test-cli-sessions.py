@@ -90,6 +90,19 @@ class Sessions(RunCase):
         self.headway("wait", "jobs", "--strict")
         self.assertEqual(self.starts(), ["1", "2"])
 
+    def test_a_unit_that_is_older_than_headwayd_keeps_its_job(self):
+        """As dbus-daemon stops, it tells the younger connections that the older ones have left."""
+        self.start_worker("--unit", "--parallel=3", "--attempts=1")
+        self.restart_daemon()
+        self.headway("pub", "jobs", "a", "2")
+        self.await_starts(2)
+        self.log_out()
+        self.log_in("session")
+        self.assertEqual([job["state"] for job in self.jobs("jobs")], ["running"] * 2)
+        self.let_go()
+        self.headway("wait", "jobs", "--strict")
+        self.assertEqual(self.starts(), ["1", "2"])
+
     def check_exit(self, *options):
         worker = self.start_worker(*options)
         self.let_go()

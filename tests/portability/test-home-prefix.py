@@ -51,6 +51,7 @@ class HomePrefix(unittest.TestCase):
                 "headwayd.user.service",
                 "headwayd.user.socket",
                 "headwayd-autostart.user.service",
+                "headwayd-handover.user.service",
                 "headway-bridge.user.service",
             },
         )
