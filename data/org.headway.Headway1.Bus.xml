@@ -47,6 +47,8 @@
         - ``time-zone`` (s), since 0.5: the IANA name of the time zone of ``cron``; default ``UTC``
         - ``priority`` (i), since 0.5: from -9 to 9; default 0. In a consumer group, the job with the higher one starts first. Unless it is 0, it appears as ``jobPriority`` in the metadata
         - ``replace`` (b): for a scheduled event, treat ``key`` as its name, and replace the waiting event that has this name
+        - ``request`` (t), since 0.6: the number from the context of a call to a ``pre`` handler of this connection. If that call is still open, the event skips the ``pre`` handlers of the connection; otherwise the option has no effect
+        - ``independent`` (b), since 0.6: the handlers of this connection can take calls while this publish waits; see ``exempt`` in RegisterHandler(). Default false
 
         @outcome has the following keys. Ignore unknown keys.
 
@@ -83,6 +85,7 @@
         - ``seed`` (b): the events only use up ids and empty the ring; they are neither delivered nor stored. Requires the ``manage`` permission. Default false
         - ``key`` (s): an idempotency key for the whole call, as for Publish()
         - ``delay-ms`` (t), ``at`` (t), ``every-ms`` (t), ``cron`` (s), ``time-zone`` (s), ``replace`` (b): as for Publish(); @events must then have exactly one event
+        - ``request`` (t), ``independent`` (b): as for Publish(), for the whole call
 
         Rate limits apply to the call as a whole. A call that needs more than one second's worth of a rate can never succeed, and fails with ``QuotaExceeded``, naming the setting and its value. With the defaults this happens above 10 MiB (``principal-bytes-per-second``), although a call may carry 16 MiB. Split the call or raise the rate. The other rates are ``principal-events-per-second``, ``uid-bytes-per-second`` and ``uid-events-per-second``.
 
@@ -106,7 +109,7 @@
         @publisher: One end of a socket pair.
         @since: 0.1
 
-        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``ttlMs``, ``transient`` (the value ends with this stream), ``restore``, ``delayMs``, ``at``, ``everyMs``, ``replace``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, with ``{"at":ms}`` for a scheduled event (with ``"inMemory":true`` on a bus in memory), or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
+        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``ttlMs``, ``transient`` (the value ends with this stream), ``restore``, ``delayMs``, ``at``, ``everyMs``, ``replace``, ``key`` and ``_meta``. Since 0.6, a line can also have ``request`` and ``independent``, as for Publish(). headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, with ``{"at":ms}`` for a scheduled event (with ``"inMemory":true`` on a bus in memory), or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
 
         - ``principal`` (s): the principal for lines that do not name one, as for Publish(); default: the caller's own
         - ``client`` (s): the ``originatorClientId`` for lines that do not have one, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``
@@ -260,14 +263,15 @@
         - ``on-error`` (s): the verdict after an error or timeout: ``continue`` (the default) or ``deny``
         - ``timeout-ms`` (u): the timeout of one call, 1 to 60000 milliseconds; default 5000
         - ``name`` (s): orders handlers of equal priority; 1 to 128 characters from ``A-Z a-z 0-9 . _ : @ / -``; default: @object_path
-        - ``parallel`` (u): the maximum number of concurrent calls, 1 to 32 (the default). The limit is 32 for all handlers of a connection, and 96 for all connections
+        - ``parallel`` (u): the maximum number of concurrent calls, 1 to 32 (the default). The limit is 32 for all handlers of a connection, with the exception below, and 96 for all connections
         - ``await`` (b): register even if the bus does not exist yet, so that the handler also gets the event that creates it; default false
+        - ``exempt`` (s), since 0.6: which publishes of this connection skip the handler in the ``pre`` phase while the connection has an open ``pre`` call. With ``connection`` (the default), all do. With ``named``, only those do whose option ``request`` names that call; use this for a guard. With ``dependent``, which libheadway uses, all do except those with the option ``independent`` for whose principal the handler can be called at once. The first event that skips a handler without naming a call is logged
 
-        A handler that times out three times in a row is suspended: events bypass it, or are denied if ``on-error`` is ``deny``. Every 5 s it gets one event whose verdict is ignored, and it is resumed as soon as it replies. Both changes are logged.
+        A handler that times out three times in a row for one principal is suspended for that principal, whose events then bypass it, or are denied if ``on-error`` is ``deny``. After timeouts for three principals with no reply between them, it is suspended for all. Every 5 s it gets one event whose verdict is ignored, and it is resumed as soon as it replies. These changes are logged.
 
         If the connection of a ``pre`` handler with ``on-error`` set to ``deny`` closes without Unregister(), matching events continue to be denied (``Denied``, reason ``handler_gone``). This ends when a ``pre`` handler with the same ``name`` registers or, if it had no name, one with the same principal and @patterns. A caller that is allowed to close the bus can also call Unregister() on the old registration.
 
-        A connection can have unanswered calls for 32 events or 256 KiB, and always for at least one event. An event that cannot be handed over within ``timeout-ms`` is lost.
+        A connection can have unanswered calls for 32 events or 256 KiB, and always for at least one event. Beyond that, up to eight of its handlers get one call each if they have no other unanswered call. An event that cannot be handed over within ``timeout-ms`` is lost.
 
         Errors: ``InvalidPattern``, ``InvalidOption``, ``NotAuthorized``, ``QuotaExceeded``, ``Closed``.
     -->
@@ -289,7 +293,8 @@
         - ``number`` (u), ``registration`` (o): its number, and its registration, whose path ends with that number
         - ``name`` (s): its ``name``, or the object path in the application
         - ``program`` (s): the principal of the connection that registered it
-        - ``state`` (s): ``ready``; ``suspended`` (it does not reply); ``gone`` (its connection closed without Unregister(), and matching events are denied); or ``leaving`` (it gets no new events)
+        - ``state`` (s): ``ready``; ``suspended`` (it does not reply, for some principals or for all); ``gone`` (its connection closed without Unregister(), and matching events are denied); or ``leaving`` (it gets no new events)
+        - ``suspended-principals`` (u), ``suspended-for`` (as), since 0.6: present if it is suspended only for some principals: their number, and the names of the latest 16
         - ``phase`` (s), ``on-error`` (s), ``patterns`` (as): as registered
         - ``pending`` (u): the number of events waiting for it
         - ``dropped`` (t): the number of events it has lost

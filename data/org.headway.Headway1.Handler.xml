@@ -36,6 +36,7 @@
         - ``bus`` (o): the object path of the bus
         - ``registration`` (o): the object path of the registration
         - ``phase`` (s): ``pre`` or ``post``
+        - ``request`` (t), since 0.6: in the ``pre`` phase, the number of this call, for the option ``request`` of Publish()
         - ``copy`` (b): true if the handler is suspended and the call only tests whether it replies again. The verdict is ignored, and the event may already have been published
         - ``lost`` (s): the JSON ``data`` of a ``gap`` event, if events were lost since the previous call. Their ids can be higher than that of this event
     -->

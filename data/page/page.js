@@ -126,6 +126,7 @@ export const GERMAN = {
   '% more': '% weitere',
   'on %': 'auf %',
   'handler of %': 'Handler von %',
+  'principals affected: %': 'betroffene Prinzipale: %',
   'live page': 'Live-Seite',
   'all topics': 'alle Themen',
   'flooding': 'flutet',
@@ -595,7 +596,8 @@ function showParties({bus, principals, readers, departed, handlers}) {
     key: `handler ${keyOf(bus, row)}`,
     name: row.name || nameOf(row),
     detail: join(!row.more && t('handler of %', nameOf(row)), row.queued && t('% queued', row.queued),
-      row.missed && t('% missed', row.missed)),
+      row.missed && t('% missed', row.missed),
+      row.suspendedPrincipals && t('principals affected: %', row.suspendedPrincipals)),
     state: STATES[row.state],
   })
   const readerRow = row => ({

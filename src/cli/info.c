@@ -29,8 +29,14 @@ hw_cli_describe_handler_state (const char *state)
 static void
 append_handlers (GVariant *handlers, GString *json)
 {
-  static const HwField shown[] = { { "number" }, { "name" },  { "program" },
-                                   { "phase" },  { "state" }, { NULL } };
+  static const HwField shown[] = { { "number" },
+                                   { "name" },
+                                   { "program" },
+                                   { "phase" },
+                                   { "state" },
+                                   { "suspended-principals", .json_name = "suspendedPrincipals" },
+                                   { "suspended-for", .json_name = "suspendedFor" },
+                                   { NULL } };
 
   g_string_append (json, ",\"handlers\":[");
   for (gsize i = 0; i < g_variant_n_children (handlers); i++)
@@ -51,6 +57,26 @@ dup_shown (GVariant *dict, const char *key)
   return hw_cli_neutralise (text, -1);
 }
 
+/* Returns: (transfer full) (nullable): the principals that @handler is suspended for. */
+static char *
+dup_suspended (GVariant *handler)
+{
+  g_autofree const char **names = NULL;
+  g_autoptr (GString) list = g_string_new (NULL);
+  guint32 more = 0;
+
+  if (!g_variant_lookup (handler, "suspended-for", "^a&s", &names) ||
+      !g_variant_lookup (handler, "suspended-principals", "u", &more))
+    return NULL;
+  for (guint i = 0; names[i] != NULL; i++, more--)
+    g_string_append_printf (list, "%s%s", i > 0 ? ", " : "",
+                            *names[i] != '\0' ? names[i] : "system");
+  if (more > 0)
+    g_string_append_printf (g_string_append_c (list, ' '),
+                            ngettext ("… %u more", "… %u more", more), more);
+  return hw_cli_neutralise (list->str, -1);
+}
+
 static void
 describe_handlers (GVariant *handlers, GString *text)
 {
@@ -63,6 +89,7 @@ describe_handlers (GVariant *handlers, GString *text)
       g_autofree char *program = dup_shown (handler, "program");
       g_autofree char *phase = dup_shown (handler, "phase");
       g_autofree char *state = dup_shown (handler, "state");
+      g_autofree char *principals = dup_suspended (handler);
       const char *problem = hw_cli_describe_handler_state (state);
 
       g_string_append_c (text, '\n');
@@ -70,6 +97,8 @@ describe_handlers (GVariant *handlers, GString *text)
                               *program != '\0' ? program : "system", phase);
       if (*problem != '\0')
         g_string_append_printf (text, ": %s", problem);
+      if (principals != NULL)
+        g_string_append_printf (text, _ (" (only for %s)"), principals);
       g_variant_lookup (handler, "more", "u", &more);
     }
   if (more > 0)

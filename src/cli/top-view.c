@@ -429,16 +429,24 @@ add_losses (Table *table, JsonObject *report, const char *list)
     }
 }
 
+static char *
+describe_handler (JsonObject *row, const char *state)
+{
+  guint n = (guint) get_number (row, "suspendedPrincipals");
+
+  if (n == 0)
+    return g_strdup (hw_cli_describe_handler_state (state));
+  return g_strdup_printf (_ ("suspended (principals: %u)"), n);
+}
+
 static void
 add_handler (Table *table, const char *bus, JsonObject *row)
 {
   g_autofree char *name = dup_text (row, "name");
   g_autofree char *state = dup_text (row, "state");
-  char *cells[] = {
-    name_row (bus, row, name),    dup_principal (row),
-    dup_text (row, "phase"),      format_count (row, "queued"),
-    format_count (row, "missed"), g_strdup (hw_cli_describe_handler_state (state))
-  };
+  char *cells[] = { name_row (bus, row, name),    dup_principal (row),
+                    dup_text (row, "phase"),      format_count (row, "queued"),
+                    format_count (row, "missed"), describe_handler (row, state) };
 
   table_add_row (table, !g_str_equal (state, "ready"), get_number (row, "queued"), cells);
 }

@@ -14,6 +14,10 @@
 #define ALL_OWED_BYTES_MAX (24 * 1024 * 1024)
 #define SMALL_CALL_BYTES   (32 * 1024)
 
+/* A handler that owes no answer gets one call beyond the share of its connection, so that another
+ * handler cannot disable it. A connection has at most this many such calls. */
+#define EXTRA_CALLS_MAX 8
+
 struct _HwCallee
 {
   HwCallees *callees; /* owned */
@@ -22,6 +26,7 @@ struct _HwCallee
   guint32 account;    /* HW_UID_NOBODY: it has no quota */
   guint owed;
   guint64 owed_bytes;
+  guint n_extra; /* handlers with `has_extra` */
 };
 
 /* --- All callees ---------------------------------------------------------------------------- */
@@ -111,6 +116,18 @@ has_room (const HwCallee *self)
   return self->owed < get_share (self->callees) && self->owed_bytes < OWED_BYTES_MAX;
 }
 
+static gboolean
+fits_share (const HwCallee *self, gsize bytes)
+{
+  return has_room (self) && (self->owed == 0 || self->owed_bytes + bytes <= OWED_BYTES_MAX);
+}
+
+static gboolean
+may_have_extra (const HwCallee *self, const HwCalleeHandler *entry)
+{
+  return entry->owed == 0 && self->n_extra < EXTRA_CALLS_MAX;
+}
+
 /* Tells the handlers what has changed. They make calls and end meanwhile, so the loop runs until
  * nothing changes. */
 static void
@@ -125,7 +142,8 @@ update (HwCallee *self, HwInstant now)
       for (guint i = 0; i < self->entries->len; i++)
         {
           HwCalleeHandler *entry = g_ptr_array_index (self->entries, i);
-          gboolean entry_has_room = has_room (self) && entry->owed < entry->owed_max;
+          gboolean entry_has_room =
+            (has_room (self) || may_have_extra (self, entry)) && entry->owed < entry->owed_max;
 
           if (entry->has_room == entry_has_room)
             continue;
@@ -184,12 +202,37 @@ fits_message_bus (const HwCallee *self, gsize bytes)
          (bytes <= SMALL_CALL_BYTES || owed_bytes + bytes <= ALL_OWED_BYTES_MAX);
 }
 
+static gboolean
+may_call (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes)
+{
+  return entry->owed < entry->owed_max && fits_message_bus (self, bytes) &&
+         (fits_share (self, bytes) || may_have_extra (self, entry));
+}
+
+/* Room is ample if the call leaves a quarter of each limit free. */
+HwCallRoom
+hw_callee_get_room (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes)
+{
+  if (!may_call (self, entry, bytes))
+    return HW_CALL_ROOM_NONE;
+  if (entry->owed == 0)
+    return HW_CALL_ROOM_AMPLE;
+  if (entry->owed >= entry->owed_max * 3 / 4 || self->owed >= get_share (self->callees) * 3 / 4 ||
+      self->owed_bytes + bytes > OWED_BYTES_MAX * 3 / 4)
+    return HW_CALL_ROOM_SCARCE;
+  return HW_CALL_ROOM_AMPLE;
+}
+
 gboolean
 hw_callee_begin_call (HwCallee *self, HwCalleeHandler *entry, gsize bytes, HwInstant now)
 {
-  if (!has_room (self) || entry->owed >= entry->owed_max || !fits_message_bus (self, bytes) ||
-      (self->owed > 0 && self->owed_bytes + bytes > OWED_BYTES_MAX))
+  if (!may_call (self, entry, bytes))
     return FALSE;
+  if (!fits_share (self, bytes))
+    {
+      entry->has_extra = TRUE;
+      self->n_extra++;
+    }
   add_owed (self, 1, (gint64) bytes);
   entry->owed++;
   update (self, now);
@@ -210,5 +253,7 @@ hw_callee_end_call (
   self->callees->overdue -= was_given_up ? 1 : 0;
   add_owed (self, -1, -(gint64) bytes);
   entry->owed--;
+  self->n_extra -= entry->has_extra ? 1 : 0;
+  entry->has_extra = FALSE;
   update (self, now);
 }

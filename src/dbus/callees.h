@@ -49,6 +49,7 @@ void hw_callees_stop (HwCallees *self);
  * @owed_max: answers that it may owe
  * @owed: answers that it owes
  * @has_room: what hw_handler_set_room() was told last
+ * @has_extra: one of its calls was made beyond the share of the connection
  *
  * A callee has an entry for each of its handlers. Embedded in the registration of the handler,
  * which outlives its calls.
@@ -59,6 +60,7 @@ typedef struct
   guint owed_max;
   guint owed;
   gboolean has_room;
+  gboolean has_extra;
 } HwCalleeHandler;
 
 /**
@@ -76,6 +78,7 @@ void hw_callee_add (HwCallee *self, HwCalleeHandler *entry, HwHandler *handler, 
 /* The handler has ended. The calls may still end later. */
 void hw_callee_remove (HwCallee *self, HwCalleeHandler *entry);
 
+HwCallRoom hw_callee_get_room (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes);
 /* Counts a call of @bytes. FALSE: there is no room, and nothing has changed. */
 gboolean hw_callee_begin_call (HwCallee *self, HwCalleeHandler *entry, gsize bytes, HwInstant now);
 /* The engine has given the call up. The application still owes the answer. */

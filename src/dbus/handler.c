@@ -19,6 +19,9 @@
 /* Bytes of a call beside its event: names, paths, framing. */
 #define CALL_SLACK 512
 
+/* Principals that ListHandlers() names for one handler. */
+#define SUSPENDED_NAMES_MAX 16
+
 /* A handler of an application: the engine calls it through this object, which the application sees
  * as its registration. The object goes when the handler has ended. */
 typedef struct
@@ -44,6 +47,7 @@ typedef struct
   HwHandlerCall *call; /* owned, NULL once it was abandoned */
   gboolean is_copy;
   gsize bytes;
+  HwPrincipal *principal; /* owned; NULL until the call is abandoned */
 } Question;
 
 /* A call of Unregister() whose handler still drains. */
@@ -113,6 +117,7 @@ on_answer (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autofree Question *question = user_data;
   Registration *self = question->self;
   HwHandlerCall *call = question->call;
+  g_autoptr (HwPrincipal) principal = question->principal;
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) reply =
                g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
@@ -130,7 +135,7 @@ on_answer (GObject *source, GAsyncResult *result, gpointer user_data)
   else if (call != NULL)
     give_back_failed (call, error, name, now);
   else if (!question->is_copy && (reply != NULL || is_of_application (name)))
-    hw_handler_answered_late (self->handler, now);
+    hw_handler_answered_late (self->handler, principal, now);
   hw_dbus_object_unref (self);
 }
 
@@ -155,6 +160,8 @@ new_context (Registration *self, HwHandlerCall *call)
       self->n_reported += hw_json_text_get_uint64 (gap, "count");
       hw_dbus_add (&builder, "lost", "@s", g_variant_new_take_string (gap));
     }
+  if (call->request != 0)
+    hw_dbus_add (&builder, "request", "t", call->request);
   if (call->is_copy)
     hw_dbus_add (&builder, "copy", "b", TRUE);
   return g_variant_builder_end (&builder);
@@ -197,6 +204,7 @@ transport_abandon (HwHandler *handler, HwHandlerCall *call, gpointer user_data)
   g_return_if_fail (question != NULL);
 
   question->call = NULL;
+  question->principal = hw_principal_ref (call->event->principal);
   g_hash_table_remove (self->calls, call);
   hw_callee_give_up_call (self->callee, now);
   hw_handler_call_fail (call, NULL, now);
@@ -237,7 +245,16 @@ transport_ended (HwHandler *handler, gpointer user_data)
   hw_dbus_door_remove (self->object.door, self);
 }
 
-static const HwHandlerTransport transport = { transport_call, transport_abandon, transport_ended };
+static HwCallRoom
+transport_get_room (gsize size, gpointer user_data)
+{
+  Registration *self = user_data;
+
+  return hw_callee_get_room (self->callee, &self->entry, size + CALL_SLACK);
+}
+
+static const HwHandlerTransport transport = { transport_call, transport_abandon, transport_ended,
+                                              transport_get_room };
 
 /* --- RegisterHandler() ---------------------------------------------------------------------- */
 
@@ -250,10 +267,13 @@ typedef struct
   const char *name;
   guint parallel;
   gboolean awaits; /* bus.c has acted on it */
+  HwExempt exempt;
 } RegisterOptions;
 
 /* In the order of HwOnError. */
 static const char *const on_error_words[] = { "continue", "deny", NULL };
+/* In the order of HwExempt. */
+static const char *const exempt_words[] = { "connection", "dependent", "named", NULL };
 
 #define OFFSET(member) G_STRUCT_OFFSET (RegisterOptions, member)
 
@@ -265,6 +285,7 @@ static const HwField specs[] = {
   { "name", HW_FIELD_STRING, OFFSET (name), 1, HW_PRINCIPAL_MAX, "A-Z a-z 0-9 . _ : @ / -" },
   { "parallel", HW_FIELD_UINT32, OFFSET (parallel), 1, HW_HANDLER_PARALLEL_MAX },
   { "await", HW_FIELD_BOOLEAN, OFFSET (awaits) },
+  { "exempt", HW_FIELD_WORD, OFFSET (exempt), 0, 0, NULL, exempt_words },
   { NULL },
 };
 
@@ -285,6 +306,7 @@ read_options (HwHandlerOptions *options, guint *parallel, GVariant *arguments, G
     return FALSE;
   options->priority = values.priority;
   options->phase = values.phase;
+  options->exempt = values.exempt;
   options->on_error = values.on_error;
   options->timeout_ms = values.timeout_ms;
   options->is_named = values.name != options->name;
@@ -394,6 +416,13 @@ describe (gpointer thing, GVariantBuilder *entry)
   hw_dbus_add (entry, "patterns", "^as", info.patterns);
   hw_dbus_add (entry, "pending", "u", info.pending);
   hw_dbus_add (entry, "dropped", "t", info.dropped);
+  if (info.n_suspended > 0)
+    {
+      g_autofree const char **names = hw_handler_list_suspended (thing, SUSPENDED_NAMES_MAX);
+
+      hw_dbus_add (entry, "suspended-principals", "u", info.n_suspended);
+      hw_dbus_add (entry, "suspended-for", "^as", names);
+    }
 }
 
 GVariant *

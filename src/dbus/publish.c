@@ -109,27 +109,40 @@ on_done (HwBatch *batch, const GError *error, gpointer user_data)
   hw_dbus_call_return (pending->call, g_variant_new_tuple (values, n));
 }
 
+/* Precondition: one of @options is set. */
+static const char *
+name_batch_option (const HwBatchOptions *options)
+{
+  if (options->key != NULL)
+    return "key";
+  if (options->delay_ms >= 0)
+    return "delay-ms";
+  if (options->at_ms >= 0)
+    return "at";
+  if (options->every_ms > 0)
+    return "every-ms";
+  if (options->cron != NULL)
+    return "cron";
+  if (options->time_zone != NULL)
+    return "time-zone";
+  if (options->replaces)
+    return "replace";
+  if (options->restores)
+    return "restore";
+  return options->request != 0 ? "request" : "independent";
+}
+
 /* Takes the options that concern the batch, which only the one event of Publish() can have. */
 static gboolean
 set_batch_options (
   HwBatch *batch, const HwBatchOptions *options, gboolean is_alone, HwInstant now, GError **error)
 {
-  const char *given = options->key != NULL         ? "key"
-                      : options->delay_ms >= 0     ? "delay-ms"
-                      : options->at_ms >= 0        ? "at"
-                      : options->every_ms > 0      ? "every-ms"
-                      : options->cron != NULL      ? "cron"
-                      : options->time_zone != NULL ? "time-zone"
-                      : options->replaces          ? "replace"
-                      : options->restores          ? "restore"
-                                                   : NULL;
-
-  if (given == NULL)
+  if (!hw_batch_options_are_set (options) && options->time_zone == NULL)
     return TRUE;
   if (!is_alone)
     g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                  "option \"%s\" applies to the whole call and cannot be set on a single event",
-                 given);
+                 name_batch_option (options));
   else if (options->delay_ms >= 0 && options->at_ms >= 0)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                          "options \"delay-ms\" and \"at\" cannot be used together");

@@ -416,6 +416,7 @@ hw_dbus_publisher_open (HwDBusCall *call, HwBus *bus)
       return;
     }
   wanted.principal = principal;
+  wanted.is_dbus = TRUE;
   wanted.client = values.client;
   wanted.refusal = values.on_error;
   wanted.refuses_over_rate = values.on_limit != 0;

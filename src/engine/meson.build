@@ -52,6 +52,8 @@ engine_lib = static_library('headway-engine', files(
     'groups/watches.c',
     'groups/workers.c',
     'handlers/dispatcher.c',
+    'handlers/exemption.c',
+    'handlers/misses.c',
     'handlers/pending.c',
     'limits/budget.c',
     'limits/rates.c',

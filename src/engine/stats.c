@@ -501,6 +501,8 @@ add_handler (GString *json, const HwHandlerInfo *row, guint n_more)
   add_text (json, "name", name);
   add_text (json, "phase", n_more == 0 ? hw_phase_names[row->phase] : "");
   add_text (json, "state", n_more == 0 ? hw_handler_state_names[row->state] : "");
+  if (row->n_suspended > 0)
+    add_number (json, "suspendedPrincipals", row->n_suspended);
   add_number (json, "queued", row->pending);
   add_number (json, "missed", row->dropped);
   close_with (json, "},");

@@ -4,6 +4,7 @@
 #include "lib/call.h"
 
 #include "lib/error.h"
+#include "lib/guards.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -158,6 +159,41 @@ ask_again (HwCall *self)
 
 static void on_reply (GObject *source, GAsyncResult *result, gpointer user_data);
 
+/* Returns: (transfer floating): @parameters with one more entry in their last member, the options.
+ */
+static GVariant *
+add_option (GVariant *parameters, const char *key, GVariant *value)
+{
+  gsize last = g_variant_n_children (parameters) - 1;
+  g_autoptr (GVariant) given = g_variant_get_child_value (parameters, last);
+  g_autoptr (GVariantDict) options = g_variant_dict_new (given);
+  GVariantBuilder tuple = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_TUPLE);
+
+  for (gsize i = 0; i < last; i++)
+    {
+      g_autoptr (GVariant) member = g_variant_get_child_value (parameters, i);
+
+      g_variant_builder_add_value (&tuple, member);
+    }
+  g_variant_dict_insert_value (options, key, value);
+  g_variant_builder_add_value (&tuple, g_variant_dict_end (options));
+  return g_variant_builder_end (&tuple);
+}
+
+/* A handler may have registered since the call was made, so each attempt decides anew.
+ * Returns: (transfer none), or floating. */
+static GVariant *
+get_parameters (HwCall *self)
+{
+  if (self->handler_request != 0)
+    return add_option (self->dbus.parameters, "request",
+                       g_variant_new_uint64 (self->handler_request));
+  if (self->is_publish && !self->is_dependent &&
+      hw_guards_want_mark (hw_pump_get_link (self->pump), self->bus))
+    return add_option (self->dbus.parameters, "independent", g_variant_new_boolean (TRUE));
+  return self->dbus.parameters;
+}
+
 static void
 call_method (HwCall *self)
 {
@@ -166,7 +202,7 @@ call_method (HwCall *self)
   /* Bus.CreateGroup() names a group too, but is a method of the bus. */
   self->remote.group =
     g_str_equal (self->dbus.interface, HW_DBUS_BUS_INTERFACE) ? NULL : self->group;
-  hw_remote_call (&self->remote, self->dbus.interface, self->dbus.method, self->dbus.parameters,
+  hw_remote_call (&self->remote, self->dbus.interface, self->dbus.method, get_parameters (self),
                   on_reply);
 }
 
@@ -206,6 +242,13 @@ on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
       self->has_made_bus = TRUE;
       hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
                       g_variant_new ("(s)", self->bus), on_bus_made);
+    }
+  /* An older headwayd has taken over, and the handler has not noticed yet. */
+  else if (!self->is_dependent && is_unknown (error) &&
+           strstr (error->message, "\"independent\"") != NULL)
+    {
+      self->is_dependent = TRUE;
+      call_method (self);
     }
   else if (self->dbus.fall_back != NULL && hw_failure_is (error, HEADWAY_ERROR_NOT_SUPPORTED))
     {

@@ -33,6 +33,11 @@ struct _HwCall
   gboolean needs_newer;    /* an older headwayd would not know its route or an option */
   GCancellable *gate;      /* owned, nullable: the call is not sent before this is cancelled */
 
+  /* Of a publish, for the `pre` handlers of its own connection; see guards.h. */
+  guint64 handler_request; /* not 0: the request that it names */
+  gboolean may_be_guarded; /* one of them may be called for it */
+  gboolean is_dependent;   /* it is never marked as independent */
+
   /* A prelude is a call that runs first, and whose failure does not count. */
   HwCall *prelude;                        /* owned, nullable */
   gboolean needs_prelude;                 /* the first prelude has to reach headwayd */

@@ -39,6 +39,7 @@ struct _HeadwayEvent
   char *cron;
   char *time_zone;
   int priority;
+  guint64 request; /* see headway_event_set_request(); 0: none */
 
   guint64 resume_id; /* a reader goes on behind it; below the id in mode `routed`; 0: unknown */
   gboolean is_routed;

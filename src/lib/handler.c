@@ -5,6 +5,7 @@
 
 #include "lib/client.h"
 #include "lib/error.h"
+#include "lib/guards.h"
 #include "lib/properties.h"
 #include "lib/request.h"
 #include "lib/retry.h"
@@ -24,8 +25,13 @@ static const char handler_xml[] =
  * change or deny an event before any subscriber sees it.
  *
  * The handler creates its bus if it does not exist, and registers again whenever headwayd restarts.
- * It requires D-Bus and must be used from one thread only. In the `PRE` phase it is not called for
- * events that its own client publishes.
+ * It requires D-Bus and must be used from one thread only.
+ *
+ * A `PRE` handler is also called for the events of its own client. While that client has an open
+ * request, however, a publish that could wait for the request skips the handler. These are
+ * publishes from the [signal@Headway.Handler::request] callback, blocking ones in the handler's
+ * thread, those for the principal of the request, and all while the handler has no free call. Set
+ * [property@Headway.Handler:strict] to check them too.
  */
 struct _HeadwayHandler
 {
@@ -43,10 +49,12 @@ struct _HeadwayHandler
   gboolean wait_for_bus;
   gboolean registered;
   gboolean awaited;
+  gboolean strict;
 
   HwPump *pump; /* owned; NULL before the start and after the end */
   HwRemote remote;
-  char *path; /* owned: of the exported object */
+  HwGuard *guard; /* owned; NULL unless it runs in the `PRE` phase */
+  char *path;     /* owned: of the exported object */
   guint export;
   gulong client_watch;
   GSource *cancel_source; /* owned, nullable: of the last close_async() */
@@ -55,6 +63,7 @@ struct _HeadwayHandler
   GQueue closers; /* GTask (owned): of close_async() */
 
   gboolean is_registering;
+  gboolean omits_exempt;     /* the last attempt has met a headwayd before 0.6 */
   gboolean has_registration; /* `registered` follows it */
   GError *failure;           /* owned, nullable: of the last attempt to register */
   gboolean is_bus_missing;   /* `awaited` follows it */
@@ -180,6 +189,25 @@ install_waiting (GObjectClass *object_class)
      * Since: 0.2
      */
     { "awaited", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, awaited), HW_READ_ONLY },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+static void
+install_strict (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwayHandler:strict:
+     *
+     * Whether an event of the handler's own client skips it in the `PRE` phase only if that event
+     * names an open request, with [method@Headway.Event.set_request]. The handler must not wait for
+     * any other publish that it has to check. A headwayd before 0.6 refuses such a handler.
+     *
+     * Since: 0.6
+     */
+    { "strict", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, strict), HW_CONSTRUCT },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -381,6 +409,24 @@ headway_handler_get_awaited (HeadwayHandler *self)
   return self->awaited;
 }
 
+/**
+ * headway_handler_get_strict:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:strict].
+ *
+ * Returns: the value
+ *
+ * Since: 0.6
+ */
+gboolean
+headway_handler_get_strict (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), FALSE);
+
+  return self->strict;
+}
+
 /* --- Registration --------------------------------------------------------------------------- */
 
 static void
@@ -416,6 +462,24 @@ on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
   g_clear_pointer (&reply, g_variant_unref);
 }
 
+/* A headwayd before 0.6 exempts all publishes of the connection. Unless the handler is strict, it
+ * accepts that: without a failure, step() registers again at once. */
+static void
+heed_version (HeadwayHandler *self)
+{
+  g_autoptr (GError) refusal = NULL;
+
+  hw_guard_set_supported (self->guard, self->has_registration && !self->omits_exempt);
+  self->omits_exempt = !self->omits_exempt &&
+                       hw_failure_is (self->failure, HEADWAY_ERROR_INVALID_OPTION) &&
+                       strstr (self->failure->message, "\"exempt\"") != NULL;
+  if (!self->omits_exempt)
+    return;
+  refusal = g_steal_pointer (&self->failure);
+  if (self->strict)
+    self->failure = hw_failure_new_too_old (refusal->message);
+}
+
 static void
 on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
 {
@@ -433,6 +497,7 @@ on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
   watch_client (self, TRUE);
   self->is_registering = FALSE;
   self->has_registration = reply != NULL;
+  heed_version (self);
   if (reply != NULL)
     hw_retry_reset (&self->retry);
 }
@@ -471,6 +536,8 @@ call_register (HeadwayHandler *self)
   g_variant_dict_insert (&dict, "parallel", "u", self->parallel);
   if (self->wait_for_bus)
     g_variant_dict_insert (&dict, "await", "b", TRUE);
+  if (self->phase == HEADWAY_PHASE_PRE && !self->omits_exempt)
+    g_variant_dict_insert (&dict, "exempt", "s", self->strict ? "named" : "dependent");
   if (self->name != NULL)
     g_variant_dict_insert (&dict, "name", "s", self->name);
   hw_retry_stop (&self->retry);
@@ -597,7 +664,9 @@ emit_request (HeadwayHandler *self, GDBusMethodInvocation *invocation)
       return;
     }
   request = hw_request_new (invocation);
+  hw_guard_begin_request (self->guard, invocation);
   g_signal_emit (self, signals[SIGNAL_REQUEST], 0, request);
+  hw_guard_end_request (self->guard);
   hw_request_settle (request);
 }
 
@@ -606,6 +675,7 @@ emit_request (HeadwayHandler *self, GDBusMethodInvocation *invocation)
 static void
 release (HeadwayHandler *self)
 {
+  g_clear_pointer (&self->guard, hw_guard_free);
   if (self->pump != NULL && hw_pump_is_inherited (self->pump))
     {
       watch_client (self, FALSE);
@@ -745,6 +815,7 @@ on_pumped (gpointer owner)
 {
   HeadwayHandler *self = owner;
 
+  hw_guard_claim_thread (self->guard);
   while (!self->is_closed && step (self))
     continue;
 }
@@ -782,6 +853,8 @@ headway_handler_start (HeadwayHandler *self)
   hw_pump_wake (self->pump);
   if (!hw_remote_open (&self->remote, self->pump, self->bus, self, &self->failure))
     return;
+  if (self->phase == HEADWAY_PHASE_PRE)
+    self->guard = hw_guard_new (self->remote.connection, self->bus, self->patterns, self->strict);
   export_object (self);
   hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesRemoved", NULL,
                     "sender='" HW_DBUS_NAME "',member='InterfacesRemoved'", on_object_gone, self);
@@ -901,6 +974,7 @@ headway_handler_class_init (HeadwayHandlerClass *klass)
   object_class->finalize = headway_handler_finalize;
   install_properties (object_class);
   install_waiting (object_class);
+  install_strict (object_class);
 
   /**
    * HeadwayHandler::request:

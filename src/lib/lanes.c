@@ -3,6 +3,8 @@
 
 #include "lib/lanes.h"
 
+#include "lib/guards.h"
+
 #include <glib/gi18n-lib.h>
 
 /* A lane takes four descriptors, and headwayd allows a D-Bus connection 64 pending calls. Further
@@ -21,6 +23,8 @@ typedef struct
   GThread *thread;        /* nullable, only compared */
   GThread *waiter;        /* likewise: the thread whose asynchronous waits are in the lane */
   gboolean is_shared;     /* by those waits */
+  gboolean is_bypass;     /* the second lane of `thread`, see must_bypass() */
+  int n_guarded;          /* atomic: jobs for which is_guarded() held */
   int n_users;            /* atomic: jobs and callers; at 0 any thread may take the lane */
   gboolean is_exiting;    /* no callback will run any more, so failed publishes are counted */
   guint n_failed;
@@ -36,12 +40,20 @@ typedef struct
   gulong cancel_handler;
   gint64 queued_us; /* counts if headwayd is away already when the job starts */
   GList link;
+  gboolean is_guarded;
 } Job;
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
 
 static void end_job (HwCall *call, gpointer user_data);
 static void pass_turn (HwCall *call, gpointer user_data);
+
+/* Whether @call may have to wait for a handler of its own connection. */
+static gboolean
+is_guarded (const HwCall *call)
+{
+  return call->may_be_guarded && !call->is_dependent && call->handler_request == 0;
+}
 
 /* A cancelled job sends nothing; on_cancelled() is about to end it. */
 static void
@@ -82,6 +94,8 @@ end_job (HwCall *call, gpointer user_data)
   g_clear_signal_handler (&job->cancel_handler, job->cancellable);
   g_clear_object (&job->cancellable);
   g_queue_unlink (&lane->jobs, &job->link);
+  if (job->is_guarded)
+    g_atomic_int_add (&lane->n_guarded, -1);
   if (next != NULL)
     start_job (next);
   /* Otherwise a hundred publishes would wait for headwayd a hundred times. */
@@ -154,6 +168,9 @@ add_job (Lane *lane, Job *job, GCancellable *cancellable)
 {
   job->lane = lane;
   job->link.data = job;
+  job->is_guarded = is_guarded (job->call);
+  if (job->is_guarded)
+    g_atomic_int_inc (&lane->n_guarded);
   g_set_object (&job->cancellable, cancellable);
   job->queued_us = g_get_monotonic_time ();
   g_atomic_int_inc (&lane->n_users);
@@ -197,23 +214,43 @@ must_share (HwLanes *self, GThread *waiter)
   return n_lanes >= WAITING_LANES_MAX;
 }
 
+/* A call that a handler waits for cannot stand behind a publish that waits for the handler. Such
+ * calls take a second lane, and keep to it while it is in use so that they stay in order. */
+static gboolean
+must_bypass (HwLanes *self, GThread *thread)
+{
+  for (GSList *at = self->lanes; at != NULL && thread != NULL; at = at->next)
+    {
+      Lane *lane = at->data;
+
+      if (lane->thread == thread &&
+          g_atomic_int_get (lane->is_bypass ? &lane->n_users : &lane->n_guarded) > 0)
+        return TRUE;
+    }
+  return FALSE;
+}
+
 /* A wait gets a lane that no thread uses, because its own thread may want to cancel the job. */
 static Lane *
-take_lane (HwLanes *self, const HwCall *call, gboolean is_async)
+take_lane (HwLanes *self, HwCall *call, gboolean is_async)
 {
+  HwGuardRelation relation = hw_guards_relate (self->link, !is_async);
   GThread *waiter = call->is_wait && is_async ? g_thread_self () : NULL;
   GThread *thread = call->is_wait ? NULL : g_thread_self ();
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
   Lane *lane = NULL;
-  gboolean is_shared;
+  gboolean is_shared, is_bypass;
 
   forget_inherited (self);
   is_shared = must_share (self, waiter);
+  call->is_dependent = relation.is_dependent;
+  is_bypass = (relation.delays_request || call->handler_request != 0) && !is_guarded (call) &&
+              must_bypass (self, thread);
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     {
       Lane *other = at->data;
 
-      if ((thread != NULL && other->thread == thread) ||
+      if ((thread != NULL && other->thread == thread && other->is_bypass == is_bypass) ||
           (is_shared && other->is_shared && has_waits_of (other, waiter)) ||
           (lane == NULL && g_atomic_int_get (&other->n_users) == 0))
         lane = other;
@@ -230,6 +267,7 @@ take_lane (HwLanes *self, const HwCall *call, gboolean is_async)
   lane->thread = thread;
   lane->waiter = waiter;
   lane->is_shared = is_shared;
+  lane->is_bypass = is_bypass;
   g_atomic_int_inc (&lane->n_users);
   return lane;
 }

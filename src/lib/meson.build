@@ -29,6 +29,7 @@ lib_sources = lib_public_sources + files(
   'dbus-outlet.c',
   'dbus.c',
   'flusher.c',
+  'guards.c',
   'http-feed.c',
   'http-outlet.c',
   'http.c',

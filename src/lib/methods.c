@@ -7,6 +7,7 @@
 #include "lib/advice.h"
 #include "lib/error.h"
 #include "lib/event.h"
+#include "lib/guards.h"
 #include "lib/metrics-text.h"
 #include "lib/process.h"
 
@@ -298,6 +299,14 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
     g_clear_pointer (&call->key, g_free);
   if (call->error != NULL || !check_events (events, n_events, &call->error))
     return call;
+  call->handler_request = events[0]->request;
+  for (gsize i = 0; i < n_events; i++)
+    {
+      if (events[i]->request != call->handler_request)
+        call->handler_request = 0;
+      call->may_be_guarded |= !hw_draft_is_scheduled (events[i]) &&
+                              hw_guards_may_match (link, call->bus, hw_draft_get_topic (events[i]));
+    }
   size = hw_link_is_http (link) ? write_body (call, events, n_events)
                                 : write_parameters (call, events, n_events);
   if (size > MESSAGE_BYTES_MAX)

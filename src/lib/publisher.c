@@ -7,6 +7,7 @@
 #include "lib/error.h"
 #include "lib/event.h"
 #include "lib/flusher.h"
+#include "lib/guards.h"
 #include "lib/outlet.h"
 #include "lib/properties.h"
 
@@ -763,6 +764,7 @@ queue_draft (HeadwayPublisher *self,
   before = lines->len;
   self->is_impatient = FALSE;
   hw_draft_append_json (draft, draft->key, lines);
+  hw_guards_mark_line (hw_link_of (self->client), self->bus, draft, TRUE, lines);
   hw_line_window_end (self->window, ++self->n_sent);
   push_in_time (self, lines->len - before, cancellable);
   return TRUE;
@@ -926,6 +928,7 @@ add_waiter (HeadwayPublisher *self,
     {
       waiter->line = g_string_new (NULL);
       hw_draft_append_json (draft, draft->key, waiter->line);
+      hw_guards_mark_line (hw_link_of (self->client), self->bus, draft, FALSE, waiter->line);
     }
   lock (self);
   /* Another thread may have closed the client since the check above. */

@@ -25,6 +25,7 @@ struct _HeadwayRequest
   char *gap;                         /* owned, nullable */
   GDBusMethodInvocation *invocation; /* owned; NULL once it is answered */
   gboolean is_deferred;
+  guint64 number; /* 0 in the `POST` phase, and from a headwayd before 0.6 */
 };
 
 G_DEFINE_FINAL_TYPE (HeadwayRequest, headway_request, G_TYPE_OBJECT)
@@ -84,6 +85,27 @@ headway_request_get_gap (HeadwayRequest *self)
   g_return_val_if_fail (HEADWAY_IS_REQUEST (self), NULL);
 
   return self->gap;
+}
+
+/**
+ * headway_event_set_request:
+ * @self: an event
+ * @request: (nullable): the request that the event is published for, or `NULL` for none
+ *
+ * Lets the event skip the `PRE` handlers of the client that has received @request, so that a
+ * [property@Headway.Handler:strict] handler can wait for the publish before it answers. This has an
+ * effect only if the same client publishes the event while the request is open. A batch skips the
+ * handlers only if all of its events name the same request.
+ *
+ * Since: 0.6
+ */
+void
+headway_event_set_request (HeadwayEvent *self, HeadwayRequest *request)
+{
+  g_return_if_fail (HEADWAY_IS_EVENT (self));
+  g_return_if_fail (request == NULL || HEADWAY_IS_REQUEST (request));
+
+  self->request = request != NULL ? request->number : 0;
 }
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -222,6 +244,8 @@ hw_request_new (GDBusMethodInvocation *invocation)
                  &context);
   self->invocation = invocation;
   self->event = hw_received_from_variant (tuple, FALSE);
+  if (self->event->id == 0)
+    g_variant_lookup (context, "request", "t", &self->number);
   if (g_variant_lookup (context, "lost", "s", &self->gap))
     self->event->lost = hw_count_gap (self->gap);
   return self;

@@ -88,6 +88,8 @@ hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant no
   batch->is_delayed = self->at_ms < 0 && (batch->is_delayed || self->delay_ms >= 0);
   batch->replaces = batch->replaces || self->replaces;
   batch->restores = batch->restores || self->restores;
+  batch->request = self->request;
+  batch->is_independent = self->is_independent;
 }
 
 void
@@ -118,6 +120,8 @@ typedef enum
   MEMBER_PRIORITY,
   MEMBER_CRON,
   MEMBER_ZONE,
+  MEMBER_REQUEST,
+  MEMBER_INDEPENDENT,
   N_MEMBERS,
 } Member;
 
@@ -141,6 +145,8 @@ static const char *const member_names[N_MEMBERS] = {
   [MEMBER_PRIORITY] = "priority",
   [MEMBER_CRON] = "cron",
   [MEMBER_ZONE] = "timeZone",
+  [MEMBER_REQUEST] = "request",
+  [MEMBER_INDEPENDENT] = "independent",
 };
 
 static const gsize member_lengths[N_MEMBERS] = {
@@ -163,6 +169,8 @@ static const gsize member_lengths[N_MEMBERS] = {
   [MEMBER_PRIORITY] = sizeof "priority" - 1,
   [MEMBER_CRON] = sizeof "cron" - 1,
   [MEMBER_ZONE] = sizeof "timeZone" - 1,
+  [MEMBER_REQUEST] = sizeof "request" - 1,
+  [MEMBER_INDEPENDENT] = sizeof "independent" - 1,
 };
 
 static Member
@@ -303,14 +311,21 @@ take_member (HwPublishBody *self, Member member, const HwJson *value, GError **e
       return take_boolean (value, member, &self->options.replaces, error);
     case MEMBER_RESTORE:
       return take_boolean (value, member, &self->options.restores, error);
+    case MEMBER_REQUEST:
+      return (hw_json_get_uint (value, HW_ID_MAX, &self->options.request) &&
+              self->options.request > 0) ||
+             refuse (error, "\"request\" must be the number of a request to a handler");
+    case MEMBER_INDEPENDENT:
+      return take_boolean (value, member, &self->options.is_independent, error);
     case N_MEMBERS:
     default:
       g_assert_not_reached ();
     }
 }
 
-gboolean
-hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
+/* @end: the members from this one on count as unknown. */
+static gboolean
+parse_body (HwPublishBody *self, const HwJson *json, Member end, GError **error)
 {
   HwJsonIter iter;
   HwJson name;
@@ -329,7 +344,7 @@ hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
     {
       Member member = find_member (&name);
 
-      if (member == N_MEMBERS)
+      if (member >= end)
         {
           g_autofree char *shown = quote_name (&name);
           return refuse (error, "unknown member %s", shown);
@@ -345,6 +360,12 @@ hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
   if ((seen & (1u << MEMBER_TOPIC | 1u << MEMBER_TYPE)) == 0)
     return refuse (error, "the member \"topic\" or \"type\" is missing");
   return seen < 1u << MEMBER_DELAY || hw_batch_options_check (&self->options, error);
+}
+
+gboolean
+hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
+{
+  return parse_body (self, json, MEMBER_REQUEST, error);
 }
 
 /* @is_named, @name: see hw_engine_choose_principal(). */
@@ -381,7 +402,7 @@ HwEvent *
 hw_event_maker_make (
   const HwEventMaker *self, const HwJson *json, HwInstant now, HwPublishBody *body, GError **error)
 {
-  if (!hw_publish_body_parse (body, json, error))
+  if (!parse_body (body, json, self->is_dbus ? N_MEMBERS : MEMBER_REQUEST, error))
     return NULL;
   return make (self, &body->publication, body->names_principal, body->principal, now, error);
 }

@@ -33,6 +33,8 @@ typedef struct
   const char *time_zone;
   gboolean replaces;
   gboolean restores;
+  guint64 request; /* see HwBatch, also for the next */
+  gboolean is_independent;
 } HwBatchOptions;
 
 #define HW_BATCH_OPTIONS_INIT                                                                      \
@@ -50,7 +52,8 @@ hw_batch_options_have_time (const HwBatchOptions *self)
 static inline gboolean
 hw_batch_options_are_set (const HwBatchOptions *self)
 {
-  return self->key != NULL || hw_batch_options_have_time (self) || self->replaces || self->restores;
+  return self->key != NULL || hw_batch_options_have_time (self) || self->replaces ||
+         self->restores || self->request != 0 || self->is_independent;
 }
 
 /* Sets the members of @batch that @self has. */
@@ -102,6 +105,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwPublishBody, hw_publish_body_clear)
  * @cost_max: bytes that one event may cost (decision 9)
  * @principal: (nullable): borrowed: of events that name none; NULL: the caller's own
  * @client: (nullable): borrowed: `originatorClientId` of events that give none
+ * @is_dbus: the connection can have handlers, so events may have the members that concern them
  *
  * Makes events of publish objects, within the rights of their caller.
  */
@@ -113,6 +117,7 @@ typedef struct
   guint64 cost_max;
   HwPrincipal *principal;
   const char *client;
+  gboolean is_dbus;
 } HwEventMaker;
 
 /* @json: a slice that hw_json_validate() has passed. @body: (out caller-allocates): has the options

@@ -756,6 +756,7 @@ hw_line_publisher_new (const HwLinePublisherOptions *options,
     .bus_name = self->bus_name,
     .principal = self->principal,
     .client = self->client,
+    .is_dbus = options->is_dbus,
   };
   g_queue_init (&self->flights);
   hw_polled_init (&self->polled, take_turn, self);

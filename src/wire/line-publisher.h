@@ -44,6 +44,7 @@ typedef struct _HwLinePublisher HwLinePublisher;
  * @client: (nullable): `originatorClientId` of lines without one; copied
  * @origin: (nullable): see HwBatch
  * @refuses_over_rate: lines over the rates are refused; else they wait
+ * @is_dbus: see HwEventMaker
  */
 typedef struct
 {
@@ -56,6 +57,7 @@ typedef struct
   gconstpointer origin;
   gboolean refuses_over_rate;
   HwRefusal refusal;
+  gboolean is_dbus;
 } HwLinePublisherOptions;
 
 /**

@@ -30,6 +30,9 @@
   { "key-header", HW_FIELD_STRING, AT (key_header), .json_name = "keyHeader" }
 #define KEY \
   { "key", HW_FIELD_STRING, AT (batch.key), 1, HW_KEY_MAX, "A-Z a-z 0-9 . _ : @ / + = -" }
+#define HANDLERS \
+  { "request", HW_FIELD_UINT64, AT (batch.request), 1, HW_ID_MAX }, \
+  { "independent", HW_FIELD_BOOLEAN, AT (batch.is_independent) }
 #define SEED { "seed", HW_FIELD_BOOLEAN, AT (is_seed) }
 
 const HwField hw_publish_fields[] = {
@@ -43,10 +46,11 @@ const HwField hw_publish_fields[] = {
   { "restore", HW_FIELD_BOOLEAN, AT (batch.restores) },
   PRIORITY,
   CALENDAR,
+  HANDLERS,
   { NULL },
 };
 
-const HwField hw_publish_many_fields[] = { SEED, KEY, SCHEDULE, CALENDAR, { NULL } };
+const HwField hw_publish_many_fields[] = { SEED, KEY, SCHEDULE, CALENDAR, HANDLERS, { NULL } };
 
 const HwField hw_publish_events_fields[] = { SEED, { NULL } };
 

@@ -5,8 +5,8 @@ import json
 import signal
 import time
 
-from handlers import Handler, Program, verdict
-from harness import NAME, ROOT, Bus, Suite, expect, ids, same, settle, wait_until
+from handlers import GLib, Handler, Program, verdict
+from harness import NAME, ROOT, Bus, Server, Suite, expect, ids, same, settle, wait_until
 from raw import is_sanitized, memory
 from timing import limit, stretched
 
@@ -273,6 +273,63 @@ def a_frozen_interceptor_costs_its_deadline(server, name, stretch):
     program.signal(signal.SIGKILL)
     same(ids(bus.fetch(held.wait()[0] - 1)), [held.value[0]])
     program.stop()
+
+
+@suite.test
+def only_a_publish_that_names_its_request_skips_a_strict_handler(server, name):
+    bus = server.client().bus(name)
+    other = bus.of(server.client())
+    expect('InvalidOption', Handler, bus, exempt='some', says='named')
+    guard = Handler(bus, ['g.*'], by_topic, phase='pre', exempt='named', timeout_ms=60000)
+    plain = Handler(bus, ['p.*'], by_topic, phase='pre')
+    held = other.start('Publish', '(ssa{sv})', 'g.hold', '1', {})
+    request = GLib.Variant('t', guard.wait(1)[0].context['request'])
+    same_principal = bus.start('Publish', '(ssa{sv})', 'g.deny', '1', {})
+    expect('Denied', bus.publish, 'g.deny', principal='bob')
+    expect('Denied', other.publish, 'g.deny', principal='bob', request=request)
+    expect('InvalidOption', bus.publish_many, [('g.deny', '1', {'request': request})], says='"request"')
+    same(bus.publish('g.deny', request=request)[0], 1)
+    same(bus.publish_many([('g.deny', '1', {})], request=request)[0], 2)
+    same((bus.publish('p.deny', independent=GLib.Variant('b', True))[0], plain.calls), (3, []))
+    guard.calls[0].answer()
+    held.wait()
+    expect('Denied', same_principal.wait)
+    expect('Denied', bus.publish, 'g.deny', request=request)
+
+
+@suite.test
+def eight_handlers_get_a_call_beyond_the_share_of_their_connection(server, name):
+    server = Server()  # overdue answers of other cases would shrink the share
+    try:
+        bus = server.client().bus(name)
+        busy = Handler(bus, ['busy'], timeout_ms=60000)
+        others = [Handler(bus, ['other'], timeout_ms=60000) for _ in range(9)]
+        guard = Handler(bus, ['g.*'], by_topic, phase='pre', timeout_ms=60000)
+        bus.publish_many([('busy', '1', {'principal': f'p{number}'}) for number in range(40)])
+        busy.wait(32)
+        expect('Denied', bus.publish, 'g.deny', json.dumps('x' * 300000))
+        bus.publish_many([('other', '1', {'principal': principal}) for principal in 'ab'])
+        wait_until(lambda: sum(len(each.calls) for each in others) >= 8)
+        same([each.get('Pending') for each in (busy, guard, *others)], [8, 0] + [1] * 8 + [2])
+        others[0].reply = verdict()
+        others[0].calls[0].answer()
+        others[8].wait(1)
+    finally:
+        server.stop()
+
+
+@suite.test
+def probes_for_one_principal_leave_a_call_for_the_others(server, name):
+    bus = server.client().bus(name)
+    guard = Handler(bus, ['g.*'], phase='pre', parallel=3, timeout_ms=20)
+    for _ in range(3):
+        bus.publish('g.a', principal='alice')
+    guard.wait(3)[0].answer()
+    bus.publish('g.a', principal='bob')
+    same(guard.wait(4)[3].principal, 'bob')
+    for call in guard.calls[1:]:
+        call.answer()
+    same((guard.wait(5)[4].principal, guard.calls[4].context['copy']), ('alice', True))
 
 
 suite.main()

@@ -44,6 +44,93 @@ hang (TestDispatch *f, TestHandler *handler)
 }
 
 static void
+miss (TestDispatch *f, const char *principal, guint n)
+{
+  for (guint i = 1; i <= n; i++)
+    {
+      test_dispatch_pub_number (f, principal, "foo.a", i);
+      test_dispatch_pass (f, 100);
+    }
+  g_free (test_dispatch_take_log (f));
+}
+
+static void
+assert_asked_for_bob (TestDispatch *f, TestHandler *guard)
+{
+  test_dispatch_pub (f, "bob", "foo.a", "0");
+  test_continue_for (guard, "bob");
+  assert_dispatch (f, "guard.bob.0 =0 +0");
+}
+
+static void
+test_a_suspension_is_for_one_principal (void)
+{
+  g_auto (TestDispatch) f;
+  TestHandler *guard;
+
+  set_up (&f);
+  guard = test_handler (&f, "guard", PRE (DENY));
+  for (guint i = 0; i < 3; i++)
+    {
+      test_dispatch_pub (&f, "alice", "foo.a", "1");
+      test_dispatch_pass (&f, 50);
+      assert_dispatch (&f, "guard.alice.1");
+      assert_asked_for_bob (&f, guard);
+      test_dispatch_pass (&f, 50);
+      g_free (test_dispatch_take_log (&f));
+    }
+  assert_asked_for_bob (&f, guard);
+  test_dispatch_pub (&f, "alice", "foo.a", "4");
+  test_dispatch_pass (&f, 0);
+  assert_dispatch (&f, "-4:handler_suspended");
+  test_dispatch_pass (&f, 5000);
+  assert_dispatch (&f, "guard.alice.4");
+  while (guard->calls->len > 0)
+    test_continue (guard);
+  g_assert_cmpint (state_of (guard), ==, HW_HANDLER_READY);
+}
+
+/* Neither misses with answers between them nor failed probes suspend it for all. */
+static void
+test_suspensions_stay_within_handler_principals (void)
+{
+  const char *const slow[] = { "p1", "p2", "p3", "p4", "p5" };
+  g_auto (TestDispatch) f;
+  TestHandler *guard;
+
+  set_up (&f);
+  f.table->limits.handler_principals = 4;
+  guard = test_handler (&f, "guard", PRE (DENY));
+  for (guint i = 0; i < G_N_ELEMENTS (slow); i++)
+    {
+      miss (&f, slow[i], 3);
+      assert_asked_for_bob (&f, guard);
+      g_assert_cmpuint (hw_handler_get_info (guard->handler).n_suspended, ==, MIN (i + 1, 4));
+    }
+  test_dispatch_pass (&f, 5000);
+  assert_dispatch (&f, "guard.p2.3 guard.p3.3 guard.p4.3 guard.p5.3");
+  test_dispatch_pass (&f, 100);
+  g_free (test_dispatch_take_log (&f));
+  assert_asked_for_bob (&f, guard);
+}
+
+static void
+test_a_post_handler_goes_on_for_others (void)
+{
+  g_auto (TestDispatch) f;
+  TestHandler *slow;
+
+  test_dispatch_set_up (&f);
+  slow = test_handler (&f, "slow", (HwHandlerOptions){ .patterns = foo, .timeout_ms = 100 });
+  hang (&f, slow);
+  test_dispatch_pub (&f, "alice", "foo.a", "4");
+  test_dispatch_pub (&f, "bob", "foo.a", "5");
+  assert_dispatch (&f, "slow.bob.5");
+  hw_handler_unregister (slow->handler, f.now);
+  assert_dispatch (&f, "slow.alice.4");
+}
+
+static void
 test_three_deadlines_suspend (void)
 {
   g_auto (TestDispatch) f;
@@ -164,7 +251,9 @@ test_a_copy_every_5_s_brings_it_back (void)
 
   set_up (&f);
   guard = test_handler (&f, "guard", PRE (0));
-  hang (&f, guard);
+  miss (&f, "alice", 1);
+  miss (&f, "carol", 1);
+  miss (&f, "dave", 1);
   test_dispatch_pass (&f, 4899);
   test_dispatch_pub (&f, "bob", "foo.a", "4");
   test_dispatch_pass (&f, 0);
@@ -186,14 +275,16 @@ static void
 test_a_late_answer_brings_the_copy_at_once (void)
 {
   g_auto (TestDispatch) f;
+  g_autoptr (HwPrincipal) alice = NULL;
   TestHandler *guard;
 
   set_up (&f);
   guard = test_handler (&f, "guard", PRE (0));
   hang (&f, guard);
-  hw_handler_answered_late (guard->handler, f.now);
+  alice = hw_principal_table_intern (f.table->principals, "alice", NULL);
+  hw_handler_answered_late (guard->handler, alice, f.now);
   assert_dispatch (&f, "guard.alice.3");
-  hw_handler_answered_late (guard->handler, f.now);
+  hw_handler_answered_late (guard->handler, alice, f.now);
   assert_dispatch (&f, "");
 }
 
@@ -366,5 +457,11 @@ main (int argc, char **argv)
                    test_who_unregisters_leaves_nothing);
   g_test_add_func ("/dispatcher/absent/another-connection-does-not-wait",
                    test_another_connection_does_not_wait);
+  g_test_add_func ("/dispatcher/absent/a-suspension-is-for-one-principal",
+                   test_a_suspension_is_for_one_principal);
+  g_test_add_func ("/dispatcher/absent/suspensions-stay-within-handler-principals",
+                   test_suspensions_stay_within_handler_principals);
+  g_test_add_func ("/dispatcher/absent/a-post-handler-goes-on-for-others",
+                   test_a_post_handler_goes_on_for_others);
   return g_test_run ();
 }

@@ -230,6 +230,7 @@ answer (Model *self)
   Peer *peer = any_peer (self);
   HwHandlerCall *call;
   gboolean is_late;
+  g_autoptr (HwPrincipal) principal = NULL;
   const char *verdict = verdicts[g_test_rand_int_range (0, G_N_ELEMENTS (verdicts))];
   gint kind = g_test_rand_int_range (0, 20);
 
@@ -238,6 +239,7 @@ answer (Model *self)
   call = g_ptr_array_steal_index (peer->calls,
                                   (guint) g_test_rand_int_range (0, (gint32) peer->calls->len));
   is_late = call->step == NULL && !call->is_copy;
+  principal = hw_principal_ref (call->event->principal);
   if (call->step != NULL)
     {
       set_free (peer, call);
@@ -253,7 +255,7 @@ answer (Model *self)
   else
     hw_handler_call_finish (call, verdict, "", 0, self->f.now);
   if (is_late)
-    hw_handler_answered_late (peer->handler, self->f.now);
+    hw_handler_answered_late (peer->handler, principal, self->f.now);
 }
 
 static void

@@ -87,7 +87,9 @@ struct _HwBatch
    * store lets batches of other principals overtake it. FALSE sets `is_skipped`. */
   gboolean (*is_wanted) (HwBatch *self, HwLog *log);
 
-  GArray *judges; /* owned, nullable, of HwJudge: the handlers that were to decide */
+  guint64 request;         /* not 0: the call of a `pre` handler that it is published for */
+  gboolean is_independent; /* it does not keep the handlers of `origin` from running */
+  GArray *judges;          /* owned, nullable, of HwJudge: the handlers that were to decide */
 
   /* The bus fills these in. */
   guint64 first_id; /* 0: the events have no ids yet */

@@ -7,6 +7,7 @@
 #include "base/links.h"
 #include "base/names.h"
 #include "engine/fairness/weights.h"
+#include "engine/handlers/misses.h"
 #include "engine/handlers/pending.h"
 #include "engine/match/index.h"
 
@@ -37,11 +38,11 @@
  */
 #define TELL_US         ((gint64) G_USEC_PER_SEC)
 #define TELL_SUSPEND_US (10 * (gint64) G_USEC_PER_SEC)
+/* Suspensions for single principals that it hears of in TELL_SUSPEND_US. */
+#define TELL_PRINCIPALS 10
 
-/* Deadlines that a handler may miss in a row before it is suspended, and the time until the next
- * try with a suspended one (decision 96). */
-#define MISSES_MAX 3
-#define TRY_US     (5 * (gint64) G_USEC_PER_SEC)
+/* The time until the next try with a suspended handler (decision 96). */
+#define TRY_US (5 * (gint64) G_USEC_PER_SEC)
 
 /**
  * HwHandlerQueue:
@@ -59,6 +60,7 @@ typedef struct
   HwGap *gap;             /* owned, nullable: lost and not told */
   GList idle_link;        /* in the list of idle queues */
   gint64 idle_since_us;   /* monotonic; -1: not idle */
+  gint64 asked_us;        /* of the first call since the last answer; G_MAXINT64: none */
 } HwHandlerQueue;
 
 /**
@@ -91,6 +93,7 @@ enum
   TIMER_PAUSE,
   TIMER_IDLE,
   TIMER_TRY,
+  TIMER_PROBE,
 };
 
 struct _HwHandler
@@ -110,6 +113,8 @@ struct _HwHandler
   guint32 uid;
   HwPrincipal *program; /* owned, nullable */
   gconstpointer origin; /* never followed */
+  HwExempt exempt;
+  gboolean is_skip_told;
   guint number;
   const HwHandlerTransport *transport; /* borrowed, outlives self */
   gpointer user_data;
@@ -128,13 +133,15 @@ struct _HwHandler
   HwTimer pause;     /* until calls are tried again */
   HwTimer idle;      /* to free the queue that is idle for longest */
 
-  guint missed;             /* deadlines since its last answer */
-  gint64 answered_us;       /* when that came; G_MININT64: never */
+  HwMisses misses;
+  gint64 answered_us;       /* of its last answer; G_MININT64: never */
   HwTimer try;              /* suspended: until `may_try` */
   gboolean may_try;         /* suspended: it may have one call */
   HwEvent *passed;          /* owned, nullable: suspended: the last event that passed without it */
   gint64 suspended_told_us; /* when the log was last told of a suspension; 0: never */
   gboolean is_suspension_told;
+  gint64 principals_told_us; /* since then, the log has been told of `n_principals_told` */
+  guint n_principals_told;
 
   guint n_unfinished; /* steps at it that are not done */
   guint in_flight;
@@ -335,7 +342,7 @@ compare_handlers (gconstpointer a, gconstpointer b)
 
 /* Sorts the handlers, and leaves out doubles and those that hw_handler_set_match() has to skip. */
 static void
-tidy_matches (GPtrArray *matches, gconstpointer skip, guint64 number)
+tidy_matches (GPtrArray *matches, guint64 number)
 {
   guint n = 0;
 
@@ -345,7 +352,6 @@ tidy_matches (GPtrArray *matches, gconstpointer skip, guint64 number)
       HwHandler *handler = g_ptr_array_index (matches, i);
 
       if ((n > 0 && g_ptr_array_index (matches, n - 1) == handler) ||
-          (skip != NULL && handler->origin == skip) ||
           (handler->last_pending > 0 && handler->last_pending < number))
         continue;
       g_ptr_array_index (matches, n++) = handler;
@@ -354,13 +360,12 @@ tidy_matches (GPtrArray *matches, gconstpointer skip, guint64 number)
 }
 
 GPtrArray *
-hw_handler_set_match (
-  HwHandlerSet *self, HwPhase phase, const HwEvent *event, gconstpointer skip, guint64 number)
+hw_handler_set_match (HwHandlerSet *self, HwPhase phase, const HwEvent *event, guint64 number)
 {
   g_ptr_array_set_size (self->matches, 0);
   hw_topic_index_match (self->indexes[phase], hw_event_get_topic (event), self->matches);
-  if (self->matches->len > 1 || skip != NULL || self->n_draining > 0)
-    tidy_matches (self->matches, skip, number);
+  if (self->matches->len > 1 || self->n_draining > 0)
+    tidy_matches (self->matches, number);
   return self->matches;
 }
 
@@ -374,6 +379,7 @@ queue_new (HwPrincipal *principal)
   self->principal = hw_principal_ref (principal);
   hw_weight_init (&self->weight, self);
   self->idle_link.data = self;
+  self->asked_us = G_MAXINT64;
   self->idle_since_us = -1;
   return self;
 }
@@ -490,18 +496,26 @@ count_sharer (HwHandlerQueues *self, HwPrincipal *principal, gint change)
 
 /* --- Calls ---------------------------------------------------------------------------------- */
 
+/* The number follows the clock, so that one from an earlier headwayd names no request. */
 static void
-add_origin (HwDispatcher *self, HwHandler *handler, gint amount)
+open_request (HwDispatcher *self, HwHandlerCall *call, HwInstant now)
 {
-  gint n;
+  self->last_request = MAX (self->last_request + 1, (guint64) now.real_us);
+  call->request = self->last_request;
+  call->origin = call->handler->origin;
+  call->exempt = call->handler->exempt;
+  call->link.data = call;
+  hw_queue_push (&self->requests, &call->link);
+}
 
-  if (handler->phase != HW_PHASE_PRE || handler->origin == NULL)
-    return;
-  n = GPOINTER_TO_INT (g_hash_table_lookup (self->origins, handler->origin)) + amount;
-  if (n == 0)
-    g_hash_table_remove (self->origins, handler->origin);
-  else
-    g_hash_table_insert (self->origins, (gpointer) handler->origin, GINT_TO_POINTER (n));
+static HwCallRoom
+get_room (const HwHandler *self, gsize size)
+{
+  if (!self->has_room)
+    return HW_CALL_ROOM_NONE;
+  if (self->transport->get_room == NULL)
+    return HW_CALL_ROOM_AMPLE;
+  return self->transport->get_room (size, self->user_data);
 }
 
 static HwHandlerCall *
@@ -518,6 +532,8 @@ call_new (HwDispatcher *dispatcher, HwStep *step, HwGap *gap, HwInstant now)
     self->lost = hw_gap_to_event (gap, step->handler->bus->log->system, now);
   self->deadline_us = step->timer.at_us;
   self->is_copy = step->chain->is_copy;
+  if (step->handler->phase == HW_PHASE_PRE)
+    open_request (dispatcher, self, now);
   return self;
 }
 
@@ -543,7 +559,8 @@ steal_call (HwDispatcher *self, HwStep *step)
   call->step = NULL;
   self->in_flight--;
   self->n_of_all -= --step->handler->in_flight < CALLS_OF_ALL ? 1 : 0;
-  add_origin (self, step->handler, -1);
+  if (call->request != 0)
+    hw_queue_unlink (&self->requests, &call->link);
   update_handler (self, step->handler);
   return call;
 }
@@ -671,9 +688,22 @@ heed_room (HwHandler *handler, HwInstant now)
     }
 }
 
+/* Whether the step stays in its queue until the handler is tried again for its principal. It may
+ * not do so if a publisher, a chain or other principals would wait for it. */
+static inline gboolean
+is_parked (const HwStep *self)
+{
+  const HwChain *chain = self->chain;
+
+  return hw_misses_is_suspended (&self->handler->misses, chain->event->principal) &&
+         chain->phase == HW_PHASE_POST && !chain->is_serial && !chain->is_copy && !self->is_sharing;
+}
+
 static void
 want_call (HwStep *self, HwInstant now)
 {
+  if (is_parked (self))
+    return;
   watch_if_stuck (self, now);
   self->state = HW_STEP_READY;
   add_ready (self->chain->dispatcher, self, FALSE);
@@ -745,6 +775,7 @@ begin_call (HwStep *self, HwInstant now)
   if (self->is_waiting)
     count_waiting (self, -1);
   self->state = HW_STEP_CALLED;
+  self->queue->asked_us = MIN (self->queue->asked_us, now.monotonic_us);
   if (!hw_timer_is_set (&self->timer))
     set_deadline (self, now);
 }
@@ -854,20 +885,33 @@ chain_finish (HwChain *self, const char *reason, HwInstant now)
 
 /* --- Handlers that do not answer ------------------------------------------------------------ */
 
+static gboolean
+is_suspended (const HwHandler *self, const HwPrincipal *principal)
+{
+  return self->state == HW_HANDLER_SUSPENDED || hw_misses_is_suspended (&self->misses, principal);
+}
+
 /* The event of @self does not wait for the handler (decisions 96, 97). */
 static gboolean
 is_passed (const HwStep *self)
 {
-  HwHandlerState state = self->handler->state;
-
   return self->chain->phase == HW_PHASE_PRE && !self->chain->is_copy &&
-         (state == HW_HANDLER_SUSPENDED || state == HW_HANDLER_GONE);
+         (self->handler->state == HW_HANDLER_GONE ||
+          is_suspended (self->handler, self->chain->event->principal));
 }
 
 static void
 keep_passed (HwHandler *self, HwEvent *event)
 {
+  HwMissRecord *record = hw_misses_find (&self->misses, event->principal);
+
+  if (hw_misses_is_suspended (&self->misses, event->principal))
+    hw_misses_keep (&self->misses, record, event, self->queues.budget_bytes);
   if (self->state != HW_HANDLER_SUSPENDED)
+    return;
+  /* Probes with the events of a slow principal would keep the handler suspended for all. */
+  if (record != NULL && self->passed != NULL &&
+      hw_misses_find (&self->misses, self->passed->principal) == NULL)
     return;
   g_clear_pointer (&self->passed, hw_event_unref);
   self->passed = hw_event_ref (event);
@@ -892,6 +936,120 @@ tell_state (const HwHandler *self, const char *what)
   g_message ("handler %u (%s) of %s on bus \"%s\", phase %s, %s", self->number, self->name,
              self->program != NULL ? self->program->name : "system", self->bus->log->name,
              hw_phase_names[self->phase], what);
+}
+
+void
+hw_handler_tell_skipped (HwHandler *self)
+{
+  if (!self->is_skip_told)
+    tell_state (self,
+                "was skipped by an event that its own connection published during a request; "
+                "to check such events, register it with the option exempt=named (the property "
+                "\"strict\" in libheadway)");
+  self->is_skip_told = TRUE;
+}
+
+static void
+tell_principal (const HwMissRecord *record, const char *state, const char *effect)
+{
+  const char *name = record->principal->name;
+  g_autofree char *what =
+    g_strdup_printf ("%s for principal \"%s\"%s", state, *name != '\0' ? name : "system", effect);
+
+  tell_state (record->handler, what);
+}
+
+static void
+tell_suspended_for (HwHandler *self, HwMissRecord *record, HwInstant now)
+{
+  if (now.monotonic_us - self->principals_told_us >= TELL_SUSPEND_US)
+    {
+      self->principals_told_us = now.monotonic_us;
+      self->n_principals_told = 0;
+    }
+  if (record->is_told || self->n_principals_told == TELL_PRINCIPALS)
+    return;
+  self->n_principals_told++;
+  record->is_told = TRUE;
+  tell_principal (record, "is suspended",
+                  self->phase == HW_PHASE_PRE && self->on_error == HW_ON_ERROR_DENY
+                    ? ", whose events are denied"
+                    : ", whose events do not wait for it");
+}
+
+/* Returns: (nullable): the link of the first step in the queue of @principal, or in the one that it
+ * has to share. */
+static GList *
+peek_steps (const HwHandler *self, const HwPrincipal *principal)
+{
+  const HwHandlerQueues *queues = &self->queues;
+  const HwHandlerQueue *queue = g_hash_table_lookup (queues->queues, principal);
+  gboolean is_full =
+    g_hash_table_size (queues->queues) >= queues->principals_max && queues->idle.head == NULL;
+
+  if (queue == NULL && (is_full || g_hash_table_contains (queues->sharers, principal)))
+    queue = g_hash_table_lookup (queues->queues, queues->system);
+  return queue != NULL ? queue->steps.head : NULL;
+}
+
+static void
+set_probe (HwMissRecord *record, gint64 at_us)
+{
+  record->try.kind = TIMER_PROBE;
+  hw_timers_set (&record->handler->dispatcher->timers, &record->try, at_us);
+}
+
+static void
+suspend_for (HwHandler *self, HwMissRecord *record, HwEvent *event, HwInstant now)
+{
+  record->may_try = FALSE;
+  set_probe (record, now.monotonic_us + TRY_US);
+  if (self->phase == HW_PHASE_PRE)
+    keep_passed (self, event);
+  for (GList *l = peek_steps (self, record->principal); l != NULL; l = l->next)
+    {
+      HwStep *step = l->data;
+
+      if (is_passed (step))
+        hw_timers_set (&self->dispatcher->timers, &step->timer, now.monotonic_us);
+      else if (step->state == HW_STEP_READY && is_parked (step))
+        {
+          remove_ready (self->dispatcher, step);
+          hw_timers_unset (&self->dispatcher->timers, &step->timer);
+          step->state = HW_STEP_QUEUED;
+        }
+    }
+  tell_suspended_for (self, record, now);
+}
+
+/* Lets the handler have the next event of the principal. */
+static void
+unpark (HwMissRecord *record, HwInstant now)
+{
+  GList *head = peek_steps (record->handler, record->principal);
+  HwStep *step = head != NULL ? head->data : NULL;
+  gboolean was_parked = step != NULL && step->state == HW_STEP_QUEUED && is_parked (step);
+
+  record->may_try = TRUE;
+  hw_timers_unset (&record->handler->dispatcher->timers, &record->try);
+  if (was_parked)
+    want_call (step, now);
+}
+
+static void
+forget_record (HwMissRecord *record, HwInstant now)
+{
+  unpark (record, now);
+  hw_misses_remove (&record->handler->misses, record);
+}
+
+static void
+trim_misses (HwHandler *self, guint max, HwInstant now)
+{
+  HwMissRecord *record;
+
+  while ((record = hw_misses_get_excess (&self->misses, max)) != NULL)
+    forget_record (record, now);
 }
 
 /* @event: (nullable): decided, to try again with. */
@@ -920,20 +1078,46 @@ static void
 stop_trying (HwHandler *self, HwHandlerState state)
 {
   self->state = state;
-  self->missed = 0;
   hw_timers_unset (&self->dispatcher->timers, &self->try);
   g_clear_pointer (&self->passed, hw_event_unref);
   update_handler (self->dispatcher, self);
 }
 
+/* @is_hanging: the handler has answered for nobody during the whole deadline. */
 static void
-note_answer (HwHandler *self, HwInstant now)
+note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, HwInstant now)
 {
-  self->missed = 0;
+  HwMissRecord *record;
+
+  if (hw_misses_find (&self->misses, event->principal) == NULL)
+    trim_misses (self, MAX (self->queues.principals_max, 1) - 1, now);
+  record = hw_misses_add (&self->misses, self, event->principal);
+  /* A failed probe says nothing about other principals. */
+  if (is_hanging && !record->may_try && hw_misses_add_silent (&self->misses, event->principal))
+    suspend (self, event, now);
+  if (record->count == HW_MISSES_MAX)
+    suspend_for (self, record, event, now);
+}
+
+static void
+note_answer (HwStep *step, HwInstant now)
+{
+  HwHandler *self = step->handler;
+  HwMissRecord *record = hw_misses_find (&self->misses, step->chain->event->principal);
+
   self->answered_us = now.monotonic_us;
+  step->queue->asked_us = G_MAXINT64;
+  if (self->misses.n_silent > 0)
+    hw_misses_end_silence (&self->misses);
+  if (record != NULL && record->is_told)
+    tell_principal (record, "is answering again", "");
+  if (record != NULL)
+    forget_record (record, now);
   if (self->state != HW_HANDLER_SUSPENDED)
     return;
   stop_trying (self, HW_HANDLER_READY);
+  for (GList *l = self->misses.suspended.head; l != NULL; l = l->next)
+    set_probe (l->data, now.monotonic_us);
   if (self->is_suspension_told)
     tell_state (self, "is answering again");
   self->is_suspension_told = FALSE;
@@ -1263,7 +1447,7 @@ count_verdict (HwStep *self, HwVerdict verdict, const char *reason, HwInstant no
              hw_phase_names[handler->phase], hw_verdict_names[verdict]);
   /* tell_state() has told of the others. */
   if ((verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT) ||
-      handler->state == HW_HANDLER_SUSPENDED || handler->state == HW_HANDLER_GONE)
+      is_suspended (handler, self->chain->event->principal) || handler->state == HW_HANDLER_GONE)
     return;
   tell_failure (self, verdict, reason, now);
   add_security (self, HW_SECURITY_HANDLER_FAILED, now);
@@ -1285,7 +1469,7 @@ reason_for (const HwStep *self, HwVerdict verdict)
     return "denied by a handler";
   if (self->handler->state == HW_HANDLER_GONE)
     return "handler_gone";
-  if (self->handler->state == HW_HANDLER_SUSPENDED)
+  if (is_suspended (self->handler, self->chain->event->principal))
     return "handler_suspended";
   return verdict == HW_VERDICT_TIMEOUT ? "a handler did not answer in time" : "a handler failed";
 }
@@ -1331,8 +1515,8 @@ take_turn (HwChain *self, HwInstant now)
 
       if (step->state == HW_STEP_ASIDE && step->handler->state == HW_HANDLER_ENDED)
         spare_step (step);
-      else if (self->phase == HW_PHASE_POST && step->handler->state == HW_HANDLER_SUSPENDED &&
-               !is_over (step))
+      else if (self->phase == HW_PHASE_POST &&
+               is_suspended (step->handler, self->event->principal) && !is_over (step))
         {
           keep_passed (step->handler, self->event);
           lose_step (step, HW_DISPATCH_DROP_TIMEOUT, now);
@@ -1416,27 +1600,53 @@ time_out_step (HwStep *self, HwInstant now)
   /* FALSE: the dispatcher had no call left for it, or it was busy with other answers. */
   gboolean is_hanging = (handler->in_flight > 0 || !handler->has_room) &&
                         handler->answered_us <= now.monotonic_us - handler->timeout_us;
+  /* A call that began shortly before the deadline shows only that the handler is busy. */
+  gboolean is_slow = self->queue->asked_us <= now.monotonic_us - handler->timeout_us / 2 &&
+                     (self->state == HW_STEP_CALLED || !self->is_sharing);
+  gboolean counts = !self->chain->is_copy && !is_suspended (handler, event->principal);
 
   end_late_step (self, now);
-  if (handler->state == HW_HANDLER_READY && is_hanging && ++handler->missed >= MISSES_MAX)
-    suspend (handler, event, now);
+  if (handler->state == HW_HANDLER_READY && counts && (is_hanging || is_slow))
+    note_miss (handler, event, is_hanging, now);
+}
+
+static void
+send_copy (HwHandler *self, HwEvent *event, HwInstant now)
+{
+  HwChain *chain = chain_new (self->dispatcher, &self, 1, event, self->phase);
+
+  chain->is_copy = TRUE;
+  begin_step (&chain->steps[0], now);
+}
+
+/* Tries a handler again for one principal. Unanswered probes add up, so they must leave room for
+ * the events of the others. */
+static void
+probe (HwMissRecord *record, HwInstant now)
+{
+  HwHandler *self = record->handler;
+  gboolean is_idle = peek_steps (self, record->principal) == NULL;
+  gsize size = record->passed != NULL ? hw_event_get_size (record->passed) : 0;
+
+  set_probe (record, now.monotonic_us + TRY_US + 1);
+  if (get_room (self, size) != HW_CALL_ROOM_AMPLE)
+    return;
+  if (record->passed == NULL || (self->phase == HW_PHASE_POST && !is_idle))
+    unpark (record, now);
+  else if (is_idle && self->state == HW_HANDLER_READY)
+    send_copy (self, record->passed, now);
 }
 
 /* Lets a suspended handler have one call, with a copy if no event waits for it. */
 static void
 try_again (HwHandler *self, HwInstant now)
 {
-  HwChain *chain;
-
   /* A call that is made now may have its deadline first. */
   hw_timers_set (&self->dispatcher->timers, &self->try, now.monotonic_us + TRY_US + 1);
   self->may_try = TRUE;
   update_handler (self->dispatcher, self);
-  if (self->passed == NULL || self->ready.length > 0 || self->in_flight > 0)
-    return;
-  chain = chain_new (self->dispatcher, &self, 1, self->passed, self->phase);
-  chain->is_copy = TRUE;
-  begin_step (&chain->steps[0], now);
+  if (self->passed != NULL && self->ready.length == 0 && self->in_flight == 0)
+    send_copy (self, self->passed, now);
 }
 
 static void
@@ -1515,6 +1725,7 @@ hw_handler_finalize (GObject *object)
   HwHandler *self = HW_HANDLER (object);
 
   queues_clear (&self->queues);
+  hw_misses_end_silence (&self->misses);
   g_clear_pointer (&self->filter, hw_filter_unref);
   g_clear_object (&self->bus);
   g_clear_pointer (&self->program, hw_principal_unref);
@@ -1589,6 +1800,7 @@ new_from_options (const HwHandlerOptions *options, GError **error)
   self->uid = options->uid;
   self->program = options->program != NULL ? hw_principal_ref (options->program) : NULL;
   self->origin = options->origin;
+  self->exempt = options->exempt;
   return self;
 }
 
@@ -1627,6 +1839,7 @@ end_handler (HwHandler *self, HwInstant now)
   queues = g_hash_table_get_values (self->queues.queues);
   for (GList *at = queues; at != NULL; at = at->next)
     lose_steps (at->data, now);
+  trim_misses (self, 0, now);
   /* Steps of phase `pre` whose turn has not come stand in no queue. */
   self->handled += self->n_unfinished;
   self->n_unfinished = 0;
@@ -1680,6 +1893,7 @@ hw_handler_unregister (HwHandler *self, HwInstant now)
       return;
     }
   stop_trying (self, HW_HANDLER_DRAINING);
+  trim_misses (self, 0, now);
   if (self->phase == HW_PHASE_PRE && set->oldest_pending > 0)
     {
       self->last_pending = set->last_pending;
@@ -1714,6 +1928,7 @@ hw_handler_drop (HwHandler *self, HwInstant now)
       self->on_error == HW_ON_ERROR_DENY)
     {
       stop_trying (self, HW_HANDLER_GONE);
+      trim_misses (self, 0, now);
       expire_steps (self, now);
       tell_state (self, "disconnected without calling Unregister(); its events are denied");
     }
@@ -1723,11 +1938,14 @@ hw_handler_drop (HwHandler *self, HwInstant now)
 }
 
 void
-hw_handler_answered_late (HwHandler *self, HwInstant now)
+hw_handler_answered_late (HwHandler *self, const HwPrincipal *principal, HwInstant now)
 {
-  if (self->state != HW_HANDLER_SUSPENDED)
+  if (!is_suspended (self, principal))
     return;
-  try_again (self, now);
+  if (self->state == HW_HANDLER_SUSPENDED)
+    try_again (self, now);
+  else
+    probe (hw_misses_find (&self->misses, principal), now);
   hw_dispatcher_settle (self->dispatcher, now);
 }
 
@@ -1748,6 +1966,7 @@ HwHandlerInfo
 hw_handler_get_info (HwHandler *self)
 {
   const HwHandlerQueues *queues = &self->queues;
+  guint n_suspended = self->state == HW_HANDLER_READY ? self->misses.suspended.length : 0;
 
   return (HwHandlerInfo){
     .bus = self->bus,
@@ -1756,7 +1975,10 @@ hw_handler_get_info (HwHandler *self)
     .priority = self->priority,
     .phase = self->phase,
     .on_error = self->on_error,
-    .state = self->state,
+    .state = n_suspended > 0 ? HW_HANDLER_SUSPENDED : self->state,
+    .n_suspended = n_suspended,
+    .origin = self->origin,
+    .exempt = self->exempt,
     .name = self->name,
     .program = self->program,
     .has_ended = self->is_told,
@@ -1772,6 +1994,17 @@ hw_handler_get_info (HwHandler *self)
   };
 }
 
+const char **
+hw_handler_list_suspended (HwHandler *self, guint max)
+{
+  const char **names = g_new0 (const char *, max + 1);
+  guint n = 0;
+
+  for (GList *l = self->misses.suspended.tail; l != NULL && n < max; l = l->prev)
+    names[n++] = ((HwMissRecord *) l->data)->principal->name;
+  return names;
+}
+
 /* --- Settling ------------------------------------------------------------------------------- */
 
 static void
@@ -1785,7 +2018,6 @@ start_call (HwDispatcher *self, HwStep *step, HwInstant now)
   handler->may_try = FALSE;
   self->in_flight++;
   self->n_of_all += handler->in_flight++ < CALLS_OF_ALL ? 1 : 0;
-  add_origin (self, handler, 1);
   update_handler (self, handler);
   begin_call (step, now);
   hw_metrics_add (self->metrics, HW_METRIC_EVENTS_DELIVERED + HW_SUBSCRIBER_DISPATCHER, 1);
@@ -1795,18 +2027,36 @@ start_call (HwDispatcher *self, HwStep *step, HwInstant now)
   handler->transport->call (handler, step->call, handler->user_data);
 }
 
-/* Returns: (transfer none) (nullable): the handler to call next. */
-static HwHandler *
-next_handler (HwDispatcher *self)
+/* A handler can be called now if it has fewer calls in flight than this. */
+static guint
+count_levels (const HwDispatcher *self)
 {
   guint n_free = HW_CALLS_MAX - self->in_flight;
   guint n_left =
     MIN (CALLS_OF_ALL * self->n_handlers - MIN (self->n_of_all, CALLS_OF_ALL * self->n_handlers),
          CALLS_LEFT_MAX);
-  guint n_levels = n_free > n_left ? HW_CALLS_MAX : CALLS_OF_ALL;
 
-  if (self->n_ready == 0 || n_free == 0)
-    return NULL;
+  if (n_free == 0)
+    return 0;
+  return n_free > n_left ? HW_CALLS_MAX : CALLS_OF_ALL;
+}
+
+gboolean
+hw_handler_is_busy (HwHandler *self, HwPrincipal *principal, gsize size)
+{
+  if (self->state == HW_HANDLER_GONE || is_suspended (self, principal))
+    return FALSE;
+  return peek_steps (self, principal) != NULL || self->ready.length > 0 ||
+         self->in_flight >= count_levels (self->dispatcher) ||
+         get_room (self, size) == HW_CALL_ROOM_NONE;
+}
+
+/* Returns: (transfer none) (nullable): the handler to call next. */
+static HwHandler *
+next_handler (HwDispatcher *self)
+{
+  guint n_levels = self->n_ready > 0 ? count_levels (self) : 0;
+
   for (guint i = 0; i < n_levels; i++)
     if (self->levels[i].head != NULL)
       return self->levels[i].head->data;
@@ -1912,7 +2162,7 @@ give_back (HwHandlerCall *self, HwVerdict verdict, HwEvent *event, char *reason,
     }
   if (step != NULL)
     {
-      note_answer (self->handler, now);
+      note_answer (step, now);
       end_step (step, verdict, event, g_steal_pointer (&owned_reason), now);
     }
   call_free (self);
@@ -2056,6 +2306,9 @@ fire (HwDispatcher *self, HwTimer *timer, HwInstant now)
     case TIMER_IDLE:
       free_idle (self, timer->owner, now);
       break;
+    case TIMER_PROBE:
+      probe (timer->owner, now);
+      break;
     case TIMER_TRY:
       try_again (timer->owner, now);
       break;
@@ -2115,7 +2368,7 @@ hw_dispatcher_offer (HwDispatcher *self, HwBus *bus, HwEvent *event, HwInstant n
 
   if (set == NULL || hw_topic_index_size (set->indexes[HW_PHASE_POST]) == 0)
     return;
-  matches = hw_handler_set_match (set, HW_PHASE_POST, event, NULL, G_MAXUINT64);
+  matches = hw_handler_set_match (set, HW_PHASE_POST, event, G_MAXUINT64);
   if (matches->len == 0)
     return;
   handlers = (HwHandler *const *) matches->pdata;
@@ -2226,7 +2479,6 @@ hw_dispatcher_finalize (GObject *object)
   g_clear_pointer (&self->timers.heap, g_ptr_array_unref);
   g_clear_pointer (&self->accounts, g_hash_table_unref);
   g_hash_table_unref (self->sets);
-  g_hash_table_unref (self->origins);
   G_OBJECT_CLASS (hw_dispatcher_parent_class)->finalize (object);
 }
 
@@ -2243,7 +2495,6 @@ static void
 hw_dispatcher_init (HwDispatcher *self)
 {
   self->sets = g_hash_table_new_full (NULL, NULL, g_object_unref, (GDestroyNotify) set_free);
-  self->origins = g_hash_table_new (NULL, NULL);
   self->announced_us = -1;
 }
 

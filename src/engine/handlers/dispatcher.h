@@ -24,6 +24,23 @@ typedef enum
   HW_ON_ERROR_DENY,
 } HwOnError;
 
+/* The publishes of its own connection that skip a `pre` handler while that connection has an open
+ * request (decision 221). */
+typedef enum
+{
+  HW_EXEMPT_CONNECTION, /* all */
+  HW_EXEMPT_DEPENDENT,  /* all but independent ones for which the handler can be called at once */
+  HW_EXEMPT_NAMED,      /* those that name the request */
+} HwExempt;
+
+/* The room that a transport has for one more call. */
+typedef enum
+{
+  HW_CALL_ROOM_NONE,
+  HW_CALL_ROOM_SCARCE, /* too little to spend on a call that may never be answered */
+  HW_CALL_ROOM_AMPLE,
+} HwCallRoom;
+
 typedef enum
 {
   HW_HANDLER_READY,
@@ -44,6 +61,7 @@ extern const char *const hw_handler_state_names[];
  *   handler is gone. `call` still has to be given back as above, and is then ignored
  * @ended: (nullable): the handler gets no more calls. The handler was dropped, has drained after
  *   hw_handler_unregister(), or has lost its bus. Called once, never from hw_handler_new()
+ * @get_room: (nullable): for an event of `size` bytes. It changes nothing
  *
  * How the engine reaches an application; `dbus/` does it over the message bus. The functions may
  * call any function of handlers and the dispatcher.
@@ -53,6 +71,7 @@ typedef struct
   void (*call) (HwHandler *handler, HwHandlerCall *call, gpointer user_data);
   void (*abandon) (HwHandler *handler, HwHandlerCall *call, gpointer user_data);
   void (*ended) (HwHandler *handler, gpointer user_data);
+  HwCallRoom (*get_room) (gsize size, gpointer user_data);
 } HwHandlerTransport;
 
 /**
@@ -83,6 +102,7 @@ typedef struct
   guint32 uid;
   HwPrincipal *program;
   gconstpointer origin;
+  HwExempt exempt;
 } HwHandlerOptions;
 
 void hw_handler_options_init (HwHandlerOptions *options);
@@ -126,8 +146,8 @@ void hw_handler_drop (HwHandler *self, HwInstant now);
 void hw_handler_revoke (HwHandler *self, HwInstant now);
 
 /* The application has answered a call of an event that had been abandoned. If the handler is
- * SUSPENDED, this brings the next try at once. */
-void hw_handler_answered_late (HwHandler *self, HwInstant now);
+ * suspended for all or for @principal, this brings the next try at once. */
+void hw_handler_answered_late (HwHandler *self, const HwPrincipal *principal, HwInstant now);
 
 /* @has_room: FALSE: no call is made, because the owner does not read. Events wait within the bounds
  * of their queues. A step of phase `pre` or of a chain keeps its deadline. */
@@ -138,6 +158,8 @@ void hw_handler_set_room (HwHandler *self, gboolean has_room, HwInstant now);
  * @number: from 1, in order of registration at the dispatcher; never used twice
  * @patterns: ended by NULL; empty: every event
  * @program: (nullable): the principal of its owner
+ * @state: SUSPENDED also if that holds only for some principals
+ * @n_suspended: the number of those; 0 if it is suspended for all
  * @has_ended: TRUE once the transport has heard `ended`
  * @is_revoked: hw_handler_revoke() has ended it
  * @admitted: events that matched; = @handled + @dropped + @pending + @in_flight, always
@@ -160,6 +182,9 @@ typedef struct
   HwHandlerState state;
   const char *name;
   const HwPrincipal *program;
+  gconstpointer origin;
+  HwExempt exempt;
+  guint n_suspended;
   gboolean has_ended;
   gboolean is_revoked;
 
@@ -175,6 +200,9 @@ typedef struct
 
 /* Pointers are borrowed from @self. */
 HwHandlerInfo hw_handler_get_info (HwHandler *self);
+/* Returns: (transfer container): the names of the latest @max principals that @self is suspended
+ * for, ended by NULL. */
+const char **hw_handler_list_suspended (HwHandler *self, guint max);
 
 /* --- Calls ---------------------------------------------------------------------------------- */
 
@@ -186,6 +214,7 @@ typedef struct _HwStep HwStep;
  * @lost: (nullable): the `gap` event with what the handler has lost before
  * @deadline_us: monotonic microseconds at which the dispatcher abandons the call
  * @is_copy: nobody waits for the answer, which only shows that the handler works again
+ * @request: identifies a call of phase `pre`; else 0
  * @step: NULL: the answer is not wanted any more
  *
  * A call of a handler that is under way. The transport reads these members, and gives the call back
@@ -198,6 +227,7 @@ struct _HwHandlerCall
   HwEvent *lost;  /* owned, nullable */
   gint64 deadline_us;
   gboolean is_copy;
+  guint64 request;
   HwStep *step; /* borrowed, nullable */
 
   /* For the dispatcher. */
@@ -205,6 +235,9 @@ struct _HwHandlerCall
   HwHandler *handler;       /* owned */
   HwGap *gap;               /* owned, nullable: made `lost` */
   gboolean is_abandoning;   /* stands in HwDispatcher.abandoned */
+  gconstpointer origin;     /* of the handler, as is the next */
+  HwExempt exempt;
+  GList link; /* in HwDispatcher.requests */
 };
 
 /**
@@ -253,8 +286,9 @@ struct _HwDispatcher
   HwMetrics *metrics;          /* borrowed */
   HwSecurityMonitor *security; /* borrowed */
   HwTimers timers;
-  GHashTable *sets;    /* HwBus (owned) → HwHandlerSet (owned) */
-  GHashTable *origins; /* origin of handlers → how many of its `pre` calls are in flight */
+  GHashTable *sets; /* HwBus (owned) → HwHandlerSet (owned) */
+  GQueue requests;  /* HwHandlerCall (borrowed), by link: the `pre` calls in flight */
+  guint64 last_request;
   /* HwHandler (borrowed), by level_link: may be called, by calls in flight */
   GQueue levels[HW_CALLS_MAX + 1];
   guint n_ready;    /* handlers in `levels` */
@@ -323,14 +357,20 @@ struct _HwHandlerSet
 
 /**
  * hw_handler_set_match:
- * @skip: (nullable): leaves out handlers of this origin
  * @number: of the publish; leaves out handlers that drained before it came
  *
  * Returns: (transfer none): the handlers of @phase that match @event, each once, in the order of
  *   priority, name and registration. Until the next call.
  */
-GPtrArray *hw_handler_set_match (
-  HwHandlerSet *self, HwPhase phase, const HwEvent *event, gconstpointer skip, guint64 number);
+GPtrArray *hw_handler_set_match (HwHandlerSet *self,
+                                 HwPhase phase,
+                                 const HwEvent *event,
+                                 guint64 number);
+
+/* Whether an event of @principal with @size bytes would have to wait for another call of @self. */
+gboolean hw_handler_is_busy (HwHandler *self, HwPrincipal *principal, gsize size);
+/* Tells the journal, the first time only, that an event has skipped @self without asking to. */
+void hw_handler_tell_skipped (HwHandler *self);
 
 /* Ends @self if it drains and has done all it had to. */
 void hw_handler_end_if_drained (HwHandler *self);

@@ -7,6 +7,7 @@
 #include "base/links.h"
 #include "engine/bus.h"
 #include "engine/handlers/dispatcher.h"
+#include "engine/handlers/exemption.h"
 #include "engine/match/index.h"
 
 #include <string.h>
@@ -14,14 +15,15 @@
 typedef struct _Entry Entry;
 
 /* The publishes of one connection for one principal that wait, in order (decision 95). */
-typedef struct
+typedef struct _Line
 {
-  HwPrincipal *principal; /* owned */
-  gconstpointer origin;   /* nullable, never followed: the connection */
-  gboolean is_apart;      /* for publishes from within a `pre` call (decision 35) */
-  HwHandlerSet *set;      /* borrowed: holds the line */
-  GQueue entries;         /* Entry (borrowed), by link */
-  Entry *current;         /* borrowed, nullable: the first that is not decided */
+  HwPrincipal *principal;  /* owned */
+  gconstpointer origin;    /* nullable, never followed: the connection */
+  struct _Line *overtaken; /* owned, nullable: takes new publishes again when this one is empty */
+  gboolean may_ask_own;    /* an entry may have to wait for a handler of `origin` */
+  HwHandlerSet *set;       /* borrowed: holds the line */
+  GQueue entries;          /* Entry (borrowed), by link */
+  Entry *current;          /* borrowed, nullable: the first that is not decided */
   guint64 bytes;
 } Line;
 
@@ -46,10 +48,10 @@ typedef enum
 
 struct _HwPending
 {
-  HwHandlerSet *set;  /* borrowed: outlives the wait */
-  HwBatch *batch;     /* owned */
-  HwCaller caller;    /* its principal: owned, nullable */
-  gconstpointer skip; /* nullable: the origin whose handlers it passes */
+  HwHandlerSet *set;      /* borrowed: outlives the wait */
+  HwBatch *batch;         /* owned */
+  HwCaller caller;        /* its principal: owned, nullable */
+  HwExemption *exemption; /* owned, nullable */
   State state;
   GPtrArray *entries; /* owned, of owned Entry */
   guint64 number;     /* of the set, from 1 */
@@ -76,8 +78,7 @@ line_hash (gconstpointer data)
 {
   const Line *line = data;
 
-  return g_direct_hash (line->principal) * 31 + g_direct_hash (line->origin) +
-         (guint) line->is_apart;
+  return g_direct_hash (line->principal) * 31 + g_direct_hash (line->origin);
 }
 
 static gboolean
@@ -86,15 +87,24 @@ line_equal (gconstpointer a, gconstpointer b)
   const Line *first = a;
   const Line *second = b;
 
-  return first->principal == second->principal && first->origin == second->origin &&
-         first->is_apart == second->is_apart;
+  return first->principal == second->principal && first->origin == second->origin;
 }
 
 static void
-line_free (gpointer data)
+line_remove (Line *self)
 {
-  Line *self = data;
+  Line *newer = g_hash_table_lookup (self->set->lines, self);
 
+  if (newer != self)
+    {
+      while (newer->overtaken != self)
+        newer = newer->overtaken;
+      newer->overtaken = self->overtaken;
+    }
+  else if (self->overtaken != NULL)
+    g_hash_table_add (self->set->lines, self->overtaken);
+  else
+    g_hash_table_remove (self->set->lines, self);
   hw_principal_unref (self->principal);
   g_free (self);
 }
@@ -105,36 +115,38 @@ has_lines (const HwHandlerSet *set)
   return set->lines != NULL && g_hash_table_size (set->lines) > 0;
 }
 
-/* Finds the line where a publish of @principal by @origin has to stand, if it waits. A connection
- * keeps the line apart until that is empty. Returns: (nullable) */
+/* Finds the line where a publish of @principal by @origin has to stand, if it waits.
+ * Returns: (nullable) */
 static Line *
-find_line (HwHandlerSet *set, HwPrincipal *principal, gconstpointer origin, gboolean is_apart)
+find_line (HwHandlerSet *set,
+           HwPrincipal *principal,
+           gconstpointer origin,
+           const HwExemption *exemption)
 {
-  Line key = { .principal = principal, .origin = origin, .is_apart = TRUE };
-  Line *line;
+  Line key = { .principal = principal, .origin = origin };
+  Line *line = has_lines (set) ? g_hash_table_lookup (set->lines, &key) : NULL;
 
-  if (!has_lines (set))
+  if (line != NULL && line->may_ask_own && hw_exemption_overtakes (exemption, principal))
     return NULL;
-  line = g_hash_table_lookup (set->lines, &key);
-  if (line != NULL || is_apart)
-    return line;
-  key.is_apart = FALSE;
-  return g_hash_table_lookup (set->lines, &key);
+  return line;
 }
 
 static Line *
-ensure_line (HwHandlerSet *set, HwPrincipal *principal, gconstpointer origin, gboolean is_apart)
+ensure_line (HwHandlerSet *set,
+             HwPrincipal *principal,
+             gconstpointer origin,
+             const HwExemption *exemption)
 {
-  Line *line = find_line (set, principal, origin, is_apart);
+  Line *line = find_line (set, principal, origin, exemption);
 
   if (line != NULL)
     return line;
   if (set->lines == NULL)
-    set->lines = g_hash_table_new_full (line_hash, line_equal, line_free, NULL);
+    set->lines = g_hash_table_new (line_hash, line_equal);
   line = g_new0 (Line, 1);
   line->principal = hw_principal_ref (principal);
   line->origin = origin;
-  line->is_apart = is_apart;
+  line->overtaken = g_hash_table_lookup (set->lines, line);
   line->set = set;
   g_hash_table_add (set->lines, line);
   return line;
@@ -202,6 +214,8 @@ get_entry (HwPending *self, Line *line)
   entry->line = line;
   entry->link.data = entry;
   entry->indexes = g_array_new (FALSE, FALSE, sizeof (guint));
+  entry->bytes = hw_exemption_get_cost (self->exemption, line->principal);
+  line->bytes += entry->bytes;
   hw_queue_push (&line->entries, &entry->link);
   if (line->current == NULL)
     line->current = entry;
@@ -219,8 +233,62 @@ update_oldest (HwHandlerSet *set)
   set->oldest_pending = oldest != NULL ? oldest->number : 0;
 }
 
+/* Returns: (nullable) */
+static HwExemption *
+create_exemption (const HwHandlerSet *set, const HwBatch *batch)
+{
+  HwExemption *exemption = hw_exemption_new (&set->dispatcher->requests, batch);
+
+  for (guint i = 0; exemption != NULL && i < set->all->len; i++)
+    {
+      HwHandler *handler = g_ptr_array_index (set->all, i);
+
+      hw_exemption_add (exemption, handler, hw_handler_get_info (handler), hw_handler_is_busy);
+    }
+  return exemption;
+}
+
+/* Returns: (transfer none): the handlers to ask, as hw_handler_set_match() does. */
+static GPtrArray *
+match (HwHandlerSet *set, const HwEvent *event, const HwExemption *exemption, guint64 number)
+{
+  GPtrArray *matches = hw_handler_set_match (set, HW_PHASE_PRE, event, number);
+
+  for (guint i = matches->len; exemption != NULL && i > 0; i--)
+    {
+      HwHandler *handler = g_ptr_array_index (matches, i - 1);
+
+      if (!hw_exemption_skips (exemption, event->principal, hw_handler_get_info (handler).number))
+        continue;
+      if (!hw_exemption_is_named (exemption))
+        hw_handler_tell_skipped (handler);
+      g_ptr_array_remove_index (matches, i - 1);
+    }
+  return matches;
+}
+
+/* Whether @self may have to wait for a handler of its own connection. */
+static gboolean
+may_ask_own (const HwPending *self)
+{
+  for (guint i = 0; i < self->batch->events->len; i++)
+    {
+      const HwEvent *event = g_ptr_array_index (self->batch->events, i);
+      GPtrArray *matches;
+
+      if (!hw_exemption_overtakes (self->exemption, event->principal))
+        return TRUE;
+      matches = match (self->set, event, self->exemption, self->number);
+      for (guint j = 0; j < matches->len; j++)
+        if (hw_handler_get_info (g_ptr_array_index (matches, j)).origin == self->batch->origin)
+          return TRUE;
+    }
+  return FALSE;
+}
+
+/* @exemption: (transfer full) (nullable). */
 static HwPending *
-pending_new (HwHandlerSet *set, const HwCaller *caller, HwBatch *batch, gboolean is_apart)
+pending_new (HwHandlerSet *set, const HwCaller *caller, HwBatch *batch, HwExemption *exemption)
 {
   HwPending *self = g_new0 (HwPending, 1);
   Account *account = get_account (set->dispatcher, caller->uid);
@@ -231,7 +299,7 @@ pending_new (HwHandlerSet *set, const HwCaller *caller, HwBatch *batch, gboolean
   self->caller.standing = NULL;
   if (caller->principal != NULL)
     hw_principal_ref (caller->principal);
-  self->skip = is_apart ? batch->origin : NULL;
+  self->exemption = exemption;
   self->number = ++set->last_pending;
   self->link.data = self->set_link.data = self;
   hw_queue_push (&set->undecided, &self->set_link);
@@ -241,13 +309,16 @@ pending_new (HwHandlerSet *set, const HwCaller *caller, HwBatch *batch, gboolean
   for (guint i = 0; i < batch->events->len; i++)
     {
       HwEvent *event = g_ptr_array_index (batch->events, i);
-      Line *line = ensure_line (set, event->principal, batch->origin, is_apart);
+      Line *line = ensure_line (set, event->principal, batch->origin, exemption);
       Entry *entry = get_entry (self, line);
 
       g_array_append_val (entry->indexes, i);
       entry->bytes += hw_event_get_cost (event);
       line->bytes += hw_event_get_cost (event);
     }
+  if (may_ask_own (self))
+    for (guint i = 0; i < self->entries->len; i++)
+      ((Entry *) g_ptr_array_index (self->entries, i))->line->may_ask_own = TRUE;
   set->dispatcher->undecided++;
   account->n++;
   account->bytes += entries_bytes (self);
@@ -258,6 +329,7 @@ static void
 pending_free (HwPending *self)
 {
   g_ptr_array_unref (self->entries);
+  g_clear_pointer (&self->exemption, hw_exemption_free);
   g_clear_error (&self->error);
   g_clear_pointer (&self->caller.principal, hw_principal_unref);
   g_free (self);
@@ -299,7 +371,7 @@ leave_line (Entry *self)
   hw_queue_unlink (&line->entries, &self->link);
   if (line->entries.head == NULL)
     {
-      g_hash_table_remove (line->set->lines, line);
+      line_remove (line);
       return NULL;
     }
   if (is_head)
@@ -424,8 +496,7 @@ decide (Entry *self, HwInstant now)
     {
       HwEvent *event =
         g_ptr_array_index (pending->batch->events, g_array_index (self->indexes, guint, self->at));
-      GPtrArray *matches =
-        hw_handler_set_match (set, HW_PHASE_PRE, event, pending->skip, pending->number);
+      GPtrArray *matches = match (set, event, pending->exemption, pending->number);
 
       self->chain = hw_chain_pre (set->dispatcher, matches, event, now, pending->batch->judges,
                                   on_decided, self);
@@ -452,17 +523,15 @@ line_run (Line *self, HwInstant now)
 /* --- Submitting ----------------------------------------------------------------------------- */
 
 static gboolean
-must_wait (HwHandlerSet *set, const HwBatch *batch, gboolean is_apart)
+must_wait (HwHandlerSet *set, const HwBatch *batch, const HwExemption *exemption)
 {
   for (guint i = 0; i < batch->events->len; i++)
     {
       HwEvent *event = g_ptr_array_index (batch->events, i);
 
-      if (find_line (set, event->principal, batch->origin, is_apart) != NULL)
+      if (find_line (set, event->principal, batch->origin, exemption) != NULL)
         return TRUE;
-      if (hw_handler_set_match (set, HW_PHASE_PRE, event, is_apart ? batch->origin : NULL,
-                                G_MAXUINT64)
-            ->len > 0)
+      if (match (set, event, exemption, G_MAXUINT64)->len > 0)
         return TRUE;
     }
   return FALSE;
@@ -503,20 +572,13 @@ fits_line (guint n, guint64 bytes, guint64 more)
   return n == 0 || (n < HW_PENDING_MAX && bytes + more <= HW_PENDING_BYTES_MAX);
 }
 
-/* Whether the connection @origin has a `pre` call in flight. */
-static gboolean
-is_asked (HwDispatcher *dispatcher, gconstpointer origin)
-{
-  return origin != NULL && g_hash_table_contains (dispatcher->origins, origin);
-}
-
 gboolean
 hw_pending_has_room (HwDispatcher *dispatcher,
                      const HwCaller *caller,
                      HwBus *bus,
                      const HwBatch *batch)
 {
-  gboolean is_apart = is_asked (dispatcher, batch->origin);
+  g_autoptr (HwExemption) exemption = NULL;
   HwHandlerSet *set = g_hash_table_lookup (dispatcher->sets, bus);
   const Account *account = NULL;
 
@@ -524,32 +586,36 @@ hw_pending_has_room (HwDispatcher *dispatcher,
     account = g_hash_table_lookup (dispatcher->accounts, GUINT_TO_POINTER (caller->uid));
   if (set == NULL || batch->is_seed || account == NULL)
     return TRUE;
+  exemption = create_exemption (set, batch);
   for (guint i = 0; i < batch->events->len; i++)
     {
       HwEvent *event = g_ptr_array_index (batch->events, i);
-      const Line *line = find_line (set, event->principal, batch->origin, is_apart);
+      const Line *line = find_line (set, event->principal, batch->origin, exemption);
 
       if (line != NULL && !fits_line (line->entries.length, line->bytes, batch->cost))
         return FALSE;
     }
   return (account->n < HW_PENDING_UID_MAX &&
           account->bytes + batch->cost <= HW_PENDING_UID_BYTES_MAX) ||
-         !must_wait (set, batch, is_apart);
+         !must_wait (set, batch, exemption);
 }
 
 gboolean
 hw_pending_submit (
   HwDispatcher *dispatcher, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
-  gboolean is_apart = is_asked (dispatcher, batch->origin);
+  g_autoptr (HwExemption) exemption = NULL;
   HwHandlerSet *set = g_hash_table_lookup (dispatcher->sets, bus);
   GError *error = NULL;
   HwPending *self;
 
   /* Seed events are history. Handlers do not judge them (decision 38). */
-  if (!may_wait (set) || batch->is_seed || !must_wait (set, batch, is_apart))
+  if (!may_wait (set) || batch->is_seed)
     return FALSE;
-  self = pending_new (set, caller, batch, is_apart);
+  exemption = create_exemption (set, batch);
+  if (!must_wait (set, batch, exemption))
+    return FALSE;
+  self = pending_new (set, caller, batch, g_steal_pointer (&exemption));
   if (check_room (self, &error))
     for (guint i = 0; i < self->entries->len; i++)
       line_run (((Entry *) g_ptr_array_index (self->entries, i))->line, now);

@@ -27,9 +27,8 @@ G_BEGIN_DECLS
  * A handler that misses a deadline is not asked about the other events of the same publish. So a
  * dead handler costs a publish one deadline, however many events it has.
  *
- * A connection may publish while it has a `pre` call in flight. Such a publish must not wait for
- * the event that is being decided. So the publish stands in a line of its own, and skips the
- * handlers of that connection.
+ * A handler may wait for a publish of its own connection, which then must not wait for the event
+ * that is being decided. Such a publish has an HwExemption, and opens a new line if necessary.
  */
 typedef struct _HwPending HwPending;
 

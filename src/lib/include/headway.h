@@ -513,6 +513,7 @@ void headway_request_defer (HeadwayRequest *self);
 
 HeadwayEvent *headway_request_get_event (HeadwayRequest *self);
 const char *headway_request_get_gap (HeadwayRequest *self);
+void headway_event_set_request (HeadwayEvent *self, HeadwayRequest *request);
 
 /* --- HeadwayHandler ------------------------------------------------------------------------- */
 
@@ -544,6 +545,7 @@ guint headway_handler_get_parallel (HeadwayHandler *self);
 gboolean headway_handler_get_registered (HeadwayHandler *self);
 gboolean headway_handler_get_wait_for_bus (HeadwayHandler *self);
 gboolean headway_handler_get_awaited (HeadwayHandler *self);
+gboolean headway_handler_get_strict (HeadwayHandler *self);
 
 /* --- HeadwayTopic --------------------------------------------------------------------------- */
 

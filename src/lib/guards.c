@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/guards.h"
+
+#include "lib/process.h"
+
+#include <string.h>
+
+/* Counted by references, because a request can outlive its handler. */
+struct _HwGuard
+{
+  GDBusConnection *connection; /* only compared, as are the next two */
+  GMainContext *context;
+  GThread *thread; /* atomic */
+  const char *bus; /* borrowed */
+  char **patterns; /* borrowed, nullable */
+  int generation;
+  gboolean is_strict;
+  gboolean is_supported;   /* atomic */
+  gboolean is_in_callback; /* only for `thread` */
+  int n_open;              /* atomic: requests */
+};
+
+static GMutex lock;
+static GSList *guards; /* HwGuard (borrowed); atomic, so that most programs never take the lock */
+
+/* In the child of a fork(), the lock may be held by a thread that is gone. */
+static gboolean
+is_current (int generation)
+{
+  return generation == hw_process_get_generation ();
+}
+
+static GMainContext *
+get_context (void)
+{
+  GMainContext *context = g_main_context_get_thread_default ();
+
+  return context != NULL ? context : g_main_context_default ();
+}
+
+HwGuard *
+hw_guard_new (GDBusConnection *connection, const char *bus, char **patterns, gboolean is_strict)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&lock);
+  HwGuard *self = g_atomic_rc_box_new0 (HwGuard);
+
+  self->connection = connection;
+  self->context = get_context ();
+  self->thread = g_thread_self ();
+  self->bus = bus;
+  self->patterns = patterns;
+  self->generation = hw_process_get_generation ();
+  self->is_strict = is_strict;
+  g_atomic_pointer_set (&guards, g_slist_prepend (guards, self));
+  return self;
+}
+
+void
+hw_guard_free (HwGuard *self)
+{
+  if (!is_current (self->generation))
+    return;
+  g_mutex_lock (&lock);
+  g_atomic_pointer_set (&guards, g_slist_remove (guards, self));
+  g_mutex_unlock (&lock);
+  g_atomic_rc_box_release (self);
+}
+
+void
+hw_guard_set_supported (HwGuard *self, gboolean is_supported)
+{
+  if (self != NULL)
+    g_atomic_int_set (&self->is_supported, is_supported);
+}
+
+void
+hw_guard_claim_thread (HwGuard *self)
+{
+  if (self != NULL)
+    g_atomic_pointer_set (&self->thread, g_thread_self ());
+}
+
+static void
+on_answered (gpointer data, GObject *invocation)
+{
+  HwGuard *self = data;
+
+  g_atomic_int_add (&self->n_open, -1);
+  g_atomic_rc_box_release (self);
+}
+
+void
+hw_guard_begin_request (HwGuard *self, GDBusMethodInvocation *invocation)
+{
+  if (self == NULL)
+    return;
+  self->is_in_callback = TRUE;
+  g_atomic_int_inc (&self->n_open);
+  g_object_weak_ref (G_OBJECT (invocation), on_answered, g_atomic_rc_box_acquire (self));
+}
+
+void
+hw_guard_end_request (HwGuard *self)
+{
+  if (self != NULL)
+    self->is_in_callback = FALSE;
+}
+
+/* --- Queries -------------------------------------------------------------------------------- */
+
+/* Returns: (nullable): NULL if @link cannot have a guard. */
+static GMutexLocker *
+lock_for (HwLink *link)
+{
+  if (G_LIKELY (g_atomic_pointer_get (&guards) == NULL) ||
+      g_atomic_pointer_get (&link->connection) == NULL || !is_current (link->generation))
+    return NULL;
+  return g_mutex_locker_new (&lock);
+}
+
+static gboolean
+is_of (const HwGuard *self, HwLink *link)
+{
+  return self->connection == g_atomic_pointer_get (&link->connection);
+}
+
+HwGuardRelation
+hw_guards_relate (HwLink *link, gboolean is_blocking)
+{
+  g_autoptr (GMutexLocker) locker = lock_for (link);
+  HwGuardRelation relation = { 0 };
+
+  for (GSList *at = locker != NULL ? guards : NULL; at != NULL; at = at->next)
+    {
+      HwGuard *guard = at->data;
+
+      if (!is_of (guard, link) || g_atomic_pointer_get (&guard->thread) != g_thread_self ())
+        continue;
+      /* Python blocks by running an asynchronous call in a context of its own. */
+      if (!is_blocking && !guard->is_in_callback && guard->context == get_context ())
+        continue;
+      relation.is_dependent |= !guard->is_strict;
+      relation.delays_request |= g_atomic_int_get (&guard->n_open) > 0;
+    }
+  return relation;
+}
+
+gboolean
+hw_guards_want_mark (HwLink *link, const char *bus)
+{
+  g_autoptr (GMutexLocker) locker = lock_for (link);
+
+  for (GSList *at = locker != NULL ? guards : NULL; at != NULL; at = at->next)
+    {
+      HwGuard *guard = at->data;
+
+      if (is_of (guard, link) && !guard->is_strict && g_str_equal (guard->bus, bus) &&
+          g_atomic_int_get (&guard->is_supported))
+        return TRUE;
+    }
+  return FALSE;
+}
+
+/* Compares only the text before the first wildcard, because matching is up to headwayd. */
+static gboolean
+may_match (const HwGuard *self, const char *topic)
+{
+  if (self->patterns == NULL || self->patterns[0] == NULL)
+    return TRUE;
+  for (char **pattern = self->patterns; *pattern != NULL; pattern++)
+    {
+      gsize length = strcspn (*pattern, "*");
+
+      if (strncmp (*pattern, topic, (*pattern)[length] == '*' ? length : length + 1) == 0)
+        return TRUE;
+    }
+  return FALSE;
+}
+
+gboolean
+hw_guards_may_match (HwLink *link, const char *bus, const char *topic)
+{
+  g_autoptr (GMutexLocker) locker = lock_for (link);
+
+  for (GSList *at = locker != NULL ? guards : NULL; at != NULL; at = at->next)
+    {
+      HwGuard *guard = at->data;
+
+      if (is_of (guard, link) && g_str_equal (guard->bus, bus) && may_match (guard, topic))
+        return TRUE;
+    }
+  return FALSE;
+}
+
+/* --- Lines of a publisher ------------------------------------------------------------------- */
+
+void
+hw_guards_mark_independent (GString *lines)
+{
+  g_string_append (g_string_truncate (lines, lines->len - 1), ",\"independent\":true}");
+}
+
+void
+hw_guards_mark_line (
+  HwLink *link, const char *bus, const HeadwayEvent *draft, gboolean is_blocking, GString *lines)
+{
+  if (G_LIKELY (g_atomic_pointer_get (&guards) == NULL) || hw_link_is_http (link))
+    return;
+  if (draft->request != 0)
+    g_string_append_printf (g_string_truncate (lines, lines->len - 1),
+                            ",\"request\":%" G_GUINT64_FORMAT "}", draft->request);
+  else if (hw_guards_want_mark (link, bus) && !hw_guards_relate (link, is_blocking).is_dependent)
+    hw_guards_mark_independent (lines);
+}

@@ -1,0 +1,214 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Which events of its own client a `pre` handler checks, and for whom it is suspended."""
+import json
+import textwrap
+from unittest import mock
+
+from support import long, needs, require
+
+require("module:gi")
+import releases
+from lib_case import HEADWAYD, Case, main
+
+# The guard denies every event, except those whose data is a key of `actions`.
+HOST = """
+import threading
+other, held = Headway.Client(), []
+actions = {'hold': lambda request: (request.defer(), held.append(request))}
+GLib.timeout_add(20, lambda: True)
+
+def until(condition):
+    while not condition():
+        GLib.MainContext.default().iteration(True)
+
+def guard(**options):
+    def decide(_, request):
+        actions.get(request.event.json, lambda _: request.deny('checked'))(request)
+    ends = []
+    handler = Headway.Handler(client=client, bus='b', patterns=['t.*'], phase=Headway.Phase.PRE,
+                              deny_on_error=True, **{'timeout_ms': 60000, **options})
+    handler.connect('request', decide)
+    handler.connect('closed', lambda _, error: ends.append(error))
+    handler.start()
+    until(lambda: handler.registered or ends)
+    return ends
+
+def event(principal, data='bad', request=None):
+    made = Headway.Event(topic='t.a', data=json.dumps(data), principal=principal)
+    made.set_request(request)
+    return made
+
+def outcome(function, *arguments):
+    try:
+        function(*arguments)
+        return 'passed'
+    except GLib.Error as error:
+        return error.message.split()[-1]
+
+def start(*events, of=client):
+    results = []
+    of.publish_events_async('b', events, None, lambda _, result: results.append(result))
+    return lambda: until(lambda: results) or outcome(of.publish_events_finish, results[0])
+
+def block(*events):
+    return outcome(client.publish_events, 'b', events)
+
+def stream(one):
+    publisher, results = Headway.Publisher(client=client, bus='b'), []
+    publisher.send_event_async(one, None, lambda *_: None)
+    publisher.flush_async(None, lambda _, result: results.append(result))
+    return until(lambda: results) or outcome(publisher.flush_finish, results[0])
+
+def hold(principal, of=other):
+    count = len(held)
+    wait = start(event(principal, 'hold'), of=of)
+    until(lambda: len(held) > count)
+    return wait
+"""
+END = "\nfor request in held: request.accept()"
+
+
+class Guards(Case):
+    def host(self, text):
+        return self.output(self.script(HOST + textwrap.dedent(text) + END), advice="in memory")
+
+    def restart_with_journal(self):
+        self.stop_daemon()
+        daemon = self.launch(
+            HEADWAYD, "--state-dir", f"{self.folder}/state", "--runtime-dir", f"{self.folder}/run"
+        )
+        daemon.wait_lines(1)
+
+        def read():
+            daemon.process.terminate()
+            self.assertEqual(daemon.wait_exit(), 0)
+            return "\n".join(daemon.err)
+
+        return read
+
+    def test_independent_publishes_are_checked_during_a_request(self):
+        lines = self.host(
+            """
+            guard(), hold('alice')
+            print(start(event('bob'))())
+            print(start(event('alice'), event('bob'))())
+            print(stream(event('bob')))
+            thread = threading.Thread(target=lambda: print(block(event('bob'))))
+            thread.start()
+            until(lambda: not thread.is_alive())
+            client.schedule('b', 't.a', '"bad"', principal='bob', delay_ms=1)
+            until(lambda: client.list_refused('b', 0))"""
+        )
+        self.assertEqual(lines, ["checked"] * 4)
+
+    def test_publishes_that_could_wait_for_a_request_skip_it(self):
+        read_journal = self.restart_with_journal()
+        lines = self.host(
+            """
+            guard(parallel=2), hold('alice')
+            print(block(event('bob')), start(event('alice'))(), stream(event('alice')))
+            publisher = Headway.Publisher(client=client, bus='b')
+            publisher.send_event(event('bob'))
+            print(outcome(publisher.flush))
+            print(outcome(client.connection.call_sync, 'org.headway.Headway1',
+                '/org/headway/Headway1/bus/b', 'org.headway.Headway1.Bus', 'Publish',
+                GLib.Variant('(ssa{sv})', ('t.a', '1', {})), None, 0, -1, None))
+            print(start(event('bob', 'x' * 300000))())
+            hold('carol', Headway.Client())
+            print(start(event('bob'))())"""
+        )
+        self.assertEqual(" ".join(lines).split(), ["passed"] * 7)
+        self.assertEqual(read_journal().count("exempt=named"), 1)
+
+    def test_a_callback_publishes_while_it_decides_on_an_event_of_its_thread(self):
+        lines = self.host(
+            """
+            def audit(request):
+                print(block(event('log')), start(event('log'))(), stream(event('log')))
+                client.describe_bus('b')
+                request.deny('checked')
+            actions['audit'] = audit
+            guard(), hold('alice')
+            print(start(event('bob', 'audit'))())
+            wait = start(event('bob'))
+            print(block(event('carol')), wait())"""
+        )
+        self.assertEqual(lines, ["passed passed passed", "checked", "passed checked"])
+
+    def test_a_strict_handler_is_skipped_only_by_naming_its_request(self):
+        lines = self.host(
+            """
+            guard(strict=True)
+            first = hold('alice', client)
+            second = start(event('alice'))
+            named = event('alice', request=held[0])
+            print(block(named), start(named, named)(), stream(named))
+            held[0].accept()
+            print(first(), second())
+            hold('bob')
+            print(start(named)(), start(event('carol', request=held[1]), event('carol'))())"""
+        )
+        self.assertEqual(lines, ["passed passed passed", "passed checked", "checked checked"])
+
+    @needs("gjs")
+    def test_gjs(self):
+        program = self.gjs(
+            """
+            const handler = new Headway.Handler(
+                {client, bus: 'b', phase: Headway.Phase.PRE, strict: true, timeout_ms: 60000});
+            handler.connect('request', (_, request) => {
+                const event = Headway.Event.new('audit', '1');
+                event.set_request(request);
+                print(client.publish_events('b', [event]));
+                request.accept(null);
+            });
+            handler.start();
+            await new Promise(resolve => handler.connect('notify::registered', resolve));
+            print(await client.publish_async('b', 't', 1));"""
+        )
+        self.assertEqual(self.output(program), ["1", "2"])
+
+    def test_listings_and_the_journal_show_both_suspensions(self):
+        read_journal = self.restart_with_journal()
+        program = self.script(
+            HOST
+            + textwrap.dedent(
+                """
+                guard(timeout_ms=20)
+                for principals in ['alice'] * 4, ['bob', 'carol', 'dave']:
+                    print(*(start(event(each, 'hold'), of=other)() for each in principals))
+                    input()"""
+            )
+        )
+        self.assertEqual(program.wait_lines(1)[0], "time time time handler_suspended")
+        self.assertIn("not responding (only for alice)", self.run_headway("info", "b")[0])
+        listed = json.loads(self.run_headway("info", "b", "--json")[0])["handlers"][0]
+        self.assertEqual((listed["suspendedFor"], listed["suspendedPrincipals"]), (["alice"], 1))
+        self.assertIn("suspended (principals: 1)", self.run_headway("top", "--once")[0])
+        self.proceed(program)
+        self.assertEqual(program.wait_lines(2)[1], "time time handler_suspended")
+        self.assertRegex(self.run_headway("info", "b")[0], "(?m)not responding$")
+        self.assertRegex(read_journal(), '(?s)is suspended for principal "alice".*is suspended: ')
+
+    @long
+    def test_with_a_released_daemon(self):
+        if not releases.has_release("0.5.0"):
+            self.skipTest("only with the history of the repository")
+        build = releases.build_release("0.5.0") / "build"
+        self.env["GSETTINGS_SCHEMA_DIR"] = str(build / "data")
+        with mock.patch("cli_case.HEADWAYD", str(build / "src/daemon/headwayd")):
+            self.restart_daemon()
+        lines = self.host(
+            """
+            print(guard(strict=True)[0].message)
+            print(guard(), start(event('bob'))(), stream(event('bob')))
+            hold('alice')
+            print(block(event('bob', request=held[0])))"""
+        )
+        self.assertIn("exempt", lines[0])
+        self.assertEqual(lines[1:], ["[] checked checked", "passed"])
+
+
+if __name__ == "__main__":
+    main()
