@@ -95,7 +95,8 @@ def find(address: str) -> Program:
         raise LookupError(f'"{address}" is no test; expected FOLDER/PROGRAM, such as build/cli-sub')
     if name not in programs_in(folder):
         raise LookupError(
-            f'{folder} has no test program "{name}"; `meson test -C {folder} --list` shows them'
+            f'{folder} has no test program "{name}"; '
+            f"`meson test -C {folder} --setup=full --list` shows them"
         )
     return dataclasses.replace(programs_in(folder)[name], case=case, seed=seed)
 

@@ -73,7 +73,7 @@ if systemd_dep.found()
 endif
 bench_tools += failing_disk
 
-# `make bench`, or `meson test --benchmark` after building `bench-tools`. A plain build makes whatever a benchmark
+# `make bench`, or `meson test --benchmark --setup=full` after building `bench-tools`. A plain build makes whatever a benchmark
 # depends on, so the engine's benchmarks, whose links are slow, are not named here.
 benchmark('bench', python,
   args: [files('bench.py'), '--build=' + meson.project_build_root()],
@@ -103,7 +103,7 @@ test('bench/burst', python,
   timeout: 1800,
 )
 
-# libheadway against a bare socket, and under a window: `meson test -C build --benchmark library`.
+# libheadway against a bare socket, and under a window: `meson test -C build --setup=full --benchmark library`.
 lib_load = executable('lib-load', 'lib-load.c', dependencies: optimised_lib_dep, build_by_default: false)
 alias_target('bench-tools', bench_tools, engine_benches, lib_load)
 lib_bench_env = test_env

@@ -322,6 +322,8 @@ def main():
         require("openssl")
     wanted = os.environ.get("HEADWAY_CASE", "").replace("-", "_").split() or sys.argv[1:]
     tests = [t for t in TESTS if t.__name__ in wanted] if wanted else list(filter(is_selected, TESTS))
+    if not tests:
+        sys.exit("no case is in this suite")
     failed = 0
     print("1..%d" % len(tests), flush=True)
     for number, function in enumerate(tests, 1):

@@ -30,7 +30,7 @@ def build(name):
     """Returns the command that runs a program of the documents."""
     path = pathlib.Path(FOLDER.name, name)
     if path.suffix == ".vala" and not any(pathlib.Path(os.environ["LIBRARY_DIR"]).glob("*.vapi")):
-        raise unittest.SkipTest("built without vapigen")
+        raise unittest.SkipTest("the Vala binding is missing")
     path.write_text(PROGRAMS[name])
     compilers = {".c": "cc -Wall -Werror $0 -o $0.out $(pkg-config --cflags --libs headway-1)",
                  ".vala": "valac --quiet -X -w --vapidir $LIBRARY_DIR --pkg headway-1 $0 -o $0.out"}

@@ -43,6 +43,11 @@ def registration_problems(root, scripts, tests):
         names = re.findall(r"(?m)^(?:class|def) (\w+)", scripts[path])
         if any(word.partition(".")[0] in names for word in arguments):
             yield f"{test['name']}: Meson names cases; mark them with @long, or split the file"
+    # Build options can turn off a whole area.
+    areas = {os.path.dirname(path) for path in runs}
+    for path in scripts.keys() - runs.keys():
+        if os.path.dirname(path) in areas and os.path.basename(path).startswith("test-"):
+            yield f"{path} is in no meson.build"
     for path, its_runs in runs.items():
         has_long_run = any("HEADWAY_LONG" in test["env"] for test in its_runs)
         if re.search(r"(?m)^(    )?@long\b", scripts[path]) and not has_long_run:

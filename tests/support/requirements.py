@@ -62,7 +62,7 @@ def check_npm_packages():
 
 def check_vala_bindings():
     path = pathlib.Path(os.environ["LIBRARY_DIR"], "headway-1.vapi")
-    return unless(path.exists(), "built without the Vala bindings")
+    return unless(path.exists(), "the Vala binding is missing")
 
 
 CONDITIONS = {
