@@ -59,6 +59,8 @@ endif
 lto_link_args = []
 is_optimized = get_option('optimization') not in ['plain', '0', 'g']
 has_lto = get_option('lto') and is_optimized and cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none'
+# With b_lto, Meson does that for all targets.
+has_lto = has_lto and not get_option('b_lto')
 if has_lto
   add_project_arguments('-flto', '-ffat-lto-objects', language: 'c')
   add_project_link_arguments('-fno-lto', language: 'c')
