@@ -191,11 +191,16 @@ is_dbus (const GError *error, GDBusError code)
   return g_error_matches (error, G_DBUS_ERROR, (int) code);
 }
 
+/* Returns: a text that lives as long as the process. */
 static const char *
 get_start_advice (void)
 {
-  return _ ("check its settings with “headwayd --check-config”, and see "
-            "“journalctl --unit=headwayd”, with --user for your own instance");
+  g_autofree char *advice =
+    g_strdup_printf (_ ("check its settings with “%s --check-config”, and see "
+                        "“journalctl --unit=headwayd”, with --user for your own instance"),
+                     HEADWAYD_PATH);
+
+  return g_intern_string (advice);
 }
 
 /**

@@ -69,7 +69,8 @@ lib_build_dir = meson.current_build_dir()
 libheadway = shared_library('headway-1', lib_sources,
   version: '0.0.0',
   # tests/lib/abi reads the types from the debug information.
-  c_args: ['-g', '-DHW_IN_LIBRARY', '-UG_LOG_DOMAIN', '-DG_LOG_DOMAIN="Headway"', '-fno-semantic-interposition'],
+  c_args: ['-g', '-DHW_IN_LIBRARY', '-UG_LOG_DOMAIN', '-DG_LOG_DOMAIN="Headway"', '-fno-semantic-interposition',
+    '-DHEADWAYD_PATH="@0@"'.format(libexecdir / 'headwayd')],
   c_pch: '../pch/pch-gio.h',
   include_directories: lib_inc,
   # Our error.h and link.h must not hide those of the system.

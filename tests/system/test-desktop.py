@@ -44,9 +44,13 @@ class DBusDaemon(ManagerCase):
         self.sh("systemctl --user enable --now headwayd.socket; headway backup copy; test -s copy")
 
     def test_invalid_settings_are_explained(self):
+        self.sh("systemctl --user enable --now headwayd.socket")
         self.sh("gsettings set org.headway.Headway1 http-addresses \"['https://127.0.0.1:0']\"")
-        self.assertIn("headwayd --check-config", self.sh("! headway pub news a 1 2>&1"))
+        self.assertIn("/headwayd --check-config", self.sh("! headway pub news a 1 2>&1"))
         self.assertIn("tls-certificate", self.sh("! headwayd --check-config 2>&1"))
+        wait_until(lambda: self.show("headwayd", "ActiveState") == "failed")
+        self.assertEqual(self.show("headwayd.socket", "ActiveState"), "active")
+        self.sh("gsettings reset org.headway.Headway1 http-addresses; headway pub news a 1")
 
     def test_headwayd_comes_back_without_a_caller(self):
         self.sh("headway pub news a 17; headway pub chores tick null --every=1s --key=tick")
