@@ -661,6 +661,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
     {
       /* The store has taken the events that the last run left, and leaves them to the next one. */
       close_store (self);
+      refuse_waiting_calls (self);
       return FALSE;
     }
   open_service (self);

@@ -27,7 +27,7 @@ static const Purpose replacing = {
 static const Purpose failing = {
   ALLOW_REPLACEMENT | DO_NOT_QUEUE,
   "org.freedesktop.DBus.Error.Spawn.ChildExited",
-  "the settings of headwayd are invalid",
+  "a setting is invalid, or an HTTP address is not available",
 };
 
 struct _HwNameHolder
