@@ -271,7 +271,7 @@
 
         If the connection of a ``pre`` handler with ``on-error`` set to ``deny`` closes without Unregister(), matching events continue to be denied (``Denied``, reason ``handler_gone``). This ends when a ``pre`` handler with the same ``name`` registers or, if it had no name, one with the same principal and @patterns. A caller that is allowed to close the bus can also call Unregister() on the old registration.
 
-        A connection can have unanswered calls for 32 events or 256 KiB, and always for at least one event. Beyond that, up to eight of its handlers get one call each if they have no other unanswered call. An event that cannot be handed over within ``timeout-ms`` is lost.
+        A connection can have unanswered calls for 32 events or 256 KiB, and always for at least one event. Beyond that, up to eight of its handlers get one call each if they have no other unanswered call. Four of these calls are also available to handlers whose calls for a few principals have timed out. In the ``pre`` phase, an event of any size is handed over while less than 256 KiB are unanswered. A principal with an unanswered call that has timed out does not get the last free call of a handler. An event that cannot be handed over within ``timeout-ms`` is lost.
 
         Errors: ``InvalidPattern``, ``InvalidOption``, ``NotAuthorized``, ``QuotaExceeded``, ``Closed``.
     -->

@@ -18,6 +18,10 @@
  * handler cannot disable it. A connection has at most this many such calls. */
 #define EXTRA_CALLS_MAX 8
 
+/* Half of them also serve handlers with overdue answers, so that one principal cannot disable those
+ * for the others. A handler that owes answers for more principals than this may be dead. */
+#define EXTRA_PRINCIPALS_MAX 3
+
 struct _HwCallee
 {
   HwCallees *callees; /* owned */
@@ -26,7 +30,7 @@ struct _HwCallee
   guint32 account;    /* HW_UID_NOBODY: it has no quota */
   guint owed;
   guint64 owed_bytes;
-  guint n_extra; /* handlers with `has_extra` */
+  guint n_extra; /* calls with `is_extra` */
 };
 
 /* --- All callees ---------------------------------------------------------------------------- */
@@ -63,11 +67,11 @@ hw_callees_stop (HwCallees *self)
   g_cancellable_cancel (self->cancellable);
 }
 
-/* How many answers one connection may owe at present. */
+/* How many answers one connection may owe once @n_more further ones are overdue. */
 static guint
-get_share (const HwCallees *self)
+get_share (const HwCallees *self, guint n_more)
 {
-  guint overdue = MIN (self->overdue, HW_CALLEES_OWED_MAX);
+  guint overdue = MIN (self->overdue + n_more, HW_CALLEES_OWED_MAX);
 
   return MAX ((HW_CALLEES_OWED_MAX - overdue) / HW_CALLEES_SHARE, 1);
 }
@@ -113,19 +117,28 @@ hw_callee_unref (HwCallee *self)
 static gboolean
 has_room (const HwCallee *self)
 {
-  return self->owed < get_share (self->callees) && self->owed_bytes < OWED_BYTES_MAX;
+  return self->owed < get_share (self->callees, 0) && self->owed_bytes < OWED_BYTES_MAX;
 }
 
+/* In phase `pre` the size does not count, or padding would take an event past a guard. */
 static gboolean
-fits_share (const HwCallee *self, gsize bytes)
+fits_share (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes)
 {
-  return has_room (self) && (self->owed == 0 || self->owed_bytes + bytes <= OWED_BYTES_MAX);
+  return has_room (self) &&
+         (entry->is_pre || self->owed == 0 || self->owed_bytes + bytes <= OWED_BYTES_MAX);
 }
 
-static gboolean
-may_have_extra (const HwCallee *self, const HwCalleeHandler *entry)
+/* How many further calls beyond the share @entry can get. */
+static guint
+count_extra (const HwCallee *self, const HwCalleeHandler *entry)
 {
-  return entry->owed == 0 && self->n_extra < EXTRA_CALLS_MAX;
+  guint n_open = entry->owed - entry->overdue.length;
+
+  if (entry->owed == 0)
+    return self->n_extra < EXTRA_CALLS_MAX ? 1 : 0;
+  if (entry->n_late == 0 || entry->n_late + n_open > EXTRA_PRINCIPALS_MAX)
+    return 0;
+  return EXTRA_CALLS_MAX / 2 - MIN (self->n_extra, EXTRA_CALLS_MAX / 2);
 }
 
 /* Tells the handlers what has changed. They make calls and end meanwhile, so the loop runs until
@@ -143,7 +156,7 @@ update (HwCallee *self, HwInstant now)
         {
           HwCalleeHandler *entry = g_ptr_array_index (self->entries, i);
           gboolean entry_has_room =
-            (has_room (self) || may_have_extra (self, entry)) && entry->owed < entry->owed_max;
+            (has_room (self) || count_extra (self, entry) > 0) && entry->owed < entry->owed_max;
 
           if (entry->has_room == entry_has_room)
             continue;
@@ -159,6 +172,7 @@ hw_callee_add (HwCallee *self, HwCalleeHandler *entry, HwHandler *handler, HwIns
 {
   entry->handler = handler;
   entry->has_room = TRUE;
+  entry->is_pre = hw_handler_get_info (handler).phase == HW_PHASE_PRE;
   g_ptr_array_add (self->entries, entry);
   update (self, now);
 }
@@ -206,54 +220,87 @@ static gboolean
 may_call (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes)
 {
   return entry->owed < entry->owed_max && fits_message_bus (self, bytes) &&
-         (fits_share (self, bytes) || may_have_extra (self, entry));
+         (fits_share (self, entry, bytes) || count_extra (self, entry) > 0);
+}
+
+static gboolean
+is_late_for (const HwCalleeHandler *entry, const HwPrincipal *principal)
+{
+  return g_list_find (entry->overdue.head, principal) != NULL;
+}
+
+/* The calls that are left if one of @bytes is made and given up. Precondition: may_call(). */
+static guint
+count_left (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes)
+{
+  guint share = get_share (self->callees, 1);
+  guint n = count_extra (self, entry);
+
+  if (!fits_share (self, entry, bytes))
+    n--;
+  else if (self->owed_bytes + bytes < OWED_BYTES_MAX)
+    n += share - MIN (self->owed + 1, share);
+  return MIN (n, entry->owed_max - entry->owed - 1);
 }
 
 /* Room is ample if the call leaves a quarter of each limit free. */
 HwCallRoom
-hw_callee_get_room (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes)
+hw_callee_get_room (const HwCallee *self,
+                    const HwCalleeHandler *entry,
+                    const HwPrincipal *principal,
+                    gsize bytes)
 {
+  guint n_left;
+
   if (!may_call (self, entry, bytes))
     return HW_CALL_ROOM_NONE;
   if (entry->owed == 0)
     return HW_CALL_ROOM_AMPLE;
-  if (entry->owed >= entry->owed_max * 3 / 4 || self->owed >= get_share (self->callees) * 3 / 4 ||
+  n_left = count_left (self, entry, bytes);
+  if (n_left <= 1 && is_late_for (entry, principal))
+    return n_left == 0 ? HW_CALL_ROOM_FOR_OTHERS : HW_CALL_ROOM_FOR_PROBE;
+  if (entry->owed >= entry->owed_max * 3 / 4 ||
+      self->owed >= get_share (self->callees, 0) * 3 / 4 ||
       self->owed_bytes + bytes > OWED_BYTES_MAX * 3 / 4)
     return HW_CALL_ROOM_SCARCE;
   return HW_CALL_ROOM_AMPLE;
 }
 
 gboolean
-hw_callee_begin_call (HwCallee *self, HwCalleeHandler *entry, gsize bytes, HwInstant now)
+hw_callee_begin_call (HwCallee *self, HwCalleeHandler *entry, HwCalleeCall *call, HwInstant now)
 {
-  if (!may_call (self, entry, bytes))
+  if (!may_call (self, entry, call->bytes))
     return FALSE;
-  if (!fits_share (self, bytes))
-    {
-      entry->has_extra = TRUE;
-      self->n_extra++;
-    }
-  add_owed (self, 1, (gint64) bytes);
+  call->is_extra = !fits_share (self, entry, call->bytes);
+  self->n_extra += call->is_extra ? 1 : 0;
+  add_owed (self, 1, (gint64) call->bytes);
   entry->owed++;
   update (self, now);
   return TRUE;
 }
 
 void
-hw_callee_give_up_call (HwCallee *self, HwInstant now)
+hw_callee_give_up_call (
+  HwCallee *self, HwCalleeHandler *entry, HwCalleeCall *call, HwPrincipal *principal, HwInstant now)
 {
+  call->principal = hw_principal_ref (principal);
+  entry->n_late += is_late_for (entry, principal) ? 0 : 1;
+  g_queue_push_tail (&entry->overdue, principal);
   self->callees->overdue++;
   update (self, now);
 }
 
 void
-hw_callee_end_call (
-  HwCallee *self, HwCalleeHandler *entry, gsize bytes, gboolean was_given_up, HwInstant now)
+hw_callee_end_call (HwCallee *self, HwCalleeHandler *entry, const HwCalleeCall *call, HwInstant now)
 {
-  self->callees->overdue -= was_given_up ? 1 : 0;
-  add_owed (self, -1, -(gint64) bytes);
+  if (call->principal != NULL)
+    {
+      g_queue_remove (&entry->overdue, call->principal);
+      entry->n_late -= is_late_for (entry, call->principal) ? 0 : 1;
+      self->callees->overdue--;
+    }
+  add_owed (self, -1, -(gint64) call->bytes);
   entry->owed--;
-  self->n_extra -= entry->has_extra ? 1 : 0;
-  entry->has_extra = FALSE;
+  self->n_extra -= call->is_extra ? 1 : 0;
   update (self, now);
 }

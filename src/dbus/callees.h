@@ -49,7 +49,9 @@ void hw_callees_stop (HwCallees *self);
  * @owed_max: answers that it may owe
  * @owed: answers that it owes
  * @has_room: what hw_handler_set_room() was told last
- * @has_extra: one of its calls was made beyond the share of the connection
+ * @is_pre: it is of phase `pre`
+ * @overdue: the principals (borrowed) of the owed calls that were given up, one for each call
+ * @n_late: how many different principals these are
  *
  * A callee has an entry for each of its handlers. Embedded in the registration of the handler,
  * which outlives its calls.
@@ -60,8 +62,18 @@ typedef struct
   guint owed_max;
   guint owed;
   gboolean has_room;
-  gboolean has_extra;
+  gboolean is_pre;
+  GQueue overdue;
+  guint n_late;
 } HwCalleeHandler;
+
+/* A call whose answer is owed. The caller owns it, and sets `bytes`. */
+typedef struct
+{
+  gsize bytes;
+  gboolean is_extra;      /* it was made beyond the share of the connection */
+  HwPrincipal *principal; /* owned; NULL until the call is given up */
+} HwCalleeCall;
 
 /**
  * HwCallee:
@@ -78,14 +90,25 @@ void hw_callee_add (HwCallee *self, HwCalleeHandler *entry, HwHandler *handler, 
 /* The handler has ended. The calls may still end later. */
 void hw_callee_remove (HwCallee *self, HwCalleeHandler *entry);
 
-HwCallRoom hw_callee_get_room (const HwCallee *self, const HwCalleeHandler *entry, gsize bytes);
-/* Counts a call of @bytes. FALSE: there is no room, and nothing has changed. */
-gboolean hw_callee_begin_call (HwCallee *self, HwCalleeHandler *entry, gsize bytes, HwInstant now);
-/* The engine has given the call up. The application still owes the answer. */
-void hw_callee_give_up_call (HwCallee *self, HwInstant now);
-/* The call is over. @was_given_up: hw_callee_give_up_call() was told of it. */
-void hw_callee_end_call (
-  HwCallee *self, HwCalleeHandler *entry, gsize bytes, gboolean was_given_up, HwInstant now);
+HwCallRoom hw_callee_get_room (const HwCallee *self,
+                               const HwCalleeHandler *entry,
+                               const HwPrincipal *principal,
+                               gsize bytes);
+/* Counts @call. FALSE: there is no room, and nothing has changed. */
+gboolean hw_callee_begin_call (HwCallee *self,
+                               HwCalleeHandler *entry,
+                               HwCalleeCall *call,
+                               HwInstant now);
+/* The engine has given @call up. The application still owes the answer. */
+void hw_callee_give_up_call (HwCallee *self,
+                             HwCalleeHandler *entry,
+                             HwCalleeCall *call,
+                             HwPrincipal *principal,
+                             HwInstant now);
+void hw_callee_end_call (HwCallee *self,
+                         HwCalleeHandler *entry,
+                         const HwCalleeCall *call,
+                         HwInstant now);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwCallee, hw_callee_unref)
 

@@ -46,8 +46,7 @@ typedef struct
   Registration *self;  /* owned */
   HwHandlerCall *call; /* owned, NULL once it was abandoned */
   gboolean is_copy;
-  gsize bytes;
-  HwPrincipal *principal; /* owned; NULL until the call is abandoned */
+  HwCalleeCall owed;
 } Question;
 
 /* A call of Unregister() whose handler still drains. */
@@ -117,7 +116,7 @@ on_answer (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autofree Question *question = user_data;
   Registration *self = question->self;
   HwHandlerCall *call = question->call;
-  g_autoptr (HwPrincipal) principal = question->principal;
+  g_autoptr (HwPrincipal) principal = question->owed.principal;
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) reply =
                g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
@@ -127,7 +126,7 @@ on_answer (GObject *source, GAsyncResult *result, gpointer user_data)
   if (call != NULL)
     g_hash_table_remove (self->calls, call);
   /* Room first, so that the next call need not wait for another turn. */
-  hw_callee_end_call (self->callee, &self->entry, question->bytes, call == NULL, now);
+  hw_callee_end_call (self->callee, &self->entry, &question->owed, now);
   if (name != NULL)
     g_dbus_error_strip_remote_error (error);
   if (call != NULL && reply != NULL)
@@ -162,6 +161,10 @@ new_context (Registration *self, HwHandlerCall *call)
     }
   if (call->request != 0)
     hw_dbus_add (&builder, "request", "t", call->request);
+  if (call->key != NULL)
+    hw_dbus_add (&builder, "key", "s", call->key);
+  if (call->overlaps)
+    hw_dbus_add (&builder, "overlaps", "b", TRUE);
   if (call->is_copy)
     hw_dbus_add (&builder, "copy", "b", TRUE);
   return g_variant_builder_end (&builder);
@@ -173,17 +176,17 @@ transport_call (HwHandler *handler, HwHandlerCall *call, gpointer user_data)
 {
   Registration *self = user_data;
   HwEvent *event = call->event;
-  gsize bytes = hw_event_get_size (event) + CALL_SLACK;
+  HwCalleeCall owed = { .bytes = hw_event_get_size (event) + CALL_SLACK };
   HwInstant now = hw_clock_now ();
   Question *question;
 
-  if (!hw_callee_begin_call (self->callee, &self->entry, bytes, now))
+  if (!hw_callee_begin_call (self->callee, &self->entry, &owed, now))
     {
       hw_handler_call_retry (call, now);
       return;
     }
   question = g_new (Question, 1);
-  *question = (Question){ hw_dbus_object_ref (self), call, call->is_copy, bytes };
+  *question = (Question){ hw_dbus_object_ref (self), call, call->is_copy, owed };
   g_hash_table_insert (self->calls, call, question);
   g_dbus_connection_call (self->object.door->connection, self->owner->name, self->called_path,
                           HANDLER_INTERFACE, "HandleEvent",
@@ -204,9 +207,8 @@ transport_abandon (HwHandler *handler, HwHandlerCall *call, gpointer user_data)
   g_return_if_fail (question != NULL);
 
   question->call = NULL;
-  question->principal = hw_principal_ref (call->event->principal);
   g_hash_table_remove (self->calls, call);
-  hw_callee_give_up_call (self->callee, now);
+  hw_callee_give_up_call (self->callee, &self->entry, &question->owed, call->event->principal, now);
   hw_handler_call_fail (call, NULL, now);
 }
 
@@ -246,11 +248,11 @@ transport_ended (HwHandler *handler, gpointer user_data)
 }
 
 static HwCallRoom
-transport_get_room (gsize size, gpointer user_data)
+transport_get_room (const HwPrincipal *principal, gsize size, gpointer user_data)
 {
   Registration *self = user_data;
 
-  return hw_callee_get_room (self->callee, &self->entry, size + CALL_SLACK);
+  return hw_callee_get_room (self->callee, &self->entry, principal, size + CALL_SLACK);
 }
 
 static const HwHandlerTransport transport = { transport_call, transport_abandon, transport_ended,

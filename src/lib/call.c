@@ -35,6 +35,8 @@ hw_call_free (HwCall *self)
   g_free (self->http.path);
   g_clear_pointer (&self->http.body, g_bytes_unref);
   g_free (self->key);
+  g_free (self->topic);
+  g_free (self->principal);
   g_clear_pointer (&self->request, g_variant_unref);
   g_clear_pointer (&self->pending, g_variant_unref);
   g_clear_object (&self->gate);

@@ -20,8 +20,8 @@
  *
  * The client opens its own connection when it is first used. Its functions can be called from any
  * thread. Calls made by one thread reach headwayd in the order in which they were made, whether
- * they are blocking or asynchronous. The exception is a call that a `PRE` handler of the client may
- * be waiting for, which overtakes the publishes that this handler has yet to check.
+ * they are blocking or asynchronous. The exception is a call that may be part of the decision of a
+ * `PRE` handler of the client, which overtakes the publishes that wait for this handler.
  */
 struct _HeadwayClient
 {

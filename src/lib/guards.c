@@ -7,6 +7,9 @@
 
 #include <string.h>
 
+/* A guard remembers the threads that have worked on its requests most recently. */
+#define WORKERS_MAX 64
+
 /* Counted by references, because a request can outlive its handler. */
 struct _HwGuard
 {
@@ -19,7 +22,10 @@ struct _HwGuard
   gboolean is_strict;
   gboolean is_supported;   /* atomic */
   gboolean is_in_callback; /* only for `thread` */
-  int n_open;              /* atomic: requests */
+  GSList *open;            /* GDBusMethodInvocation (weak), under the lock */
+  GQueue workers;          /* GThread (owned, so that no new thread gets its address), likewise */
+  HwWaiveFunc waive;
+  gpointer handler; /* borrowed */
 };
 
 static GMutex lock;
@@ -41,7 +47,12 @@ get_context (void)
 }
 
 HwGuard *
-hw_guard_new (GDBusConnection *connection, const char *bus, char **patterns, gboolean is_strict)
+hw_guard_new (GDBusConnection *connection,
+              const char *bus,
+              char **patterns,
+              gboolean is_strict,
+              HwWaiveFunc waive,
+              gpointer handler)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&lock);
   HwGuard *self = g_atomic_rc_box_new0 (HwGuard);
@@ -53,6 +64,8 @@ hw_guard_new (GDBusConnection *connection, const char *bus, char **patterns, gbo
   self->patterns = patterns;
   self->generation = hw_process_get_generation ();
   self->is_strict = is_strict;
+  self->waive = waive;
+  self->handler = handler;
   g_atomic_pointer_set (&guards, g_slist_prepend (guards, self));
   return self;
 }
@@ -65,6 +78,19 @@ hw_guard_free (HwGuard *self)
   g_mutex_lock (&lock);
   g_atomic_pointer_set (&guards, g_slist_remove (guards, self));
   g_mutex_unlock (&lock);
+  g_queue_clear_full (&self->workers, (GDestroyNotify) g_thread_unref);
+  g_atomic_rc_box_release (self);
+}
+
+HwGuard *
+hw_guard_ref (HwGuard *self)
+{
+  return g_atomic_rc_box_acquire (self);
+}
+
+void
+hw_guard_unref (HwGuard *self)
+{
   g_atomic_rc_box_release (self);
 }
 
@@ -87,7 +113,11 @@ on_answered (gpointer data, GObject *invocation)
 {
   HwGuard *self = data;
 
-  g_atomic_int_add (&self->n_open, -1);
+  if (!is_current (self->generation))
+    return;
+  g_mutex_lock (&lock);
+  self->open = g_slist_remove (self->open, invocation);
+  g_mutex_unlock (&lock);
   g_atomic_rc_box_release (self);
 }
 
@@ -97,7 +127,9 @@ hw_guard_begin_request (HwGuard *self, GDBusMethodInvocation *invocation)
   if (self == NULL)
     return;
   self->is_in_callback = TRUE;
-  g_atomic_int_inc (&self->n_open);
+  g_mutex_lock (&lock);
+  self->open = g_slist_prepend (self->open, invocation);
+  g_mutex_unlock (&lock);
   g_object_weak_ref (G_OBJECT (invocation), on_answered, g_atomic_rc_box_acquire (self));
 }
 
@@ -106,6 +138,25 @@ hw_guard_end_request (HwGuard *self)
 {
   if (self != NULL)
     self->is_in_callback = FALSE;
+}
+
+void
+hw_guard_add_worker (HwGuard *self)
+{
+  g_autoptr (GMutexLocker) locker = NULL;
+  GThread *thread = g_thread_self ();
+
+  if (self == NULL || g_atomic_pointer_get (&self->thread) == thread ||
+      !is_current (self->generation))
+    return;
+  locker = g_mutex_locker_new (&lock);
+  if (g_slist_find (guards, self) == NULL)
+    return;
+  if (!g_queue_remove (&self->workers, thread))
+    g_thread_ref (thread);
+  g_queue_push_head (&self->workers, thread);
+  if (self->workers.length > WORKERS_MAX)
+    g_thread_unref (g_queue_pop_tail (&self->workers));
 }
 
 /* --- Queries -------------------------------------------------------------------------------- */
@@ -135,16 +186,84 @@ hw_guards_relate (HwLink *link, gboolean is_blocking)
   for (GSList *at = locker != NULL ? guards : NULL; at != NULL; at = at->next)
     {
       HwGuard *guard = at->data;
+      gboolean is_home = g_atomic_pointer_get (&guard->thread) == g_thread_self ();
+      gboolean is_in_callback = is_home && guard->is_in_callback;
+
+      if (!is_of (guard, link) ||
+          (!is_home && g_queue_find (&guard->workers, g_thread_self ()) == NULL))
+        continue;
+      /* Python blocks by running an asynchronous call in a context of its own. */
+      if (!is_blocking && !is_in_callback && guard->context == get_context ())
+        continue;
+      relation.is_dependent |= !guard->is_strict;
+      relation.delays_request |= guard->open != NULL;
+      relation.is_in_callback |= is_in_callback;
+      relation.cannot_waive |=
+        guard->is_strict || !is_home || !g_atomic_int_get (&guard->is_supported);
+    }
+  return relation;
+}
+
+gboolean
+hw_guards_is_request_for (GDBusMethodInvocation *invocation,
+                          const char *key,
+                          gboolean needs_overlap)
+{
+  GVariant *parameters = g_dbus_method_invocation_get_parameters (invocation);
+  g_autoptr (GVariant) context = g_variant_get_child_value (parameters, 1);
+  const char *given;
+
+  return g_variant_lookup (context, "key", "&s", &given) && g_strcmp0 (given, key) == 0 &&
+         (!needs_overlap || g_variant_lookup (context, "overlaps", "b", NULL));
+}
+
+gboolean
+hw_guards_is_deciding (HwLink *link, const char *key, gboolean is_nested)
+{
+  g_autoptr (GMutexLocker) locker = lock_for (link);
+  gboolean is_found = FALSE;
+  gboolean has_other = FALSE;
+
+  for (GSList *at = locker != NULL ? guards : NULL; at != NULL; at = at->next)
+    {
+      HwGuard *guard = at->data;
+
+      if (!is_of (guard, link) || (is_nested && guard->is_strict))
+        continue;
+      for (GSList *open = guard->open; open != NULL; open = open->next)
+        if (hw_guards_is_request_for (open->data, key, is_nested))
+          is_found = TRUE;
+        else
+          has_other = TRUE;
+    }
+  return is_found && (has_other || !is_nested);
+}
+
+void
+hw_guards_waive (HwLink *link, const char *key)
+{
+  g_autoptr (GMutexLocker) locker = lock_for (link);
+  g_autoptr (GSList) blocked = NULL;
+  gboolean has_open = FALSE;
+
+  for (GSList *at = locker != NULL ? guards : NULL; at != NULL; at = at->next)
+    {
+      HwGuard *guard = at->data;
 
       if (!is_of (guard, link) || g_atomic_pointer_get (&guard->thread) != g_thread_self ())
         continue;
-      /* Python blocks by running an asynchronous call in a context of its own. */
-      if (!is_blocking && !guard->is_in_callback && guard->context == get_context ())
-        continue;
-      relation.is_dependent |= !guard->is_strict;
-      relation.delays_request |= g_atomic_int_get (&guard->n_open) > 0;
+      has_open |= guard->open != NULL;
+      if (!guard->is_strict)
+        blocked = g_slist_prepend (blocked, guard);
     }
-  return relation;
+  /* Only this thread can end these handlers. */
+  g_clear_pointer (&locker, g_mutex_locker_free);
+  for (GSList *at = blocked; at != NULL; at = at->next)
+    {
+      HwGuard *guard = at->data;
+
+      guard->waive (guard->handler, key, !has_open);
+    }
 }
 
 gboolean

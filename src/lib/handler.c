@@ -30,8 +30,9 @@ static const char handler_xml[] =
  * A `PRE` handler is also called for the events of its own client. While that client has an open
  * request, however, a publish that could wait for the request skips the handler. These are
  * publishes from the [signal@Headway.Handler::request] callback, blocking ones in the handler's
- * thread, those for the principal of the request, and all while the handler has no free call. Set
- * [property@Headway.Handler:strict] to check them too.
+ * thread and those that they wait behind, those for the principal of the request, and all while the
+ * handler has no free call. A thread that has read or answered a request counts as the handler's.
+ * Set [property@Headway.Handler:strict] to check these publishes too.
  */
 struct _HeadwayHandler
 {
@@ -652,6 +653,26 @@ refuse_call (gpointer invocation)
                                                  "the handler is not registered with the caller");
 }
 
+/* An HwWaiveFunc. The application's context is blocked, so it does not drive the pump. */
+static void
+waive_requests (gpointer handler, const char *key, gboolean needs_overlap)
+{
+  HeadwayHandler *self = handler;
+
+  hw_pump_poll (self->pump);
+  hw_pump_wake (self->pump);
+  for (GList *at = self->calls.head, *next; at != NULL; at = next)
+    {
+      next = at->next;
+      if (!hw_guards_is_request_for (at->data, key, needs_overlap))
+        continue;
+      g_dbus_method_invocation_return_error_literal (at->data, G_DBUS_ERROR,
+                                                     G_DBUS_ERROR_NOT_SUPPORTED,
+                                                     "the handler waits for this publish");
+      g_queue_delete_link (&self->calls, at);
+    }
+}
+
 /* Any program on the message bus can call the exported object. */
 static void
 emit_request (HeadwayHandler *self, GDBusMethodInvocation *invocation)
@@ -663,7 +684,7 @@ emit_request (HeadwayHandler *self, GDBusMethodInvocation *invocation)
       refuse_call (invocation);
       return;
     }
-  request = hw_request_new (invocation);
+  request = hw_request_new (invocation, self->guard);
   hw_guard_begin_request (self->guard, invocation);
   g_signal_emit (self, signals[SIGNAL_REQUEST], 0, request);
   hw_guard_end_request (self->guard);
@@ -854,7 +875,8 @@ headway_handler_start (HeadwayHandler *self)
   if (!hw_remote_open (&self->remote, self->pump, self->bus, self, &self->failure))
     return;
   if (self->phase == HEADWAY_PHASE_PRE)
-    self->guard = hw_guard_new (self->remote.connection, self->bus, self->patterns, self->strict);
+    self->guard = hw_guard_new (self->remote.connection, self->bus, self->patterns, self->strict,
+                                waive_requests, self);
   export_object (self);
   hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesRemoved", NULL,
                     "sender='" HW_DBUS_NAME "',member='InterfacesRemoved'", on_object_gone, self);

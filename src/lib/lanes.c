@@ -14,6 +14,9 @@
 #define TURN_MS_MIN       10
 #define TURN_MS_MAX       250
 
+/* How often a blocked thread looks for the requests that it has to waive. */
+#define WAIVE_MS 1
+
 typedef struct
 {
   HwPump *pump;           /* owned; guards `jobs` */
@@ -41,6 +44,7 @@ typedef struct
   gint64 queued_us; /* counts if headwayd is away already when the job starts */
   GList link;
   gboolean is_guarded;
+  GSource *waiver; /* owned, nullable: see on_waive() */
 } Job;
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
@@ -93,6 +97,7 @@ end_job (HwCall *call, gpointer user_data)
   hw_call_stop (call);
   g_clear_signal_handler (&job->cancel_handler, job->cancellable);
   g_clear_object (&job->cancellable);
+  hw_source_clear (&job->waiver);
   g_queue_unlink (&lane->jobs, &job->link);
   if (job->is_guarded)
     g_atomic_int_add (&lane->n_guarded, -1);
@@ -162,6 +167,19 @@ on_closed (gpointer user_data)
   return G_SOURCE_REMOVE;
 }
 
+/* A call that blocks a handler's thread waits for the publishes before it, which that handler
+ * therefore cannot check. */
+static gboolean
+on_waive (gpointer user_data)
+{
+  Lane *lane = user_data;
+  Job *first = g_queue_peek_head (&lane->jobs);
+
+  if (first->is_guarded)
+    hw_guards_waive (hw_pump_get_link (lane->pump), first->call->key);
+  return g_atomic_int_get (&lane->n_guarded) > 0;
+}
+
 /* Precondition: the caller is in the pump. */
 static void
 add_job (Lane *lane, Job *job, GCancellable *cancellable)
@@ -171,6 +189,8 @@ add_job (Lane *lane, Job *job, GCancellable *cancellable)
   job->is_guarded = is_guarded (job->call);
   if (job->is_guarded)
     g_atomic_int_inc (&lane->n_guarded);
+  else if (job->call->is_dependent && g_atomic_int_get (&lane->n_guarded) > 0)
+    job->waiver = hw_pump_add (lane->pump, g_timeout_source_new (WAIVE_MS), on_waive, lane);
   g_set_object (&job->cancellable, cancellable);
   job->queued_us = g_get_monotonic_time ();
   g_atomic_int_inc (&lane->n_users);
@@ -214,20 +234,63 @@ must_share (HwLanes *self, GThread *waiter)
   return n_lanes >= WAITING_LANES_MAX;
 }
 
+static gboolean
+has_topic_of (Lane *lane, const HwCall *call)
+{
+  for (GList *at = lane->jobs.head; at != NULL && call->topic != NULL; at = at->next)
+    if (g_strcmp0 (((Job *) at->data)->call->topic, call->topic) == 0)
+      return TRUE;
+  return FALSE;
+}
+
+/* Precondition: the pump is locked. */
+static gboolean
+must_overtake (Lane *lane, const HwCall *call, HwGuardRelation relation)
+{
+  HwLink *link = hw_pump_get_link (lane->pump);
+  Job *first = g_queue_peek_head (&lane->jobs);
+
+  if (first == NULL)
+    return FALSE;
+  if (call->handler_request != 0)
+    return TRUE;
+  if (is_guarded (call))
+    return g_strcmp0 (call->principal, first->call->principal) == 0 &&
+           g_strcmp0 (call->bus, first->call->bus) == 0 &&
+           hw_guards_is_deciding (link, first->call->key, TRUE);
+  if (!relation.delays_request)
+    return FALSE;
+  if (relation.cannot_waive || hw_guards_is_deciding (link, first->call->key, FALSE))
+    return TRUE;
+  /* Otherwise a callback that publishes a log would waive the checks of unrelated events. */
+  return relation.is_in_callback && !has_topic_of (lane, call);
+}
+
 /* A call that a handler waits for cannot stand behind a publish that waits for the handler. Such
  * calls take a second lane, and keep to it while it is in use so that they stay in order. */
 static gboolean
-must_bypass (HwLanes *self, GThread *thread)
+must_bypass (HwLanes *self, GThread *thread, const HwCall *call, HwGuardRelation relation)
 {
-  for (GSList *at = self->lanes; at != NULL && thread != NULL; at = at->next)
+  gboolean is_awaited =
+    (relation.delays_request || call->handler_request != 0) && !is_guarded (call);
+  gboolean must = FALSE;
+
+  for (GSList *at = self->lanes; at != NULL && thread != NULL && !must; at = at->next)
     {
       Lane *lane = at->data;
 
-      if (lane->thread == thread &&
-          g_atomic_int_get (lane->is_bypass ? &lane->n_users : &lane->n_guarded) > 0)
-        return TRUE;
+      if (lane->thread != thread)
+        continue;
+      if (lane->is_bypass)
+        must = is_awaited && g_atomic_int_get (&lane->n_users) > 0;
+      else if (g_atomic_int_get (&lane->n_guarded) > 0)
+        {
+          hw_pump_lock (lane->pump);
+          must = must_overtake (lane, call, relation);
+          hw_pump_unlock (lane->pump);
+        }
     }
-  return FALSE;
+  return must;
 }
 
 /* A wait gets a lane that no thread uses, because its own thread may want to cancel the job. */
@@ -244,8 +307,7 @@ take_lane (HwLanes *self, HwCall *call, gboolean is_async)
   forget_inherited (self);
   is_shared = must_share (self, waiter);
   call->is_dependent = relation.is_dependent;
-  is_bypass = (relation.delays_request || call->handler_request != 0) && !is_guarded (call) &&
-              must_bypass (self, thread);
+  is_bypass = must_bypass (self, thread, call, relation);
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     {
       Lane *other = at->data;

@@ -307,6 +307,14 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
       call->may_be_guarded |= !hw_draft_is_scheduled (events[i]) &&
                               hw_guards_may_match (link, call->bus, hw_draft_get_topic (events[i]));
     }
+  if (call->may_be_guarded)
+    {
+      call->topic = g_strdup (hw_draft_get_topic (events[0]));
+      call->principal = g_strdup (events[0]->principal);
+      /* The key tells which request is for this publish. */
+      if (call->key == NULL && !events[0]->replace)
+        call->key = hw_method_create_key ();
+    }
   size = hw_link_is_http (link) ? write_body (call, events, n_events)
                                 : write_parameters (call, events, n_events);
   if (size > MESSAGE_BYTES_MAX)

@@ -4,6 +4,7 @@
 #include "lib/request.h"
 
 #include "lib/cursor.h"
+#include "lib/guards.h"
 #include "lib/properties.h"
 
 #define NO_ANSWER "the handler did not answer"
@@ -24,6 +25,7 @@ struct _HeadwayRequest
   HeadwayEvent *event;               /* owned */
   char *gap;                         /* owned, nullable */
   GDBusMethodInvocation *invocation; /* owned; NULL once it is answered */
+  HwGuard *guard;                    /* owned; NULL in the `POST` phase */
   gboolean is_deferred;
   guint64 number; /* 0 in the `POST` phase, and from a headwayd before 0.6 */
 };
@@ -31,6 +33,13 @@ struct _HeadwayRequest
 G_DEFINE_FINAL_TYPE (HeadwayRequest, headway_request, G_TYPE_OBJECT)
 
 /* --- Properties ----------------------------------------------------------------------------- */
+
+static void
+get_property (GObject *object, guint id, GValue *value, GParamSpec *spec)
+{
+  hw_guard_add_worker (HEADWAY_REQUEST (object)->guard);
+  hw_properties_get (object, id, value, spec);
+}
 
 static void
 install_properties (GObjectClass *object_class)
@@ -53,6 +62,7 @@ install_properties (GObjectClass *object_class)
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+  object_class->get_property = get_property;
 }
 
 /**
@@ -68,6 +78,7 @@ headway_request_get_event (HeadwayRequest *self)
 {
   g_return_val_if_fail (HEADWAY_IS_REQUEST (self), NULL);
 
+  hw_guard_add_worker (self->guard);
   return self->event;
 }
 
@@ -84,6 +95,7 @@ headway_request_get_gap (HeadwayRequest *self)
 {
   g_return_val_if_fail (HEADWAY_IS_REQUEST (self), NULL);
 
+  hw_guard_add_worker (self->guard);
   return self->gap;
 }
 
@@ -96,6 +108,9 @@ headway_request_get_gap (HeadwayRequest *self)
  * [property@Headway.Handler:strict] handler can wait for the publish before it answers. This has an
  * effect only if the same client publishes the event while the request is open. A batch skips the
  * handlers only if all of its events name the same request.
+ *
+ * Publish the event with [method@Headway.Client.publish_events]. A [class@Headway.Publisher] keeps
+ * its events in order, so a flush would still wait for earlier ones that the handler has to check.
  *
  * Since: 0.6
  */
@@ -115,6 +130,7 @@ answer (HeadwayRequest *self, const char *verdict, const char *text)
 {
   g_return_if_fail (HEADWAY_IS_REQUEST (self));
 
+  hw_guard_add_worker (self->guard);
   if (!g_utf8_validate (text, -1, NULL))
     headway_request_fail (self, "the answer is not valid UTF-8");
   else if (self->invocation != NULL)
@@ -180,6 +196,7 @@ headway_request_fail (HeadwayRequest *self, const char *message)
 
   if (self->invocation == NULL)
     return;
+  hw_guard_add_worker (self->guard);
   valid = g_utf8_make_valid (message, -1);
   g_dbus_method_invocation_return_error_literal (g_steal_pointer (&self->invocation), G_DBUS_ERROR,
                                                  G_DBUS_ERROR_FAILED, valid);
@@ -215,6 +232,8 @@ headway_request_finalize (GObject *object)
 {
   HeadwayRequest *self = HEADWAY_REQUEST (object);
 
+  /* The thread that drops the last reference has not worked on the request. */
+  g_clear_pointer (&self->guard, hw_guard_unref);
   headway_request_fail (self, NO_ANSWER);
   g_clear_object (&self->event);
   g_free (self->gap);
@@ -234,7 +253,7 @@ headway_request_init (HeadwayRequest *self)
 }
 
 HeadwayRequest *
-hw_request_new (GDBusMethodInvocation *invocation)
+hw_request_new (GDBusMethodInvocation *invocation, HwGuard *guard)
 {
   HeadwayRequest *self = g_object_new (HEADWAY_TYPE_REQUEST, NULL);
   g_autoptr (GVariant) tuple = NULL;
@@ -243,6 +262,7 @@ hw_request_new (GDBusMethodInvocation *invocation)
   g_variant_get (g_dbus_method_invocation_get_parameters (invocation), "(r@a{sv})", &tuple,
                  &context);
   self->invocation = invocation;
+  self->guard = guard != NULL ? hw_guard_ref (guard) : NULL;
   self->event = hw_received_from_variant (tuple, FALSE);
   if (self->event->id == 0)
     g_variant_lookup (context, "request", "t", &self->number);

@@ -318,18 +318,46 @@ def eight_handlers_get_a_call_beyond_the_share_of_their_connection(server, name)
         server.stop()
 
 
-@suite.test
-def probes_for_one_principal_leave_a_call_for_the_others(server, name):
-    bus = server.client().bus(name)
-    guard = Handler(bus, ['g.*'], phase='pre', parallel=3, timeout_ms=20)
+def miss_for_alice(server, name, stretch, size, **options):
+    bus = server.client().bus(f'{name}x{stretch}x{size}')
+    guard = Handler(bus, ['g.*'], by_topic, phase='pre', timeout_ms=100 * stretch, **options)
     for _ in range(3):
-        bus.publish('g.a', principal='alice')
-    guard.wait(3)[0].answer()
-    bus.publish('g.a', principal='bob')
-    same(guard.wait(4)[3].principal, 'bob')
-    for call in guard.calls[1:]:
-        call.answer()
-    same((guard.wait(5)[4].principal, guard.calls[4].context['copy']), ('alice', True))
+        bus.publish('g.hold', json.dumps('x' * size), principal='alice')
+    same(bus.call('ListHandlers')[0][0].get('suspended-for'), ['alice'])
+    return bus, guard
+
+
+@suite.test
+@stretched
+def unanswered_calls_of_one_principal_leave_room_for_the_others(server, name, stretch):
+    for size, parallel in (0, 2), (1, 3), (90000, 32), (270000, 32):
+        bus, guard = miss_for_alice(server, name, stretch, size, parallel=parallel)
+        assert len(guard.calls) < parallel
+        busy = Handler(bus, ['busy'], timeout_ms=60000)
+        bus.publish('busy', json.dumps('x' * 270000))
+        busy.wait(1)
+        for principal in 'bob', 'carol', 'dave':
+            expect('Denied', bus.publish, 'g.deny', principal=principal)
+        bus.client.leave()
+
+
+@suite.test
+@stretched
+def a_principal_is_probed_although_its_calls_stay_unanswered(server, name, stretch):
+    def is_checked(bus):
+        time.sleep(0.1)
+        try:
+            bus.publish('g.deny', principal='alice')
+        except Exception as error:  # pylint: disable=broad-except
+            return 'Denied' in str(error)
+        return False
+
+    cases = (0, 4), (70000, 32), (270000, 32)
+    buses = [miss_for_alice(server, name, stretch, size, parallel=n)[0] for size, n in cases]
+    for bus in buses:
+        wait_until(lambda one=bus: is_checked(one))
+        expect('Denied', bus.publish, 'g.deny', principal='alice')
+        bus.client.leave()
 
 
 suite.main()

@@ -93,6 +93,7 @@ class Guards(Case):
             guard(), hold('alice')
             print(start(event('bob'))())
             print(start(event('alice'), event('bob'))())
+            print(start(event('bob', 'x' * 300000))(), start(event(None))(), sep='\\n')
             print(stream(event('bob')))
             thread = threading.Thread(target=lambda: print(block(event('bob'))))
             thread.start()
@@ -100,7 +101,7 @@ class Guards(Case):
             client.schedule('b', 't.a', '"bad"', principal='bob', delay_ms=1)
             until(lambda: client.list_refused('b', 0))"""
         )
-        self.assertEqual(lines, ["checked"] * 4)
+        self.assertEqual(lines, ["checked"] * 6)
 
     def test_publishes_that_could_wait_for_a_request_skip_it(self):
         read_journal = self.restart_with_journal()
@@ -114,11 +115,10 @@ class Guards(Case):
             print(outcome(client.connection.call_sync, 'org.headway.Headway1',
                 '/org/headway/Headway1/bus/b', 'org.headway.Headway1.Bus', 'Publish',
                 GLib.Variant('(ssa{sv})', ('t.a', '1', {})), None, 0, -1, None))
-            print(start(event('bob', 'x' * 300000))())
             hold('carol', Headway.Client())
             print(start(event('bob'))())"""
         )
-        self.assertEqual(" ".join(lines).split(), ["passed"] * 7)
+        self.assertEqual(" ".join(lines).split(), ["passed"] * 6)
         self.assertEqual(read_journal().count("exempt=named"), 1)
 
     def test_a_callback_publishes_while_it_decides_on_an_event_of_its_thread(self):
@@ -130,11 +130,65 @@ class Guards(Case):
                 request.deny('checked')
             actions['audit'] = audit
             guard(), hold('alice')
-            print(start(event('bob', 'audit'))())
-            wait = start(event('bob'))
-            print(block(event('carol')), wait())"""
+            print(start(event('bob', 'audit'))())"""
         )
-        self.assertEqual(lines, ["passed passed passed", "checked", "passed checked"])
+        self.assertEqual(lines, ["passed passed passed", "checked"])
+
+    def test_a_deferred_request_waits_for_a_publish_from_the_main_loop(self):
+        lines = self.host(
+            """
+            def audit(request):
+                request.defer()
+                GLib.idle_add(client.publish_events_async, 'b', [event(None, 'audit')], None,
+                              lambda *_: request.accept())
+            actions['audit'] = audit
+            guard()
+            print(*(start(event('alice', 'audit'), of=other)() for _ in range(2)))
+            first, second = hold('bob', client), start(event('bob'))
+            other.describe_bus('b')
+            held[0].accept()
+            print(first(), second())"""
+        )
+        self.assertEqual(lines, ["passed passed", "passed checked"])
+
+    def test_a_thread_that_has_used_a_request_counts_as_the_handlers(self):
+        lines = self.host(
+            """
+            def work(use):
+                use()
+                print(block(event(None)))
+            guard(), hold('alice'), hold('bob', Headway.Client())
+            for use in lambda: held[0].props.event, held[0].get_event, held[1].accept, bool:
+                thread = threading.Thread(target=work, args=[use])
+                thread.start()
+                until(lambda: not thread.is_alive())"""
+        )
+        self.assertEqual(lines, ["passed"] * 3 + ["checked"])
+
+    def test_a_blocking_publish_stays_behind_those_of_its_thread(self):
+        lines = self.host(
+            """
+            guard(), hold('alice')
+            start(event('bob', 1)), start(event(None, 2), event('bob', 3))
+            print(client.publish_events('b', [event('bob', 4)]), start(event('bob'))())
+            wait = hold('bob', client)
+            print(block(event('log')))
+            held[1].deny('checked')
+            print(wait())"""
+        )
+        self.assertEqual(lines, ["4 checked", "passed", "checked"])
+
+    def test_a_named_publish_does_not_wait_for_the_lines_of_a_publisher(self):
+        lines = self.host(
+            """
+            def audit(request):
+                print(block(event('bob', request=request)))
+                request.deny('checked')
+            actions['audit'] = audit
+            guard(strict=True)
+            print(stream(event('bob', 'audit')))"""
+        )
+        self.assertEqual(lines, ["passed", "checked"])
 
     def test_a_strict_handler_is_skipped_only_by_naming_its_request(self):
         lines = self.host(

@@ -94,6 +94,7 @@ enum
   TIMER_IDLE,
   TIMER_TRY,
   TIMER_PROBE,
+  TIMER_RECHECK,
 };
 
 struct _HwHandler
@@ -131,9 +132,12 @@ struct _HwHandler
   gint level;        /* calls in flight when it was put there; -1: it stands in none */
   gboolean has_room; /* hw_handler_set_room() */
   HwTimer pause;     /* until calls are tried again */
+  GQueue withheld;   /* HwStep (borrowed), by ready_link: see must_withhold() */
+  HwTimer recheck;   /* of those */
   HwTimer idle;      /* to free the queue that is idle for longest */
 
   HwMisses misses;
+  gboolean has_abandoned;   /* a call, at any time */
   gint64 answered_us;       /* of its last answer; G_MININT64: never */
   HwTimer try;              /* suspended: until `may_try` */
   gboolean may_try;         /* suspended: it may have one call */
@@ -152,9 +156,10 @@ struct _HwHandler
 
 typedef enum
 {
-  HW_STEP_ASIDE,  /* of phase `pre`: its turn has not come */
-  HW_STEP_QUEUED, /* in its queue */
-  HW_STEP_READY,  /* to be called as soon as the dispatcher has room */
+  HW_STEP_ASIDE,    /* of phase `pre`: its turn has not come */
+  HW_STEP_QUEUED,   /* in its queue */
+  HW_STEP_READY,    /* to be called as soon as the dispatcher has room */
+  HW_STEP_WITHHELD, /* the room that is left is not for its principal */
   HW_STEP_CALLED,
   HW_STEP_DONE,
   HW_STEP_GONE, /* the handler left early: an error once this step has its turn */
@@ -168,7 +173,7 @@ struct _HwStep
   HwHandlerQueue *queue; /* borrowed, nullable: where it stands */
   HwHandlerCall *call;   /* borrowed, nullable: while it is called */
   GList link;            /* in `queue` */
-  GList ready_link;      /* in HwHandler.ready */
+  GList ready_link;      /* in HwHandler.ready or `withheld` */
   HwTimer timer;         /* its deadline */
   HwStepState state;
   gboolean is_sharing; /* stands in the queue that many principals share */
@@ -199,6 +204,7 @@ struct _HwChain
   HwEvent *event;           /* owned: with the data that steps have changed */
   HwPhase phase;
   gboolean is_copy;    /* phase `pre`: the event is decided, and the handler gets a copy */
+  gboolean overlaps;   /* see hw_chain_pre() */
   gboolean is_serial;  /* one step after the other */
   gboolean is_running; /* serial, phase `post`: it has begun */
   gboolean is_changed; /* `event` is not the one it began with */
@@ -206,10 +212,10 @@ struct _HwChain
   guint n_heads;       /* at the head of how many of them */
   guint n_left;        /* phase `pre`, not serial: steps that are not done */
   guint n_steps;
-  guint at;         /* serial: the step whose turn it is */
-  GArray *judges;   /* borrowed, nullable: HwBatch.judges */
-  HwChainDone done; /* nullable: nobody waits for it */
-  gpointer data;    /* of `done` */
+  guint at;             /* serial: the step whose turn it is */
+  const HwBatch *batch; /* borrowed, nullable: waits for it */
+  HwChainDone done;     /* nullable: nobody waits for it */
+  gpointer data;        /* of `done` */
   HwStep steps[];
 };
 
@@ -500,6 +506,11 @@ count_sharer (HwHandlerQueues *self, HwPrincipal *principal, gint change)
 static void
 open_request (HwDispatcher *self, HwHandlerCall *call, HwInstant now)
 {
+  const HwBatch *batch = call->step->chain->batch;
+
+  if (batch != NULL && batch->is_independent && batch->origin == call->handler->origin)
+    call->key = g_strdup (batch->key);
+  call->overlaps = call->key != NULL && call->step->chain->overlaps;
   self->last_request = MAX (self->last_request + 1, (guint64) now.real_us);
   call->request = self->last_request;
   call->origin = call->handler->origin;
@@ -509,13 +520,13 @@ open_request (HwDispatcher *self, HwHandlerCall *call, HwInstant now)
 }
 
 static HwCallRoom
-get_room (const HwHandler *self, gsize size)
+get_room (const HwHandler *self, const HwPrincipal *principal, gsize size)
 {
   if (!self->has_room)
     return HW_CALL_ROOM_NONE;
   if (self->transport->get_room == NULL)
     return HW_CALL_ROOM_AMPLE;
-  return self->transport->get_room (size, self->user_data);
+  return self->transport->get_room (principal, size, self->user_data);
 }
 
 static HwHandlerCall *
@@ -547,6 +558,7 @@ call_free (HwHandlerCall *self)
   hw_event_unref (self->event);
   g_object_unref (self->handler);
   g_object_unref (self->dispatcher);
+  g_free (self->key);
   g_free (self);
 }
 
@@ -572,6 +584,7 @@ abandon_call (HwDispatcher *self, HwStep *step)
 
   if (call->handler->transport->abandon == NULL)
     return;
+  call->handler->has_abandoned = TRUE;
   call->is_abandoning = TRUE;
   g_queue_push_tail (&self->abandoned, call);
 }
@@ -586,6 +599,7 @@ finish_handler (HwHandler *self)
 
   self->state = HW_HANDLER_ENDED;
   hw_timers_unset (&dispatcher->timers, &self->pause);
+  hw_timers_unset (&dispatcher->timers, &self->recheck);
   hw_timers_unset (&dispatcher->timers, &self->idle);
   hw_timers_unset (&dispatcher->timers, &self->try);
   update_handler (dispatcher, self);
@@ -827,6 +841,8 @@ finish_step (HwStep *self, HwStepState state)
 
   if (self->state == HW_STEP_READY)
     remove_ready (self->chain->dispatcher, self);
+  else if (self->state == HW_STEP_WITHHELD)
+    hw_queue_unlink (&handler->withheld, &self->ready_link);
   hw_timers_unset (&self->chain->dispatcher->timers, &self->timer);
   self->state = state;
   handler->n_unfinished--;
@@ -1143,7 +1159,7 @@ find_judge (const GArray *judges, const HwHandler *handler)
 static void
 note_judge (const HwStep *self, HwVerdict verdict)
 {
-  GArray *judges = self->chain->judges;
+  GArray *judges = self->chain->batch != NULL ? self->chain->batch->judges : NULL;
   HwHandler *handler = self->handler;
   HwJudge *judge = judges != NULL ? find_judge (judges, handler) : NULL;
   HwJudgePart part = HW_JUDGE_ASKED;
@@ -1334,18 +1350,20 @@ hw_chain_pre (HwDispatcher *dispatcher,
               GPtrArray *matches,
               HwEvent *event,
               HwInstant now,
-              GArray *judges,
+              const HwBatch *batch,
+              gboolean overlaps,
               HwChainDone done,
               gpointer data)
 {
   HwChain *self;
 
-  leave_out_late (matches, judges);
+  leave_out_late (matches, batch->judges);
   if (matches->len == 0)
     return NULL;
   self =
     chain_new (dispatcher, (HwHandler *const *) matches->pdata, matches->len, event, HW_PHASE_PRE);
-  self->judges = judges;
+  self->batch = batch;
+  self->overlaps = overlaps;
   self->done = done;
   self->data = data;
   for (guint i = 0; i < (self->is_serial ? 1 : self->n_steps); i++)
@@ -1359,7 +1377,7 @@ hw_chain_detach (HwChain *self, HwInstant now)
   gboolean is_called = FALSE;
 
   self->done = NULL;
-  self->judges = NULL;
+  self->batch = NULL;
   for (guint i = 0; i < self->n_steps; i++)
     {
       HwStep *step = &self->steps[i];
@@ -1603,10 +1621,11 @@ time_out_step (HwStep *self, HwInstant now)
   /* A call that began shortly before the deadline shows only that the handler is busy. */
   gboolean is_slow = self->queue->asked_us <= now.monotonic_us - handler->timeout_us / 2 &&
                      (self->state == HW_STEP_CALLED || !self->is_sharing);
+  gboolean is_withheld = self->state == HW_STEP_WITHHELD;
   gboolean counts = !self->chain->is_copy && !is_suspended (handler, event->principal);
 
   end_late_step (self, now);
-  if (handler->state == HW_HANDLER_READY && counts && (is_hanging || is_slow))
+  if (handler->state == HW_HANDLER_READY && counts && (is_hanging || is_slow || is_withheld))
     note_miss (handler, event, is_hanging, now);
 }
 
@@ -1620,18 +1639,20 @@ send_copy (HwHandler *self, HwEvent *event, HwInstant now)
 }
 
 /* Tries a handler again for one principal. Unanswered probes add up, so they must leave room for
- * the events of the others. */
+ * the events of the others. Scarce room is spent only on the principal's next event. */
 static void
 probe (HwMissRecord *record, HwInstant now)
 {
   HwHandler *self = record->handler;
   gboolean is_idle = peek_steps (self, record->principal) == NULL;
   gsize size = record->passed != NULL ? hw_event_get_size (record->passed) : 0;
+  HwCallRoom room = get_room (self, record->principal, size);
 
   set_probe (record, now.monotonic_us + TRY_US + 1);
-  if (get_room (self, size) != HW_CALL_ROOM_AMPLE)
+  if (get_room (self, record->principal, 0) < HW_CALL_ROOM_FOR_PROBE)
     return;
-  if (record->passed == NULL || (self->phase == HW_PHASE_POST && !is_idle))
+  if (record->passed == NULL || room != HW_CALL_ROOM_AMPLE ||
+      (self->phase == HW_PHASE_POST && !is_idle))
     unpark (record, now);
   else if (is_idle && self->state == HW_HANDLER_READY)
     send_copy (self, record->passed, now);
@@ -1748,6 +1769,7 @@ hw_handler_init (HwHandler *self)
   self->has_room = TRUE;
   self->answered_us = G_MININT64;
   self->pause = (HwTimer){ .owner = self, .kind = TIMER_PAUSE };
+  self->recheck = (HwTimer){ .owner = self, .kind = TIMER_RECHECK };
   self->idle = (HwTimer){ .owner = self, .kind = TIMER_IDLE };
   self->try = (HwTimer){ .owner = self, .kind = TIMER_TRY };
 }
@@ -2007,6 +2029,56 @@ hw_handler_list_suspended (HwHandler *self, guint max)
 
 /* --- Settling ------------------------------------------------------------------------------- */
 
+/* Abandoned calls take up room until they are answered. Their principal leaves the last call to the
+ * others, and before it is suspended, one more for the probe that can resume it. */
+static gboolean
+must_withhold (const HwStep *step)
+{
+  const HwHandler *handler = step->handler;
+  HwEvent *event = step->chain->event;
+  const HwMissRecord *record;
+  HwCallRoom room;
+
+  if (G_LIKELY (!handler->has_abandoned) || handler->state != HW_HANDLER_READY)
+    return FALSE;
+  record = hw_misses_find (&handler->misses, event->principal);
+  room = get_room (handler, event->principal, hw_event_get_size (event));
+  if (room == HW_CALL_ROOM_FOR_PROBE)
+    return record != NULL && record->count == HW_MISSES_MAX - 1;
+  return room == HW_CALL_ROOM_FOR_OTHERS;
+}
+
+static void
+withhold (HwDispatcher *self, HwStep *step, HwInstant now)
+{
+  remove_ready (self, step);
+  step->state = HW_STEP_WITHHELD;
+  hw_queue_push (&step->handler->withheld, &step->ready_link);
+  if (!hw_timer_is_set (&step->timer))
+    set_deadline (step, now);
+  if (!hw_timer_is_set (&step->handler->recheck))
+    hw_timers_set (&self->timers, &step->handler->recheck, now.monotonic_us + RETRY_US);
+}
+
+/* Runs on a timer, because the room also depends on other handlers and connections. */
+static void
+recheck_withheld (HwHandler *self, HwInstant now)
+{
+  for (GList *l = self->withheld.head, *next; l != NULL; l = next)
+    {
+      HwStep *step = l->data;
+
+      next = l->next;
+      if (must_withhold (step))
+        continue;
+      hw_queue_unlink (&self->withheld, l);
+      step->state = HW_STEP_READY;
+      add_ready (self->dispatcher, step, TRUE);
+    }
+  if (self->withheld.length > 0)
+    hw_timers_set (&self->dispatcher->timers, &self->recheck, now.monotonic_us + RETRY_US);
+}
+
 static void
 start_call (HwDispatcher *self, HwStep *step, HwInstant now)
 {
@@ -2048,7 +2120,7 @@ hw_handler_is_busy (HwHandler *self, HwPrincipal *principal, gsize size)
     return FALSE;
   return peek_steps (self, principal) != NULL || self->ready.length > 0 ||
          self->in_flight >= count_levels (self->dispatcher) ||
-         get_room (self, size) == HW_CALL_ROOM_NONE;
+         get_room (self, principal, size) == HW_CALL_ROOM_NONE;
 }
 
 /* Returns: (transfer none) (nullable): the handler to call next. */
@@ -2135,7 +2207,10 @@ hw_dispatcher_settle (HwDispatcher *self, HwInstant now)
       tell_abandoned (self);
       hw_pending_settle (self, &budget, now);
       while ((handler = next_handler (self)) != NULL)
-        start_call (self, handler->ready.head->data, now);
+        if (must_withhold (handler->ready.head->data))
+          withhold (self, handler->ready.head->data, now);
+        else
+          start_call (self, handler->ready.head->data, now);
       tell_ended (self);
       is_busy = self->abandoned.length > 0 || next_handler (self) != NULL ||
                 self->settled.length > 0 || (self->published.length > 0 && budget > 0) ||
@@ -2308,6 +2383,9 @@ fire (HwDispatcher *self, HwTimer *timer, HwInstant now)
       break;
     case TIMER_PROBE:
       probe (timer->owner, now);
+      break;
+    case TIMER_RECHECK:
+      recheck_withheld (timer->owner, now);
       break;
     case TIMER_TRY:
       try_again (timer->owner, now);

@@ -33,11 +33,13 @@ typedef enum
   HW_EXEMPT_NAMED,      /* those that name the request */
 } HwExempt;
 
-/* The room that a transport has for one more call. */
+/* The room that a transport has for one more call for a principal. */
 typedef enum
 {
   HW_CALL_ROOM_NONE,
-  HW_CALL_ROOM_SCARCE, /* too little to spend on a call that may never be answered */
+  HW_CALL_ROOM_FOR_OTHERS, /* the last call, and abandoned ones of the principal are unanswered */
+  HW_CALL_ROOM_FOR_PROBE,  /* likewise, the last but one */
+  HW_CALL_ROOM_SCARCE,     /* too little to spend on a copy that may never be answered */
   HW_CALL_ROOM_AMPLE,
 } HwCallRoom;
 
@@ -71,7 +73,7 @@ typedef struct
   void (*call) (HwHandler *handler, HwHandlerCall *call, gpointer user_data);
   void (*abandon) (HwHandler *handler, HwHandlerCall *call, gpointer user_data);
   void (*ended) (HwHandler *handler, gpointer user_data);
-  HwCallRoom (*get_room) (gsize size, gpointer user_data);
+  HwCallRoom (*get_room) (const HwPrincipal *principal, gsize size, gpointer user_data);
 } HwHandlerTransport;
 
 /**
@@ -215,6 +217,8 @@ typedef struct _HwStep HwStep;
  * @deadline_us: monotonic microseconds at which the dispatcher abandons the call
  * @is_copy: nobody waits for the answer, which only shows that the handler works again
  * @request: identifies a call of phase `pre`; else 0
+ * @key: (nullable): of the publish, if that is an independent one of the handler's connection
+ * @overlaps: with @key: the connection had an open request when that publish arrived
  * @step: NULL: the answer is not wanted any more
  *
  * A call of a handler that is under way. The transport reads these members, and gives the call back
@@ -228,6 +232,8 @@ struct _HwHandlerCall
   gint64 deadline_us;
   gboolean is_copy;
   guint64 request;
+  char *key; /* owned */
+  gboolean overlaps;
   HwStep *step; /* borrowed, nullable */
 
   /* For the dispatcher. */
@@ -390,8 +396,9 @@ typedef void (*HwChainDone) (HwEvent *event, const char *reason, HwInstant now, 
 /**
  * hw_chain_pre:
  * @matches: from hw_handler_set_match()
- * @judges: of the batch: gets what came of each handler. Those that have missed a deadline are not
+ * @batch: its `judges` get what came of each handler. Those that have missed a deadline are not
  *   asked again
+ * @overlaps: the connection of @batch had an open request when it arrived
  * @done: called later, never from here
  *
  * Lets the handlers of @matches decide about @event, by priority, name and registration.
@@ -402,7 +409,8 @@ HwChain *hw_chain_pre (HwDispatcher *dispatcher,
                        GPtrArray *matches,
                        HwEvent *event,
                        HwInstant now,
-                       GArray *judges,
+                       const HwBatch *batch,
+                       gboolean overlaps,
                        HwChainDone done,
                        gpointer data);
 /* The decision is not wanted any more: steps that have not begun do not begin. */

@@ -498,8 +498,8 @@ decide (Entry *self, HwInstant now)
         g_ptr_array_index (pending->batch->events, g_array_index (self->indexes, guint, self->at));
       GPtrArray *matches = match (set, event, pending->exemption, pending->number);
 
-      self->chain = hw_chain_pre (set->dispatcher, matches, event, now, pending->batch->judges,
-                                  on_decided, self);
+      self->chain = hw_chain_pre (set->dispatcher, matches, event, now, pending->batch,
+                                  pending->exemption != NULL, on_decided, self);
       if (self->chain != NULL)
         return FALSE;
     }
