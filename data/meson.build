@@ -5,6 +5,7 @@ dbus_interfaces = files(
   'org.headway.Headway1.Handler.xml',
   'org.headway.Headway1.HandlerRegistration.xml',
   'org.headway.Headway1.Manager.xml',
+  'org.headway.Headway1.PrincipalQueue.xml',
   'org.headway.Headway1.Subscription.xml',
 )
 install_data(dbus_interfaces, install_dir: datadir / 'dbus-1' / 'interfaces')

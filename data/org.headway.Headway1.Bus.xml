@@ -136,7 +136,7 @@
         @info: The epoch, the last id and the limits in effect; see below.
         @since: 0.1
 
-        Creates a subscription, which receives every matching event published after the call returns. You can subscribe to a bus before it exists, except with the ``gate`` option. The subscription belongs to the calling connection and ends when that connection closes; other connections get ``NotOwner`` from its object. A connection can have at most 256 subscriptions.
+        Creates a subscription, which receives every matching event published after the call returns. You can subscribe to a bus before it exists, except with the ``gate`` option. The subscription belongs to the calling connection and ends when that connection closes; no other connection can take its events. A connection can have at most 256 subscriptions.
 
         - ``mode`` (s): where events wait for the subscriber. ``stream`` (the default): the subscriber has a position in the ring of the bus and reads in id order; a gap replaces events that the ring has dropped. With ``max-queued`` it has its own buffer instead, is warned when that is three quarters full, and is evicted when it is full. ``routed``: one buffer per principal, served round-robin under a shared budget; gaps replace lost events. ``broadcast``: like ``stream``, but the position skips ahead when it falls ``channel-capacity`` events behind
         - ``last-event-id`` (t): start after this id, at most 2^53-1. 0 starts at the oldest stored event. Without a start option, only new events are delivered
@@ -212,6 +212,7 @@
         Lists the subscriptions of the bus. Requires the ``manage`` permission. Each entry has the following keys. Ignore unknown keys.
 
         - ``number`` (u): the number in its object path
+        - ``path`` (o), since 0.6: its object
         - ``owner`` (s): the unique name of its connection, or the principal of an HTTP client
         - ``mode`` (s): ``stream``, ``routed`` or ``broadcast``
         - ``sink`` (s): how it is read: ``dbus``, ``stream`` (OpenStream()) or ``sse`` (HTTP)
@@ -601,10 +602,10 @@
         Epoch:
         @since: 0.1
 
-        Identifies the current sequence of ids; 1 to 64 characters from ``A-Z a-z 0-9 _ -``. Within one epoch, an id always refers to the same event. The epoch of a ``cluster`` bus changes if its database loses events. Changes are not signaled.
+        Identifies the current sequence of ids; 1 to 64 characters from ``A-Z a-z 0-9 _ -``. Within one epoch, an id always refers to the same event. The epoch of a ``cluster`` bus changes if its database loses events.
     -->
     <property name="Epoch" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -614,7 +615,7 @@
         Where events are stored: ``memory``, ``durable`` (on disk) or ``cluster`` (in PostgreSQL). See CreateBus().
     -->
     <property name="Storage" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -631,30 +632,30 @@
         KeepBytes:
         @since: 0.1
 
-        The ``keep-bytes`` option, which has no effect on a memory bus. Changes are not signaled.
+        The ``keep-bytes`` option, which has no effect on a memory bus.
     -->
     <property name="KeepBytes" type="t" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         KeepSeconds:
         @since: 0.1
 
-        The ``keep-seconds`` option; 0 means no limit. Changes are not signaled.
+        The ``keep-seconds`` option; 0 means no limit.
     -->
     <property name="KeepSeconds" type="t" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         WhenFull:
         @since: 0.2
 
-        The ``when-full`` option: ``drop`` or ``refuse``. Changes are not signaled.
+        The ``when-full`` option: ``drop`` or ``refuse``.
     -->
     <property name="WhenFull" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -671,10 +672,10 @@
         Leader:
         @since: 0.3
 
-        The machine that runs the groups and the scheduled events of a ``cluster`` bus. It is empty if there is none. Changes are not signaled.
+        The machine that runs the groups and the scheduled events of a ``cluster`` bus. It is empty if there is none.
     -->
     <property name="Leader" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -711,80 +712,80 @@
         Conflict:
         @since: 0.4
 
-        ``cluster-bus`` if this bus is local although the cluster has one of the same name, ``cluster-node`` if another machine of its cluster has the same name as this one, and otherwise empty. Changes are not signaled.
+        ``cluster-bus`` if this bus is local although the cluster has one of the same name, ``cluster-node`` if another machine of its cluster has the same name as this one, and otherwise empty.
     -->
     <property name="Conflict" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         StoreState:
         @since: 0.1
 
-        ``ok``, or the reason why a ``durable`` bus cannot write to disk at present: ``disk_full`` or ``io_error``. Publishes then wait for 5 s before they fail with ``Unavailable``. A ``cluster`` bus reports ``cluster_away`` while its database accepts no events, and publishes wait for 15 s. Changes are not signaled.
+        ``ok``, or the reason why a ``durable`` bus cannot write to disk at present: ``disk_full`` or ``io_error``. Publishes then wait for 5 s before they fail with ``Unavailable``. A ``cluster`` bus reports ``cluster_away`` while its database accepts no events, and publishes wait for 15 s.
     -->
     <property name="StoreState" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         RingSize:
         @since: 0.1
 
-        The ``ring-size`` option: the capacity of the ring in events. Changes are not signaled.
+        The ``ring-size`` option: the capacity of the ring in events.
     -->
     <property name="RingSize" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         RingMaxBytes:
         @since: 0.2
 
-        The ``ring-max-bytes`` option. Changes are not signaled.
+        The ``ring-max-bytes`` option.
     -->
     <property name="RingMaxBytes" type="t" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         MaxSubscribers:
         @since: 0.2
 
-        The ``max-subscribers`` option. Changes are not signaled.
+        The ``max-subscribers`` option.
     -->
     <property name="MaxSubscribers" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         MaxQueuedBytes:
         @since: 0.2
 
-        The ``max-queued-bytes`` option. Changes are not signaled.
+        The ``max-queued-bytes`` option.
     -->
     <property name="MaxQueuedBytes" type="t" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         ChannelCapacity:
         @since: 0.2
 
-        The ``channel-capacity`` option. Changes are not signaled.
+        The ``channel-capacity`` option.
     -->
     <property name="ChannelCapacity" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         ReplayBudgetBytes:
         @since: 0.2
 
-        The ``replay-budget-bytes`` option; 0 means no limit. Changes are not signaled.
+        The ``replay-budget-bytes`` option; 0 means no limit.
     -->
     <property name="ReplayBudgetBytes" type="t" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -826,5 +827,37 @@
     <property name="SubscriberCount" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
+
+    <!--
+        Monitor:
+        @listener: The unique name of a connection, or a process id in decimal. A process has 5 s to connect. If it has several connections, its newest one is chosen.
+        @since: 0.6
+
+        Sends the signal Published to that connection until it leaves, the bus is closed, or an event finds that it has lost its permission. The listener must belong to the same user or sandboxed application as the caller, and both need the permission ``manage``. Repeating the call has no effect. A bus can have 16 monitors, and a connection can monitor 256 buses. A monitor does not count as a subscriber.
+
+        Errors: ``NotAuthorized``, ``InvalidOption`` (there is no such listener), ``QuotaExceeded``, ``Closed``.
+    -->
+    <method name="Monitor">
+      <arg name="listener" type="s" direction="in"/>
+    </method>
+
+    <!--
+        Published:
+        @id: The id of the event.
+        @topic: Its topic.
+        @principal: Who it was published for; empty for the system principal.
+        @data: Its JSON text, cut to 1024 bytes at a character boundary.
+        @skipped: The number of events that were left out since the previous signal.
+        @since: 0.6
+
+        An aid for debugging, which only the listeners of Monitor() receive. Events are left out beyond 100 signals a second, and while the listener has too many unread replies. Programs that need every event use Subscribe().
+    -->
+    <signal name="Published">
+      <arg name="id" type="t"/>
+      <arg name="topic" type="s"/>
+      <arg name="principal" type="s"/>
+      <arg name="data" type="s"/>
+      <arg name="skipped" type="t"/>
+    </signal>
   </interface>
 </node>

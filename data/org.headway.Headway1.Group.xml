@@ -286,70 +286,70 @@
         Attempts:
         @since: 0.2
 
-        How many attempts a job gets before it fails for good. Changes are not signaled.
+        How many attempts a job gets before it fails for good.
     -->
     <property name="Attempts" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         RetryMs:
         @since: 0.2
 
-        The delay before the first retry, in milliseconds. Each further delay is four times as long, up to an hour. Changes are not signaled.
+        The delay before the first retry, in milliseconds. Each further delay is four times as long, up to an hour.
     -->
     <property name="RetryMs" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         Paused:
         @since: 0.3
 
-        Whether no job may start. Changes are not signaled.
+        Whether no job may start.
     -->
     <property name="Paused" type="b" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         MaxRunning:
         @since: 0.3
 
-        How many jobs may run at once; 0 for no limit. Changes are not signaled.
+        How many jobs may run at once; 0 for no limit.
     -->
     <property name="MaxRunning" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         MaxRunningPerQueue:
         @since: 0.3
 
-        How many jobs of one lane may run at once; 0 for no limit. Changes are not signaled.
+        How many jobs of one lane may run at once; 0 for no limit.
     -->
     <property name="MaxRunningPerQueue" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         Rate:
         @since: 0.3
 
-        How many jobs may start in a period, such as ``5/s``; empty or ``0`` for no limit. Changes are not signaled.
+        How many jobs may start in a period, such as ``5/s``; empty or ``0`` for no limit.
     -->
     <property name="Rate" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
         TimeoutMs:
         @since: 0.3
 
-        After how many milliseconds an attempt fails; 0 for no limit. Changes are not signaled.
+        After how many milliseconds an attempt fails; 0 for no limit.
     -->
     <property name="TimeoutMs" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -386,10 +386,10 @@
         ReportTo:
         @since: 0.3
 
-        The bus on which the group reports what happens to its jobs, or an empty string. Changes are not signaled.
+        The bus on which the group reports what happens to its jobs, or an empty string.
     -->
     <property name="ReportTo" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -536,10 +536,10 @@
         LostUnknown:
         @since: 0.2
 
-        Whether an unknown number of jobs was lost as well, for example because headwayd crashed and the bus is stored in memory. Changes are not signaled.
+        Whether an unknown number of jobs was lost as well, for example because headwayd crashed and the bus is stored in memory.
     -->
     <property name="LostUnknown" type="b" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--

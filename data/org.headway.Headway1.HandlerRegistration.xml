@@ -7,7 +7,7 @@
       @short_description: one registered handler
       @since: 0.1
 
-      This object belongs to the connection that called RegisterHandler() of org.headway.Headway1.Bus; other connections get ``NotOwner``. If that connection has closed and the handler is still denying events, any caller that is allowed to close the bus can use the object.
+      This object belongs to the connection that called RegisterHandler() of org.headway.Headway1.Bus; other connections get ``NotOwner``, except that a caller with the permission ``manage`` on the bus can read its properties. If that connection has closed and the handler is still denying events, any caller that is allowed to close the bus can use the object.
 
       headwayd removes a handler when its owner loses the permission for it or uses too much memory. It then sends the object manager signal ``InterfacesRemoved``, with the path of this object, to the owner only.
   -->

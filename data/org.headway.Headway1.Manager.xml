@@ -24,7 +24,7 @@
 
       A connection can have about 7 MiB of unread replies, or less while other connections, especially those of the same user, have many. Beyond that, up to 1024 further calls are queued, and fail with ``QuotaExceeded`` after 20 s. headwayd learns what a connection has read from the statistics of the message bus (``org.freedesktop.DBus.Debug.Stats``). If there are none, it sends ``org.freedesktop.DBus.Peer.Ping`` and waits for the reply, so a program without a main loop can then receive at most 7 MiB per connection.
 
-      Options are passed as ``a{sv}``, and every key is optional. An unknown key, a value of the wrong type or a value out of range fails with ``InvalidOption``, which names the key.
+      Options are passed as ``a{sv}``, and every key is optional. An unknown key, a value of the wrong type or a value out of range fails with ``InvalidOption``, which names the key. An integer option accepts every integer type whose value fits.
   -->
   <interface name="org.headway.Headway1.Manager">
     <!--
@@ -258,10 +258,10 @@
         HttpUris:
         @since: 0.1
 
-        The addresses on which headwayd listens for HTTP: ``http://ADDRESS:PORT`` for TCP, and ``unix:`` and a path for a Unix socket. Empty if HTTP is disabled. Changes are not signaled.
+        The addresses on which headwayd listens for HTTP: ``http://ADDRESS:PORT`` for TCP, and ``unix:`` and a path for a Unix socket. Empty if HTTP is disabled.
     -->
     <property name="HttpUris" type="as" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -273,5 +273,24 @@
     <property name="HttpTokenFile" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
     </property>
+
+    <!--
+        Publish:
+        @bus: The name of the bus, which is created if necessary, as by GetBus().
+        @topic: The topic of the event.
+        @text: A JSON object or array is published as such, an empty text as ``null``, and any other text as a JSON string.
+        @id: The id of the event.
+        @since: 0.6
+
+        Publishes one event without options, for tools such as gdbus and dbus-send. A number becomes a string too; use Publish() of org.headway.Headway1.Bus for any JSON value. An invalid or unauthorized event creates no bus.
+
+        Errors: those of GetBus() and of that method.
+    -->
+    <method name="Publish">
+      <arg name="bus" type="s" direction="in"/>
+      <arg name="topic" type="s" direction="in"/>
+      <arg name="text" type="s" direction="in"/>
+      <arg name="id" type="t" direction="out"/>
+    </method>
   </interface>
 </node>

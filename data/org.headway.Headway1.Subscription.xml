@@ -7,7 +7,7 @@
       @short_description: read the events of one subscription
       @since: 0.1
 
-      This object belongs to the connection that called Subscribe() of org.headway.Headway1.Bus. Other connections get ``NotOwner`` from every method and property, and an empty dictionary from GetAll.
+      This object belongs to the connection that called Subscribe() of org.headway.Headway1.Bus. A caller with the permission ``manage`` on the bus can read its properties and call ListPrincipals(). Apart from that, other connections get ``NotOwner`` from every method and property, and an empty dictionary from GetAll. A subscription over HTTP is such an object too, which exists only for callers with that permission.
 
       A subscription can be read in one of the ways below at a time; a second attempt fails with ``Busy``. Notices, whose id is 0, are delivered among the events. Their @extra has a ``resume-id``, from which to resume after an interruption.
 
@@ -149,7 +149,7 @@
         @principals: For each principal: its name, queued events, queued bytes, lost events not yet reported, and the id of its oldest queued event.
         @since: 0.1
 
-        Lists up to 1000 principals whose events are waiting in a ``routed`` subscription, those with the most queued first. In other modes the list is empty.
+        Lists up to 1000 principals with waiting events or unreported losses in a fair or ``routed`` subscription, those with the most queued first. In other modes the list is empty.
 
         Errors: ``NotOwner``, ``Closed``.
     -->
@@ -216,10 +216,10 @@
         State:
         @since: 0.1
 
-        ``replaying``, ``live``, ``evicted`` (the subscriber read nothing for too long, or its buffer was full) or ``ended`` (the bus was closed). Changes are not signaled.
+        ``replaying``, ``live``, ``evicted`` (the subscriber read nothing for too long, or its buffer was full) or ``ended`` (the bus was closed). ``ended`` is also signaled when the object is gone.
     -->
     <property name="State" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
     </property>
 
     <!--
@@ -260,6 +260,46 @@
     -->
     <property name="ActivePrincipals" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Owner:
+        @since: 0.6
+
+        The unique name of its connection, or the principal of an HTTP client.
+    -->
+    <property name="Owner" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        Sink:
+        @since: 0.6
+
+        How its events are delivered: ``dbus``, ``stream`` (after OpenStream()), ``sse``, or ``monitor`` for a live page.
+    -->
+    <property name="Sink" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
+    </property>
+
+    <!--
+        Lag:
+        @since: 0.6
+
+        The number of ids between the position of the subscriber and the last event of the bus. Changes are not signaled.
+    -->
+    <property name="Lag" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Fair:
+        @since: 0.6
+
+        Whether it has the option ``fair``.
+    -->
+    <property name="Fair" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
     </property>
   </interface>
 </node>

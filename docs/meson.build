@@ -57,7 +57,7 @@ if docs_enabled
 
   # The reference of the D-Bus interfaces, from the comments in data/*.xml.
   dbus_reference = []
-  foreach interface : ['Bus', 'Group', 'Handler', 'HandlerRegistration', 'Manager', 'Subscription']
+  foreach interface : ['Bus', 'Group', 'Handler', 'HandlerRegistration', 'Manager', 'PrincipalQueue', 'Subscription']
     dbus_reference += 'dbus-org.headway.Headway1.' + interface + '.rst'
   endforeach
   custom_target('dbus-reference',

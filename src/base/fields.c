@@ -264,6 +264,45 @@ set_list (const HwField *self, const char *name, GVariant *list, gpointer values
   return TRUE;
 }
 
+/* Takes an integer of another type than that of the field. Tools such as gdbus give a bare number
+ * the type int32. */
+static gboolean
+convert_integer (
+  const HwField *self, const char *name, GVariant *value, gpointer values, GError **error)
+{
+  /* A byte is printed in hexadecimal. */
+  g_autofree char *text = g_variant_print (value, FALSE);
+  guint64 magnitude = g_ascii_strtoull (text + (*text == '-' ? 1 : 0), NULL, 0);
+
+  if (self->type == HW_FIELD_INT32 && magnitude > self->maximum)
+    return hw_field_refuse_integer (self, name, text, error);
+  if (self->type == HW_FIELD_INT32)
+    return set_integer (self, name, (int) g_ascii_strtoll (text, NULL, 0), values, error);
+  if (*text == '-')
+    return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                      "option \"%s\" is %s; expected %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT,
+                      name, text, (guint64) self->minimum, get_maximum (self));
+  if (!hw_field_check_range (self, name, magnitude, error))
+    return FALSE;
+  hw_field_set_number (self, values, magnitude);
+  return TRUE;
+}
+
+static gboolean
+set_from_other_type (
+  const HwField *self, const char *name, GVariant *value, gpointer values, GError **error)
+{
+  const char *type = g_variant_get_type_string (value);
+  g_autofree char *found = NULL;
+
+  if (strchr ("iut", *signatures[self->type]) != NULL && strchr ("ynqiuxt", *type) != NULL)
+    return convert_integer (self, name, value, values, error);
+  found = hw_field_quote (type);
+  return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                    "option \"%s\" has type %s; expected type \"%s\"", name, found,
+                    signatures[self->type]);
+}
+
 gboolean
 hw_field_set (
   const HwField *self, const char *name, GVariant *value, gpointer values, GError **error)
@@ -271,14 +310,7 @@ hw_field_set (
   guint64 number;
 
   if (strcmp (g_variant_get_type_string (value), signatures[self->type]) != 0)
-    {
-      g_autofree char *found = hw_field_quote (g_variant_get_type_string (value));
-
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "option \"%s\" has type %s; expected type \"%s\"", name, found,
-                   signatures[self->type]);
-      return FALSE;
-    }
+    return set_from_other_type (self, name, value, values, error);
   if (self->type == HW_FIELD_INT32)
     return set_integer (self, name, g_variant_get_int32 (value), values, error);
   if (self->type == HW_FIELD_WORD)

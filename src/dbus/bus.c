@@ -7,11 +7,14 @@
 #include "base/names.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
+#include "dbus/monitor.h"
 #include "dbus/operations.h"
 #include "dbus/publish.h"
 #include "dbus/publisher.h"
 #include "dbus/reader.h"
+#include "dbus/subscription-view.h"
 #include "dbus/subscription.h"
+#include "dbus/watches.h"
 #include "engine/requests.h"
 
 #include <string.h>
@@ -107,6 +110,12 @@ static void
 handle_fetch (HwDBusCall *call)
 {
   hw_dbus_fetch_start (call, get_self (call)->bus, &get_self (call)->fetches);
+}
+
+static void
+handle_monitor (HwDBusCall *call)
+{
+  hw_dbus_monitor_start (call, get_self (call)->bus);
 }
 
 static void
@@ -260,6 +269,36 @@ add_properties (HwDBusObject *object, GVariantBuilder *properties)
   hw_fields_add_properties (hw_bus_fields, &info, properties);
 }
 
+static gboolean
+may_watch (HwDBusDoor *door, const HwDBusPeer *peer, const char *path, GVariant *properties)
+{
+  g_autofree char *name = hw_dbus_path_to_bus (path);
+
+  return hw_engine_may_use (door->engine, &peer->caller, name);
+}
+
+/* A step of the hash function FNV-1a. */
+static guint64
+mix (guint64 hash, guint64 value)
+{
+  return (hash ^ value) * G_GUINT64_CONSTANT (0x100000001b3);
+}
+
+static guint64
+fingerprint (HwDBusObject *object)
+{
+  const HwBusInfo info = hw_bus_describe (((BusObject *) object)->bus);
+  const char *const texts[] = { info.epoch, info.leader, info.conflict };
+  guint64 hash = mix (1, info.store_state);
+
+  for (const HwField *field = hw_bus_option_fields; field->key != NULL; field++)
+    hash = mix (hash, hw_field_get_number (field, &info.options));
+  for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
+    for (const char *at = texts[i]; *at != '\0'; at++)
+      hash = mix (hash, (guchar) *at);
+  return hash;
+}
+
 static void
 stop (HwDBusObject *object)
 {
@@ -283,6 +322,7 @@ static const HwDBusMethod methods[] = {
   { "Subscribe", handle_subscribe, 0, TRUE, TRUE },
   { "RegisterHandler", handle_register_handler, 0, TRUE, TRUE },
   { "Fetch", handle_fetch, 0, TRUE },
+  { "Monitor", handle_monitor, 4096, TRUE },
   { "ListSubscriptions", handle_list_subscriptions, 0, TRUE },
   { "ListSubscriptionsFrom", handle_list_subscriptions_from, 0, TRUE },
   { "ListHandlers", handle_list_handlers, 0, TRUE },
@@ -299,6 +339,8 @@ const HwDBusInterface hw_dbus_bus_interface = {
   .info = &hw_dbus_info_bus_interface,
   .methods = methods,
   .add_properties = add_properties,
+  .may_watch = may_watch,
+  .fingerprint = fingerprint,
   .stop = stop,
   .clear = clear,
   .is_managed = TRUE,
@@ -313,6 +355,7 @@ hw_dbus_bus_add (HwDBusDoor *door, HwBus *bus)
   self->gates = hw_gate_table_new ();
   g_queue_init (&self->fetches);
   hw_dbus_door_add (door, self, hw_dbus_path_of_bus (bus->log->name));
+  hw_dbus_watches_introduce (door->watches, &self->object);
   hw_dbus_object_unref (self);
 }
 
@@ -335,5 +378,6 @@ hw_dbus_bus_remove (HwDBusDoor *door, HwBus *bus)
   if (object == NULL)
     return;
   stop (object);
+  hw_dbus_monitor_end_all (bus);
   hw_dbus_door_remove (door, object);
 }

@@ -52,17 +52,23 @@ hw_dbus_path_find_bus (const char *path)
   return bus_path != NULL ? hw_dbus_path_to_bus (bus_path) : NULL;
 }
 
+/* All kinds of name are escaped like those of buses. */
+char *
+hw_dbus_path_decode (const char *element)
+{
+  g_autofree char *as_bus = g_strconcat (HW_DBUS_BUS_PREFIX, element, NULL);
+
+  return hw_dbus_path_to_bus (as_bus);
+}
+
 char *
 hw_dbus_path_find_group (const char *path)
 {
   const char *rest = skip_bus (path);
-  g_autofree char *as_bus = NULL;
 
   if (rest == NULL || !g_str_has_prefix (rest, HW_DBUS_GROUP_INFIX))
     return NULL;
-  /* Both kinds of name are escaped alike. */
-  as_bus = g_strconcat (HW_DBUS_BUS_PREFIX, rest + strlen (HW_DBUS_GROUP_INFIX), NULL);
-  return hw_dbus_path_to_bus (as_bus);
+  return hw_dbus_path_decode (rest + strlen (HW_DBUS_GROUP_INFIX));
 }
 
 /* --- Methods -------------------------------------------------------------------------------- */
@@ -120,7 +126,7 @@ reject_large (HwDBusCall *call, gsize bytes, gsize bytes_max)
   hw_dbus_call_fail (call, error);
 }
 
-/* The specification allows a call without an interface. Only Close() exists in more than one. */
+/* The specification allows a call without an interface. Some members exist in several. */
 static Method *
 lookup_member (HwDBusDoor *self, const char *member, const HwDBusObject *object)
 {
@@ -140,15 +146,14 @@ lookup_member (HwDBusDoor *self, const char *member, const HwDBusObject *object)
   return found;
 }
 
-/* Returns: (transfer full) (nullable). */
-static HwDBusObject *
-lookup_object (HwDBusDoor *self, const char *path)
+HwDBusObject *
+hw_dbus_door_lookup (HwDBusDoor *self, const HwDBusPeer *peer, const char *path)
 {
   HwDBusObject *object = g_hash_table_lookup (self->objects, path);
 
   if (object != NULL)
     return hw_dbus_object_ref (object);
-  return self->find_object != NULL ? self->find_object (self, path) : NULL;
+  return self->find_object != NULL ? self->find_object (self, peer, path) : NULL;
 }
 
 /* @object: (nullable). */
@@ -205,12 +210,28 @@ check_path (const HwDBusCall *call, GError **error)
                                                HW_RIGHT_USE, hw_clock_now (), error);
 }
 
+static gboolean
+check_access (HwDBusObject *object, const HwDBusPeer *peer, gboolean only_reads, GError **error)
+{
+  const HwDBusInterface *interface = object->interface;
+
+  if (only_reads && interface->may_read != NULL && interface->may_read (object, peer))
+    return TRUE;
+  return interface->check_caller == NULL || interface->check_caller (object, peer, error);
+}
+
+gboolean
+hw_dbus_object_check_reader (HwDBusObject *self, const HwDBusPeer *peer, GError **error)
+{
+  return check_access (self, peer, TRUE, error);
+}
+
 void
 hw_dbus_call_handle (HwDBusCall *call)
 {
   HwDBusDoor *self = call->door;
   GDBusMessage *message = call->message;
-  HwDBusObject *object = lookup_object (self, g_dbus_message_get_path (message));
+  HwDBusObject *object = hw_dbus_door_lookup (self, call->peer, g_dbus_message_get_path (message));
   Method *method = lookup_method (self, message, object);
   gsize bytes, bytes_max;
   GError *error = NULL;
@@ -244,8 +265,8 @@ hw_dbus_call_handle (HwDBusCall *call)
   bytes_max = method->method->bytes_max > 0 ? method->method->bytes_max : CALL_BYTES_MAX;
   if (bytes > bytes_max)
     reject_large (call, bytes, bytes_max);
-  else if (object != NULL && method->interface != NULL && method->interface->check_caller != NULL &&
-           !method->interface->check_caller (object, call->peer, &error))
+  else if (object != NULL && method->interface != NULL &&
+           !check_access (object, call->peer, method->method->only_reads, &error))
     hw_dbus_call_fail (call, error);
   else if (self->is_shut_down && method->method->begins)
     hw_dbus_call_refuse (call, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
@@ -410,28 +431,36 @@ hw_dbus_add (GVariantBuilder *dict, const char *key, const char *format, ...)
 }
 
 GVariant *
-hw_dbus_object_describe (HwDBusObject *self)
+hw_dbus_object_read (HwDBusObject *self)
 {
   GVariantBuilder builder;
 
-  g_variant_builder_init (&builder, G_VARIANT_TYPE ("a{sa{sv}}"));
-  g_variant_builder_open (&builder, G_VARIANT_TYPE ("{sa{sv}}"));
-  g_variant_builder_add (&builder, "s", self->interface->info->name);
-  g_variant_builder_open (&builder, G_VARIANT_TYPE_VARDICT);
+  g_variant_builder_init (&builder, G_VARIANT_TYPE_VARDICT);
   self->interface->add_properties (self, &builder);
-  g_variant_builder_close (&builder);
-  g_variant_builder_close (&builder);
-  return g_variant_builder_end (&builder);
+  return g_variant_ref_sink (g_variant_builder_end (&builder));
+}
+
+GVariant *
+hw_dbus_object_describe (HwDBusObject *self, GVariant *properties)
+{
+  GVariant *entry = g_variant_new ("{s@a{sv}}", self->interface->info->name, properties);
+
+  return g_variant_new_array (NULL, &entry, 1);
 }
 
 /* Every user hears of new objects on the system bus, so only the name is told there (decision 121).
  * Returns: (transfer floating): an `a{sa{sv}}`. */
 static GVariant *
-describe_name (const HwDBusObject *self)
+describe_in_public (HwDBusObject *self)
 {
   g_autofree char *name = hw_dbus_path_to_bus (self->path);
+  g_autoptr (GVariant) properties = NULL;
 
-  return g_variant_new_parsed ("{%s: {'Name': <%s>}}", self->interface->info->name, name);
+  if (self->door->is_session)
+    properties = hw_dbus_object_read (self);
+  else
+    properties = g_variant_ref_sink (g_variant_new_parsed ("{'Name': <%s>}", name));
+  return hw_dbus_object_describe (self, properties);
 }
 
 /* Tells clients of the ObjectManager. */
@@ -451,9 +480,7 @@ hw_dbus_door_add (HwDBusDoor *self, gpointer object, char *path)
   g_hash_table_insert (self->objects, path, added);
   if (added->interface->is_managed && self->inbox != NULL)
     announce (added, "InterfacesAdded",
-              g_variant_new ("(o@a{sa{sv}})", path,
-                             self->is_session ? hw_dbus_object_describe (added)
-                                              : describe_name (added)));
+              g_variant_new ("(o@a{sa{sv}})", path, describe_in_public (added)));
 }
 
 void

@@ -19,9 +19,12 @@ G_BEGIN_DECLS
 char *hw_dbus_path_find_bus (const char *path);
 /* Returns: (transfer full) (nullable): the name of the group at @path. */
 char *hw_dbus_path_find_group (const char *path);
+/* Returns: (transfer full) (nullable): the name that @element of a path stands for. */
+char *hw_dbus_path_decode (const char *element);
 
 typedef struct _HwDBusDoor HwDBusDoor;
 typedef struct _HwDBusInterface HwDBusInterface;
+typedef struct _HwDBusWatches HwDBusWatches;
 
 /**
  * HwDBusObject:
@@ -61,6 +64,7 @@ typedef void (*HwDBusHandler) (HwDBusCall *call);
  * @bytes_max: that the arguments may have; 0: 1 MiB
  * @begins: whether the method begins something new, so that it is refused once headwayd stops
  * @is_early: whether it may be called before there is an object; `call->object` is NULL then
+ * @only_reads: whether `may_read` of its interface is enough to call it
  */
 typedef struct
 {
@@ -69,6 +73,7 @@ typedef struct
   gsize bytes_max;
   gboolean begins;
   gboolean is_early;
+  gboolean only_reads;
 } HwDBusMethod;
 
 /**
@@ -77,9 +82,15 @@ typedef struct
  * @methods: ended by an entry without a name, which handles any methods that are not listed
  * @check_caller: (nullable): sets @error if @peer may not call and read @object; NULL: all peers
  * may
+ * @may_read: (nullable): whether @peer may read @object, even if @check_caller would refuse it
  * @load: (nullable): prepares the object of @call for @add_properties and then calls @then,
  *   or answers the call with an error
  * @add_properties: adds `{sv}` for each property, in the order of the XML
+ * @may_watch: (nullable): whether @peer may still read the object at @path, which last had
+ *   @properties and may be gone; NULL: the interface announces no changes
+ * @fingerprint: (nullable): a cheap number that changes with the announced properties
+ * @poll: (nullable): for an interface with @load: calls hw_dbus_watches_update(), now or later
+ * @final_state: (nullable): the value that is announced for `State` when an object is gone for good
  * @stop: (nullable): answers what waits, because headwayd stops
  * @clear: frees the members of an object
  * @is_managed: whether the ObjectManager tells of the objects
@@ -91,8 +102,16 @@ struct _HwDBusInterface
   const GDBusInterfaceInfo *info;
   const HwDBusMethod *methods;
   gboolean (*check_caller) (HwDBusObject *object, const HwDBusPeer *peer, GError **error);
+  gboolean (*may_read) (HwDBusObject *object, const HwDBusPeer *peer);
   void (*load) (HwDBusCall *call, HwDBusHandler then);
   void (*add_properties) (HwDBusObject *object, GVariantBuilder *properties);
+  gboolean (*may_watch) (HwDBusDoor *door,
+                         const HwDBusPeer *peer,
+                         const char *path,
+                         GVariant *properties);
+  guint64 (*fingerprint) (HwDBusObject *object);
+  void (*poll) (HwDBusObject *object);
+  const char *final_state;
   void (*stop) (HwDBusObject *object);
   void (*clear) (HwDBusObject *object);
   gboolean is_managed;
@@ -102,7 +121,9 @@ struct _HwDBusInterface
  * HwDBusDoor:
  * @publishers: the sockets of OpenPublisher(), of dbus/publisher (owned)
  * @takes: the calls of Take() that wait, of dbus/operations (owned)
- * @find_object: (nullable): makes an object for a path that is not in @objects, or returns NULL
+ * @find_object: (nullable): makes an object for a path that is not in @objects; see
+ *   hw_dbus_door_lookup()
+ * @watches: (nullable): borrowed from the service, and NULL once that is gone
  * @is_shut_down: methods that begin something are refused
  * @linger_ms: how long an ended subscription stays that nobody reads out
  *
@@ -122,7 +143,8 @@ struct _HwDBusDoor
   GHashTable *objects;         /* owned: object path (borrowed) → HwDBusObject (owned) */
   GQueue publishers;
   GQueue takes;
-  HwDBusObject *(*find_object) (HwDBusDoor *self, const char *path);
+  HwDBusObject *(*find_object) (HwDBusDoor *self, const HwDBusPeer *peer, const char *path);
+  HwDBusWatches *watches;
   char *machine_id;   /* owned, nullable: of dbus/standard */
   HwDBusInbox *inbox; /* owned, NULL while the door is closed */
   guint64 n_calls;    /* since the start, including refused ones */
@@ -160,8 +182,16 @@ void hw_dbus_object_unref (gpointer object);
 /* Adds `{sv}` to @dict, whose value is made of @format as by g_variant_new(). */
 void hw_dbus_add (GVariantBuilder *dict, const char *key, const char *format, ...);
 
-/* Returns: (transfer floating): its interface and properties, an `a{sa{sv}}`. */
-GVariant *hw_dbus_object_describe (HwDBusObject *self);
+/* Returns: (transfer full): its properties, an `a{sv}`. */
+GVariant *hw_dbus_object_read (HwDBusObject *self);
+/* Returns: (transfer floating): its interface and those @properties, an `a{sa{sv}}`. */
+GVariant *hw_dbus_object_describe (HwDBusObject *self, GVariant *properties);
+/* Whether @peer may read @self. A refusal is reported. */
+gboolean hw_dbus_object_check_reader (HwDBusObject *self, const HwDBusPeer *peer, GError **error);
+
+/* Returns: (transfer full) (nullable): NULL also for an object that is hidden from @peer, which is
+ * NULL for headwayd itself. */
+HwDBusObject *hw_dbus_door_lookup (HwDBusDoor *self, const HwDBusPeer *peer, const char *path);
 
 /* Exports @object at @path, (transfer full). */
 void hw_dbus_door_add (HwDBusDoor *self, gpointer object, char *path);
@@ -202,6 +232,7 @@ void hw_dbus_call_reject_path (HwDBusCall *self);
 /* The object of the call has no such method. */
 void hw_dbus_call_reject_method (HwDBusCall *self);
 
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwDBusObject, hw_dbus_object_unref)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwDBusDoor, hw_dbus_door_unref)
 
 G_END_DECLS

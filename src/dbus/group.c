@@ -3,10 +3,19 @@
 
 #include "dbus/group.h"
 
+#include "base/clock.h"
 #include "base/names.h"
 #include "dbus/bus.h"
 #include "dbus/info.h"
 #include "dbus/operations.h"
+#include "dbus/watches.h"
+#include "engine/requests.h"
+
+#define POLL_KEY "headway-group-poll"
+/* One listing serves all watched groups of a bus in a round. */
+#define POLL_US (G_TIME_SPAN_SECOND / 2)
+/* In a cluster it costs the database several statements, so it is rarer unless a change is due. */
+#define CLUSTER_POLL_US (5 * G_TIME_SPAN_SECOND)
 
 typedef struct
 {
@@ -16,6 +25,15 @@ typedef struct
   const HwGroupInfo *info; /* borrowed while `then` runs */
   HwDBusHandler then;      /* waits for `info` */
 } GroupObject;
+
+/* The listing of the groups of one bus, for their watchers. The bus owns it. */
+typedef struct
+{
+  HwDBusDoor *door; /* owned while a request is under way, and else NULL */
+  HwBus *bus;       /* likewise */
+  HwReplyTo reply_to;
+  gint64 asked_us;
+} Poll;
 
 static void
 handle_operation (HwDBusCall *call)
@@ -56,6 +74,62 @@ add_properties (HwDBusObject *object, GVariantBuilder *properties)
   hw_fields_add_properties (hw_group_fields, ((GroupObject *) object)->info, properties);
 }
 
+static gboolean
+may_watch (HwDBusDoor *door, const HwDBusPeer *peer, const char *path, GVariant *properties)
+{
+  g_autofree char *bus = hw_dbus_path_find_bus (path);
+  g_autofree const char **topics = NULL;
+
+  if (!g_variant_lookup (properties, "Topics", "^a&s", &topics) || topics[0] == NULL)
+    return hw_engine_check_topic (door->engine, &peer->caller, HW_VERB_WORK, bus, NULL, NULL);
+  for (guint i = 0; topics[i] != NULL; i++)
+    if (!hw_engine_check_topic (door->engine, &peer->caller, HW_VERB_WORK, bus, topics[i], NULL))
+      return FALSE;
+  return TRUE;
+}
+
+static void
+on_polled (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  Poll *poll = user_data;
+  g_autoptr (HwDBusDoor) door = g_steal_pointer (&poll->door);
+  g_autoptr (HwBus) bus = g_steal_pointer (&poll->bus);
+
+  for (guint i = 0; reply != NULL && reply->items != NULL && i < reply->items->len; i++)
+    {
+      const HwGroupInfo *info = &g_array_index (reply->items, HwGroupInfo, i);
+      g_autofree char *path = hw_dbus_path_of_group (bus->log->name, info->name);
+      GroupObject group = { .object = { &hw_dbus_group_interface, door, path }, .info = info };
+
+      hw_dbus_watches_update (door->watches, &group.object);
+    }
+}
+
+static void
+poll_groups (HwDBusObject *object)
+{
+  HwBus *bus = ((GroupObject *) object)->bus;
+  Poll *poll = g_object_get_data (G_OBJECT (bus), POLL_KEY);
+  const HwCaller daemon = { .principal = bus->log->system, .may_all = TRUE };
+  const HwRequest request = { .operation = HW_OPERATION_LIST_GROUPS };
+  HwInstant now = hw_clock_now ();
+  gint64 interval_us = POLL_US;
+
+  if (hw_log_is_in_cluster (bus->log) && now.monotonic_us - bus->group_put_us > CLUSTER_POLL_US)
+    interval_us = CLUSTER_POLL_US;
+  if (poll == NULL)
+    {
+      poll = g_new0 (Poll, 1);
+      g_object_set_data_full (G_OBJECT (bus), POLL_KEY, poll, g_free);
+    }
+  if (poll->door != NULL || bus->is_closing || now.monotonic_us - poll->asked_us < interval_us)
+    return;
+  *poll = (Poll){
+    hw_dbus_door_ref (object->door), g_object_ref (bus), { on_polled, poll }, now.monotonic_us
+  };
+  hw_engine_request (object->door->engine, &daemon, bus, &request, now, &poll->reply_to);
+}
+
 static void
 clear (HwDBusObject *object)
 {
@@ -75,6 +149,8 @@ const HwDBusInterface hw_dbus_group_interface = {
   .methods = methods,
   .load = load,
   .add_properties = add_properties,
+  .may_watch = may_watch,
+  .poll = poll_groups,
   .clear = clear,
 };
 

@@ -474,6 +474,14 @@ check_caller (HwDBusObject *object, const HwDBusPeer *peer, GError **error)
   return FALSE;
 }
 
+static gboolean
+may_read (HwDBusObject *object, const HwDBusPeer *peer)
+{
+  HwHandlerInfo info = hw_handler_get_info (((Registration *) object)->handler);
+
+  return hw_engine_may_manage (object->door->engine, &peer->caller, info.bus->log->name);
+}
+
 static void
 add_properties (HwDBusObject *object, GVariantBuilder *properties)
 {
@@ -507,6 +515,7 @@ const HwDBusInterface hw_dbus_handler_interface = {
   .info = &hw_dbus_info_handler_registration_interface,
   .methods = methods,
   .check_caller = check_caller,
+  .may_read = may_read,
   .add_properties = add_properties,
   .clear = clear,
 };

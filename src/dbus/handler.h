@@ -6,7 +6,7 @@
 G_BEGIN_DECLS
 
 /* Registered handlers on the message bus: org.headway.Headway1.HandlerRegistration. Only the owner
- * may call and read them. */
+ * may call them, and the managers of the bus may read them too. */
 extern const HwDBusInterface hw_dbus_handler_interface;
 
 /* RegisterHandler(): registers the handler, exports its registration, and answers @call, (transfer

@@ -62,6 +62,9 @@ static const struct
   [HW_DBUS_CHARGE_PUBLISH] = { 1024, "pending publishes" },
   [HW_DBUS_CHARGE_PUBLISHER] = { 64, "publishers" },
   [HW_DBUS_CHARGE_WORKER] = { 1, "workers" },
+  [HW_DBUS_CHARGE_WATCHER] = { 1, "sets of watched objects" },
+  [HW_DBUS_CHARGE_MONITOR] = { 256, "monitored buses" },
+  [HW_DBUS_CHARGE_SEARCH] = { 8, "pending calls of Monitor" },
 };
 
 G_STATIC_ASSERT (G_N_ELEMENTS (limits) == HW_DBUS_N_CHARGES);
@@ -280,6 +283,22 @@ hw_dbus_peer_answer (HwDBusPeer *self,
   hw_dbus_account_send (&self->account, estimate_wire_size (body));
   /* Sending fails only where the message bus is gone. */
   g_dbus_connection_send_message (connection, message, G_DBUS_SEND_MESSAGE_FLAGS_NONE, NULL, NULL);
+}
+
+gboolean
+hw_dbus_peer_emit (
+  HwDBusPeer *self, const char *path, const char *interface, const char *member, GVariant *body)
+{
+  g_autoptr (GVariant) owned = g_variant_ref_sink (body);
+  gsize bytes = estimate_wire_size (body) + strlen (path);
+
+  if (self->has_left || hw_dbus_account_is_held (&self->account) ||
+      hw_dbus_account_get_room (&self->account, bytes) == 0)
+    return FALSE;
+  hw_dbus_account_send (&self->account, bytes);
+  g_dbus_connection_emit_signal (self->peers->connection, self->name, path, interface, member, body,
+                                 NULL);
+  return TRUE;
 }
 
 /* @text: valid UTF-8. */
@@ -610,14 +629,19 @@ meet (HwDBusPeers *self, const char *name)
   return peer;
 }
 
+HwDBusPeer *
+hw_dbus_peers_ensure (HwDBusPeers *self, const char *name)
+{
+  HwDBusPeer *peer = g_hash_table_lookup (self->peers, name);
+
+  return peer != NULL ? peer : meet (self, name);
+}
+
 void
 hw_dbus_peers_admit (HwDBusPeers *self, GDBusMessage *message)
 {
-  const char *sender = g_dbus_message_get_sender (message);
-  HwDBusPeer *peer = g_hash_table_lookup (self->peers, sender);
+  HwDBusPeer *peer = hw_dbus_peers_ensure (self, g_dbus_message_get_sender (message));
 
-  if (peer == NULL)
-    peer = meet (self, sender);
   if (peer->is_known && peer->release == 0 && g_queue_is_empty (&peer->held) &&
       !must_wait (peer, message))
     {
@@ -642,8 +666,8 @@ hw_dbus_peers_is_idle (HwDBusPeers *self)
     {
       HwDBusPeer *peer = value;
 
-      if (!g_queue_is_empty (&peer->held) || !g_queue_is_empty (&peer->charges) ||
-          peer->presence != NULL)
+      if (!g_queue_is_empty (&peer->held) ||
+          peer->charges.length > peer->counts[HW_DBUS_CHARGE_WATCHER] || peer->presence != NULL)
         return FALSE;
     }
   return TRUE;

@@ -21,7 +21,10 @@ typedef enum
   HW_DBUS_CHARGE_CALL,    /* waits for its answer */
   HW_DBUS_CHARGE_PUBLISH, /* waits for its turn */
   HW_DBUS_CHARGE_PUBLISHER,
-  HW_DBUS_CHARGE_WORKER, /* its jobs come back when it leaves */
+  HW_DBUS_CHARGE_WORKER,  /* its jobs come back when it leaves */
+  HW_DBUS_CHARGE_WATCHER, /* it gets PropertiesChanged, which does not keep headwayd running */
+  HW_DBUS_CHARGE_MONITOR,
+  HW_DBUS_CHARGE_SEARCH, /* for the listener of a monitor */
   HW_DBUS_N_CHARGES
 } HwDBusChargeKind;
 
@@ -41,15 +44,15 @@ typedef struct
   HwDBusAccount account;
   guint counts[HW_DBUS_N_CHARGES];
   guint64 publish_bytes;
-  GQueue charges;  /* HwDBusCharge (borrowed) */
-  GQueue promises; /* HwDBusPromise (borrowed) */
+  GQueue charges;    /* HwDBusCharge (borrowed) */
+  GQueue promises;   /* HwDBusPromise (borrowed) */
+  gboolean is_known; /* `caller` is complete */
   gboolean has_left;
   HwPresence *presence; /* owned, nullable */
 
   /* For HwDBusPeers alone. */
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */
-  gboolean is_known;
-  GQueue held; /* HeldCall (owned) */
+  GQueue held;        /* HeldCall (owned) */
   guint64 held_bytes;
   guint release;   /* source: handles the next held calls */
   GArray *refused; /* owned: guint32: serials of calls that are to be refused */
@@ -102,6 +105,11 @@ void hw_dbus_peer_answer (HwDBusPeer *self,
                           GVariant *body,
                           GUnixFDList *fds);
 
+/* Sends a signal to the peer alone, and counts it as an unread reply. @body: (transfer floating).
+ * Returns: FALSE if the peer has no room for it. */
+gboolean hw_dbus_peer_emit (
+  HwDBusPeer *self, const char *path, const char *interface, const char *member, GVariant *body);
+
 /* Reports to the journal and the metrics that the peer has reached a limit that the engine does not
  * report itself. */
 void hw_dbus_peer_report (HwDBusPeer *self, const GError *error);
@@ -136,6 +144,10 @@ HwDBusPeers *hw_dbus_peers_new (GDBusConnection *connection,
                                 HwSecurityMonitor *security,
                                 HwDBusHandle handle,
                                 gpointer user_data);
+
+/* Returns: (transfer none): the peer with the unique @name, which is identified unless it has
+ * called before. Later it either `is_known` or `has_left`. */
+HwDBusPeer *hw_dbus_peers_ensure (HwDBusPeers *self, const char *name);
 
 /* Handles @message, (transfer full), a call that has just come in, now or in its turn. */
 void hw_dbus_peers_admit (HwDBusPeers *self, GDBusMessage *message);

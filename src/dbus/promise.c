@@ -47,7 +47,8 @@ hw_dbus_promise_hold (HwDBusCall *call)
   gsize bytes = call->arguments != NULL ? g_variant_get_size (call->arguments) : 0;
   GError *error = NULL;
 
-  for (GList *at = call->peer->promises.head; at != NULL; at = at->next)
+  /* The call follows the latest promise, and so all earlier calls of Manager.Publish(). */
+  for (GList *at = call->peer->promises.tail; at != NULL; at = at->prev)
     {
       HwDBusPromise *promise = at->data;
       Held *held;

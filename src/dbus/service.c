@@ -11,11 +11,14 @@
 #include "dbus/handler.h"
 #include "dbus/info.h"
 #include "dbus/operations.h"
+#include "dbus/principal-queue.h"
 #include "dbus/promise.h"
+#include "dbus/publish-text.h"
 #include "dbus/publisher.h"
 #include "dbus/standard.h"
 #include "dbus/subscription.h"
 #include "dbus/tokens.h"
+#include "dbus/watches.h"
 #include "wire/metrics.h"
 
 #include <gio/gunixfdlist.h>
@@ -263,6 +266,12 @@ manager_add_properties (HwDBusObject *object, GVariantBuilder *properties)
   hw_dbus_add (properties, "HttpTokenFile", "s", self->http_token_file);
 }
 
+static gboolean
+manager_may_watch (HwDBusDoor *door, const HwDBusPeer *peer, const char *path, GVariant *properties)
+{
+  return TRUE;
+}
+
 static void
 manager_clear (HwDBusObject *object)
 {
@@ -277,6 +286,7 @@ manager_clear (HwDBusObject *object)
 static const HwDBusMethod manager_methods[] = {
   { "CreateBus", handle_create_bus, 0, TRUE },
   { "GetBus", handle_get_bus, 0, TRUE },
+  { "Publish", hw_dbus_publish_text, HW_EVENT_CEILING + 4096, TRUE },
   { "Backup", handle_backup, 0, TRUE },
   { "ListMetrics", handle_list_metrics, 0, TRUE },
   { "Explain", handle_explain, 4096 },
@@ -294,6 +304,7 @@ static const HwDBusInterface manager_interface = {
   .info = &hw_dbus_info_manager_interface,
   .methods = manager_methods,
   .add_properties = manager_add_properties,
+  .may_watch = manager_may_watch,
   .clear = manager_clear,
 };
 
@@ -321,6 +332,18 @@ manager_new (HwDBusDoor *door, const HwDBusServiceInfo *info)
 
 /* --- The service ---------------------------------------------------------------------------- */
 
+static HwDBusObject *
+find_object (HwDBusDoor *door, const HwDBusPeer *peer, const char *path)
+{
+  HwDBusObject *object = hw_dbus_group_find (door, path);
+
+  if (object == NULL)
+    object = hw_dbus_subscription_find (door, peer, path);
+  if (object == NULL)
+    object = hw_dbus_principal_queue_find (door, peer, path);
+  return object;
+}
+
 HwDBusService *
 hw_dbus_service_new (GDBusConnection *connection,
                      HwEngine *engine,
@@ -338,7 +361,8 @@ hw_dbus_service_new (GDBusConnection *connection,
   for (guint i = 0; i < G_N_ELEMENTS (interfaces); i++)
     hw_dbus_door_learn (self->door, interfaces[i]->info, interfaces[i]->methods, interfaces[i]);
   hw_dbus_standard_install (self->door);
-  self->door->find_object = hw_dbus_group_find;
+  self->door->find_object = find_object;
+  self->door->watches = hw_dbus_watches_new (self->door);
   self->manager = manager_new (self->door, info);
   return self;
 }
@@ -441,6 +465,7 @@ hw_dbus_service_dispose (GObject *object)
     {
       hw_dbus_publisher_close_all (self->door);
       hw_dbus_door_close (self->door);
+      g_clear_pointer (&self->door->watches, hw_dbus_watches_free);
     }
   g_clear_pointer (&self->manager, hw_dbus_object_unref);
   g_clear_pointer (&self->door, hw_dbus_door_unref);

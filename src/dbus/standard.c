@@ -7,6 +7,9 @@
 #include "dbus/bus.h"
 #include "dbus/info.h"
 #include "dbus/operations.h"
+#include "dbus/principal-queue.h"
+#include "dbus/subscription-view.h"
+#include "dbus/watches.h"
 
 #include <string.h>
 
@@ -69,14 +72,24 @@ static const char object_manager[] =
   "    </signal>\n"
   "  </interface>\n";
 
+/* Returns: (nullable): what follows @path and its slash in @object_path. */
+static const char *
+skip_parent (const char *path, const char *object_path)
+{
+  gsize length = g_str_equal (path, "/") ? 0 : strlen (path);
+
+  if (strncmp (object_path, path, length) != 0 || object_path[length] != '/')
+    return NULL;
+  return object_path + length + 1;
+}
+
 /* Adds the name that follows @path on the way to @object_path, if it does. */
 static void
 add_child (GHashTable *children, const char *path, const char *object_path)
 {
-  gsize length = g_str_equal (path, "/") ? 0 : strlen (path);
-  const char *name = object_path + length + 1;
+  const char *name = skip_parent (path, object_path);
 
-  if (strncmp (object_path, path, length) == 0 && object_path[length] == '/' && *name != '\0')
+  if (name != NULL && *name != '\0')
     g_hash_table_add (children, g_strndup (name, strcspn (name, "/")));
 }
 
@@ -124,10 +137,12 @@ introspect (HwDBusCall *call, const HwReply *listed)
 
   g_hash_table_iter_init (&iter, call->door->objects);
   while (g_hash_table_iter_next (&iter, &object_path, NULL))
-    if (hw_dbus_call_may_see (call, object_path))
+    if (skip_parent (path, object_path) != NULL && hw_dbus_call_may_see (call, object_path))
       add_child (children, path, object_path);
   if (listed != NULL)
     add_groups (children, path, listed->items);
+  hw_dbus_subscription_add_children (call, children);
+  hw_dbus_principal_queue_add_children (call, children);
   names = g_list_sort (g_hash_table_get_keys (children), (GCompareFunc) strcmp);
   for (GList *at = names; at != NULL; at = at->next)
     g_string_append_printf (xml, "  <node name=\"%s\"/>\n", (const char *) at->data);
@@ -178,26 +193,6 @@ check_interface (HwDBusCall *call, const char *name)
   return FALSE;
 }
 
-static gboolean
-may_read (HwDBusCall *call, GError **error)
-{
-  const HwDBusInterface *interface = call->object->interface;
-
-  return interface->check_caller == NULL ||
-         interface->check_caller (call->object, call->peer, error);
-}
-
-/* Returns: (transfer full). */
-static GVariant *
-read_properties (HwDBusObject *object)
-{
-  GVariantBuilder builder;
-
-  g_variant_builder_init (&builder, G_VARIANT_TYPE_VARDICT);
-  object->interface->add_properties (object, &builder);
-  return g_variant_ref_sink (g_variant_builder_end (&builder));
-}
-
 static void
 handle_get (HwDBusCall *call)
 {
@@ -210,12 +205,12 @@ handle_get (HwDBusCall *call)
   g_variant_get (call->arguments, "(&s&s)", &interface, &name);
   if (!check_interface (call, interface))
     return;
-  properties = read_properties (call->object);
+  properties = hw_dbus_object_read (call->object);
   if (is_own_interface (call, interface))
     value = g_variant_lookup_value (properties, name, NULL);
   if (value == NULL)
     hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "No such property \"%s\"", name);
-  else if (!may_read (call, &error))
+  else if (!hw_dbus_object_check_reader (call->object, call->peer, &error))
     hw_dbus_call_fail (call, error);
   else
     hw_dbus_call_return (call, g_variant_new ("(v)", value));
@@ -231,8 +226,12 @@ handle_get_all (HwDBusCall *call)
   if (!check_interface (call, interface))
     return;
   /* A caller who may not read a property does not get it. */
-  if (is_own_interface (call, interface) && may_read (call, NULL))
-    properties = read_properties (call->object);
+  if (is_own_interface (call, interface) &&
+      hw_dbus_object_check_reader (call->object, call->peer, NULL))
+    {
+      properties = hw_dbus_object_read (call->object);
+      hw_dbus_watches_add (call->door->watches, call->peer, call->object, properties);
+    }
   hw_dbus_call_return (call, properties != NULL ? g_variant_new ("(@a{sv})", properties)
                                                 : g_variant_new ("(a{sv})", NULL));
 }
@@ -290,11 +289,16 @@ handle_get_managed_objects (HwDBusCall *call)
   while (g_hash_table_iter_next (&iter, NULL, &value))
     {
       HwDBusObject *object = value;
+      g_autoptr (GVariant) properties = NULL;
 
-      if (object->interface->is_managed && hw_dbus_call_may_see (call, object->path))
-        g_variant_builder_add (&builder, "{o@a{sa{sv}}}", object->path,
-                               hw_dbus_object_describe (object));
+      if (!object->interface->is_managed || !hw_dbus_call_may_see (call, object->path))
+        continue;
+      properties = hw_dbus_object_read (object);
+      hw_dbus_watches_track (call->door->watches, object, properties);
+      g_variant_builder_add (&builder, "{o@a{sa{sv}}}", object->path,
+                             hw_dbus_object_describe (object, properties));
     }
+  hw_dbus_watches_add_managed (call->door->watches, call->peer);
   hw_dbus_call_return (call, g_variant_new ("(a{oa{sa{sv}}})", &builder));
 }
 

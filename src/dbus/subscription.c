@@ -6,9 +6,9 @@
 #include "base/clock.h"
 #include "base/names.h"
 #include "dbus/info.h"
-#include "dbus/listing.h"
 #include "dbus/reader.h"
 #include "dbus/signals.h"
+#include "dbus/subscription-view.h"
 #include "dbus/variant.h"
 #include "wire/resync.h"
 #include "engine/reading/request.h"
@@ -21,10 +21,9 @@ typedef struct _Stream Stream;
 typedef struct
 {
   HwDBusObject object;
-  HwDBusPeer *owner; /* owned */
+  HwDBusPeer *owner; /* owned; NULL for a subscription over HTTP, which can only be looked at */
   HwDBusCharge charge;
   HwSubscription *subscription; /* owned, nullable until the engine has made it */
-  char *bus_path;               /* owned */
   HwSink sink;                  /* attached also while nobody reads, to notice the end */
   HwDBusReceive *receive;       /* owned, nullable: the pending call of Receive() or Drain() */
   HwDBusSignals *signals;       /* owned, nullable */
@@ -426,58 +425,7 @@ handle_open_stream (HwDBusCall *call)
     hw_dbus_call_fail (call, error);
 }
 
-/* --- Listing -------------------------------------------------------------------------------- */
-
-/* Principals in the list of all subscriptions, for each: ListPrincipals() tells the others. */
-#define PRINCIPALS_OF_ONE 32
-
-/* The principals that fill @subscription, the heaviest first. Returns: (transfer floating). */
-static GVariant *
-list_principals (HwSubscription *subscription, guint maximum)
-{
-  g_autoptr (GArray) stats = hw_subscription_list_principals (subscription);
-  GVariantBuilder builder;
-
-  g_variant_builder_init (&builder, G_VARIANT_TYPE ("a(suttt)"));
-  for (guint i = 0; i < MIN (stats->len, maximum); i++)
-    {
-      const HwPrincipalStat *stat = &g_array_index (stats, HwPrincipalStat, i);
-
-      g_variant_builder_add (&builder, "(suttt)", stat->principal->name, stat->events, stat->bytes,
-                             stat->lost, stat->oldest_id);
-    }
-  return g_variant_builder_end (&builder);
-}
-
-static void
-describe (gpointer thing, GVariantBuilder *entry)
-{
-  HwSubscription *subscription = thing;
-  HwSubscriptionStats stats = hw_subscription_get_stats (subscription);
-
-  hw_dbus_add (entry, "number", "u", subscription->number);
-  hw_dbus_add (entry, "owner", "s", subscription->owner);
-  hw_dbus_add (entry, "mode", "s", hw_mode_names[subscription->mode]);
-  hw_dbus_add (entry, "sink", "s", hw_subscriber_names[subscription->subscriber]);
-  hw_dbus_add (entry, "patterns", "^as", subscription->filter->patterns);
-  hw_dbus_add (entry, "queued", "u", stats.queued);
-  hw_dbus_add (entry, "queued-bytes", "t", stats.queued_bytes);
-  hw_dbus_add (entry, "dropped", "t", subscription->dropped);
-  hw_dbus_add (entry, "lag", "t", stats.lag);
-  hw_dbus_add (entry, "principals", "@a(suttt)", list_principals (subscription, PRINCIPALS_OF_ONE));
-}
-
-GVariant *
-hw_dbus_list_subscriptions (HwBus *bus, guint from)
-{
-  g_autoptr (GPtrArray) subscriptions = hw_bus_list_subscriptions (bus);
-  guint first = 0;
-
-  while (first < subscriptions->len &&
-         ((HwSubscription *) g_ptr_array_index (subscriptions, first))->number < from)
-    first++;
-  return hw_dbus_new_list (subscriptions->pdata + first, subscriptions->len - first, describe);
-}
+/* --- The object ----------------------------------------------------------------------------- */
 
 static void
 handle_list_principals (HwDBusCall *call)
@@ -485,7 +433,8 @@ handle_list_principals (HwDBusCall *call)
   HwSubscription *subscription = ((Reading *) call->object)->subscription;
 
   hw_dbus_call_return (call, g_variant_new ("(@a(suttt))",
-                                            list_principals (subscription, HW_PRINCIPALS_LISTED)));
+                                            hw_dbus_list_principals (subscription,
+                                                                     HW_PRINCIPALS_LISTED)));
 }
 
 static void
@@ -497,8 +446,6 @@ handle_drain_lagged (HwDBusCall *call)
   self->told_dropped = self->subscription->dropped;
   hw_dbus_call_return (call, g_variant_new ("(t)", lagged));
 }
-
-/* --- The object ----------------------------------------------------------------------------- */
 
 static void
 handle_close (HwDBusCall *call)
@@ -526,23 +473,24 @@ check_caller (HwDBusObject *object, const HwDBusPeer *peer, GError **error)
   return FALSE;
 }
 
+static gboolean
+may_read (HwDBusObject *object, const HwDBusPeer *peer)
+{
+  return hw_dbus_subscription_is_visible (object->door, peer, ((Reading *) object)->subscription);
+}
+
 static void
 add_properties (HwDBusObject *object, GVariantBuilder *properties)
 {
-  Reading *self = (Reading *) object;
-  HwSubscription *subscription = self->subscription;
+  hw_dbus_subscription_add_properties (((Reading *) object)->subscription, properties);
+}
 
-  hw_dbus_add (properties, "Bus", "o", self->bus_path);
-  hw_dbus_add (properties, "Patterns", "^as", subscription->filter->patterns);
-  hw_dbus_add (properties, "Mode", "s", hw_mode_names[subscription->mode]);
-  hw_dbus_add (properties, "State", "s",
-               hw_state_names[hw_subscription_get_stats (subscription).state]);
-  hw_dbus_add (properties, "Queued", "u", hw_subscription_get_stats (subscription).queued);
-  hw_dbus_add (properties, "QueuedBytes", "t",
-               hw_subscription_get_stats (subscription).queued_bytes);
-  hw_dbus_add (properties, "Dropped", "t", subscription->dropped);
-  hw_dbus_add (properties, "ActivePrincipals", "u",
-               hw_subscription_get_stats (subscription).route.active_principals);
+static guint64
+fingerprint (HwDBusObject *object)
+{
+  HwSubscription *subscription = ((Reading *) object)->subscription;
+
+  return (guint64) subscription->subscriber << 32 | hw_subscription_get_stats (subscription).state;
 }
 
 static void
@@ -552,8 +500,7 @@ clear (HwDBusObject *object)
 
   hw_dbus_charge_release (&self->charge);
   g_clear_object (&self->subscription);
-  hw_dbus_peer_unref (self->owner);
-  g_free (self->bus_path);
+  g_clear_pointer (&self->owner, hw_dbus_peer_unref);
 }
 
 static const HwDBusMethod methods[] = {
@@ -564,7 +511,7 @@ static const HwDBusMethod methods[] = {
   { "Acknowledge", handle_acknowledge },
   { "OpenStream", handle_open_stream, 0, TRUE },
   { "DrainLagged", handle_drain_lagged },
-  { "ListPrincipals", handle_list_principals },
+  { "ListPrincipals", handle_list_principals, .only_reads = TRUE },
   { "Close", handle_close },
   { NULL },
 };
@@ -573,10 +520,29 @@ const HwDBusInterface hw_dbus_subscription_interface = {
   .info = &hw_dbus_info_subscription_interface,
   .methods = methods,
   .check_caller = check_caller,
+  .may_read = may_read,
   .add_properties = add_properties,
+  .may_watch = hw_dbus_subscription_may_watch,
+  .fingerprint = fingerprint,
+  .final_state = "ended",
   .stop = stop,
   .clear = clear,
 };
+
+HwDBusObject *
+hw_dbus_subscription_find (HwDBusDoor *door, const HwDBusPeer *peer, const char *path)
+{
+  const char *rest = NULL;
+  HwSubscription *subscription = hw_dbus_subscription_resolve (door, peer, path, &rest);
+  Reading *self;
+
+  if (subscription == NULL || *rest != '\0')
+    return NULL;
+  self = hw_dbus_object_new (door, &hw_dbus_subscription_interface, sizeof *self);
+  self->object.path = g_strdup (path);
+  self->subscription = g_object_ref (subscription);
+  return &self->object;
+}
 
 /* --- Subscribe() ---------------------------------------------------------------------------- */
 
@@ -698,7 +664,6 @@ hw_dbus_subscribe (HwDBusCall *call, HwBus *bus, HwGateTable *gates)
   GError *error = NULL;
 
   self->owner = hw_dbus_peer_ref (call->peer);
-  self->bus_path = g_strdup (g_dbus_message_get_path (call->message));
   self->sink.klass = &sink_class;
   if (hw_dbus_charge_take (&self->charge, self->owner, HW_DBUS_CHARGE_SUBSCRIPTION, 0,
                            on_owner_left, &error))

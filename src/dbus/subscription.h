@@ -6,8 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* Subscriptions on the message bus: org.headway.Headway1.Subscription. Only the owner may call and
- * read them. */
+/* Subscriptions on the message bus: org.headway.Headway1.Subscription. Only the owner may take
+ * events or change them. */
 extern const HwDBusInterface hw_dbus_subscription_interface;
 
 /* Subscribe(): subscribes, exports the subscription, and answers @call, (transfer full), with its
@@ -15,7 +15,10 @@ extern const HwDBusInterface hw_dbus_subscription_interface;
  * NULL while nobody has made it. */
 void hw_dbus_subscribe (HwDBusCall *call, HwBus *bus, HwGateTable *gates);
 
-/* The subscriptions from number @from on, as many as fit a reply (hw_dbus_new_list()). */
-GVariant *hw_dbus_list_subscriptions (HwBus *bus, guint from);
+/* Returns: (transfer full) (nullable): an object for one call, if @path is that of a subscription
+ * over HTTP that @peer, (nullable), may read. */
+HwDBusObject *hw_dbus_subscription_find (HwDBusDoor *door,
+                                         const HwDBusPeer *peer,
+                                         const char *path);
 
 G_END_DECLS

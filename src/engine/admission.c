@@ -47,6 +47,13 @@ hw_engine_may_use (HwEngine *self, const HwCaller *caller, const char *bus)
 }
 
 gboolean
+hw_engine_may_manage (HwEngine *self, const HwCaller *caller, const char *bus)
+{
+  return caller->may_all ||
+         hw_rights_check (&self->rights, caller, HW_RIGHT_LIST, bus, get_maker (self, bus), NULL);
+}
+
+gboolean
 hw_admission_record (HwEngine *self,
                      const HwCaller *caller,
                      const char *bus,

@@ -34,6 +34,8 @@ gboolean hw_engine_check_publish (
 gboolean hw_engine_is_creator (HwEngine *self, guint32 uid);
 /* Whether @caller has any right on @bus, for lists. */
 gboolean hw_engine_may_use (HwEngine *self, const HwCaller *caller, const char *bus);
+/* Whether @caller may manage all of @bus. A refusal is neither counted nor reported. */
+gboolean hw_engine_may_manage (HwEngine *self, const HwCaller *caller, const char *bus);
 
 /* Makes @claim one of @n descriptors, within the share of @caller. FALSE with QUOTA_EXCEEDED. */
 gboolean hw_engine_claim_sockets (

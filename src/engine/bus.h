@@ -57,6 +57,7 @@ struct _HwBus
   HwBusHooks hooks;
   GArray *observers;   /* owned, see hw_bus_add_observer() */
   gint64 last_used_us; /* monotonic time of the last publish, reader or handler */
+  gint64 group_put_us; /* monotonic time at which this machine was last asked to change a group */
 
   GQueue pending;   /* HwBatch (owned), in order */
   guint n_unstored; /* batches that the store has and has not answered */

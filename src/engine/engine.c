@@ -303,6 +303,18 @@ register_handler (HwEngine *self,
   return handler;
 }
 
+const GPtrArray *
+hw_engine_get_subscriptions (HwEngine *self)
+{
+  return self->holders->numbered;
+}
+
+HwSubscription *
+hw_engine_find_subscription (HwEngine *self, guint number)
+{
+  return hw_holders_find (self->holders, number);
+}
+
 HwSubscription *
 hw_engine_subscribe (HwEngine *self,
                      const HwCaller *caller,

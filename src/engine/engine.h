@@ -96,6 +96,12 @@ HwSubscription *hw_engine_subscribe (HwEngine *self,
                                      HwInstant now,
                                      GError **error);
 
+/* The subscriptions of all buses by number, (transfer none), including those that have ended and
+ * are still being read. The adapter checks hw_engine_may_manage() for those that it shows. */
+const GPtrArray *hw_engine_get_subscriptions (HwEngine *self);
+/* Returns: (transfer none) (nullable): one of these. */
+HwSubscription *hw_engine_find_subscription (HwEngine *self, guint number);
+
 /* hw_handler_new() for @caller, whose user becomes the owner. Without patterns it brings all that
  * he may read. Also fails with NOT_AUTHORIZED. */
 HwHandler *hw_engine_register (HwEngine *self,

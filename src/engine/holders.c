@@ -10,13 +10,61 @@
 HwHolders *
 hw_holders_new (void)
 {
-  return g_rc_box_new0 (HwHolders);
+  HwHolders *self = g_rc_box_new0 (HwHolders);
+
+  self->numbered = g_ptr_array_new ();
+  return self;
+}
+
+static void
+holders_clear (gpointer data)
+{
+  g_ptr_array_unref (((HwHolders *) data)->numbered);
 }
 
 void
 hw_holders_unref (HwHolders *self)
 {
-  g_rc_box_release (self);
+  g_rc_box_release_full (self, holders_clear);
+}
+
+/* Returns: the index of the first subscription whose number is at least @number. */
+static guint
+seek_number (const HwHolders *self, guint number)
+{
+  guint low = 0;
+  guint high = self->numbered->len;
+
+  while (low < high)
+    {
+      guint middle = low + (high - low) / 2;
+
+      if (((HwSubscription *) self->numbered->pdata[middle])->number < number)
+        low = middle + 1;
+      else
+        high = middle;
+    }
+  return low;
+}
+
+HwSubscription *
+hw_holders_find (const HwHolders *self, guint number)
+{
+  guint index = seek_number (self, number);
+  HwSubscription *found = index < self->numbered->len ? self->numbered->pdata[index] : NULL;
+
+  return found != NULL && found->number == number ? found : NULL;
+}
+
+static void
+remove_numbered (HwHolders *self, const HwHolder *holder)
+{
+  guint index = seek_number (self, holder->number);
+
+  /* Numbers repeat once their counter has wrapped around. */
+  while (self->numbered->pdata[index] != holder->object)
+    index++;
+  g_ptr_array_remove_index (self->numbered, index);
 }
 
 static void
@@ -25,6 +73,8 @@ holder_free (gpointer data)
   HwHolder *holder = data;
 
   g_queue_unlink (&holder->holders->all, &holder->link);
+  if (holder->number > 0)
+    remove_numbered (holder->holders, holder);
   hw_holders_unref (holder->holders);
   g_clear_pointer (&holder->standing, hw_standing_unref);
   g_free (holder);
@@ -41,6 +91,9 @@ hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller)
   holder->account = hw_caller_get_account (caller);
   holder->standing = hw_caller_ref_revocable (caller);
   g_queue_push_tail_link (&self->all, &holder->link);
+  holder->number = HW_IS_HANDLER (object) ? 0 : HW_SUBSCRIPTION (object)->number;
+  if (holder->number > 0)
+    g_ptr_array_insert (self->numbered, (int) seek_number (self, holder->number), object);
   g_object_set_data_full (object, HOLDER_KEY, holder, holder_free);
 }
 

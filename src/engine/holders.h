@@ -15,7 +15,8 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  GQueue all; /* HwHolder (borrowed): each leaves with its object */
+  GQueue all;          /* HwHolder (borrowed): each leaves with its object */
+  GPtrArray *numbered; /* owned: HwSubscription (borrowed), by number; a fetch has none */
 } HwHolders;
 
 typedef struct
@@ -25,12 +26,15 @@ typedef struct
   gpointer object;      /* borrowed, owns self: a HwSubscription or a HwHandler */
   HwStanding *standing; /* owned; NULL for a caller that never loses a right */
   guint32 account;
+  guint number; /* of a subscription in `numbered`; else 0 */
 } HwHolder;
 
 HwHolders *hw_holders_new (void);
 void hw_holders_unref (HwHolders *self);
 
 void hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller);
+/* Returns: (transfer none) (nullable). */
+HwSubscription *hw_holders_find (const HwHolders *self, guint number);
 /* How many of @objects, (nullable), the account of @caller holds. A fetch does not count. */
 guint hw_holders_count (const GPtrArray *objects, const HwCaller *caller);
 /* Ends the subscriptions and handlers that their holders could not make now. */

@@ -743,6 +743,8 @@ hw_engine_request (HwEngine *self,
   g_autoptr (GError) error = NULL;
 
   self->tasks.now = now;
+  if (request->operation == HW_OPERATION_PUT_GROUP)
+    bus->group_put_us = now.monotonic_us;
   if (!serve (&call, &error))
     reply_to->func (NULL, error, reply_to->user_data);
 }

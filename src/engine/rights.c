@@ -25,6 +25,7 @@ static const struct
   [HW_RIGHT_CHANGE] = { HW_VERB_MANAGE, TRUE, "change the storage of" },
   [HW_RIGHT_SEED] = { HW_VERB_MANAGE, TRUE, "publish with \"seed\" to" },
   [HW_RIGHT_DECIDE] = { HW_VERB_MANAGE, TRUE, "register a \"pre\" handler on" },
+  [HW_RIGHT_MONITOR] = { HW_VERB_MANAGE, TRUE, "monitor" },
   [HW_RIGHT_LIST] = { HW_VERB_MANAGE, TRUE, "list the subscriptions of" },
   [HW_RIGHT_NAME] = { HW_VERB_MANAGE, TRUE, "publish as another principal on" },
   [HW_RIGHT_TOKEN] = { HW_VERB_MANAGE, TRUE, "create a token for" },

@@ -27,6 +27,7 @@ typedef enum
   HW_RIGHT_WORK,   /* take jobs; some topic is enough, and each group checks its own topics */
   HW_RIGHT_MANAGE_GROUPS,
   HW_RIGHT_TRACK, /* some topic is enough */
+  HW_RIGHT_MONITOR,
 } HwRight;
 
 /* hw_rules_decide() of access/. */

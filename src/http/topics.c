@@ -9,15 +9,12 @@
 #include "engine/event/topic.h"
 #include "http/publish.h"
 #include "wire/publish-options.h"
+#include "wire/text-body.h"
 
 #include <string.h>
 
 /* RFC 9110, section 5.6.2. */
 #define HEADER_NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "!#$%&'*+-.^_`|~"
-
-/* The deepest nesting that the validator can follow. A body that is JSON but nested too deeply for
- * an event gets an error, instead of silently becoming a string. */
-#define DEPTH_RECOGNIZED 1024
 
 /* Besides those of hw_publish_topic_fields. */
 static const char *const parameters[] = { "header", "presence", NULL };
@@ -145,27 +142,18 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
   g_autoptr (GError) not_json = NULL;
   const char *text;
   gsize length;
-  HwJson json;
+  gboolean is_declared = has_json_type (request);
 
   if (draft->options.is_raw)
     return append_raw (request, data, error);
   if (!hw_http_request_get_text (request, &text, &length, error) ||
       !check_encoding (request, text, length, error))
     return FALSE;
-  if (length == 0)
-    {
-      g_string_append (data, "null");
-      return TRUE;
-    }
-  if (hw_json_validate (text, length, DEPTH_RECOGNIZED, &json, &not_json) &&
-      (json.type == HW_JSON_OBJECT || json.type == HW_JSON_ARRAY || has_json_type (request)))
-    {
-      g_string_append_len (data, json.text, (gssize) json.length);
-      return TRUE;
-    }
+  if (hw_text_body_append_json (data, text, length, is_declared, &not_json))
+    return TRUE;
   if (!append_as_string (request, data, body->len - length, error))
     return FALSE;
-  if (!has_json_type (request))
+  if (!is_declared)
     return TRUE;
   g_propagate_error (error, g_steal_pointer (&not_json));
   return FALSE;

@@ -9,6 +9,7 @@ wire_lib = static_library('headway-wire', files(
     'outbox.c',
     'publish-options.c',
     'resync.c',
+    'text-body.c',
     'tls.c',
     'writer.c',
   ),

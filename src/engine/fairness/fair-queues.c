@@ -489,6 +489,15 @@ hw_fair_queues_get_loss_tally (const HwFairQueues *self)
 void
 hw_fair_queues_list_principals (const HwFairQueues *self, GArray *stats)
 {
+  HwPrincipal *of_gap = self->gap != NULL ? self->gap->principal : NULL;
+
+  /* A principal may have lost all its events, and have no queue any more. */
+  if (of_gap != NULL && !g_hash_table_contains (self->queues, of_gap))
+    {
+      HwPrincipalStat stat = { .principal = hw_principal_ref (of_gap), .lost = self->gap->count };
+
+      g_array_append_val (stats, stat);
+    }
   for (const GList *link = self->scheduler.ring.head; link != NULL; link = link->next)
     {
       const Queue *queue = link->data;
@@ -502,6 +511,8 @@ hw_fair_queues_list_principals (const HwFairQueues *self, GArray *stats)
 
       if (stat.principal == NULL)
         continue;
+      if (stat.principal == of_gap)
+        stat.lost += self->gap->count;
       hw_principal_ref (stat.principal);
       g_array_append_val (stats, stat);
     }

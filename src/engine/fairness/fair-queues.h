@@ -42,7 +42,7 @@ guint64 hw_fair_queues_get_resume_id (const HwFairQueues *self, guint64 last_id)
 HwFairStats hw_fair_queues_get_stats (const HwFairQueues *self);
 /* The tally leaves out the losses of shared queues, whose principals are not known. */
 const HwLossTally *hw_fair_queues_get_loss_tally (const HwFairQueues *self);
-/* Appends a HwPrincipalStat for each principal that has its own queue. */
+/* Appends a HwPrincipalStat for each principal that has its own queue or gap. */
 void hw_fair_queues_list_principals (const HwFairQueues *self, GArray *stats);
 
 /* What is due next. All zeros at the end of a call. */

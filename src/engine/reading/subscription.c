@@ -652,16 +652,38 @@ clear_stat (gpointer data)
   hw_principal_unref (((HwPrincipalStat *) data)->principal);
 }
 
-GArray *
-hw_subscription_list_principals (HwSubscription *self)
+static GArray *
+collect_principals (HwSubscription *self)
 {
   HwSubscriptionClass *klass = HW_SUBSCRIPTION_GET_CLASS (self);
   GArray *stats = g_array_new (FALSE, FALSE, sizeof (HwPrincipalStat));
 
   g_array_set_clear_func (stats, clear_stat);
-  if (klass->list_principals == NULL)
-    return stats;
-  klass->list_principals (self, stats);
+  if (klass->list_principals != NULL)
+    klass->list_principals (self, stats);
+  return stats;
+}
+
+gboolean
+hw_subscription_find_principal (HwSubscription *self, const char *name, HwPrincipalStat *stat)
+{
+  g_autoptr (GArray) stats = collect_principals (self);
+
+  for (guint i = 0; i < stats->len; i++)
+    if (g_str_equal (g_array_index (stats, HwPrincipalStat, i).principal->name, name))
+      {
+        *stat = g_array_index (stats, HwPrincipalStat, i);
+        stat->principal = NULL;
+        return TRUE;
+      }
+  return FALSE;
+}
+
+GArray *
+hw_subscription_list_principals (HwSubscription *self)
+{
+  GArray *stats = collect_principals (self);
+
   g_array_sort (stats, compare_stats);
   if (stats->len > HW_PRINCIPALS_LISTED)
     g_array_set_size (stats, HW_PRINCIPALS_LISTED);

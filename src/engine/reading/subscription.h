@@ -243,6 +243,10 @@ HwSubscriptionStats hw_subscription_get_stats (HwSubscription *self);
 /* Returns: (transfer full) (element-type HwPrincipalStat): heaviest first, at most
  *   HW_PRINCIPALS_LISTED. */
 GArray *hw_subscription_list_principals (HwSubscription *self);
+/* Finds a principal also beyond that list. @stat: (out): its `principal` is NULL. */
+gboolean hw_subscription_find_principal (HwSubscription *self,
+                                         const char *name,
+                                         HwPrincipalStat *stat);
 
 /* --- For the bus ---------------------------------------------------------------------------- */
 
