@@ -67,6 +67,8 @@ CALLS: dict[str, tuple[str, Callable[[Client, str], Any]]] = {
     "RegisterHandler pre": ("manage", bus("RegisterHandler", "(asoa{sv})", ["none"], "/h", {"phase": GLib.Variant("s", "pre")})),
     "ListSubscriptions": ("manage", bus("ListSubscriptions")),
     "ListSubscriptionsFrom": ("manage", bus("ListSubscriptionsFrom", "(u)", 0)),
+    "Monitor": ("manage", lambda client, _: client.bus("plant", "Monitor", "(s)", client.connection.get_unique_name())),
+    "Manager.Publish": ("publish", lambda client, _: client.manager("Publish", "(sss)", "plant", "a.b", "text")),
     "Publish for another": ("", bus("Publish", "(ssa{sv})", "a", "1", {"principal": GLib.Variant("s", "me")})),
     "PublishMany seed": ("", bus("PublishMany", "(a(ssa{sv})a{sv})", [EVENT], {"seed": GLib.Variant("b", True)})),
     "ListMetrics": ("", lambda client, _: client.manager("ListMetrics")),

@@ -317,14 +317,14 @@ def list_subscriptions(server, name):
     first = bus.subscribe(['a.*', 'b'], max_queued=3)
     second = bus.subscribe()
     same([sorted(entry) for entry in bus.call('ListSubscriptions')[0]],
-         [['dropped', 'lag', 'mode', 'number', 'owner', 'patterns', 'principals', 'queued', 'queued-bytes', 'sink']] * 2)
+         [['dropped', 'lag', 'mode', 'number', 'owner', 'path', 'patterns', 'principals', 'queued', 'queued-bytes', 'sink']] * 2)
     bus.publish_many([('a.x', '1')] * 2)
     second.receive()
     entries = bus.call('ListSubscriptions')[0]
     size = entries[0].pop('queued-bytes')
     assert size > 100, size
     same(entries[0], {'number': first.number(), 'owner': client.name, 'mode': 'stream', 'sink': 'dbus', 'patterns': ['a.*', 'b'],
-                      'queued': 2, 'dropped': 0, 'lag': 2, 'principals': []})
+                      'queued': 2, 'dropped': 0, 'lag': 2, 'principals': [], 'path': first.path})
     same((entries[1]['number'], entries[1]['queued'], entries[1]['lag'], entries[1]['patterns']), (second.number(), 0, 0, []))
 
 

@@ -318,9 +318,7 @@ def only_the_owner_may(server, name):
     bus = server.client().bus(name)
     handler = Handler(bus)
     stranger = server.client()
-    expect('NotOwner', stranger.get, handler.registration, REGISTRATION, 'Handled', says=stranger.name)
     expect('NotOwner', stranger.call, handler.registration, REGISTRATION, 'Unregister')
-    same(stranger.get_all(handler.registration, REGISTRATION), {})
     same(handler.get('Handled'), 0)
 
 

@@ -48,7 +48,6 @@ def properties_take_an_empty_or_a_standard_interface(server, name):
             same(client.get_all(path, f'org.freedesktop.DBus.{standard}'), {})
             expect('org.freedesktop.DBus.Error.InvalidArgs', client.get, path, f'org.freedesktop.DBus.{standard}', key, says=key)
         expect('org.freedesktop.DBus.Error.InvalidArgs', client.get_all, path, 'a.b', says='a.b')
-    expect('NotOwner', server.client().get, path, '', key)
 
 
 @suite.test
@@ -112,7 +111,7 @@ def create_refuses_other_options(server, name):
     for key in ('ring_size', 'ring_max_bytes', 'max_subscribers', 'max_queued_bytes', 'channel_capacity',
                 'replay_budget_bytes'):
         expect('InvalidOption', create, **{key: GLib.Variant('s', '1')}, says=(key.replace('_', '-'), '"s"'))
-    expect('InvalidOption', create, ring_size=GLib.Variant('t', 10), says=('"t"', '"u"'))
+    expect('InvalidOption', create, ring_size=GLib.Variant('d', 10), says=('"d"', '"u"'))
     # Nothing of all this made a bus.
     create()
 

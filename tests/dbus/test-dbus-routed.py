@@ -97,9 +97,9 @@ def properties_of_a_routed_subscription(server, name):
     publish(bus, 'bob', 350, 50)
     same(client.get_all(routed.path, SUBSCRIPTION), {
         'Bus': bus.path, 'Patterns': ['t'], 'Mode': 'routed', 'State': 'live', 'Queued': 4, 'QueuedBytes': 1000,
-        'Dropped': 0, 'ActivePrincipals': 2})
+        'Dropped': 0, 'ActivePrincipals': 2, 'Owner': client.name, 'Sink': 'dbus', 'Lag': 4, 'Fair': False})
     same(routed.call('ListPrincipals')[0], [('alice', 2, 600, 0, 1), ('bob', 2, 400, 0, 3)])
-    expect('NotOwner', routed.of(other).call, 'ListPrincipals')
+    same(routed.of(other).call('ListPrincipals'), routed.call('ListPrincipals'))
     same(publish(bus, 'bob', 10), [outcome(1, evicted=1)])
     same(routed.call('ListPrincipals')[0], [('bob', 3, 410, 0, 3), ('alice', 1, 300, 1, 2)])
     same((routed.get('Queued'), routed.get('QueuedBytes'), routed.get('Dropped')), (4, 710, 1))
@@ -385,7 +385,7 @@ def strangers_are_seen(server, name):
     key = 'headway_security_events_total', 'not_owner'
     before = metrics(client)[key]
     expect('NotOwner', routed.of(other).receive)
-    expect('NotOwner', routed.of(other).get, 'Queued')
+    expect('NotOwner', routed.of(other).call, 'DrainLagged')
     same(metrics(client)[key] - before, 2)
 
 

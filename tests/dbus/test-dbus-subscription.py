@@ -37,11 +37,11 @@ def every_option_has_its_limits(server, name):
     expect('InvalidOption', bus.subscribe, snapshot=GLib.Variant('b', True), says='"snapshot"')
     for key, kind, bad, says in (
             ('mode', 's', 'fast', 'stream, routed, broadcast'), ('mode', 's', '', 'stream'), ('mode', 'u', 1, '"u"'),
-            ('last-event-id', 't', MAX_ID + 1, str(MAX_ID)), ('last-event-id', 'u', 1, '"t"'), ('last-event-id', 's', '1', '"t"'),
+            ('last-event-id', 't', MAX_ID + 1, str(MAX_ID)), ('last-event-id', 'i', -1, str(MAX_ID)), ('last-event-id', 's', '1', '"t"'),
             ('epoch', 's', '', '64'), ('epoch', 's', 'x' * 65, '64'), ('epoch', 's', 'a b', 'a b'), ('epoch', 't', 1, '"s"'),
             ('types', 's', 'x', '"as"'), ('types', 'as', ['x'] * 65, '64'),
-            ('max-queued', 'u', 0, '65536'), ('max-queued', 'u', 65537, '65536'), ('max-queued', 't', 1, '"u"'),
-            ('max-queued', 'i', 1, '"u"'), ('budget-bytes', 't', 0, '1'), ('budget-bytes', 'u', 1, '"t"'),
+            ('max-queued', 'u', 0, '65536'), ('max-queued', 'u', 65537, '65536'), ('max-queued', 't', 2 ** 32 + 1, '65536'),
+            ('max-queued', 'd', 1, '"u"'), ('budget-bytes', 't', 0, '1'), ('budget-bytes', 'd', 1, '"t"'),
             ('eviction', 's', 'newest', 'oldest, fair'), ('eviction', 'b', True, '"s"'),
             ('scope', 's', 'x' * 129, '128'), ('scope', 'as', [], '"s"'), ('scope-system', 's', 'x', '"b"'),
             ('gate', 's', '', '1'), ('gate', 'u', 1, '"s"')):
@@ -112,7 +112,7 @@ def who_takes_nothing_loses_its_place(server, name):
 # --- Owner
 
 @suite.test
-def properties_are_for_the_owner(server, name):
+def properties_are_for_the_owner_and_managers(server, name):
     client, other = server.client(), server.client()
     bus = client.bus(name)
     subscription = bus.subscribe(['a.b', 'c'], max_queued=256)
@@ -122,10 +122,8 @@ def properties_are_for_the_owner(server, name):
     assert size > 100, size
     same(client.get_all(subscription.path, SUBSCRIPTION), {
         'Bus': bus.path, 'Patterns': ['a.b', 'c'], 'Mode': 'stream', 'State': 'live', 'Queued': 2, 'QueuedBytes': size,
-        'Dropped': 0, 'ActivePrincipals': 0})
-    same(other.get_all(subscription.path, SUBSCRIPTION), {})
-    for key in ('Bus', 'Patterns', 'Mode', 'State', 'Queued', 'QueuedBytes', 'Dropped', 'ActivePrincipals'):
-        expect('NotOwner', other.get, subscription.path, SUBSCRIPTION, key, says=other.name)
+        'Dropped': 0, 'ActivePrincipals': 0, 'Owner': client.name, 'Sink': 'dbus', 'Lag': 2, 'Fair': False})
+    same(other.get_all(subscription.path, SUBSCRIPTION), client.get_all(subscription.path, SUBSCRIPTION))
     subscription.receive()
     same((subscription.get('Queued'), subscription.get('QueuedBytes')), (0, 0))
 
@@ -137,7 +135,7 @@ def methods_are_for_the_owner(server, name):
     stranger = subscription.of(other)
     for member, signature, arguments in (
             ('Receive', '(ui)', (1, 0)), ('Receive', '(ui)', (0, -5)), ('Drain', '(t)', (1,)), ('Close', '()', ()),
-            ('DrainLagged', '()', ()), ('ListPrincipals', '()', ()), ('OpenStream', '(sa{sv})', ('sse', {})),
+            ('DrainLagged', '()', ()), ('OpenStream', '(sa{sv})', ('sse', {})),
             ('StartSignals', '(u)', (1,)), ('StopSignals', '()', ()), ('Acknowledge', '(t)', (1,))):
         expect('NotOwner', stranger.call, member, signature, *arguments, says=(other.name, str(subscription.number())))
     expect('org.freedesktop.DBus.Error.InvalidArgs', client.call, subscription.path, PROPERTIES, 'Set', '(ssv)',

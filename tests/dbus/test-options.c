@@ -78,6 +78,22 @@ test_all (void)
 }
 
 static void
+test_integer_types (void)
+{
+  for (const char *type = "ynqiuxt"; *type != '\0'; type++)
+    {
+      g_autofree char *text =
+        g_strdup_printf ("{'number': <@%c 10>, 'large': <@%c 255>}", *type, *type);
+      g_autoptr (GVariant) options = parse_text (text);
+      Values values = { 0 };
+
+      g_assert_true (hw_fields_parse (options, specs, &values, NULL, NULL));
+      g_assert_cmpuint (values.number, ==, 10);
+      g_assert_cmpuint (values.large, ==, 255);
+    }
+}
+
+static void
 test_none (void)
 {
   g_autoptr (GVariant) options = parse_text ("@a{sv} {}");
@@ -102,14 +118,16 @@ test_refusals (void)
     { "@a{sv} {'': <true>}", { "\"\"", NULL } },
     { "@a{sv} {'flag': <'yes'>}", { "\"flag\"", "\"s\"", "\"b\"", NULL } },
     { "@a{sv} {'flag': <<true>>}", { "\"flag\"", "\"v\"", "\"b\"", NULL } },
-    { "@a{sv} {'number': <@t 3>}", { "\"number\"", "\"t\"", "\"u\"", NULL } },
-    { "@a{sv} {'number': <3>}", { "\"number\"", "\"i\"", "\"u\"", NULL } },
+    { "@a{sv} {'number': <3.0>}", { "\"number\"", "\"d\"", "\"u\"", NULL } },
+    { "@a{sv} {'number': <@h 3>}", { "\"number\"", "\"h\"", "\"u\"", NULL } },
+    { "@a{sv} {'number': <@t 4294967299>}", { "\"number\"", " 4294967299", "1 to 10", NULL } },
+    { "@a{sv} {'number': <-3>}", { "\"number\"", " -3", "1 to 10", NULL } },
     { "@a{sv} {'number': <@u 0>}", { "\"number\"", " 0", "1 to 10", NULL } },
     { "@a{sv} {'number': <@u 11>}", { "\"number\"", " 11", "1 to 10", NULL } },
     { "@a{sv} {'large': <@t 4>}", { "\"large\"", " 4", "5 to 9007199254740991", NULL } },
     { "@a{sv} {'large': <@t 9007199254740992>}",
       { "\"large\"", "9007199254740992", "9007199254740991", NULL } },
-    { "@a{sv} {'large': <@u 5>}", { "\"large\"", "\"u\"", "\"t\"", NULL } },
+    { "@a{sv} {'large': <@u 4>}", { "\"large\"", " 4", "5 to 9007199254740991", NULL } },
     { "@a{sv} {'text': <''>}", { "\"text\"", " 0 bytes", "1 to 4 bytes", NULL } },
     { "@a{sv} {'text': <'AAAAA'>}", { "\"text\"", " 5 bytes", "1 to 4 bytes", NULL } },
     { "@a{sv} {'text': <'Az'>}", { "\"text\"", "\"Az\"", "A-C x - _", NULL } },
@@ -197,6 +215,7 @@ main (int argc, char *argv[])
 {
   g_test_init (&argc, &argv, NULL);
   g_test_add_func ("/wire/options/all-types", test_all);
+  g_test_add_func ("/wire/options/integers-have-any-type", test_integer_types);
   g_test_add_func ("/wire/options/none-leaves-the-defaults", test_none);
   g_test_add_func ("/wire/options/refusals-name-key-value-and-limit", test_refusals);
   g_test_add_func ("/wire/options/long-words-are-cut", test_long_words_are_cut);
