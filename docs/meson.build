@@ -4,12 +4,12 @@ install_data(
   'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
-  'README.md', 'events.md', 'installing.md', 'limits.md', 'upgrading.md',
+  'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'upgrading.md',
   install_dir: docdir,
 )
 install_data(
   'images/jobs-dark.png', 'images/jobs-detail.png', 'images/jobs-light.png', 'images/jobs-scheduled.png',
-  'images/page-dark.png', 'images/page-light.png', 'images/page-narrow.png',
+  'images/d-feet.png', 'images/page-dark.png', 'images/page-light.png', 'images/page-narrow.png',
   install_dir: docdir / 'images',
 )
 install_data(

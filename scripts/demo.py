@@ -8,6 +8,7 @@ import argparse
 import contextlib
 import json
 import pathlib
+import re
 import signal
 import sys
 import tempfile
@@ -19,6 +20,8 @@ from demo_session import Command, Failure, Session, say  # noqa: E402
 
 Event = dict[str, Any]
 
+NAME = "org.headway.Headway1"
+PATH = "/org/headway/Headway1"
 CURL = 'curl -fsSN --unix-socket "$S"'
 # Far more than the socket of a stalled subscriber holds, and less than a bus keeps.
 FLOOD = 10_000
@@ -75,15 +78,15 @@ def start_daemon(session: Session) -> Command:
 
 def show_transports(session: Session) -> None:
     say("\n1. An event goes in over D-Bus, and comes out as Server-Sent Events.")
-    session.run("headway create news")
     session.show(
-        "gdbus call --session -d org.headway.Headway1 -o /org/headway/Headway1/bus/news "
-        "\\\n    -m org.headway.Headway1.Bus.Publish weather.wind 17 {}"
+        f"gdbus call --session -d {NAME} -o {PATH} \\\n"
+        f"    -m {NAME}.Manager.Publish news weather.wind calm"
     )
     events = sse_events(
         session.show(f"{CURL} 'http://localhost/bus/news/events?after=0&follow=0' | grep weather")
     )
-    conclude(numbers(events) == [17], f'headwayd knows that it is from {events[0]["principal"]}.')
+    data = [event["data"] for event in events]
+    conclude(data == ["calm"], f'headwayd knows that it is from {events[0]["principal"]}.')
 
 
 def show_flood(session: Session) -> None:
@@ -102,8 +105,31 @@ def show_flood(session: Session) -> None:
     conclude(place <= TURN + 1, f"With --fair, it is number {place}.")
 
 
+def show_principal_queues(session: Session) -> None:
+    say("\n3. A fair subscriber falls behind, and gdbus shows whose events are waiting for it.")
+    session.run("headway create office")
+    subscriber = session.start(f"{CURL} 'http://localhost/bus/office/events?fair=1'")
+    session.wait_for(lambda: sse_events(subscriber), "the subscription")
+    session.send(subscriber, signal.SIGSTOP, "curl")
+    session.run(f"seq {FLOOD} | headway pub office download.progress --lines --principal=noisy")
+    session.run("headway pub office battery.low 5 --principal=quiet")
+    tree = session.show(
+        f"gdbus introspect --session -d {NAME} -o {PATH}/subscription \\\n"
+        "    --recurse --only-properties | grep -oE '/org.*/principal/[a-z]+|Queued = [0-9]+' \\\n"
+        "    | grep -A 1 principal"
+    )
+    queued = dict(re.findall(r"principal/(\w+) Queued = (\d+)", " ".join(tree.lines())))
+    noisy, quiet = (int(queued.get(name, 0)) for name in ("noisy", "quiet"))
+    # The first events of the flood are in the socket.
+    conclude(
+        0.9 * FLOOD < noisy <= FLOOD and quiet == 1,
+        f"Each principal's queue is an object: noisy has {noisy} events, and quiet has {quiet}.",
+    )
+    session.crash(subscriber, "curl")
+
+
 def show_stalled_subscriber(session: Session) -> None:
-    say(f"\n3. Of two subscribers, one has a buffer of {BUFFER} events and stops reading.")
+    say(f"\n4. Of two subscribers, one has a buffer of {BUFFER} events and stops reading.")
     url = "http://localhost/bus/sensors/events"
     session.run("headway create sensors")
     healthy = session.start(f"{CURL} {url}")
@@ -138,7 +164,7 @@ def show_stalled_subscriber(session: Session) -> None:
 
 def show_gap(session: Session) -> None:
     position, total = 10, 500
-    say(f"\n4. A subscriber returns from event {position}, but its bus keeps only {HISTORY}.")
+    say(f"\n5. A subscriber returns from event {position}, but its bus keeps only {HISTORY}.")
     session.run(f"headway create ticker --ring-size={HISTORY}")
     session.run(f"seq {total} | headway pub ticker price --lines")
     url = f"http://localhost/bus/ticker/events?after={position}&follow=0"
@@ -153,7 +179,7 @@ def show_gap(session: Session) -> None:
 
 
 def show_handler(session: Session) -> None:
-    say("\n5. A handler checks each event before anybody can see it.")
+    say("\n6. A handler checks each event before anybody can see it.")
     session.run("headway create chat")
     handler = session.start(
         "headway handle chat --name=censor --phase=pre --timeout=1m -- \\\n"
@@ -169,13 +195,13 @@ def show_handler(session: Session) -> None:
 
 
 def show_jobs(session: Session, daemon: Command) -> None:
-    say("\n6. On a queue, events are jobs. They survive a crash of headwayd and of a worker.")
+    say("\n7. On a queue, events are jobs. They survive a crash of headwayd and of a worker.")
     session.run("headway create photos --queue")
     session.run(f"seq {JOBS} | headway pub photos image.new --lines")
     session.crash(daemon, "headwayd")
     has_name = (
         "gdbus call --session -d org.freedesktop.DBus -o /org/freedesktop/DBus "
-        "-m org.freedesktop.DBus.NameHasOwner org.headway.Headway1"
+        f"-m org.freedesktop.DBus.NameHasOwner {NAME}"
     )
     session.wait_for(lambda: "false" in session.ask(has_name), "the message bus to notice that")
     start_daemon(session)
@@ -197,6 +223,7 @@ def play(session: Session) -> None:
     session.export("S", "$XDG_RUNTIME_DIR/headway/http.sock")
     show_transports(session)
     show_flood(session)
+    show_principal_queues(session)
     show_stalled_subscriber(session)
     show_gap(session)
     show_handler(session)

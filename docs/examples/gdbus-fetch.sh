@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # gdbus-fetch [ID]: prints the events after that id, and waits for more
 # Each call opens its own connection, with which a subscription would end, so this uses Fetch.
-# Numbers have their types, or gdbus would guess int32 once the object is gone.
+# The arguments have their types, or gdbus would guess int32 once the object is gone.
 id=${1:-0}
 while :; do
     if ! reply=$(gdbus call --session --dest org.headway.Headway1 --object-path /org/headway/Headway1/bus/news \
         --method org.headway.Headway1.Bus.Fetch "uint64 $id" "uint32 1" \
-        "{'timeout-ms': <uint32 20000>, 'patterns': <['weather.*']>}" 2>&1); then
+        "{'timeout-ms': <20000>, 'patterns': <['weather.*']>}" 2>&1); then
         printf '%s\n' "$reply" >&2
         case $reply in *Headway1.Error.NoSuchBus:*|*Headway1.Error.Closed:*) exit ;; esac
         sleep 1

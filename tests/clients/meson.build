@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Published clients against a real headwayd, and the programs of docs/clients.md and docs/handlers.md. scripts/install-npm.sh brings the clients;
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
-foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
+foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: files('test-@0@.py'.format(client)),
     env: test_env,

@@ -56,7 +56,7 @@ class DemoTest(harness.Case):
         output = self.run_demo(0).stdout
         self.assertRegex(
             output,
-            r"(?s)number 10001 of 10001.*With --fair.*warned.*evicted.*lost 0"
+            r"(?s)number 10001 of 10001.*With --fair.*quiet has 1\..*warned.*evicted.*lost 0"
             r".*the 390 events.*Denied: no secrets.*10 of 10 jobs",
         )
         self.assertNotIn(HEADWAY, output)
