@@ -26,6 +26,9 @@ SANITIZER_ENV = {
     "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
     "LSAN_OPTIONS": f"suppressions={ROOT}/scripts/lsan.supp:print_suppressions=0",
 }
+# These run mostly interpreters, browsers and compilers, which lose a tenth of their speed to
+# MALLOC_PERTURB_.
+FOREIGN_AREAS = {"celery", "clients", "lint", "packages", "portability"}
 SANITIZER_SLOWDOWN = 3
 TAP_CASE = re.compile(
     r"(?m)^(not )?ok\b ?(\d*)(?: (?!#)(?:- )?(.*?))??(?: \([\d.]+ s\))?( # (?i:skip)\b.*)?$"
@@ -122,8 +125,9 @@ def read_cases(result: Result, text: str, status: int) -> None:
 
 def launch(program: Program) -> subprocess.Popen[bytes]:
     # As under `meson test`, the C library fills memory that is new or freed.
+    filler = 0 if program.area in FOREIGN_AREAS else random.SystemRandom().randint(1, 255)
     env = {
-        "MALLOC_PERTURB_": str(random.SystemRandom().randint(1, 255)),
+        "MALLOC_PERTURB_": str(filler),
         **(SANITIZER_ENV if program.is_sanitized else {}),
         **os.environ,
         **program.env,

@@ -598,6 +598,7 @@ class Batch(RunCase):
         self.restart_daemon()
         self.assertEqual(len(self.lines("echo", stdin=b"a\n" * 260)), 260)
 
+    @long
     def test_a_full_queue_makes_it_wait_unless_it_is_full_of_dead_letters(self):
         self.headway("run", "--queue=batch", "-j2")
         self.headway("set", "batch", "--keep-bytes=1M")

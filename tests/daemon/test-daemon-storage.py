@@ -252,6 +252,7 @@ class KeysTest(StorageCase):
         self.restart(is_crash=False)
         self.assertEqual(self.crash_and_count_key_records(), 0)
 
+    @long
     def test_keys_in_rows_take_no_room_from_another_bus(self) -> None:
         self.begin("store-max-bytes=4M\nkey-seconds=1\n", storage="durable", keepBytes=2 * MIB)
         self.call("PUT", "", {"storage": "durable", "keepBytes": MIB}, 201, bus="other")

@@ -451,6 +451,7 @@ class AccountTest(LimitsCase):
                 each.result()
         self.assertLess(time.monotonic(), deadline)
 
+    @long
     def test_keys_stay_with_their_publisher_over_a_restart(self):
         self.begin(memory_max_bytes=8 * MIB)
         creator, publisher = self.token("creator", "manage,publish app.*"), self.token(

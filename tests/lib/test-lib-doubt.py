@@ -75,9 +75,9 @@ class SeveralPrincipals(Case):
 
 
 class OnePrincipal(SeveralPrincipals):
-    """An event overtakes those of its principal while its client has a call to answer."""
+    """A blocking send overtakes the events of its principal while its client has a request."""
 
-    sends = "send(publisher, 'held', calls=1), send(publisher, 'held'), send(other, 'own', 'p', 1), send(publisher, 'free')"
+    sends = "send(publisher, 'held', calls=1), send(publisher, 'held'), send(other, 'own', 'p', 1), publisher.send('free', 0)"
 
 
 class Command(Case):

@@ -107,7 +107,7 @@ def other_prefix(out, source, docs):
         for name in sorted(os.listdir(os.path.join(folder, 'data'))):
             if name.endswith('.service'):
                 for line in re.findall(r'(?m)^Exec(?:Start)?=(.*)', tap.read(folder, f'data/{name}')):
-                    if shlex.split(line)[0] not in (f'{OTHER_PREFIX}/libexec/headwayd', f'{OTHER_PREFIX}/bin/headway', 'systemctl'):
+                    if shlex.split(line)[0].lstrip('-') not in (f'{OTHER_PREFIX}/libexec/headwayd', f'{OTHER_PREFIX}/bin/headway', 'systemctl'):
                         started.append(f'{name}: {line}')
         out.check('units start what is under the prefix', started)
         if docs:

@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from limits_case import DURABLE, MIB, LimitsCase, event
 from daemon_harness import main, wait_until
+from support import IS_SHORT
 
 
 def matches(pattern, topic):
@@ -216,7 +217,7 @@ class CostTest(IndexCase):
 
     def test_small_rows_waste_little_of_their_pages(self):
         self.begin()
-        for size in 100, 900, 5000, 10_200:
+        for size in (5000, 10_200) if IS_SHORT else (100, 900, 5000, 10_200):
             self.call("PUT", "b", DURABLE)
             self.publish([event(size)] * (8 * MIB // size), (100,))
             [(wasted,)] = self.sql(
