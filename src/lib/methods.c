@@ -12,6 +12,7 @@
 #include "lib/process.h"
 
 #include <glib/gi18n-lib.h>
+#include <string.h>
 
 /* A message bus drops the connection of a program that sends much more in one message. */
 #define MESSAGE_BYTES_MAX (16 * 1024 * 1024)
@@ -337,12 +338,40 @@ hw_method_publish (HwLink *link, const char *bus, const char *topic, const char 
 static GVariant *
 convert_number (const HwField *field, GVariant *value)
 {
-  if (field->type == HW_FIELD_UINT64 && g_variant_is_of_type (value, G_VARIANT_TYPE_UINT32))
-    return g_variant_new_uint64 (g_variant_get_uint32 (value));
-  if (field->type == HW_FIELD_UINT32 && g_variant_is_of_type (value, G_VARIANT_TYPE_UINT64) &&
-      g_variant_get_uint64 (value) <= G_MAXUINT32)
-    return g_variant_new_uint32 ((guint32) g_variant_get_uint64 (value));
+  g_autofree char *text = NULL;
+  guint64 number;
+
+  if (strchr ("ynqiuxt", *g_variant_get_type_string (value)) == NULL)
+    return value;
+  text = g_variant_print (value, FALSE);
+  if (*text == '-')
+    return value;
+  /* A byte is printed in hexadecimal. */
+  number = g_ascii_strtoull (text, NULL, 0);
+  if (field->type == HW_FIELD_UINT64)
+    return g_variant_new_uint64 (number);
+  if (field->type == HW_FIELD_UINT32 && number <= G_MAXUINT32)
+    return g_variant_new_uint32 ((guint32) number);
   return value;
+}
+
+GVariant *
+hw_options_convert_numbers (const HwField *fields, GVariant *options)
+{
+  GVariantBuilder dict = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
+  GVariantIter iter;
+  const char *key;
+  GVariant *value;
+
+  g_variant_iter_init (&iter, options);
+  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+    {
+      const HwField *field = hw_fields_find (fields, key);
+
+      g_variant_builder_add (&dict, "{sv}", key,
+                             field != NULL ? convert_number (field, value) : value);
+    }
+  return g_variant_builder_end (&dict);
 }
 
 GVariant *

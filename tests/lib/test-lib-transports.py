@@ -722,6 +722,7 @@ def selected_jobs(run, client):
         options(ids=V("s", "1")),
         options(group=V("s", "other")),
         options(states=V("as", ["done", "failed"]), limit=V("u", 1)),
+        options(limit=V("y", 1)),
         options(states=V("as", ["odd"])),
         options(principal=V("s", "")),
         options(other=V("u", 1)),
