@@ -118,23 +118,34 @@ benchmark('library', python,
 )
 
 # The tests that have bounds on time (tests/timing.py), alone on the machine: `meson test --benchmark --setup=full --suite timing`.
-timing_env = dbus_test_env
+timing_env = proxy_env
 timing_env.set('HEADWAY_TIMING', '1')
 timing_env.set('HEADWAY_FAILING_DISK', failing_disk.full_path())
 timing_env.set('HTTP_TEST_SERVER', http_test_server.full_path())
 foreach area, programs : {
   'daemon': ['daemon-disk', 'daemon-start', 'daemon-stream'],
-  'dbus': ['dbus-fetch', 'dbus-flood', 'dbus-pre-handlers', 'dbus-subscription'],
+  'dbus': ['dbus-fetch', 'dbus-flood', 'dbus-pre-handlers', 'dbus-subscription', 'dbus-watches'],
   'http': ['cable', 'connection', 'limits', 'publish', 'rates', 'routed'],
 }
   foreach program : programs
     benchmark('timing-' + program, python,
       args: files('..' / area / 'test-' + program + '.py'),
       env: timing_env,
-      depends: [daemon_files, command_files, dbus_test_server, http_test_server, failing_disk],
+      depends: [daemon_files, command_files, dbus_test_server, http_test_server, failing_disk, proxy_client],
       suite: 'timing',
       protocol: 'tap',
       timeout: 300,
     )
   endforeach
 endforeach
+
+long_timing_env = timing_env
+long_timing_env.set('HEADWAY_LONG', '1')
+benchmark('timing-dbus-objects', python,
+  args: files('../dbus/test-dbus-objects.py'),
+  env: long_timing_env,
+  depends: daemon_files,
+  suite: 'timing',
+  protocol: 'tap',
+  timeout: 300,
+)

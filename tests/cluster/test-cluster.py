@@ -14,8 +14,10 @@ import time
 import threading
 
 sys.dont_write_bytecode = True
-from cluster_harness import Client, ClusterCase, Machine, main, start_thread, tell, wait_until  # noqa: E402
+from cluster_harness import Client, ClusterCase, Machine, main, path_of_bus, start_thread, tell, wait_until  # noqa: E402
+from objects import Signals, get_all  # noqa: E402
 from servers import HOST  # noqa: E402
+from timing import limit  # noqa: E402
 
 MIB = 1 << 20
 LARGE = {"data": "x" * 10_000}
@@ -45,6 +47,27 @@ class SharingTest(ClusterCase):
         self.assertEqual(b.join().call("GET")["ringSize"], 77)
         b.call("PATCH", "", {"keepSeconds": 1000})
         wait_until(lambda: a.call("GET").get("keepSeconds") == 1000, "the new option")
+
+    def test_watchers_and_monitors_hear_of_another_machine(self) -> None:
+        a, b = self.pair()
+        a.call("PUT", "/groups/g", {}, 201)
+        client, bus = Client(b.message_bus.address), path_of_bus("jobs")
+        watcher, listener = Signals(client), Signals(client, "Published")
+        group = f"{bus}/group/g"
+        for path in bus, group:
+            get_all(client, path)
+        client.bus("jobs", "Monitor", "(s)", client.connection.get_unique_name())
+
+        def wait_for(path: str, name: str, wanted: object) -> None:
+            wait_until(lambda: watcher.changes().get(path, {}).get(name) == wanted, name, limit(10))
+
+        a.call("PATCH", "", {"keepSeconds": 1000})
+        wait_for(bus, "KeepSeconds", 1000)
+        a.call("PUT", "/groups/g", {"paused": True})
+        wait_for(group, "Paused", True)
+        Client(a.message_bus.address).manager("Publish", "(sss)", "jobs", "t", "hello")
+        _, (number, _, principal, data, skipped) = wait_until(listener.so_far, "the event")[0]
+        self.assertEqual((number, principal[-2:], data, skipped), (1, "@a", '"hello"', 0))
 
     def test_a_reader_moves_to_another_machine_beyond_the_ring(self) -> None:
         a, b = self.pair(ringSize=2)

@@ -69,3 +69,44 @@ foreach suffix, variables : {'': dbus_test_env, '-long': long_dbus_env}
     timeout: 600,
   )
 endforeach
+
+stock_proxies = custom_target('stock-proxies',
+  input: dbus_interfaces,
+  output: ['stock-proxies.c', 'stock-proxies.h'],
+  command: [
+    find_program('gdbus-codegen'), '--interface-prefix=org.headway.Headway1.', '--c-namespace=Stock',
+    '--generate-c-code=stock-proxies', '--output-directory=@OUTDIR@', '@INPUT@',
+  ],
+)
+# The generated code is large, and was not written for this project's warnings.
+stock_proxies_lib = static_library('stock-proxies', stock_proxies,
+  dependencies: dependency('gio-unix-2.0'),
+  include_directories: root_inc,
+  c_args: ['-w', '-O0'],
+)
+proxy_client = executable('proxy-client', 'proxy-client.c', stock_proxies[1],
+  dependencies: gio_dep,
+  include_directories: root_inc,
+  link_with: stock_proxies_lib,
+)
+proxy_env = dbus_test_env
+proxy_env.set('HEADWAY_PROXY_CLIENT', proxy_client.full_path())
+dbus_broker_env = proxy_env
+dbus_broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
+
+foreach name : ['dbus-monitor', 'dbus-objects', 'dbus-publish-text', 'dbus-watches']
+  variants = {'': proxy_env, '-dbus-broker': dbus_broker_env}
+  if name != 'dbus-publish-text'
+    variants += {'-long': long_dbus_env}
+  endif
+  foreach suffix, variables : variants
+    test(name + suffix, python,
+      args: files('test-' + name + '.py'),
+      depends: [daemon_files, proxy_client],
+      protocol: 'tap',
+      suite: suffix == '' ? 'integration' : 'long',
+      env: variables,
+      timeout: 300,
+    )
+  endforeach
+endforeach
