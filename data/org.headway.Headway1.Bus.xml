@@ -833,7 +833,7 @@
         @listener: The unique name of a connection, or a process id in decimal. A process has 5 s to connect. If it has several connections, its newest one is chosen.
         @since: 0.6
 
-        Sends the signal Published to that connection until it leaves, the bus is closed, or an event finds that it has lost its permission. The listener must belong to the same user or sandboxed application as the caller, and both need the permission ``manage``. Repeating the call has no effect. A bus can have 16 monitors, and a connection can monitor 256 buses. A monitor does not count as a subscriber.
+        Sends the signal Published to that connection until it leaves, the bus is closed, or it has lost its permission. The listener must belong to the same user or sandboxed application as the caller, and both need the permission ``manage``. Repeating the call has no effect. A bus can have 16 monitors, and a connection can monitor 256 buses. A monitor does not count as a subscriber.
 
         Errors: ``NotAuthorized``, ``InvalidOption`` (there is no such listener), ``QuotaExceeded``, ``Closed``.
     -->

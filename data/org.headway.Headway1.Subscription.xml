@@ -236,7 +236,7 @@
         QueuedBytes:
         @since: 0.1
 
-        The total size of the waiting events, or their cost in ``routed`` mode. Changes are not signaled.
+        The total size of the waiting events, or their cost in ``routed`` mode. Only events in a buffer count, so it is 0 for a subscription that reads them from the bus, as is the default. Changes are not signaled.
     -->
     <property name="QueuedBytes" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

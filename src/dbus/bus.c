@@ -12,6 +12,7 @@
 #include "dbus/publish.h"
 #include "dbus/publisher.h"
 #include "dbus/reader.h"
+#include "dbus/snapshot.h"
 #include "dbus/subscription-view.h"
 #include "dbus/subscription.h"
 #include "dbus/watches.h"
@@ -277,25 +278,16 @@ may_watch (HwDBusDoor *door, const HwDBusPeer *peer, const char *path, GVariant 
   return hw_engine_may_use (door->engine, &peer->caller, name);
 }
 
-/* A step of the hash function FNV-1a. */
-static guint64
-mix (guint64 hash, guint64 value)
-{
-  return (hash ^ value) * G_GUINT64_CONSTANT (0x100000001b3);
-}
-
 static guint64
 fingerprint (HwDBusObject *object)
 {
   const HwBusInfo info = hw_bus_describe (((BusObject *) object)->bus);
   const char *const texts[] = { info.epoch, info.leader, info.conflict };
-  guint64 hash = mix (1, info.store_state);
+  guint64 hash =
+    hw_dbus_fingerprint_add_fields (info.store_state, hw_bus_option_fields, &info.options);
 
-  for (const HwField *field = hw_bus_option_fields; field->key != NULL; field++)
-    hash = mix (hash, hw_field_get_number (field, &info.options));
   for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
-    for (const char *at = texts[i]; *at != '\0'; at++)
-      hash = mix (hash, (guchar) *at);
+    hash = hw_dbus_fingerprint_add_text (hash, texts[i]);
   return hash;
 }
 

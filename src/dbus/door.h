@@ -89,7 +89,8 @@ typedef struct
  * @may_watch: (nullable): whether @peer may still read the object at @path, which last had
  *   @properties and may be gone; NULL: the interface announces no changes
  * @fingerprint: (nullable): a cheap number that changes with the announced properties
- * @poll: (nullable): for an interface with @load: calls hw_dbus_watches_update(), now or later
+ * @poll: (nullable): for an interface with @load: calls hw_dbus_watches_update(), now or later;
+ *   FALSE if the last answer lacked the object
  * @final_state: (nullable): the value that is announced for `State` when an object is gone for good
  * @stop: (nullable): answers what waits, because headwayd stops
  * @clear: frees the members of an object
@@ -110,7 +111,7 @@ struct _HwDBusInterface
                          const char *path,
                          GVariant *properties);
   guint64 (*fingerprint) (HwDBusObject *object);
-  void (*poll) (HwDBusObject *object);
+  gboolean (*poll) (HwDBusObject *object);
   const char *final_state;
   void (*stop) (HwDBusObject *object);
   void (*clear) (HwDBusObject *object);

@@ -8,6 +8,7 @@
 #include "dbus/bus.h"
 #include "dbus/info.h"
 #include "dbus/operations.h"
+#include "dbus/snapshot.h"
 #include "dbus/watches.h"
 #include "engine/requests.h"
 
@@ -33,6 +34,7 @@ typedef struct
   HwBus *bus;       /* likewise */
   HwReplyTo reply_to;
   gint64 asked_us;
+  GHashTable *names; /* owned, nullable: the set of groups in the last answer */
 } Poll;
 
 static void
@@ -88,6 +90,23 @@ may_watch (HwDBusDoor *door, const HwDBusPeer *peer, const char *path, GVariant 
   return TRUE;
 }
 
+static guint64
+fingerprint (HwDBusObject *object)
+{
+  const HwGroupInfo *info = ((GroupObject *) object)->info;
+
+  return hw_dbus_fingerprint_add_fields ((guint64) info->counts.lost_unknown,
+                                         hw_group_option_fields, &info->options);
+}
+
+static void
+poll_free (gpointer data)
+{
+  g_autofree Poll *poll = data;
+
+  g_clear_pointer (&poll->names, g_hash_table_unref);
+}
+
 static void
 on_polled (const HwReply *reply, const GError *error, gpointer user_data)
 {
@@ -95,17 +114,22 @@ on_polled (const HwReply *reply, const GError *error, gpointer user_data)
   g_autoptr (HwDBusDoor) door = g_steal_pointer (&poll->door);
   g_autoptr (HwBus) bus = g_steal_pointer (&poll->bus);
 
-  for (guint i = 0; reply != NULL && reply->items != NULL && i < reply->items->len; i++)
+  if (reply == NULL)
+    return;
+  g_clear_pointer (&poll->names, g_hash_table_unref);
+  poll->names = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  for (guint i = 0; reply->items != NULL && i < reply->items->len; i++)
     {
       const HwGroupInfo *info = &g_array_index (reply->items, HwGroupInfo, i);
       g_autofree char *path = hw_dbus_path_of_group (bus->log->name, info->name);
       GroupObject group = { .object = { &hw_dbus_group_interface, door, path }, .info = info };
 
+      g_hash_table_add (poll->names, g_strdup (info->name));
       hw_dbus_watches_update (door->watches, &group.object);
     }
 }
 
-static void
+static gboolean
 poll_groups (HwDBusObject *object)
 {
   HwBus *bus = ((GroupObject *) object)->bus;
@@ -120,14 +144,17 @@ poll_groups (HwDBusObject *object)
   if (poll == NULL)
     {
       poll = g_new0 (Poll, 1);
-      g_object_set_data_full (G_OBJECT (bus), POLL_KEY, poll, g_free);
+      g_object_set_data_full (G_OBJECT (bus), POLL_KEY, poll, poll_free);
     }
-  if (poll->door != NULL || bus->is_closing || now.monotonic_us - poll->asked_us < interval_us)
-    return;
-  *poll = (Poll){
-    hw_dbus_door_ref (object->door), g_object_ref (bus), { on_polled, poll }, now.monotonic_us
-  };
-  hw_engine_request (object->door->engine, &daemon, bus, &request, now, &poll->reply_to);
+  if (poll->door == NULL && !bus->is_closing && now.monotonic_us - poll->asked_us >= interval_us)
+    {
+      poll->door = hw_dbus_door_ref (object->door);
+      poll->bus = g_object_ref (bus);
+      poll->reply_to = (HwReplyTo){ on_polled, poll };
+      poll->asked_us = now.monotonic_us;
+      hw_engine_request (object->door->engine, &daemon, bus, &request, now, &poll->reply_to);
+    }
+  return poll->names == NULL || g_hash_table_contains (poll->names, ((GroupObject *) object)->name);
 }
 
 static void
@@ -150,6 +177,7 @@ const HwDBusInterface hw_dbus_group_interface = {
   .load = load,
   .add_properties = add_properties,
   .may_watch = may_watch,
+  .fingerprint = fingerprint,
   .poll = poll_groups,
   .clear = clear,
 };

@@ -121,7 +121,8 @@ conclude (Search *self)
            g_get_monotonic_time () > self->deadline_us)
     hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION,
                          "process %u has not connected to this message bus within %d s; "
-                         "name the listener itself, not a wrapper or the end of a pipeline",
+                         "name the listener itself, not a wrapper or the end of a pipeline; "
+                         "gdbus monitor can listen, but dbus-monitor and busctl monitor cannot",
                          (guint) self->pid, CONNECT_SECONDS);
   else
     return FALSE;

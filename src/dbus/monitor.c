@@ -19,7 +19,9 @@ typedef struct
   HwDBusCharge charge;
   HwDBusObject *object; /* owned: that of the bus */
   GQueue *all;          /* borrowed from the bus */
+  HwBus *bus;           /* borrowed from `object` */
   GList link;
+  guint review;    /* source */
   guint64 last_id; /* of the latest signal, or of the bus when the monitor began */
   guint64 n_sent;
   gint64 sent_us[SIGNALS_PER_SECOND]; /* a ring with the times of the latest signals */
@@ -30,6 +32,7 @@ monitor_free (Monitor *self)
 {
   g_queue_unlink (self->all, &self->link);
   hw_dbus_charge_release (&self->charge);
+  g_source_remove (self->review);
   hw_dbus_object_unref (self->object);
   g_free (self);
 }
@@ -38,6 +41,19 @@ static void
 on_listener_left (HwDBusCharge *charge)
 {
   monitor_free (HW_DBUS_OWNER (charge, Monitor, charge));
+}
+
+/* Returns: FALSE if it has ended the monitor, because its listener has lost the permission. */
+static gboolean
+review (gpointer user_data)
+{
+  Monitor *self = user_data;
+
+  if (hw_engine_may_manage (self->object->door->engine, &self->charge.peer->caller,
+                            self->bus->log->name))
+    return TRUE;
+  monitor_free (self);
+  return FALSE;
 }
 
 /* Returns: (transfer floating). */
@@ -80,11 +96,8 @@ on_event (HwBus *bus, HwEvent *event, HwInstant now, gpointer monitors)
       Monitor *self = at->data;
 
       at = at->next;
-      if (hw_engine_may_manage (self->object->door->engine, &self->charge.peer->caller,
-                                bus->log->name))
+      if (review (self))
         offer (self, event, now.monotonic_us);
-      else
-        monitor_free (self);
     }
 }
 
@@ -123,6 +136,8 @@ add (HwDBusObject *object, HwBus *bus, HwDBusPeer *listener, GError **error)
     return FALSE;
   self->object = hw_dbus_object_ref (object);
   self->all = all;
+  self->bus = bus;
+  self->review = g_timeout_add_seconds (1, review, self);
   self->last_id = bus->log->last_id;
   self->link.data = self;
   g_queue_push_tail_link (all, &g_steal_pointer (&self)->link);

@@ -84,3 +84,39 @@ hw_dbus_snapshot_replace (GVariant *self, const char *name, const char *text)
     }
   return g_variant_ref_sink (g_variant_builder_end (&builder));
 }
+
+/* A step of the hash function FNV-1a. */
+static guint64
+mix (guint64 hash, guint64 value)
+{
+  return (hash ^ value) * G_GUINT64_CONSTANT (0x100000001b3);
+}
+
+guint64
+hw_dbus_fingerprint_add_text (guint64 hash, const char *text)
+{
+  for (const char *at = text; at != NULL && *at != '\0'; at++)
+    hash = mix (hash, (guchar) *at);
+  return mix (hash, 0);
+}
+
+guint64
+hw_dbus_fingerprint_add_fields (guint64 hash, const HwField *fields, gconstpointer values)
+{
+  /* A small initial value must not cancel against the first field. */
+  hash = mix (hash, G_MAXUINT32);
+  for (const HwField *field = fields; field->key != NULL; field++)
+    if (field->type == HW_FIELD_STRING)
+      hash = hw_dbus_fingerprint_add_text (hash, G_STRUCT_MEMBER (char *, values, field->offset));
+    else if (field->type == HW_FIELD_STRV)
+      {
+        char **texts = G_STRUCT_MEMBER (char **, values, field->offset);
+
+        for (guint i = 0; texts != NULL && texts[i] != NULL; i++)
+          hash = hw_dbus_fingerprint_add_text (hash, texts[i]);
+        hash = mix (hash, 0);
+      }
+    else
+      hash = mix (hash, hw_field_get_number (field, values));
+  return hash;
+}

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/fields.h"
+
 #include <gio/gio.h>
 
 G_BEGIN_DECLS
@@ -18,5 +20,10 @@ guint64 hw_dbus_snapshot_compare (GVariant *self, GVariant *other, const GDBusIn
 GVariant *hw_dbus_snapshot_select (GVariant *self, guint64 set);
 /* Returns: (transfer full): a copy in which the property @name is @text. */
 GVariant *hw_dbus_snapshot_replace (GVariant *self, const char *name, const char *text);
+
+/* These add to a fingerprint, which shows much faster than a snapshot that nothing has changed.
+ * @text: (nullable). @fields: numbers, strings and lists of strings. */
+guint64 hw_dbus_fingerprint_add_text (guint64 hash, const char *text);
+guint64 hw_dbus_fingerprint_add_fields (guint64 hash, const HwField *fields, gconstpointer values);
 
 G_END_DECLS

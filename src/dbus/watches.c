@@ -46,9 +46,9 @@ typedef struct
   HwClaim claim;
   GHashTable *subjects; /* owned: Subject (borrowed) → the bytes that it was charged */
   gboolean wants_managed;
-  guint64 cursor;      /* the serial of the last change that was examined */
-  guint64 complete;    /* the cursor when it last had every change */
-  gboolean was_denied; /* a change, under the rules of `generation` */
+  guint64 cursor;   /* the serial of the last change that was examined */
+  guint64 complete; /* the cursor when it last had every change */
+  guint64 denied;   /* the last change that the rules of `generation` have hidden; 0: none */
   guint generation;
   guint64 purged; /* `n_gone` when it last dropped its subjects that are gone */
   GList link;
@@ -149,6 +149,13 @@ track (HwDBusWatches *self, HwDBusObject *object, GVariant *properties)
   return subject;
 }
 
+static gboolean
+is_current (const Subject *subject, HwDBusObject *object)
+{
+  return !subject->is_gone && object->interface->fingerprint != NULL &&
+         object->interface->fingerprint (object) == subject->fingerprint;
+}
+
 static void
 remove_subject (HwDBusWatches *self, Subject *subject)
 {
@@ -165,6 +172,7 @@ note_gone (HwDBusWatches *self, Subject *subject)
 {
   const char *state = subject->interface->final_state;
   g_autoptr (GVariant) last = NULL;
+  guint64 serial = subject->serial;
 
   if (subject->is_gone)
     return;
@@ -174,6 +182,9 @@ note_gone (HwDBusWatches *self, Subject *subject)
     return;
   last = hw_dbus_snapshot_replace (subject->snapshot, "State", state);
   set_snapshot (self, subject, last);
+  /* Each watcher drops its watch when it comes to this change. */
+  if (subject->serial == serial)
+    note_change (self, subject, 0);
 }
 
 static void
@@ -185,12 +196,9 @@ poll_subject (HwDBusWatches *self, Subject *subject)
 
   if (subject->n_watches == 0 && !is_listed)
     remove_subject (self, subject);
-  else if (object == NULL)
+  else if (object == NULL || (interface->poll != NULL && !interface->poll (object)))
     note_gone (self, subject);
-  else if (interface->poll != NULL)
-    interface->poll (object);
-  else if (interface->fingerprint == NULL ||
-           interface->fingerprint (object) != subject->fingerprint)
+  else if (interface->poll == NULL && !is_current (subject, object))
     track (self, object, NULL);
 }
 
@@ -301,10 +309,12 @@ tell (HwDBusWatches *self, Watcher *watcher, Subject *subject)
   if (!(watcher->wants_managed && interface->is_managed && !subject->is_gone) &&
       !g_hash_table_contains (watcher->subjects, subject))
     return TRUE;
+  if (get_untold (watcher, subject) == 0)
+    return TRUE;
   self->work -= WORK_OF_CHANGE;
   if (!interface->may_watch (self->door, watcher->peer, subject->path, subject->snapshot))
     {
-      watcher->was_denied = TRUE;
+      watcher->denied = subject->serial;
       watcher->generation = self->door->engine->rights.generation;
       return TRUE;
     }
@@ -319,21 +329,26 @@ static gboolean
 serve (HwDBusWatches *self, Watcher *watcher)
 {
   /* New rules may allow what it has missed. */
-  if (watcher->was_denied && watcher->generation != self->door->engine->rights.generation)
+  if (watcher->denied != 0 && watcher->generation != self->door->engine->rights.generation)
     {
-      watcher->was_denied = FALSE;
+      watcher->denied = 0;
       watcher->cursor = watcher->complete = 0;
     }
   for (GTreeNode *at = g_tree_upper_bound (self->changes, &watcher->cursor); at != NULL;
        at = g_tree_node_next (at))
     {
       Subject *subject = g_tree_node_value (at);
+      gpointer bytes;
 
       if (self->work-- <= 0)
         return FALSE;
       if (!tell (self, watcher, subject))
         return TRUE;
       watcher->cursor = subject->serial;
+      if (subject->is_gone && subject->interface->final_state != NULL &&
+          subject->serial != watcher->denied &&
+          g_hash_table_steal_extended (watcher->subjects, subject, NULL, &bytes))
+        drop_watch (subject, bytes, watcher);
     }
   watcher->complete = watcher->cursor;
   return TRUE;
@@ -409,7 +424,12 @@ hw_dbus_watches_add (HwDBusWatches *self,
 void
 hw_dbus_watches_track (HwDBusWatches *self, HwDBusObject *object, GVariant *properties)
 {
-  if (self != NULL)
+  const Subject *subject;
+
+  if (self == NULL)
+    return;
+  subject = g_hash_table_lookup (self->by_path, object->path);
+  if (subject == NULL || !is_current (subject, object))
     track (self, object, properties);
 }
 
@@ -443,7 +463,13 @@ hw_dbus_watches_introduce (HwDBusWatches *self, HwDBusObject *object)
 void
 hw_dbus_watches_update (HwDBusWatches *self, HwDBusObject *object)
 {
-  if (self != NULL && g_hash_table_contains (self->by_path, object->path))
+  const Subject *subject;
+
+  if (self == NULL)
+    return;
+  self->work = MAX (self->work - 1, 0);
+  subject = g_hash_table_lookup (self->by_path, object->path);
+  if (subject != NULL && !is_current (subject, object))
     track (self, object, NULL);
 }
 

@@ -743,7 +743,7 @@ hw_engine_request (HwEngine *self,
   g_autoptr (GError) error = NULL;
 
   self->tasks.now = now;
-  if (request->operation == HW_OPERATION_PUT_GROUP)
+  if (request->operation == HW_OPERATION_PUT_GROUP && has_right (&call, HW_RIGHT_WORK))
     bus->group_put_us = now.monotonic_us;
   if (!serve (&call, &error))
     reply_to->func (NULL, error, reply_to->user_data);

@@ -164,6 +164,23 @@ class LimitTest(SessionCase):
         wait_until(lambda: new in watcher.changes(), "the end of the new subscription")
         self.assertEqual(set(paths[1024:]) & set(watcher.changes()), set())
 
+    @long
+    def test_the_watches_of_deleted_groups_make_room(self):
+        topics = [f"{number:0250}" for number in range(64)]
+        watcher = Signals(self.client())
+        for number in range(1100):
+            get_all(watcher.client, create_group(self.root, f"g{number}", topics=topics))
+            self.http("DELETE", f"/bus/b/groups/g{number}")
+        # This signal shows that headwayd has looked at the watched objects since.
+        other = Signals(self.client())
+        get_all(other.client, self.bus)
+        self.http("PATCH", "/bus/b", {"ringSize": 5})
+        wait_until(other.changes, "a round")
+        group = create_group(self.root, "live", topics=topics)
+        get_all(watcher.client, group)
+        create_group(self.root, "live", paused=True)
+        wait_until(lambda: group in watcher.changes(), "the pause")
+
 
 class IdleTest(Case):
     @stretched
