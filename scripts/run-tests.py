@@ -29,7 +29,7 @@ LINES_MAX = 40  # of what one failed program said
 COLUMNS_MAX = 1000  # an assertion can quote a whole file
 # The load to aim at for each processor. Loads are averages, so somewhat more than 1 fills the gaps
 # between bursts.
-LOAD_TO_RUN = 1.3
+LOAD_TO_RUN = 1.4
 # A program that has to wait for a processor would seem to need less of it.
 LOAD_TO_MEASURE = 0.75
 # scripts/packages.txt provides every tool on these.

@@ -2,6 +2,7 @@
 """Which test programs `make check` and each part of `make check-long` run, and in which build
 folder.
 """
+import fnmatch
 from collections.abc import Callable
 
 from .programs import Program, programs_in
@@ -15,6 +16,28 @@ LONG_AREAS = {
     "platforms": {"platforms"},
 }
 SANITIZED_CLIENT_AREAS = {"cli", "cluster", "lib"}
+# `make check` has no time for these, so they are the part `extras`. `make test` still selects them.
+EXTRAS = (
+    # Repetitions of other programs in another setting
+    "daemon-*-dbus-broker",
+    "http/limits-tls",
+    "http/publish-tls",
+    "http/routed-tls",
+    "lib-valgrind",
+    # Further builds and installations
+    "celery-manual",
+    "packages-npm",
+    "packages-wheel",
+    "portability-home-prefix",
+    "portability-without-vala",
+    # Floods
+    "dbus-burst",
+    "dbus-flood",
+    # Tests of the project's own tools
+    "bench/harness",
+    "lint-test-linters",
+    "lint-test-test-scripts",
+)
 
 
 def in_suites(folder: str, suites: set[str]) -> list[Program]:
@@ -26,12 +49,20 @@ def usual(folder: str) -> list[Program]:
     return [program for program in programs_in(folder).values() if program.suites != {"long"}]
 
 
+def extras() -> list[Program]:
+    return [
+        program
+        for program in usual("build")
+        if any(fnmatch.fnmatch(program.name, pattern) for pattern in EXTRAS)
+    ]
+
+
 def check() -> list[Program]:
     """The unit and fuzz tests are built only with the sanitizers, except those that cannot run
     under them.
     """
     sanitized = in_suites("build-asan", UNITS)
-    names = {program.name for program in sanitized}
+    names = {program.name for program in sanitized + extras()}
     return sanitized + [program for program in usual("build") if program.name not in names]
 
 
@@ -69,6 +100,7 @@ def platform_tests(*names: str) -> list[Program]:
 
 PARTS: dict[str, Callable[[], list[Program]]] = {
     "units": full_units,
+    "extras": extras,
     "daemon": lambda: long_tests("daemon"),
     "cluster": lambda: long_tests("cluster"),
     "clients": lambda: long_tests("clients"),

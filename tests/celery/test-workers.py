@@ -7,7 +7,7 @@ import pathlib
 import signal
 import time
 
-from support import long, require
+from support import IS_LONG, long, require
 
 require("module:celery")
 import celery
@@ -15,8 +15,10 @@ from celery_case import Case, resident_kib, rig, wait_for
 
 
 class Workers(Case):
+    @long(also_small=True)
     def test_pools(self):
-        for pool in "prefork", "threads", "solo", "gevent", "eventlet":
+        pools = "prefork", "eventlet", "solo", "threads", "gevent"
+        for pool in pools if IS_LONG else pools[:3]:
             with self.subTest(pool):
                 worker = self.worker(
                     f"--pool={pool}",

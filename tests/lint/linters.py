@@ -37,6 +37,8 @@ LANGUAGES = {
 # in loops.
 ANALYZER_NODES = 1000 if "HEADWAY_SHORT" in os.environ else 10000
 ANALYZER = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={ANALYZER_NODES}"]
+# Black accepts all files of this commit. Advancing it after `make lint` shortens `make check`.
+FORMATTED = "f442c213ec94f9830071b4e8bca37e9ff07e5df7"
 # Each version of these tools has checks of its own. npm installs fixed versions of others.
 VERSIONS = {"black": "23", "clang-tidy": "14", "mypy": "1.0"}
 
@@ -158,7 +160,21 @@ def clang_tidy(root, build, paths):
         return [problem for problems in pool.map(check, sources + alone) for problem in problems]
 
 
+def git(root, *arguments):
+    """The output, which is empty without git or the history."""
+    if not shutil.which("git"):
+        return ""
+    return subprocess.run(["git", "-C", root, *arguments], capture_output=True, text=True).stdout
+
+
 def black(root, build, paths, mode=("--check", "--diff")):
+    if "HEADWAY_SHORT" in os.environ:
+        known = entries(git(root, "ls-tree", "-r", "--name-only", FORMATTED))
+        known -= entries(git(root, "diff", "--name-only", "--relative", FORMATTED))
+        known -= entries(git(root, "show", f"{FORMATTED}:./{EXEMPT}"))
+        paths = [path for path in paths if path not in known]
+    if not paths:
+        return []
     return run(
         root,
         program("black"),
@@ -187,22 +203,18 @@ def flake8(root, build, paths):
 
 
 def mypy(root, build, paths):
-    # One run for each folder: scripts in different folders may have the same module name.
+    # Users check their own code against the types of the Python package.
+    package = [path for path in paths if path.startswith("src/clients/")]
+    others = [path for path in paths if path not in package]
     problems = []
-    for folder in sorted({os.path.dirname(path) for path in paths}):
-        # Users check their own code against the types of the Python package.
-        settings = (
-            ["--strict", "--config-file="]
-            if folder.startswith("src/clients/")
-            else [f"--config-file={ROOT}/mypy.ini"]
-        )
-        problems += run(
-            root,
-            program("mypy"),
-            *settings,
-            f"--cache-dir={build}/mypy-cache",
-            *[path for path in paths if os.path.dirname(path) == folder],
-        )
+    for name, files, settings in (
+        ("package", package, ["--strict", "--config-file="]),
+        ("others", others, [f"--config-file={ROOT}/mypy.ini"]),
+    ):
+        if files:
+            problems += run(
+                root, program("mypy"), *settings, f"--cache-dir={build}/mypy-cache/{name}", *files
+            )
     return problems
 
 
@@ -261,19 +273,13 @@ def additions(root):
 
     Needs the git history.
     """
-
-    def git(*arguments):
-        return subprocess.run(
-            ["git", "-C", root, *arguments], capture_output=True, text=True
-        ).stdout
-
-    commits = git("log", "--format=%H", "--", EXEMPT).split() if shutil.which("git") else []
+    commits = git(root, "log", "--format=%H", "--", EXEMPT).split()
     current = entries(tap.read(root, EXEMPT))
     return sorted(
         {
             path
             for commit in commits
-            for path in current - entries(git("show", f"{commit}:./{EXEMPT}"))
+            for path in current - entries(git(root, "show", f"{commit}:./{EXEMPT}"))
         }
     )
 
