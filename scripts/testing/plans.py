@@ -2,7 +2,6 @@
 """Which test programs `make check` and each part of `make check-long` run, and in which build
 folder.
 """
-import fnmatch
 from collections.abc import Callable
 
 from .programs import Program, programs_in
@@ -19,17 +18,12 @@ SANITIZED_CLIENT_AREAS = {"cli", "cluster", "lib"}
 # `make check` has no time for these, so they are the part `extras`. `make test` still selects them.
 EXTRAS = (
     # Repetitions of other programs in another setting
-    "daemon-*-dbus-broker",
-    "http/limits-tls",
+    "daemon-access-dbus-broker",
     "http/publish-tls",
-    "http/routed-tls",
-    "lib-valgrind",
-    # Further builds and installations
+    # Installations of the packages
     "celery-manual",
     "packages-npm",
     "packages-wheel",
-    "portability-home-prefix",
-    "portability-without-vala",
     # Floods
     "dbus-burst",
     "dbus-flood",
@@ -50,11 +44,7 @@ def usual(folder: str) -> list[Program]:
 
 
 def extras() -> list[Program]:
-    return [
-        program
-        for program in usual("build")
-        if any(fnmatch.fnmatch(program.name, pattern) for pattern in EXTRAS)
-    ]
+    return [program for program in usual("build") if program.name in EXTRAS]
 
 
 def check() -> list[Program]:
