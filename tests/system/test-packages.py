@@ -102,7 +102,7 @@ class Packages(unittest.TestCase):
         (self.root / "tmp/tasks.py").write_text(
             "import celery, headway.celery\n"
             "app = celery.Celery('tasks', broker='headway://', backend='headway://')\n"
-            "double = app.task(name='double')(lambda n: 2 * n)\n")
+            "@app.task\ndef double(n): return 2 * n\n")
         self.inside(f"{INSTALL} ./python3-headway_*.deb python3-celery")
         script = ('headway buses >&2; python3 -m celery -A tasks worker -P solo >&2 & '
                   'python3 -c "import tasks; print(tasks.double.delay(21).get())"')
