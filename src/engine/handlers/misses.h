@@ -6,8 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* So many misses for one principal suspend a handler for it, and misses for so many principals
- * suspend it for all (decision 222). */
+/* The number of missed deadlines that suspend a handler for one principal. Misses for this number
+ * of different principals suspend it for all (decision 222). */
 #define HW_MISSES_MAX 3
 
 /* The deadlines that a handler has missed for one principal since it last answered for it. */
