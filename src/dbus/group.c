@@ -82,12 +82,8 @@ may_watch (HwDBusDoor *door, const HwDBusPeer *peer, const char *path, GVariant 
   g_autofree char *bus = hw_dbus_path_find_bus (path);
   g_autofree const char **topics = NULL;
 
-  if (!g_variant_lookup (properties, "Topics", "^a&s", &topics) || topics[0] == NULL)
-    return hw_engine_check_topic (door->engine, &peer->caller, HW_VERB_WORK, bus, NULL, NULL);
-  for (guint i = 0; topics[i] != NULL; i++)
-    if (!hw_engine_check_topic (door->engine, &peer->caller, HW_VERB_WORK, bus, topics[i], NULL))
-      return FALSE;
-  return TRUE;
+  g_variant_lookup (properties, "Topics", "^a&s", &topics);
+  return hw_engine_check_topics (door->engine, &peer->caller, HW_VERB_WORK, bus, topics, NULL);
 }
 
 static guint64

@@ -106,6 +106,18 @@ hw_engine_check_topic (HwEngine *self,
 }
 
 gboolean
+hw_engine_check_topics (HwEngine *self,
+                        const HwCaller *caller,
+                        HwVerb verb,
+                        const char *bus,
+                        const char *const *topics,
+                        GError **error)
+{
+  return caller->may_all || hw_rights_check_topics (&self->rights, caller, verb, bus,
+                                                    get_maker (self, bus), topics, error);
+}
+
+gboolean
 hw_engine_check_publish (
   HwEngine *self, const HwCaller *caller, const char *bus, const char *topic, GError **error)
 {

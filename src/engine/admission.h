@@ -27,6 +27,13 @@ gboolean hw_engine_check_topic (HwEngine *self,
                                 const char *bus,
                                 const char *topic,
                                 GError **error);
+/* The same for each of @topics. NULL or an empty list stands for all topics. */
+gboolean hw_engine_check_topics (HwEngine *self,
+                                 const HwCaller *caller,
+                                 HwVerb verb,
+                                 const char *bus,
+                                 const char *const *topics,
+                                 GError **error);
 /* Foresees whether @caller may publish @topic, also to a bus that this publish would create. */
 gboolean hw_engine_check_publish (
   HwEngine *self, const HwCaller *caller, const char *bus, const char *topic, GError **error);
