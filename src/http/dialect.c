@@ -134,6 +134,7 @@ static const HwHttpDialect bus_dialect = {
   .formats = { HW_STREAM_FORMAT_SSE_CHUNKED, HW_STREAM_FORMAT_SSE },
   .waits = TRUE,
   .tells_position = TRUE,
+  .names_encoding = TRUE,
   .tells_refusals = TRUE,
   .omitted_in_memory = (const char *const[]){ "store-bytes", "store-state", NULL },
   .read_parameter = read_parameter,

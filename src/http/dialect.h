@@ -16,7 +16,9 @@ G_BEGIN_DECLS
  * @max_queued: of a reader that does not say; 0: it has no queue (decision 70)
  * @formats: of a stream with chunks, and without
  * @waits: a stream may begin before its bus is made (decision 91)
- * @tells_position: a stream of new events begins with its position (decision 89)
+ * @tells_position: a stream of new events begins with its position (decision 89), and a truncated
+ *   replay with a `position` that says so
+ * @names_encoding: a stream has `Content-Encoding: identity` if the client accepts encodings
  * @tells_refusals: a stream that is refused for now has an event that says so (decision 87)
  * @omitted, @omitted_in_memory: (nullable): the fields that the description of a bus leaves out
  * @read_parameter: sets the subscribe option of a parameter that the query has
@@ -37,6 +39,7 @@ struct _HwHttpDialect
   HwStreamFormat formats[2];
   gboolean waits;
   gboolean tells_position;
+  gboolean names_encoding;
   gboolean tells_refusals;
   const char *const *omitted;
   const char *const *omitted_in_memory;

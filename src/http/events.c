@@ -36,6 +36,7 @@ static void
 add_headers (HwHttpRequest *request, SoupMessageHeaders *response)
 {
   HwBus *bus = hw_engine_lookup (request->context->engine, NULL, request->bus_name->str, NULL);
+  g_autofree char *encodings = hw_http_header_dup_field (&request->header, "Accept-Encoding");
   /* The parser skips the first line. */
   g_autofree char *lines = g_strconcat ("\n", request->answer_headers->str, NULL);
 
@@ -45,6 +46,9 @@ add_headers (HwHttpRequest *request, SoupMessageHeaders *response)
   soup_message_headers_append (response, "Connection",
                                is_chunked (request) ? "keep-alive" : "close");
   soup_message_headers_append (response, "X-Accel-Buffering", "no");
+  /* Some proxies ignore `no-transform`, and hold back events while they compress them. */
+  if (request->dialect->names_encoding && encodings != NULL)
+    soup_message_headers_append (response, "Content-Encoding", "identity");
   if (bus != NULL)
     request->dialect->append_headers (response, bus->log);
   soup_message_headers_set_encoding (response, is_chunked (request) ? SOUP_ENCODING_CHUNKED

@@ -255,7 +255,7 @@ class StrictStream:
 OWN = {
     "gap": ["reason", "?principal", "?count", "?bytes", "?firstId", "?lastId", "?filtered", "?valuesReset"],
     "replay_complete": SYNTHETIC["replay_complete"] + ["?truncated"],
-    "position": ["?valuesComplete"],
+    "position": ["?valuesComplete", "?truncated"],
     "closed": ["reason"],
     "session_snapshot": None,
 }

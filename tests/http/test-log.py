@@ -23,15 +23,18 @@ class LogCase(DaemonCase):
     def read(self, query=""):
         return data_of(self.page(query)["events"])
 
-    def stream(self, query, **headers):
-        """The events of a stream, up to and including `replay_complete`."""
+    def get(self, query, **headers):
         connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20)
         self.addCleanup(connection.close)
         connection.request(
             "GET", query, headers={"Authorization": f"Bearer {self.headwayd.token}", **headers}
         )
+        return connection.getresponse()
+
+    def stream(self, query, **headers):
+        """The events of a stream, up to and including `replay_complete`."""
         events = []
-        for line in connection.getresponse():
+        for line in self.get(query, **headers):
             if line.startswith(b"data: "):
                 events.append(json.loads(line[6:]))
                 if events[-1]["type"] == "replay_complete":
@@ -112,6 +115,28 @@ class PageTest(LogCase):
             (answer.headers["Transfer-Encoding"], answer.headers["Connection"]), (None, "close")
         )
         self.assertRegex(answer.body, rb'(?s)^retry: 3000\nid: 1@.*"reason":"end".*\n\n$')
+
+    def test_a_truncated_replay_says_so_first_and_without_a_position(self):
+        self.ask("PUT", "/bus/b", {"ringSize": 3}, 201)
+        self.publish(1, 2, 3)
+        self.assertEqual(self.stream("/bus/b/events?after=0")[0]["id"], 1)
+        self.publish(4, 5)
+        for query in ("after=0", "last=9", "after=0&fair=1", "after=0&topic=x", "after=0&values=1"):
+            first, *rest = self.stream(f"/bus/b/events?{query}")
+            self.assertEqual((first["type"], first["data"]), ("position", {"truncated": True}))
+            self.assertNotIn("resumeId", first)
+            self.assertNotIn("position", [event["type"] for event in rest])
+        self.assertRegex(self.get("/bus/b/events?follow=0").read(), rb"^retry: 3000\ndata: .*trunc")
+        self.assertEqual(self.stream("/bus/b/events?last=2")[0]["id"], 4)
+        self.assertEqual(self.stream("/bus/b/events?after=2")[0]["id"], 3)
+        session = self.stream("/session/b/events", **{"Last-Event-ID": "0"})
+        self.assertNotIn("position", [event["type"] for event in session])
+
+    def test_only_streams_under_bus_name_their_encoding(self):
+        self.publish(1)
+        for root, encoding in (("bus", "identity"), ("session", None)):
+            answer = self.get(f"/{root}/b/events", **{"Accept-Encoding": "gzip, zstd"})
+            self.assertEqual(answer.headers["Content-Encoding"], encoding)
 
     def test_missing_events_are_a_gap_or_truncation(self):
         self.ask("PUT", "/bus/b", {"ringSize": 3}, 201)

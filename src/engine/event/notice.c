@@ -131,6 +131,10 @@ hw_notice_to_event (const HwNotice *self,
       type = "position";
       g_string_append (data, "{\"valuesComplete\":true}");
       break;
+    case HW_NOTICE_TRUNCATED:
+      type = "position";
+      g_string_append (data, "{\"truncated\":true}");
+      break;
     case HW_NOTICE_CLOSED:
       type = "closed";
       append_closed (data, self);

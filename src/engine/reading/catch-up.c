@@ -15,6 +15,7 @@ struct _HwCatchUp
   gboolean has_replay; /* `replay_complete` has not been taken yet */
   gboolean is_silent;  /* see HwCursor */
   gboolean is_replayed;
+  gboolean announces_truncation; /* until that notice has been taken */
   HwReplay replay;
   HwFairQueues *queues;   /* owned, nullable: a fair replay is scanned into these first */
   HwGapFormat format_gap; /* nullable */
@@ -58,6 +59,7 @@ hw_catch_up_new (HwSubscription *subscription, const HwSubscribeOptions *options
   self = g_new0 (HwCatchUp, 1);
   self->has_replay = has_replay;
   self->is_silent = options->cursor.is_silent;
+  self->announces_truncation = options->announces_truncation;
   if (subscription->is_session)
     self->format_gap = options->format_gap;
   if (has_replay)
@@ -137,6 +139,20 @@ find_span (HwCatchUp *self)
   return TRUE;
 }
 
+/* The notice has no position: a reader that resumed from it would not be told again. Returns: FALSE
+ * if it does not fit. */
+static gboolean
+take_truncation (HwCatchUp *self, HwTake *take)
+{
+  static const HwNotice notice = { .kind = HW_NOTICE_TRUNCATED };
+
+  if (!hw_take_fits_notice (take))
+    return FALSE;
+  hw_take_add_notice (take, &notice, 0);
+  self->announces_truncation = FALSE;
+  return TRUE;
+}
+
 /* Returns: whether the replay has reached its end. */
 static gboolean
 take_replay (HwCatchUp *self, HwTake *take)
@@ -150,6 +166,9 @@ take_replay (HwCatchUp *self, HwTake *take)
       HwReplayStep step =
         hw_replay_peek (&self->replay, take->subscription->filter, &looks, &event, &gap);
 
+      /* Looking for the first event can reveal that earlier ones have expired. */
+      if (self->replay.is_truncated && self->announces_truncation && !take_truncation (self, take))
+        break;
       /* Retained values come before the replay, and take no turns. */
       if (step == HW_REPLAY_EVENT && self->queues != NULL && event->id > self->replay.values_until)
         {

@@ -392,11 +392,18 @@ is_position_due (HwSubscription *self)
          !self->is_history_only;
 }
 
+/* A reader that comes from another machine of a cluster can be ahead of the log. */
+static guint64
+get_last_offered_id (const HwSubscription *self)
+{
+  return MAX (self->log->last_id, self->joined_id);
+}
+
 static void
 take_last_words (HwSubscription *self, HwTake *take)
 {
   static const HwNotice position = { .kind = HW_NOTICE_POSITION };
-  guint64 last_id = MAX (MIN (self->end_id, self->log->last_id), self->joined_id);
+  guint64 last_id = MIN (self->end_id, get_last_offered_id (self));
 
   if (is_position_due (self) && hw_take_fits_notice (take))
     hw_take_add_notice (take, &position, last_id);
@@ -520,7 +527,7 @@ hw_subscription_end (HwSubscription *self, gboolean is_evicted)
     return;
   self->is_ended = TRUE;
   self->is_evicted = is_evicted;
-  self->end_id = self->log->last_id;
+  self->end_id = get_last_offered_id (self);
   self->ended (self->bus, self);
   hw_subscription_wake (self);
 }
@@ -563,11 +570,13 @@ void
 hw_subscription_revoke (HwSubscription *self, HwClosedReason reason)
 {
   HwSink *sink = self->sink;
+  /* Any position would take such a reader past a gap or values that it has not received. */
+  gboolean has_no_position = self->is_resetting || (self->has_opening && self->delivered == 0);
 
   hw_subscription_abort (self);
   self->sink = sink;
-  /* `closed` gets no position, so a reader that comes back skips none of the dropped events. */
-  self->end_id = 0;
+  /* The waiting events are dropped, so `closed` leaves the reader where it is. */
+  self->end_id = has_no_position ? 0 : MIN (self->end_id, self->last_delivered_id);
   end_with (self, &(HwNotice){ .kind = HW_NOTICE_CLOSED, .closed = reason }, FALSE);
   hw_subscription_wake (self);
 }

@@ -38,15 +38,16 @@ typedef struct
   guint max_queued;        /* `stream`: bound of a queue, at most HW_MAX_QUEUED_MAX events; 0: none,
                               the reader is a position in the log */
   gboolean wants_snapshot; /* `session_snapshot` behind the replay (decision 39) */
-  HwGate *gate;            /* nullable: always open (decision 24) */
-  HwScope scope;           /* whose events; `routed` */
-  HwRouteOptions route;    /* `routed` */
-  gboolean is_fetch;       /* for one look: has no number, and is neither counted nor listed */
-  gboolean is_fair;        /* at most HW_FAIR_AHEAD events ahead; `routed` */
-  gboolean uses_log;       /* what exceeds the budget waits in the log; with `is_fair` */
-  gboolean is_session;     /* gets the synthetic events of `/session/`, as mode `stream` with
-                              `max-queued` does; others get those of decision 80 */
-  HwGapFormat format_gap;  /* nullable: for the gaps in the replay of such a subscriber */
+  gboolean announces_truncation; /* a truncated replay begins with a notice */
+  HwGate *gate;                  /* nullable: always open (decision 24) */
+  HwScope scope;                 /* whose events; `routed` */
+  HwRouteOptions route;          /* `routed` */
+  gboolean is_fetch;      /* for one look: has no number, and is neither counted nor listed */
+  gboolean is_fair;       /* at most HW_FAIR_AHEAD events ahead; `routed` */
+  gboolean uses_log;      /* what exceeds the budget waits in the log; with `is_fair` */
+  gboolean is_session;    /* gets the synthetic events of `/session/`, as mode `stream` with
+                             `max-queued` does; others get those of decision 80 */
+  HwGapFormat format_gap; /* nullable: for the gaps in the replay of such a subscriber */
 
   const char *owner;    /* nullable: the reader, for ListSubscriptions() */
   guint32 uid;          /* of the reader; hw_engine_subscribe() sets it */
@@ -139,7 +140,7 @@ struct _HwSubscription
   HwPrincipal *program; /* owned, nullable: of the reader */
 
   guint64 joined_id;   /* last id of the bus when it began, or an earlier one that its reader has */
-  guint64 end_id;      /* last id that it was offered; G_MAXUINT64 until it ends */
+  guint64 end_id;      /* the position of `closed`, 0 for none; G_MAXUINT64 until it ends */
   gboolean is_evicted; /* why it ended */
   guint64 dropped;     /* events lost so far */
   HwLoss loss;
