@@ -338,21 +338,19 @@ hw_method_publish (HwLink *link, const char *bus, const char *topic, const char 
 static GVariant *
 convert_number (const HwField *field, GVariant *value)
 {
-  g_autofree char *text = NULL;
-  guint64 number;
+  /* The limits are left to headwayd, whose version may have others. */
+  const HwField unlimited = { field->key, field->type };
+  union
+  {
+    guint narrow;
+    guint64 wide;
+  } number;
 
-  if (strchr ("ynqiuxt", *g_variant_get_type_string (value)) == NULL)
+  if (field->type != HW_FIELD_UINT32 && field->type != HW_FIELD_UINT64)
     return value;
-  text = g_variant_print (value, FALSE);
-  if (*text == '-')
+  if (!hw_field_set (&unlimited, field->key, value, &number, NULL))
     return value;
-  /* A byte is printed in hexadecimal. */
-  number = g_ascii_strtoull (text, NULL, 0);
-  if (field->type == HW_FIELD_UINT64)
-    return g_variant_new_uint64 (number);
-  if (field->type == HW_FIELD_UINT32 && number <= G_MAXUINT32)
-    return g_variant_new_uint32 ((guint32) number);
-  return value;
+  return hw_field_get (&unlimited, &number, NULL);
 }
 
 GVariant *
