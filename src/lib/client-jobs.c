@@ -30,7 +30,7 @@ create_call (HwOperationId operation, const char *bus, GVariant *request)
   call->needs_newer = TRUE;
   if (held != NULL && call->error == NULL &&
       hw_operation_check (hw_operations[operation].request, held, &call->error))
-    hw_call_set_request (call, hw_options_convert_numbers (hw_operations[operation].request, held));
+    hw_call_set_request (call, hw_options_normalize (hw_operations[operation].request, held));
   return call;
 }
 

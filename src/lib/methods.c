@@ -354,25 +354,6 @@ convert_number (const HwField *field, GVariant *value)
 }
 
 GVariant *
-hw_options_convert_numbers (const HwField *fields, GVariant *options)
-{
-  GVariantBuilder dict = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
-  GVariantIter iter;
-  const char *key;
-  GVariant *value;
-
-  g_variant_iter_init (&iter, options);
-  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
-    {
-      const HwField *field = hw_fields_find (fields, key);
-
-      g_variant_builder_add (&dict, "{sv}", key,
-                             field != NULL ? convert_number (field, value) : value);
-    }
-  return g_variant_builder_end (&dict);
-}
-
-GVariant *
 hw_options_normalize (const HwField *fields, GVariant *options)
 {
   g_autoptr (GVariant) given =

@@ -52,8 +52,6 @@ void hw_call_set_body (HwCall *call, const HwField *fields, GVariant *dict);
  * not show the difference: `ringSize` for `ring-size`, or `t` for `u`. Drops the empty lists that
  * JSON refuses. headwayd judges the rest. Returns: (transfer floating). */
 GVariant *hw_options_normalize (const HwField *fields, GVariant *options);
-/* Changes only the types of integers. @options: (transfer none). Returns: (transfer floating). */
-GVariant *hw_options_convert_numbers (const HwField *fields, GVariant *options);
 
 /* A missing member reads as 0, or a floating empty string. */
 guint64 hw_answer_get_number (HwJsonSlice object, const char *name);
