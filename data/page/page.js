@@ -310,8 +310,7 @@ function showView(id) {
 function lock() {
   isLocked = true
   sessionStorage.removeItem('instance')
-  reportStream.close()
-  eventStream?.close()
+  closeStreams()
   showConnection(t('no access'), 'bad')
   showView('locked')
 }
@@ -347,6 +346,15 @@ async function fetchTicket(code) {
   return true
 }
 
+// Resolves to the error of an answer that is no success, or to null if it means an outage.
+// A proxy such as Traefik answers 404 by itself while headwayd is being replaced.
+async function readRefusal(answer) {
+  const {error, code} = await answer.json().catch(() => null) ?? {}
+  const isOwn = typeof error === 'string' && typeof code === 'string'
+  if (!isOwn && (answer.status === 404 || answer.status >= 500)) return null
+  return Object.assign(new Error(error || `HTTP ${answer.status}`), {code})
+}
+
 // Resolves to the text of the response, or rejects with a message for the user. A body means POST,
 // unless there is a `method`.
 export async function request(path, query, body, method) {
@@ -355,7 +363,8 @@ export async function request(path, query, body, method) {
     return body ? post(url(path, query), JSON.stringify(body), method) : fetch(url(path, query), {method})
   }).catch(() => null)
   if (answer?.ok) return answer.text()
-  if (answer?.status < 500) throw await answer.json().then(({error, code}) => Object.assign(new Error(error), {code}))
+  const refusal = answer?.status < 500 && await readRefusal(answer)
+  if (refusal) throw refusal
   throw new Error(body || method ? t('headwayd is unreachable, so the outcome is unknown') : t('headwayd is unreachable'))
 }
 
@@ -380,7 +389,8 @@ class Stream {
   // Resolves to whether the request was refused, once the stream has ended.
   async read(signal) {
     const answer = await fetch(url(eventsPath(this.bus), this.query), {signal, cache: 'no-store', headers: {Accept: 'text/event-stream'}})
-    if (answer.status !== 200) return true
+    if (answer.status !== 200) return answer.status < 500 && await readRefusal(answer) !== null
+    this.position = null // the last stream may have ended between an id and its data
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader()
     let rest = ''
     for (let part; !(part = await reader.read()).done && !signal.aborted;) {
@@ -398,8 +408,11 @@ class Stream {
       if (!line.startsWith('data: ')) continue
       // A plain slice would keep the whole chunk in memory for as long as this event.
       const text = ` ${line}`.slice(' data: '.length)
-      if (this.position && this.resumes) this.query = {after: this.position}
-      this.onEvent(JSON.parse(text), text)
+      const event = JSON.parse(text)
+      // Before 0.6, which another member of a cluster may run, `closed` can have an old position.
+      const moves = this.position && (event.id || event.type !== 'closed')
+      if (moves && this.resumes) this.query = {after: this.position}
+      this.onEvent(event, text)
     }
   }
 
@@ -1173,12 +1186,11 @@ async function publish({bus, topic, data}) {
     return t('The data is not valid JSON. Put text in quotes: "calm"')
   }
   if (!await fetchTicket()) return t('headwayd is unreachable')
-  try {
-    const answer = await post(url(eventsPath(bus)), bodyOf(topic, data))
-    return answer.ok ? '' : (await answer.json()).error
-  } catch {
-    return t('No response from headwayd. The event may or may not have been published')
-  }
+  const answer = await post(url(eventsPath(bus)), bodyOf(topic, data)).catch(() => null)
+  if (answer?.ok) return ''
+  const refusal = answer && await readRefusal(answer)
+  if (refusal) return refusal.message
+  return t('No response from headwayd. The event may or may not have been published')
 }
 
 for (const button of document.querySelectorAll('.publish')) {
@@ -1214,6 +1226,11 @@ function openStreams() {
   eventStream?.open()
 }
 
+function closeStreams() {
+  reportStream.close()
+  eventStream?.close()
+}
+
 // The first round takes a second, but a list of jobs needs only the counters of its bus.
 async function showJobsEarly() {
   const {bus} = address()
@@ -1238,6 +1255,12 @@ async function start() {
   if (!instance.ticket) return lock()
   setInterval(() => fetchTicket(), RENEW_MS)
   document.onvisibilitychange = openStreams
+  // A page that the browser keeps for its Back button would keep its connections too.
+  onpagehide = closeStreams
+  onpageshow = ({persisted}) => {
+    isLeaving = false
+    if (persisted) openStreams()
+  }
   openStreams()
   showJobsEarly().catch(() => {})
 }

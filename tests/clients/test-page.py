@@ -11,11 +11,13 @@ import signal
 import socket
 import sys
 import time
+import types
 import unittest
 
 sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
+import rig  # noqa: E402
 from browser_case import DOCS, BrowserCase  # noqa: E402
 from support import long
 from unittest_tap import diagnose  # noqa: E402
@@ -293,9 +295,73 @@ class BoardTest(PageCase):
         self.assertEqual(self.page.text('#rows').count('Events may be missing: the bus was reset'), 1)
 
 
+class ProxyTest(PageCase):
+    def connect(self):
+        return rig.Daemon.connect(types.SimpleNamespace(socket=f'{self.folder}/headway/http.sock'))
+
+    def open_behind(self, address):
+        self.publish_three()
+        self.link = self.shell(f'headway --http={address} open --print')
+        self.open(f'{address}/#{self.link.partition("#")[2]}')
+        self.look()
+        self.wait_ids(3, 2, 1)
+
+    def open_behind_proxy(self):
+        self.proxy = rig.Proxy(self)
+        self.addCleanup(self.proxy.stop)
+        self.open_behind(self.proxy.address)
+
+    def test_the_404_of_a_proxy_is_neither_a_refusal_nor_a_success(self):
+        self.open_behind_proxy()
+        self.proxy.spoil('/log', (404, {}, '404 page not found'))
+        self.page.click('#target')
+        self.page.type('#1')
+        self.page.press('Enter')
+        self.page.wait_text('#reach', 'headwayd is unreachable')
+        self.proxy.spoil('POST /bus/', (404, {}, '{"message": "no route"}'))
+        self.page.click('#stream .publish')
+        self.page.type('door')
+        self.page.press('Enter')
+        self.page.wait_text('#refusal', 'No response from headwayd')
+
+    @long
+    def test_streams_wait_through_the_errors_of_a_proxy(self):
+        self.open_behind_proxy()
+        for status in 404, 502:
+            self.proxy.spoil('/events', (status, {}, 'no route'), 1000)
+            count = len(self.proxy.seen('/news/events'))
+            self.headwayd.restart()
+            harness.wait_for(lambda: len(self.proxy.seen('/news/events')) > count + 1, 'two tries')
+            self.assertEqual(self.page.text('#connection, #missed').strip(), 'headwayd is unreachable')
+            self.proxy.spoil('/page/', (status, {}, 'no route'), 2)
+            with self.proxy.lock:
+                del self.proxy.faults[:-2]
+        self.wait_ids(self.headwayd.publish('news'), 3, 2, 1)
+
+    @long
+    def test_neither_an_old_position_nor_a_cut_frame_moves_the_stream(self):
+        self.open_behind_proxy()
+        for frame in ('id: 1\ndata: {"type":"closed","data":{"reason":"expired"}}\n\n', 'id: 4\nda',
+                      'data: {"type":"position","data":{"truncated":true}}\n\n'):
+            self.proxy.spoil('/news/events', (200, {}, frame))
+        self.proxy.cut()
+        self.wait_ids(self.headwayd.publish('news'), 3, 2, 1)
+
+
 @long
 class TabTest(PageCase):
     hides_tabs = True
+
+    def test_a_page_that_is_left_frees_its_streams_and_resumes(self):
+        """Chromium also hides such a page, so the two events are sent alone."""
+        self.publish_three()
+        self.open_page()
+        self.wait_ids(3, 2, 1)
+        self.page.run('dispatchEvent(new PageTransitionEvent("pagehide", {persisted: true}))')
+        self.headwayd.wait_subscribers('news', 0)
+        self.headwayd.publish('news')
+        self.page.run('dispatchEvent(new PageTransitionEvent("pageshow", {persisted: true}))')
+        self.wait_ids(4, 3, 2, 1)
 
     def test_a_hidden_tab_leaves_and_counts_what_it_missed(self):
         self.headwayd.bus('news', ring_size=2)
