@@ -5,24 +5,19 @@
 import os
 import pathlib
 import re
-import socket
 import tempfile
 import urllib.request
 
 import chromium
 import harness
-from browser_case import DOCS, BrowserCase
-from support import require
+from browser_case import DOCS
+from site_case import SiteCase, is_listening
+from support import long, require
 
 ROOT = pathlib.Path(DOCS).parent
 
 
-def is_listening(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
-class ServerTest(BrowserCase):
+class ServerTest(SiteCase):
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
         self.environment = {
@@ -56,22 +51,33 @@ class ServerTest(BrowserCase):
         }
         return re.sub("|".join(changes), lambda match: str(changes[match[0]]), text)
 
-    def save(self, name, text):
-        pathlib.Path(self.folder, name).write_text(text, encoding="utf-8")
-
     def run_block(self, part, port=None):
         self.start("sh", "-c", self.block(part))
         harness.wait_for(lambda: port is None or is_listening(port), f"listening of {part}")
 
-    def test_an_export_from_its_button_to_its_result(self):
+    def start_export(self):
         self.shell(self.block("token create worker"))
-        self.save("app.py", self.block("make_server"))
+        self.write("app.py", self.block("make_server"))
         self.run_block("python3 app.py", self.site)
         self.open(f"http://localhost:{self.site}")
         with self.page.loading("the page of the export"):
             self.page.click("button")
         self.page.wait_text("body", "Waiting")
-        self.save("worker.py", self.block("def render"))
+
+    @long
+    def test_the_page_frees_its_connection_and_resumes(self):
+        self.start_export()
+        # Chromium does not cache the response to a POST, so the test raises the events.
+        self.wait_readers("export-reports", 1)
+        self.page.run("dispatchEvent(new PageTransitionEvent('pagehide', {persisted: true}))")
+        self.wait_readers("export-reports", 0)
+        self.shell("headway cancel exports --all")
+        self.page.run("dispatchEvent(new PageTransitionEvent('pageshow', {persisted: true}))")
+        self.page.wait_text("#state", "^Cancelled$")
+
+    def test_an_export_from_its_button_to_its_result(self):
+        self.start_export()
+        self.write("worker.py", self.block("def render"))
         self.run_block("python3 worker.py")
         self.page.wait_text("#state", r"^\d+ %$")
         self.page.wait_text("#state", r"^Ready: /files/1\.csv$")
@@ -82,7 +88,7 @@ class ServerTest(BrowserCase):
             + self.block("token create prometheus", "docs/monitoring.md")
             + "headway pub exports t 1"
         )
-        self.save("prometheus.yml", self.block("scrape_configs", "docs/monitoring.md"))
+        self.write("prometheus.yml", self.block("scrape_configs", "docs/monitoring.md"))
         self.assertRegex(
             self.shell("promtool check config prometheus.yml"), r"[1-9]\d* rules found"
         )

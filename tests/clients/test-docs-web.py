@@ -4,51 +4,30 @@
 import json
 import os
 import pathlib
-import re
 import signal
-import socket
 import sys
 import time
 
 sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
-from browser_case import DOCS, IS_LONG, BrowserCase  # noqa: E402
-from support import long
+from browser_case import DOCS, IS_LONG  # noqa: E402
+from site_case import SiteCase, example
+from support import long, needs
 
 AWAY_SECONDS = 30 if IS_LONG else 0
 HANG_SECONDS = 10 if IS_LONG else 1
 CLOSED = 2  # the state of an EventSource that has given up
-os.environ['PATH'] += ':/usr/sbin'
+READERS = (
+    (sys.executable, '-uc', 'import headway\nfor e in headway.Client().subscribe("news"): print(e.topic, e.lost)'),
+    ('node', '--input-type=module', '-e',
+     'import {Client} from "headway-client"; for await (const e of new Client().subscribe("news")) console.log(e.topic, e.lost)'),
+    ('sh', '-c', """headway sub news --json | jq --unbuffered -r 'select(.id or .type == "gap") | .topic + " 0"'"""),
+)
 
 
-def example(language, part='', changes=None, page='web.md'):
-    """The block of the document in @language that has @part, with the @changes that this machine needs."""
-    blocks = re.findall(rf'(?ms)^```{language}\n(.*?)^```', pathlib.Path(DOCS, page).read_text(encoding='utf-8'))
-    text, = (block for block in blocks if part in block)
-    return re.sub('|'.join(map(re.escape, changes)), lambda match: str(changes[match[0]]), text) if changes else text
-
-
-class WebCase(BrowserCase):
-    def write(self, name, text):
-        pathlib.Path(self.folder, name).write_text(text, encoding='utf-8')
-
-    def serve(self, port, *command):
-        def is_listening():
-            self.assertIsNone(server.process.poll(), server.errors)
-            with socket.socket() as probe:
-                return probe.connect_ex(('127.0.0.1', port)) == 0
-
-        server = self.start(*command)
-        harness.wait_for(is_listening, f'listening of {command[0]}')
-        return server
-
-    def serve_nginx(self, port, server):
-        folders = ''.join(f'{kind}_temp_path temp;' for kind in ('client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'))
-        self.write('nginx.conf', f'daemon off; master_process off; pid pid; error_log error.log; events {{}} http {{ access_log error.log; {folders} {server} }}')
-        self.serve(port, 'nginx', '-p', self.folder, '-c', 'nginx.conf', '-e', 'stderr')
-
-    def open_first_page(self, changes=None, part='createElement'):
+class WebCase(SiteCase):
+    def open_first_page(self, changes=None, part='topic = type'):
         port = harness.free_port()
         self.write('page.html', example('html', part))
         self.serve(port, sys.executable, '-c', example('python', 'http.server', changes={'8000': port, **(changes or {})}))
@@ -68,12 +47,15 @@ class WebCase(BrowserCase):
         events = [json.loads(event['data']) for event in self.page.events('Network.eventSourceMessageReceived')]
         return [event['data']['reason'] for event in events if event['type'] in ('gap', 'closed')]
 
-    def assert_outlives_an_absence(self):
-        self.publish('before')
+    def stay_away(self, seconds=0):
         self.headwayd.end()
-        time.sleep(AWAY_SECONDS)
+        time.sleep(seconds)
         harness.wait_for(lambda: self.page.run('errors') >= 2, 'a try in vain')
         self.headwayd.start()
+
+    def assert_outlives_an_absence(self, seconds=AWAY_SECONDS):
+        self.publish('before')
+        self.stay_away(seconds)
         self.publish('after')
         self.assert_shows('before', 'closed', 'after')
 
@@ -93,6 +75,24 @@ class FirstPageTest(WebCase):
         self.assert_outlives_an_absence()
         self.assertEqual(self.reasons(), ['stop'])
 
+    @long
+    def test_a_page_that_was_left_frees_its_connection_and_resumes(self):
+        self.open_first_page()
+        self.publish('before')
+        with self.page_left('news'):
+            self.shell('headway pub news meanwhile 1')
+        self.publish('after')
+        self.assert_shows('before', 'meanwhile', 'after')
+
+    @long
+    def test_an_answer_that_was_left_is_resumed(self):
+        self.shell('headway pub news token 1')
+        self.open_first_page(part='data.truncated')
+        self.page.wait_text('body', '^1$')
+        with self.page_left('news'):
+            self.shell('headway pub news token 2')
+        self.page.wait_text('body', '^12$')
+
     def test_a_crash_is_told_once(self):
         self.open_first_page()
         self.publish('before')
@@ -105,7 +105,7 @@ class FirstPageTest(WebCase):
 
     def test_a_reload_after_a_crash_shows_that_the_answer_is_incomplete(self):
         self.shell('echo first | headway pub news token --lines')
-        self.open_first_page(part='truncated')
+        self.open_first_page(part='data.truncated')
         harness.wait_for(lambda: 'replay_complete' in str(self.page.events('Network.eventSourceMessageReceived')), 'the replay')
         self.assertEqual(self.page.text('body'), 'first')
         self.headwayd.restart(signal.SIGKILL)
@@ -191,6 +191,12 @@ class ExportTest(WebCase):
         self.page.load(self.page.run('location.href'))
         self.page.wait_text('body', '^Ready: /files/<b>.csv$')
 
+    @long
+    def test_it_frees_its_connection_and_resumes(self):
+        with self.page_left('export-reports'):
+            self.work('ack', receipts=[self.take()], result='file')
+        self.page.wait_text('body', '^Ready: file$')
+
     def test_it_shows_the_failure_when_the_worker_is_killed_in_the_last_attempt(self):
         self.work('nack', receipts=[self.take()], delayMs=0)
         self.page.wait_text('#state', 'another attempt')
@@ -213,18 +219,43 @@ class SiteTest(WebCase):
         self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\nhttp-host-names=localhost\n')
         self.environment.update(TOKEN=self.shell(example('sh', 'create chat') + 'echo $TOKEN').split()[-1], no_proxy='*')
         self.serve(application, sys.executable, '-m', 'http.server', '--bind=127.0.0.1', str(application))
-        self.serve_nginx(site, f'server {{ listen 127.0.0.1:{site}; {example("nginx", "location /bus/", changes)} }}')
+        nginx = self.serve_nginx(site, f'server {{ listen 127.0.0.1:{site}; {example("nginx", "location /bus/", changes)} }}')
 
         def back_end(code):
             return self.shell(sys.executable, example('python', 'def say', changes) + code)
 
         ticket = back_end("say(1, 'ann', 'hello', 'a'); say(1, 'ann', 'hello', 'a'); say(2, 'bob', 'secret', 'a'); print(ticket_for([1, 3]))")
         self.headwayd.restart(signal.SIGKILL)
-        self.write('index.html', f'<body><script>const ticket = "{ticket}"\n{example("js")}</script>')
+        self.write('index.html', f'<body><script>const ticket = "{ticket}"\n{example("js", "last=50")}</script>')
         self.open(f'http://localhost:{site}/')
         self.page.wait_text('body', 'hello')
         back_end("say(2, 'bob', 'secret', 'b'); say(3, 'cy', '<b>hi', 'a')")
         self.page.wait_text('body', r'^ann: hello\s+cy: <b>hi\s*$')
+        if IS_LONG:
+            with self.page_left('chat'):
+                back_end("say(1, 'ann', 'back', 'b')")
+            self.page.wait_text('body', 'back')
+            self.page.run('errors = 0; events.onerror = () => errors++; 0')
+            self.stay_away()
+            back_end("say(1, 'ann', 'again', 'c')")
+            self.page.wait_text('body', r'^ann: hello\s+cy: <b>hi\s+ann: back\s+ann: again\s*$')
+            self.assertNotIn('hwt_', self.shell('cat error.log') + ''.join(nginx.errors))
+
+    @long
+    @needs('npm packages', 'module:httpx')
+    def test_a_page_and_programs_outlive_all_machines_behind_the_load_balancer(self):
+        site, daemon = harness.free_port(), harness.free_port()
+        self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\nhttp-host-names=localhost\n')
+        self.serve_balancer(site, daemon, daemon)
+        self.open_first_page({'{address}': f'http://localhost:{site}'})
+        self.install_packages()
+        token = self.shell('headway create news >&2; headway token create reader subscribe news')
+        readers = [self.start('env', f'HEADWAY_ADDRESS=http://localhost:{site}', f'HEADWAY_TOKEN={token}', *command) for command in READERS]
+        self.headwayd.wait_subscribers('news', 1 + len(readers))
+        self.assert_outlives_an_absence(0)
+        for reader in readers:
+            reader.wait(lambda: len(reader.lines) >= 2, 'both events')
+            self.assertEqual(reader.lines, ['before 0', 'after 0'], reader.errors)
 
     def test_both_pages_work_over_https(self):
         port = harness.free_port()
@@ -260,10 +291,29 @@ class ProxyTest(WebCase):
         with open(f'{self.folder}/error.log', encoding='utf-8') as log:
             self.assert_no_ticket_in(log)
 
-    def test_behind_caddy(self):
-        site = f'{{\nadmin off\nauto_https off\n}}\nhttps://localhost:{self.port} {{\nbind 127.0.0.1\ntls events.crt events.key'
+    def serve_caddy(self, directive=''):
+        site = f'{{\nadmin off\nauto_https off\n}}\nhttps://localhost:{self.port} {{\nbind 127.0.0.1\ntls events.crt events.key\n{directive}'
         self.write('Caddyfile', example('caddyfile', changes={**self.changes, 'events.example.org {': site}))
-        caddy = self.serve(self.port, 'caddy', 'run')
+        return self.serve(self.port, 'caddy', 'run')
+
+    def test_a_compressing_caddy_holds_back_neither_a_replay_nor_new_events(self):
+        self.serve_caddy('encode zstd gzip')
+        self.shell('seq 8 | headway pub news stored --lines')
+        self.open_first_page({'{address}': f'https://localhost:{self.port}'})
+        # Whether Caddy holds back a stream depends on timing, so one stream proves little.
+        for start in ['last=50', 'after=0'] * 5:
+            self.page.run(f'''new Promise(resolve => {{
+                const source = new EventSource(events.url.replace('after=0', '{start}'))
+                source.onmessage = e => e.data.includes('replay_complete') && resolve(source.close())
+            }})''')
+        self.page.wait_text('body', 'replay_complete')
+        self.publish('before')
+        self.stay_away()
+        self.publish('after')
+        self.assert_shows(*['stored'] * 8, 'before', 'closed', 'after')
+
+    def test_behind_caddy(self):
+        caddy = self.serve_caddy()
         self.assert_serves_both_pages()
         self.assertNotIn('hwt_', ''.join(caddy.errors))
 
