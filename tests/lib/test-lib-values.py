@@ -69,6 +69,44 @@ class Python(Case):
         self.assertEqual(self.evaluate(*cases), list(cases.values()))
 
 
+class QuietLoops(Case):
+    def test_gjs_returns_from_a_waiting_iterator_and_loses_nothing(self):
+        self.run_headway("create", "b", "--queue")
+        program = self.gjs(
+            """
+            const sources = [new Headway.Subscription({client, bus: 'b'}),
+                             new Headway.Worker({client, bus: 'b', group: 'g'})];
+            for (const source of sources) {
+                const iterator = source[Symbol.asyncIterator]();
+                const pending = iterator.next();
+                await client.describe_bus_async('b');
+                print((await iterator.return()).done, (await pending).done);
+            }
+            client.publish('b', 't', 7);
+            for (const source of sources) {
+                for await (const item of source) {
+                    print((item.event ?? item).json);
+                    item.ack?.();
+                    break;
+                }
+            }"""
+        )
+        self.assertEqual(self.output(program), ["true true", "true true", "7", "7"])
+
+    def test_python_ends_a_wait_from_another_thread(self):
+        program = self.script(
+            """
+            import threading
+            events, cancellable = Headway.Subscription(client=client, bus='b'), Gio.Cancellable()
+            threading.Timer(0.1, cancellable.cancel).start()
+            try: events.next(cancellable)
+            except GLib.Error as error: print(error.code == Gio.IOErrorEnum.CANCELLED)
+            threading.Timer(0.1, client.close).start()
+            print(list(events))"""
+        )
+        self.assertEqual(self.output(program), ["True", "[]"])
+
+
 class Gjs(Case):
     def test_data_does_not_change_in_silence(self):
         self.run_headway("create", "b", "--queue")

@@ -232,14 +232,32 @@ function wrapJob(job) {
     }
 }
 
-async function* iterate() {
+async function* generate(source, cancellable) {
     try {
         let item;
-        while ((item = this.try_next() ?? await this.next_async()))
+        while ((item = source.try_next() ?? await source.next_async(cancellable)))
             yield item;
+    } catch (error) {
+        if (!cancellable.is_cancelled())
+            throw error;
     } finally {
-        this.pause();
+        source.pause();
     }
+}
+
+// A generator queues return() and throw() behind a pending next(), which a quiet bus never ends.
+function iterate() {
+    const cancellable = new imports.gi.Gio.Cancellable();
+    const generator = generate(this, cancellable);
+
+    for (const name of ['return', 'throw']) {
+        const end = generator[name];
+        generator[name] = value => {
+            cancellable.cancel();
+            return end.call(generator, value);
+        };
+    }
+    return generator;
 }
 
 function _init() {
