@@ -222,7 +222,8 @@ install_history (GObjectClass *object_class)
      * HeadwaySubscription:truncated:
      *
      * Whether the requested history began before the oldest stored event, so that its start is
-     * missing. This is known once the stored events have been read.
+     * missing. This is known once the stored events have been read. Over HTTP, headwayd 0.6 and
+     * later report it before the first event.
      *
      * Since: 0.2
      */
@@ -887,6 +888,16 @@ has_type (HeadwayEvent *event, const char *type)
   return strcmp (event->event_type, type) == 0;
 }
 
+static void
+heed_truncation (HeadwaySubscription *self, HeadwayEvent *notice)
+{
+  if (self->truncated || !hw_json_text_is_true (notice->data, "truncated"))
+    return;
+  self->truncated = TRUE;
+  if (may_tell (self))
+    g_object_notify (G_OBJECT (self), "truncated");
+}
+
 /* Signals of D-Bus have no end of their own, so the last word ends the feed. If a right has ended,
  * the next feed gets the refusal, unless the application has a new token by then. */
 static void
@@ -901,6 +912,8 @@ heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
       self->is_complete |= g_strcmp0 (reason, "bus") == 0 || g_strcmp0 (reason, "end") == 0;
       hw_feed_end (self->feed, NULL);
     }
+  else if (has_type (notice, "position"))
+    heed_truncation (self, notice);
   else if (has_type (notice, "replay_complete"))
     {
       self->is_late = FALSE;
@@ -909,12 +922,7 @@ heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
       self->is_complete |= !follows;
       hw_read_cursor_move (&self->cursor, MAX (self->cursor.id, follows ? self->feed->last_id : 0),
                            self->feed->epoch);
-      if (!self->truncated && hw_json_text_is_true (notice->data, "truncated"))
-        {
-          self->truncated = TRUE;
-          if (may_tell (self))
-            g_object_notify (G_OBJECT (self), "truncated");
-        }
+      heed_truncation (self, notice);
       if (follows)
         set_state (self, HEADWAY_STATE_LIVE);
     }

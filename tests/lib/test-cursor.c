@@ -41,6 +41,13 @@ test_last_word_hides_no_new_epoch (void)
 }
 
 static void
+test_notice_does_not_move_back (void)
+{
+  assert_passes ("5@newepoch", "{\"resumeId\":2,\"type\":\"closed\",\"data\":{}}", 0, "5@newepoch");
+  assert_passes ("5", "{\"type\":\"position\",\"data\":{\"truncated\":true}}", 0, "5");
+}
+
+static void
 test_resync_without_a_hole_is_no_loss (void)
 {
   assert_passes ("5@oldepoch",
@@ -67,6 +74,7 @@ main (int argc, char **argv)
   g_test_add_func ("/lib/cursor/position-of-another-run-goes-back",
                    test_position_of_another_run_goes_back);
   g_test_add_func ("/lib/cursor/last-word-hides-no-new-epoch", test_last_word_hides_no_new_epoch);
+  g_test_add_func ("/lib/cursor/notice-does-not-move-back", test_notice_does_not_move_back);
   g_test_add_func ("/lib/cursor/resync-without-a-hole-is-no-loss",
                    test_resync_without_a_hole_is_no_loss);
   g_test_add_func ("/lib/cursor/routed-event-moves-to-its-mark",

@@ -43,6 +43,19 @@ class History(Case):
             ],
         )
 
+    def test_over_http_the_first_event_knows_of_a_missing_beginning(self):
+        self.run_headway("create", "b", "--ring-size=3")
+        self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(5)))
+        program = self.script(
+            """
+            events = Headway.Subscription(client=client, bus='b', position='0', notices=True)
+            first = events.next()
+            print(first.id, first.lost, events.truncated)"""
+        )
+        self.assertEqual(self.output(program), [f"3 0 {bool(self.http)}"])
+        printed = self.run_headway("sub", "b", "--after=0", "--count=1", "--json")[0]
+        self.assertRegex(printed, r'^{"id":3,.*\n$')
+
     def test_a_history_says_that_it_is_truncated_and_waits_for_nothing(self):
         self.run_headway("create", "b", "--ring-size=3")
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(5)))
