@@ -10,12 +10,20 @@ post() {
         case $reply in
             *2??) printf %s "${reply%???}"; return ;;
             *000 | *429 | *50[234]) sleep 1 ;;
-            *) echo "$reply" >&2; return 1 ;;
+            *'"code":"'*) break ;;
+            # A 404 that is not from headwayd is an outage behind a proxy, or a wrong address.
+            *404) [ -n "$was_reached" ] || break; sleep 1 ;;
+            *) break ;;
         esac
     done
+    echo "$reply" >&2
+    return 1
 }
 
-while taken=$(post take '{}'); do
+# The first request does not wait for a job, so that it proves the address at once.
+was_reached='' options='{"waitMs": 0}'
+while taken=$(post take "$options"); do
+    was_reached=yes options='{}'
     receipts=$(printf %s "$taken" | jq -c 'select(.jobs != []) | {receipts: [.jobs[].receipt]}')
     [ -n "$receipts" ] || continue
     printf %s "$taken" | jq -c '.jobs[0].event.data' | setsid ./send-mail.sh &

@@ -297,9 +297,13 @@ on_answer (GObject *session, GAsyncResult *result, gpointer user_data)
                                            : g_variant_ref_sink (g_variant_new_string (body));
   else if (self->http.read_page (self, body))
     {
+      hw_web_note_reached (self->pump);
       ask_again (self);
       return;
     }
+  /* A wait that has run out has had a valid answer too. */
+  if (self->result != NULL || g_error_matches (self->error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT))
+    hw_web_note_reached (self->pump);
   finish (self);
 }
 
@@ -383,6 +387,9 @@ attempt (gpointer user_data)
   self->has_made_bus = FALSE;
   if (self->error == NULL && hw_link_check (link, &self->error))
     {
+      /* Without an early answer, an outage during the first poll could pass for a wrong address. */
+      if (self->is_wait && hw_link_is_http (link) && !g_atomic_int_get (&link->was_reached))
+        self->limit_wait (self, 1);
       write_request (self, hw_link_is_http (link));
       if (hw_link_is_http (link))
         send_request (self);

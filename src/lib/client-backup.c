@@ -68,12 +68,13 @@ copy_body (GInputStream *body, int fd, GCancellable *cancellable, GError **error
 
 static gboolean
 receive (const HwWebModule *module,
-         GObject *session,
+         HwPump *pump,
          GAsyncResult *result,
          int fd,
          GCancellable *cancellable,
          GError **error)
 {
+  GObject *session = *hw_pump_get_session (pump);
   g_autoptr (GError) failure = NULL;
   g_autoptr (GInputStream) body = module->finish_stream (session, result, &failure);
   g_autofree char *refusal = NULL;
@@ -84,14 +85,17 @@ receive (const HwWebModule *module,
     {
       refusal = g_malloc0 (PIECE_BYTES + 1);
       g_input_stream_read_all (body, refusal, PIECE_BYTES, NULL, cancellable, NULL);
-      g_propagate_error (error,
-                         hw_failure_from_json (module->get_status (session, result), refusal));
+      g_propagate_error (error, hw_web_convert_refusal (pump, module->get_status (session, result),
+                                                        refusal));
     }
   else if (g_strcmp0 (module->get_header (session, result, "Content-Type"),
                       "application/vnd.sqlite3") != 0)
     g_propagate_error (error, hw_failure_new_bad_answer ());
   else
-    return copy_body (body, fd, cancellable, error);
+    {
+      hw_web_note_reached (pump);
+      return copy_body (body, fd, cancellable, error);
+    }
   return FALSE;
 }
 
@@ -111,7 +115,7 @@ back_up_over_http (HwLink *link, int fd, GCancellable *cancellable, GError **err
     hw_pump_wait (pump, cancellable, -1);
   hw_pump_enter (pump);
   if (module != NULL && result != NULL)
-    is_done = receive (module, *hw_pump_get_session (pump), result, fd, cancellable, error);
+    is_done = receive (module, pump, result, fd, cancellable, error);
   g_clear_object (&result);
   hw_cancellable_clear (&own);
   hw_pump_leave (pump);

@@ -170,14 +170,21 @@ read_piece (HwFeed *feed)
 
 /* --- Opening -------------------------------------------------------------------------------- */
 
+static gboolean
+is_event_stream (Feed *self, GObject *session, GAsyncResult *result)
+{
+  const char *type = self->module->get_header (session, result, "Content-Type");
+
+  return type != NULL && g_str_has_prefix (type, "text/event-stream");
+}
+
 static void
 take_headers (Feed *self, GObject *session, GAsyncResult *result)
 {
-  const char *type = self->module->get_header (session, result, "Content-Type");
   const char *epoch = self->module->get_header (session, result, "Headway-Epoch");
   const char *last_id = self->module->get_header (session, result, "Headway-Last-Id");
 
-  if (type == NULL || !g_str_has_prefix (type, "text/event-stream"))
+  if (!is_event_stream (self, session, result))
     hw_feed_end (&self->feed, hw_failure_new_bad_answer ());
   self->feed.is_open = !self->feed.is_over;
   self->feed.is_awaited = last_id == NULL;
@@ -196,6 +203,8 @@ on_opened (GObject *session, GAsyncResult *result, gpointer user_data)
   self->stream = self->module->finish_stream (session, result, &error);
   self->status = self->module->get_status (session, result);
   self->feed.retry_ms = self->module->get_retry_after_ms (session, result);
+  if (is_event_stream (self, session, result))
+    hw_web_note_reached (self->pump);
   if (self->stream == NULL)
     hw_feed_end (&self->feed, hw_web_convert_error (error));
   /* A stream that is refused for now has the status 200 too, and one notice with the reason. */

@@ -4,6 +4,7 @@
 
 #include "lib/http.h"
 
+#include "base/json-slice.h"
 #include "lib/error.h"
 
 #include <dlfcn.h>
@@ -117,19 +118,48 @@ is_local (const char *host)
                          : g_str_equal (host, "localhost");
 }
 
-/* libproxy, which GIO may use for $no_proxy, understands neither `*` nor a bare IPv6 address. */
+/* Returns: @name in lower case, with a dot at each end. */
+static char *
+dup_dotted (const char *name)
+{
+  g_autofree char *lower = g_ascii_strdown (name, -1);
+
+  return g_strconcat (*name == '.' ? "" : ".", lower, g_str_has_suffix (name, ".") ? "" : ".",
+                      NULL);
+}
+
+static gboolean
+is_in_domain (const char *host, const char *domain)
+{
+  g_autofree char *name = dup_dotted (host);
+  g_autofree char *suffix = dup_dotted (domain);
+
+  return !g_str_equal (suffix, ".") && g_str_has_suffix (name, suffix);
+}
+
+static const char *
+get_no_proxy (void)
+{
+  const char *list = g_getenv ("no_proxy");
+
+  if (list == NULL || *list == '\0')
+    list = g_getenv ("NO_PROXY");
+  return list != NULL ? list : "";
+}
+
+/* Reads $no_proxy as curl does. libproxy, which GIO may use for it, understands neither `*` nor a
+ * bare IPv6 address, and does not extend a name to its subdomains. */
 static gboolean
 is_exempt_from_proxy (const char *host)
 {
-  const char *list = g_getenv ("no_proxy") != NULL ? g_getenv ("no_proxy") : g_getenv ("NO_PROXY");
-  g_auto (GStrv) entries = g_strsplit_set (list != NULL ? list : "", ", ", -1);
+  g_auto (GStrv) entries = g_strsplit_set (get_no_proxy (), ", \t", -1);
   g_autoptr (GInetAddress) address = g_inet_address_new_from_string (host);
 
   for (char **entry = entries; *entry != NULL; entry++)
     {
       g_autoptr (GInetAddressMask) mask = g_inet_address_mask_new_from_string (*entry, NULL);
 
-      if (g_str_equal (*entry, "*") ||
+      if (g_str_equal (*entry, "*") || (address == NULL && is_in_domain (host, *entry)) ||
           (mask != NULL && address != NULL && g_inet_address_mask_matches (mask, address)))
         return TRUE;
     }
@@ -286,14 +316,46 @@ hw_web_convert_error (const GError *error)
   return converted;
 }
 
+void
+hw_web_note_reached (HwPump *pump)
+{
+  g_atomic_int_set (&hw_pump_get_link (pump)->was_reached, TRUE);
+}
+
+static gboolean
+is_error_of_headwayd (const char *body)
+{
+  g_autofree char *code = hw_json_text_dup_string (body, "code");
+  g_autofree char *text = hw_json_text_dup_string (body, "error");
+
+  return code != NULL && text != NULL;
+}
+
+/* A proxy such as Traefik has no route while the container of headwayd is replaced. Before any
+ * answer of headwayd, a wrong address is the likelier cause. */
+static GError *
+convert_foreign_404 (HwLink *link)
+{
+  GError *error = hw_failure_from_json (404, "");
+
+  if (g_atomic_int_get (&link->was_reached))
+    error->code = HEADWAY_ERROR_UNAVAILABLE;
+  return error;
+}
+
 GError *
 hw_web_convert_refusal (HwPump *pump, guint status, const char *body)
 {
   HwLink *link = hw_pump_get_link (pump);
-  GError *error = hw_failure_from_json (status, body);
   g_autofree char *token =
     status == 401 && link->token_file != NULL ? hw_link_dup_token (link, NULL) : NULL;
+  GError *error;
 
+  if (is_error_of_headwayd (body))
+    hw_web_note_reached (pump);
+  else if (status == 404)
+    return convert_foreign_404 (link);
+  error = hw_failure_from_json (status, body);
   if (g_strcmp0 (token, "") == 0)
     g_prefix_error (&error, _ ("the token file %s is empty: "), link->token_file);
   return error;

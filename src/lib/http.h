@@ -26,7 +26,9 @@ void hw_web_append_parameter (GString *path, const char *name, const char *value
 void hw_web_append_parameters (GString *path, const char *name, const char *const *values);
 /* Turns an error of the network into one of HEADWAY_ERROR. */
 GError *hw_web_convert_error (const GError *error);
-/* The same for a response whose @status is no success. */
+/* Records that headwayd has answered, which proves the address of the client right. */
+void hw_web_note_reached (HwPump *pump);
+/* Turns a response whose @status is no success into an error of HEADWAY_ERROR. */
 GError *hw_web_convert_refusal (HwPump *pump, guint status, const char *body);
 
 G_END_DECLS

@@ -18,6 +18,7 @@ typedef struct
   char *ca_file;    /* owned, nullable */
   guint retry_ms;
   GCancellable *closed; /* owned: cancelled when the client closes */
+  int was_reached;      /* atomic: headwayd has answered an HTTP request */
 
   GMutex lock;                 /* guards the members below */
   char *token;                 /* owned, nullable */

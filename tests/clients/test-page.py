@@ -19,7 +19,7 @@ import chromium  # noqa: E402
 import harness  # noqa: E402
 import rig  # noqa: E402
 from browser_case import DOCS, BrowserCase  # noqa: E402
-from support import long
+from support import long, needs
 from unittest_tap import diagnose  # noqa: E402
 
 PAGE = os.path.join(os.path.dirname(DOCS), 'data', 'page')
@@ -345,6 +345,21 @@ class ProxyTest(PageCase):
                       'data: {"type":"position","data":{"truncated":true}}\n\n'):
             self.proxy.spoil('/news/events', (200, {}, frame))
         self.proxy.cut()
+        self.wait_ids(self.headwayd.publish('news'), 3, 2, 1)
+
+    @long
+    @needs('caddy')
+    def test_streams_pass_a_compressing_proxy_also_after_a_restart(self):
+        address = f'http://127.0.0.1:{harness.free_port()}'
+        self.shell('cat > Caddyfile', f'{{\nadmin off\n}}\n{address} {{\nbind 127.0.0.1\nencode zstd gzip\n'
+                   f'reverse_proxy unix/{self.folder}/headway/http.sock\n}}\n')
+        self.start('caddy', 'run').wait_error('serving initial configuration')
+        self.open_behind(address)
+        printed = self.shell(f'headway --http={address} sub news --last=3 --count=3')
+        self.assertEqual(len(printed.splitlines()), 3)
+        self.headwayd.end()
+        self.page.wait_text('#connection', 'headwayd is unreachable')
+        self.headwayd.start()
         self.wait_ids(self.headwayd.publish('news'), 3, 2, 1)
 
 

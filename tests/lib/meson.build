@@ -43,10 +43,11 @@ test('lib-valgrind', find_program('env'),
 )
 
 if has_bindings
-  foreach name : ['doubt', 'guards', 'history', 'jobs', 'languages', 'programs', 'properties', 'releases', 'stopping', 'timed', 'transports', 'values', 'workers']
+  foreach name : ['doubt', 'guards', 'history', 'jobs', 'languages', 'programs', 'properties', 'proxies', 'releases', 'stopping', 'timed', 'transports', 'values', 'workers']
     test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
   endforeach
   test('lib-guards-long', python, args: files('test-lib-guards.py'), env: long_env, suite: 'long', kwargs: lib_test)
+  test('lib-proxies-long', python, args: files('test-lib-proxies.py'), env: long_env, suite: 'long', kwargs: lib_test)
   test('lib-workers-long', python, args: files('test-lib-workers.py'), env: long_env, suite: 'long', kwargs: lib_test)
 
   abi_args = [files('abi/check.py'), libheadway, lib_gir[0], meson.project_build_root() / 'meson-private/headway-1.pc', headway_exe]
