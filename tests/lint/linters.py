@@ -37,8 +37,10 @@ LANGUAGES = {
 # in loops.
 ANALYZER_NODES = 1000 if "HEADWAY_SHORT" in os.environ else 10000
 ANALYZER = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={ANALYZER_NODES}"]
-# Black accepts all files of this commit. Advancing it after `make lint` shortens `make check`.
-FORMATTED = "f442c213ec94f9830071b4e8bca37e9ff07e5df7"
+# The linters accept all files of this commit. Advancing it after `make lint` shortens `make check`.
+ACCEPTED = "d8952b134fb0fac878bb0e9b6aa87f0e34e2abde"
+# These slow tools judge each file by itself, with the settings of the file named here.
+INCREMENTAL = {"black": None, "clang-tidy": ".clang-tidy", "flake8": ".flake8"}
 # Each version of these tools has checks of its own. npm installs fixed versions of others.
 VERSIONS = {"black": "23", "clang-tidy": "14", "mypy": "1.0"}
 
@@ -167,14 +169,16 @@ def git(root, *arguments):
     return subprocess.run(["git", "-C", root, *arguments], capture_output=True, text=True).stdout
 
 
+def accepted_files(root, settings):
+    """The files that were checked in ACCEPTED and are unchanged, as are the tool's @settings."""
+    changed = entries(git(root, "diff", "--name-only", "--relative", ACCEPTED))
+    if settings in changed:
+        return set()
+    exempt = entries(git(root, "show", f"{ACCEPTED}:./{EXEMPT}"))
+    return entries(git(root, "ls-tree", "-r", "--name-only", ACCEPTED)) - changed - exempt
+
+
 def black(root, build, paths, mode=("--check", "--diff")):
-    if "HEADWAY_SHORT" in os.environ:
-        known = entries(git(root, "ls-tree", "-r", "--name-only", FORMATTED))
-        known -= entries(git(root, "diff", "--name-only", "--relative", FORMATTED))
-        known -= entries(git(root, "show", f"{FORMATTED}:./{EXEMPT}"))
-        paths = [path for path in paths if path not in known]
-    if not paths:
-        return []
     return run(
         root,
         program("black"),
@@ -263,6 +267,8 @@ def lint(tool, root, build, paths, **options):
     """Runs one tool on those of @paths that it applies to, and returns its complaints."""
     wanted, function = TOOLS[tool]
     paths = [path for path in paths if language(root, path) == wanted]
+    if tool in INCREMENTAL and "HEADWAY_SHORT" in os.environ:
+        paths = sorted(set(paths) - accepted_files(root, INCREMENTAL[tool]))
     if tool == "mypy":
         paths = [path for path in paths if not path.startswith("tests/")]
     return function(root, build, paths, **options) if paths else []
