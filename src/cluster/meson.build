@@ -23,6 +23,7 @@ cluster_lib = static_library('headway-cluster', files(
     'key-lookup.c',
     'leader.c',
     'link.c',
+    'lookups.c',
     'mailbox.c',
     'member.c',
     'migration.c',

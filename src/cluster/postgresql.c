@@ -6,10 +6,10 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "cluster/coordinator.h"
+#include "cluster/lookups.h"
 #include "store/reads.h"
 
 #include <string.h>
-#include <unistd.h>
 
 /* The cluster looks after deadlines at this interval. */
 #define TICK_MS 200
@@ -40,9 +40,13 @@
 /* While expired rows are left, the next batch of them is deleted after this pause. */
 #define SWEEP_US (200 * G_TIME_SPAN_MILLISECOND)
 
-/* A look for the buses that clients have missed comes this long after the first request. */
-#define SEEK_US    (250 * G_TIME_SPAN_MILLISECOND)
-#define SOUGHT_MAX 1024
+/* A look for the buses that clients have missed comes this long after the first request. If a
+ * request waits, it comes sooner, after this multiple of the time that the last look took. */
+#define SEEK_US     (250 * G_TIME_SPAN_MILLISECOND)
+#define SEEK_FACTOR 10
+
+/* While subscribers wait for a bus, the cluster looks for it at this interval. */
+#define AWAIT_US G_USEC_PER_SEC
 
 /* Members save their last ids at this interval. */
 #define SAVE_US G_USEC_PER_SEC
@@ -68,6 +72,7 @@ struct _HwCluster
   HwMachine machine;
   HwLink *link; /* owned */
   HwReads reads;
+  HwLookups lookups;
   HwCoordinator coordinator;
   Pending
     pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
@@ -82,13 +87,13 @@ struct _HwCluster
   gint64 lost_us;          /* when the last connection or attempt failed */
   gint64 backoff_us;
   gint64 next_look_us;
+  gint64 look_pause_us;
   gint64 begun_us; /* of the first query in `pending` */
   gint64 next_read_us;
   gint64 next_save_us;
   guint tick_id;
   guint check_id;
   gboolean must_check; /* whether a local bus has the name of a cluster bus */
-  GHashTable *sought;  /* owned: the set of the names for hw_engine_seek() */
   char *node;          /* owned, nullable: the setting cluster-node */
 };
 
@@ -127,11 +132,13 @@ find_member (HwCluster *self, const HwLog *log)
 static void
 set_trouble (HwCluster *self, const char *cause)
 {
+  if (cause != NULL)
+    hw_lookups_release (&self->lookups, NULL);
   /* The check of local buses is not worth a warning. */
   if (cause != NULL && self->machine.members.length == 0)
     {
       self->must_check = FALSE;
-      g_hash_table_remove_all (self->sought);
+      g_hash_table_remove_all (self->lookups.names);
       return;
     }
   if (cause != NULL && self->machine.trouble == NULL)
@@ -228,6 +235,7 @@ choose_query (HwCluster *self, HwMember **asker)
   if (g_get_monotonic_time () >= self->next_look_us)
     {
       self->next_look_us = g_get_monotonic_time () + LOOK_US;
+      hw_lookups_begin_list (&self->lookups);
       return hw_query_new (HW_QUERY_LOOK, NULL);
     }
   if (!self->has_exchanged)
@@ -271,7 +279,9 @@ send_next (HwCluster *self)
       hw_link_send (self->link, query);
     }
   else if (self->n_pending == 0 && self->machine.session != NULL)
-    wake_at (self, self->coordinator.mailbox.next_look_us);
+    wake_at (self, MIN (self->coordinator.mailbox.next_look_us, self->next_look_us));
+  else if (self->n_pending == 0 && hw_link_is_connected (self->link))
+    wake_at (self, self->next_look_us);
 }
 
 static void
@@ -372,32 +382,12 @@ check_local_buses (HwCluster *self, const PGresult *result)
 }
 
 static void
-on_joined (HwBus *bus, const GError *error, gpointer user_data)
-{
-  if (error != NULL)
-    g_debug ("cannot join a bus that a client has asked for: %s", error->message);
-}
-
-static void
-join_sought (HwCluster *self, const PGresult *result)
-{
-  HwEngine *engine = self->machine.engine;
-  const HwCaller owner = { getuid (), engine->principals->system, .may_all = TRUE };
-
-  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
-    if (g_hash_table_contains (self->sought, at.text) &&
-        !g_hash_table_contains (self->machine.by_name, at.text))
-      hw_engine_ensure (engine, &owner, at.text, hw_clock_now (), on_joined, NULL);
-  g_hash_table_remove_all (self->sought);
-}
-
-static void
 take_look (HwCluster *self, const PGresult *result)
 {
   HwAnswer schema = { result, "leads" };
 
   check_local_buses (self, result);
-  join_sought (self, result);
+  hw_lookups_take_list (&self->lookups, result, self->machine.by_name);
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     {
       const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
@@ -411,7 +401,9 @@ take_look (HwCluster *self, const PGresult *result)
   self->has_new_schema = self->machine.revision < HW_SCHEMA_REVISION && hw_answer_next (&schema) &&
                          MAX (schema.id, HW_SCHEMA_REVISION_JOBS) > self->machine.revision;
   if (hw_answer_has (result, "more"))
-    self->next_look_us = g_get_monotonic_time () + SWEEP_US;
+    self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SWEEP_US);
+  if (hw_lookups_is_awaited (&self->lookups, NULL))
+    self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + AWAIT_US);
 }
 
 static void
@@ -428,6 +420,8 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
     set_trouble (self, NULL);
   if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
     hw_turns_expect (&self->machine.turns, self->begun_us, now_us, GATHER_MIN_US);
+  if (kind == HW_QUERY_LOOK)
+    self->look_pause_us = MIN (SEEK_FACTOR * (now_us - self->begun_us), SEEK_US);
   self->begun_us = now_us;
   if (asker != NULL)
     hw_coordinator_take_answer (&self->coordinator, asker, kind, result, refusal);
@@ -449,6 +443,9 @@ on_connected (gpointer data)
   HwCluster *self = data;
 
   self->must_ask_all = TRUE;
+  /* A look may have been lost with the last connection. */
+  if (hw_lookups_is_pending (&self->lookups))
+    self->next_look_us = 0;
   self->machine.revision = hw_link_get_revision (self->link);
   self->machine.is_outdated = self->machine.revision < HW_SCHEMA_REVISION_JOBS;
   wake (self);
@@ -550,7 +547,8 @@ on_tick (gpointer user_data)
 
   remove_gone (self);
   if (self->machine.members.length == 0 && self->reads.current == NULL &&
-      self->reads.waiting.length == 0 && !self->must_check)
+      self->reads.waiting.length == 0 && !self->must_check &&
+      !hw_lookups_is_pending (&self->lookups))
     {
       disconnect (self);
       set_trouble (self, NULL);
@@ -614,6 +612,7 @@ on_check (gpointer user_data)
 static void
 on_bus_added (HwCluster *self, HwBus *bus)
 {
+  hw_lookups_release (&self->lookups, bus->log->name);
   if (self->check_id == 0 || hw_log_is_in_cluster (bus->log))
     return;
   self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SWEEP_US);
@@ -816,18 +815,21 @@ store_forget (HwStore *store, HwLog *log)
   hw_store_forget (get_local (store), log);
 }
 
-static void
-store_seek (HwStore *store, const char *name)
+static gboolean
+store_seek (HwStore *store, const char *name, const HwLookupWait *wait)
 {
   HwCluster *self = HW_CLUSTER (store);
+  gboolean is_waiting;
 
-  if (self->check_id == 0 || self->machine.engine == NULL ||
-      g_hash_table_size (self->sought) >= SOUGHT_MAX)
-    return;
-  g_hash_table_add (self->sought, g_strdup (name));
-  self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SEEK_US);
-  self->must_check = TRUE;
+  if (self->check_id == 0 || self->machine.engine == NULL)
+    return FALSE;
+  hw_lookups_add (&self->lookups, name);
+  is_waiting =
+    wait != NULL && self->machine.trouble == NULL && hw_lookups_wait (&self->lookups, name, wait);
+  self->next_look_us = MIN (self->next_look_us,
+                            g_get_monotonic_time () + (is_waiting ? self->look_pause_us : SEEK_US));
   activate (self);
+  return is_waiting;
 }
 
 static void
@@ -881,7 +883,7 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
   g_autoptr (GPtrArray) buses = hw_engine_list_all (engine);
   g_autoptr (GPtrArray) logs = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_log_unref);
 
-  self->machine.engine = engine;
+  self->machine.engine = self->lookups.engine = engine;
   engine->router = &hw_coordinator_router;
   engine->router_data = &self->coordinator;
   g_signal_connect_object (engine, "bus-added", G_CALLBACK (on_bus_added), self, G_CONNECT_SWAPPED);
@@ -914,6 +916,7 @@ hw_cluster_has_buses (const HwCluster *self)
 gboolean
 hw_cluster_drain (HwCluster *self)
 {
+  hw_lookups_release (&self->lookups, NULL);
   return hw_coordinator_drain (&self->coordinator, self->n_pending > 0);
 }
 
@@ -923,6 +926,7 @@ hw_cluster_close (HwCluster *self)
   /* Unlike the usual error of a stop, this one leaves open whether the database has the events. */
   g_autoptr (GError) error = hw_error_new_unstored (HW_STORE_AWAY, "headwayd is stopping");
 
+  hw_lookups_stop (&self->lookups);
   disconnect (self);
   for (GList *at = self->machine.members.head; at != NULL; at = at->next)
     hw_member_end (at->data, error);
@@ -948,7 +952,7 @@ hw_cluster_finalize (GObject *object)
   hw_polled_clear (&self->machine.work);
   g_object_unref (self->machine.local);
   g_hash_table_unref (self->machine.by_name);
-  g_hash_table_unref (self->sought);
+  hw_lookups_clear (&self->lookups);
   g_free (self->node);
   g_clear_error (&self->machine.trouble);
   hw_cluster_settings_clear (&self->settings);
@@ -966,7 +970,7 @@ hw_cluster_init (HwCluster *self)
 {
   self->link = hw_link_new (&link_class, self);
   self->machine.by_name = g_hash_table_new (g_str_hash, g_str_equal);
-  self->sought = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  hw_lookups_init (&self->lookups);
   hw_coordinator_init (&self->coordinator, &self->machine);
   hw_turns_init (&self->machine.turns);
   hw_polled_init (&self->machine.work, on_work, self);

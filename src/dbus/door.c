@@ -284,7 +284,8 @@ handle (HwDBusPeer *peer, GDBusMessage *message, gpointer user_data)
   call->door->n_calls++;
   if (peer->caller.principal == NULL)
     refuse_unknown (call);
-  else if (g_queue_is_empty (&peer->promises) || !hw_dbus_promise_hold (call))
+  else if ((g_queue_is_empty (&peer->promises) || !hw_dbus_promise_hold (call)) &&
+           !hw_dbus_promise_hold_for_lookup (call))
     hw_dbus_call_handle (call);
 }
 

@@ -69,3 +69,34 @@ hw_dbus_promise_hold (HwDBusCall *call)
     }
   return FALSE;
 }
+
+static void
+on_looked_up (gpointer data)
+{
+  g_autofree HwDBusPromise *promise = data;
+
+  hw_dbus_promise_end (promise);
+}
+
+gboolean
+hw_dbus_promise_hold_for_lookup (HwDBusCall *call)
+{
+  static const char *const readers[] = { "Subscribe", "Fetch",      "Monitor", "Get",
+                                         "GetAll",    "Introspect", NULL };
+  const char *path = g_dbus_message_get_path (call->message);
+  HwEngine *engine = call->door->engine;
+  g_autofree HwDBusPromise *promise = NULL;
+  g_autofree char *name = NULL;
+
+  if (engine->limits.bus.storage != HW_STORAGE_CLUSTER ||
+      !g_strv_contains (readers, g_dbus_message_get_member (call->message)))
+    return FALSE;
+  name = hw_dbus_path_find_bus (path);
+  promise = g_new (HwDBusPromise, 1);
+  if (name == NULL ||
+      !hw_engine_wait_for_lookup (engine, name,
+                                  &(HwLookupWait){ &call->peer->caller, on_looked_up, promise }))
+    return FALSE;
+  hw_dbus_promise_give (g_steal_pointer (&promise), call->peer, g_strdup (path));
+  return hw_dbus_promise_hold (call);
+}

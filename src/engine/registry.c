@@ -178,13 +178,29 @@ check_not_reserved (const char *name, GError **error)
   return FALSE;
 }
 
+static gboolean
+may_seek (HwEngine *self, const char *name)
+{
+  return self->limits.bus.storage == HW_STORAGE_CLUSTER && self->store != NULL &&
+         !self->is_shut_down && HW_STORE_GET_IFACE (self->store)->seek != NULL &&
+         !is_reserved (name) && hw_bus_name_check (name, strlen (name), NULL);
+}
+
 void
 hw_engine_seek (HwEngine *self, const char *name)
 {
-  if (self->limits.bus.storage == HW_STORAGE_CLUSTER && self->store != NULL &&
-      !self->is_shut_down && HW_STORE_GET_IFACE (self->store)->seek != NULL &&
-      !is_reserved (name) && hw_bus_name_check (name, strlen (name), NULL))
-    HW_STORE_GET_IFACE (self->store)->seek (self->store, name);
+  if (may_seek (self, name))
+    HW_STORE_GET_IFACE (self->store)->seek (self->store, name, NULL);
+}
+
+gboolean
+hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+
+  return (entry == NULL || entry->state < HW_BUS_ENTRY_OPEN) && may_seek (self, name) &&
+         hw_engine_may_use (self, wait->caller, name) &&
+         HW_STORE_GET_IFACE (self->store)->seek (self->store, name, wait);
 }
 
 /* Precondition: @name has passed its check. */

@@ -15,6 +15,10 @@ HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *nam
 /* A client has asked for the missing bus @name. Under the setting storage=cluster, the store joins
  * it soon if the cluster has it. */
 void hw_engine_seek (HwEngine *self, const char *name);
+/* The same for a request that reads @name, which may exist. Returns: TRUE if `done` of @wait will
+ * be called, in a later turn and within two seconds, once the bus is open or known to be missing.
+ * FALSE if there is nothing to wait for, or too many requests wait already. */
+gboolean hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait);
 
 /**
  * hw_engine_await:

@@ -415,18 +415,14 @@ handle_server (HwHttpRequest *request, const char *name)
 /* --- Routes --------------------------------------------------------------------------------- */
 
 static void
-route_bus (HwHttpRequest *request, guint n_segments)
+dispatch_bus (HwHttpRequest *request, guint n_segments)
 {
   static const char *const no_parameters[] = { NULL };
-  const char *name = request->segments[1];
   gboolean is_events = n_segments == 3 && strcmp (request->segments[2], "events") == 0;
   gboolean is_values = n_segments == 3 && strcmp (request->segments[2], "values") == 0;
   gboolean is_log = n_segments == 3 && hw_http_request_is_below_bus (request, "log");
   gboolean is_snapshot = n_segments == 3 && strcmp (request->segments[2], "snapshot") == 0;
 
-  /* The entrance has decoded the whole path, so that this cannot fail. */
-  if (n_segments > 1)
-    request->bus_name = hw_http_unescape (name, strlen (name), FALSE);
   if (is_events)
     hw_http_events_handle (request);
   else if ((is_values || is_log) && !hw_http_request_is_get (request))
@@ -449,6 +445,52 @@ route_bus (HwHttpRequest *request, guint n_segments)
     handle_bus (request);
   else
     handle_list (request);
+}
+
+static void
+on_looked_up (gpointer data)
+{
+  g_autoptr (HwHttpRequest) request = data;
+
+  hw_http_request_release (request);
+}
+
+static void
+resume_bus (HwHttpRequest *request)
+{
+  hw_http_request_read (request, NULL);
+  dispatch_bus (request, g_strv_length (request->segments));
+  if (hw_http_request_is_open (request))
+    hw_http_request_end_body (request);
+}
+
+/* A reader waits for the lookup as if the end of its empty body were held back. So it goes on in a
+ * turn of its connection, and ends with its token or at a stop. Returns: whether it waits. */
+static gboolean
+wait_for_lookup (HwHttpRequest *request)
+{
+  static const HwHttpRequestClass klass = { .body = resume_bus };
+  const HwLookupWait wait = { &request->caller, on_looked_up, request };
+
+  if (!request->is_body_complete || !hw_http_request_is_get (request) ||
+      !hw_engine_wait_for_lookup (request->context->engine, request->bus_name->str, &wait))
+    return FALSE;
+  request->is_body_complete = FALSE;
+  hw_http_request_read (hw_http_request_ref (request), &klass);
+  hw_http_request_hold (request);
+  return TRUE;
+}
+
+static void
+route_bus (HwHttpRequest *request, guint n_segments)
+{
+  const char *name = request->segments[1];
+
+  /* The entrance has decoded the whole path, so that this cannot fail. */
+  if (name != NULL)
+    request->bus_name = hw_http_unescape (name, strlen (name), FALSE);
+  if (name == NULL || !wait_for_lookup (request))
+    dispatch_bus (request, n_segments);
 }
 
 void

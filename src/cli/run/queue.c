@@ -282,15 +282,35 @@ hw_run_queue_repair (HwRunQueue *self)
   return g_strcmp0 (folder, self->folder) == 0 && make_folder (root, folder, NULL);
 }
 
+/* Whether neither a directory nor a bus of this machine has @name. Asking for the description would
+ * make headwayd join a cluster bus of that name. */
+static gboolean
+is_new_name (HeadwayClient *client, const char *name)
+{
+  g_autofree char *folder = find_youngest (name, 0);
+  g_autoptr (GVariant) buses =
+               folder == NULL ? headway_client_list_buses (client, NULL, NULL) : NULL;
+
+  for (gsize i = 0; buses != NULL && i < g_variant_n_children (buses); i++)
+    {
+      g_autoptr (GVariant) bus = g_variant_get_child_value (buses, i);
+
+      if (hw_cli_dbus_has_text (bus, "name", name))
+        return FALSE;
+    }
+  return buses != NULL;
+}
+
 /* Creates the bus and its directory. The directory is made first, as NAME.new, and is renamed once
  * the epoch is known. After a crash in between, NAME.new shows that the bus is ours. */
 static gboolean
-create_bus (HeadwayClient *client, const char *root, const char *name, GError **error)
+create_bus (
+  HeadwayClient *client, const char *root, const char *name, gboolean is_new, GError **error)
 {
   g_autofree char *draft = g_strdup_printf ("%s/%s.new", root, name);
   g_autofree char *folder = NULL;
   g_autoptr (GError) cause = NULL;
-  g_autoptr (GVariant) bus = headway_client_describe_bus (client, name, NULL, NULL);
+  g_autoptr (GVariant) bus = is_new ? NULL : headway_client_describe_bus (client, name, NULL, NULL);
 
   if (bus == NULL)
     {
@@ -350,17 +370,18 @@ static HwRunQueue *
 ensure_bus (HwCli *cli, const char *root, const char *name, GError **error)
 {
   g_autoptr (GError) cause = NULL;
-  HwRunQueue *self = hw_run_queue_open (cli, name, &cause);
+  gboolean is_new = check_name (name, NULL) && is_new_name (hw_cli_get_client (cli), name);
+  HwRunQueue *self = is_new ? NULL : hw_run_queue_open (cli, name, &cause);
 
   if (self != NULL)
     return self;
-  if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) &&
+  if (!is_new && !g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) &&
       !g_error_matches (cause, HW_CLI_ERROR, HW_CLI_ERROR_FAILED))
     {
       g_propagate_error (error, g_steal_pointer (&cause));
       return NULL;
     }
-  if (!create_bus (hw_cli_get_client (cli), root, name, error))
+  if (!create_bus (hw_cli_get_client (cli), root, name, is_new, error))
     return NULL;
   g_clear_error (&cause);
   self = hw_run_queue_open (cli, name, &cause);

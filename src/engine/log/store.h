@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "engine/caller.h"
 #include "engine/log/log.h"
 
 G_BEGIN_DECLS
@@ -28,6 +29,14 @@ typedef void (*HwStoreSearchDone) (GPtrArray *events, guint64 searched_id, gpoin
 
 /* @error: (nullable). */
 typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
+
+/* A request that wants to wait for the lookup of a bus. */
+typedef struct
+{
+  const HwCaller *caller; /* borrowed for the call */
+  GDestroyNotify done;
+  gpointer user_data;
+} HwLookupWait;
 
 /* Where the store keeps a record that the engine attaches to a bus. */
 typedef enum
@@ -61,6 +70,7 @@ typedef enum
  * @back_up: copies all durable buses into the regular file @fd, which stays open until @done. FALSE
  *   with BUSY: a copy is being made already
  * @forget: the bus of @log is closed for good; its last id becomes the mark of its name
+ * @seek: (nullable): see hw_engine_wait_for_lookup(), or hw_engine_seek() if @wait is NULL
  *
  * A store keeps buses and their last ids over the end of headwayd (decisions 3, 4), and the events
  * of durable buses (decision 100). The engine calls these functions, and `src/store` implements
@@ -94,7 +104,7 @@ struct _HwStoreInterface
   void (*commit) (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data);
   gboolean (*back_up) (HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
   void (*forget) (HwStore *self, HwLog *log);
-  void (*seek) (HwStore *self, const char *name); /* nullable: see hw_engine_seek() */
+  gboolean (*seek) (HwStore *self, const char *name, const HwLookupWait *wait);
 };
 
 /* @self: (nullable). */
