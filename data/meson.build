@@ -11,6 +11,10 @@ dbus_interfaces = files(
 install_data(dbus_interfaces, install_dir: datadir / 'dbus-1' / 'interfaces')
 
 install_data('openapi.json', 'prometheus' / 'alerts.yml', install_dir: datadir / 'headway')
+install_data(meson.project_source_root() / 'src/clients/node/src/browser.js',
+  install_dir: datadir / 'headway',
+  rename: 'headway-browser.js',
+)
 
 # Settings. Tests find the compiled schema by GSETTINGS_SCHEMA_DIR=<schema_dir>.
 schema = files('org.headway.Headway1.gschema.xml')

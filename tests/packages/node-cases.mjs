@@ -9,9 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Client, HeadwayError, Job, JobFailed, PermanentFailure, Retry } from 'headway-client';
 
-const warnings = [];
-const onWarning = (message) => warnings.push(message);
-const client = new Client({ onWarning });
+import { client, onWarning, until, warnings } from './node-rig.mjs';
 
 async function fill(bus, values, groupOptions = {}) {
   await client.createBus(bus, { queue: true });
@@ -30,10 +28,6 @@ async function outcomesOf(bus, handlers) {
     untilEmpty: true,
   });
   return client.listJobs(bus, { ids });
-}
-
-async function until(condition) {
-  while (!(await condition())) await sleep(10);
 }
 
 /** Calls `test` with a client of a server that answers with `listener`. */

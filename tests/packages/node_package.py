@@ -68,9 +68,8 @@ def built(parent=None):
         if not os.path.exists(stamp):
             shutil.rmtree(folder, ignore_errors=True)
             run(PACK, folder, "node")
-            for name in "eventsource-parser", "undici":
-                with tarfile.open(f"{folder}/{name}.tgz", "w:gz", compresslevel=1) as tarball:
-                    tarball.add(f"{SOURCE}/node_modules/{name}", "package")
+            with tarfile.open(f"{folder}/undici.tgz", "w:gz", compresslevel=1) as tarball:
+                tarball.add(f"{SOURCE}/node_modules/undici", "package")
             install(folder, folder)
             for script in scripts:
                 shutil.copy(script, folder)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The npm package as a user installs it, and the cases of node-cases.mjs. test-scenarios.py has
+"""The npm package as a user installs it, and the cases of node*-cases.mjs. test-scenarios.py has
 what all clients share.
 """
 import json
@@ -152,6 +152,15 @@ class Installed(rig.Case):
             handle(new Job({ data: 1 }));
             void new Client().schedule<number>('b', 't', 1, { delayMs: 1 });""",
         )
+        write(
+            f"{self.app}/page.ts",
+            """import { subscribe } from 'headway-client/browser';
+            for await (const event of subscribe<string>('/', { ticket: async () => 't' })) {
+              console.log(event.data.length, event.truncated);
+              // @ts-expect-error
+              console.log(event.data.size);
+            }""",
+        )
         # Without @types/node, which the declarations must not need. Checking TypeScript's own would
         # take seconds.
         write(
@@ -300,26 +309,28 @@ class Cases(unittest.TestCase):
         cls.addClassCleanup(cls.daemon.end)
         cls.daemon.start()
 
-    def run_case(self, name):
+    def run_case(self, file, name):
         node_package.run(
             "node",
             "--input-type=module",
             "--eval",
-            f"await (await import('./node-cases.mjs')).{name}('{name}')",
+            f"await (await import('./{file}')).{name}('{name}')",
             cwd=node_package.built(),
             timeout=2 * rig.PATIENCE,
             env={**self.daemon.environment, "HEADWAY_ADDRESS": f"http+unix:{self.daemon.socket}"},
         )
 
 
-def add_case(name, is_long):
-    case = long(lambda self: self.run_case(name), also_small=not is_long)
+def add_case(file, name, is_long):
+    case = long(lambda self: self.run_case(file, name), also_small=not is_long)
     setattr(Cases, f"test_{name}", case)
 
 
-with open(f"{rig.HERE}/node-cases.mjs", encoding="utf-8") as cases:
-    for mark, name in re.findall(r"(?m)^(// @long\n)?export async function (\w+)", cases.read()):
-        add_case(name, is_long=bool(mark))
+for file in "node-cases.mjs", "node-publisher-cases.mjs", "node-stream-cases.mjs":
+    with open(f"{rig.HERE}/{file}", encoding="utf-8") as cases:
+        found = re.findall(r"(?m)^(// @long\n)?export async function (\w+)", cases.read())
+    for mark, name in found:
+        add_case(file, name, is_long=bool(mark))
 
 if __name__ == "__main__":
     rig.main()

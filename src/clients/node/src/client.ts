@@ -4,13 +4,15 @@
 /* eslint-disable prefer-rest-params -- Rest parameters would become part of the declarations of the methods. */
 import { randomUUID } from 'node:crypto';
 
+import { checkList, Subscription } from './browser.js';
 import {
   busPath,
-  checkList,
+  checkData,
   completeEvent,
   formatTime,
   groupPath,
   joinList,
+  TIMING,
   toEpochMs,
   withQuery,
 } from './encoding.js';
@@ -26,9 +28,9 @@ import {
 } from './errors.js';
 import { putBus, QUEUE } from './group-setup.js';
 import { Codec } from './json.js';
+import { BatchingPublisher } from './publisher.js';
 import { Backoff, isTransient, retrying, type RetryPolicy, sleep } from './retry.js';
 import { Semaphore } from './semaphore.js';
-import { Subscription } from './subscription.js';
 import { POOL_SIZE, type Request, SILENCE_MS, Transport } from './transport.js';
 import type {
   Abortable,
@@ -41,12 +43,14 @@ import type {
   GroupInfo,
   GroupOptions,
   Handler,
+  History,
   HistoryOptions,
   JobInfo,
   JobSelection,
   KeyOptions,
   Limit,
   NewEvent,
+  Publisher,
   PublishOptions,
   Query,
   ReceivedEvent,
@@ -62,33 +66,17 @@ import type {
 import { Worker } from './worker.js';
 
 const CLOSING_ATTEMPTS = 25;
-const TIMING = ['delayMs', 'at', 'everyMs', 'cron'] as const;
 /** Below the timeout of common proxies. */
 const POLL_MS = 20_000;
 const POLL_SLACK_MS = 5000;
 /** The longest poll of any route. */
 const ANY_POLL_MS = 60_000;
+/** How much of the epoch a position has. */
+const EPOCH_CHARACTERS = 8;
 const PAGE_MAX = 1000;
 /** In one URL; proxies commonly accept 8 KiB. */
 const IDS_MAX = 300;
 const LONG_POLL = /^\/presences\/|\/take(\?|$)|[?&]wait=/;
-
-function checkData<E extends { topic: unknown; data: unknown; priority?: unknown }>(event: E): E {
-  if (typeof event?.topic === 'object' && event.data === undefined)
-    throw new HeadwayError(
-      'invalid_json',
-      'the topic or the data is missing; the topic comes before the data, as in publish(bus, topic, data)',
-    );
-  if (['undefined', 'function', 'symbol'].includes(typeof event?.data))
-    throw new HeadwayError(
-      'invalid_json',
-      `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`,
-    );
-  // An older headwayd does not know the member.
-  return event.priority === 0 || event.priority === null
-    ? { ...event, priority: undefined }
-    : event;
-}
 
 /** A time that has passed is still in effect if its occurrences fall on the same times. */
 function hasKeptItsTime(
@@ -209,6 +197,31 @@ export class Client {
     return Array.from({ length: count }, (_, index) => firstId + index);
   }
 
+  /** Returns a publisher for many small events, such as the tokens of answers. */
+  publisher(bus: string): Publisher {
+    refuseUnknown(checkOptions(arguments[1], arguments));
+    return new BatchingPublisher({
+      transport: this.#transport,
+      bus,
+      path: `${busPath(bus)}/events`,
+      retryMs: this.#retryMs,
+      warn: this.#warn,
+    });
+  }
+
+  /** The `after` that selects all events from now on: `ID@EPOCH`, or `0` for a missing bus. */
+  async position(bus: string, options: Abortable = {}): Promise<string> {
+    const { signal, ...rest } = checkOptions(options, arguments);
+    refuseUnknown(rest);
+    try {
+      const { lastEventId, epoch } = await this.#json<BusInfo>('GET', busPath(bus), { signal });
+      return `${lastEventId}@${epoch.slice(0, EPOCH_CHARACTERS)}`;
+    } catch (error) {
+      if (hasCode(error, 'session_not_found', 'closed')) return '0';
+      throw error;
+    }
+  }
+
   /**
    * Publishes an event later or periodically. Returns when it is due, and the key that cancels it.
    * A missing bus is created as a durable one. A recurring event that exists with the same topic,
@@ -309,24 +322,30 @@ export class Client {
     options: SubscribeOptions = {},
   ): AsyncGenerator<ReceivedEvent<T>, void> {
     const { values, ...selection } = checkOptions(options);
-    return this.#stream(bus, selection, { follows: true, tracksValues: Boolean(values) });
+    return this.#stream(bus, selection, { follows: true, tracksValues: Boolean(values) }).events();
   }
 
   /** The stored events of a bus, oldest first. */
-  async history<T = Data>(bus: string, options: HistoryOptions = {}): Promise<ReceivedEvent<T>[]> {
+  async history<T = Data>(bus: string, options: HistoryOptions = {}): Promise<History<T>> {
     const { limit = Infinity, ...selection } = checkOptions(options, arguments);
-    const stream = this.#stream<T>(bus, selection, { follows: false, tracksValues: false });
+    const stream = this.#stream(bus, selection, { follows: false, tracksValues: false });
     checkRange('limit', limit, 1);
     // A stream would take a missing bus for an empty one.
-    await this.#json('GET', `${busPath(bus)}/log`, {
+    const start = await this.#json('GET', `${busPath(bus)}/log`, {
       query: { before: 1, topic: selection.topics },
       signal: selection.signal,
     });
     const events = [];
-    for await (const event of stream) {
+    for await (const event of stream.events()) {
       if (events.push(event) >= limit) break;
     }
-    return events;
+    // An older headwayd tells of a truncation after the last event, which `limit` may cut off.
+    const { after = 0, last, since } = selection;
+    const wantsAll = String(after) === '0' && last === undefined && since === undefined;
+    const truncated = stream.isTruncated || (wantsAll && start.truncated === true);
+    if (events[0] !== undefined) events[0].truncated = truncated;
+    // It is not enumerable, so that the list still equals a plain array.
+    return Object.defineProperty(events, 'truncated', { value: truncated }) as History<T>;
   }
 
   /** The retained value of each topic. */
@@ -645,19 +664,14 @@ export class Client {
     return items;
   }
 
-  #stream<T>(
+  #stream(
     bus: string,
     options: Omit<HistoryOptions, 'limit'>,
     { follows, tracksValues }: { follows: boolean; tracksValues: boolean },
-  ): AsyncGenerator<ReceivedEvent<T>, void> {
+  ): Subscription {
     const { topics, types, after, before, last, since, until, signal, ...rest } =
       checkOptions(options);
     refuseUnknown(rest);
-    if (after !== undefined && !/^\d+(@[\w-]+)?$/.test(String(after)))
-      throw new HeadwayError(
-        'invalid_option',
-        `after must be an event id or a position, not "${after}"`,
-      );
     const path = withQuery(`${busPath(bus)}/events`, {
       topic: checkList('topics', topics),
       types: joinList('types', types),
@@ -669,14 +683,14 @@ export class Client {
       values: tracksValues || undefined,
       follow: follows ? undefined : false,
     });
-    return new Subscription<T>(this.#transport, {
+    return new Subscription(this.#transport.streamSource(path), {
       bus,
-      path,
+      after,
       follows,
       tracksValues,
       retryMs: this.#retryMs,
       signal,
       warn: this.#warn,
-    }).events();
+    });
   }
 }

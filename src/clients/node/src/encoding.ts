@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Turns arguments into paths and members. Anything that would change its meaning on the way is
 // refused.
+import { checkList } from './browser.js';
 import { HeadwayError } from './errors.js';
 import type { Event, Query } from './types.js';
+
+export const TIMING = ['delayMs', 'at', 'everyMs', 'cron'] as const;
 
 function checkName(kind: string, name: string, length: number): string {
   if (typeof name === 'string' && name.length <= length && /^(?!\.\.?$)[\w.~-]+$/.test(name))
@@ -21,16 +24,23 @@ export function groupPath(bus: string, group: string): string {
   return `${busPath(bus)}/groups/${checkName('group', group, 64)}`;
 }
 
-/** In a URL, an empty list would be no parameter at all, and select everything. */
-export function checkList<T>(
-  name: string,
-  list: readonly T[] | undefined,
-): readonly T[] | undefined {
-  if (list === undefined || (Array.isArray(list) && list.length > 0)) return list;
-  throw new HeadwayError(
-    'invalid_option',
-    `${name} must be an array that is not empty; omit it to select all`,
-  );
+export function checkData<E extends { topic: unknown; data: unknown; priority?: unknown }>(
+  event: E,
+): E {
+  if (typeof event?.topic === 'object' && event.data === undefined)
+    throw new HeadwayError(
+      'invalid_json',
+      'the topic or the data is missing; the topic comes before the data, as in publish(bus, topic, data)',
+    );
+  if (['undefined', 'function', 'symbol'].includes(typeof event?.data))
+    throw new HeadwayError(
+      'invalid_json',
+      `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`,
+    );
+  // An older headwayd does not know the member.
+  return event.priority === 0 || event.priority === null
+    ? { ...event, priority: undefined }
+    : event;
 }
 
 export function joinList(name: string, list: readonly string[] | undefined): string | undefined {

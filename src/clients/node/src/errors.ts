@@ -1,42 +1,8 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+import { hasCode, HeadwayError } from './browser.js';
 import type { JobInfo, JobState } from './types.js';
 
-interface Particulars {
-  status?: number;
-  details?: Record<string, unknown>;
-  inDoubt?: boolean;
-  cause?: unknown;
-}
-
-/** A refusal by headwayd, a failure to reach it, or an argument that cannot be sent. */
-export class HeadwayError extends Error {
-  override name = 'HeadwayError';
-  /**
-   * The code of the HTTP API, such as `bus_full`, or one of the client's own (see README.md). A 401
-   * and a proxy's answer have none.
-   */
-  readonly code?: string;
-  /** The HTTP status, if the error is an answer. */
-  readonly status?: number;
-  /** The other members of the answer, such as `limit`. */
-  readonly details: Record<string, unknown>;
-  /** Whether the request may have taken effect all the same. */
-  inDoubt: boolean;
-  /** The idempotency key of a publish, with which it can be repeated safely. */
-  key?: string;
-
-  constructor(
-    code: string | undefined,
-    message: string,
-    { status, details = {}, inDoubt = false, cause }: Particulars = {},
-  ) {
-    super(message, cause === undefined ? undefined : { cause });
-    this.code = code;
-    this.status = status;
-    this.details = details;
-    this.inDoubt = inDoubt;
-  }
-}
+export { hasCode, HeadwayError };
 
 /** The job that `wait()` awaited has failed for good, was cancelled, or has an unknown outcome. */
 export class JobFailed extends HeadwayError {
@@ -148,11 +114,6 @@ const GUESSES = new Map(
   }),
 );
 const FLAGS = ['untilEmpty', 'values', 'queue', 'bigInt'];
-
-/** @internal */
-export function hasCode(error: unknown, ...codes: string[]): boolean {
-  return error instanceof HeadwayError && codes.includes(error.code ?? '');
-}
 
 /** @internal */
 export function checkRange(name: string, value: number, least: number, most = Infinity): number {

@@ -4,6 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { types } from 'node:util';
 
+import { parseAnswer } from './browser.js';
 import { HeadwayError } from './errors.js';
 import type { Data, Warn } from './types.js';
 
@@ -166,16 +167,7 @@ export class Codec {
   }
 
   decode(text: string, status = 200): Data {
-    let value;
-    try {
-      value = JSON.parse(text);
-    } catch (cause) {
-      throw new HeadwayError(
-        'invalid_answer',
-        'the answer is not JSON; is this the address of headwayd?',
-        { status, cause },
-      );
-    }
+    const value = parseAnswer(text, status);
     if (this.#hasWarned || !LONG_INTEGER.test(text)) return value;
     let rounded: string | undefined;
     const marked = text.replace(STRING_OR_NUMBER, (token) => {

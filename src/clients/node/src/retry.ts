@@ -1,43 +1,17 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Decides which failures are worth another attempt and when, so that calls, subscriptions and
-// workers treat a struggling server alike.
+// Repeats a call by the rules that subscriptions follow too, so that all parts of the client treat
+// a struggling server alike.
 import timers from 'node:timers';
 
-import { onAbort } from './abort.js';
-import { hasCode, HeadwayError } from './errors.js';
+import { askedMs, Backoff, HeadwayError, isTransient, sleep } from './browser.js';
+
+export { Backoff, isTransient, sleep, TIMER_MAX_MS } from './browser.js';
 
 /**
  * The fake timers of a test replace it, both in the module and as a global, and calls must not wait
  * for them.
  */
 const { setImmediate } = timers;
-const BACKOFF_MIN_MS = 100;
-const BACKOFF_MAX_MS = 3000;
-/** A longer timer would fire at once. */
-export const TIMER_MAX_MS = 2 ** 31 - 1;
-
-/** A full queue or an exhausted quota also has the status 429, but may last for hours. */
-export function isTransient(error: unknown): error is HeadwayError {
-  if (!(error instanceof HeadwayError)) return false;
-  if (error.status === 429)
-    return !hasCode(error, 'bus_full', 'quota_exceeded') || error.details.scope === 'connection';
-  return [408, 502, 503, 504].includes(error.status ?? 0) || hasCode(error, 'unavailable', 'busy');
-}
-
-/** Returns early if `signal` is aborted. */
-export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  return signal?.aborted
-    ? Promise.resolve()
-    : new Promise((resolve) => {
-        const wake = () => {
-          clearTimeout(timer);
-          unwatch();
-          resolve();
-        };
-        const timer = setTimeout(wake, Math.min(ms, TIMER_MAX_MS));
-        const unwatch = onAbort(signal, wake);
-      });
-}
 
 /**
  * Returns when the event loop has looked for input and signals. The first immediate can come before
@@ -45,24 +19,6 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
  */
 export function pollEvents(): Promise<void> {
   return new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
-}
-
-function askedMs(error?: HeadwayError): number {
-  return Number(error?.details.retryAfterMs) || 0;
-}
-
-export class Backoff {
-  #lastMs = 0;
-
-  reset(): void {
-    this.#lastMs = 0;
-  }
-
-  /** The jitter keeps clients that failed together from returning together. */
-  nextMs(error?: HeadwayError): number {
-    this.#lastMs = Math.min(Math.max(2 * this.#lastMs, BACKOFF_MIN_MS), BACKOFF_MAX_MS);
-    return (askedMs(error) || this.#lastMs) * (1 + Math.random() / 10);
-  }
 }
 
 export interface RetryPolicy {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-import { onAbort } from './abort.js';
+import { onAbort } from './browser.js';
 
 /** Runs a limited number of actions at a time, in the order of their arrival. */
 export class Semaphore {

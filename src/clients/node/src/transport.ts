@@ -5,15 +5,16 @@
 import http from 'node:http';
 import https from 'node:https';
 
-import { onAbort } from './abort.js';
 import { type Address, parseAddress, parseToken, readAuthorities } from './address.js';
+import { Endpoint, onAbort, SILENCE_MS } from './browser.js';
 import { HeadwayError } from './errors.js';
 import type { Codec } from './json.js';
 import { pollEvents } from './retry.js';
+import type { Connection, Head, Source } from './stream-types.js';
 import type { ClientOptions, Data } from './types.js';
 
-/** How long headwayd may be silent, beyond the time that a request asks it to wait. */
-export const SILENCE_MS = 30_000;
+export { SILENCE_MS };
+
 /** headwayd closes an idle connection after 30 s, and a request must not meet that. */
 const IDLE_MS = 25_000;
 /**
@@ -33,8 +34,6 @@ export interface Poll {
   expectData(ms: number): void;
 }
 
-type Head = Pick<http.IncomingMessage, 'statusCode' | 'statusMessage' | 'headers'>;
-
 export interface Request {
   method: string;
   path: string;
@@ -52,44 +51,8 @@ export interface Request {
   isUnrepeatable?: boolean;
 }
 
-/** The header has seconds or a date. */
-export function retryAfterMs(response: Head): number | undefined {
-  const text = response.headers['retry-after'] ?? '';
-  const ms = /^\d+$/.test(text) ? 1000 * Number(text) : Date.parse(text) - Date.now();
-  return ms > 0 ? ms : undefined;
-}
-
-function refusal(response: Head, text: string, hasToken: boolean): HeadwayError {
-  const status = response.statusCode ?? 0;
-  let body: Record<string, unknown> = {};
-  try {
-    body = { ...JSON.parse(text) };
-  } catch {
-    // A proxy answers with a page of its own.
-  }
-  const { error, code, ...details } = body;
-  const pauseMs = details.retryAfterMs ?? retryAfterMs(response);
-  // A proxy cannot know how far the request got, and neither can headwayd when its disk fails.
-  const inDoubt = status >= 500 && status !== 501;
-  const advice =
-    status === 401 && !hasToken
-      ? '; no token was sent, because the option token or HEADWAY_TOKEN is missing or empty'
-      : '';
-  return new HeadwayError(
-    typeof code === 'string' ? code : undefined,
-    (typeof error === 'string'
-      ? error
-      : `the server answered ${status} ${response.statusMessage}`) + advice,
-    {
-      status,
-      inDoubt,
-      details: pauseMs === undefined ? details : { ...details, retryAfterMs: pauseMs },
-    },
-  );
-}
-
 /** One request and its answer. */
-export class Exchange implements Poll {
+export class Exchange implements Poll, Connection {
   readonly response: Promise<http.IncomingMessage>;
   readonly #request: http.ClientRequest;
   readonly #signal?: AbortSignal;
@@ -97,6 +60,7 @@ export class Exchange implements Poll {
   readonly #unwatch: () => void;
   #silence?: NodeJS.Timeout;
   #isConnected = false;
+  #answer?: http.IncomingMessage;
   #failure?: Error;
 
   constructor(
@@ -108,7 +72,8 @@ export class Exchange implements Poll {
     this.#request = request;
     this.#signal = signal;
     this.response = new Promise((resolve, reject) => {
-      request.on('response', resolve).on('error', (error) => reject(this.explain(error)));
+      request.on('response', (answer) => resolve((this.#answer = answer)));
+      request.on('error', (error) => reject(this.explain(error)));
     });
     request.on('socket', (socket) => {
       this.#isConnected = request.reusedSocket;
@@ -130,7 +95,8 @@ export class Exchange implements Poll {
 
   #fail(message: string): void {
     this.#failure ??= Object.assign(new Error(message), { code: 'ETIMEDOUT' });
-    this.#request.destroy(this.#failure);
+    // The socket of a complete answer goes back to the agent, where nothing would hear the error.
+    this.#request.destroy(this.#answer?.complete ? undefined : this.#failure);
   }
 
   /**
@@ -188,6 +154,10 @@ export class Exchange implements Poll {
     return text;
   }
 
+  async pieces(): Promise<AsyncIterable<string>> {
+    return (await this.response).setEncoding('utf8');
+  }
+
   /** Keeps the connection only if the answer was read to its end. */
   close(): void {
     this.expectData();
@@ -203,6 +173,7 @@ export class Transport {
   readonly headers: string[];
   readonly authorities?: string;
   readonly #agent: http.Agent;
+  readonly #endpoint = new Endpoint();
   #answeredAt = Infinity;
 
   constructor({ address, token, caFile }: ClientOptions, codec: Codec) {
@@ -264,10 +235,11 @@ export class Transport {
       request.onOpen?.(exchange);
       const text = await exchange.text();
       const { statusCode, headers } = await exchange.response;
-      if (statusCode === 204) return undefined;
-      return request.mayBeText && !(text && headers['content-type']?.includes('json'))
-        ? text
-        : this.codec.decode(text, statusCode);
+      const isText = request.mayBeText && !(text && headers['content-type']?.includes('json'));
+      if (isText && statusCode !== 204) return text;
+      const value = statusCode === 204 ? undefined : this.codec.decode(text, statusCode);
+      this.#endpoint.isReached = true;
+      return value;
     } finally {
       this.#answeredAt = performance.now();
       exchange.close();
@@ -275,7 +247,23 @@ export class Transport {
   }
 
   refusal(response: Head, text: string): HeadwayError {
-    return refusal(response, text, this.headers.includes('Authorization'));
+    const error = this.#endpoint.refusal(response, text);
+    if (error.status === 401 && !this.headers.includes('Authorization'))
+      error.message +=
+        '; no token was sent, because the option token or HEADWAY_TOKEN is missing or empty';
+    return error;
+  }
+
+  streamSource(path: string): Source {
+    return {
+      endpoint: this.#endpoint,
+      decode: (text) => this.codec.decode(text),
+      open: (position, signal) => {
+        const headers = ['Accept', 'text/event-stream'];
+        if (position !== undefined) headers.push('Last-Event-ID', position);
+        return this.open({ method: 'GET', path, headers, signal });
+      },
+    };
   }
 
   closeIdle(): void {

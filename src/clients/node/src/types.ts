@@ -70,6 +70,13 @@ export interface ReceivedEvent<T = Data> extends Event<T> {
   lost: number;
   /** The `after` that continues behind this event. */
   position?: string;
+  /** True in the first event if the bus no longer has the beginning of what was asked for. */
+  truncated?: boolean;
+}
+
+export interface History<T = Data> extends Array<ReceivedEvent<T>> {
+  /** Whether the bus no longer has the beginning of what was asked for. */
+  readonly truncated?: boolean;
 }
 
 export interface EventOptions {
@@ -95,6 +102,30 @@ export interface KeyOptions extends Abortable {
 }
 
 export interface PublishOptions extends EventOptions, KeyOptions {}
+
+export interface PipeOptions extends EventOptions, Abortable {
+  /** Send the first string at once, and then join the strings of this time, up to 64 KiB. */
+  joinMs?: number;
+}
+
+/** Publishes events to one bus in batches, each once and in order. */
+export interface Publisher {
+  /** Waits only for room in the buffer. If the event is refused, the next `flush()` throws. */
+  send<T = unknown>(topic: string, data: T, options?: EventOptions): Promise<void>;
+  /**
+   * Sends each item as an event, and returns when all are published. If it fails or is aborted, it
+   * sends nothing further and closes `items`.
+   */
+  pipe<T = unknown>(
+    topic: string,
+    items: Iterable<T> | AsyncIterable<T>,
+    options?: PipeOptions,
+  ): Promise<void>;
+  /** Waits for all events that were sent so far. Throws if one from `send()` has failed. */
+  flush(): Promise<void>;
+  /** Flushes, and refuses further events. */
+  close(): Promise<void>;
+}
 
 export interface ScheduleOptions extends PublishOptions {
   delayMs?: number;
@@ -141,6 +172,14 @@ export interface SubscribeOptions extends Filter {
   since?: Date | string | number;
   /** Start with the retained value of each topic. */
   values?: boolean;
+}
+
+export interface BrowserSubscribeOptions extends Pick<
+  SubscribeOptions,
+  'after' | 'topics' | 'signal'
+> {
+  /** A function is called at the start, and again when its ticket has expired or is refused. */
+  ticket?: string | (() => string | Promise<string>);
 }
 
 export interface HistoryOptions extends Omit<SubscribeOptions, 'values'>, Limit {

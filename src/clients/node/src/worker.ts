@@ -14,7 +14,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 
-import { onAbort } from './abort.js';
+import { onAbort } from './browser.js';
 import { groupPath, joinMembers } from './encoding.js';
 import { checkOptions, checkRange, hasCode, HeadwayError } from './errors.js';
 import { FastConnection } from './fast-connection.js';

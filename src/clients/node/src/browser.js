@@ -1,0 +1,784 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Reads an event stream of Headway, and opens it again at its position when it breaks.
+//
+//     import { subscribe } from './headway-browser.js';
+//     for await (const event of subscribe('/bus/news/events', { ticket, after: 0 })) show(event);
+//
+// Sites serve this file as it is, so it is plain JavaScript and imports nothing. Only subscribe()
+// and HeadwayError are public. The other exports are for the Node.js client, which reads its
+// streams with the same code.
+
+/** @import { BrowserSubscribeOptions, Data, Event, ReceivedEvent } from './types.js' */
+/** @import { Connection, Frame, Head, Source, StreamOptions } from './stream-types.js' */
+
+const BACKOFF_MIN_MS = 100;
+const BACKOFF_MAX_MS = 3000;
+/** A longer timer would fire at once. */
+export const TIMER_MAX_MS = 2 ** 31 - 1;
+/** How long headwayd may be silent, beyond the time that a request asks it to wait. */
+export const SILENCE_MS = 30_000;
+const SILENT_HEARTBEATS = 4;
+const SILENCE_MIN_MS = 2000;
+const SILENCE_MAX_MS = 60_000;
+/** Above the largest event, and protects from a server that never ends a line. */
+const FRAME_CHARACTERS_MAX = 16 << 20;
+
+// --- Errors --------------------------------------------------------------------------------------
+
+/** A refusal by headwayd, a failure to reach it, or an argument that cannot be sent. */
+export class HeadwayError extends Error {
+  /**
+   * @param {string | undefined} code
+   * @param {string} message
+   * @param {import('./stream-types.js').Particulars} [particulars]
+   */
+  constructor(code, message, { status, details = {}, inDoubt = false, cause } = {}) {
+    super(message, cause === undefined ? undefined : { cause });
+    this.name = 'HeadwayError';
+    /**
+     * The code of the HTTP API, such as `bus_full`, or one of the client's own (see README.md). A
+     * 401 and a proxy's answer have none.
+     * @readonly
+     */
+    this.code = code;
+    /**
+     * The HTTP status, if the error is an answer.
+     * @readonly
+     */
+    this.status = status;
+    /**
+     * The other members of the answer, such as `limit`.
+     * @readonly
+     */
+    this.details = details;
+    /** Whether the request may have taken effect all the same. */
+    this.inDoubt = inDoubt;
+    /**
+     * The idempotency key of a publish, with which it can be repeated safely.
+     * @type {string | undefined}
+     */
+    this.key = undefined;
+  }
+}
+
+/** @type {(error: unknown, ...codes: string[]) => boolean} */
+export const hasCode = (error, ...codes) =>
+  error instanceof HeadwayError && codes.includes(error.code ?? '');
+
+/**
+ * A full queue or an exhausted quota also has the status 429, but may last for hours.
+ * @param {unknown} error
+ * @returns {error is HeadwayError}
+ */
+export function isTransient(error) {
+  if (!(error instanceof HeadwayError)) return false;
+  if (error.status === 429)
+    return !hasCode(error, 'bus_full', 'quota_exceeded') || error.details.scope === 'connection';
+  return [408, 502, 503, 504].includes(error.status ?? 0) || hasCode(error, 'unavailable', 'busy');
+}
+
+/**
+ * The header has seconds or a date.
+ * @param {Head} head
+ */
+function retryAfterMs({ headers }) {
+  const text = headers['retry-after'] ?? '';
+  const ms = /^\d+$/.test(text) ? 1000 * Number(text) : Date.parse(text) - Date.now();
+  return ms > 0 ? ms : undefined;
+}
+
+/** Interprets the refusals from one address, which may be that of a proxy. */
+export class Endpoint {
+  /** Whether headwayd has ever answered there. */
+  isReached = false;
+
+  /**
+   * @param {Head} head
+   * @param {string} text
+   */
+  refusal(head, text) {
+    /** @type {Record<string, unknown>} */
+    let body = {};
+    try {
+      body = { ...JSON.parse(text) };
+    } catch {
+      // A proxy answers with a page of its own.
+    }
+    const { error, code, ...details } = body;
+    const hasMessage = typeof error === 'string';
+    const isOwn = hasMessage && typeof (code ?? details.sessionId) === 'string';
+    const answersHead = text === '' && head.headers['content-type']?.includes('json');
+    // Some proxies have no route while the container of headwayd is replaced.
+    const isOutage = head.statusCode === 404 && this.isReached && !isOwn && !answersHead;
+    const status = isOutage ? 503 : (head.statusCode ?? 0);
+    const pauseMs = details.retryAfterMs ?? retryAfterMs(head);
+    this.isReached ||= isOwn;
+    return new HeadwayError(
+      typeof code === 'string' ? code : undefined,
+      hasMessage ? error : `the server answered ${head.statusCode} ${head.statusMessage}`,
+      {
+        status,
+        // A proxy cannot know how far the request got, and neither can headwayd when its disk
+        // fails.
+        inDoubt: status >= 500 && status !== 501,
+        details: pauseMs === undefined ? details : { ...details, retryAfterMs: pauseMs },
+      },
+    );
+  }
+}
+
+/**
+ * @param {string} text
+ * @returns {Data}
+ */
+export function parseAnswer(text, status = 200) {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    const message = 'the answer is not JSON; is this the address of headwayd?';
+    throw new HeadwayError('invalid_answer', message, { status, cause });
+  }
+}
+
+/**
+ * In a URL, an empty list would be no parameter at all, and select everything.
+ * @template T
+ * @param {string} name
+ * @param {readonly T[] | undefined} list
+ * @returns {readonly T[] | undefined}
+ */
+export function checkList(name, list) {
+  if (list === undefined || (Array.isArray(list) && list.length > 0)) return list;
+  throw new HeadwayError(
+    'invalid_option',
+    `${name} must be an array that is not empty; omit it to select all`,
+  );
+}
+
+// --- Waiting -------------------------------------------------------------------------------------
+
+/**
+ * Programs share one AbortSignal among many calls, and Node.js warns of a leak at its eleventh
+ * listener. So each signal gets one listener, which calls all others.
+ * @type {WeakMap<AbortSignal, { listeners: Set<() => void>, notify: () => void }>}
+ */
+const watches = new WeakMap();
+
+/** @param {AbortSignal} signal */
+function watch(signal) {
+  /** @type {Set<() => void>} */
+  const listeners = new Set();
+  const created = { listeners, notify: () => listeners.forEach((listener) => listener()) };
+  watches.set(signal, created);
+  return created;
+}
+
+/**
+ * Calls `listener` when `signal` is aborted from now on. Returns a function that undoes this.
+ * @param {AbortSignal | undefined} signal
+ * @param {() => void} listener
+ */
+export function onAbort(signal, listener) {
+  if (!signal) return () => {};
+  const { listeners, notify } = watches.get(signal) ?? watch(signal);
+  if (listeners.size === 0) signal.addEventListener('abort', notify);
+  listeners.add(listener);
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0)
+      signal.removeEventListener('abort', notify);
+  };
+}
+
+/**
+ * Returns early if `signal` is aborted.
+ * @param {number} ms
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<void>}
+ */
+export function sleep(ms, signal) {
+  if (signal?.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const wake = () => {
+      clearTimeout(timer);
+      unwatch();
+      resolve();
+    };
+    const timer = setTimeout(wake, Math.min(ms, TIMER_MAX_MS));
+    const unwatch = onAbort(signal, wake);
+  });
+}
+
+/** @param {HeadwayError} [error] */
+export function askedMs(error) {
+  return Number(error?.details.retryAfterMs) || 0;
+}
+
+export class Backoff {
+  #lastMs = 0;
+
+  reset() {
+    this.#lastMs = 0;
+  }
+
+  /**
+   * The jitter keeps clients that failed together from returning together.
+   * @param {HeadwayError} [error]
+   */
+  nextMs(error) {
+    this.#lastMs = Math.min(Math.max(2 * this.#lastMs, BACKOFF_MIN_MS), BACKOFF_MAX_MS);
+    return (askedMs(error) || this.#lastMs) * (1 + Math.random() / 10);
+  }
+}
+
+// --- Streams -------------------------------------------------------------------------------------
+
+/** Splits Server-Sent Events into frames. */
+class FrameParser {
+  heartbeats = 0;
+  #rest = '';
+  /** @type {Frame} */
+  #frame = { data: '' };
+
+  /** @param {string} piece */
+  feed(piece) {
+    const frames = [];
+    const lines = piece.split('\n');
+    lines[0] = this.#rest + lines[0];
+    this.#rest = lines.pop() ?? '';
+    for (const line of lines) {
+      if (line.startsWith('data:')) this.#frame.data += line.slice('data:'.length);
+      else if (line.startsWith('id:')) this.#frame.id = line.slice('id:'.length).trim();
+      else if (line.startsWith(':')) this.heartbeats++;
+      else if (line === '' || line === '\r') {
+        if (this.#frame.data !== '') frames.push(this.#frame);
+        this.#frame = { data: '' };
+      }
+    }
+    if (this.#rest.length + this.#frame.data.length > FRAME_CHARACTERS_MAX)
+      throw new Error(`an event has more than ${FRAME_CHARACTERS_MAX} characters`);
+    return frames;
+  }
+}
+
+/**
+ * Yields the frames of one connection, a batch for each piece that arrives.
+ * @param {Connection} connection
+ */
+async function* readFrames(connection) {
+  const opened = performance.now();
+  const parser = new FrameParser();
+  try {
+    connection.expectData(SILENCE_MAX_MS);
+    for await (const piece of await connection.pieces()) {
+      connection.expectData();
+      yield parser.feed(piece);
+      const { heartbeats } = parser;
+      const limitMs =
+        heartbeats < 2 ? Infinity : (SILENT_HEARTBEATS * (performance.now() - opened)) / heartbeats;
+      connection.expectData(Math.min(Math.max(limitMs, SILENCE_MIN_MS), SILENCE_MAX_MS));
+    }
+  } catch (error) {
+    throw connection.explain(error);
+  }
+}
+
+/**
+ * Positions of different epochs have no order.
+ * @param {string} position
+ * @param {string} other
+ */
+function isBefore(position, other) {
+  const [id, epoch] = position.split('@');
+  const [otherId, otherEpoch = epoch] = other.split('@');
+  return epoch === otherEpoch && Number(id) < Number(otherId);
+}
+
+/**
+ * The connection is read only when the application asks for an event, so the events of a slow
+ * reader wait in headwayd.
+ */
+export class Subscription {
+  /** Whether the bus no longer has the beginning of what was asked for. */
+  isTruncated = false;
+  /**
+   * Until the first frame, the parameters in the URL say where to start.
+   * @type {string | undefined}
+   */
+  #position;
+  #lost = 0;
+  #source;
+  #options;
+  #stop = new AbortController();
+  #backoff = new Backoff();
+  /** @type {number | undefined} */
+  #failedAt;
+  #busExisted = false;
+  #hasDelivered = false;
+  /**
+   * With `values`: the position of each topic's value, to tell which ones were changed or removed
+   * during a gap.
+   * @type {Map<string, string | undefined>}
+   */
+  #values = new Map();
+  /**
+   * While headwayd repeats the values after a gap: the topics that it has not named yet, and the
+   * positions delivered since.
+   * @type {{ unconfirmed: Set<string>, delivered: Set<string | undefined> } | undefined}
+   */
+  #reset;
+  /**
+   * Meanwhile, the events up to this one are delivered or counted as lost. A new stream reports the
+   * gap again.
+   */
+  #countedId = 0;
+
+  /**
+   * @param {Source} source
+   * @param {StreamOptions} options
+   */
+  constructor(source, options) {
+    const { after = 0 } = options;
+    if (!/^\d+(@[\w-]+)?$/.test(String(after)))
+      throw new HeadwayError(
+        'invalid_option',
+        `after must be an event id or a position, not "${after}"`,
+      );
+    this.#source = source;
+    this.#options = options;
+  }
+
+  /**
+   * A generator queues return() and throw() behind a next() that waits, so these end that wait.
+   * @returns {AsyncGenerator<ReceivedEvent, void>}
+   */
+  events() {
+    const events = this.#follow();
+    for (const name of /** @type {const} */ (['return', 'throw'])) {
+      const finish = events[name].bind(events);
+      events[name] = (/** @type {Data} */ value) => {
+        this.#stop.abort();
+        return finish(value);
+      };
+    }
+    return events;
+  }
+
+  async *#follow() {
+    const { follows, signal } = this.#options;
+    const stop = () => this.#stop.abort(signal?.reason);
+    const unwatch = onAbort(signal, stop);
+    if (signal?.aborted) stop();
+    try {
+      for (;;) {
+        try {
+          return yield* this.#read();
+        } catch (error) {
+          // Aborting is how a subscription ends, but a history that is cut short must not look
+          // complete.
+          if (this.#stop.signal.aborted && follows) return;
+          this.#stop.signal.throwIfAborted();
+          if (!this.#source.recover?.(error)) await this.#pause(error);
+        }
+      }
+    } finally {
+      unwatch();
+      stop();
+    }
+  }
+
+  /**
+   * Waits until the next attempt is due, or throws if there is to be none.
+   * @param {unknown} error
+   */
+  async #pause(error) {
+    const { bus, follows, retryMs = 0, warn } = this.#options;
+    if (!isTransient(error)) throw error;
+    if (this.#failedAt === undefined && follows)
+      warn(`${error.message}; the subscription to bus "${bus}" is waiting to reconnect`, error);
+    this.#failedAt ??= performance.now();
+    if (!follows && performance.now() - this.#failedAt >= retryMs)
+      throw Object.assign(error, { inDoubt: false });
+    await sleep(this.#backoff.nextMs(error), this.#stop.signal);
+  }
+
+  /** Returns when the stream is complete, and throws if it ends in any other way. */
+  async *#read() {
+    const { signal } = this.#stop;
+    signal.throwIfAborted();
+    const connection = await this.#source.open(this.#position, signal);
+    try {
+      const head = await connection.response;
+      if (
+        head.statusCode !== 200 ||
+        !head.headers['content-type']?.startsWith('text/event-stream')
+      ) {
+        await connection.text();
+        throw new HeadwayError(
+          'invalid_answer',
+          'the answer is not an event stream; is this the address of headwayd?',
+        );
+      }
+      this.#source.endpoint.isReached = true;
+      // The status 200 proves nothing. A refused stream has it too, with one notice, and so has the
+      // empty stream with which a proxy keeps an EventSource trying.
+      let isAccepted = false;
+      for await (const frames of readFrames(connection)) {
+        for (const frame of frames) {
+          signal.throwIfAborted();
+          const event = this.#source.decode(frame.data);
+          const isNotice = event.id === undefined && !('seq' in event);
+          if (isNotice && event.type === 'closed') return this.#heedEnd(event, head);
+          if (!isAccepted) this.#noteAccepted(head);
+          isAccepted = true;
+          event.topic ??= event.type;
+          if (isNotice) yield* this.#heedNotice(event, frame.id);
+          else if (!this.#isRepeated(event, frame.id)) yield this.#deliver(event, frame.id);
+          if (event.type === 'session_closed' && this.#options.follows) return;
+        }
+      }
+      throw new HeadwayError('unavailable', 'the event stream has ended unexpectedly');
+    } finally {
+      connection.close();
+    }
+  }
+
+  /**
+   * The position of this notice is ignored, because that of an older headwayd can be stale.
+   * @param {Event} notice
+   * @param {Head} head
+   */
+  #heedEnd({ data: { reason, message } }, head) {
+    if (['end', 'bus'].includes(reason)) return;
+    // If a permission has ended, the next request gets the refusal.
+    throw new HeadwayError('unavailable', `headwayd ended the stream (${message ?? reason})`, {
+      details: { reason, retryAfterMs: retryAfterMs(head) },
+    });
+  }
+
+  /** @param {Head} head */
+  #noteAccepted({ headers }) {
+    const exists = 'headway-last-id' in headers;
+    if (this.#busExisted && !exists) this.#noteLoss(-1, 'the bus no longer exists');
+    this.#busExisted = exists;
+    this.#failedAt = undefined;
+    this.#backoff.reset();
+    this.#source.onAccepted?.();
+  }
+
+  /**
+   * The warning is for the case that no further event comes.
+   * @param {number} count
+   * @param {string} reason
+   */
+  #noteLoss(count, reason) {
+    const amount = count < 0 ? 'an unknown number' : count;
+    this.#lost = count < 0 || this.#lost < 0 ? -1 : this.#lost + count;
+    this.#options.warn(`events of bus "${this.#options.bus}" were lost (${reason}): ${amount}`);
+  }
+
+  /** An older headwayd tells this only after the replay, when the first event may have left. */
+  #noteTruncation() {
+    const { bus, follows, warn } = this.#options;
+    if (!this.isTruncated && this.#hasDelivered && follows)
+      warn(`the replay was truncated, because bus "${bus}" no longer has its first events`);
+    this.isTruncated = true;
+  }
+
+  /**
+   * @param {Event} notice
+   * @param {string} [position]
+   */
+  *#heedNotice({ type, data }, position) {
+    if (data?.truncated && ['position', 'replay_complete'].includes(type)) this.#noteTruncation();
+    if (type === 'gap') {
+      const isRepeated = this.#reset !== undefined && data.count > 0 && data.lastId > 0;
+      const count = isRepeated ? Math.min(data.count, data.lastId - this.#countedId) : data.count;
+      if (count > 0 || !isRepeated) {
+        this.#noteLoss(count > 0 ? count : -1, data.reason);
+        this.#countedId = count > 0 ? (data.lastId ?? 0) : 0;
+      }
+      if (data.valuesReset)
+        this.#reset = {
+          unconfirmed: new Set(this.#values.keys()),
+          delivered: this.#reset?.delivered ?? new Set(),
+        };
+      // A position that the bus has never had cannot be kept.
+      if (data.reason === 'unknown_position') this.#advance(position);
+    } else if (type === 'position' && data.valuesComplete) {
+      for (const topic of this.#reset?.unconfirmed ?? [])
+        yield this.#deliver({ id: 0, type: 'message', topic, data: null, retain: true });
+      this.#reset = undefined;
+    }
+    const current = this.#position ?? String(this.#options.after ?? 0);
+    if (position !== undefined && !isBefore(position, current)) this.#advance(position);
+  }
+
+  /**
+   * The position stays before a gap until its values are complete, so that a new stream repeats
+   * them.
+   * @param {string} [position]
+   */
+  #advance(position) {
+    if (this.#reset === undefined) this.#position = position ?? this.#position;
+  }
+
+  /**
+   * @param {Event} event
+   * @param {string} [position]
+   */
+  #isRepeated({ id, topic, retain }, position) {
+    if (this.#reset === undefined) return false;
+    const { unconfirmed, delivered } = this.#reset;
+    if (retain) unconfirmed.delete(topic);
+    const isRepeated = delivered.has(position) || this.#values.get(topic) === position;
+    delivered.add(position);
+    this.#countedId = Math.max(this.#countedId, id);
+    return isRepeated;
+  }
+
+  /**
+   * @param {Event} event
+   * @param {string} [position]
+   * @returns {ReceivedEvent}
+   */
+  #deliver(event, position) {
+    if (this.#options.tracksValues && event.retain) {
+      if (event.data === null) this.#values.delete(event.topic);
+      else this.#values.set(event.topic, position);
+    }
+    this.#advance(position);
+    const received = Object.assign(event, {
+      lost: this.#lost,
+      position: this.#position,
+      truncated: this.isTruncated && !this.#hasDelivered,
+    });
+    this.#lost = 0;
+    this.#busExisted = this.#hasDelivered = true;
+    return received;
+  }
+}
+
+// --- Pages ---------------------------------------------------------------------------------------
+
+/** A web worker has no document, and other runtimes have none of these. */
+const page = /** @type {import('./stream-types.js').Page} */ (/** @type {unknown} */ (globalThis));
+
+/**
+ * By the URL without its parameters, so that a new subscription knows what earlier ones have seen.
+ * @type {Map<string, Endpoint>}
+ */
+const endpoints = new Map();
+
+/** @implements {Connection} */
+class FetchConnection {
+  #cancel = new AbortController();
+  #endpoint;
+  #answer;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #silence;
+
+  /**
+   * @param {URL} url
+   * @param {Endpoint} endpoint
+   */
+  constructor(url, endpoint) {
+    const request = {
+      headers: { Accept: 'text/event-stream' },
+      // The cache would make a second tab wait for the answer to the first.
+      cache: /** @type {const} */ ('no-store'),
+      signal: this.#cancel.signal,
+    };
+    this.#endpoint = endpoint;
+    this.#answer = fetch(url, request).catch((error) => Promise.reject(this.explain(error)));
+    this.expectData(SILENCE_MS);
+  }
+
+  get response() {
+    return this.#answer.then(({ status, statusText, headers }) => ({
+      statusCode: status,
+      statusMessage: statusText,
+      headers: Object.fromEntries(headers),
+    }));
+  }
+
+  async text() {
+    const answer = await this.#answer;
+    const text = await answer.text().catch((error) => Promise.reject(this.explain(error)));
+    if (!answer.ok) throw this.#endpoint.refusal(await this.response, text);
+    return text;
+  }
+
+  /** Not every browser can iterate over a ReadableStream. */
+  async *pieces() {
+    const reader = (await this.#answer).body?.getReader();
+    const decoder = new TextDecoder();
+    for (let piece = await reader?.read(); piece?.value; piece = await reader?.read())
+      yield decoder.decode(piece.value, { stream: true });
+  }
+
+  /** @param {number} [ms] */
+  expectData(ms) {
+    clearTimeout(this.#silence);
+    if (ms === undefined) return;
+    const fail = () => this.#cancel.abort(new Error(`no answer for ${Math.round(ms)} ms`));
+    this.#silence = setTimeout(fail, ms);
+  }
+
+  /** @param {unknown} cause */
+  explain(cause) {
+    return new HeadwayError('unavailable', `no connection to headwayd: ${cause}`, { cause });
+  }
+
+  close() {
+    this.expectData();
+    this.#cancel.abort();
+  }
+}
+
+/**
+ * Connects with a valid ticket, and only while the page is shown. A browser keeps the connections
+ * of a page that was left, and has only six for each server.
+ * @implements {Source}
+ */
+class PageSource {
+  decode = parseAnswer;
+  #url;
+  #ticket;
+  #needsTicket;
+  #wasRefused = false;
+  #isHidden = false;
+  /** @type {FetchConnection | undefined} */
+  #connection;
+  #isInterrupted = false;
+  #wake = () => {};
+
+  /**
+   * @param {URL} url
+   * @param {BrowserSubscribeOptions['ticket']} ticket
+   */
+  constructor(url, ticket) {
+    const address = url.origin + url.pathname;
+    this.endpoint = endpoints.get(address) ?? new Endpoint();
+    endpoints.set(address, this.endpoint);
+    this.#url = url;
+    this.#ticket = ticket;
+    this.#needsTicket = ticket !== undefined;
+  }
+
+  #interrupt = () => {
+    this.#isInterrupted = true;
+    this.#connection?.close();
+    this.#wake();
+  };
+
+  #onTransition = (/** @type {{ type: string }} */ { type }) => {
+    this.#isHidden = type === 'pagehide';
+    if (this.#isHidden) this.#interrupt();
+    else this.#wake();
+  };
+
+  /**
+   * @param {string | undefined} position
+   * @param {AbortSignal} signal
+   */
+  async open(position, signal) {
+    // Adding the same listener again has no effect.
+    onAbort(signal, this.#interrupt);
+    for (const type of ['pagehide', 'pageshow'])
+      page.addEventListener?.(type, this.#onTransition, { signal });
+    this.#isInterrupted = false;
+    if (this.#needsTicket) await this.#fetchTicket(signal);
+    while (this.#isHidden && !signal.aborted)
+      await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
+    signal.throwIfAborted();
+    // The header Last-Event-ID would need a CORS preflight.
+    if (position !== undefined) {
+      this.#url.searchParams.set('after', position);
+      for (const name of ['last', 'since']) this.#url.searchParams.delete(name);
+    }
+    this.#connection = new FetchConnection(this.#url, this.endpoint);
+    return this.#connection;
+  }
+
+  /** @param {AbortSignal} signal */
+  async #fetchTicket(signal) {
+    const given = this.#ticket;
+    let unwatch = () => {};
+    const ticket = await new Promise((resolve, reject) => {
+      unwatch = onAbort(signal, reject);
+      Promise.resolve(typeof given === 'function' ? given() : given).then(resolve, reject);
+    }).finally(() => unwatch());
+    if (typeof ticket !== 'string' || ticket.trim() === '')
+      throw new HeadwayError(
+        'invalid_option',
+        'ticket must be a string that is not empty, or a function that returns one',
+      );
+    this.#url.searchParams.set('ticket', ticket.trim());
+    this.#needsTicket = false;
+  }
+
+  onAccepted() {
+    this.#wasRefused = false;
+  }
+
+  /** @param {unknown} error */
+  recover(error) {
+    const hasExpired = error instanceof HeadwayError && error.details.reason === 'expired';
+    const isRefused = hasExpired || (error instanceof HeadwayError && error.status === 401);
+    const mayRenew = typeof this.#ticket === 'function' && !this.#wasRefused;
+    // A new ticket can expire during an outage, so any other failure starts the count again.
+    this.#wasRefused = isRefused;
+    if (!isRefused) return this.#isInterrupted;
+    if (hasExpired && !mayRenew)
+      throw new HeadwayError(undefined, 'the ticket has expired', { status: 401 });
+    this.#needsTicket = true;
+    return mayRenew;
+  }
+}
+
+/** @param {unknown} url */
+function parseUrl(url) {
+  try {
+    const parsed = new URL(String(url), page.document?.baseURI ?? page.location?.href);
+    const isText = typeof url === 'string' || url instanceof URL;
+    if (isText && /^https?:$/.test(parsed.protocol) && !parsed.username && !parsed.password)
+      return parsed;
+  } catch {
+    // The message of this error could contain a ticket.
+  }
+  throw new HeadwayError('invalid_option', 'expected an HTTP URL such as /bus/NAME/events');
+}
+
+/**
+ * The events of the stream at `url`, such as `/bus/news/events`, each once and in order. It
+ * connects when the loop starts, and ends when the bus is closed or `signal` is aborted.
+ * @template [T=Data]
+ * @param {string | { href: string }} url
+ * @param {BrowserSubscribeOptions} [options]
+ * @returns {AsyncGenerator<ReceivedEvent<T>, void>}
+ */
+export function subscribe(url, options = {}) {
+  const refuse = (/** @type {string} */ message) => new HeadwayError('invalid_option', message);
+  if (typeof options !== 'object' || options === null)
+    throw refuse('expected an object with options');
+  const { ticket, after, topics, signal, ...rest } = options;
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined)
+    throw refuse(`unknown option "${unknown}"; other parameters of a stream belong in its URL`);
+  if (signal && typeof signal.addEventListener !== 'function')
+    throw refuse('signal must be an AbortSignal');
+  const target = parseUrl(url);
+  for (const topic of checkList('topics', topics) ?? []) {
+    if (typeof topic !== 'string') throw refuse(`a topic must be a string, not ${typeof topic}`);
+    target.searchParams.append('topic', topic);
+  }
+  if (after !== undefined) target.searchParams.set('after', String(after));
+  return new Subscription(new PageSource(target, ticket), {
+    bus: /\/bus\/([^/]+)/.exec(target.pathname)?.[1] ?? target.pathname,
+    after,
+    follows: true,
+    tracksValues: target.searchParams.has('values'),
+    signal,
+    warn: (message) => console.warn(`headway: ${message}`),
+  }).events();
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+import { Readable } from 'node:stream';
+import type { ReadableStream } from 'node:stream/web';
+
+import { onAbort } from './browser.js';
+import { HeadwayError } from './errors.js';
+import type { Owner } from './send-buffer.js';
+import type { Data } from './types.js';
+
+const JOINED_BYTES_MAX = 64 << 10;
+
+interface Items {
+  next(): Promise<{ done?: boolean; value?: unknown }> | IteratorResult<unknown>;
+  return?(): unknown;
+}
+
+/** The iterator of a stream would close it only when the next item has arrived. */
+function iterate(source: Data): Items {
+  if (typeof source?.getReader === 'function') {
+    const reader = (source as ReadableStream).getReader();
+    return { next: () => reader.read(), return: () => reader.cancel() };
+  }
+  const start = source?.[Symbol.asyncIterator] ?? source?.[Symbol.iterator];
+  if (typeof source === 'string' || typeof start !== 'function')
+    throw new HeadwayError(
+      'invalid_option',
+      'pipe() needs a topic and an iterable, such as a generator, a stream or an array',
+    );
+  const items: Items = start.call(source);
+  if (!(source instanceof Readable)) return items;
+  return { next: () => items.next(), return: () => source.destroy() };
+}
+
+export interface PipeSetup {
+  /** Returns a promise if the event waits for room. */
+  send(data: unknown): Promise<void> | undefined;
+  /** Throws if no further item may be sent. */
+  checkOpen(): void;
+  joinMs: number;
+  signal?: AbortSignal;
+}
+
+/** One call of `pipe()`: reads the items, joins strings, and counts the open outcomes. */
+export class Pipe implements Owner {
+  hasFailed = false;
+  /** The strings that wait for the end of the joining time. */
+  held?: { text: string; bytes: number };
+  readonly #items: Items;
+  #setup!: PipeSetup;
+  #source: 'idle' | 'reading' | 'ended' = 'idle';
+  #unsettled = 0;
+  #room?: Promise<void>;
+  #timer?: NodeJS.Timeout;
+  #onSettled = () => {};
+  #reject: (error: unknown) => void = () => {};
+
+  constructor(source: unknown) {
+    this.#items = iterate(source);
+  }
+
+  async run(setup: PipeSetup): Promise<void> {
+    const { signal } = (this.#setup = setup);
+    signal?.throwIfAborted();
+    const unwatch = onAbort(signal, () => this.#fail(signal?.reason));
+    try {
+      await new Promise((resolve, reject) => {
+        this.#reject = reject;
+        this.#copy().then(resolve, reject);
+      });
+    } finally {
+      unwatch();
+      clearTimeout(this.#timer);
+    }
+  }
+
+  /** As in a loop, an error of closing does not replace the one that has caused it. */
+  async closeSource(): Promise<void> {
+    if (this.#source === 'ended') return;
+    const closing = (async () => this.#items.return?.())().catch(() => {});
+    // A generator that is waiting closes only at its next yield, which may never come.
+    if (this.#source === 'idle') await closing;
+  }
+
+  settle(error?: unknown): void {
+    if (error !== undefined) this.#fail(error);
+    if (--this.#unsettled === 0) this.#onSettled();
+  }
+
+  sendHeld(): void {
+    if (this.held !== undefined) this.#send(this.held.text);
+    this.held = undefined;
+  }
+
+  #fail(error: unknown): void {
+    this.hasFailed = true;
+    this.held = undefined;
+    this.#reject(error);
+  }
+
+  async #copy(): Promise<void> {
+    try {
+      while (!this.hasFailed) {
+        this.#source = 'reading';
+        const { done, value } = await this.#items.next();
+        this.#source = done ? 'ended' : 'idle';
+        if (done || this.hasFailed) break;
+        this.#setup.checkOpen();
+        this.#add(value);
+        if (this.#room !== undefined) await this.#room;
+      }
+    } finally {
+      this.sendHeld();
+      if (this.#unsettled > 0) await new Promise<void>((resolve) => (this.#onSettled = resolve));
+    }
+  }
+
+  #add(item: unknown): void {
+    if (typeof item !== 'string' || this.#setup.joinMs === 0) {
+      this.sendHeld();
+      this.#send(item);
+    } else if (this.#timer === undefined) {
+      this.#send(item);
+      this.#startJoining();
+    } else {
+      const bytes = Buffer.byteLength(item);
+      if ((this.held?.bytes ?? 0) + bytes > JOINED_BYTES_MAX) this.sendHeld();
+      this.held ??= { text: '', bytes: 0 };
+      this.held.text += item;
+      this.held.bytes += bytes;
+    }
+  }
+
+  #startJoining(): void {
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      if (this.held !== undefined) this.#startJoining();
+      this.sendHeld();
+    }, this.#setup.joinMs);
+  }
+
+  #send(data: unknown): void {
+    this.#room = this.#setup.send(data);
+    this.#unsettled++;
+  }
+}

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// A publisher has one request in progress. What is sent meanwhile forms the next batch, so batches
+// grow with the load, and a single event waits for nothing.
+import { type Destination, sendBatch } from './batch.js';
+import { checkData, TIMING } from './encoding.js';
+import { checkOptions, checkRange, HeadwayError } from './errors.js';
+import { Pipe } from './pipe.js';
+import { pollEvents, TIMER_MAX_MS } from './retry.js';
+import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
+import type { EventOptions, PipeOptions, Publisher } from './types.js';
+
+const FOREIGN_OPTIONS = ['key', ...TIMING, 'timeZone', 'replace', 'signal'];
+
+/** A call of flush(), which covers the events up to `serial`. */
+interface Flush {
+  serial: number;
+  error?: HeadwayError;
+  finish?: () => void;
+}
+
+/** One for each publisher that would have something to report if the process exited now. */
+const exitChecks = new Set<() => void>();
+let isExitWatched = false;
+
+function checkEventOptions(options: EventOptions): EventOptions {
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined && FOREIGN_OPTIONS.includes(name))
+      throw new HeadwayError(
+        'invalid_option',
+        `the events of a publisher cannot have the option ${name}; use publish() or schedule()`,
+      );
+  }
+  return options;
+}
+
+export class BatchingPublisher implements Publisher {
+  readonly #to: Destination;
+  readonly #buffer = new SendBuffer();
+  readonly #pipes = new Set<Pipe>();
+  readonly #flushes = new Set<Flush>();
+  #nextFlush: Flush = { serial: Infinity };
+  #serial = 0;
+  #isDraining = false;
+  #isClosed = false;
+
+  constructor(to: Destination) {
+    this.#to = to;
+    if (!isExitWatched) process.on('exit', () => exitChecks.forEach((check) => check()));
+    isExitWatched = true;
+  }
+
+  async send(topic: string, data: unknown, options: EventOptions = {}): Promise<void> {
+    this.#checkOpen();
+    return this.#add(topic, this.#encode(topic, data, checkEventOptions(checkOptions(options))));
+  }
+
+  async pipe(topic: string, items: unknown, pipeOptions: PipeOptions = {}): Promise<void> {
+    const pipe = new Pipe(items);
+    this.#pipes.add(pipe);
+    try {
+      const { joinMs = 0, signal, ...options } = checkOptions(pipeOptions);
+      const encode = this.#createEncoder(topic, checkEventOptions(options));
+      this.#checkOpen();
+      await pipe.run({
+        send: (data) => this.#add(topic, encode(data), pipe),
+        checkOpen: () => this.#checkOpen(),
+        joinMs: checkRange('joinMs', joinMs, 0, TIMER_MAX_MS),
+        signal,
+      });
+    } finally {
+      this.#pipes.delete(pipe);
+      this.#updateExitCheck();
+      await pipe.closeSource();
+    }
+  }
+
+  async flush(): Promise<void> {
+    for (const pipe of this.#pipes) pipe.sendHeld();
+    const flush = Object.assign(this.#nextFlush, { serial: this.#serial });
+    this.#nextFlush = { serial: Infinity };
+    if (this.#buffer.oldest !== undefined)
+      await new Promise<void>((finish) => this.#flushes.add(Object.assign(flush, { finish })));
+    this.#updateExitCheck();
+    if (flush.error !== undefined) throw flush.error;
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.flush();
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed)
+      throw new HeadwayError('closed', `the publisher of bus "${this.#to.bus}" is closed`);
+  }
+
+  #encode(topic: string, data: unknown, options: EventOptions): string {
+    return this.#to.transport.codec.encode('the event', checkData({ ...options, topic, data }));
+  }
+
+  /** A string needs none of the checks of the codec, which cost more than the rest of a send. */
+  #createEncoder(topic: string, options: EventOptions): (data: unknown) => string {
+    const { data: empty, ...members } = checkData({ ...options, topic, data: '' });
+    const head = this.#encode(topic, empty, members).slice(0, -'""}'.length);
+    return (data) =>
+      typeof data === 'string'
+        ? `${head}${JSON.stringify(data)}}`
+        : this.#encode(topic, data, options);
+  }
+
+  #add(topic: string, json: string, owner?: Pipe): Promise<void> | undefined {
+    const entry = { serial: ++this.#serial, topic, json, bytes: Buffer.byteLength(json), owner };
+    if (!this.#buffer.accepts(entry))
+      throw new HeadwayError(
+        'buffer_full',
+        `the publisher of bus "${this.#to.bus}" holds twice its buffer; await each send()`,
+      );
+    const room = this.#buffer.add(entry);
+    if (!this.#isDraining) void this.#drain();
+    return room;
+  }
+
+  async #drain(): Promise<void> {
+    this.#isDraining = true;
+    this.#updateExitCheck();
+    while (this.#buffer.oldest !== undefined) {
+      // The events of this turn of the event loop share the request.
+      await pollEvents();
+      await this.#deliver(this.#buffer.peekBatch());
+    }
+    this.#isDraining = false;
+    this.#updateExitCheck();
+  }
+
+  /** `batch` has the oldest events of the buffer. */
+  async #deliver(batch: Entry[]): Promise<void> {
+    const outcome = await sendBatch(this.#to, batch).catch((error: HeadwayError) => error);
+    if (outcome === 'split') {
+      const half = batch.length >> 1;
+      await this.#deliver(batch.slice(0, half));
+      return this.#deliver(batch.slice(half));
+    }
+    if (outcome === 'done') batch.forEach(({ owner }) => owner?.settle());
+    else this.#fail(batch.filter(isWanted), outcome);
+    this.#buffer.removeOldest(batch.length);
+    for (const flush of this.#flushes) {
+      if (flush.serial >= (this.#buffer.oldest?.serial ?? Infinity)) break;
+      this.#flushes.delete(flush);
+      flush.finish?.();
+    }
+  }
+
+  #fail(batch: Entry[], error: HeadwayError): void {
+    if (error instanceof HeadwayError) {
+      // The caller does not know the batches, so a place in one means nothing to it.
+      delete error.details.index;
+      if (batch.length === 1) error.details.topic = batch[0]?.topic;
+    }
+    for (const { owner, serial } of batch) {
+      if (owner !== undefined) {
+        owner.settle(error);
+        continue;
+      }
+      const waiting = [...this.#flushes].filter((flush) => flush.serial >= serial);
+      for (const flush of waiting.length > 0 ? waiting : [this.#nextFlush]) {
+        if (flush.error === undefined || error.inDoubt) flush.error = error;
+      }
+    }
+  }
+
+  #updateExitCheck(): void {
+    if (this.#isDraining || this.#pipes.size > 0 || this.#nextFlush.error !== undefined)
+      exitChecks.add(this.#warnOfUnsent);
+    else exitChecks.delete(this.#warnOfUnsent);
+  }
+
+  readonly #warnOfUnsent = (): void => {
+    const { bus, warn } = this.#to;
+    const { error } = this.#nextFlush;
+    const count = this.#buffer.countWanted() + [...this.#pipes].filter(({ held }) => held).length;
+    if (count > 0)
+      warn(`events for bus "${bus}" are unsent at exit: ${count}; await close() of the publisher`);
+    if (error !== undefined)
+      warn(`events for bus "${bus}" have failed, and no flush() followed: ${error.message}`, error);
+  };
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// The internal interfaces of browser.js, through which it reads from fetch() or from node:http.
+import type { Event, Warn } from './types.js';
+
+export interface Particulars {
+  status?: number;
+  details?: Record<string, unknown>;
+  inDoubt?: boolean;
+  cause?: unknown;
+}
+
+export interface Head {
+  statusCode?: number;
+  statusMessage?: string;
+  headers: { 'content-type'?: string; 'retry-after'?: string };
+}
+
+export interface Frame {
+  id?: string;
+  data: string;
+}
+
+/** One request for a stream, and its answer. */
+export interface Connection {
+  readonly response: Promise<Head>;
+  /** Reads the whole body, and throws unless the status is 2xx. */
+  text(): Promise<string>;
+  pieces(): AsyncIterable<string> | Promise<AsyncIterable<string>>;
+  /** Fails the connection unless something arrives in time. Without `ms`, there is no limit. */
+  expectData(ms?: number): void;
+  /** Converts an error of `pieces()`. */
+  explain(error: unknown): unknown;
+  close(): void;
+}
+
+/** Where a subscription gets its connections. */
+export interface Source {
+  readonly endpoint: { isReached: boolean };
+  /** `signal` is the same each time, and is aborted when the subscription ends. */
+  open(position: string | undefined, signal: AbortSignal): Connection | Promise<Connection>;
+  decode(text: string): Event;
+  onAccepted?(): void;
+  /** Returns whether to connect again at once. */
+  recover?(error: unknown): boolean;
+}
+
+export interface StreamOptions {
+  bus: string;
+  after?: number | string;
+  /** Whether to wait for new events, and for headwayd without the limit `retryMs`. */
+  follows: boolean;
+  tracksValues: boolean;
+  retryMs?: number;
+  signal?: AbortSignal;
+  warn: Warn;
+}
+
+export interface Page {
+  document?: { baseURI: string };
+  location?: { href: string };
+  addEventListener?(
+    type: string,
+    listener: (event: { type: string }) => void,
+    options: { signal: AbortSignal },
+  ): void;
+}

@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// client.publisher(). test-node.py runs these as it does those of node-cases.mjs.
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { PassThrough } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { answer, client, range, startProxy, until, warnings } from './node-rig.mjs';
+
+const HOUR_MS = 3_600_000;
+const TOO_LARGE = 'x'.repeat(1 << 20);
+const never = new Promise(() => {});
+const loseAnswer = (response, pass) => pass(() => response.destroy());
+const sizesOf = ({ requests }) => requests.map(({ body }) => JSON.parse(body).length);
+
+async function stored(bus, topic = 't') {
+  return (await client.history(bus, { topics: [topic] })).map(({ data }) => data);
+}
+
+export async function sendsKeepTheirOrderWithinTwiceTheBuffer(bus) {
+  const proxy = await startProxy();
+  const publisher = proxy.client.publisher(bus);
+  const held = proxy.hold();
+  let accepted = 0;
+  for (const number of range(2 * 8192)) publisher.send('t', number).then(() => accepted++);
+  await assert.rejects(publisher.send('t', -1), { code: 'buffer_full' });
+  const pass = await held;
+  const piping = publisher.pipe('t', [2 * 8192]);
+  await client.position(bus);
+  assert.deepEqual([accepted, sizesOf(proxy)], [8192, [4096]]);
+  pass();
+  await Promise.all([publisher.close(), piping]);
+  assert.deepEqual(await stored(bus), range(2 * 8192 + 1));
+  await assert.rejects(publisher.send('t', 1), { code: 'closed' });
+  await assert.rejects(publisher.pipe('t', []), { code: 'closed' });
+}
+
+// @long
+export async function batchesAndTheBufferAreLimitedInBytes(bus) {
+  const proxy = await startProxy();
+  const publisher = proxy.client.publisher(bus);
+  const send = (topic) => publisher.send(`t${topic}`, 'é'.repeat(250_000));
+  let accepted = 0;
+  for (const topic of range(16)) send(topic).then(() => accepted++);
+  await assert.rejects(send(16), { code: 'buffer_full' });
+  assert.equal(accepted, 8);
+  await publisher.flush();
+  await publisher.pipe('t', [1, TOO_LARGE.slice(10), 2]);
+  assert.deepEqual(sizesOf(proxy), [...Array(8).fill(2), 1, 1, 1]);
+}
+
+export async function aPublisherRefusesWhatItCannotSend(bus) {
+  const publisher = client.publisher(bus);
+  for (const name of ['key', 'delayMs', 'at', 'everyMs', 'cron']) {
+    await assert.rejects(publisher.send('t', 1, { [name]: 1 }), { code: 'invalid_option' });
+    await assert.rejects(publisher.pipe('t', [1], { [name]: 1 }), { code: 'invalid_option' });
+  }
+  for (const rest of [[7], [null], ['text'], [never], [[], { joinMs: -1 }], [[], { joinMs: '5' }]])
+    await assert.rejects(publisher.pipe('t', ...rest), { code: 'invalid_option' });
+  await assert.rejects(publisher.send('t'), { code: 'invalid_json' });
+  assert.throws(() => client.publisher('a/b'), { code: 'invalid_name' });
+  assert.throws(() => client.publisher(bus, { joinMs: 5 }), { code: 'invalid_option' });
+  await publisher.pipe('t', []);
+  await publisher.close();
+  assert.equal(await client.position(bus), '0');
+}
+
+export async function aBatchInDoubtIsResentUnchanged(bus) {
+  const proxy = await startProxy();
+  const publisher = proxy.client.publisher(bus);
+  const stop = new AbortController();
+  // Another machine of a cluster applies its limits before it learns of the key.
+  const full = answer(429, '{"error":"full","code":"bus_full","retryAfterMs":1}');
+  proxy.faults.push(loseAnswer, full, answer(502));
+  const aborted = assert.rejects(publisher.pipe('other', [0], { signal: stop.signal }));
+  await publisher.send('t', 1);
+  await until(() => proxy.requests.length > 0);
+  stop.abort();
+  await publisher.send('t', 2);
+  await Promise.all([publisher.flush(), aborted]);
+  assert.deepEqual(proxy.requests.slice(0, -1), Array(4).fill(proxy.requests[0]));
+  assert.deepEqual(await stored(bus), [1, 2]);
+}
+
+export async function aBatchFailsInDoubtAfterTheRetryTime(bus) {
+  const proxy = await startProxy({ retryMs: 50 });
+  const publisher = proxy.client.publisher(bus);
+  proxy.faults.push(...Array(100).fill(loseAnswer));
+  await publisher.send('t', 1);
+  const calls = [publisher.pipe('t', [2]), publisher.flush(), publisher.flush()];
+  await Promise.all(calls.map((call) => assert.rejects(call, { inDoubt: true })));
+  proxy.faults.length = 0;
+  await publisher.send('t', 3);
+  await publisher.close();
+  assert.deepEqual(await stored(bus), [1, 2, 3]);
+}
+
+export async function aRefusedEventFailsOnlyItsPipeOrTheNextFlush(bus) {
+  const publisher = client.publisher(bus);
+  let isClosed = false;
+  function* endless() {
+    try {
+      yield* [1, 2, JSON.parse('['.repeat(200) + ']'.repeat(200))];
+      for (;;) yield 3;
+    } finally {
+      isClosed = true;
+    }
+  }
+  await Promise.all([
+    assert.rejects(publisher.pipe('bad', endless()), { status: 400, inDoubt: false }),
+    publisher.pipe('good', range(50)),
+    publisher.flush(),
+  ]);
+  assert.deepEqual([await stored(bus, 'bad'), isClosed], [[1, 2], true]);
+  assert.deepEqual(await stored(bus, 'good'), range(50));
+  for (const topic of ['t', '*', 't']) await publisher.send(topic, 1);
+  await publisher.pipe('t', [2]);
+  await assert.rejects(publisher.flush(), { code: 'invalid_topic', details: { topic: '*' } });
+  await publisher.flush();
+  assert.deepEqual(await stored(bus), [1, 1, 2]);
+}
+
+export async function anAbortedPipeSendsNothingFurtherAndClosesItsSource(bus) {
+  const proxy = await startProxy();
+  const publisher = proxy.client.publisher(bus);
+  const stop = new AbortController();
+  const held = proxy.hold();
+  let closed = 0;
+  await publisher.send('t', 0);
+  const pass = await held;
+  const sources = [
+    ['a', 'b', 1],
+    new PassThrough().on('close', () => closed++),
+    new ReadableStream({ cancel: () => closed++ }),
+    { [Symbol.asyncIterator]: () => ({ next: () => never, return: () => ++closed && never }) },
+  ];
+  const pipe = (source) => publisher.pipe('t', source, { signal: stop.signal, joinMs: HOUR_MS });
+  const pipes = sources.map(pipe);
+  await sleep(0);
+  stop.abort();
+  pipes.push(pipe(new ReadableStream({ cancel: () => closed++ })));
+  await Promise.all(pipes.map((call) => assert.rejects(call, { name: 'AbortError' })));
+  pass();
+  await publisher.close();
+  assert.deepEqual([await stored(bus), closed], [[0], 4]);
+}
+
+export async function aPipePublishesWhatItGotBeforeAnError(bus) {
+  const publisher = client.publisher(bus);
+  async function* broken() {
+    yield* 'abc';
+    throw new RangeError('the model has failed');
+  }
+  await assert.rejects(publisher.pipe('t', broken(), { joinMs: HOUR_MS }), RangeError);
+  assert.deepEqual(await stored(bus), ['a', 'bc']);
+  await assert.rejects(publisher.pipe('u', [1, NaN, 2]), { code: 'invalid_json' });
+  assert.deepEqual(await stored(bus, 'u'), [1]);
+}
+
+export async function aPipeJoinsStrings(bus) {
+  const publisher = client.publisher(bus);
+  const half = 'é'.repeat(16 << 10);
+  const items = ['"', 'b', 'c', { n: 1 }, 2, half, half, 'd', 'e'];
+  await publisher.pipe('t', items, { joinMs: HOUR_MS, type: 'token', priority: 0 });
+  assert.deepEqual(await stored(bus), ['"', 'bc', { n: 1 }, 2, half + half, 'de']);
+  assert.equal((await client.history(bus, { types: ['token'] })).length, 6);
+
+  async function* stalling(topic, count) {
+    yield* 'abc';
+    await until(async () => (await stored(bus, topic)).length === count);
+    yield 'd';
+    await publisher.flush();
+    assert.equal((await stored(bus, topic)).join(''), 'abcd');
+  }
+  await publisher.pipe('slow', stalling('slow', 1), { joinMs: HOUR_MS });
+  await publisher.pipe('fast', stalling('fast', 2), { joinMs: 20 });
+  assert.deepEqual(await stored(bus, 'slow'), ['a', 'bcd']);
+  assert.deepEqual(await stored(bus, 'fast'), ['a', 'bc', 'd']);
+}
+
+// @long
+export async function aPublisherWaitsForRoomInAQueue(bus) {
+  await client.createBus(bus, { queue: true, keepBytes: 1 << 20 });
+  await client.createGroup(bus, 'g');
+  const publisher = (await startProxy({ retryMs: 0 })).client.publisher(bus);
+  const items = range(30).map((number) => [number, 'x'.repeat(40_000)]);
+  const piping = publisher.pipe('t', items);
+  await until(() => warnings.some((text) => text.includes('waiting for room')));
+  const [done, stop] = [[], new AbortController()];
+  const handle = ({ data }) => done.push(data[0]) === 30 && stop.abort();
+  await Promise.all([piping, client.work(bus, 'g', handle, { signal: stop.signal })]);
+  assert.deepEqual(done, range(30));
+}
+
+export async function aBatchMayExceedTheRing(bus) {
+  await client.createBus(bus, { ringSize: 10 });
+  await client.publisher(bus).pipe('t', range(100));
+  assert.deepEqual(await stored(bus), range(100).slice(-10));
+}
+
+export async function unsentEventsCauseAWarningAtExit(bus) {
+  const run = (code) => {
+    const start = `const publisher = new (require('headway-client').Client)().publisher('${bus}');`;
+    return String(spawnSync(process.execPath, ['--no-warnings', '--eval', start + code]).stderr);
+  };
+  assert.match(run(`publisher.send('t', 1); process.exit()`), /unsent at exit: 1;/);
+  assert.match(run(`publisher.send('*', 2)`), /no flush\(\) followed/);
+  assert.equal(run(`publisher.send('t', 3)`), '');
+  assert.deepEqual(await stored(bus), [3]);
+}

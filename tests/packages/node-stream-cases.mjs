@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Subscriptions, of the client and of headway-client/browser. test-node.py runs these as it does
+// those of node-cases.mjs.
+import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { subscribe } from 'headway-client/browser';
+
+import { answer, client, ORIGIN, range, startProxy, until, warnings } from './node-rig.mjs';
+
+const STREAM = { 'Content-Type': 'text/event-stream' };
+const NO_ROUTE = answer(404, '404 page not found');
+const DONE = { value: undefined, done: true };
+const take = async (events) => (await events.next()).value;
+const notice = (position, type, data) =>
+  `id: ${position}\ndata: ${JSON.stringify({ type, data })}\n\n`;
+const event = (id) => `id: ${id}@e\ndata: {"id":${id},"type":"t","data":${id}}\n\n`;
+const stream = (...frames) => answer(200, frames.join(''), { ...STREAM, 'Headway-Last-Id': 9 });
+
+function untilSubscribers(bus, count) {
+  return until(async () => (await client.request('GET', `/bus/${bus}`)).subscribers === count);
+}
+
+/** Returns a proxy with the URL of the bus, and both kinds of subscribe() through it. */
+async function setUp(bus, count = 0) {
+  await client.createBus(bus, { ringSize: 3 });
+  await client.publisher(bus).pipe('t', range(count));
+  const proxy = await startProxy();
+  const url = `${proxy.address}/bus/${bus}/events`;
+  const readers = [
+    (options) => proxy.client.subscribe(bus, options),
+    (options) => subscribe(url, options),
+  ];
+  return { proxy, url, readers };
+}
+
+export async function aMissingBeginningIsToldFirst(bus) {
+  const { readers } = await setUp(bus, 5);
+  for (const read of readers) {
+    const events = read({ after: 0 });
+    const [first, second] = [await take(events), await take(events)];
+    assert.deepEqual([first.truncated, first.lost, second.truncated], [true, 0, false]);
+    await events.return();
+  }
+  const [all, none] = [await client.history(bus), await client.history(bus, { topics: ['u'] })];
+  assert.deepEqual([all.truncated, all[0].truncated, none.truncated, none], [true, true, true, []]);
+  assert.equal((await client.history(bus, { last: 2 })).truncated, false);
+  assert.equal((await client.history(bus, { last: 4, limit: 1 })).truncated, true);
+  assert.deepEqual(warnings, []);
+}
+
+export async function anOlderHeadwaydTellsOfTruncationLast(bus) {
+  const { proxy } = await setUp(bus, 5);
+  const end = notice('5@e', 'closed', { reason: 'end' });
+  const replay = stream(event(5), notice('5@e', 'replay_complete', { truncated: true }), end);
+  for (const options of [{ last: 9 }, { limit: 1 }]) {
+    proxy.faults.push((_response, pass) => pass(), replay);
+    const events = await proxy.client.history(bus, options);
+    assert.deepEqual([events.truncated, events[0].truncated], [true, true]);
+  }
+  proxy.faults.push(replay);
+  await Readable.from(proxy.client.subscribe(bus, { after: 0 })).toArray();
+  assert.match(warnings.join(), /the replay was truncated/);
+}
+
+export async function anAnswerAfterAPositionIsWhole(bus) {
+  assert.equal(await client.position(bus), '0');
+  await setUp(bus, 5);
+  const after = await client.position(bus);
+  assert.equal(after, (await client.history(bus)).at(-1).position);
+  await client.publish(bus, 't', 'new');
+  const events = await client.history(bus, { after });
+  assert.deepEqual([events.truncated, events[0].data, events[0].lost], [false, 'new', 0]);
+}
+
+export async function noNoticeMovesThePositionBack(bus) {
+  const { proxy, readers } = await setUp(bus);
+  const stale = ['position', 'replay_complete', 'gap', 'closed'].map((type) =>
+    notice('1@e', type, { reason: 'stop' }),
+  );
+  for (const read of readers) {
+    proxy.faults.push(
+      stream(event(5), ...stale),
+      stream(notice('5@e', 'closed', { reason: 'bus' })),
+    );
+    await Readable.from(read()).toArray();
+  }
+  assert.equal(proxy.requests[1].headers['last-event-id'], '5@e');
+  assert.match(proxy.requests[3].path, /after=5%40e/);
+}
+
+export async function the404OfAProxyIsAnOutageOnceHeadwaydWasReached(bus) {
+  const { proxy, readers } = await setUp(bus, 1);
+  const calls = [() => proxy.client.position(bus), ...readers.map((read) => () => read().next())];
+  for (const call of calls) {
+    proxy.faults.push(NO_ROUTE);
+    await assert.rejects(call, { status: 404 });
+  }
+  assert.equal(await proxy.client.position('absent'), '0');
+  await assert.rejects(proxy.client.request('HEAD', '/absent'), { status: 404 });
+  proxy.faults.push(NO_ROUTE, answer(404, '{"error":"Not Found"}'));
+  assert.match(await proxy.client.position(bus), /^1@/);
+  proxy.faults.push(NO_ROUTE);
+  await assert.rejects(proxy.client.cancelJobs(bus, { all: true }), { status: 503, inDoubt: true });
+  await proxy.client.work(bus, 'g', () => proxy.faults.push(NO_ROUTE), { untilEmpty: true });
+  assert.equal(await client.wait(bus, 1), 1);
+}
+
+export async function subscriptionsResumeAfterTheAnswersOfAProxy(bus) {
+  const { proxy, readers } = await setUp(bus, 1);
+  for (const read of readers) {
+    const events = read({ after: await client.position(bus), topics: ['t'] });
+    for (const fault of [answer(502), NO_ROUTE, answer(200, '', STREAM)]) {
+      proxy.faults.push(fault);
+      proxy.cut();
+      await client.publish(bus, 'other', 0);
+      const id = await client.publish(bus, 't', '😀'.repeat(50_000));
+      const received = await take(events);
+      assert.deepEqual([received.id, received.lost, received.data], [id, 0, '😀'.repeat(50_000)]);
+    }
+    await events.return();
+  }
+}
+
+export async function aQuietSubscriptionCanBeEnded(bus) {
+  const { proxy, readers } = await setUp(bus);
+  for (const read of readers) {
+    const stop = new AbortController();
+    const [unused, piped, ...others] = range(5).map(() => read({ signal: stop.signal }));
+    const readable = Readable.from(piped).resume();
+    const waits = others.map((events) => events.next());
+    await untilSubscribers(bus, 4);
+    assert.equal(String(unused[Symbol.asyncIterator]()), '[object AsyncGenerator]');
+    assert.deepEqual([await unused.return(), await unused.next()], [DONE, DONE]);
+    readable.destroy();
+    assert.deepEqual(await others[0].return(7), { value: 7, done: true });
+    await assert.rejects(others[1].throw(new RangeError()), RangeError);
+    await untilSubscribers(bus, 1);
+    stop.abort();
+    assert.deepEqual(await Promise.all(waits), [DONE, DONE, DONE]);
+    await untilSubscribers(bus, 0);
+    assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
+  }
+  assert.deepEqual([proxy.requests.length, warnings], [8, []]);
+}
+
+export async function aPageRenewsARefusedTicketOnce(bus) {
+  const { proxy, url } = await setUp(bus, 1);
+  const good = await client.createTicket(bus, ORIGIN);
+  const expired = stream(notice('0@e', 'closed', { reason: 'expired' }));
+  const tickets = ['hwt_wrong', good, good, 'hwt_wrong', 'unused'];
+  const events = subscribe(url, { after: 0, ticket: async () => tickets.shift() });
+  assert.equal((await take(events)).id, 1);
+  const expire = () => proxy.faults.push(expired) && proxy.cut();
+  expire();
+  await client.publish(bus, 't', 1);
+  assert.equal((await take(events)).id, 2);
+  expire();
+  await assert.rejects(events.next(), { status: 401 });
+  assert.deepEqual(tickets, ['unused']);
+  proxy.faults.push(expired);
+  await assert.rejects(subscribe(url, { ticket: good }).next(), /the ticket has expired/);
+  await assert.rejects(subscribe(url, { ticket: assert.fail }).next(), assert.AssertionError);
+  const stuck = subscribe(url, { ticket: () => new Promise(() => {}) });
+  assert.deepEqual(await Promise.all([stuck.next(), stuck.return()]), [DONE, DONE]);
+}
+
+// @long
+export async function aPageOutlivesItsTicketsWhileItsBusIsMissing(bus) {
+  const { address } = await startProxy();
+  let count = 0;
+  const ticket = async () => {
+    if (++count === 4) await client.publish(bus, 't', 'late');
+    return client.createTicket(bus, ORIGIN, { expires: '3s' });
+  };
+  const events = subscribe(`${address}/bus/${bus}/events`, { ticket, after: 0 });
+  assert.equal((await take(events)).data, 'late');
+  await events.return();
+}
+
+// @long
+export async function aPageReplacesADeadConnection(bus) {
+  const { proxy, url } = await setUp(bus, 1);
+  proxy.faults.push((response) => response.writeHead(200, STREAM).write(':\n\n:\n\n'));
+  const events = subscribe(url, { after: 0 });
+  assert.equal((await take(events)).id, 1);
+  await events.return();
+}
+
+export async function aHiddenPageFreesItsConnectionAndLearnsOfLosses(bus) {
+  const { proxy, url } = await setUp(bus, 1);
+  const page = new EventTarget();
+  globalThis.addEventListener = page.addEventListener.bind(page);
+  const events = subscribe(`${url}?last=1`);
+  await take(events);
+  const next = take(events);
+  page.dispatchEvent(new Event('pagehide'));
+  await untilSubscribers(bus, 0);
+  await client.publisher(bus).pipe('t', range(5));
+  await sleep(200);
+  assert.equal(proxy.requests.length, 1);
+  page.dispatchEvent(new Event('pageshow'));
+  assert.deepEqual([(await next).id, (await next).lost], [4, 2]);
+  await events.return();
+  assert.deepEqual(getEventListeners(page, 'pagehide'), []);
+}
+
+export async function theBrowserModuleStandsAloneAndChecksItsArguments(bus) {
+  const code = readFileSync('node_modules/headway-client/dist/browser.js', 'base64');
+  const alone = await import(`data:text/javascript;base64,${code}`);
+  const { url } = await setUp(bus);
+  const mistakes = [
+    { topics: [] },
+    { topics: 't' },
+    { after: null },
+    { ticket: '' },
+    { last: 1 },
+    7,
+  ];
+  for (const call of [[], ['ftp://localhost'], ...mistakes.map((options) => [url, options])])
+    await assert.rejects(async () => alone.subscribe(...call).next(), { code: 'invalid_option' });
+}
