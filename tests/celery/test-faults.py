@@ -57,6 +57,25 @@ class Faults(FaultCase):
     def test_an_outage_breaks_no_chain_and_no_retry(self):
         self.assert_an_outage_breaks_nothing(1.5)
 
+    @long
+    def test_the_404_of_a_proxy_is_an_outage(self):
+        """The process of the pool makes its first request during the outage."""
+        url = f"headway+{self.start_proxy().address}"
+        self.configure({"broker_url": url, "result_backend": url})
+        worker = self.worker()
+        client = self.start_client("show((gated.s('go', 1) | add.s(1))().get(100))")
+        self.await_runs(1)
+        wait_for(lambda: self.proxy.seen("GET .*results.*wait="), "the client")
+        self.proxy.spoil("", (404, {}, "404 page not found"), 10_000)
+        self.proxy.cut()
+        self.touch("go")
+        worker.wait_error("PoolWorker.*404.*until headwayd is back")
+        polls = len(self.proxy.seen("GET .*results.*wait="))
+        wait_for(lambda: len(self.proxy.seen("GET .*results.*wait=")) > polls, "the client")
+        self.proxy.heal()
+        self.assertEqual(client.wait_lines(1), ["2"])
+        self.assertEqual(self.client("show(bool(app.control.ping(timeout=30, limit=1)))"), True)
+
     def test_a_task_that_blocks_the_interpreter_runs_once(self):
         self.assert_a_blocking_task_runs_once("solo", 1.5, 3.5)
 

@@ -9,6 +9,8 @@ endif
 package_tests = {
   'npm': [files('test-node.py'), []],
   'python': [files('test-python.py'), []],
+  'python-publisher': [files('test-python-publisher.py'), []],
+  'python-streams': [files('test-python-streams.py'), []],
   'wheel': [files('test-wheel.py'), []],
 }
 foreach client : scenario_clients

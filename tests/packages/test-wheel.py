@@ -134,6 +134,7 @@ class Wheel(Installed):
         self.assertTrue((info.parent / "headway/py.typed").exists() and list(info.rglob("COPYING")))
         self.run_examples()
         self.run_examples("https")
+        self.assertEqual(self.execute(self.python, "stream.py"), "Hello, world")
         self.run_celery(has_import=False)
         self.execute(self.python, "-m", "unittest", "test_handler.py", "test_queue.py")
         self.execute(

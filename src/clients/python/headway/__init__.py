@@ -5,16 +5,20 @@
 `headway`.
 """
 from ._client import AsyncClient, Client
-from ._types import Error, Event, Job, JobFailed, PermanentFailure, Postpone, Retry
+from ._publishers import AsyncPublisher, Publisher
+from ._types import Error, Event, History, Job, JobFailed, PermanentFailure, Postpone, Retry
 
 __all__ = [
     "AsyncClient",
+    "AsyncPublisher",
     "Client",
     "Error",
     "Event",
+    "History",
     "Job",
     "JobFailed",
     "PermanentFailure",
     "Postpone",
+    "Publisher",
     "Retry",
 ]

@@ -32,6 +32,7 @@ from ._protocol import (
     Request,
     bus_path,
     fetch,
+    is_closed,
     is_idempotent,
     is_temporary,
     to_members,
@@ -41,7 +42,7 @@ from ._stream import add_loss
 from ._types import (
     Duration,
     Error,
-    Event,
+    History,
     JobFailed,
     Json,
     encode_and_warn,
@@ -59,7 +60,7 @@ IDS_MAX = 300  # in one URL; proxies commonly accept 8 KiB
 _LONG_POLL = re.compile(r"^/presences/|/take(\?|$)|[?&]wait=")
 
 
-def _envelope(
+def to_envelope(
     topic: str,
     data: Any,
     *,
@@ -142,7 +143,7 @@ def publish(
 
     `priority` is from -9 to 9, and the job with the higher one starts first.
     """
-    event = _envelope(
+    event = to_envelope(
         topic,
         data,
         type=type,
@@ -170,7 +171,9 @@ def publish_many(
         ):
             raise TypeError(f"an event is {event!r:.80}; expected (topic, data) or a dictionary")
         refuse_timing(event if isinstance(event, Mapping) else ())
-        envelopes.append(_envelope(**event) if isinstance(event, Mapping) else _envelope(*event))
+        envelopes.append(
+            to_envelope(**event) if isinstance(event, Mapping) else to_envelope(*event)
+        )
     answer = (yield _events_request(bus, envelopes, key)).json()
     return list(range(answer["firstId"], answer["lastId"] + 1)) if envelopes else []
 
@@ -196,7 +199,7 @@ def _ensure_durable(bus: str) -> Call[None]:
     except Error as error:
         if is_temporary(error):
             raise
-        if error.status in (404, 410):
+        if is_closed(error):
             yield from _create_durable(bus)
 
 
@@ -246,7 +249,7 @@ def schedule(
             "replace": replace or None,
         }
     )
-    request = _events_request(bus, {**_envelope(topic, data, **options), **timing}, key)
+    request = _events_request(bus, {**to_envelope(topic, data, **options), **timing}, key)
     yield from _ensure_durable(bus)
     answer = (yield request).json()
     if answer.get("inMemory"):
@@ -327,7 +330,7 @@ def history(
     since: Moment = None,
     until: Moment = None,
     limit: int | None = None,
-) -> Call[list[Event]]:
+) -> Call[History]:
     """Returns stored events in id order.
 
     `since` and `until` are a datetime, seconds since 1970, or a timedelta ago.
@@ -335,10 +338,11 @@ def history(
     parameters = selection(
         topics, types, after=after, before=before, last=last, since=since, until=until
     )
-    events: list[Event] = []
+    events = History()
     gaps: list[Json] = []
     for page in (yield from _pages(f"{bus_path(bus)}/log", parameters, "events", limit)):
         gaps += page["gaps"]
+        events.truncated |= page.get("truncated", False)
         epoch = "".join(page["next"].partition("@")[1:])
         for envelope in page["events"]:
             lost = 0
@@ -347,7 +351,26 @@ def history(
             events.append(to_event(envelope, lost, f'{envelope["id"]}{epoch}'))
     for gap in gaps:
         add_loss(bus, 0, gap)
+    if events and events.truncated:
+        events[0].truncated = True
     return events
+
+
+def to_position(bus: Json) -> str:
+    """Returns the position after the last event."""
+    return f'{bus["lastEventId"]}@{bus["epoch"][:8]}'
+
+
+def position(bus: str) -> Call[str]:
+    """Returns the `after` that selects all events from now on: ID@EPOCH, or "0" for a missing
+    bus.
+    """
+    try:
+        return to_position((yield from fetch("GET", bus_path(bus))))
+    except Error as error:
+        if not is_closed(error):
+            raise
+        return "0"
 
 
 def create_ticket(
@@ -616,7 +639,8 @@ def join_group(bus: str, group: str, options: Json, is_bus_awaited: bool) -> Cal
         except Error as error:
             # Patterns or from_="now" suggest that the bus belongs to another program, which will
             # create it.
-            if error.status != 404 or options.get("topics") or options.get("from_") == "now":
+            is_foreign = options.get("topics") or options.get("from_") == "now"
+            if error.code != "session_not_found" or is_foreign:
                 raise
             description = yield from create_bus(bus, queue=True)
     except Error as error:

@@ -1,17 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The two clients.
 
-Each carries out the calls of `_calls`, reads a subscription and runs handlers in its own way.
+Each carries out the calls of `_calls`, and chooses how to publish, subscribe and run handlers.
 """
 from __future__ import annotations
 
-import asyncio
-import contextlib
 import functools
 import inspect
 import math
 import os
-import time
 from typing import (
     Any,
     AsyncGenerator,
@@ -27,16 +24,29 @@ from typing import (
 from . import _calls
 from ._arguments import Moment, Names, refuse_timing, selection
 from ._endpoint import Endpoint
-from ._pool import AsyncPool, Pool, connect
+from ._outbox import Outbox
+from ._pool import AsyncPool, Pool
 from ._protocol import Call, carry_out, carry_out_async, with_retries
+from ._publishers import AsyncPublisher, Publisher
 from ._runners import Tasks, Threads
+from ._senders import TaskSender, ThreadSender
 from ._stream import Subscription
-from ._types import Duration, Error, Event, Job, to_ms
+from ._subscribers import AsyncEvents, Events, read_async
+from ._types import Duration, Event, Job, to_ms
 from ._worker import Flag, Worker
 
 P = ParamSpec("P")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
+
+
+def _to_seconds(timeout: Duration | None) -> float:
+    return math.inf if timeout is None or timeout == math.inf else to_ms("timeout", timeout) / 1000
+
+
+def _plan(bus: str, topics: tuple[str, ...], **selectors: Any) -> Callable[[], Subscription]:
+    """As in any generator, the arguments take effect when the loop starts."""
+    return lambda: Subscription(bus, selection(topics, **selectors))
 
 
 class _Settings:
@@ -54,9 +64,7 @@ class _Settings:
         self.retry_for = (
             to_ms("retry_for", int(retry_for) if isinstance(retry_for, bool) else retry_for) / 1000
         )
-        self.timeout = (
-            math.inf if timeout is None or timeout == math.inf else to_ms("timeout", timeout) / 1000
-        )
+        self.timeout = _to_seconds(timeout)
         if self.timeout == 0:
             raise ValueError("timeout is 0; expected more than 0 seconds, or None for no limit")
 
@@ -147,6 +155,7 @@ class Client:
     cancel_scheduled = _blocking(_calls.cancel_scheduled)
     values = _blocking(_calls.values)
     history = _blocking(_calls.history)
+    position = _blocking(_calls.position)
     create_ticket = _blocking(_calls.create_ticket)
     create_bus = _blocking(_calls.create_bus)
     create_group = _blocking(_calls.create_group)
@@ -157,6 +166,11 @@ class Client:
     wait_until_empty = _blocking(_calls.wait_until_empty)
     request = _blocking(_calls.request)
 
+    def publisher(self, bus: str) -> Publisher:
+        """Returns a publisher for many small events, such as the tokens of an answer."""
+        outbox = Outbox(bus, self._settings.retry_for, self._settings.timeout)
+        return Publisher(ThreadSender(outbox, self._pool.send))
+
     def subscribe(
         self,
         bus: str,
@@ -166,6 +180,7 @@ class Client:
         last: int | None = None,
         since: Moment = None,
         values: bool = False,
+        timeout: Duration | None = None,
     ) -> Generator[Event, None, None]:
         """Yields the events that match one of the patterns, or all, until the bus is closed.
 
@@ -173,21 +188,12 @@ class Client:
 
         Without `after`, `last` or `since`, it starts with the events that follow the start of the
         loop.
+
+        `timeout` is the longest wait for one event. It raises TimeoutError, after which the
+        iteration can go on. Any thread can end the loop with close() of the result.
         """
-        subscription = Subscription(
-            bus, selection(topics, types, after=after, last=last, since=since, values=values)
-        )
-        with contextlib.closing(connect(self._settings.endpoint)) as connection:
-            while not subscription.is_over:
-                failure = None
-                try:
-                    with connection.open(subscription.request()) as (headers, chunks):
-                        subscription.begin(headers)
-                        for chunk in chunks:
-                            yield from subscription.feed(chunk)
-                except Error as error:
-                    failure = error
-                time.sleep(subscription.pause_after(failure))
+        begin = _plan(bus, topics, types=types, after=after, last=last, since=since, values=values)
+        return Events(self._settings.endpoint, begin, _to_seconds(timeout))
 
     def work(
         self,
@@ -265,6 +271,7 @@ class AsyncClient:
     cancel_scheduled = _awaitable(_calls.cancel_scheduled)
     values = _awaitable(_calls.values)
     history = _awaitable(_calls.history)
+    position = _awaitable(_calls.position)
     create_ticket = _awaitable(_calls.create_ticket)
     create_bus = _awaitable(_calls.create_bus)
     create_group = _awaitable(_calls.create_group)
@@ -275,7 +282,12 @@ class AsyncClient:
     wait_until_empty = _awaitable(_calls.wait_until_empty)
     request = _awaitable(_calls.request)
 
-    async def subscribe(
+    def publisher(self, bus: str) -> AsyncPublisher:
+        """Like Client.publisher(), for `async with`."""
+        outbox = Outbox(bus, self._settings.retry_for, self._settings.timeout)
+        return AsyncPublisher(TaskSender(outbox, self._pool.send))
+
+    def subscribe(
         self,
         bus: str,
         *topics: str,
@@ -284,26 +296,13 @@ class AsyncClient:
         last: int | None = None,
         since: Moment = None,
         values: bool = False,
+        timeout: Duration | None = None,
     ) -> AsyncGenerator[Event, None]:
-        """Like Client.subscribe(), for `async for`."""
-        subscription = Subscription(
-            bus, selection(topics, types, after=after, last=last, since=since, values=values)
-        )
-        connection = self._pool.connect(self._settings.endpoint)
-        try:
-            while not subscription.is_over:
-                failure = None
-                try:
-                    async with connection.open(subscription.request()) as (headers, chunks):
-                        subscription.begin(headers)
-                        async for chunk in chunks:
-                            for event in subscription.feed(chunk):
-                                yield event
-                except Error as error:
-                    failure = error
-                await asyncio.sleep(subscription.pause_after(failure))
-        finally:
-            await connection.close()
+        """Like Client.subscribe(), for `async for`. To end a wait, cancel its task."""
+        begin = _plan(bus, topics, types=types, after=after, last=last, since=since, values=values)
+        events = read_async(lambda: self._pool.connect(self._settings.endpoint), begin)
+        seconds = _to_seconds(timeout)
+        return events if seconds == math.inf else AsyncEvents(events, seconds)
 
     async def work(
         self,

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import ipaddress
+import mmap
 import os
 import re
 import ssl
@@ -32,17 +33,17 @@ def default_address() -> str:
 
 def _is_exempt(host: str, no_proxy: str) -> bool:
     """urllib compares only text, so it misses an IPv6 address without brackets, another spelling of
-    it, and a network.
+    it, and a network. Unlike curl, it also minds a final dot, and takes no space for a comma.
     """
+    entries = no_proxy.lower().replace(",", " ").split()
     try:
         address = ipaddress.ip_address(host)
     except ValueError:
-        return host == "localhost"
-    for entry in no_proxy.split(","):
+        domains = tuple(f'.{entry.strip(".")}' for entry in entries)
+        return host == "localhost" or f'.{host.rstrip(".")}'.endswith(domains)
+    for entry in entries:
         with contextlib.suppress(ValueError):
-            if address in ipaddress.ip_network(
-                re.sub(r"^\[(.*)\]$", r"\1", entry.strip()), strict=False
-            ):
+            if address in ipaddress.ip_network(re.sub(r"^\[(.*)\]$", r"\1", entry), strict=False):
                 return True
     return address.is_loopback
 
@@ -90,10 +91,20 @@ def _load_trust(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:
     return trust
 
 
+def _is_from_headwayd(answer: Answer) -> bool:
+    """Some proxies have errors in JSON too, but with other members."""
+    is_head = not answer.body and answer.headers.get("content-length", "0") != "0"
+    if answer.status < 300 or is_head:
+        kind = answer.headers.get("content-type", "")
+        return answer.status == 204 or kind.startswith(("application/json", "text/event-stream"))
+    members = to_error(answer).details
+    return all(isinstance(members.get(name), str) for name in ("error", "code"))
+
+
 class Endpoint:
     """Where headwayd is and how to authenticate to it.
 
-    It never changes, so threads can share it.
+    Only `reached` changes, and only once, so threads can share it.
     """
 
     def __init__(
@@ -136,11 +147,20 @@ class Endpoint:
         self.headers = {"Host": authority, "Content-Type": "application/json"}
         if token := parse_token(token):
             self.headers["Authorization"] = f"Bearer {token}"
+        # One byte, which is 1 once headwayd has answered. It can be memory that processes share.
+        self.reached: bytearray | mmap.mmap = bytearray(1)
 
     def check(self, answer: Answer) -> Answer:
         """Raises an Error unless the answer is a success."""
+        if not self.reached[0] and _is_from_headwayd(answer):
+            self.reached[0] = 1
         if 200 <= answer.status < 300:
             return answer
+        if answer.status == 404 and self.reached[0] and not _is_from_headwayd(answer):
+            # Traefik, for example, has no route while a container is replaced.
+            error = to_error(Answer(503, answer.headers, b""))
+            error.args = (f"a proxy has answered with 404 in place of headwayd at {self.address}",)
+            raise error
         error = to_error(answer)
         if answer.status == 401 and "Authorization" not in self.headers:
             error.args = (

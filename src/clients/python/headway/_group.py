@@ -40,10 +40,6 @@ def may_refuse_value(error: Error, values: Values) -> bool:
     return error.status in (400, 413) and any(value for _, value in values)
 
 
-def is_closed(error: Error) -> bool:
-    return error.code in ("closed", "session_not_found")
-
-
 class Group:
     """It never changes, so threads can share it."""
 

@@ -41,6 +41,7 @@ class Connection(abc.ABC):
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
         self.socket: socket.socket | None = None
+        self.is_aborted = False
 
     @abc.abstractmethod
     def send(self, request: Request) -> Answer:
@@ -53,6 +54,17 @@ class Connection(abc.ABC):
     @abc.abstractmethod
     def close(self) -> None:
         ...
+
+    def abort(self) -> None:
+        """Ends the request of another thread, also one that has no socket yet."""
+        self.is_aborted = True
+        self.shut_down(socket.SHUT_RDWR)
+
+    def adopt(self, opened: socket.socket) -> socket.socket:
+        self.socket = opened
+        if self.is_aborted:
+            self.abort()
+        return opened
 
     def shut_down(self, how: int) -> None:
         """Interrupts the request of another thread."""
@@ -151,16 +163,17 @@ class DirectConnection(Connection):
             self.socket = socket.socket(socket.AF_UNIX)
             self.socket.settimeout(timeout)
             self.socket.connect(endpoint.socket_path)
-            return self.socket
+            return self.adopt(self.socket)
         self.socket = socket.create_connection((endpoint.host, endpoint.port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if endpoint.trust is not None:
-            self.socket = secured = endpoint.trust.wrap_socket(
+            secured = endpoint.trust.wrap_socket(
                 self.socket, server_hostname=endpoint.host, do_handshake_on_connect=False
             )
+            self.adopt(secured)
             secured.settimeout(max(min(request.time_left(), timeout), 0.001))
             secured.do_handshake()
-        return self.socket
+        return self.adopt(self.socket)
 
     def _find_socket(self, request: Request) -> socket.socket:
         if self.socket is not None:
@@ -233,8 +246,8 @@ class DirectConnection(Connection):
         try:
             response = self._begin(opened, request)
             headers = cast(Mapping[str, str], response.headers)
-            if response.status != 200:
-                self.endpoint.check(Answer(response.status, headers, response.read()))
+            body = b"" if response.status == 200 else response.read()
+            self.endpoint.check(Answer(response.status, headers, body))
             yield headers, iter(lambda: response.read1(READ_BYTES), b"")
         except (OSError, http.client.HTTPException) as cause:
             raise self.endpoint.explain(cause, was_sent=True) from cause

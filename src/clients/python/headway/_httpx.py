@@ -70,7 +70,7 @@ class ProxiedConnection(Connection):
 
     def _trace(self, step: str, info: dict[str, Any]) -> None:
         if step.endswith((".connect_tcp.complete", ".start_tls.complete")):
-            self.socket = opened = info["return_value"].get_extra_info("socket")
+            opened = self.adopt(info["return_value"].get_extra_info("socket"))
             # Older versions leave Nagle's algorithm on, which holds back the body of each request
             # for 40 ms.
             with contextlib.suppress(OSError):
@@ -82,10 +82,8 @@ class ProxiedConnection(Connection):
             with contextlib.closing(
                 self.transport.handle_request(_build(self.endpoint, request, trace=self._trace))
             ) as response:
-                if not response.is_success:
-                    self.endpoint.check(
-                        Answer(response.status_code, response.headers, response.read())
-                    )
+                body = b"" if response.is_success else response.read()
+                self.endpoint.check(Answer(response.status_code, response.headers, body))
                 yield response
 
     @contextlib.contextmanager
@@ -125,10 +123,8 @@ class AsyncConnection:
                     raise httpx.ReadError(type(error).__name__) from error
                 raise
             try:
-                if not response.is_success:
-                    self.endpoint.check(
-                        Answer(response.status_code, response.headers, await response.aread())
-                    )
+                body = b"" if response.is_success else await response.aread()
+                self.endpoint.check(Answer(response.status_code, response.headers, body))
                 yield response
             finally:
                 await response.aclose()

@@ -19,7 +19,7 @@ import queue
 import sys
 import time
 import weakref
-from typing import TYPE_CHECKING, Callable, Generic, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, Union
 
 from ._endpoint import Endpoint
 from ._http import Connection, DirectConnection
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 C = TypeVar("C")
 S = TypeVar("S")
-_Slots = Union["queue.Queue[None]", "queue.SimpleQueue[None]"]
+_Queue = Union["queue.Queue[Any]", "queue.SimpleQueue[Any]"]
 
 POOL_MAX = 64
 _EXHAUSTED = f"timed out while {POOL_MAX} other calls were waiting for it"
@@ -46,7 +46,7 @@ def connect(endpoint: Endpoint) -> Connection:
     return ProxiedConnection(endpoint)
 
 
-def _new_slots() -> _Slots:
+def new_queue() -> _Queue:
     """Unlike a threading.Semaphore, a SimpleQueue also works in a signal handler.
 
     Under eventlet, it would block all greenlets.
@@ -94,12 +94,12 @@ os.register_at_fork(after_in_child=_forget_connections)
 class Pool:
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
-        self.states: dict[int, _State[Connection, _Slots]] = {}
+        self.states: dict[int, _State[Connection, _Queue]] = {}
         _pools.add(self)
 
-    def _state(self) -> _State[Connection, _Slots]:
+    def _state(self) -> _State[Connection, _Queue]:
         if (state := self.states.get(pid := os.getpid())) is None:
-            slots = _new_slots()
+            slots = new_queue()
             for _ in range(POOL_MAX):
                 slots.put(None)
             state = self.states.setdefault(pid, _State(pid, slots))

@@ -159,6 +159,11 @@ def to_error(answer: Answer) -> Error:
     return error
 
 
+def is_closed(error: Error) -> bool:
+    """Whether the bus is closed or missing. The status cannot tell, because a proxy has 404 too."""
+    return error.code in ("closed", "session_not_found")
+
+
 def is_temporary(error: Error) -> bool:
     if error.status == 429:
         return (

@@ -7,10 +7,10 @@ from __future__ import annotations
 import math
 import time
 
-from ._group import Group, Values, is_closed, may_refuse_value, with_receipts
+from ._group import Group, Values, may_refuse_value, with_receipts
 from ._leases import RELEASE, Leases, Phase
 from ._pool import connect
-from ._protocol import Backoff, is_temporary
+from ._protocol import Backoff, is_closed, is_temporary
 from ._types import Error, Json, log
 
 

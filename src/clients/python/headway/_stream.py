@@ -4,7 +4,7 @@ and in order.
 """
 from __future__ import annotations
 
-from typing import Iterator, Mapping
+from typing import Mapping
 
 from ._protocol import Backoff, Request, bus_path, is_temporary, parse_retry_after, with_query
 from ._types import Error, Event, Json, decode, log, to_event
@@ -24,6 +24,19 @@ def add_loss(bus: str, lost: int, gap: Json) -> int:
     return -1 if count < 0 or lost < 0 else lost + count
 
 
+def _may_move(notice: Json, old: str, new: str) -> bool:
+    """Only a bus that does not know the old position can move a reader back."""
+    reason = (notice.get("data") or {}).get("reason")
+    if reason == "unknown_position":
+        return True
+    if reason == "expired":  # before 0.6, this has the position at which the stream began
+        return False
+    (old_id, _, old_epoch), (new_id, _, new_epoch) = old.partition("@"), new.partition("@")
+    if old_epoch and new_epoch and old_epoch != new_epoch:
+        return bool(notice["type"] != "closed")
+    return int(new_id) >= int(old_id)
+
+
 class Subscription:
     def __init__(self, bus: str, parameters: Json) -> None:
         self.bus = bus
@@ -31,6 +44,8 @@ class Subscription:
         self.parameters = parameters
         self.position: str | None = None
         self.lost = 0
+        self.is_truncated = False
+        self.has_begun = False  # whether the reader has got an event
         # While headwayd repeats the values after a gap: the positions delivered since. `position`
         # stays before the gap until the values are complete, so that a new stream repeats them.
         self.delivered: set[str | None] | None = None
@@ -57,12 +72,13 @@ class Subscription:
         # A subscription that is refused for now also has the status 200.
         self.retry_after = parse_retry_after(headers)
 
-    def feed(self, chunk: bytes) -> Iterator[Event]:
+    def feed(self, chunk: bytes) -> list[Event]:
         self.pieces.append(chunk)
         if b"\n" not in chunk:
-            return
+            return []
         *lines, rest = b"".join(self.pieces).split(b"\n")
         self.pieces = [rest]
+        events = []
         for line in lines:
             if line:
                 name, _, value = line.partition(b":")
@@ -70,11 +86,28 @@ class Subscription:
                 continue
             fields, self.fields = self.fields, {}
             position = fields[b"id"].decode() if b"id" in fields else self.position
-            event = self._accept(decode(fields[b"data"]), position) if b"data" in fields else None
+            if b"data" in fields:
+                envelope = decode(fields[b"data"])
+                position = self._choose_position(envelope, position)
+                if event := self._accept(envelope, position):
+                    events.append(event)
             if self.delivered is None:
                 self.position = position
-            if event:
-                yield event
+        if events and self.is_truncated and not self.has_begun:
+            events[0].truncated = True
+        self.has_begun |= bool(events)
+        return events
+
+    def _choose_position(self, envelope: Json, offered: str | None) -> str | None:
+        if "id" in envelope or not offered or not self.position:
+            return offered
+        return offered if _may_move(envelope, self.position, offered) else self.position
+
+    def _note_truncation(self) -> None:
+        """Before 0.6, headwayd tells it only after the replay, when the first event may be out."""
+        if self.has_begun and not self.is_truncated:
+            log.warning('bus "%s" no longer had the beginning of the replay', self.bus)
+        self.is_truncated = True
 
     def _accept(self, envelope: Json, position: str | None) -> Event | None:
         kind, data = envelope["type"], envelope.get("data") or {}
@@ -93,6 +126,8 @@ class Subscription:
             lost, self.lost = self.lost, 0
             self.is_over = kind == "session_closed"
             return to_event(envelope, lost, position)
+        if data.get("truncated"):
+            self._note_truncation()
         if kind == "gap":
             self._note_gap(data)
         elif kind == "position" and data.get("valuesComplete"):

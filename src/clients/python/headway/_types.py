@@ -111,6 +111,7 @@ class Event:
     number may be.
 
     `position` is the `after` that resumes behind this event. `timestamp` is in seconds since 1970.
+    `truncated` is true for the first event of a replay whose beginning the bus no longer has.
     """
 
     id: int
@@ -123,6 +124,7 @@ class Event:
     retain: bool = False
     lost: int = 0
     position: str | None = None
+    truncated = False  # not a field, because programs unpack and compare those
 
     @property
     def priority(self) -> int:
@@ -138,6 +140,12 @@ class Event:
     @priority.deleter
     def priority(self) -> None:
         vars(self).pop("priority", None)
+
+
+class History(list[Event]):
+    """`truncated` is true if the bus no longer has the beginning of what was asked for."""
+
+    truncated = False
 
 
 def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Event:

@@ -16,11 +16,11 @@ from typing import Any, Protocol
 from ._arguments import check_flag, to_options
 from ._endpoint import Endpoint
 from ._failures import is_deliberate, is_interruption, to_nack
-from ._group import TAKE_MAX, TICK, Group, is_closed
+from ._group import TAKE_MAX, TICK, Group
 from ._leases import RELEASE, Leases
 from ._membership import Membership
 from ._pool import connect
-from ._protocol import carry_out, fetch, with_retries
+from ._protocol import carry_out, fetch, is_closed, with_retries
 from ._taker import Terms
 from ._types import (
     Duration,

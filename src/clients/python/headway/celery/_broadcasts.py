@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import collections
-import socket
 import threading
 from typing import Any, Callable
 
@@ -147,4 +146,4 @@ class Broadcasts:
     def request_stop(self) -> None:
         self.stop.set()
         self._add_held(0)
-        self.connection.shut_down(socket.SHUT_RDWR)
+        self.connection.abort()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import mmap
 import os
 import pathlib
 import re
@@ -90,6 +91,14 @@ def _plan_history(keep_seconds: int, *mebibytes: int) -> _Plan:
     )
 
 
+@functools.lru_cache(maxsize=256)
+def _share_reached(_address: str) -> mmap.mmap:
+    """All parts of an application count as one client, and so do the processes of a pool, which
+    Celery forks before it connects.
+    """
+    return mmap.mmap(-1, 1)
+
+
 class Buses:
     """Makes the requests of one application, and creates its buses and groups on demand.
 
@@ -99,6 +108,7 @@ class Buses:
     def __init__(self, address: str | None, token: str, ca_file: str | None, name: str) -> None:
         """Uses the headwayd at `address`, or the user's own if that is None."""
         self.endpoint, self.is_users = Endpoint(address, token, ca_file), address is None
+        self.endpoint.reached = _share_reached(self.endpoint.address)
         self.pool = Pool(self.endpoint)
         self.settings = self.endpoint.address, token, ca_file
         self.tasks, self.control, self.results, self.chords, self.revoked = (
@@ -345,7 +355,7 @@ class Buses:
                 raise
             bus = self.find(bus_path(self.control))
         self.has_control = True
-        return to_position(bus) if bus else "0"
+        return _calls.to_position(bus) if bus else "0"
 
     def describe(self, bus: str, retry_for: float = 0) -> Json | None:
         if (look := self.looks.get(bus)) is None or time.monotonic() >= look.valid_until:
@@ -466,11 +476,6 @@ class Buses:
             self.groups[queue] = _Look(look.description, time.monotonic() + TRUST_MAX)
         assert look.description is not None
         return look.description
-
-
-def to_position(bus: Json) -> str:
-    """Returns the position after the last event."""
-    return f'{bus["lastEventId"]}@{bus["epoch"][:8]}'
 
 
 @functools.lru_cache(maxsize=32)

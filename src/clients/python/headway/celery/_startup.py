@@ -44,6 +44,11 @@ def _prepare(sender: Any, **_: Any) -> None:
     _private.allow_talk_between_workers(Transport.driver_type)
     worker_life.begin()
     _unlock.install(app, Backend)
+    # The pool has to inherit these, to learn when the main process has reached headwayd. Celery
+    # reports a backend that cannot be loaded.
+    with contextlib.suppress(Exception):
+        if isinstance(app.backend, Backend):
+            find_buses(app.backend.url, app.conf.broker_transport_options)
     if (buses := _find_broker(app)) is None:
         return
     count = sum(

@@ -18,7 +18,7 @@ from kombu.exceptions import EncodeError
 from .. import _calls
 from .._protocol import Backoff, bus_path, fetch, is_temporary, with_query
 from .._types import Error, Json, encode, log, warn_once
-from ._buses import RETRY_FOR, Buses, in_batches, to_position
+from ._buses import RETRY_FOR, Buses, in_batches
 from ._health import describe_loss
 from ._values import read_pieces, to_compressed, to_data, to_payload, write_pieces
 
@@ -207,7 +207,7 @@ class Watch:
         start: Json = {"last": 1}
         if len(self.topics) > 1:
             bus = self._insist("", {})
-            start = {"after": to_position(bus)}
+            start = {"after": _calls.to_position(bus)}
             yield from self._read_current(bus["lastEventId"] + 1)
         while self.topics:
             patterns = next(in_batches(self.topics))

@@ -1,0 +1,358 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""A publisher without I/O: it turns events into batches, and answers into their outcomes.
+
+All events are in one queue. Callers only append to it or mark entries, so a KeyboardInterrupt
+cannot leave it inconsistent. The batch is the front of the queue, which only the sender removes.
+"""
+from __future__ import annotations
+
+import collections
+import copy
+import dataclasses
+import itertools
+import math
+import os
+import time
+from typing import Any, Callable
+
+from ._calls import to_envelope
+from ._protocol import ATTEMPT_MIN, Answer, Backoff, Request, bus_path, is_temporary
+from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
+
+BUFFER_EVENTS, BUFFER_BYTES = 8192, 4 << 20
+BATCH_EVENTS, BATCH_BYTES = 4096, 1 << 20
+JOIN_BYTES = 64 << 10
+
+_OPTIONS = "type", "retain", "ttl", "meta", "principal", "priority"
+
+
+def _to_event(topic: str, data: Any, options: Json) -> Json:
+    for name in options:
+        if name not in _OPTIONS:
+            raise TypeError(
+                f'a publisher has no keyword {name}; expected one of {", ".join(_OPTIONS)}; '
+                "for a key or a later time, use publish() or schedule()"
+            )
+    return to_envelope(topic, data, **options)
+
+
+def encode_event(topic: str, data: Any, options: Json) -> bytes:
+    return encode_and_warn(_to_event(topic, data, options))
+
+
+class Pipe:
+    """The state of one call of pipe()."""
+
+    def __init__(self, topic: str, join: Duration | None, options: Json) -> None:
+        if isinstance(join, bool):
+            raise TypeError(f"join is {join}; expected a number of seconds, or a timedelta")
+        self.topic = topic
+        self.join = 0 if join is None else to_ms("join", join) / 1000
+        event = _to_event(topic, None, options)
+        del event["data"]
+        self.head = encode_and_warn(event)[:-1]
+        self.held: list[str] = []  # the strings to join
+        self.held_bytes = 0
+        self.due = -math.inf  # by time.monotonic(); until then, strings are held
+        self.last: Entry | None = None
+        self.is_ended = False
+        self.error: Error | None = None
+        self.on_failure: Callable[[], object] = lambda: None
+
+    def encode(self, data: Any) -> bytes:
+        return b'%s,"data":%s}' % (self.head, encode_and_warn(data))
+
+    def check(self) -> None:
+        if self.error is not None:
+            raise self.error
+
+
+@dataclasses.dataclass(slots=True, eq=False)
+class Entry:
+    """An event in the queue. `number` and `offset` count the events and bytes before it."""
+
+    text: bytes
+    number: int
+    offset: int
+    pipe: Pipe | None
+    is_withdrawn: bool = False
+
+    def is_wanted(self) -> bool:
+        return not (self.is_withdrawn if self.pipe is None else self.pipe.is_ended)
+
+
+def _may_concern_one_event(error: Error) -> bool:
+    """Any other refusal, such as that of the token, would be the same for each half of a batch."""
+    return error.status in (400, 403, 413, 429) and error.code != "host_refused"
+
+
+def _check_confirmation(answer: Answer) -> None:
+    if not isinstance(members := answer.json(), dict) or "lastId" not in members:
+        raise Error("the answer has no ids, so it is not from headwayd", "invalid_answer")
+
+
+class Batch:
+    """The events that are being published, through all repetitions and halvings.
+
+    The key changes only when headwayd has accepted it. If an attempt was in doubt and its
+    repetition is refused, the halves therefore cannot be published in addition to the whole.
+    """
+
+    def __init__(self, entries: list[Entry], retry_for: float, timeout: float) -> None:
+        self.parts = [entries]  # a stack, whose top is sent next
+        self.retry_for, self.timeout = retry_for, timeout
+        self.key = os.urandom(16).hex()
+        self.is_key_in_doubt = False
+        self._begin_part()
+
+    def _begin_part(self) -> None:
+        self.body = b""
+        self.is_in_flight = self.is_in_doubt = self.has_waited = False
+        self._restart_clock(0)
+
+    def _restart_clock(self, pause: float) -> None:
+        self.backoff = Backoff()
+        self.deadline = time.monotonic() + pause + self.timeout
+        self.retry_until = self.deadline - ATTEMPT_MIN
+
+    def _end_part(self) -> list[Entry]:
+        self._begin_part()
+        return self.parts.pop()
+
+    def _halve(self) -> None:
+        part = self._end_part()
+        self.parts += part[len(part) // 2 :], part[: len(part) // 2]
+
+    def next_request(self, path: str) -> Request | None:
+        """Returns None if no event of the next part is wanted any more."""
+        if self.is_in_flight:  # the sender was cancelled
+            self.is_in_doubt = self.is_key_in_doubt = True
+        if not self.is_in_doubt:
+            self.parts[-1] = part = list(filter(Entry.is_wanted, self.parts[-1]))
+            if not part:
+                self._end_part()
+                return None
+            self.body = b"[%s]" % b",".join([entry.text for entry in part])
+        self.is_in_flight = True
+        headers = {"Idempotency-Key": self.key}
+        return Request("POST", path, self.body, headers, deadline=self.deadline)
+
+    def accept(self) -> None:
+        self.key, self.is_key_in_doubt = os.urandom(16).hex(), False
+        self._end_part()
+
+    def _find_pause(self, error: Error) -> float | None:
+        pause, now = self.backoff.next(error), time.monotonic()
+        if error.status == 429 and not self.is_in_doubt:
+            # Smaller requests of others can take the room each time that it appears.
+            if self.has_waited and len(self.parts[-1]) > 1:
+                self._halve()
+                self.has_waited = True
+                return 0
+            self.has_waited = True
+            if error.code == "rate_limited":
+                self._restart_clock(pause)
+                return pause
+        self.retry_until = min(self.retry_until, now + self.retry_for)
+        return min(pause, self.retry_until - now) if now < self.retry_until else None
+
+    def reject(self, error: Error) -> tuple[float, list[Entry]]:
+        """Returns the seconds until the next request, and the events that have failed."""
+        self.is_in_flight = False
+        if error.in_doubt:
+            self.is_in_doubt = self.is_key_in_doubt = True
+        if error.in_doubt or is_temporary(error) or error.code == "bus_full":
+            if (pause := self._find_pause(error)) is not None:
+                return pause, []
+        elif _may_concern_one_event(error):
+            if len(self.parts[-1]) == 1:
+                return 0, self._end_part()
+            self._halve()
+            return 0, []
+        parts, self.parts = self.parts, []
+        return 0, [entry for part in reversed(parts) for entry in part]
+
+
+class Outbox:
+    """The unpublished events of one publisher in one process. Its owner does the locking."""
+
+    def __init__(self, bus: str, retry_for: float, timeout: float) -> None:
+        self.bus, self.path = bus, f"{bus_path(bus)}/events"
+        self.retry_for, self.timeout = retry_for, timeout
+        self.is_closed = False
+        self.clear()
+
+    def clear(self) -> None:
+        self.entries: collections.deque[Entry] = collections.deque()
+        self.n_events = self.n_bytes = 0  # of all that were ever added
+        self.holders: dict[Pipe, None] = {}  # the pipes that hold strings, as an ordered set
+        self.due = math.inf  # no holder is due earlier
+        self.batch: Batch | None = None
+        self.batch_end = 0  # the number of the first event behind the batch
+        self.failure: Error | None = None  # for the next flush()
+        self.n_failed = 0
+        self.has_news = False  # whether the sender has to be woken
+
+    # For callers
+
+    def check_open(self) -> None:
+        if self.is_closed:
+            raise Error(f'the publisher of bus "{self.bus}" is closed', "closed")
+
+    def _append(self, text: bytes, pipe: Pipe | None) -> Entry:
+        entry = Entry(text, self.n_events, self.n_bytes, pipe)
+        self.n_events += 1
+        self.n_bytes += len(text)
+        self.has_news = True
+        self.entries.append(entry)
+        return entry
+
+    def add(self, topic: str, text: bytes) -> Entry:
+        """The event has its place in the order at once. The caller then waits for has_room()."""
+        self.check_open()
+        for pipe in [pipe for pipe in self.holders if pipe.topic == topic]:
+            self.release(pipe)
+        return self._append(text, None)
+
+    def add_item(self, pipe: Pipe, item: Any) -> None:
+        pipe.check()
+        self.check_open()
+        if not pipe.join or not isinstance(item, str):
+            self.release(pipe)
+            pipe.last = self._append(pipe.encode(item), pipe)
+            return
+        size, now = len(item.encode(errors="surrogatepass")), time.monotonic()
+        if now >= pipe.due or pipe.held_bytes + size > JOIN_BYTES:
+            self.release(pipe)
+        pipe.held.append(item)
+        pipe.held_bytes += size
+        self.holders[pipe] = None
+        if now >= pipe.due or pipe.held_bytes >= JOIN_BYTES:
+            self.release(pipe)
+        elif pipe.due < self.due:
+            self.due, self.has_news = pipe.due, True
+
+    def release(self, pipe: Pipe) -> None:
+        """Makes an event of the strings that the pipe holds."""
+        if pipe.held:
+            text = pipe.encode("".join(pipe.held))
+            pipe.held, pipe.held_bytes, pipe.due = [], 0, time.monotonic() + pipe.join
+            pipe.last = self._append(text, pipe)
+        self.holders.pop(pipe, None)
+
+    def release_all(self) -> Entry | None:
+        """Returns the last event that a flush has to wait for."""
+        for pipe in list(self.holders):
+            self.release(pipe)
+        return self.entries[-1] if self.entries else None
+
+    def end(self, pipe: Pipe) -> None:
+        """No further event of the pipe is sent, except in a batch that may have been published."""
+        pipe.is_ended, pipe.held, pipe.last = True, [], None
+        self.holders.pop(pipe, None)
+
+    def is_settled(self, entry: Entry | None) -> bool:
+        return entry is None or not self.entries or entry.number < self.entries[0].number
+
+    def has_room(self, entry: Entry | None) -> bool:
+        if entry is None or not self.entries or entry.number <= self.entries[0].number:
+            return True
+        first = self.entries[0]
+        return (
+            entry.number - first.number < BUFFER_EVENTS
+            and entry.offset + len(entry.text) - first.offset <= BUFFER_BYTES
+        )
+
+    def raise_failure(self) -> None:
+        error, count = self.failure, self.n_failed
+        self.failure, self.n_failed = None, 0
+        if error is None:
+            return
+        if count > 1:
+            error.args = (f"{error}; {count} events have failed in all",)
+        raise error
+
+    def warn_of_losses(self) -> None:
+        if count := sum(map(Entry.is_wanted, self.entries.copy())) + len(self.holders):
+            log.warning(
+                '%d events for bus "%s" are unsent; call flush() or close() of the publisher',
+                count,
+                self.bus,
+            )
+        if self.failure is not None:
+            log.warning(
+                '%d events for bus "%s" have failed: %s', self.n_failed, self.bus, self.failure
+            )
+
+    # For the sender
+
+    def is_idle(self) -> bool:
+        return not self.entries and not self.holders
+
+    def _release_due(self) -> None:
+        if (now := time.monotonic()) >= self.due:
+            for pipe in [pipe for pipe in self.holders if pipe.due <= now]:
+                self.release(pipe)
+            self.due = min((pipe.due for pipe in self.holders), default=math.inf)
+
+    def _begin_batch(self) -> Batch:
+        entries: list[Entry] = []
+        size = len("[")
+        for entry in itertools.islice(self.entries, BATCH_EVENTS):
+            size += len(entry.text) + len(",")
+            if entries and size > BATCH_BYTES:
+                break
+            entries.append(entry)
+        self.batch_end = entries[-1].number + 1
+        return Batch(entries, self.retry_for, self.timeout)
+
+    def _remove_settled(self, batch: Batch) -> None:
+        end = batch.parts[-1][0].number if batch.parts else self.batch_end
+        while self.entries and self.entries[0].number < end:
+            self.entries.popleft()
+        if not batch.parts:
+            self.batch = None
+
+    def next_request(self) -> Request | None:
+        """Returns None if there is nothing to send before `due`."""
+        self._release_due()
+        while self.entries:
+            self.batch = batch = self.batch or self._begin_batch()
+            if (request := batch.next_request(self.path)) is not None:
+                return request
+            self._remove_settled(batch)
+        return None
+
+    def accept(self, answer: Answer) -> None:
+        """Raises an Error unless the answer confirms the request."""
+        assert self.batch is not None
+        _check_confirmation(answer)
+        self.batch.accept()
+        self._remove_settled(self.batch)
+
+    def reject(self, cause: Exception) -> float:
+        """Returns the seconds until the next request."""
+        assert self.batch is not None
+        if isinstance(cause, Error):
+            error = cause
+        else:
+            error = Error(f"cannot publish: {cause!r}", "unavailable")
+            error.in_doubt = True
+        pause, failed = self.batch.reject(error)
+        if self.batch.is_key_in_doubt:
+            error.in_doubt, error.args = True, (f"{error}; the events may have been published",)
+        for entry in filter(Entry.is_wanted, failed):
+            self._fail(entry.pipe, error)
+        self._remove_settled(self.batch)
+        return pause
+
+    def _fail(self, pipe: Pipe | None, error: Error) -> None:
+        """Each caller gets a copy, because raising an exception changes its traceback."""
+        if pipe is None:
+            self.failure = self.failure or copy.copy(error)
+            self.failure.in_doubt |= error.in_doubt
+            self.n_failed += 1
+            return
+        pipe.error = copy.copy(error)
+        self.end(pipe)
+        pipe.on_failure()

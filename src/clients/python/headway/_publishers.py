@@ -1,0 +1,245 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What publisher() of the two clients returns."""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterator
+
+from ._outbox import Entry, Pipe, encode_event
+from ._senders import TaskSender, ThreadSender
+from ._types import Duration, Error, log
+
+ITEMS_PER_TURN = 64  # after which a pipe lets other tasks run, even if its iterable never waits
+
+
+@contextlib.contextmanager
+def _deferring_to(pending: BaseException | None) -> Iterator[None]:
+    """Logs a failure that would otherwise replace `pending`, which may be a cancellation."""
+    try:
+        yield
+    except Exception as error:
+        if pending is None:
+            raise
+        if error is not pending:
+            log.warning("a publisher has met a further error: %r", error)
+
+
+@contextlib.contextmanager
+def _withdrawing_if_interrupted(entry: Entry) -> Iterator[None]:
+    try:
+        yield
+    except BaseException:
+        entry.is_withdrawn = True
+        raise
+
+
+class _Source:
+    """The iterable of a pipe. Either it or its iterator can hold a connection."""
+
+    def __init__(self, iterable: Any) -> None:
+        self.iterable = iterable
+        self.unclosed = [iterable]
+
+    def begin(self, get_iterator: Callable[[Any], Any]) -> Any:
+        if (iterator := get_iterator(self.iterable)) is not self.iterable:
+            self.unclosed.append(iterator)
+        return iterator
+
+    def begin_async(self) -> AsyncIterator[Any]:
+        async def adapt(iterator: Iterator[Any]) -> AsyncIterator[Any]:
+            for item in iterator:
+                yield item
+
+        if not isinstance(self.iterable, AsyncIterable):
+            return adapt(self.begin(iter))
+        iterator: AsyncIterator[Any] = self.begin(aiter)
+        return iterator
+
+    def close(self, reason: BaseException) -> None:
+        while self.unclosed:
+            with _deferring_to(reason):
+                if close := getattr(self.unclosed.pop(), "close", None):
+                    close()
+
+    async def close_async(self, reason: BaseException) -> None:
+        while self.unclosed:
+            source = self.unclosed.pop()
+            close = getattr(source, "aclose", None) or getattr(source, "close", None)
+            with _deferring_to(reason):
+                if close and inspect.isawaitable(closing := close()):
+                    await closing
+
+
+class Publisher:
+    """Publishes events to one bus in order, in batches that all topics share.
+
+    Threads can share it. After fork(), the parent alone publishes what was sent before.
+    """
+
+    def __init__(self, sender: ThreadSender) -> None:
+        self._sender, self._outbox = sender, sender.outbox
+
+    def __enter__(self) -> Publisher:
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        with _deferring_to(error):
+            self.close()
+
+    def send(self, topic: str, data: Any = None, **options: Any) -> None:
+        """Adds an event, and waits only for room in the buffer. flush() reports a failure.
+
+        `options` are the keywords of publish(), except `key`.
+        """
+        text = encode_event(topic, data, options)
+        with self._sender.lock:
+            entry = self._outbox.add(topic, text)
+            with _withdrawing_if_interrupted(entry):
+                self._sender.wait_for(lambda: self._outbox.has_room(entry))
+
+    def flush(self) -> None:
+        """Waits for all that was sent, and raises the first failure of send() since the last
+        flush.
+        """
+        with self._sender.lock:
+            last = self._outbox.release_all()
+            self._sender.wait_for(lambda: self._outbox.is_settled(last))
+            self._outbox.raise_failure()
+
+    def close(self) -> None:
+        """Refuses further events, and then flushes."""
+        self._outbox.is_closed = True
+        self.flush()
+
+    def pipe(
+        self, topic: str, iterable: Iterable[Any], *, join: Duration | None = None, **options: Any
+    ) -> None:
+        """Sends each item with the `options` of send(), and returns when all are published.
+
+        With `join`, the first string is sent at once, and then the strings of that many seconds
+        become one event. If the pipe fails or is interrupted, it sends nothing further and closes
+        the iterable. If the iterable raises, the earlier items are published first.
+        """
+        source = _Source(iterable)
+        try:
+            self._outbox.check_open()
+            self._pump(Pipe(topic, join, options), source)
+        except BaseException as error:
+            source.close(error)
+            raise
+
+    def _pump(self, pipe: Pipe, source: _Source) -> None:
+        try:
+            for item in source.begin(iter):
+                with self._sender.lock:
+                    self._outbox.add_item(pipe, item)
+                    self._sender.wait_for(lambda: self._outbox.has_room(pipe.last))
+                pipe.check()
+        except Exception as error:
+            with _deferring_to(error):
+                self._drain(pipe)
+            raise
+        else:
+            self._drain(pipe)
+        finally:
+            with self._sender.lock:
+                self._outbox.end(pipe)
+
+    def _drain(self, pipe: Pipe) -> None:
+        with self._sender.lock:
+            self._outbox.release(pipe)
+            self._sender.wait_for(lambda: self._outbox.is_settled(pipe.last))
+        pipe.check()
+
+
+class AsyncPublisher:
+    """Like Publisher, for the tasks of one event loop."""
+
+    def __init__(self, sender: TaskSender) -> None:
+        self._sender, self._outbox = sender, sender.outbox
+
+    async def __aenter__(self) -> AsyncPublisher:
+        return self
+
+    async def __aexit__(
+        self, _kind: object, error: BaseException | None, _traceback: object
+    ) -> None:
+        with _deferring_to(error):
+            await self.close()
+
+    async def send(self, topic: str, data: Any = None, **options: Any) -> None:
+        """Like Publisher.send()."""
+        self._sender.enter_loop()
+        entry = self._outbox.add(topic, encode_event(topic, data, options))
+        with _withdrawing_if_interrupted(entry):
+            await self._sender.wait_for(lambda: self._outbox.has_room(entry))
+
+    async def flush(self) -> None:
+        """Like Publisher.flush()."""
+        self._sender.enter_loop()
+        last = self._outbox.release_all()
+        await self._sender.wait_for(lambda: self._outbox.is_settled(last))
+        self._outbox.raise_failure()
+
+    async def close(self) -> None:
+        """Like Publisher.close()."""
+        self._outbox.is_closed = True
+        await self.flush()
+
+    async def pipe(
+        self,
+        topic: str,
+        iterable: AsyncIterable[Any] | Iterable[Any],
+        *,
+        join: Duration | None = None,
+        **options: Any,
+    ) -> None:
+        """Like Publisher.pipe(). A failure or a cancellation also ends a wait for the next item."""
+        source = _Source(iterable)
+        try:
+            self._sender.enter_loop()
+            self._outbox.check_open()
+            await self._supervise(Pipe(topic, join, options), source)
+        except (Exception, asyncio.CancelledError) as error:
+            await source.close_async(error)
+            raise
+
+    async def _supervise(self, pipe: Pipe, source: _Source) -> None:
+        """The iterable has a task of its own, so that it cannot delay or catch the pipe's end."""
+        pump = asyncio.create_task(self._pump(pipe, source))
+        pipe.on_failure = pump.cancel
+        try:
+            await asyncio.wait([pump])
+            failure = pump.result() if not pump.cancelled() else asyncio.CancelledError()
+            if failure is not None and pipe.error is None:
+                with _deferring_to(failure):
+                    await self._drain(pipe)
+                raise failure
+            await self._drain(pipe)
+        finally:
+            self._outbox.end(pipe)
+            if pump.cancel():
+                await asyncio.wait([pump])
+
+    async def _pump(self, pipe: Pipe, source: _Source) -> BaseException | None:
+        count = 0
+        try:
+            async for item in source.begin_async():
+                if pipe.is_ended:
+                    raise Error("the pipe has ended", "closed")
+                self._outbox.add_item(pipe, item)
+                await self._sender.wait_for(lambda: self._outbox.has_room(pipe.last))
+                if (count := count + 1) % ITEMS_PER_TURN == 0:
+                    await asyncio.sleep(0)
+        except (Exception, asyncio.CancelledError) as error:
+            # The cancel scopes of a generator have to end in the task that has entered them.
+            await source.close_async(error)
+            return error
+        return None
+
+    async def _drain(self, pipe: Pipe) -> None:
+        self._outbox.release(pipe)
+        await self._sender.wait_for(lambda: self._outbox.is_settled(pipe.last))
+        pipe.check()

@@ -1,0 +1,356 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""publisher() of the Python package."""
+import asyncio
+import json
+import queue
+import signal
+import sys
+import textwrap
+import time
+
+import python_flavors as flavors
+import rig
+from rig import PATIENCE, wait_for
+from support import long
+from timing import limit
+
+import headway
+
+HOUR = 3600
+TOO_DEEP = json.loads("[" * 300 + "]" * 300)  # which only headwayd refuses
+END = object()
+
+
+class Feed:
+    """An iterable that blocks until the test gives it items, and raises the exceptions in them."""
+
+    def __init__(self, *items):
+        self.items, self.is_closed, self.n_asked = queue.Queue(), False, 0
+        self.give(*items)
+
+    def give(self, *items):
+        for item in items:
+            self.items.put(item)
+
+    def take(self):
+        if isinstance(item := self.items.get(), BaseException):
+            raise item
+        return item
+
+    def __iter__(self):
+        while True:
+            self.n_asked += 1
+            if (item := self.take()) is END:
+                return
+            yield item
+
+    async def __aiter__(self):
+        while True:
+            self.n_asked += 1
+            while self.items.empty():
+                await asyncio.sleep(0.005)
+            if (item := self.take()) is END:
+                return
+            yield item
+
+    def close(self):
+        self.is_closed = True
+
+
+class Blocking(flavors.Case):
+    def attach(self):
+        super().attach()
+        self.publisher = self.client.publisher(self.bus)
+
+    def send_all(self, events):
+        for event in events:
+            self.publisher.send(*event)
+
+    def send_in_block(self, data, error=None):
+        with self.client.publisher(self.bus) as self.publisher:
+            self.publisher.send("t", data)
+            if error:
+                raise error
+
+    def cancel(self, _piping, feed):
+        feed.give(KeyboardInterrupt())
+
+    def stored(self, topic="t"):
+        if self.direct.position(self.bus) == "0":
+            return []
+        return [event.data for event in self.direct.history(self.bus, topic)]
+
+    def batches(self):
+        return self.proxy.seen("POST")
+
+    def hold(self):
+        """Keeps one event in flight until the proxy cuts its connection."""
+        self.proxy.spoil("POST", "silence")
+        self.call(self.publisher.send, "held")
+        wait_for(self.batches, "the first batch")
+
+    def begin_pipe(self, topic, *items, **options):
+        """Returns when the pipe has taken the items."""
+        feed = Feed(*items)
+        piping = self.begin(self.publisher.pipe, topic, feed, **options)
+        wait_for(lambda: feed.n_asked > len(items), "the pipe")
+        return piping, feed
+
+    def fill(self, values, room):
+        taken = []
+        self.hold()
+        sending = self.begin(self.send_all, (taken.append(1) or ("t", each) for each in values))
+        wait_for(lambda: len(taken) > room, "a full buffer")
+        time.sleep(0.05)
+        self.assertEqual((len(taken), len(self.batches())), (room + 1, 1))
+        self.proxy.cut()
+        sending.result(PATIENCE)
+        self.call(self.publisher.flush)
+        self.assertTrue(self.stored() == values)
+        return [len(batch.body) for batch in self.batches()[2:]]
+
+    def test_the_buffer_and_a_batch_are_bounded_in_events(self):
+        self.assertEqual(max(self.fill(list(range(8200)), 8191)), 4096)
+
+    @long
+    def test_the_buffer_and_a_batch_are_bounded_in_bytes(self):
+        self.use_own_daemon("event-max-bytes=5M", "principal-bytes-per-second=0")
+        self.assertEqual(self.fill(["x" * 500_000] * 9 + ["y" * 4_500_000], 8), [2, 2, 2, 2, 1, 1])
+
+    def test_it_takes_the_options_of_an_event_but_no_key_or_schedule(self):
+        for name in "key", "delay", "at", "every", "cron":
+            for method in self.publisher.send, self.publisher.pipe:
+                with self.assertRaisesRegex(TypeError, f"no keyword {name}"):
+                    self.call(method, "t", [], **{name: 1})
+        self.call(self.publisher.send, "a", 1, type="x", retain=True)
+        self.call(self.publisher.pipe, "b", [2], type="x", retain=True)
+        self.assertEqual(self.direct.values(self.bus, types="x"), {"a": 1, "b": 2})
+
+    def test_the_end_of_a_block_waits_and_closes(self):
+        self.call(self.send_in_block, 1)
+        self.assertRaises(KeyError, self.call, self.send_in_block, 2, KeyError())
+        self.assertEqual(self.stored(), [1, 2])
+        self.assertEqual(self.refusal(self.publisher.send, "t").code, "closed")
+        self.assertEqual(self.refusal(self.send_in_block, TOO_DEEP).status, 400)
+        with self.assertLogs("headway"):
+            self.assertRaises(KeyError, self.call, self.send_in_block, TOO_DEEP, KeyError())
+
+    def test_a_batch_in_doubt_is_resent_unchanged(self):
+        self.proxy.spoil("POST", "answer")
+        self.proxy.spoil("POST", (429, {}, '{"code":"rate_limited","retryAfterMs":1}'), 2)
+        self.call(self.send_all, [("t", 1), ("t", 2)])
+        wait_for(self.batches, "the batch")
+        self.call(self.publisher.pipe, "t", [3])
+        sent = [(batch.headers["idempotency-key"], batch.body) for batch in self.batches()]
+        self.assertEqual((sent[:4], self.stored()), (sent[:1] * 4, [1, 2, 3]))
+
+    def test_a_refusal_after_doubt_repeats_no_event(self):
+        self.hold()
+        self.call(self.send_all, [("t", number) for number in range(4)])
+        self.proxy.spoil('"t"', "answer")
+        self.proxy.spoil('"t"', (413, {}, ""))
+        self.proxy.cut()
+        self.assertTrue(self.refusal(self.publisher.flush).in_doubt)
+        self.assertEqual(self.stored(), [0, 1, 2, 3])
+
+    def test_it_fails_as_in_doubt_after_the_retry_time(self):
+        publisher = self.connect(retry_for=0.1).publisher(self.bus)
+        self.proxy.spoil("POST", "answer", 100)
+        self.assertTrue(self.refusal(publisher.pipe, "t", [1]).in_doubt)
+        self.proxy.heal()
+        self.call(publisher.pipe, "t", [2])
+        self.assertEqual(self.stored(), [1, 2])
+
+    def test_a_foreign_success_is_a_failure(self):
+        self.proxy.spoil("POST", (200, {}, "{}"))
+        self.assertEqual(self.refusal(self.publisher.pipe, "t", [1]).code, "invalid_answer")
+
+    @long
+    def test_a_durable_bus_has_each_event_once_through_crashes(self):
+        self.use_own_daemon()
+        self.direct.create_bus(self.bus, storage="durable")
+        piping, feed = self.begin_pipe("t")
+        for first in range(0, 15000, 5000):
+            count = len(self.batches())
+            feed.give(*range(first, first + 5000))
+            wait_for(lambda: len(self.batches()) > count, "a batch")
+            self.daemon.restart(signal.SIGKILL)
+        feed.give(END)
+        piping.result(PATIENCE)
+        self.assertTrue(self.stored() == list(range(15000)))
+
+    def test_a_refused_event_fails_only_its_pipe_or_the_next_flush(self):
+        self.hold()
+        bad, bad_feed = self.begin_pipe("bad", 1, TOO_DEEP, 3)
+        good, good_feed = self.begin_pipe("good", *range(250))
+        self.call(self.send_all, [("t", 1), ("*", 2), ("t", 3)])
+        self.proxy.cut()
+        error = self.refusal(self.publisher.flush)
+        self.assertEqual((error.code, error.in_doubt), ("invalid_topic", False))
+        bad_feed.give(4)
+        good_feed.give(END)
+        self.assertEqual((bad.exception(PATIENCE).status, good.result(PATIENCE)), (400, None))
+        self.call(self.publisher.flush)
+        self.assertEqual(
+            list(map(self.stored, ["bad", "good", "t"])), [[1], list(range(250)), [1, 3]]
+        )
+        self.assertEqual((bad_feed.is_closed, good_feed.is_closed), (True, False))
+        self.assertEqual(len(self.batches()[2].body), 256)
+        self.assertLess(len(self.batches()), 40)
+
+    def test_a_rate_limit_splits_a_batch_and_is_waited_out(self):
+        self.use_own_daemon("principal-events-per-second=100")
+        self.call(self.connect(retry_for=0).publisher(self.bus).pipe, "t", range(130))
+        self.assertEqual(self.stored(), list(range(130)))
+
+    def test_a_batch_may_exceed_the_ring(self):
+        self.direct.create_bus(self.bus, ring_size=16)
+        self.call(self.publisher.pipe, "t", range(200))
+        self.assertEqual(self.stored(), list(range(184, 200)))
+
+    @long
+    def test_a_full_queue_is_waited_for(self):
+        self.direct.create_bus(self.bus, queue=True, keep_bytes=1 << 20)
+        self.direct.create_group(self.bus, "g")
+        hasty, values = self.connect(retry_for=0).publisher(self.bus), ["x" * 100_000] * 12
+        self.assertEqual(self.refusal(hasty.pipe, "t", values).code, "bus_full")
+        piping = self.begin(self.publisher.pipe, "t", values)
+        wait_for(lambda: (self.direct.cancel_jobs(self.bus, all=True), piping.done())[1], "room")
+        piping.result()
+
+    def test_a_cancelled_pipe_sends_nothing_further(self):
+        self.hold()
+        piping, feed = self.begin_pipe("t", "buffered", "held", join=HOUR)
+        self.cancel(piping, feed)
+        wait_for(lambda: feed.is_closed, "the end of the iterable")
+        self.proxy.cut()
+        self.call(self.publisher.flush)
+        self.assertEqual((self.stored(), self.stored("held")), ([], [None]))
+
+    def test_what_came_before_an_exception_is_published(self):
+        for topic, item, kind in ("a", KeyError(), KeyError), ("b", object(), TypeError):
+            feed = Feed("1", "2", "3", item, "4")
+            self.assertRaises(kind, self.call, self.publisher.pipe, topic, feed, join=HOUR)
+            self.assertEqual((self.stored(topic), feed.is_closed), (["1", "23"], True))
+
+    def test_only_strings_are_joined_and_the_first_goes_at_once(self):
+        piping, feed = self.begin_pipe("t", "a", "b", "c", join=HOUR)
+        wait_for(lambda: self.stored() == ["a"], "the first string")
+        self.call(self.publisher.send, "t", 0)
+        half = "ä" * (16 << 10)
+        feed.give("d", "e", {"n": 1}, None, half, half, "f", 3 * half, "g", END)
+        piping.result(PATIENCE)
+        self.assertTrue(
+            self.stored() == ["a", "bc", 0, "de", {"n": 1}, None, 2 * half, "f", 3 * half, "g"]
+        )
+
+    def test_joined_text_goes_out_while_the_iterable_blocks(self):
+        slow = self.begin_pipe("slow", "a", "b", join=HOUR)
+        fast = self.begin_pipe("t", "a", "b", "c", join=0.1)
+        wait_for(lambda: "".join(self.stored()) == "abc", "the text")
+        self.assertEqual(self.stored("slow"), ["a"])
+        self.call(self.publisher.flush)
+        self.assertEqual(self.stored("slow"), ["a", "b"])
+        for piping, feed in slow, fast:
+            feed.give(END)
+            piping.result(PATIENCE)
+
+
+class Asyncio(flavors.Asyncio, Blocking):
+    async def send_all(self, events):
+        for event in events:
+            await self.publisher.send(*event)
+
+    async def send_in_block(self, data, error=None):
+        async with self.client.publisher(self.bus) as self.publisher:
+            await self.publisher.send("t", data)
+            if error:
+                raise error
+
+    def cancel(self, piping, _feed):
+        piping.cancel()
+
+    def test_a_refusal_ends_the_wait_for_an_item(self):
+        self.assertEqual(self.refusal(self.publisher.pipe, "t", feed := Feed(TOO_DEEP)).status, 400)
+        self.assertTrue(feed.is_closed)
+
+    def test_a_later_event_loop_resends_the_batch(self):
+        async def leave():
+            await self.publisher.send("t", 1)
+            await asyncio.to_thread(wait_for, self.batches, "the batch")
+
+        self.proxy.spoil("POST", "silence")
+        asyncio.run(leave())
+        self.call(self.publisher.pipe, "t", [2])
+        self.assertEqual(self.batches()[0].headers, self.batches()[1].headers)
+        self.assertEqual(self.stored(), [1, 2])
+
+    @long
+    def test_it_keeps_pace_with_200_answers(self):
+        async def generate():
+            for number in range(500):
+                await asyncio.sleep(began + number / 100 - time.monotonic())
+                yield f"{number} "
+
+        async def answer_all():
+            async with headway.AsyncClient() as client, client.publisher(self.bus) as publisher:
+                await asyncio.gather(
+                    *(publisher.pipe(f"a.{n}", generate(), join=0.05) for n in range(200))
+                )
+
+        self.direct.create_bus(self.bus, storage="durable")
+        began, used = time.monotonic(), time.process_time()
+        asyncio.run(answer_all())
+        seconds = time.monotonic() - began
+        print(f"# {seconds:.2f} s, with {time.process_time() - used:.2f} s of processor time")
+        self.assertLess(seconds, limit(5.5))
+        for number in range(200):
+            self.assertEqual("".join(self.stored(f"a.{number}")).split(), [*map(str, range(500))])
+
+
+@long
+class ForwardProxy(flavors.ForwardProxy, Blocking):
+    pass
+
+
+class Programs(flavors.Case):
+    def run_script(self, script):
+        prelude = f"import asyncio, os, sys, headway; bus = {self.bus!r}\n"
+        program = self.launch(
+            [sys.executable, "-Wignore", "-c", prelude + textwrap.dedent(script)],
+            HEADWAY_ADDRESS=self.proxy.address,
+        )
+        self.assertEqual(program.wait_exit(), 0, program.err)
+        return program.err
+
+    def test_unsent_events_cause_a_warning_at_exit(self):
+        self.proxy.spoil("/bus/(one|two)/", "silence", 2)
+        errors = self.run_script(
+            """
+            headway.Client().publisher("one").send("t")
+            asyncio.run(headway.AsyncClient().publisher("two").send("t"))
+            publisher = headway.Client().publisher(bus)
+            publisher.send("*")
+            publisher.pipe("t", [1])"""
+        )
+        self.assertEqual(len(errors), 3, errors)
+        for text in '"one" are unsent', '"two" are unsent', "have failed":
+            self.assertIn(text, "".join(errors))
+
+    def test_a_child_process_sends_only_its_own_events(self):
+        self.proxy.spoil("parent", (503, {}, ""))
+        errors = self.run_script(
+            """
+            with headway.Client().publisher(bus) as publisher:
+                publisher.send("parent")
+                if os.fork() == 0:
+                    publisher.send("child")
+                else:
+                    os.wait()"""
+        )
+        topics = sorted(event.topic for event in self.direct.history(self.bus))
+        self.assertEqual((errors, topics), ([], ["child", "parent"]))
+
+
+if __name__ == "__main__":
+    rig.main()

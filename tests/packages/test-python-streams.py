@@ -1,0 +1,246 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""How the Python package begins, resumes and ends a stream, also behind a proxy."""
+import collections.abc
+import dataclasses
+import inspect
+import json
+import os
+import socket
+import threading
+import unittest.mock
+
+import python_flavors as flavors
+import rig
+from rig import PATIENCE, wait_for
+from support import long
+
+import headway
+from headway._stream import Subscription
+
+NO_ROUTE = 404, {"Content-Type": "text/plain"}, "404 page not found\n"
+JSON = {"Content-Type": "application/json"}
+
+
+def message(position, kind="message", **data):
+    envelope = {"type": kind, "data": data}
+    if kind == "message":
+        envelope["id"] = int(position.partition("@")[0])
+    line = f"id: {position}\n" if position else ""
+    return f"{line}data: {json.dumps(envelope)}\n\n".encode()
+
+
+class Notices(unittest.TestCase):
+    def test_only_an_unknown_position_moves_a_reader_back(self):
+        for notice, expected in (
+            (message("2@a", "closed", reason="expired"), "10@a"),
+            (message("50@a", "closed", reason="expired"), "10@a"),
+            (message("0", "closed", reason="access"), "10@a"),
+            (message("50@b", "closed", reason="limit"), "10@a"),
+            (message("9@a", "position"), "10@a"),
+            (message("9@a", "replay_complete"), "10@a"),
+            (message("12@a", "closed", reason="stop"), "12@a"),
+            (message("20@b", "gap", reason="restart"), "20@b"),
+            (message("0@a", "gap", reason="unknown_position"), "0@a"),
+        ):
+            subscription = Subscription("b", {})
+            subscription.feed(message("10@a") + notice)
+            self.assertEqual(subscription.request().headers["Last-Event-ID"], expected, notice)
+
+    def test_an_early_truncation_marks_one_event_and_is_no_position(self):
+        subscription = Subscription("b", {})
+        subscription.feed(message(None, "position", truncated=True))
+        self.assertEqual(subscription.request().headers, {})
+        self.assertTrue(subscription.feed(message("5@a"))[0].truncated)
+        with self.assertNoLogs("headway"):
+            subscription.feed(message("5@a", "replay_complete", truncated=True))
+        self.assertFalse(subscription.feed(message("6@a"))[0].truncated)
+
+    def test_the_late_truncation_of_an_older_headwayd_is_told(self):
+        end = message("5@a", "replay_complete", truncated=True)
+        self.assertTrue(Subscription("b", {}).feed(message("5@a") + end)[0].truncated)
+        subscription = Subscription("b", {})
+        subscription.feed(message("5@a"))
+        with self.assertLogs("headway"):
+            subscription.feed(end)
+
+
+class Reading:
+    def next(self, events):
+        return self.call(next, events, None)
+
+    def close(self, events):
+        events.close()
+
+    def handle(self, job):
+        return job.data
+
+    def subscribe(self, *topics, **options):
+        events = self.client.subscribe(self.bus, *topics, **options)
+        self.addCleanup(self.close, events)
+        return events
+
+    def await_disconnection(self):
+        streams = {request.connection for request in self.proxy.seen("/events")}
+        wait_for(lambda: streams <= self.proxy.ended, "the end of the connection")
+
+    def overflow(self):
+        self.direct.create_bus(self.bus, ring_size=16)
+        self.direct.publish_many(self.bus, [("old", "x" * 10_000)] * 20)
+
+    def test_a_missing_beginning_is_told_first(self):
+        self.overflow()
+        events, history = self.subscribe(after=0), self.call(self.client.history, self.bus)
+        for pair in [self.next(events), self.next(events)], history[:2]:
+            self.assertEqual([(e.truncated, e.lost) for e in pair], [(True, 0), (False, 0)])
+        empty = self.call(self.client.history, self.bus, "other")
+        self.assertEqual((history.truncated, empty.truncated, empty), (True, True, []))
+        self.assertEqual(len(dataclasses.astuple(history[0])), 10)
+
+    def test_a_position_separates_an_answer_from_lost_ones(self):
+        self.assertEqual(self.call(self.client.position, self.bus), "0")
+        self.overflow()
+        after = self.call(self.client.position, self.bus)
+        self.assertEqual(after, self.direct.history(self.bus)[-1].position)
+        self.direct.publish(self.bus, "new")
+        history = self.call(self.client.history, self.bus, after=after)
+        event = self.next(self.subscribe(after=after))
+        self.assertEqual((history, history.truncated, event.truncated), ([event], False, False))
+
+    def test_a_wrong_address_fails_at_once(self):
+        self.proxy.spoil("", (200, {"Content-Type": "text/html"}, "Welcome"))
+        self.call(self.client.request, "GET", "/")
+        self.proxy.spoil("", NO_ROUTE, 10)
+        self.assertEqual(self.refusal(self.client.position, self.bus).status, 404)
+        self.assertEqual(self.refusal(self.client.work, self.bus, "g", self.handle).status, 404)
+        self.assertRaises(headway.Error, self.next, self.subscribe())
+        self.assertEqual(len(self.proxy.requests), 4)
+
+    def test_the_404_of_a_proxy_is_like_its_503(self):
+        client = self.connect(retry_for=0)
+        self.assertEqual(self.refusal(client.values, self.bus).status, 404)
+        self.assertEqual(self.refusal(client.request, "HEAD", f"/bus/{self.bus}").status, 404)
+        errors = []
+        for fault in (503, {}, ""), NO_ROUTE, (404, JSON, ""), (404, JSON, '{"error":"no route"}'):
+            self.proxy.spoil("", fault, 2)
+            errors.append(vars(self.refusal(client.publish, self.bus, "t", key="k")))
+            self.assertEqual(self.refusal(client.position, self.bus).status, 503)
+        self.assertEqual(errors, errors[:1] * 4)
+
+    def test_a_subscription_outlasts_the_404_of_a_proxy(self):
+        events = self.subscribe(after=0)
+        for number in 1, 2:
+            self.direct.publish(self.bus, "t", number)
+            self.assertEqual(self.next(events).data, number)
+            self.proxy.spoil("", NO_ROUTE)
+            self.proxy.cut()
+
+    def test_a_job_outlasts_the_404_of_a_proxy(self):
+        self.call(self.client.create_bus, self.bus, queue=True)
+        for pattern in "GET", "/events", "/take", "/ack", "/jobs.id":
+            self.proxy.spoil(pattern, NO_ROUTE)
+        number = self.call(self.client.publish, self.bus, "t", 7)
+        self.call(self.client.work, self.bus, "g", self.handle, until_empty=True)
+        self.assertEqual(self.call(self.client.wait, self.bus, number), 7)
+        self.assertEqual(len(self.proxy.seen(f"PUT .*/{self.bus} ")), 1)
+
+    def test_iteration_goes_on_after_a_timeout(self):
+        def poll():
+            try:
+                return [self.next(events)]
+            except TimeoutError:
+                return None
+
+        events = self.subscribe("t", after=0, timeout=0.02)
+        self.assertEqual(self.proxy.requests, [])
+        for number in 1, 2:
+            self.assertIsNone(poll())
+            self.direct.publish(self.bus, "t", number)
+            self.assertEqual(wait_for(poll, "the event")[0].data, number)
+        self.direct.request("DELETE", f"/bus/{self.bus}")
+        self.assertEqual(wait_for(poll, "the event")[0].type, "session_closed")
+        self.assertEqual((wait_for(poll, "the end"), len(self.proxy.requests)), ([None], 1))
+
+    def test_a_timeout_covers_a_silent_server_and_hides_no_error(self):
+        self.proxy.spoil("", "silence")
+        self.assertRaises(TimeoutError, self.next, events := self.subscribe(timeout=0.02))
+        wait_for(lambda: self.proxy.requests, "the request")
+        self.close(events)
+        self.await_disconnection()
+        self.assertRaises(headway.Error, self.next, self.subscribe(after="x", timeout=3600))
+
+
+class Blocking(Reading, flavors.Case):
+    def test_another_thread_can_close_it(self):
+        for timeout in None, 3600:
+            for fault in None, "silence", (503, {"Retry-After": 3600}, ""):
+                self.proxy.requests.clear()
+                self.proxy.spoil("", fault)
+                reading = self.begin(list, events := self.subscribe(timeout=timeout))
+                wait_for(lambda: self.proxy.requests, "the request")
+                events.close()
+                self.assertEqual(reading.result(PATIENCE), [])
+                self.await_disconnection()
+
+    def test_it_is_a_lazy_generator(self):
+        self.direct.publish_many(self.bus, [("t", 1), ("t", 2), ("t", 3)])
+        for count, timeout in enumerate([None, 3600]):
+            events = self.subscribe(after=0, timeout=timeout)
+            self.assertIsInstance(events, collections.abc.Generator)
+            self.assertEqual(inspect.getgeneratorstate(events), inspect.GEN_CREATED)
+            self.assertEqual(len(self.proxy.requests), count)
+            self.assertEqual((next(iter(events)).data, events.send("x").data), (1, 2))
+            self.assertRaises(ValueError, events.throw, ValueError())
+            self.assertEqual(list(events), [])
+            self.await_disconnection()
+
+    def test_dropping_it_frees_its_connection_and_thread(self):
+        self.direct.publish(self.bus, "t")
+        for timeout in None, 3600:
+            next(self.client.subscribe(self.bus, after=0, timeout=timeout))
+        self.await_disconnection()
+        wait_for(lambda: "headway-subscriber" not in str(threading.enumerate()), "the thread")
+
+
+class Asyncio(Reading, flavors.Asyncio):
+    def next(self, events):
+        return self.call(anext, events, None)
+
+    def close(self, events):
+        self.call(events.aclose)
+
+    async def handle(self, job):
+        return job.data
+
+
+@long
+class ForwardProxy(flavors.ForwardProxy, Blocking):
+    pass
+
+
+@long
+class WithoutHttptools(flavors.WithoutHttptools, Blocking):
+    pass
+
+
+class NoProxy(flavors.Case):
+    def test_a_domain_covers_its_subdomains(self):
+        """The proxy also stands in for the server, which gets a path instead of a whole URL."""
+        os.environ["http_proxy"] = self.proxy.address
+        found = socket.getaddrinfo(*self.proxy.listener.getsockname(), type=socket.SOCK_STREAM)
+        self.enterContext(unittest.mock.patch("socket.getaddrinfo", return_value=found))
+        for os.environ["no_proxy"], host, is_direct in (
+            ("corp.test", "a.queue.corp.test", True),
+            (".corp.test", "corp.test", True),
+            ("a.test CORP.test.", "queue.corp.test", True),
+            ("a.test, corp.test", "queue.corp.test.", True),
+            ("*", "corp.test", True),
+            ("corp.test,.,", "megacorp.test", False),
+            ("queue.corp.test", "corp.test", False),
+        ):
+            with headway.Client(f"http://{host}") as client:
+                client.request("GET", "/health")
+            self.assertEqual(self.proxy.requests[-1].line.startswith("GET /"), is_direct, host)
+
+
+if __name__ == "__main__":
+    rig.main()
