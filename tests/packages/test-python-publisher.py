@@ -203,6 +203,14 @@ class Blocking(flavors.Case):
         self.call(self.connect(retry_for=0).publisher(self.bus).pipe, "t", range(130))
         self.assertEqual(self.stored(), list(range(130)))
 
+    def test_a_denial_or_a_lasting_lack_of_room_fails_no_other_topic(self):
+        self.publisher = self.connect(retry_for=0.05).publisher(self.bus)
+        for status, code in (403, "denied"), (429, "quota_exceeded"):
+            self.proxy.spoil(f'"bad.{code}"', (status, {}, json.dumps({"code": code})), 100)
+            self.call(self.send_all, [(code, 1), (f"bad.{code}", 2), (code, 3)])
+            self.assertEqual(self.refusal(self.publisher.flush).code, code)
+            self.assertEqual(self.stored(code), [1, 3])
+
     def test_a_batch_may_exceed_the_ring(self):
         self.direct.create_bus(self.bus, ring_size=16)
         self.call(self.publisher.pipe, "t", range(200))

@@ -83,7 +83,7 @@ class Entry:
 
 def _may_concern_one_event(error: Error) -> bool:
     """Any other refusal, such as that of the token, would be the same for each half of a batch."""
-    return error.status in (400, 403, 413, 429) and error.code != "host_refused"
+    return error.status in (400, 403, 413, 429, 501) and error.code != "host_refused"
 
 
 def _check_confirmation(answer: Answer) -> None:
@@ -103,6 +103,7 @@ class Batch:
         self.retry_for, self.timeout = retry_for, timeout
         self.key = os.urandom(16).hex()
         self.is_key_in_doubt = False
+        self.awaits_room = True  # in a full queue or quota, until that has once been in vain
         self._begin_part()
 
     def _begin_part(self) -> None:
@@ -161,10 +162,12 @@ class Batch:
         self.is_in_flight = False
         if error.in_doubt:
             self.is_in_doubt = self.is_key_in_doubt = True
-        if error.in_doubt or is_temporary(error) or error.code == "bus_full":
+        may_pass = error.in_doubt or is_temporary(error)
+        if may_pass or (error.status == 429 and self.awaits_room):
             if (pause := self._find_pause(error)) is not None:
                 return pause, []
-        elif _may_concern_one_event(error):
+            self.awaits_room = False
+        if not may_pass and _may_concern_one_event(error):
             if len(self.parts[-1]) == 1:
                 return 0, self._end_part()
             self._halve()
