@@ -4,7 +4,7 @@ install_data(
   'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
-  'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'upgrading.md',
+  'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md',
   install_dir: docdir,
 )
 install_data(
@@ -25,6 +25,19 @@ install_data(
   'examples/node-publish.mjs',
   'examples/node-receive.mjs',
   install_dir: docdir / 'examples',
+)
+install_data(
+  'examples/chat/app.mjs',
+  'examples/chat/app.py',
+  'examples/chat/nginx.conf',
+  'examples/chat/worker.mjs',
+  'examples/chat/worker.py',
+  install_dir: docdir / 'examples/chat',
+)
+install_data(
+  'examples/chat/public/chat.js',
+  'examples/chat/public/index.html',
+  install_dir: docdir / 'examples/chat/public',
 )
 
 rst2man = find_program('rst2man', 'rst2man.py', required: get_option('docs'))

@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Published clients against a real headwayd, and the programs of docs/clients.md and docs/handlers.md. scripts/install-npm.sh brings the clients;
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
-foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
+clients_env = test_env
+# The chat also runs on the PostgreSQL servers of tests/cluster.
+clients_env.append('PYTHONPATH', meson.project_source_root() / 'tests/cluster')
+long_clients_env = clients_env
+long_clients_env.set('HEADWAY_LONG', '1')
+foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: files('test-@0@.py'.format(client)),
-    env: test_env,
+    env: clients_env,
     depends: [command_files, daemon_files],
     protocol: 'tap',
     suite: client == 'qwen-sdk' ? 'long' : 'clients',
@@ -28,10 +33,10 @@ static_library('examples', '../../docs/examples/c-codegen.c', '../../docs/exampl
   build_by_default: false,
 )
 
-foreach client : ['chromium', 'docs-recipes', 'docs-web', 'openapi', 'page', 'page-jobs']
+foreach client : ['browser-module', 'chromium', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'openapi', 'page', 'page-jobs']
   test('client-@0@-long'.format(client), python,
     args: files('test-@0@.py'.format(client)),
-    env: long_env,
+    env: long_clients_env,
     depends: [command_files, daemon_files],
     protocol: 'tap',
     suite: 'long',

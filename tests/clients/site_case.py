@@ -12,6 +12,7 @@ from browser_case import DOCS, BrowserCase
 from support.requirements import find_program
 
 ROOT = pathlib.Path(DOCS).parent
+BROWSER_MODULE = ROOT / "src/clients/node/src/browser.js"
 
 
 def changed(text, changes):
@@ -37,9 +38,12 @@ class SiteCase(BrowserCase):
     def write(self, name, text):
         pathlib.Path(self.folder, name).write_text(text, encoding="utf-8")
 
-    def install_packages(self):
-        self.environment["PYTHONPATH"] = str(ROOT / "src/clients/python")
-        pathlib.Path(self.folder, "node_modules").symlink_to(f"{node_package.built()}/node_modules")
+    def install_package(self, interpreter):
+        if interpreter == "node":
+            modules = pathlib.Path(self.folder, "node_modules")
+            modules.symlink_to(f"{node_package.built()}/node_modules")
+        else:
+            self.environment["PYTHONPATH"] = str(ROOT / "src/clients/python")
 
     def serve(self, port, *command):
         def is_ready():

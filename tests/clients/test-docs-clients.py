@@ -116,7 +116,7 @@ class Page(ClientCase):
     def test_every_example_is_run(self):
         self.assertEqual(sorted([*programs(), *IN_C]), sorted([*READERS, *PUBLISHERS]))
         self.assertEqual({path.stem for path in EXAMPLES.iterdir()} - {*programs(), *IN_C},
-                         {'c-handler', 'http-worker', 'job-page'})
+                         {'c-handler', 'chat', 'http-worker', 'job-page'})
 
 
 class Publishers(ClientCase):

@@ -248,7 +248,8 @@ class SiteTest(WebCase):
         self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\nhttp-host-names=localhost\n')
         self.serve_balancer(site, daemon, daemon)
         self.open_first_page({'{address}': f'http://localhost:{site}'})
-        self.install_packages()
+        self.install_package('node')
+        self.install_package('python3')
         token = self.shell('headway create news >&2; headway token create reader subscribe news')
         readers = [self.start('env', f'HEADWAY_ADDRESS=http://localhost:{site}', f'HEADWAY_TOKEN={token}', *command) for command in READERS]
         self.headwayd.wait_subscribers('news', 1 + len(readers))

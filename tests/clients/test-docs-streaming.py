@@ -1,0 +1,285 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The chat of docs/streaming.md in Chromium behind nginx, with each of its back ends."""
+import json
+import os
+import re
+import shutil
+import signal
+import time
+
+import chromium
+import harness
+import servers
+from site_case import BROWSER_MODULE, ROOT, SiteCase, changed, example
+from support import long, needs, require
+
+CHAT = ROOT / "docs/examples/chat"
+ENDLESS = 1_000_000
+# The model waits after its tenth token for as long as the file `hold` exists.
+GATES = {
+    "    yield await": "    { while (number > 10 && existsSync('hold')) "
+    "await setTimeout(20, 0, { signal }); yield await",
+    "`${number} `, { signal });": "`${number} `, { signal }); }",
+    "import { Client }": "import { existsSync } from 'node:fs'; import { Client }",
+    "        await asyncio.sleep": "        while number >= 10 and os.path.exists('hold'):\n"
+    "            await asyncio.sleep(0.02)\n        await asyncio.sleep",
+    "import re": "import os, re",
+}
+
+
+def counted(count):
+    return " ".join(str(number + 1) for number in range(count))
+
+
+def commands(part, changes=None):
+    return example("sh", part, changes, "streaming.md")
+
+
+class ChatCase(SiteCase):
+    def setUp(self):
+        self.headwayd = self.daemon(arguments=["--set=http-host-names=localhost"])
+        self.folder = self.headwayd.folder
+        path = f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}'
+        self.environment = dict(self.headwayd.environment, PATH=path)
+
+    def start_chat(self, changes=None):
+        self.shell(commands("group create"))
+        self.start_site(self.headwayd.port, changes)
+
+    def start_site(self, port, changes=None):
+        site, app = harness.free_port(), harness.free_port()
+        self.changes = {"8787": port, "8080": site, "8000": app, **GATES, **(changes or {})}
+        self.url = f"http://localhost:{site}/"
+        self.install_package(self.language)
+        shutil.copytree(CHAT / "public", f"{self.folder}/public")
+        for path in CHAT.glob("*.*"):
+            self.write(path.name, changed(path.read_text(encoding="utf-8"), self.changes))
+        self.worker = self.start(*self.command("worker"))
+        self.serve(app, *self.command("app"))
+        module = {"/usr/local/share/headway/headway-browser.js": BROWSER_MODULE}
+        self.serve(site, "sh", "-ec", commands("nginx", module))
+        self.open(self.url)
+
+    def command(self, name):
+        address, *lines = commands(f"{self.language} app", self.changes).splitlines()
+        (line,) = (line for line in lines if f"{self.language} {name}" in line)
+        return "sh", "-c", f"{address}\n{line.removesuffix('&')}"
+
+    def ask(self, count):
+        before = self.page.run("document.querySelectorAll('article').length")
+        self.page.run(f"document.forms[0].question.value = 'Count to {count}'")
+        self.page.click("form button")
+        self.page.wait_text(f"article:nth-child({before + 1}) .text", "^1")
+
+    def ask_and_hold(self, count):
+        self.write("hold", "")
+        self.ask(count)
+        self.assert_shows("Writing", 10)
+
+    def release(self):
+        os.unlink(f"{self.folder}/hold")
+
+    def assert_shows(self, state, count):
+        self.page.wait_text("article:last-child output", f"^{state}$")
+        self.page.wait_text("article:last-child .text", f"^{counted(count)}$")
+        self.assertEqual(self.page.text("#error"), "")
+
+    def call(self, name, body=""):
+        """Returns the result of the back end, or the status of its refusal."""
+        return self.page.run(
+            f"fetch('/api/{name}', {{method: 'POST', body: '{body}'}})"
+            ".then(response => response.ok ? response.json() : response.status)"
+        )
+
+    def drop_stored_answers(self):
+        self.shell("headway set answers --keep-bytes=1048576 --ring-size=16")
+        self.shell("headway pub answers filler --lines", ("x" * 30_000 + "\n") * 100)
+        harness.wait_for(lambda: not self.shell("headway log answers 'answer.*'"), "the retention")
+
+
+class Scenarios:
+    def test_a_reload_continues_the_answer(self):
+        self.start_chat()
+        self.ask_and_hold(30)
+        self.page.load(self.url)
+        self.assert_shows("Writing", 10)
+        self.release()
+        self.assert_shows("Done", 30)
+
+    def test_a_second_tab_follows_the_same_answer(self):
+        self.start_chat()
+        self.ask_and_hold(30)
+        first = self.page
+        self.open(self.url)
+        self.assert_shows("Writing", 10)
+        self.release()
+        self.assert_shows("Done", 30)
+        self.page = first
+        self.page.command("Page.bringToFront")
+        self.assert_shows("Done", 30)
+
+    def test_a_late_reader_gets_all_answers(self):
+        self.start_chat()
+        for count in 20, 5:
+            self.ask(count)
+            self.assert_shows("Done", count)
+        self.worker.kill()
+        self.open(self.url)
+        self.page.wait_text("output", "^Done Done$")
+        self.assertEqual(self.page.text(".text"), f"{counted(20)} {counted(5)}")
+        self.wait_readers("answers", 0)
+
+    def test_the_stop_button_stops_the_model(self):
+        self.start_chat()
+        self.ask(ENDLESS)
+        self.page.click("article button")
+        self.page.wait_text("output", "^Stopped$")
+        self.ask(5)
+        self.assert_shows("Done", 5)
+        log = f"headway log answers '{self.call('list')[0]['topic']}.*'"
+        tokens = self.shell(log)
+        self.ask(20)
+        self.assert_shows("Done", 20)
+        self.assertEqual(self.shell(log), tokens)
+        self.page.load(self.url)
+        self.page.wait_text("output", "^Stopped Done Done$")
+
+    def test_an_expired_ticket_is_replaced(self):
+        self.start_chat({"600": "4"})
+        self.ask_and_hold(30)
+        harness.wait_for(lambda: len(self.page.requests("/api/ticket")) > 2, "two new tickets")
+        self.release()
+        self.assert_shows("Done", 30)
+
+    def test_another_user_can_neither_read_nor_stop_an_answer(self):
+        self.start_chat()
+        self.ask_and_hold(30)
+        foreign = self.call("list")[0]["topic"]
+        self.page.command("Network.clearBrowserCookies")
+        self.page.load(self.url)
+        self.ask(5)
+        self.assert_shows("Done", 5)
+        (own,) = (answer["topic"] for answer in self.call("list"))
+        for topic in foreign, "answer.*":
+            self.assertEqual([self.call(name, topic) for name in ("ticket", "stop")], [404, 404])
+        url = f"/bus/answers/events?follow=0&ticket={self.call('ticket', own)}"
+        read = "fetch('%s').then(response => response.text())"
+        self.assertEqual(set(re.findall(r"answer\.[\w-]+", self.page.run(read % url))), {own})
+        self.assertNotIn('"type":"message"', self.page.run(read % f"{url}&topic={foreign}.*"))
+        self.release()
+        self.shell("headway wait questions 1")
+
+    def test_a_killed_producer_is_told(self):
+        self.start_chat()
+        self.shell(f"headway pub questions answer.other '\"{ENDLESS}\"'")
+        self.ask_and_hold(30)
+        self.worker.kill()
+        killed = time.time()
+        self.assert_shows("Failed", 10)
+        print(f"# the page was told after {time.time() - killed:.1f} s")
+        # The time of the report does not depend on how fast a busy machine runs Chromium.
+        lines = self.shell("headway log answers --json").splitlines()
+        *_, report = (event for event in map(json.loads, lines) if event["type"] == "job_failed")
+        self.assertLess(report["_meta"]["serverTimestamp"] / 1000 - killed, 10)
+
+    def test_a_killed_headwayd_loses_and_repeats_nothing(self):
+        self.start_chat()
+        self.ask_and_hold(200)
+        self.release()
+        self.page.wait_text(".text", "15")
+        self.headwayd.end(signal.SIGKILL)
+        time.sleep(6)  # longer than the lease
+        self.headwayd.start()
+        self.assert_shows("Done", 200)
+
+    @needs(f"{servers.PROGRAMS}/initdb")
+    def test_an_answer_outlives_one_of_two_headwayds_on_postgresql(self):
+        database = self.enterContext(servers.Servers())
+        self.shell("umask 077; head -c 32 /dev/urandom | base64 > key")
+        settings = (
+            f"cluster={database.address()}\nhttp-host-names=localhost,127.0.0.1\n"
+            f"ticket-key-file={self.folder}/key\n"
+        )
+        setup = commands(
+            "group create", {"durable": "cluster", "--queue": "--queue --storage=cluster"}
+        )
+        setup, _, tokens = setup.partition("umask")
+        for name, options in re.findall(r"token create (\w+) (.*)", tokens):
+            secret, declaration = self.shell(f"headway token generate {name}").split("\n", 1)
+            self.write(f"{name}.token", secret)
+            settings += f"{declaration}\n[access]\n"
+            for number, rule in enumerate(re.findall("'(.*?)'", options)):
+                settings += f"{name}{number} = token:{name} {rule}\n"
+        leader, other = (self.daemon(f"cluster-node={name}\n{settings}") for name in "ab")
+        for machine in leader, other:
+            self.environment = dict(machine.environment, PATH=self.environment["PATH"])
+            self.shell(setup)
+        balancer = harness.free_port()
+        self.serve_balancer(balancer, leader.port, other.port)
+        self.start_site(balancer)
+
+        def is_read_on_both():
+            self.page.load(self.url)
+            self.assert_shows("Writing", 10)
+            return leader.subscribers("answers") and other.subscribers("answers")
+
+        self.ask_and_hold(200)
+        first = self.page
+        self.open(self.url)
+        harness.wait_for(is_read_on_both, "a reader on each machine")
+        self.release()
+        self.page.wait_text(".text", "15")
+        leader.end(signal.SIGKILL)
+        for self.page in self.page, first:
+            self.page.command("Page.bringToFront")
+            self.assert_shows("Done", 200)
+
+    def test_only_answers_that_the_bus_has_dropped_are_unavailable(self):
+        self.start_chat()
+        self.ask(5)
+        self.ask_and_hold(30)
+        self.drop_stored_answers()
+        self.release()
+        self.ask(7)
+        self.page.load(self.url)
+        self.page.wait_text("output", "^No longer available No longer available Done$")
+        self.assertEqual(self.page.text(".text").strip(), counted(7))
+
+    def test_a_job_that_runs_twice_shows_one_answer(self):
+        self.start_chat()
+        self.shell("headway group set questions writers --attempts=2")
+        self.ask_and_hold(30)
+        self.worker.kill()
+        self.release()
+        self.start(*self.command("worker"))
+        self.assert_shows("Done", 30)
+
+
+@long
+class NodeTest(Scenarios, ChatCase):
+    language = "node"
+
+
+@long
+class PythonTest(Scenarios, ChatCase):
+    language = "python3"
+
+    @long(also_small=True)
+    def test_a_reload_continues_the_answer(self):
+        super().test_a_reload_continues_the_answer()
+
+
+class ManualTest(harness.Case):
+    def test_the_excerpts_are_those_of_the_chat(self):
+        page = (ROOT / "docs/streaming.md").read_text(encoding="utf-8")
+        sources = " ".join(path.read_text(encoding="utf-8") for path in CHAT.rglob("*.*"))
+        excerpts = re.findall(r"(?ms)^```(?:js|python)\n(.*?)^```", page)
+        self.assertTrue(excerpts)
+        for excerpt in excerpts:
+            self.assertIn(" ".join(excerpt.split()), " ".join(sources.split()))
+
+
+if __name__ == "__main__":
+    require(chromium.find() or "chromium", "nginx", "npm packages", "module:httpx")
+    harness.main()
