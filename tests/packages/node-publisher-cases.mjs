@@ -49,6 +49,20 @@ export async function batchesAndTheBufferAreLimitedInBytes(bus) {
   assert.deepEqual(sizesOf(proxy), [...Array(8).fill(2), 1, 1, 1]);
 }
 
+// @long
+export async function aSteadyStreamUsesFewKeysButNoCallWaitsForThat(bus) {
+  const proxy = await startProxy();
+  const publisher = proxy.client.publisher(bus);
+  const began = performance.now();
+  while (proxy.requests.length < 40) await sleep(1, publisher.send('t', 0));
+  assert(performance.now() - began > 40 * 8);
+  globalThis.setTimeout = () => {};
+  for (const number of range(5)) {
+    await Promise.all([publisher.send('t', number), publisher.flush()]);
+    await publisher.pipe('t', [number]);
+  }
+}
+
 export async function aPublisherRefusesWhatItCannotSend(bus) {
   const publisher = client.publisher(bus);
   for (const name of ['key', 'delayMs', 'at', 'everyMs', 'cron']) {
@@ -192,12 +206,17 @@ export async function aPublisherWaitsForRoomInAQueue(bus) {
   assert.deepEqual(done, range(30));
 }
 
+// @long
 export async function aBatchMayExceedTheRing(bus) {
   await client.createBus(bus, { ringSize: 10 });
+  const events = client.subscribe(bus, { after: 0 });
+  await Promise.all([client.publish(bus, 't', 0), events.next()]);
   await client.publisher(bus).pipe('t', range(100));
-  assert.deepEqual(await stored(bus), range(100).slice(-10));
+  for (const number of range(100)) assert.equal((await events.next()).value.data, number);
+  await events.return();
 }
 
+// @long
 export async function unsentEventsCauseAWarningAtExit(bus) {
   const run = (code) => {
     const start = `const publisher = new (require('headway-client').Client)().publisher('${bus}');`;

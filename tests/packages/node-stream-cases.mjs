@@ -52,6 +52,7 @@ export async function aMissingBeginningIsToldFirst(bus) {
   assert.deepEqual(warnings, []);
 }
 
+// @long
 export async function anOlderHeadwaydTellsOfTruncationLast(bus) {
   const { proxy } = await setUp(bus, 5);
   const end = notice('5@e', 'closed', { reason: 'end' });
@@ -109,6 +110,7 @@ export async function the404OfAProxyIsAnOutageOnceHeadwaydWasReached(bus) {
   assert.equal(await client.wait(bus, 1), 1);
 }
 
+// @long
 export async function subscriptionsResumeAfterTheAnswersOfAProxy(bus) {
   const { proxy, readers } = await setUp(bus, 1);
   for (const read of readers) {

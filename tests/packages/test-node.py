@@ -19,7 +19,16 @@ from support import long, needs
 with open(f"{SOURCE}/README.md", encoding="utf-8") as readme:
     EXAMPLES = dict(
         zip(
-            ("worker", "publisher", "subscriber", "fetcher", "handler-test", "queue-test"),
+            (
+                "worker",
+                "publisher",
+                "subscriber",
+                "answer",
+                "page",
+                "fetcher",
+                "handler-test",
+                "queue-test",
+            ),
             re.findall(r"(?s)```js\n(.*?)```", readme.read()),
             strict=True,
         )
@@ -129,8 +138,24 @@ class Installed(rig.Case):
             [("retrying", "too many requests"), ("failed", "no such page"), ("done", 200)],
         )
 
+    @long
+    def test_the_examples_that_stream_an_answer(self):
+        self.start_daemon()
+        self.daemon.call("PUT", "/bus/chat", {})
+        self.assertEqual((producer := self.node("answer")).wait_exit(), 0, producer.err)
+        origin = self.start_proxy().address
+        ticket = self.daemon.call("POST", "/tickets", {"bus": "chat", "origin": origin})["ticket"]
+        self.proxy.spoil("GET /ticket", (200, {}, ticket))
+        browser = f"""const after = '{producer.out[0]}', plainFetch = fetch;
+            globalThis.document = {{ baseURI: '{origin}', body: {{ append: console.log }} }};
+            globalThis.fetch = (url, options) => plainFetch(new URL(url, '{origin}'),
+              {{ ...options, headers: {{ Origin: '{origin}' }} }});"""
+        write(f"{self.app}/visit.js", browser + EXAMPLES["page"])
+        page = self.node("visit")
+        self.assertEqual((page.wait_exit(), page.out), (0, ["Hello", ", world"]), page.err)
+
     def test_the_examples_agree_with_the_declarations(self):
-        for name in "worker", "publisher", "subscriber":
+        for name in "worker", "publisher", "subscriber", "answer":
             write(f"{self.app}/{name}.ts", EXAMPLES[name])
         write(
             f"{self.app}/mistakes.ts",
@@ -153,7 +178,7 @@ class Installed(rig.Case):
             void new Client().schedule<number>('b', 't', 1, { delayMs: 1 });""",
         )
         write(
-            f"{self.app}/page.ts",
+            f"{self.app}/typed-page.ts",
             """import { subscribe } from 'headway-client/browser';
             for await (const event of subscribe<string>('/', { ticket: async () => 't' })) {
               console.log(event.data.length, event.truncated);
@@ -297,6 +322,62 @@ class Installed(rig.Case):
             sorted(os.listdir(f"{self.app}/node_modules/headway-client")),
             ["COPYING", "README.md", "dist", "package.json"],
         )
+
+
+@needs("node", "npm")
+@long
+class Publishing(rig.Case):
+    """The cases of the publisher that need a headwayd of their own."""
+
+    def node(self, code, **variables):
+        start = f"""import assert from 'node:assert/strict';
+            import {{ setTimeout as sleep }} from 'node:timers/promises';
+            import {{ client, range, startProxy }} from '{node_package.built()}/node-rig.mjs';
+            const stored = async () => (await client.history('b')).map((event) => event.data);"""
+        return self.launch(["node", "--input-type=module", "--eval", start + code], **variables)
+
+    def finish(self, program):
+        self.assertEqual(program.wait_exit(), 0, program.err)
+
+    def test_each_event_is_stored_once_through_crashes(self):
+        self.start_daemon().call("PUT", "/bus/b", {"storage": "durable"})
+        program = self.node(
+            """let count = 0, isWanted = true;
+            process.on('SIGTERM', () => (isWanted = false));
+            async function* numbers() { while (isWanted) yield sleep(1, count++); }
+            await client.publisher('b').pipe('t', numbers());
+            assert.deepEqual(await stored(), range(count));"""
+        )
+        for _ in range(4):
+            newest = self.daemon.call("GET", "/bus/b")["lastEventId"]
+            rig.wait_for(
+                lambda: self.daemon.call("GET", "/bus/b")["lastEventId"] > newest, "more events"
+            )
+            self.daemon.restart(signal.SIGKILL)
+        program.process.terminate()
+        self.finish(program)
+
+    def test_a_rate_limit_splits_a_batch_and_is_waited_out(self):
+        self.start_daemon("--set=principal-events-per-second=100")
+        code = """await (await startProxy({ retryMs: 0 })).client.publisher('b').pipe('t', range(300));
+            assert.deepEqual(await stored(), range(300));"""
+        self.finish(self.node(code))
+
+    def test_a_bus_that_cannot_be_created_fails_a_batch_as_a_whole(self):
+        self.start_daemon("--set=auto-create-buses=false")
+        code = """const proxy = await startProxy();
+            const piping = proxy.client.publisher('b').pipe('t', range(9));
+            await assert.rejects(piping, { code: 'session_not_found' });
+            assert.equal(proxy.requests.length, 1);"""
+        self.finish(self.node(code))
+
+    def test_a_token_that_may_publish_one_topic(self):
+        self.start_daemon().call("PUT", "/bus/b", {})
+        code = """const publisher = client.publisher('b');
+            const refused = assert.rejects(publisher.pipe('u', range(9)), { status: 403 });
+            await Promise.all([refused, publisher.pipe('t', range(9))]);
+            assert.match(await client.position('b'), /^9@/);"""
+        self.finish(self.node(code, HEADWAY_TOKEN=self.daemon.token("producer", "publish b t")))
 
 
 @needs("node", "npm")

@@ -34,6 +34,8 @@ function iterate(source: Data): Items {
 export interface PipeSetup {
   /** Returns a promise if the event waits for room. */
   send(data: unknown): Promise<void> | undefined;
+  /** Asks that what was sent so far leaves without a pause. */
+  hurry(): void;
   /** Throws if no further item may be sent. */
   checkOpen(): void;
   joinMs: number;
@@ -99,17 +101,19 @@ export class Pipe implements Owner {
 
   async #copy(): Promise<void> {
     try {
-      while (!this.hasFailed) {
+      for (let isFirst = true; !this.hasFailed; isFirst = false) {
         this.#source = 'reading';
         const { done, value } = await this.#items.next();
         this.#source = done ? 'ended' : 'idle';
         if (done || this.hasFailed) break;
         this.#setup.checkOpen();
         this.#add(value);
+        if (isFirst) this.#setup.hurry();
         if (this.#room !== undefined) await this.#room;
       }
     } finally {
       this.sendHeld();
+      this.#setup.hurry();
       if (this.#unsettled > 0) await new Promise<void>((resolve) => (this.#onSettled = resolve));
     }
   }

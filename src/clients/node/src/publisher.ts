@@ -9,6 +9,11 @@ import { pollEvents, TIMER_MAX_MS } from './retry.js';
 import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
 import type { EventOptions, PipeOptions, Publisher } from './types.js';
 
+/**
+ * Between the starts of two batches that no call waits for. Each batch costs a sync and a key, and
+ * at this pace the keys of ten minutes stay below the 65 536 that a bus keeps.
+ */
+const BATCH_INTERVAL_MS = 10;
 const FOREIGN_OPTIONS = ['key', ...TIMING, 'timeZone', 'replace', 'signal'];
 
 /** A call of flush(), which covers the events up to `serial`. */
@@ -40,6 +45,10 @@ export class BatchingPublisher implements Publisher {
   readonly #flushes = new Set<Flush>();
   #nextFlush: Flush = { serial: Infinity };
   #serial = 0;
+  /** The events up to this one do not wait for the end of the interval. */
+  #urgentSerial = 0;
+  #nextBatchAt = 0;
+  #endPause = () => {};
   #isDraining = false;
   #isClosed = false;
 
@@ -63,6 +72,7 @@ export class BatchingPublisher implements Publisher {
       this.#checkOpen();
       await pipe.run({
         send: (data) => this.#add(topic, encode(data), pipe),
+        hurry: () => this.#hurry(),
         checkOpen: () => this.#checkOpen(),
         joinMs: checkRange('joinMs', joinMs, 0, TIMER_MAX_MS),
         signal,
@@ -76,6 +86,7 @@ export class BatchingPublisher implements Publisher {
 
   async flush(): Promise<void> {
     for (const pipe of this.#pipes) pipe.sendHeld();
+    this.#hurry();
     const flush = Object.assign(this.#nextFlush, { serial: this.#serial });
     this.#nextFlush = { serial: Infinity };
     if (this.#buffer.oldest !== undefined)
@@ -116,16 +127,35 @@ export class BatchingPublisher implements Publisher {
         `the publisher of bus "${this.#to.bus}" holds twice its buffer; await each send()`,
       );
     const room = this.#buffer.add(entry);
+    if (room !== undefined) this.#hurry();
     if (!this.#isDraining) void this.#drain();
     return room;
+  }
+
+  #hurry(): void {
+    this.#urgentSerial = this.#serial;
+    this.#endPause();
+  }
+
+  async #pause(): Promise<void> {
+    const leftMs = Math.min(this.#nextBatchAt - performance.now(), BATCH_INTERVAL_MS);
+    if (leftMs <= 0) return;
+    let timer;
+    await new Promise<void>((resolve) => {
+      this.#endPause = resolve;
+      timer = setTimeout(resolve, Math.ceil(leftMs));
+    });
+    clearTimeout(timer);
   }
 
   async #drain(): Promise<void> {
     this.#isDraining = true;
     this.#updateExitCheck();
     while (this.#buffer.oldest !== undefined) {
+      if (this.#buffer.oldest.serial > this.#urgentSerial) await this.#pause();
       // The events of this turn of the event loop share the request.
       await pollEvents();
+      this.#nextBatchAt = performance.now() + BATCH_INTERVAL_MS;
       await this.#deliver(this.#buffer.peekBatch());
     }
     this.#isDraining = false;
