@@ -139,6 +139,18 @@ SUMMARY = [
         for name, which in (("plain", "without"), ("keyed", "with"))
     ),
     Figure("Durable bus, streamed publishing", "durable-streamed", *EVENTS, "durable"),
+    *(
+        Figure(f"200 answers from {how}, {what}", "answers", number, "µs", name, [REDIS_KINDS])
+        for name, how in (("node", "Node.js"), ("node-joined", "Node.js with joining"))
+        for number, what in (("token_cpu_us", "CPU time per token"), ("p50_us", "median delay"))
+    ),
+    Figure(
+        "200 answers from Python with joining",
+        "answers",
+        "tokens_per_s",
+        "tokens/s",
+        "python-joined",
+    ),
     Figure("Durable bus, replay over SSE", "history-replay", *EVENTS, "headway"),
     Figure(
         "Replay of the 30 events of one topic among 3000",

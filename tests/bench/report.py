@@ -9,7 +9,7 @@ HEADS = {
     'deliveries_per_s': 'deliveries/s', 'events_per_s': 'events/s', 'handled_per_s': 'events/s', 'p50_us': 'p50 µs', 'p99_us': 'p99 µs',
     'server_cpu_per_million_s': 'server s/M', 'total_cpu_per_million_s': 'total s/M', 'idle_bytes_per_reader': 'bytes/reader',
     'jobs_per_s': 'jobs/s', 'us_per_job': 'µs/job', 'slowest_us': 'slowest µs', 'start_ms': 'start ms', 'info_ms': 'info ms',
-    'grown_bytes': 'grown bytes',
+    'grown_bytes': 'grown bytes', 'tokens_per_s': 'tokens/s', 'token_cpu_us': 'CPU µs/token',
 }
 COLOURS = ('#1b6ca8', '#c0392b', '#2e8b57', '#8e44ad')
 

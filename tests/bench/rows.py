@@ -10,6 +10,7 @@ import re
 import subprocess
 from collections.abc import Callable
 
+import answers
 import celery_jobs
 import commands
 import cluster
@@ -471,6 +472,19 @@ def node_rows():
               {name: lambda scale, name=name: node_jobs.delay(scale, name) for name in node_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 
 
+def answer_rows():
+    pace = answers.ANSWERS * answers.TOKENS_PER_SECOND
+    yield Row('answers', '200 answers of 100 tokens a second to 200 SSE readers, on a durable bus',
+              answers.RUNS, ('tokens_per_s', 'token_cpu_us', 'p50_us', 'p99_us'),
+              [Goal('Answers from Node.js, CPU time per token vs. Redis or Valkey with a relay',
+                    ratio('token_cpu_us', 'node', REDIS_KINDS), '<= 0.5'),
+               Goal('Answers from Node.js, median delay vs. Redis or Valkey with a relay',
+                    ratio('p50_us', 'node', REDIS_KINDS), '<= 1'),
+               # Tokens are in transit at both ends of the timed span.
+               Goal('Answers from Python with joining, share of the pace',
+                    lambda of: of('python-joined', 'tokens_per_s') / pace, '>= 0.98')])
+
+
 GROWTH_READERS = (10, 100, 1000, 5000)
 
 
@@ -483,7 +497,7 @@ def growth_rows():
 def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
             *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *node_rows(), *python_rows(), *celery_rows(),
-            *command_rows(),
+            *command_rows(), *answer_rows(),
             *library_rows(), *cluster_job_rows(), *growth_rows()]
 
 

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// node-answers.mjs ROLE LOAD: a producer, the relay or the readers of answers.py, which describes
+// the load in JSON. Each prints a line when it is ready, and then reads the time of the start.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const load = JSON.parse(process.argv[3]);
+const address = `http://127.0.0.1:${load.port}`;
+const topics = Array.from({ length: load.answers }, (_, index) => `answer.${index}`);
+const nowUs = () => Number(process.hrtime.bigint()) / 1000;
+
+async function awaitStart() {
+  console.log('ready');
+  return Number(await once(process.stdin, 'data'));
+}
+
+/** A token is the time at which it is due, so a producer that falls behind adds to the delay. */
+async function* generate(startUs, index) {
+  for (let number = 0; number < load.tokens; number++) {
+    const dueUs = Math.round((number + index / load.answers) * load.periodUs);
+    const leftMs = (startUs + dueUs - nowUs()) / 1000;
+    if (leftMs > 0) await sleep(Math.ceil(leftMs));
+    yield `${dueUs} `;
+  }
+}
+
+async function produce(pipe) {
+  const startUs = await awaitStart();
+  await Promise.all(topics.map((topic, index) => pipe(topic, generate(startUs, index))));
+}
+
+async function connectRedis(options) {
+  const { Redis } = await import('ioredis');
+  const connection = new Redis(load.port, '127.0.0.1', options);
+  await once(connection, 'ready');
+  return connection;
+}
+
+async function headway() {
+  const { Client } = await import(`${load.package}/dist/index.js`);
+  const publisher = new Client({ address, token: load.token }).publisher('bench');
+  await produce((topic, tokens) => publisher.pipe(topic, tokens, { joinMs: load.joinMs }));
+}
+
+async function redis() {
+  const connection = await connectRedis({ enableAutoPipelining: true });
+  await produce(async (topic, tokens) => {
+    for await (const token of tokens) void connection.xadd(topic, '*', 'data', token);
+  });
+}
+
+async function relay() {
+  const server = http.createServer(async (request, response) => {
+    const topic = new URL(request.url, address).searchParams.get('topic');
+    const connection = await connectRedis();
+    const format = ([id, [, data]]) => `id: ${id}\ndata: ${JSON.stringify({ data })}\n\n`;
+    response.writeHead(200, { 'Content-Type': 'text/event-stream' }).flushHeaders();
+    for (let position = '0'; ;) {
+      const [[, entries]] = await connection.xread('BLOCK', 0, 'STREAMS', topic, position);
+      response.write(entries.map(format).join(''));
+      position = entries.at(-1)[0];
+    }
+  });
+  server.listen(0, '127.0.0.1', () => console.log(server.address().port));
+}
+
+/** Resolves when all tokens of one answer have arrived in order. */
+function readAnswer(response, onToken) {
+  let [rest, count, lastUs] = ['', 0, -1];
+  return new Promise((resolve) => {
+    response.setEncoding('utf8').on('data', (piece) => {
+      const frames = (rest + piece).split('\n\n');
+      rest = frames.pop();
+      for (const frame of frames) {
+        for (const token of /"data":"([\d ]+) "/.exec(frame)?.[1].split(' ') ?? []) {
+          assert(Number(token) > lastUs);
+          onToken((lastUs = Number(token)));
+          if (++count === load.tokens) resolve();
+        }
+      }
+    });
+  });
+}
+
+async function read() {
+  const headers = { Authorization: `Bearer ${load.token}` };
+  const open = (topic) => http.get(`${address}/bus/bench/events?topic=${topic}`, { headers });
+  const responses = await Promise.all(topics.map((topic) => once(open(topic), 'response')));
+  const startUs = await awaitStart();
+  const delays = [];
+  const onToken = (dueUs) => {
+    const atUs = nowUs() - startUs;
+    if (atUs >= load.warmUs && atUs < load.tokens * load.periodUs) delays.push(atUs - dueUs);
+  };
+  setTimeout(
+    () => assert.fail('tokens are missing'),
+    (load.tokens * load.periodUs) / 1000 + 60_000,
+  );
+  await Promise.all(responses.map(([response]) => readAnswer(response, onToken)));
+  delays.sort((a, b) => a - b);
+  const at = (share) => delays[Math.floor(share * delays.length)];
+  console.log(JSON.stringify({ count: delays.length, p50_us: at(0.5), p99_us: at(0.99) }));
+}
+
+await { headway, redis, relay, read }[process.argv[2]]();
