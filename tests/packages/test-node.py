@@ -359,7 +359,8 @@ class Publishing(rig.Case):
 
     def test_a_rate_limit_splits_a_batch_and_is_waited_out(self):
         self.start_daemon("--set=principal-events-per-second=100")
-        code = """await (await startProxy({ retryMs: 0 })).client.publisher('b').pipe('t', range(300));
+        code = """const proxy = await startProxy({ retryMs: 0 });
+            await proxy.client.publisher('b').pipe('t', range(300));
             assert.deepEqual(await stored(), range(300));"""
         self.finish(self.node(code))
 
