@@ -1129,7 +1129,7 @@ class LoadBalancerTest(ClusterCase):
         upstream = re.search(
             r"```nginx\n(.*?)```", read_text(HERE / "../../docs/cluster.md"), re.DOTALL
         )[1]
-        for machine in machines:
+        for machine in machines * 2:  # each is a backup too
             upstream = re.sub(
                 r"192\.0\.2\.\d+:8080", "%s:%d" % machine.daemon.tcp_address(), upstream, count=1
             )
