@@ -23,8 +23,6 @@ async function handle(route, user, body) {
   }
   if (!own.some((answer) => answer.topic === body)) return undefined;
   if (route === 'POST /api/ticket') {
-    // A loss is reported with the next event, so there must be one even if the answer is gone.
-    await client.publish('answers', body, {}, { type: 'opened' });
     return client.createTicket('answers', ORIGIN, { topics: [body, `${body}.*`], expires: '600s' });
   }
   if (route === 'POST /api/stop') return client.cancelJobs('questions', { topics: [body] });

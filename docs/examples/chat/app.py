@@ -26,8 +26,6 @@ def handle(path: str, user: str, body: str) -> object:
     if not any(answer["topic"] == body for answer in own):
         return None
     if path == "/api/ticket":
-        # A loss is reported with the next event, so there must be one even if the answer is gone.
-        client.publish("answers", body, {}, type="opened")
         return client.create_ticket("answers", ORIGIN, topics=[body, f"{body}.*"], expires=600)
     if path == "/api/stop":
         return client.cancel_jobs("questions", topics=[body])

@@ -14,8 +14,9 @@ async function call(name, body) {
 async function follow({ topic, after }, draw) {
   const ticket = () => call('ticket', topic);
   const runs = new Map();
-  for await (const event of subscribe('/bus/answers/events', { ticket, after })) {
-    if (event.lost || event.truncated) break;
+  const loss = new AbortController();
+  const options = { ticket, after, signal: loss.signal, onLoss: () => loss.abort() };
+  for await (const event of subscribe('/bus/answers/events', options)) {
     if (event.type === 'message') {
       runs.set(event.topic, (runs.get(event.topic) ?? '') + event.data);
       draw([...runs.values()].at(-1));

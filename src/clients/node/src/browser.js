@@ -474,14 +474,17 @@ export class Subscription {
     const amount = count < 0 ? 'an unknown number' : count;
     this.#lost = count < 0 || this.#lost < 0 ? -1 : this.#lost + count;
     this.#options.warn(`events of bus "${this.#options.bus}" were lost (${reason}): ${amount}`);
+    this.#options.onLoss?.({ lost: count, truncated: false });
   }
 
   /** An older headwayd tells this only after the replay, when the first event may have left. */
   #noteTruncation() {
-    const { bus, follows, warn } = this.#options;
-    if (!this.isTruncated && this.#hasDelivered && follows)
+    const { bus, follows, warn, onLoss } = this.#options;
+    if (this.isTruncated) return;
+    if (this.#hasDelivered && follows)
       warn(`the replay was truncated, because bus "${bus}" no longer has its first events`);
     this.isTruncated = true;
+    onLoss?.({ lost: 0, truncated: true });
   }
 
   /**
@@ -761,12 +764,14 @@ export function subscribe(url, options = {}) {
   const refuse = (/** @type {string} */ message) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
     throw refuse('expected an object with options');
-  const { ticket, after, topics, signal, ...rest } = options;
+  const { ticket, after, topics, signal, onLoss, ...rest } = options;
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined)
     throw refuse(`unknown option "${unknown}"; other parameters of a stream belong in its URL`);
   if (signal && typeof signal.addEventListener !== 'function')
     throw refuse('signal must be an AbortSignal');
+  if (onLoss !== undefined && typeof onLoss !== 'function')
+    throw refuse('onLoss must be a function');
   const target = parseUrl(url);
   for (const topic of checkList('topics', topics) ?? []) {
     if (typeof topic !== 'string') throw refuse(`a topic must be a string, not ${typeof topic}`);
@@ -779,6 +784,7 @@ export function subscribe(url, options = {}) {
     follows: true,
     tracksValues: target.searchParams.has('values'),
     signal,
+    onLoss,
     warn: (message) => console.warn(`headway: ${message}`),
   }).events();
 }

@@ -53,6 +53,7 @@ export interface StreamOptions {
   retryMs?: number;
   signal?: AbortSignal;
   warn: Warn;
+  onLoss?: (loss: { lost: number; truncated: boolean }) => void;
 }
 
 export interface Page {

@@ -180,6 +180,8 @@ export interface BrowserSubscribeOptions extends Pick<
 > {
   /** A function is called at the start, and again when its ticket has expired or is refused. */
   ticket?: string | (() => string | Promise<string>);
+  /** Is called as soon as a loss or a missing beginning is known, even if no event follows. */
+  onLoss?: (loss: Pick<ReceivedEvent, 'lost' | 'truncated'>) => void;
 }
 
 export interface HistoryOptions extends Omit<SubscribeOptions, 'values'>, Limit {
