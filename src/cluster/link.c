@@ -13,6 +13,9 @@
 #define STATE_CLOSED     "HW002"
 #define STATE_HAS_JOBS   "HW003"
 
+/* A server can repeat a warning with each transaction, so the journal gets one in this time. */
+#define WARNING_US (10 * G_TIME_SPAN_MINUTE)
+
 struct _HwLink
 {
   const HwLinkClass *klass;
@@ -31,6 +34,7 @@ struct _HwLink
   gint64 since_us;  /* of the attempt or the first query; 0: neither is under way */
   PGresult *result; /* owned, nullable: counts only once the commit has ended too */
   GError *fault;    /* owned, nullable: ends the connection in the next dispatch */
+  gint64 next_warning_us;
 };
 
 HwLink *
@@ -97,11 +101,33 @@ set_fault (HwLink *self, const char *message)
   g_source_set_ready_time (self->source, 0);
 }
 
-/* A commit that has not reached the second server succeeds, and only this warning says so. */
-static void
-on_warning (void *self, const PGresult *warning)
+/* A commit that has not reached the second server succeeds, and only a warning says so. That has no
+ * code of its own, and its text may be translated. */
+static gboolean
+is_fatal (const PGresult *notice)
 {
-  set_fault (self, PQresultErrorField (warning, PG_DIAG_MESSAGE_PRIMARY));
+  const char *file = PQresultErrorField (notice, PG_DIAG_SOURCE_FILE);
+  const char *severity = PQresultErrorField (notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+
+  /* libpq also makes a notice of the error with which the server ends an idle connection. */
+  return file == NULL || g_str_has_suffix (file, "syncrep.c") || g_strcmp0 (severity, "FATAL") == 0;
+}
+
+static void
+on_warning (void *data, const PGresult *warning)
+{
+  HwLink *self = data;
+  const char *message = PQresultErrorField (warning, PG_DIAG_MESSAGE_PRIMARY);
+
+  if (is_fatal (warning))
+    set_fault (self, message);
+  else if (message != NULL && g_get_monotonic_time () >= self->next_warning_us)
+    {
+      g_autoptr (GError) line = hw_cluster_error_new (message);
+
+      g_warning ("the database in the setting cluster warns: %s", line->message);
+      self->next_warning_us = g_get_monotonic_time () + WARNING_US;
+    }
 }
 
 static void

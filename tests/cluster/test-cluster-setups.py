@@ -181,6 +181,60 @@ class TwoCopiesTest(SetupCase):
                 self.assertEqual((here.result()["lastId"], int(there.result())), (number, number))
 
 
+class WarningTest(SetupCase):
+    def warn_of_each_append(self, condition: str = "true") -> None:
+        self.sql(
+            f"""CREATE SEQUENCE headway.appends;
+                CREATE FUNCTION headway.warn() RETURNS trigger LANGUAGE plpgsql AS $$
+                BEGIN RAISE WARNING 'vacuum within % commits', 9 - NEW.last; RETURN NEW; END $$;
+                CREATE TRIGGER warn BEFORE INSERT ON headway.commit FOR EACH ROW
+                WHEN ({condition}) EXECUTE FUNCTION headway.warn()"""
+        )
+
+    def test_an_unrelated_warning_is_logged_once_and_stops_nothing(self) -> None:
+        a = self.machine("a").join()
+        self.warn_of_each_append()
+        self.assertEqual([a.post({})["lastId"] for _ in range(3)], [1, 2, 3])
+        self.assertEqual(a.daemon.errors().count("warns: vacuum within"), 1)
+        self.assertNotIn("cannot accept events: vacuum", a.daemon.errors())
+
+    @long
+    def test_the_warning_of_an_unreplicated_commit_is_fatal(self) -> None:
+        a = self.machine("a").join()
+        cancel = f"SELECT pg_cancel_backend(pid) {OURS} AND wait_event = 'SyncRep'"
+        with ThreadPoolExecutor() as pool:
+            with self.frozen_standby():
+                answer = pool.submit(a.post, {})
+                wait_until(lambda: self.sql(cancel), "the commit")
+                a.wait_for_state("cluster_away")
+                self.assertFalse(answer.done())
+            self.assertEqual(answer.result()["lastId"], 1)
+        self.assertNotIn("warns:", a.daemon.errors())
+
+    def relay_without_source(self, listener: socket.socket) -> None:
+        """Gives the field with the source file a code that libpq does not know."""
+        with contextlib.suppress(OSError), listener.accept()[0] as client:
+            start_thread(lambda: self.relay_without_source(listener))
+            with socket.create_connection((HOST, self.servers.first.port)) as server:
+                while True:
+                    source = select.select([client, server], [], [])[0][0]
+                    if not (data := source.recv(1 << 20)):
+                        return
+                    target = client if source is server else server
+                    target.sendall(data.replace(b"\0Fpl_exec.c", b"\0Zpl_exec.c"))
+
+    @long
+    def test_a_warning_without_a_source_file_is_fatal(self) -> None:
+        listener = self.enterContext(socket.create_server((HOST, 0)))
+        self.addCleanup(listener.shutdown, socket.SHUT_RDWR)
+        start_thread(lambda: self.relay_without_source(listener))
+        a = self.machine("a", "postgresql://postgres@%s:%d/postgres" % listener.getsockname())
+        a.join()
+        self.warn_of_each_append("nextval('headway.appends') = 1")
+        self.assertEqual(a.post({})["lastId"], 1)
+        self.assertIn("cannot accept events: vacuum within", a.daemon.errors())
+
+
 @long(also_small=True)
 class LaterStepTest(SetupCase):
     def test_a_later_step_can_add_a_column_to_every_table_of_every_release(self) -> None:
