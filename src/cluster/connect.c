@@ -13,14 +13,15 @@
 #include <string.h>
 
 /* A commit that is cancelled while it waits for the second server stays on the first one alone.
- * So the session turns all time limits off. It also forces the use of indexes, because plans are
- * made once, while the tables may still be empty. Only the set-up waits for no lock for long,
- * because nothing ends the thread of an attempt that was given up. */
+ * So the session turns all time limits off. It also forces the use of indexes and of their order;
+ * see the top of tables.sql. Only the set-up waits for no lock for long, because nothing ends the
+ * thread of an attempt that was given up. */
 static const char session_settings[] =
   "SET statement_timeout = 0; SET lock_timeout = 3000;"
   "SET idle_session_timeout = 0; SET client_min_messages = warning;"
   "SET default_transaction_isolation = 'read committed';"
   "SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off;"
+  "SET enable_sort = off; SET enable_incremental_sort = off;"
   "SET plan_cache_mode = force_generic_plan;"
   "SET client_connection_check_interval = 1000;"
   "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5; SET tcp_user_timeout = 30000;"

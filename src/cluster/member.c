@@ -7,6 +7,7 @@
 #include "base/digits.h"
 #include "base/error.h"
 #include "cluster/migration.h"
+#include "cluster/topics.h"
 #include "engine/timed/timed.h"
 
 #include <stdio.h>
@@ -505,9 +506,14 @@ ask_follow (HwMember *self)
   return query;
 }
 
+/* @events: those of @rows. */
 static HwQuery *
-ask_append (
-  HwMember *self, guint64 n, const GArray *rows, HwRecords *records, const char *new_state)
+ask_append (HwMember *self,
+            guint64 n,
+            const GArray *rows,
+            const GPtrArray *events,
+            HwRecords *records,
+            const char *new_state)
 {
   HwQuery *query = hw_query_new (HW_QUERY_APPEND, self->log);
 
@@ -519,6 +525,8 @@ ask_append (
   hw_query_add_number (query, self->machine->engine->limits.key_seconds);
   hw_query_add (query, self->step == HW_MEMBER_IMPORTING ? "importing" : "open");
   hw_query_add (query, new_state);
+  if (self->machine->revision >= HW_SCHEMA_REVISION_TOPICS)
+    hw_query_add_string (query, hw_topics_encode_rows (rows, events), TRUE);
   return query;
 }
 
@@ -529,6 +537,7 @@ ask_import (HwMember *self)
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (HwRecords) records = hw_records_new ();
   g_autoptr (GError) error = NULL;
+  g_autoptr (GPtrArray) events = NULL;
   HwHead head = { .omits_ids = TRUE };
   gboolean is_last = self->import == HW_IMPORT_DONE;
 
@@ -547,7 +556,8 @@ ask_import (HwMember *self)
   else if (rows->len == 0 && self->import == HW_IMPORT_WAITING)
     return NULL;
   self->sent.sequence = ++self->sequence;
-  return ask_append (self, head.last_id, rows, records, is_last ? "imported" : "importing");
+  events = hw_rows_load (rows, self->machine->engine->principals);
+  return ask_append (self, head.last_id, rows, events, records, is_last ? "imported" : "importing");
 }
 
 /* The event `session_closed` ends a bus. No other event ignores filters, and it always comes last.
@@ -573,9 +583,21 @@ write_rows (HwAppend *append, GArray *rows, HwRecords *records)
   return rows->len == 1 && g_tree_nnodes (records) == 0 && !closes_bus (append);
 }
 
+/* Returns: (transfer container). */
+static GPtrArray *
+list_events (const HwAppend *append)
+{
+  GPtrArray *events = g_ptr_array_sized_new ((guint) append->count);
+
+  for (GList *at = append->entries.head; at != NULL; at = at->next)
+    g_ptr_array_extend (events, ((HwTurnsEntry *) at->data)->batch->events, NULL, NULL);
+  return events;
+}
+
 static HwQuery *
 ask_extend (HwMember *self, HwAppend *append, const HwRow *row)
 {
+  g_autoptr (GPtrArray) events = list_events (append);
   HwQuery *query = hw_query_new (HW_QUERY_EXTEND, NULL);
   guint64 after = self->last_id + (append == &self->next ? self->sent.count : 0);
   char digits[HW_DIGITS_MAX + 1] = "";
@@ -594,6 +616,8 @@ ask_extend (HwMember *self, HwAppend *append, const HwRow *row)
   hw_query_add_number (query, (guint64) row->time_us);
   hw_query_add_number (query, append->checksum);
   hw_query_add_row (query, row);
+  if (self->machine->revision >= HW_SCHEMA_REVISION_TOPICS)
+    hw_query_add_string (query, hw_topics_encode_row (events), TRUE);
   query->news = g_strconcat (self->log->name, " ", last, NULL);
   return query;
 }
@@ -603,6 +627,7 @@ ask_publish (HwMember *self)
 {
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (HwRecords) records = hw_records_new ();
+  g_autoptr (GPtrArray) events = NULL;
 
   if (is_fenced (&self->sent))
     hw_records_put (records, g_strdup (self->term != NULL ? self->term : ""),
@@ -610,7 +635,8 @@ ask_publish (HwMember *self)
   if (write_rows (&self->sent, rows, records) && self->may_extend &&
       self->log->options.keep_seconds == 0 && !self->is_behind)
     return ask_extend (self, &self->sent, &g_array_index (rows, HwRow, 0));
-  return ask_append (self, self->sent.count, rows, records,
+  events = list_events (&self->sent);
+  return ask_append (self, self->sent.count, rows, events, records,
                      closes_bus (&self->sent) ? "closed" : "open");
 }
 

@@ -33,6 +33,7 @@ cluster_lib = static_library('headway-cluster', files(
     'responder.c',
     'session.c',
     'survey.c',
+    'topics.c',
   ),
   c_pch: '../pch/pch-gio.h',
   include_directories: [root_inc, src_inc],

@@ -9,7 +9,7 @@
 /* The three numbers that the top of schema.sql explains. */
 #define PROTOCOL  5
 #define TABLES    G_STRINGIFY (HW_SCHEMA_REVISION)
-#define FUNCTIONS "7"
+#define FUNCTIONS "8"
 
 #define OTHER_DATABASE ", or name another database in the setting cluster"
 

@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "cluster/coordinator.h"
 #include "cluster/lookups.h"
+#include "cluster/topics.h"
 #include "store/reads.h"
 
 #include <string.h>
@@ -168,6 +169,18 @@ set_trouble (HwCluster *self, const char *cause)
 
 /* --- The next query -------------------------------------------------------------------------- */
 
+static HwQuery *
+ask_search (const HwRead *read)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_SEARCH, read->log);
+
+  hw_query_add_number (query, read->after);
+  hw_query_add_number (query, read->until_id);
+  hw_query_add_number (query, read->max_bytes);
+  hw_query_add_string (query, hw_topics_encode_patterns (read->keys), TRUE);
+  return query;
+}
+
 /* A read that a lost connection has interrupted is still the current one. */
 static HwQuery *
 ask_read (HwCluster *self)
@@ -179,6 +192,8 @@ ask_read (HwCluster *self)
   read = self->reads.current;
   if (read == NULL || g_get_monotonic_time () < self->next_read_us)
     return NULL;
+  if (read->keys != NULL && self->machine.revision >= HW_SCHEMA_REVISION_TOPICS)
+    return ask_search (read);
   query =
     hw_query_new (hw_log_is_led_here (read->log) ? HW_QUERY_READ_HELD : HW_QUERY_READ, read->log);
   hw_query_add_number (query, read->after);
@@ -275,7 +290,8 @@ send_next (HwCluster *self)
       self->pending[self->n_pending++] = (Pending){ query->kind, asker };
       self->has_exchanged = query->kind == HW_QUERY_EXCHANGE;
       if (!self->has_exchanged)
-        self->has_read = query->kind == HW_QUERY_READ || query->kind == HW_QUERY_READ_HELD;
+        self->has_read = query->kind == HW_QUERY_READ || query->kind == HW_QUERY_READ_HELD ||
+                         query->kind == HW_QUERY_SEARCH;
       hw_link_send (self->link, query);
     }
   else if (self->n_pending == 0 && self->machine.session != NULL)
@@ -356,6 +372,36 @@ take_read (HwCluster *self, const PGresult *result)
     hw_reads_finish (&self->reads);
 }
 
+/* A search ends in front of missing or damaged rows. If it gets nowhere, it is repeated as an
+ * ordinary read, which tells the reader of the gap. */
+static void
+take_search (HwCluster *self, const PGresult *result)
+{
+  HwRead *read = self->reads.current;
+  HwAnswer searched = { result, "searched" };
+  guint64 taken_id = 0;
+  gsize bytes = 0;
+
+  if (hw_answer_next (&searched) && searched.id > read->after)
+    read->searched_id = searched.id;
+  for (HwAnswer at = { result, "commit" }; hw_answer_next (&at); taken_id = at.id)
+    {
+      g_autoptr (GArray) whole = hw_rows_new ();
+      const HwRow *row = bytes <= read->max_bytes ? hw_answer_take_row (&at, whole) : NULL;
+
+      if (row == NULL)
+        {
+          read->searched_id = taken_id;
+          break;
+        }
+      bytes += hw_topics_select (read->rows, row, read->keys);
+    }
+  if (read->searched_id > 0)
+    hw_reads_finish (&self->reads);
+  else
+    g_clear_pointer (&read->keys, g_bytes_unref);
+}
+
 static void
 check_local_buses (HwCluster *self, const PGresult *result)
 {
@@ -427,6 +473,8 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
     hw_coordinator_take_answer (&self->coordinator, asker, kind, result, refusal);
   else if (kind == HW_QUERY_READ || kind == HW_QUERY_READ_HELD)
     take_read (self, result);
+  else if (kind == HW_QUERY_SEARCH)
+    take_search (self, result);
   else if (kind == HW_QUERY_EXCHANGE)
     hw_coordinator_take_exchange (&self->coordinator, result);
   else if (kind == HW_QUERY_LOOK)
@@ -697,6 +745,14 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
 }
 
 static guint
+add_read (HwCluster *self, const HwRead *read)
+{
+  if (self->machine.engine != NULL)
+    activate (self);
+  return OWN_READ | hw_reads_add (&self->reads, read);
+}
+
+static guint
 store_read (HwStore *store,
             HwLog *log,
             guint64 after,
@@ -708,10 +764,7 @@ store_read (HwStore *store,
 
   if (log->options.storage != HW_STORAGE_CLUSTER)
     return hw_store_read (self->machine.local, log, after, max_bytes, done, user_data);
-  if (self->machine.engine != NULL)
-    activate (self);
-  return OWN_READ |
-         hw_reads_add (&self->reads, &(HwRead){ log, 0, after, max_bytes, done, user_data });
+  return add_read (self, &(HwRead){ log, 0, after, max_bytes, done, user_data });
 }
 
 static guint
@@ -721,9 +774,17 @@ store_search (HwStore *store,
               HwStoreSearchDone done,
               gpointer user_data)
 {
-  return hw_log_is_in_cluster (log)
-           ? 0
-           : hw_store_search (get_local (store), log, search, done, user_data);
+  const HwRead read = { .log = log,
+                        .after = search->after,
+                        .max_bytes = search->max_bytes,
+                        .user_data = user_data,
+                        .search_done = done,
+                        .keys = search->keys,
+                        .until_id = search->until_id };
+
+  if (!hw_log_is_in_cluster (log))
+    return hw_store_search (get_local (store), log, search, done, user_data);
+  return add_read (HW_CLUSTER (store), &read);
 }
 
 static void

@@ -11,20 +11,20 @@
 /* Adds one row directly behind the previous append of the same sender, or changes nothing. The
  * server sets up each operator and each column of an answer anew for each call, so there are few.
  * $1: bus, $2: sender, $3: sequence and $4: last id of its previous append,
- * $5 to $11: columns of the new row. */
-#define EXTEND(set, condition)                                                                     \
+ * $5 to $12: columns of the new row. write_extend() fills in what depends on the session. */
+#define EXTEND                                                                                     \
   "WITH b AS (UPDATE headway.bus SET last = $5, total = total + $6, sender_after = last,"          \
-  "  sender_sequence = sender_sequence + 1::bigint" set                                            \
-  "  WHERE name = $1 AND sender = $2 AND sender_sequence = $3 AND last = $4 AND state = 'open'"    \
-  "  AND total + $6 <= extend_max" condition " RETURNING number, total)"                           \
-  " INSERT INTO headway.commit (bus, total, last, bytes, count, time, checksum, envelopes, facts)" \
-  " SELECT number, total, $5, $6, $7, $8, $9, $10, $11 FROM b"
+  "  sender_sequence = sender_sequence + 1::bigint%s"                                              \
+  "  WHERE %s AND sender = $2 AND sender_sequence = $3 AND last = $4 AND state = 'open'"           \
+  "  AND total + $6 <= extend_max%s RETURNING number, total) INSERT INTO headway.commit"           \
+  " (bus, total, last, bytes, count, time, checksum, envelopes, facts%s)"                          \
+  " SELECT number, total, $5, $6, $7, $8, $9, $10, $11%s FROM b"
 
 #define HAS_STANDBY_NAMES "current_setting ('synchronous_standby_names') <> ''"
 
 /* See step 8 in tables.sql. After a longer pause, a whole append finds the row. */
 #define NEW_ERA   ", era = headway.era ()"
-#define IS_RECENT " AND era >= headway.era () - 8"
+#define IS_RECENT "(name, era) >= ($1, headway.era () - 8) AND name <= $1"
 
 /* A statement of its own follows each write, and returns a row if the write counts as accepted.
  * PostgreSQL also ends the wait for a standby when synchronous_standby_names is cleared, or when a
@@ -56,8 +56,9 @@ static const char read_rows[] =
 /* The last id of a bus, the number of the last row of any inbox, and the snapshot that shows these.
  */
 static const char mark[] =
-  "SELECT a.* FROM headway.bus b, headway.say ('mark', b.last, (SELECT max (number) FROM"
-  " headway.inbox), pg_current_snapshot ()::text) a WHERE b.number = headway.find ($1, $2)";
+  "SELECT a.* FROM headway.bus b, headway.say ('mark', b.last, (SELECT number FROM headway.inbox"
+  " ORDER BY number DESC LIMIT 1), pg_current_snapshot ()::text) a"
+  " WHERE b.number = headway.find ($1, $2)";
 
 static const char commit_jobs[] =
   "SELECT * FROM headway.commit_jobs ($1, $2, $3, $4, $5, $6, $7, $8, $9) UNION ALL"
@@ -69,6 +70,9 @@ static const char fetch_ready_rows[] =
 
 /* Before revision 9, no bus has calendar events. */
 static const char claim_any_bus[] = "SELECT * FROM headway.claim ($1, $2, $3, $4, $5)";
+
+static const char append_without_topics[] =
+  "SELECT * FROM headway.append ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)";
 
 /* $3: a JSON object from `KEY PRINCIPAL` to the account. The text is that of hw_keys_load(). */
 static const char find_keys[] =
@@ -94,7 +98,8 @@ static const struct
 } calls[HW_N_QUERIES] = {
   [HW_QUERY_ENTER] = CALL ("enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11"),
   [HW_QUERY_FOLLOW] = CALL ("follow", "$1, $2, $3, $4"),
-  [HW_QUERY_APPEND] = CALL ("append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13"),
+  [HW_QUERY_APPEND] =
+    CALL ("append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14"),
   [HW_QUERY_EXTEND] = { "extend", NULL },
   [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
   [HW_QUERY_READ] = { "read", read_rows },
@@ -110,6 +115,7 @@ static const struct
   [HW_QUERY_COMMIT] = { "commit_jobs", commit_jobs },
   [HW_QUERY_FETCH_INBOX] = CALL ("fetch_inbox", "$1, $2, $3, $4, $5, $6"),
   [HW_QUERY_MARK] = { "mark", mark },
+  [HW_QUERY_SEARCH] = CALL ("search", "$1, $2, $3, $4, $5, $6"),
 };
 
 enum
@@ -142,29 +148,50 @@ prepare (PGconn *connection, const char *name, const char *start, const char *en
   return PQresultStatus (result) == PGRES_COMMAND_OK;
 }
 
+static char *
+write_extend (const HwSession *session)
+{
+  gboolean has_eras = session->revision >= HW_SCHEMA_REVISION_BUNDLES;
+  gboolean has_topics = session->revision >= HW_SCHEMA_REVISION_TOPICS;
+
+  return g_strdup_printf (EXTEND, has_eras ? NEW_ERA : "", has_eras ? IS_RECENT : "name = $1",
+                          session->copies > 1 ? " AND " HAS_STANDBY_NAMES : "",
+                          has_topics ? ", topics" : "", has_topics ? ", $12" : "");
+}
+
+/* Returns: (transfer full) (nullable): NULL if the schema of @session has no such call. */
+static char *
+write_call (const HwSession *session, HwQueryKind kind)
+{
+  if (kind == HW_QUERY_EXTEND)
+    return write_extend (session);
+  if (kind >= HW_QUERY_BEGIN_SESSION && session->revision < HW_SCHEMA_REVISION_JOBS)
+    return NULL;
+  if (kind == HW_QUERY_FETCH_INBOX && session->revision < HW_SCHEMA_REVISION_BUNDLES)
+    return g_strdup (fetch_ready_rows);
+  if (kind == HW_QUERY_CLAIM && session->revision < HW_SCHEMA_REVISION_CALENDARS)
+    return g_strdup (claim_any_bus);
+  if (kind == HW_QUERY_APPEND && session->revision < HW_SCHEMA_REVISION_TOPICS)
+    return g_strdup (append_without_topics);
+  if (kind == HW_QUERY_SEARCH && session->revision < HW_SCHEMA_REVISION_TOPICS)
+    return NULL;
+  return g_strdup (calls[kind].sql);
+}
+
 gboolean
 hw_query_prepare (const HwSession *session)
 {
-  static const char *const extensions[][2] = {
-    { EXTEND ("", ""), EXTEND ("", " AND " HAS_STANDBY_NAMES) },
-    { EXTEND (NEW_ERA, IS_RECENT), EXTEND (NEW_ERA, IS_RECENT " AND " HAS_STANDBY_NAMES) },
-  };
-  gboolean has_eras = session->revision >= HW_SCHEMA_REVISION_BUNDLES;
   const char *condition = session->copies == 1    ? "true"
                           : session->revision < 6 ? IS_REPLICATED
                                                   : IS_REPLICATED " OR headway.await_standby ()";
-  guint n_calls =
-    session->revision < HW_SCHEMA_REVISION_JOBS ? HW_QUERY_BEGIN_SESSION : HW_N_QUERIES;
 
-  for (guint i = 0; i < n_calls; i++)
-    if (!prepare (session->connection, calls[i].name,
-                  i == HW_QUERY_EXTEND ? extensions[has_eras][session->copies > 1]
-                  : i == HW_QUERY_FETCH_INBOX && !has_eras ? fetch_ready_rows
-                  : i == HW_QUERY_CLAIM && session->revision < HW_SCHEMA_REVISION_CALENDARS
-                    ? claim_any_bus
-                    : calls[i].sql,
-                  ""))
-      return FALSE;
+  for (guint i = 0; i < HW_N_QUERIES; i++)
+    {
+      g_autofree char *sql = write_call (session, i);
+
+      if (sql != NULL && !prepare (session->connection, calls[i].name, sql, ""))
+        return FALSE;
+    }
   for (guint i = 0; i < G_N_ELEMENTS (statements); i++)
     if (!prepare (session->connection, statements[i].name, statements[i].sql,
                   hw_query_part_confirms (i) ? condition : ""))

@@ -29,6 +29,7 @@ typedef enum
   HW_QUERY_COMMIT,
   HW_QUERY_FETCH_INBOX,
   HW_QUERY_MARK,
+  HW_QUERY_SEARCH,
   HW_N_QUERIES
 } HwQueryKind;
 
@@ -56,7 +57,7 @@ hw_query_part_confirms (HwQueryPart part)
 /* The database has a table for the records of each log, so their names lose this prefix. */
 #define HW_QUERY_RECORDS "log/0/"
 
-#define HW_QUERY_ARGUMENTS_MAX 13
+#define HW_QUERY_ARGUMENTS_MAX 14
 
 typedef struct
 {

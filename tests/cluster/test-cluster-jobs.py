@@ -928,6 +928,7 @@ class BoundsTest(JobsCase):
         rows = 5_000_000 if IS_LONG else 200_000
         session(
             "SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off; SET plan_cache_mode = force_generic_plan; "
+            "SET enable_sort = off; SET enable_incremental_sort = off; "
             "SELECT FROM headway.begin_session('s', 'psql', NULL)"
         )
         jobs, full = (

@@ -2,7 +2,7 @@
 -- Publishing from SQL. An application only inserts rows and locks no bus, so its open transactions hold
 -- up nobody. The leader publishes a row in the transaction that deletes it (decision 214).
 --
--- Plans are made once, usually while the inbox is empty, so the functions rule out all but the right index.
+-- Some functions repeat the planner settings of headwayd, for the sessions of applications and of earlier versions.
 
 -- Returns about the bytes that the waiting rows of `who` take with one more of `size`, or NULL if that is
 -- too much. Each row has that number, so they are only counted when it reaches keep-bytes. That misses
@@ -167,7 +167,8 @@ BEGIN
   FOR target IN SELECT * FROM jsonb_each(reports) LOOP
     SELECT * INTO b FROM headway.bus WHERE name = target.key AND state <> 'closed' ORDER BY era DESC LIMIT 1;
     IF NOT FOUND THEN
-      SELECT * INTO b FROM headway.bus WHERE name = target.key ORDER BY number DESC LIMIT 1;
+      -- Without the addition, the primary key would have this order.
+      SELECT * INTO b FROM headway.bus WHERE name = target.key ORDER BY number + 0 DESC LIMIT 1;
     END IF;
     is_cycle := headway.reports_to(target.key, source);
     bytes := headway.measure_inbox(b, '>' || source, (SELECT coalesce(sum(headway.measure_row(r ->> 1, r ->> 3)), 0)::bigint
@@ -216,7 +217,7 @@ BEGIN
                                       c.partial[4] + coalesce(sum(bytes) FILTER (WHERE refused IS NOT NULL), 0)]
   INTO n, c.after, c.partial
   FROM (SELECT number, refused, headway.measure_row(topic, data) AS bytes FROM headway.inbox
-        WHERE bus = b.number AND role = who AND (bus, role, number) > (b.number, who, c.after) ORDER BY number LIMIT slice) i;
+        WHERE bus = b.number AND (role, number) > (who, c.after) AND role <= who ORDER BY role, number LIMIT slice) i;
   IF n < slice THEN
     c := (b.number, who, c.partial, 0, '{0,0,0,0}')::headway.inbox_count;
   ELSIF c.partial[1] + c.partial[3] > c.total[1] + c.total[3] THEN
@@ -254,9 +255,9 @@ BEGIN
       b := buses[i];
       who := '';
       LOOP
-        who := least((SELECT min(role) FROM headway.inbox WHERE bus = b.number AND role > who),
-                     (SELECT min(role) FROM headway.inbox_count WHERE bus = b.number AND role > who),
-                     (SELECT min(role) FROM headway.full_inbox WHERE bus = b.number AND role > who));
+        who := least((SELECT role FROM headway.inbox WHERE bus = b.number AND role > who ORDER BY role LIMIT 1),
+                     (SELECT role FROM headway.inbox_count WHERE bus = b.number AND role > who ORDER BY role LIMIT 1),
+                     (SELECT role FROM headway.full_inbox WHERE bus = b.number AND role > who ORDER BY role LIMIT 1));
         EXIT WHEN who IS NULL;
         todo := todo || jsonb_build_array(i, who);
       END LOOP;
@@ -316,8 +317,8 @@ DECLARE
   horizon xid8;
 BEGIN
   PERFORM set_config('synchronous_commit', 'off', true);
-  UPDATE headway.inbox SET is_ready = true WHERE ready AND number = ANY (ARRAY(
-    SELECT number FROM headway.inbox WHERE bus = log AND refused IS NULL AND NOT is_ready AND due <= now()
+  UPDATE headway.inbox SET is_ready = true WHERE ready AND ctid = ANY (ARRAY(
+    SELECT ctid FROM headway.inbox WHERE bus = log AND refused IS NULL AND NOT is_ready AND due <= now()
     ORDER BY due, number LIMIT 4096 FOR UPDATE SKIP LOCKED));
   LOOP
     IF ready THEN
@@ -334,7 +335,8 @@ BEGIN
       EXIT;
     ELSIF ready AND r.due = '-infinity' THEN
       -- A call of publish() that has waited for the migration to 0.4 marks a row without a time like this.
-      UPDATE headway.inbox SET due = 'infinity' WHERE number = r.number;
+      UPDATE headway.inbox SET due = 'infinity'
+      WHERE ctid = (SELECT ctid FROM headway.inbox WHERE number BETWEEN r.number AND r.number ORDER BY number);
       CONTINUE;
     ELSIF ready THEN
       IF skipped ? (who || ' ') THEN
@@ -344,8 +346,8 @@ BEGIN
         SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
           AND (due, number) >= (r.due, r.number) ORDER BY due, number LIMIT 4096) i WHERE NOT skipped ? (who || ' ' || topic);
     ELSE
-      OPEN rows FOR SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND NOT is_ready AND principal = who COLLATE "C"
-        ORDER BY due, number LIMIT 256;
+      OPEN rows FOR SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND NOT is_ready
+        AND principal COLLATE "C" BETWEEN who AND who ORDER BY principal, due, number LIMIT 256;
     END IF;
     SELECT pg_snapshot_xmax(pg_current_snapshot()) INTO horizon;
     FOR n IN 1 .. 256 LOOP
@@ -366,7 +368,7 @@ BEGIN
     who := who || ' ';
   END LOOP;
   IF room < 2097152 THEN
-    RETURN NEXT headway.say('newest', (SELECT max(number) FROM headway.inbox), 0);
+    RETURN NEXT headway.say('newest', (SELECT number FROM headway.inbox ORDER BY number DESC LIMIT 1), 0);
   END IF;
 END $$;
 
@@ -384,15 +386,17 @@ DECLARE
   freed bigint[];
 BEGIN
   UPDATE headway.inbox SET refused = now(), reason = 'closed: the bus was closed, or has left the cluster'
-  WHERE number = ANY (ARRAY(
-    SELECT i.number FROM headway.list_inboxes() l,
+  WHERE ctid = ANY (ARRAY(
+    SELECT i.ctid FROM headway.list_inboxes() l,
     LATERAL (SELECT coalesce((SELECT state FROM headway.bus WHERE number = l.log ORDER BY era DESC LIMIT 1), 'closed') AS state OFFSET 0) b,
-    LATERAL (SELECT number FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND is_ready UNION ALL
-             SELECT number FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND NOT is_ready) i
+    LATERAL ((SELECT ctid FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND is_ready
+              ORDER BY principal) UNION ALL
+             (SELECT ctid FROM headway.inbox WHERE b.state = 'closed' AND bus = l.log AND refused IS NULL AND NOT is_ready
+              ORDER BY principal)) i
     LIMIT 1024));
   IF NOT FOUND THEN
-    DELETE FROM headway.inbox WHERE number = ANY (ARRAY(
-      SELECT number FROM headway.inbox WHERE refused < now() - interval '7 days' LIMIT 1024));
+    DELETE FROM headway.inbox WHERE ctid = ANY (ARRAY(
+      SELECT ctid FROM headway.inbox WHERE refused < now() - interval '7 days' LIMIT 1024));
   END IF;
   IF FOUND OR NOT pg_try_advisory_xact_lock(hashtext('headway inbox')) THEN
     RETURN FOUND;
@@ -402,9 +406,10 @@ BEGIN
   IF NOT FOUND THEN
     RETURN false;
   END IF;
-  WITH deleted AS (DELETE FROM headway.inbox WHERE number = ANY (ARRAY(
-    SELECT number FROM (SELECT number, sum(headway.measure_row(topic, data)) OVER (ORDER BY number) AS bytes FROM headway.inbox
-                        WHERE bus = c.bus AND role = c.role AND refused IS NOT NULL ORDER BY number LIMIT 4096) oldest
+  WITH deleted AS (DELETE FROM headway.inbox WHERE ctid = ANY (ARRAY(
+    SELECT ctid FROM (SELECT ctid, sum(headway.measure_row(topic, data)) OVER (ORDER BY role, number) AS bytes FROM headway.inbox
+                      WHERE bus = c.bus AND role BETWEEN c.role AND c.role AND refused IS NOT NULL
+                      ORDER BY role, number LIMIT 4096) oldest
     WHERE bytes < c.excess)) RETURNING headway.measure_row(topic, data) AS bytes)
   SELECT ARRAY[count(*), coalesce(sum(bytes), c.excess)] INTO freed FROM deleted;
   -- A count in progress may have the deleted rows, and starts again.

@@ -144,8 +144,8 @@ CREATE OR REPLACE FUNCTION headway.has_jobs(b headway.bus) RETURNS boolean STABL
 BEGIN
   RETURN EXISTS (SELECT FROM headway.record WHERE bus = b.number AND name <> '* floor' AND NOT is_deleted)
     OR EXISTS (SELECT FROM headway.held WHERE bus = b.number)
-    OR EXISTS (SELECT FROM headway.inbox WHERE bus = b.number AND refused IS NULL AND is_ready)
-    OR EXISTS (SELECT FROM headway.inbox WHERE bus = b.number AND refused IS NULL AND NOT is_ready)
+    OR (SELECT true FROM headway.inbox WHERE bus = b.number AND refused IS NULL AND is_ready ORDER BY principal LIMIT 1) IS TRUE
+    OR (SELECT true FROM headway.inbox WHERE bus = b.number AND refused IS NULL AND NOT is_ready ORDER BY principal LIMIT 1) IS TRUE
     OR coalesce(b.hold < b.first AND headway.refuses(b.options), false);
 END $$;
 
@@ -239,7 +239,7 @@ CREATE OR REPLACE FUNCTION headway.has_all(log bigint, records jsonb) RETURNS bo
 BEGIN
   RETURN NOT EXISTS (SELECT FROM headway.jobs_of(records) j WHERE coalesce(
     (SELECT true FROM headway.record r WHERE r.bus = log AND r.name = j.name COLLATE "C" ORDER BY era DESC LIMIT 1),
-    (SELECT refused IS NULL FROM headway.inbox i WHERE i.number = j.number)) IS NOT TRUE);
+    (SELECT refused IS NULL FROM headway.inbox i WHERE i.number BETWEEN j.number AND j.number ORDER BY i.number)) IS NOT TRUE);
 END $$;
 
 -- A null deletes. A text for a row of the inbox is the reason why it is set aside. The record of a queue
@@ -248,6 +248,7 @@ END $$;
 CREATE OR REPLACE FUNCTION headway.put_jobs(log bigint, records jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   names text[]; texts text[]; ended text[]; published bigint[];
+  places tid[];
   j record;
 BEGIN
   SELECT array_agg(name) FILTER (WHERE name IS NOT NULL AND (text IS NOT NULL OR name LIKE '% queue %')),
@@ -272,11 +273,14 @@ BEGIN
     WHERE text IS NOT NULL AND (place IS NULL OR name NOT IN (SELECT name FROM changed));
   END IF;
   IF published IS NOT NULL THEN
-    DELETE FROM headway.inbox WHERE number = ANY (published);
+    -- An update by another machine would move a row. The lock prevents that, and the next statement sees earlier ones.
+    places := ARRAY(SELECT ctid FROM headway.inbox WHERE number = ANY (published) ORDER BY number FOR UPDATE);
+    DELETE FROM headway.inbox WHERE ctid = ANY (places);
   END IF;
   FOR j IN SELECT substr(key, 14)::bigint AS number, value FROM jsonb_each_text(records)
            WHERE key LIKE 'group/ inbox %' AND value IS NOT NULL LOOP
-    UPDATE headway.inbox SET refused = now(), reason = j.value WHERE number = j.number;
+    places := ARRAY(SELECT ctid FROM headway.inbox WHERE number BETWEEN j.number AND j.number ORDER BY number FOR UPDATE);
+    UPDATE headway.inbox SET refused = now(), reason = j.value WHERE ctid = ANY (places);
   END LOOP;
 END $$;
 
@@ -350,7 +354,7 @@ BEGIN
   IF b IS DISTINCT FROM former OR b.state = 'importing' THEN
     UPDATE headway.bus SET hold = b.hold, hold_total = b.hold_total, backlogs = b.backlogs,
                            has_records = b.has_records, touched = now(), era = headway.era()
-    WHERE number = log AND era = b.era;
+    WHERE (number, era) >= (log, b.era) AND number <= log;
   END IF;
   IF reports <> '{}' THEN
     RETURN QUERY SELECT * FROM headway.put_reports(bus_name, reports);

@@ -69,6 +69,46 @@ BEGIN
   END LOOP;
 END $$;
 
+-- Like read(), but skips the rows whose topics match none of `patterns`. It ends with the row that has the id
+-- `until`, or earlier: before it would pass a missing id, or hold up the other queries of its machine.
+CREATE OR REPLACE FUNCTION headway.search(bus_name text, epoch text, after bigint, until bigint, room bigint, patterns bytea[])
+RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
+DECLARE
+  log bigint := headway.find(bus_name, epoch);
+  size int := 8;
+  work bigint := 0;
+  slice record;
+  c headway.commit;
+BEGIN
+  IF after + 1 < (SELECT first FROM headway.bus WHERE number = log ORDER BY era DESC LIMIT 1) THEN
+    RETURN;
+  END IF;
+  until := coalesce((SELECT last FROM headway.commit WHERE bus = log AND last >= until ORDER BY last LIMIT 1), until);
+  -- The slices grow, so that little is examined in vain if the first rows fill the answer.
+  WHILE after < until AND room > 0 AND size <= 4096 AND work < 1048576 LOOP
+    SELECT min(last - count) AS start, max(last) AS last, sum(count) AS count, count(*) AS rows,
+           array_agg(ctid) FILTER (WHERE topics IS NULL OR topics LIKE ANY (patterns)) AS places
+    INTO slice FROM (SELECT ctid, last, count, topics FROM headway.commit
+                     WHERE bus = log AND last > after AND last <= until ORDER BY last LIMIT size) next;
+    EXIT WHEN (slice.start <= after AND slice.start + slice.count = slice.last) IS NOT TRUE;
+    -- read() is quicker for small rows that all match, as those from before the column `topics` do.
+    EXIT WHEN work = 0 AND cardinality(slice.places) = size AND slice.count <= 8 * size;
+    after := slice.last;
+    FOR c IN SELECT o.* FROM unnest(slice.places) place, LATERAL (SELECT * FROM headway.commit WHERE ctid = place OFFSET 0) o LOOP
+      RETURN NEXT ('commit', c.last, c.checksum, NULL, c.envelopes, c.facts)::headway.answer;
+      -- If few rows match, headwayd will keep little of one that has many topics.
+      room := room - c.bytes / CASE WHEN cardinality(slice.places) <= slice.rows / 4 AND length(c.topics) > 96 THEN 4 ELSE 1 END;
+      IF room <= 0 THEN
+        after := c.last;
+        EXIT;
+      END IF;
+    END LOOP;
+    work := work + slice.count * cardinality(patterns);
+    size := size * 2;
+  END LOOP;
+  RETURN NEXT headway.say('searched', after, 0);
+END $$;
+
 -- The news of a bus for a machine that has it up to `after`.
 CREATE OR REPLACE FUNCTION headway.follow(bus_name text, epoch text, after bigint, before bigint)
 RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
@@ -207,7 +247,7 @@ BEGIN
       extend_max = CASE WHEN has_appended AND b.first <= b.last
                         THEN least(b.first_total, b.hold_total + headway.option(b.options, 'keep-bytes'))
                              + headway.option(b.options, 'keep-bytes') END
-  WHERE number = b.number AND era = b.era;
+  WHERE (number, era) >= (b.number, b.era) AND number <= b.number;
   ASSERT FOUND;
   RETURN headway.describe(b);
 END $$;
@@ -336,7 +376,9 @@ BEGIN
   FROM headway.keys_of(records)
   ON CONFLICT (bus, name) DO UPDATE SET id = excluded.id, time = excluded.time,
     contents = excluded.contents, expires = excluded.expires;
-  DELETE FROM headway.value WHERE bus = log AND name = ANY (ARRAY(SELECT jsonb_object_keys(records)));
+  DELETE FROM headway.value WHERE ctid = ANY (ARRAY(
+    SELECT (SELECT ctid FROM headway.value WHERE bus = log AND name = key) FROM jsonb_object_keys(records) key
+    WHERE key LIKE 'value/%'));
   -- The envelope of a value begins with its id, which gets `base` added like all others.
   INSERT INTO headway.value
   SELECT log, r.key, '{"id":' || base + substr(split_part(r.value, ',', 1), 7)::bigint
@@ -351,9 +393,10 @@ END $$;
 -- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with six
 -- numbers for each: last id, count, time, checksum, plain bytes, bytes in `lines`. With scheduled
 -- events or rows of the inbox, `records` has the `term` of the leader and what it ends.
+-- `all_topics` has an element for each row.
 CREATE OR REPLACE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
                                sent bigint, n bigint, layout bigint[], lines bytea, all_facts bytea,
-                               records jsonb, key_seconds int, old_state text, new_state text)
+                               records jsonb, key_seconds int, old_state text, new_state text, all_topics bytea[])
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
   log bigint := headway.find(bus_name, epoch);
@@ -419,7 +462,7 @@ BEGIN
       INSERT INTO headway.commit
       VALUES (log, base + layout[i], layout[i + 1], layout[i + 2], layout[i + 3], bytes, b.total,
               substr(lines, line_at, layout[i + 5]::int),
-              substr(all_facts, fact_at, 16 * layout[i + 1]::int));
+              substr(all_facts, fact_at, 16 * layout[i + 1]::int), all_topics[i / 6 + 1]);
       line_at := line_at + layout[i + 5];
       fact_at := fact_at + 16 * layout[i + 1];
     END LOOP;
@@ -450,6 +493,16 @@ BEGIN
   IF b.leader IS NOT NULL THEN
     RETURN QUERY SELECT * FROM headway.describe_leader(b);
   END IF;
+END $$;
+
+-- For versions before 0.6.
+CREATE OR REPLACE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
+                               sent bigint, n bigint, layout bigint[], lines bytea, all_facts bytea,
+                               records jsonb, key_seconds int, old_state text, new_state text)
+RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN QUERY SELECT * FROM headway.append(bus_name, epoch, after, sender_name, sent, n, layout, lines, all_facts,
+                                            records, key_seconds, old_state, new_state, NULL);
 END $$;
 
 -- Gives a bus other options or another state. A machine that takes the bus out gets its keys.
@@ -534,7 +587,7 @@ BEGIN
     -- The rows of an inbox that are set aside need the name of their bus.
     DELETE FROM headway.bus o WHERE name = b.name AND is_swept
       AND last < (SELECT max(last) FROM headway.bus WHERE name = b.name AND is_swept)
-      AND NOT EXISTS (SELECT FROM headway.inbox WHERE bus = o.number);
+      AND (SELECT role FROM headway.inbox WHERE bus = o.number ORDER BY role LIMIT 1) IS NULL;
     IF clock_timestamp() > deadline THEN
       RETURN false;
     END IF;
@@ -560,7 +613,8 @@ BEGIN
     END IF;
     FOR b IN SELECT * FROM headway.list_buses() WHERE state = 'open' AND first <= last
              AND headway.option(options, 'keep-seconds') > 0 LOOP
-      SELECT * INTO b FROM headway.bus WHERE number = b.number AND era >= b.era AND state = 'open' FOR UPDATE SKIP LOCKED;
+      SELECT * INTO b FROM headway.bus WHERE (number, era) >= (b.number, b.era) AND number <= b.number
+        AND state = 'open' FOR UPDATE SKIP LOCKED;
       PERFORM headway.save(b) WHERE FOUND;
     END LOOP;
   END IF;

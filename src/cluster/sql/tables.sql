@@ -12,6 +12,14 @@
 --                       and the format of the rows. Every headwayd refuses a version that it does
 --                       not know, so raise it only for a change that running ones cannot survive.
 --
+-- No plan may depend on statistics. If a table was analyzed while empty, the planner takes every index for
+-- equally cheap, and will scan all of one for a condition on its last column. So the session turns off
+-- sequential scans and sorts, and each statement leaves the planner one index:
+--   - Its ORDER BY is an order that only this index has. `=` takes a column out of that order, and BETWEEN
+--     does not. ORDER BY with LIMIT also takes the place of min(), max() and EXISTS.
+--   - UPDATE and DELETE have no order, so they take the ctid from such a query. Or they compare rows, as in
+--     (number, era) >= (...), which fits only an index that has the first of these columns.
+--
 -- A string with a backslash needs the form E'', because standard_conforming_strings may be off.
 -- The body of a function must be a string. PostgreSQL stores a RETURN or BEGIN ATOMIC body parsed,
 -- and then refuses most changes to the tables whose row types it uses.
@@ -37,7 +45,7 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 9 OR functions_found > 7 THEN
+  IF step > 10 OR functions_found > 8 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
@@ -113,6 +121,7 @@ BEGIN
     --   kind       id                 number       text
     --   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
     --   commit     last id            checksum
+    --   searched   last id that search() covers
     --   accepted   first id
     --   repeated   id it got before   place of the batch in the append
     --   reused     the same           place of the batch in the append
@@ -191,7 +200,7 @@ BEGIN
     added := ARRAY['session', 'mail', 'record', 'held', 'inbox', 'full_inbox', 'permission'];
   END IF;
 
-  IF step < 9 THEN
+  IF step < 10 THEN
     IF NOT pg_has_role((SELECT relowner FROM pg_class WHERE oid = 'headway.bus'::regclass), 'USAGE') THEN
       RAISE insufficient_privilege USING MESSAGE = 'must be owner of table bus';
     END IF;
@@ -203,7 +212,10 @@ BEGIN
         IF step < 8 THEN
           LOCK headway.session, headway.mail, headway.bus, headway.inbox, headway.sender, headway.record;
         END IF;
-        LOCK headway.inbox;
+        LOCK headway.commit;
+        IF step < 9 THEN
+          LOCK headway.inbox;
+        END IF;
         EXIT;
       EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
         IF try = 3 AND current_setting('headway.leads', true) = 'on' THEN
@@ -263,6 +275,11 @@ BEGIN
     ALTER TABLE headway.inbox ADD priority smallint NOT NULL DEFAULT 0;
   END IF;
 
+  IF step < 10 THEN
+    -- See topics.h. A headwayd before 0.6 leaves it NULL, and search() returns such a row to every reader.
+    ALTER TABLE headway.commit ADD topics bytea, ALTER topics SET STORAGE EXTERNAL;
+  END IF;
+
   -- Whoever may use the table of buses may use the new ones, except for the permissions.
   FOR granted IN SELECT name, privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
                  FROM unnest(added) name, pg_class, aclexplode(relacl) WHERE oid = 'headway.bus'::regclass AND name <> 'permission' LOOP
@@ -273,5 +290,5 @@ BEGIN
     EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
   END LOOP;
 
-  UPDATE headway.revision SET tables = 9, functions = 7;
+  UPDATE headway.revision SET tables = 10, functions = 8;
 END $steps$;
