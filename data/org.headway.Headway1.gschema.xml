@@ -23,7 +23,7 @@
       <range min="0"/>
       <default>604800</default>
       <summary>Expiry time of an unused bus</summary>
-      <description>A memory bus is closed after this time without a publish, a subscriber, a handler, a consumer group or a scheduled event. Only its last event id is kept. 0 disables expiry. Takes effect immediately.</description>
+      <description>A memory bus is closed after this time without a publish, a subscriber, a handler, a consumer group or a scheduled event. Only its last event id is kept. Only the time in which headwayd runs counts. The bus option expire-seconds takes precedence. 0 disables expiry. Takes effect immediately.</description>
     </key>
 
     <key name="ring-size" type="u">
@@ -44,7 +44,7 @@
       <range min="1" max="9007199254740991"/>
       <default>536870912</default>
       <summary>Memory limit for all buses</summary>
-      <description>Total memory for the events, retained values, jobs, scheduled events, keys, buffers and request bodies of all buses. Above this limit, the oldest events of the user who uses the most memory are dropped. Takes effect immediately.</description>
+      <description>Total memory for the events, retained values, jobs, scheduled events, keys, buffers and request bodies of all buses. Above this limit, the user who uses the most memory loses events, first the oldest of large buses, and then all of the buses that have been unused longest. Takes effect immediately.</description>
     </key>
 
     <key name="values-max" type="u">
@@ -99,7 +99,7 @@
       <range min="0" max="9007199254740991"/>
       <default>67108864</default>
       <summary>Events kept across a clean restart</summary>
-      <description>Total size of the events (JSON envelopes) of memory buses that survive a clean restart. The newest events of each bus are saved in the runtime directory, which does not survive a reboot. Applies when headwayd stops.</description>
+      <description>Total size of the events (JSON envelopes) of memory buses that survive a clean restart. They are chosen as for memory-max-bytes, and saved in the runtime directory, which does not survive a reboot. Applies when headwayd stops.</description>
     </key>
 
     <!-- Cluster -->

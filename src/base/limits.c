@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 
+#include "base/digits.h"
 #include "base/names.h"
 
 #include <string.h>
@@ -32,6 +33,8 @@ const HwField hw_bus_option_fields[] = {
     .json_name = "keepSeconds", .flags = HW_FIELD_OMIT_DEFAULT },
   { "when-full", HW_FIELD_WORD, OFFSET (when_full), 0, HW_WHEN_FULL_REFUSE,
     .words = hw_when_full_names, .json_name = "whenFull", .flags = HW_FIELD_OMIT_DEFAULT },
+  { "expire-seconds", HW_FIELD_UINT64, OFFSET (expire_seconds), 0, G_MAXUINT32,
+    .json_name = "expireSeconds", .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
 /* clang-format on */
@@ -114,40 +117,53 @@ hw_bus_options_get (const HwBusOptions *options, const HwField *spec)
   return hw_field_get_number (spec, options);
 }
 
+/* A start calls the next two for each bus, so they avoid printf() and copies of words. */
+
 char *
 hw_bus_options_to_text (const HwBusOptions *options)
 {
-  GString *text = g_string_new (NULL);
+  GString *text = g_string_sized_new (256);
+  char digits[HW_DIGITS_MAX + 1] = "";
 
   for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
-    g_string_append_printf (text, "%s%s=%" G_GUINT64_FORMAT, text->len > 0 ? " " : "", spec->key,
-                            hw_bus_options_get (options, spec));
+    {
+      if (text->len > 0)
+        g_string_append_c (text, ' ');
+      g_string_append_c (g_string_append (text, spec->key), '=');
+      g_string_append (text, hw_digits_write_before (digits + HW_DIGITS_MAX,
+                                                     hw_bus_options_get (options, spec)));
+    }
   return g_string_free (text, FALSE);
 }
 
 gboolean
 hw_bus_options_from_text (HwBusOptions *options, const char *text)
 {
-  g_auto (GStrv) words = g_strsplit (text, " ", -1);
+  g_autofree char *words = g_strdup (text);
+  guint64 given = 0;
   HwLimits limits;
 
   hw_limits_init (&limits);
   *options = limits.bus;
-  for (char **word = words; *word != NULL; word++)
+  for (char *rest = *words != '\0' ? words : NULL; rest != NULL;)
     {
+      char *word = strsep (&rest, " ");
+      char *value = strchr (word, '=');
       const HwField *spec;
-      char *value = strchr (*word, '=');
       guint64 number;
 
       if (value == NULL)
         return FALSE;
       *value++ = '\0';
-      spec = hw_fields_find (hw_bus_option_fields, *word);
+      spec = hw_fields_find (hw_bus_option_fields, word);
       if (spec == NULL)
         continue;
       if (!g_ascii_string_to_unsigned (value, 10, 0, G_MAXUINT64, &number, NULL) ||
-          !hw_bus_options_set (options, spec, number, NULL))
+          !hw_field_check_range (spec, spec->key, number, NULL))
         return FALSE;
+      hw_field_set_number (spec, options, number);
+      given |= hw_field_get_bit (spec, hw_bus_option_fields);
     }
+  hw_bus_options_reserve (options, given);
   return TRUE;
 }

@@ -60,6 +60,7 @@ typedef struct
   guint64 keep_bytes;          /* event size on the disk */
   guint64 keep_seconds;        /* age of the oldest event; 0: no limit */
   guint when_full;             /* HwWhenFull; no setting changes its default */
+  guint64 expire_seconds;      /* of no use, after which the bus closes; 0: as its storage says */
   gboolean is_unreserved;      /* nobody asked for keep_bytes, so it is only an upper bound */
   gboolean asks_for_queue;     /* a request has given when-full=refuse */
   gboolean may_join;           /* a new bus joins any cluster bus of its name, as that is */

@@ -22,6 +22,7 @@ static const char *const descriptions[] = {
   N_ ("Total size of the events that a durable bus keeps, such as 512M"),
   N_ ("How long to keep events, such as 7d (0: no limit)"),
   N_ ("What a full bus does: drop old events (default), or refuse new ones"),
+  N_ ("Close the bus when it has been unused for this long, such as 30d"),
 };
 #define N_BUS_OPTIONS G_N_ELEMENTS (descriptions)
 

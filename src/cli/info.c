@@ -111,10 +111,11 @@ describe_handlers (GVariant *handlers, GString *text)
 void
 hw_cli_bus_append_json (GVariant *bus, GString *json)
 {
-  static const char *const omitted_if_zero[] = { "keep-seconds",  "keep-bytes",
-                                                 "store-bytes",   "first-event-time",
-                                                 "inbox-waiting", "inbox-refused",
-                                                 "dropped-early", NULL };
+  static const char *const omitted_if_zero[] = {
+    "keep-seconds",     "keep-bytes",     "store-bytes",
+    "first-event-time", "inbox-waiting",  "inbox-refused",
+    "dropped-early",    "expire-seconds", NULL
+  };
   static const char *const omitted_in_memory[] = { "keep-bytes", "first-event-time", "store-state",
                                                    NULL };
   GVariantBuilder members = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
@@ -215,6 +216,9 @@ describe (GVariant *bus, GString *text)
     g_string_append_printf (text,
                             _ ("lost early   %s, because the bus is too small for that time\n"),
                             NUMBER ("dropped-early"));
+  if (hw_cli_dbus_get_number (bus, "expire-seconds") > 0)
+    g_string_append_printf (text, _ ("expires      after %s s without use\n"),
+                            NUMBER ("expire-seconds"));
   if (hw_cli_dbus_has_text (bus, "when-full", "refuse"))
     g_string_append_printf (text, _ ("when full    %s\n"), "refuse");
   g_string_append_printf (text, _ ("ring size    %s events\n"), NUMBER ("ring-size"));

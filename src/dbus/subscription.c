@@ -659,7 +659,7 @@ hw_dbus_subscribe (HwDBusCall *call, HwBus *bus, HwGateTable *gates)
 {
   Reading *self = hw_dbus_object_new (call->door, &hw_dbus_subscription_interface, sizeof *self);
   HwSubscription *subscription = NULL;
-  guint64 last_id = bus->log->last_id;
+  guint64 last_id = hw_log_get_position (bus->log, bus->log->last_id);
   g_auto (HwSubscribeRequest) request = { 0 };
   GError *error = NULL;
 

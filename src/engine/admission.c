@@ -29,14 +29,7 @@ get_maker (HwEngine *self, const char *bus)
 gboolean
 hw_engine_is_creator (HwEngine *self, guint32 uid)
 {
-  GHashTableIter iter;
-  gpointer entry;
-
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &entry))
-    if (((HwBusEntry *) entry)->bus->log->creator == uid)
-      return TRUE;
-  return FALSE;
+  return hw_ledger_get (self->creators, uid) > 0;
 }
 
 gboolean
@@ -413,6 +406,19 @@ check_queue (const HwBusOptions *options, GError **error)
   return FALSE;
 }
 
+/* No machine knows whether the others use a cluster bus. */
+static gboolean
+check_expiry (const HwBusOptions *options, GError **error)
+{
+  if (options->storage != HW_STORAGE_CLUSTER || options->expire_seconds == 0)
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                       "a bus with storage \"cluster\" does not support the option "
+                       "\"expire-seconds\"; set it to 0, and limit the age of events with "
+                       "\"keep-seconds\"");
+  return FALSE;
+}
+
 gboolean
 hw_admission_check_cluster_reports (HwEngine *self,
                                     const HwCaller *caller,
@@ -533,17 +539,22 @@ hw_admission_check_new_bus (
 {
   HwShare share = { "buses", "max-buses", self->limits.max_buses, hw_engine_count_buses (self) + 1,
                     1 };
-  GHashTableIter iter;
-  gpointer entry;
 
-  if (!check_queue (options, error) ||
+  if (!check_queue (options, error) || !check_expiry (options, error) ||
       !check_keep_bytes (self, NULL, options, creator, may_all, error))
     return FALSE;
-  g_hash_table_iter_init (&iter, self->entries);
-  /* Counting looks at every bus, and nobody can exceed a half before all together do. */
-  while (!may_all && share.all > share.max / 2 && g_hash_table_iter_next (&iter, NULL, &entry))
-    share.own += counts_for (entry, creator) ? 1 : 0;
-  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
+  share.own += hw_ledger_get (self->creators, creator & ~HW_CREATOR_WITHOUT_RIGHTS) +
+               hw_ledger_get (self->creators, creator | HW_CREATOR_WITHOUT_RIGHTS);
+  if (hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error))
+    return TRUE;
+  if (error != NULL)
+    {
+      g_autofree char *reason = (*error)->message;
+
+      (*error)->message =
+        g_strconcat (reason, "; close unused buses, or give them the option expire-seconds", NULL);
+    }
+  return FALSE;
 }
 
 /* A move must be able to fail without a trace, so it loses no job until it has read them all. */
@@ -579,7 +590,8 @@ hw_admission_check_change (
        i++)
     if (!check_move_of_group (self, groups[i], error))
       return FALSE;
-  if (!check_queue (options, error) || !hw_timed_check_move (bus->hooks.data, options, error))
+  if (!check_queue (options, error) || !check_expiry (options, error) ||
+      !hw_timed_check_move (bus->hooks.data, options, error))
     return FALSE;
   if (bus->change != NULL)
     {

@@ -31,6 +31,7 @@ hw_bus_ensure_groups (HwBus *self)
 
   if (self->groups == NULL)
     {
+      hw_bus_wake (self);
       self->groups = hw_groups_new (self->log, self->tasks, self->metrics, &host);
       self->log->dropping = on_dropping;
     }

@@ -489,7 +489,7 @@ hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now)
     }
   if (G_UNLIKELY (self->log->options.when_full == HW_WHEN_FULL_REFUSE))
     hw_backlogs_reserve (self->log, batch, TRUE);
-  self->last_used_us = now.monotonic_us;
+  hw_bus_use (self, now);
   batch->queued_us = now.monotonic_us;
   enqueue (self, batch);
   if (self->pending.length == 1 && !self->is_running)
@@ -622,6 +622,7 @@ begin_change (HwBus *self)
 void
 hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
 {
+  hw_bus_wake (self);
   self->change = g_new (HwBusChange, 1);
   *self->change = (HwBusChange){
     .options = *options,
@@ -760,7 +761,7 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
     subscription = hw_stream_new (&host, options);
   else
     subscription = constructors[options->mode](&host, options);
-  self->last_used_us = now.monotonic_us;
+  hw_bus_use (self, now);
   if (self->is_closed)
     {
       /* Fetch() still reads what the log holds. */
@@ -840,7 +841,10 @@ hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id)
   for (guint i = 0; i < subscriptions->len && is_other; i++)
     hw_subscription_end_with_bus (g_ptr_array_index (subscriptions, i), HW_CLOSED_STOP);
   if (is_other || self->log->last_id < start_id)
-    hw_log_jump (self->log, start_id);
+    {
+      hw_log_jump (self->log, start_id);
+      self->log->origin_id = 0;
+    }
   g_strlcpy (self->log->epoch, epoch, sizeof self->log->epoch);
   self->log->start_id = start_id;
 }
@@ -909,6 +913,7 @@ hw_bus_start_closing (HwBus *self, HwInstant now)
 
   if (self->is_closed || self->is_closing)
     return;
+  hw_bus_wake (self);
   batch = hw_batch_new (1, NULL, NULL);
   hw_batch_add (batch, hw_event_new_session_closed (self->log->name, self->log->system, now));
   batch->queued_us = now.monotonic_us;

@@ -26,6 +26,7 @@ typedef struct
   void (*work) (HwBus *bus, gpointer data);   /* hw_bus_run() wants to be called */
   void (*closed) (HwBus *bus, gpointer data); /* the bus takes no events any more, and drains */
   guint (*next_number) (gpointer data);       /* makes the number of a subscription */
+  void (*woken) (gpointer data);              /* see hw_bus_wake() */
   /* @subscription has ended, and is off the bus. */
   void (*left) (HwBus *bus, HwSubscription *subscription, gpointer data);
   /* Subscriptions were offered @event. */
@@ -55,9 +56,11 @@ struct _HwBus
   HwTasks *tasks;              /* borrowed, nullable: the bus cannot have groups */
   HwGroups *groups;            /* owned, nullable */
   HwBusHooks hooks;
-  GArray *observers;   /* owned, see hw_bus_add_observer() */
-  gint64 last_used_us; /* monotonic time of the last publish, reader or handler */
-  gint64 group_put_us; /* monotonic time at which this machine was last asked to change a group */
+  GArray *observers;    /* owned, see hw_bus_add_observer() */
+  gint64 last_used_us;  /* monotonic time of the last publish, reader or handler */
+  gint64 last_event_us; /* monotonic time at which it last offered an event; 0: never */
+  gboolean is_resting;  /* see activity.h */
+  gint64 group_put_us;  /* monotonic time at which this machine was last asked to change a group */
 
   GQueue pending;   /* HwBatch (owned), in order */
   guint n_unstored; /* batches that the store has and has not answered */
@@ -88,6 +91,22 @@ HwBus *hw_bus_new (const char *name,
 
 /* Its strings live as long as @self. */
 HwBusInfo hw_bus_describe (const HwBus *self);
+
+/* Has the tick look at the bus again. Whatever changes a bus without using it must call this. */
+static inline void
+hw_bus_wake (HwBus *self)
+{
+  if (G_UNLIKELY (self->is_resting))
+    self->hooks.woken (self->hooks.data);
+}
+
+/* Notes a use, which puts off the expiry of the bus. */
+static inline void
+hw_bus_use (HwBus *self, HwInstant now)
+{
+  self->last_used_us = now.monotonic_us;
+  hw_bus_wake (self);
+}
 
 /* --- Publishing ----------------------------------------------------------------------------- */
 

@@ -13,6 +13,7 @@ hw_engine_add_signals (HwEngineClass *klass)
     const char *name;
     GType argument; /* 0: none */
   } specs[HW_ENGINE_N_SIGNALS] = {
+    [HW_ENGINE_BUS_AWAITED] = { "bus-awaited", HW_TYPE_BUS },
     [HW_ENGINE_BUS_ADDED] = { "bus-added", HW_TYPE_BUS },
     [HW_ENGINE_BUS_REMOVED] = { "bus-removed", HW_TYPE_BUS },
     [HW_ENGINE_WORK_PENDING] = { "work-pending" },

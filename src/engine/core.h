@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The state that the files at the top of the engine share. They call each other in one direction:
- * engine.c, registry.c, admission.c, timed/timed.c, and then this file. */
+ * engine.c, registry.c, activity.c, admission.c, timed/timed.c, and then this file. */
 #pragma once
 
 #include "base/names.h"
@@ -22,6 +22,18 @@ G_BEGIN_DECLS
 #define HW_TYPE_ENGINE (hw_engine_get_type ())
 G_DECLARE_FINAL_TYPE (HwEngine, hw_engine, HW, ENGINE, GObject)
 
+/* The state of activity.c. Each HwBusEntry is in one of the two lists. */
+typedef struct
+{
+  GQueue awake;             /* HwBusEntry (borrowed) */
+  GQueue resting;           /* likewise */
+  guint n_unvisited;        /* at the head of `awake`: the present tick has yet to look at them */
+  guint n_stale;            /* at the head of `resting`: their alarms are of former settings */
+  HwTasks alarms;           /* wake the resting ones */
+  guint bus_expire_seconds; /* the settings that the alarms follow */
+  guint key_seconds;
+} HwActivity;
+
 /**
  * HwEngine:
  *
@@ -30,6 +42,7 @@ G_DECLARE_FINAL_TYPE (HwEngine, hw_engine, HW, ENGINE, GObject)
  *
  * Signals:
  *
+ * - `bus-awaited (HwBus *)`: the bus is new, and nobody has seen it yet
  * - `bus-added (HwBus *)`: the bus can be used
  * - `bus-removed (HwBus *)`: the bus has drained, and its name is free
  * - `work-pending ()`: hw_engine_run() is to be called
@@ -65,14 +78,21 @@ struct _HwEngine
   HwPieces *pieces;       /* owned GRcBox: of all logs */
   GHashTable *entries;    /* name (owned by the bus) → HwBusEntry (owned): all buses */
   guint n_awaited;        /* of these are no buses yet */
-  GQueue work;            /* HwBus (owned): wants hw_bus_run() */
-  HwStats *stats;         /* owned, nullable: while the bus `headway` has readers */
+  GTree *by_name;         /* owned: the same, borrowed and sorted */
+  HwLedger *creators;     /* owned: the number of buses for each `creator` of a log */
+  HwActivity activity;
+  gint64 drain_window_us; /* of the present tick */
+  char *reported;         /* owned, nullable: the round of `stats` goes on behind this name */
+  HwTask reporting;
+  GQueue work;    /* HwBus (owned): wants hw_bus_run() */
+  HwStats *stats; /* owned, nullable: while the bus `headway` has readers */
   const HwScheduleHost *schedule_host;
   HwReportFunc report;
   guint last_number;
   gint64 now_us;     /* of the last call that told the time */
   char *ids_trouble; /* owned, nullable: why ids cannot be reserved */
   gboolean is_shut_down;
+  gint64 shut_down_us;
 };
 
 typedef enum
@@ -94,6 +114,10 @@ typedef struct
   HwExpiries *expiries; /* owned, nullable */
   HwSchedule *schedule; /* owned, nullable */
   gboolean has_work;
+  HwBusMemory memory;
+  GList link;             /* in a list of HwActivity */
+  HwTask expiry_alarm;    /* of the bus */
+  HwTask retention_alarm; /* of its oldest event or key */
 } HwBusEntry;
 
 /* The buses that exist, without those that are only awaited. */
@@ -105,6 +129,7 @@ hw_engine_count_buses (const HwEngine *self)
 
 typedef enum
 {
+  HW_ENGINE_BUS_AWAITED,
   HW_ENGINE_BUS_ADDED,
   HW_ENGINE_BUS_REMOVED,
   HW_ENGINE_WORK_PENDING,

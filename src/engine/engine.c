@@ -16,6 +16,8 @@
 /* Idle keys of the rate limiter that one tick looks at. */
 #define RECLAIM_PER_TICK 4096
 
+#define REPORTS_PER_TURN 256
+
 G_DEFINE_FINAL_TYPE (HwEngine, hw_engine, G_TYPE_OBJECT)
 
 /* --- Publishing ----------------------------------------------------------------------------- */
@@ -58,7 +60,7 @@ submit (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwIn
 {
   GError *error = NULL;
 
-  bus->last_used_us = now.monotonic_us;
+  hw_bus_use (bus, now);
   batch->account = hw_caller_get_account (caller);
   if (G_UNLIKELY (batch->restores))
     batch->is_wanted = hw_timed_is_restore_wanted;
@@ -76,6 +78,7 @@ void
 hw_engine_schedule (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
+  hw_bus_use (bus, now);
   hw_registry_spend_memory (self, batch->weight, now);
   batch->is_volatile = bus->log->options.storage == HW_STORAGE_MEMORY;
   if (hw_router_is_needed (bus, caller))
@@ -298,7 +301,7 @@ register_handler (HwEngine *self,
   handler = hw_handler_new (self->dispatcher, bus, &owned, transport, user_data, now, error);
   if (handler == NULL)
     return NULL;
-  bus->last_used_us = now.monotonic_us;
+  hw_bus_use (bus, now);
   hw_holders_add (self->holders, handler, caller);
   return handler;
 }
@@ -384,6 +387,7 @@ hw_engine_set_storage (HwEngine *self,
   if (hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_CHANGE, now, &error) &&
       check_open (bus, &error) && hw_admission_check_change (self, caller, bus, &next, &error))
     {
+      hw_bus_use (bus, now);
       hw_bus_change (bus, &next, done, user_data);
       return;
     }
@@ -416,6 +420,7 @@ hw_engine_set_snapshot (HwEngine *self,
       refuse (self, caller, bus, refusal, now, error);
       return FALSE;
     }
+  hw_bus_wake (bus);
   hw_registry_spend_memory (self, length, now);
   return TRUE;
 }
@@ -480,22 +485,28 @@ hw_engine_review_rights (HwEngine *self, HwInstant now)
 /* --- Running ---------------------------------------------------------------------------------- */
 
 static void
-report (HwEngine *self, HwInstant now)
+report_some (gpointer owner, HwInstant now)
 {
-  g_autoptr (GPtrArray) buses = NULL;
+  HwEngine *self = owner;
+  g_autofree char *reported = g_steal_pointer (&self->reported);
+  const char *name = reported != NULL ? reported : "";
 
-  if (self->stats == NULL || !hw_stats_begin_round (self->stats, now))
-    return;
-  buses = hw_engine_list (self, NULL);
-  for (guint i = 0; i < buses->len; i++)
+  for (guint i = 0; i < REPORTS_PER_TURN; i++)
     {
-      HwBus *bus = g_ptr_array_index (buses, i);
+      HwBusEntry *entry = hw_registry_find_next (self, name);
 
-      hw_stats_report (self->stats, bus, &hw_registry_find (self, bus->log)->tally,
-                       hw_timed_count_waiting (bus) +
-                         hw_schedule_count (hw_timed_get_schedule (bus), TRUE));
+      if (entry == NULL)
+        {
+          hw_stats_end_round (self->stats);
+          return;
+        }
+      name = entry->bus->log->name;
+      hw_stats_report (self->stats, entry->bus, &entry->tally,
+                       hw_timed_count_waiting (entry->bus) +
+                         hw_schedule_count (entry->schedule, TRUE));
     }
-  hw_stats_end_round (self->stats);
+  self->reported = g_strdup (name);
+  hw_tasks_add (&self->tasks, &self->reporting, now.monotonic_us + 1, report_some, self);
 }
 
 void
@@ -508,7 +519,8 @@ hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
   hw_registry_shed_memory (self, now);
   hw_rate_limiter_reclaim (self->limiter, RECLAIM_PER_TICK, now);
   hw_security_monitor_tick (self->security, now);
-  report (self, now);
+  if (self->stats != NULL && self->reported == NULL && hw_stats_begin_round (self->stats, now))
+    report_some (self, now);
 }
 
 /* --- Construction --------------------------------------------------------------------------- */
@@ -536,6 +548,9 @@ hw_engine_finalize (GObject *object)
   HwEngine *self = HW_ENGINE (object);
 
   g_hash_table_unref (self->entries);
+  g_tree_unref (self->by_name);
+  hw_ledger_unref (self->creators);
+  hw_tasks_clear (&self->activity.alarms);
   g_free (self->ids_trouble);
   g_object_unref (self->dispatcher);
   hw_rate_limiter_free (self->limiter);

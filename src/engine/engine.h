@@ -121,7 +121,7 @@ void hw_engine_review_rights (HwEngine *self, HwInstant now);
 /* @store: (nullable): keeps buses and ids over the end of the daemon. */
 HwEngine *hw_engine_new (HwStore *store);
 
-/* Call this once a second or so. The tick closes buses that nobody used for bus-expire-seconds.
+/* Call this once a second or so. The tick closes buses that have been unused for too long.
  * Closed buses go once they have drained, or once @drain_window_us has passed. Publishes that have
  * waited 5 s for ids fail. Readers of the bus `headway` get a round of reports. */
 void hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us);

@@ -121,12 +121,28 @@ may_see (HwEngine *self, const HwCaller *caller, const HwLog *log, const HwGroup
          hw_rights_check (&self->rights, caller, HW_RIGHT_READ_ALL, log->name, log->creator, NULL);
 }
 
+/* Returns: (transfer container): their names, sorted. */
+static GList *
+list_buses_with_groups (HwEngine *self)
+{
+  GList *names = NULL;
+
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    {
+      const HwBus *bus = ((HwBusEntry *) at->data)->bus;
+
+      if (bus->groups != NULL)
+        names = g_list_prepend (names, bus->log->name);
+    }
+  return g_list_sort (names, compare_names);
+}
+
 /* Accounts take turns, so that one with many groups displaces only its own. The order of the names
  * keeps the choice the same from one call to the next. Returns: (element-type Candidate). */
 static GArray *
 choose_groups (HwEngine *self, const HwCaller *caller, guint *n_visible)
 {
-  g_autoptr (GList) names = g_list_sort (g_hash_table_get_keys (self->entries), compare_names);
+  g_autoptr (GList) names = list_buses_with_groups (self);
   g_autoptr (GHashTable) turns = g_hash_table_new (NULL, NULL);
   GArray *chosen = g_array_new (FALSE, FALSE, sizeof (Candidate));
 

@@ -40,10 +40,7 @@ static void
 collect_bus (HwMetrics *metrics, HwBus *bus, HwInstant now)
 {
   g_autoptr (GPtrArray) subscriptions = hw_bus_list_subscriptions (bus);
-  const HwRing *ring = &bus->log->ring;
 
-  hw_metrics_add (metrics, HW_METRIC_RING_EVENTS, ring->length);
-  hw_metrics_add (metrics, HW_METRIC_RING_BYTES, (gint64) ring->bytes);
   hw_metrics_add (metrics, HW_METRIC_INBOX_WAITING, (gint64) bus->log->n_inbox);
   hw_metrics_add (metrics, HW_METRIC_INBOX_REFUSED, (gint64) bus->log->n_inbox_refused);
   collect_jobs (metrics, bus, now);
@@ -55,16 +52,17 @@ guint
 hw_engine_count_scheduled (HwEngine *self, const HwStanding *token)
 {
   g_autofree char *identity = token != NULL ? hw_standing_dup_token_identity (token) : NULL;
-  GHashTableIter iter;
-  gpointer entry;
   guint n = 0;
 
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &entry))
-    if (token == NULL)
-      n += hw_schedule_count (((HwBusEntry *) entry)->schedule, FALSE);
-    else if (identity != NULL && !hw_log_is_in_cluster (((HwBusEntry *) entry)->bus->log))
-      n += hw_schedule_count_of_token (((HwBusEntry *) entry)->schedule, identity);
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    {
+      const HwBusEntry *entry = at->data;
+
+      if (token == NULL)
+        n += hw_schedule_count (entry->schedule, FALSE);
+      else if (identity != NULL && !hw_log_is_in_cluster (entry->bus->log))
+        n += hw_schedule_count_of_token (entry->schedule, identity);
+    }
   return n;
 }
 
@@ -72,8 +70,7 @@ void
 hw_engine_collect (HwEngine *self)
 {
   HwMetrics *metrics = self->metrics;
-  GHashTableIter iter;
-  gpointer entry;
+  const guint64 *counts = self->memory.counts;
 
   hw_registry_shed_memory (self, (HwInstant){ .monotonic_us = self->now_us });
   for (guint i = HW_METRIC_SUBSCRIPTIONS; i <= HW_METRIC_RING_BYTES; i++)
@@ -84,9 +81,10 @@ hw_engine_collect (HwEngine *self)
     hw_metrics_set (metrics, i, 0);
   hw_metrics_set (metrics, HW_METRIC_INBOX_WAITING, 0);
   hw_metrics_set (metrics, HW_METRIC_INBOX_REFUSED, 0);
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &entry))
-    collect_bus (metrics, ((HwBusEntry *) entry)->bus, self->tasks.now);
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    collect_bus (metrics, ((HwBusEntry *) at->data)->bus, self->tasks.now);
+  hw_metrics_set (metrics, HW_METRIC_RING_EVENTS, (gint64) counts[HW_COUNT_RING_LENGTH]);
+  hw_metrics_set (metrics, HW_METRIC_RING_BYTES, (gint64) counts[HW_COUNT_RING_ENVELOPES]);
   hw_metrics_set (metrics, HW_METRIC_SCHEDULED, hw_engine_count_scheduled (self, NULL));
   hw_metrics_set (metrics, HW_METRIC_BUSES, hw_engine_count_buses (self));
   hw_metrics_set (metrics, HW_METRIC_PRINCIPALS, g_hash_table_size (self->principals->principals));

@@ -14,9 +14,11 @@
 #define CREDIT_MIN  (64 * 1024)
 #define CREDIT_MAX  (16 * 1024 * 1024)
 
-/* Rings and queues that one call takes from. The next call goes on. */
+/* The steps of one call. The next call goes on. */
 #define STEPS_MAX 256
-#define STEP_PART 64
+/* A step takes from up to so many rings, until it has this part of the excess. */
+#define STEP_RINGS 32
+#define STEP_PART  64
 
 /* This part of the limit is kept free for the budget, so that a daemon full of history still takes
  * jobs and scheduled events. */
@@ -29,15 +31,15 @@
  * accounts. */
 #define EVENT_EXTRA (sizeof (HwEvent) + 16)
 
-/* A ring, or the queue of a subscription or handler. */
+/* The queue of a subscription or handler. */
 typedef struct
 {
-  gpointer object; /* owned: a HwBus, HwSubscription or HwHandler */
+  gpointer object; /* owned: a HwSubscription or HwHandler */
   guint32 account;
   guint64 bytes;
 } Holding;
 
-/* All rings, or all queues. */
+/* All queues. */
 typedef struct
 {
   GArray *list;   /* owned: Holding */
@@ -46,22 +48,9 @@ typedef struct
 
 typedef struct
 {
-  Holdings rings;
   Holdings queues;
   guint64 bytes[HW_N_MEMORY_KINDS];
 } Census;
-
-void
-hw_memory_init (HwMemory *self)
-{
-  self->bodies = hw_ledger_new ();
-}
-
-void
-hw_memory_clear (HwMemory *self)
-{
-  g_clear_pointer (&self->bodies, hw_ledger_unref);
-}
 
 /* --- Counting -------------------------------------------------------------------------------- */
 
@@ -122,30 +111,68 @@ measure_bus (const HwBus *bus)
   return measure_ring (&bus->log->ring) + measure_held (bus->log);
 }
 
+void
+hw_memory_init (HwMemory *self)
+{
+  self->bodies = hw_ledger_new ();
+  hw_shedding_init (&self->rings, measure_bus);
+}
+
+void
+hw_memory_clear (HwMemory *self)
+{
+  g_clear_pointer (&self->bodies, hw_ledger_unref);
+  hw_shedding_clear (&self->rings);
+}
+
+static void
+set_count (HwMemory *self, HwBusMemory *bus, HwCount count, guint64 value)
+{
+  self->counts[count] += value - bus->counts[count];
+  bus->counts[count] = value;
+}
+
+static void
+update_counts (HwMemory *self, HwBusMemory *bus)
+{
+  const HwLog *log = bus->ring.bus->log;
+  guint64 tables, events;
+
+  hw_values_measure (log->values, &tables, &events);
+  set_count (self, bus, HW_COUNT_RING_LENGTH, log->ring.length);
+  set_count (self, bus, HW_COUNT_RING_ENVELOPES, log->ring.bytes);
+  set_count (self, bus, HW_COUNT_RING, measure_bus (bus->ring.bus));
+  set_count (self, bus, HW_COUNT_RING_EVENTS, measure_events (&log->ring) + measure_held (log));
+  set_count (self, bus, HW_COUNT_VALUES, tables + events + log->snapshot_json.length);
+  set_count (self, bus, HW_COUNT_VALUE_EVENTS, events);
+}
+
+void
+hw_memory_count_bus (HwMemory *self, HwBusMemory *bus, HwInstant now)
+{
+  update_counts (self, bus);
+  hw_shedding_put (&self->rings, &bus->ring, now.monotonic_us);
+}
+
+void
+hw_memory_forget_bus (HwMemory *self, HwBusMemory *bus)
+{
+  for (guint i = 0; i < HW_N_COUNTS; i++)
+    set_count (self, bus, i, 0);
+  hw_shedding_remove (&self->rings, &bus->ring);
+}
+
 /* Returns: bytes of the events that neither a ring nor the budget explains. */
 static guint64
-count_buses (HwMemory *self, Census *census, GPtrArray *buses)
+count_buses (HwMemory *self, Census *census)
 {
-  /* Small rings are left alone. Together they have at most a quarter of the limit. */
-  guint64 small = self->limits->memory_max_bytes / 4 / MAX (buses->len, 1);
   guint64 rest = self->principals->event_bytes;
   guint64 in_budget = (guint64) self->budget->event_bytes;
-  guint64 in_values = 0, shared;
+  guint64 in_values = self->counts[HW_COUNT_VALUE_EVENTS], shared;
 
-  for (guint i = 0; i < buses->len; i++)
-    {
-      const HwLog *log = ((HwBus *) buses->pdata[i])->log;
-      guint64 ring = measure_bus (buses->pdata[i]);
-      guint64 tables, events;
-
-      hw_values_measure (log->values, &tables, &events);
-      census->bytes[HW_MEMORY_VALUES] += tables + events + log->snapshot_json.length;
-      census->bytes[HW_MEMORY_RINGS] += ring;
-      rest -= MIN (rest, measure_events (&log->ring) + measure_held (log));
-      in_values += events;
-      if (ring > small)
-        holdings_add (&census->rings, buses->pdata[i], log->usage.creator, ring - small);
-    }
+  rest -= MIN (rest, self->counts[HW_COUNT_RING_EVENTS]);
+  census->bytes[HW_MEMORY_VALUES] = self->counts[HW_COUNT_VALUES];
+  census->bytes[HW_MEMORY_RINGS] = self->counts[HW_COUNT_RING];
   census->bytes[HW_MEMORY_STATE] =
     hw_budget_get_memory (self->budget) -
     MIN (hw_budget_get_memory (self->budget), census->bytes[HW_MEMORY_VALUES]);
@@ -264,22 +291,30 @@ report_shed (HwMemory *self, guint32 account, const char *bus, HwInstant now)
 /* The next two return the bytes that they have freed. */
 
 static guint64
-shed_ring (HwMemory *self, Holdings *rings, guint32 account, guint64 excess, HwInstant now)
+shed_rings (HwMemory *self, guint32 account, guint64 excess, HwInstant now)
 {
-  Holding *holding = find_largest (rings, account);
-  HwBus *bus = holding->object;
-  guint64 before = measure_bus (bus);
-  /* Small steps shorten equal rings evenly. Events of the same age are neighbours in memory, so
-   * their holes then join to whole pages. */
-  guint64 wanted = MIN (MIN (excess, holding->bytes), MAX (before, excess) / STEP_PART);
-  guint64 freed = 0;
+  HwBus *bus;
+  guint64 sum = 0;
+  guint n = 0;
 
-  while (freed < wanted && hw_bus_shed (bus))
-    freed = before - MIN (before, measure_bus (bus));
-  holdings_lower (rings, holding, freed > 0 ? freed : holding->bytes);
-  if (freed > 0)
+  do
+    {
+      guint64 freed;
+      HwRingPlace *ring =
+        hw_shedding_take (&self->rings, account, excess - sum, now.monotonic_us, &freed);
+
+      update_counts (self, (HwBusMemory *) ring);
+      bus = ring->bus;
+      sum += freed;
+      /* The tick counts the events that were dropped early. */
+      if (bus->log->options.keep_seconds > 0)
+        hw_bus_wake (bus);
+    }
+  while (++n < STEP_RINGS && sum < excess / STEP_PART &&
+         hw_shedding_weigh (&self->rings, account) > 0);
+  if (sum > 0)
     report_shed (self, account, bus->log->name, now);
-  return freed;
+  return sum;
 }
 
 static guint64
@@ -305,9 +340,9 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
   for (guint step = 0; step < STEPS_MAX && excess > 0; step++)
     {
       guint32 of_rings = 0, of_queues = 0;
-      gsize in_rings = find_heaviest (&census->rings, &of_rings);
+      guint64 in_rings = hw_shedding_find_heaviest (&self->rings, &of_rings);
       gsize in_queues = find_heaviest (&census->queues, &of_queues);
-      gboolean is_debt = debt > 0 && hw_ledger_get (census->rings.sums, budget->debtor) > 0;
+      gboolean is_debt = debt > 0 && hw_shedding_weigh (&self->rings, budget->debtor) > 0;
       /* The end of a reader is worse than a gap, so small queues are left alone too. */
       gboolean is_queue =
         !is_debt && in_queues > MAX (in_rings, self->limits->memory_max_bytes / 16);
@@ -316,9 +351,10 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
 
       if (!is_queue && in_rings == 0)
         return;
-      freed = is_queue ? shed_queue (self, &census->queues, of_queues, now)
-                       : shed_ring (self, &census->rings, is_debt ? budget->debtor : of_rings,
-                                    excess, now);
+      if (is_queue)
+        freed = shed_queue (self, &census->queues, of_queues, now);
+      else
+        freed = shed_rings (self, is_debt ? budget->debtor : of_rings, excess, now);
       debt -= MIN (debt, freed);
       hw_metrics_add (self->metrics, HW_METRIC_MEMORY_SHED_BYTES, (gint64) freed);
       *bytes -= MIN (*bytes, freed);
@@ -349,17 +385,16 @@ sum_up_others (const HwMemory *self, const Census *census)
 }
 
 void
-hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now)
+hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
 {
-  Census census = { holdings_new (),
-                    holdings_new (),
-                    { [HW_MEMORY_BODIES] = self->bodies->total } };
+  Census census = { holdings_new (), { [HW_MEMORY_BODIES] = self->bodies->total } };
   HwBudget *budget = self->budget;
   guint64 max = self->limits->memory_max_bytes;
   guint64 needed;
 
   self->credit = (gint64) CLAMP (max / CREDIT_PART, CREDIT_MIN, CREDIT_MAX);
-  count_queues (self, &census, count_buses (self, &census, buses));
+  hw_shedding_set_limit (&self->rings, max, n_buses);
+  count_queues (self, &census, count_buses (self, &census));
   needed = sum_up_others (self, &census) +
            MAX (census.bytes[HW_MEMORY_VALUES] + census.bytes[HW_MEMORY_STATE], max / BUDGET_PART);
   if (needed > max)
@@ -370,8 +405,7 @@ hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now)
   budget->memory_left = max - MIN (max, sum_up_others (self, &census));
   budget->debtor = HW_UID_NOBODY;
   hw_ledger_unref (budget->history);
-  budget->history = g_rc_box_acquire (census.rings.sums);
-  holdings_clear (&census.rings);
+  budget->history = hw_shedding_weigh_all (&self->rings);
   holdings_clear (&census.queues);
   trim (self);
 }

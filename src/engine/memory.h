@@ -3,8 +3,28 @@
 
 #include "engine/holders.h"
 #include "engine/limits/budget.h"
+#include "engine/shedding.h"
 
 G_BEGIN_DECLS
+
+/* What is counted for each bus. All but the first are bytes of memory. */
+typedef enum
+{
+  HW_COUNT_RING_LENGTH,
+  HW_COUNT_RING_ENVELOPES,
+  HW_COUNT_RING,         /* with its array, its index and the held events */
+  HW_COUNT_RING_EVENTS,  /* the part of that in HwEvent blocks */
+  HW_COUNT_VALUES,       /* with the snapshot */
+  HW_COUNT_VALUE_EVENTS, /* the part of that in HwEvent blocks */
+  HW_N_COUNTS
+} HwCount;
+
+/* What one bus had when it was last counted. All zeros but `ring.bus`: nothing. */
+typedef struct
+{
+  HwRingPlace ring;
+  guint64 counts[HW_N_COUNTS];
+} HwBusMemory;
 
 /**
  * HwMemory:
@@ -25,15 +45,21 @@ typedef struct
   gsize budget_bytes; /* of the budget at the last count */
   gint64 credit;      /* bytes that may be published before the next hw_memory_shed() */
   guint64 untrimmed;  /* bytes shed since free pages last went back to the kernel */
+  HwShedding rings;
+  guint64 counts[HW_N_COUNTS]; /* the sums over all buses */
 } HwMemory;
 
 /* Precondition: the borrowed members are set. */
 void hw_memory_init (HwMemory *self);
 void hw_memory_clear (HwMemory *self);
 
+/* Brings the part of @bus in the sums up to date. */
+void hw_memory_count_bus (HwMemory *self, HwBusMemory *bus, HwInstant now);
+void hw_memory_forget_bus (HwMemory *self, HwBusMemory *bus);
+
 /* Counts, and takes from the account that holds most while there is too much. Brings the gauges up
- * to date. @buses: of HwBus: all. */
-void hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now);
+ * to date. Precondition: each bus has been counted since it last changed. */
+void hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now);
 
 /* Makes @claim one of @bytes of a body. FALSE: the bodies of @caller, or all, have too many. */
 gboolean hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Buses, fairness and promises. No socket, file, clock or main loop.
 engine_lib = static_library('headway-engine', files(
+    'activity.c',
     'admission.c',
     'bus.c',
     'bus-groups.c',
@@ -86,6 +87,7 @@ engine_lib = static_library('headway-engine', files(
     'requests.c',
     'rights.c',
     'serialize.c',
+    'shedding.c',
     'stats.c',
     'timed/due.c',
     'timed/entry.c',

@@ -4,6 +4,7 @@
 #include "engine/registry.h"
 
 #include "base/error.h"
+#include "engine/activity.h"
 #include "engine/event/topic.h"
 #include "engine/timed/timed.h"
 
@@ -13,6 +14,9 @@
 #define IDS_WAIT_US (5 * G_USEC_PER_SEC)
 
 #define EXPIRED_KEYS_PER_TICK 256
+
+/* A tick looks at so many buses, and leaves the others to hw_engine_run(). */
+#define VISITS_PER_TURN 256
 
 /* A call of hw_engine_create() or hw_engine_ensure(). */
 typedef struct
@@ -31,15 +35,14 @@ typedef struct
 void
 hw_registry_shed_memory (HwEngine *self, HwInstant now)
 {
-  g_autoptr (GPtrArray) buses = g_ptr_array_new ();
-  GHashTableIter iter;
-  gpointer entry;
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    {
+      HwBusEntry *entry = at->data;
 
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &entry))
-    if (((HwBusEntry *) entry)->state != HW_BUS_ENTRY_AWAITED)
-      g_ptr_array_add (buses, ((HwBusEntry *) entry)->bus);
-  hw_memory_shed (&self->memory, buses, now);
+      if (entry->state != HW_BUS_ENTRY_AWAITED)
+        hw_memory_count_bus (&self->memory, &entry->memory, now);
+    }
+  hw_memory_shed (&self->memory, hw_engine_count_buses (self), now);
 }
 
 void
@@ -52,12 +55,23 @@ hw_registry_spend_memory (HwEngine *self, gsize bytes, HwInstant now)
 
 /* --- Hooks of a bus ------------------------------------------------------------------------- */
 
+/* @sign: 1 adds @entry to the counts of its engine, -1 subtracts it. */
+static void
+count_entry (const HwBusEntry *entry, int sign)
+{
+  if (entry->state == HW_BUS_ENTRY_AWAITED)
+    entry->engine->n_awaited += sign;
+  else
+    hw_ledger_add (entry->engine->creators, entry->bus->log->creator, sign);
+}
+
+/* The creator of a log may change only while its entry is awaited. */
 static void
 set_state (HwBusEntry *entry, HwBusEntryState state)
 {
-  entry->engine->n_awaited -= entry->state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
-  entry->engine->n_awaited += state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
+  count_entry (entry, -1);
   entry->state = state;
+  count_entry (entry, 1);
   entry->since_us = entry->engine->now_us;
 }
 
@@ -68,6 +82,7 @@ on_bus_work (HwBus *bus, gpointer data)
 
   if (entry->has_work)
     return;
+  hw_bus_wake (bus);
   entry->has_work = TRUE;
   g_queue_push_tail (&entry->engine->work, g_object_ref (bus));
   if (entry->engine->work.length == 1)
@@ -85,6 +100,8 @@ on_bus_closed (HwBus *bus, gpointer data)
     hw_usage_configure (&bus->log->usage, NULL);
   if (entry->schedule != NULL)
     (bus->is_stopping ? hw_schedule_stop : hw_schedule_close) (entry->schedule);
+  if (bus->is_stopping && bus->is_resting)
+    return;
   /* A bus whose closing has been confirmed stays closed, even if headwayd stops meanwhile. The last
    * event of a cluster bus still has to reach the other machines. */
   if (self->store != NULL &&
@@ -111,6 +128,7 @@ on_bus_published (HwBus *bus, HwEvent *event, HwInstant now, gpointer data)
 {
   HwBusEntry *entry = data;
 
+  bus->last_event_us = now.monotonic_us;
   if (entry->engine->stats != NULL)
     hw_tally_add_event (&entry->tally, event);
   hw_registry_spend_memory (entry->engine, hw_event_get_size (event), now);
@@ -146,7 +164,8 @@ add_entry (HwEngine *self, HwBus *bus)
   };
 
   entry->engine = self;
-  entry->bus = bus;
+  entry->bus = entry->memory.ring.bus = bus;
+  hw_activity_add (entry);
   hw_timed_init (entry);
   set_state (entry, HW_BUS_ENTRY_AWAITED);
   self->n_awaited++;
@@ -161,6 +180,7 @@ add_entry (HwEngine *self, HwBus *bus)
   bus->metrics = hw_metrics_ref (self->metrics);
   bus->security = hw_security_monitor_ref (self->security);
   g_hash_table_insert (self->entries, (gpointer) bus->log->name, entry);
+  g_tree_insert (self->by_name, bus->log->name, entry);
   return entry;
 }
 
@@ -256,25 +276,19 @@ start_stats (HwEngine *self, HwBus *bus, HwInstant now)
 static void
 stop_stats (HwEngine *self)
 {
-  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+  g_autoptr (GList) entries = self->stats != NULL ? g_hash_table_get_values (self->entries) : NULL;
 
+  hw_tasks_cancel (&self->tasks, &self->reporting);
+  g_clear_pointer (&self->reported, g_free);
   g_clear_pointer (&self->stats, hw_stats_free);
   for (GList *at = entries; at != NULL; at = at->next)
     hw_tally_forget_publishers (&((HwBusEntry *) at->data)->tally);
 }
 
-static gboolean
-has_handlers (HwEngine *self, HwBus *bus)
-{
-  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
-
-  return handlers != NULL && handlers->len > 0;
-}
-
 static void
 remove_if_unread (HwEngine *self, HwBusEntry *entry)
 {
-  if (entry->bus->subscriptions->len > 0 || has_handlers (self, entry->bus))
+  if (entry->bus->subscriptions->len > 0 || hw_activity_has_handlers (entry))
     return;
   hw_dispatcher_forget_bus (self->dispatcher, entry->bus, self->tasks.now);
   if (is_reserved (entry->bus->log->name))
@@ -326,9 +340,11 @@ await (HwEngine *self, const char *name, HwInstant now)
 {
   g_autofree char *epoch = g_uuid_string_random ();
   guint64 mark = self->store != NULL ? hw_store_get_mark (self->store, name) : 0;
+  HwBus *bus = hw_bus_new (name, epoch, mark, &self->limits.bus, self->principals);
 
   self->now_us = now.monotonic_us;
-  return add_entry (self, hw_bus_new (name, epoch, mark, &self->limits.bus, self->principals));
+  hw_engine_emit (self, HW_ENGINE_BUS_AWAITED, bus);
+  return add_entry (self, bus);
 }
 
 HwBus *
@@ -413,9 +429,9 @@ create (HwBusEntry *entry, HwInstant now, const Waiter *waiter)
   HwLog *log = entry->bus->log;
 
   self->now_us = now.monotonic_us;
-  set_state (entry, HW_BUS_ENTRY_OPENING);
   log->options = waiter->options;
   hw_log_set_creator (log, waiter->uid);
+  set_state (entry, HW_BUS_ENTRY_OPENING);
   entry->bus->last_used_us = now.monotonic_us;
   g_array_append_val (entry->waiters, *waiter);
   if (self->store == NULL)
@@ -529,19 +545,33 @@ hw_engine_restore (HwEngine *self,
                    guint32 creator,
                    HwInstant now)
 {
-  g_autofree char *new_epoch = g_uuid_string_random ();
+  g_autofree char *new_epoch = epoch == NULL ? g_uuid_string_random () : NULL;
   HwBus *bus =
     hw_bus_new (name, epoch != NULL ? epoch : new_epoch, last_id, options, self->principals);
+  HwBusEntry *entry = add_entry (self, bus);
 
   self->now_us = now.monotonic_us;
   bus->last_used_us = now.monotonic_us;
   self->tasks.now = now;
-  set_state (add_entry (self, bus), HW_BUS_ENTRY_OPEN);
   hw_log_set_creator (bus->log, creator);
+  set_state (entry, HW_BUS_ENTRY_OPEN);
   if (self->store != NULL)
     hw_log_set_store (bus->log, self->store, granted_id);
   hw_engine_emit (self, HW_ENGINE_BUS_ADDED, bus);
   return bus;
+}
+
+void
+hw_engine_restore_use (HwEngine *self, HwBus *bus, gint64 unused_us, HwInstant now)
+{
+  bus->last_used_us = now.monotonic_us - unused_us;
+  hw_activity_rest (bus->hooks.data, now);
+}
+
+gint64
+hw_engine_get_stop_us (HwEngine *self)
+{
+  return self->is_shut_down ? self->shut_down_us : self->now_us;
 }
 
 HwBusEntry *
@@ -594,31 +624,47 @@ hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error)
     refuse_waiters (entry, error->code, error->message);
 }
 
-static int
-compare_names (gconstpointer a, gconstpointer b)
+static gboolean
+is_open (const HwBusEntry *entry)
 {
-  return strcmp ((*(HwBus *const *) a)->log->name, (*(HwBus *const *) b)->log->name);
+  return entry->state == HW_BUS_ENTRY_OPEN && !entry->bus->is_closing;
 }
 
 static GPtrArray *
 list_buses (HwEngine *self, const HwCaller *caller, gboolean only_open)
 {
   GPtrArray *list = g_ptr_array_new ();
-  GHashTableIter iter;
-  gpointer value;
 
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &value))
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
     {
-      HwBusEntry *entry = value;
-      gboolean is_open = entry->state == HW_BUS_ENTRY_OPEN && !entry->bus->is_closing;
+      const HwBusEntry *entry = g_tree_node_value (at);
 
-      if ((is_open || (!only_open && entry->state != HW_BUS_ENTRY_AWAITED)) &&
+      if ((is_open (entry) || (!only_open && entry->state != HW_BUS_ENTRY_AWAITED)) &&
           !is_reserved (entry->bus->log->name) &&
           (caller == NULL || hw_engine_may_use (self, caller, entry->bus->log->name)))
         g_ptr_array_add (list, entry->bus);
     }
-  g_ptr_array_sort (list, compare_names);
+  return list;
+}
+
+HwBusEntry *
+hw_registry_find_next (HwEngine *self, const char *name)
+{
+  GTreeNode *at = g_tree_upper_bound (self->by_name, name);
+
+  while (at != NULL && !is_open (g_tree_node_value (at)))
+    at = g_tree_node_next (at);
+  return at != NULL ? g_tree_node_value (at) : NULL;
+}
+
+GPtrArray *
+hw_engine_list_awake (HwEngine *self)
+{
+  GPtrArray *list = g_ptr_array_new ();
+
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    if (is_open (at->data))
+      g_ptr_array_add (list, ((HwBusEntry *) at->data)->bus);
   return list;
 }
 
@@ -637,25 +683,17 @@ hw_engine_list_all (HwEngine *self)
 /* --- Running -------------------------------------------------------------------------------- */
 
 static gboolean
-is_drained (HwEngine *self, HwBus *bus)
+is_drained (const HwBusEntry *entry)
 {
+  const HwBus *bus = entry->bus;
+
   if (bus->n_unstored > 0 || bus->change != NULL ||
       (bus->groups != NULL && !hw_groups_is_drained (bus->groups)))
     return FALSE;
   for (guint i = 0; i < bus->draining->len; i++)
     if (hw_subscription_has_events (g_ptr_array_index (bus->draining, i)))
       return FALSE;
-  return !has_handlers (self, bus);
-}
-
-static gboolean
-is_in_use (HwEngine *self, HwBus *bus)
-{
-  guint n_groups;
-
-  hw_bus_get_groups (bus, &n_groups);
-  return bus->n_subscribers > 0 || n_groups > 0 || hw_timed_has_events (bus->hooks.data) ||
-         bus->change != NULL || has_handlers (self, bus);
+  return !hw_activity_has_handlers (entry);
 }
 
 static void
@@ -665,7 +703,7 @@ remove_if_drained (HwEngine *self, HwBusEntry *entry, HwInstant now, gboolean is
   g_autoptr (GArray) waiters = NULL;
 
   /* The store still needs the marks of all buses when the daemon stops. */
-  if (self->is_shut_down || (!is_window_over && !is_drained (self, bus)))
+  if (self->is_shut_down || (!is_window_over && !is_drained (entry)))
     return;
   waiters = take_waiters (entry);
   hw_dispatcher_forget_bus (self->dispatcher, bus, now);
@@ -674,43 +712,6 @@ remove_if_drained (HwEngine *self, HwBusEntry *entry, HwInstant now, gboolean is
   hw_engine_emit (self, HW_ENGINE_BUS_REMOVED, bus);
   for (guint i = 0; i < waiters->len; i++)
     open_bus (self, bus->log->name, now, &g_array_index (waiters, Waiter, i));
-}
-
-gboolean
-hw_engine_run (HwEngine *self, HwInstant now)
-{
-  guint n = self->work.length;
-
-  self->now_us = now.monotonic_us;
-  for (; n > 0 && self->work.length > 0; n--)
-    {
-      g_autoptr (HwBus) bus = g_queue_pop_head (&self->work);
-      HwBusEntry *entry = g_hash_table_lookup (self->entries, bus->log->name);
-
-      if (entry == NULL || entry->bus != bus)
-        continue;
-      entry->has_work = FALSE;
-      if (entry->state == HW_BUS_ENTRY_AWAITED)
-        remove_if_unread (self, entry);
-      else if (entry->state == HW_BUS_ENTRY_DRAINING)
-        remove_if_drained (self, entry, now, FALSE);
-      else if (hw_bus_run (bus, now))
-        {
-          entry->has_work = TRUE;
-          g_queue_push_tail (&self->work, g_object_ref (bus));
-        }
-    }
-  hw_tasks_run (&self->tasks, now);
-  return self->work.length > 0;
-}
-
-static gboolean
-is_forgotten (HwEngine *self, HwBus *bus, HwInstant now)
-{
-  gint64 expire_us = self->limits.bus_expire_seconds * (gint64) G_USEC_PER_SEC;
-
-  return expire_us > 0 && bus->log->options.storage == HW_STORAGE_MEMORY &&
-         !is_in_use (self, bus) && now.monotonic_us - bus->last_used_us >= expire_us;
 }
 
 static void
@@ -748,51 +749,112 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
     }
   if (entry->schedule != NULL)
     hw_schedule_tick (entry->schedule, now);
-  if (is_in_use (self, entry->bus))
-    entry->bus->last_used_us = now.monotonic_us;
-  if (entry->state == HW_BUS_ENTRY_OPEN && is_forgotten (self, entry->bus, now))
-    hw_bus_close (entry->bus);
+  hw_activity_review (entry, now);
+}
+
+/* Returns: whether the present tick has further buses to look at. */
+static gboolean
+tick_some (HwEngine *self, HwInstant now)
+{
+  HwBusEntry *entry;
+
+  for (guint i = 0; i < VISITS_PER_TURN && (entry = hw_activity_next (self)) != NULL; i++)
+    tick_entry (self, entry, now, self->drain_window_us);
+  return self->activity.n_unvisited > 0;
 }
 
 void
 hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
 {
-  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+  self->drain_window_us = drain_window_us;
+  hw_activity_tick (self, now);
+  if (tick_some (self, now))
+    hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
+}
 
-  for (GList *at = entries; at != NULL; at = at->next)
-    tick_entry (self, at->data, now, drain_window_us);
+gboolean
+hw_engine_run (HwEngine *self, HwInstant now)
+{
+  guint n = self->work.length;
+
+  self->now_us = now.monotonic_us;
+  for (; n > 0 && self->work.length > 0; n--)
+    {
+      g_autoptr (HwBus) bus = g_queue_pop_head (&self->work);
+      HwBusEntry *entry = g_hash_table_lookup (self->entries, bus->log->name);
+
+      if (entry == NULL || entry->bus != bus)
+        continue;
+      entry->has_work = FALSE;
+      if (entry->state == HW_BUS_ENTRY_AWAITED)
+        remove_if_unread (self, entry);
+      else if (entry->state == HW_BUS_ENTRY_DRAINING)
+        remove_if_drained (self, entry, now, FALSE);
+      else if (hw_bus_run (bus, now))
+        {
+          entry->has_work = TRUE;
+          g_queue_push_tail (&self->work, g_object_ref (bus));
+        }
+    }
+  hw_tasks_run (&self->tasks, now);
+  if (G_UNLIKELY (self->activity.n_unvisited > 0) && tick_some (self, now))
+    return TRUE;
+  return self->work.length > 0;
 }
 
 gboolean
 hw_engine_has_closing_bus (HwEngine *self)
 {
-  GHashTableIter iter;
-  HwBusEntry *entry;
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    {
+      const HwBus *bus = ((HwBusEntry *) at->data)->bus;
 
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &entry))
-    if (entry->bus->is_closing && !entry->bus->is_closed)
-      return TRUE;
+      if (bus->is_closing && !bus->is_closed)
+        return TRUE;
+    }
   return FALSE;
+}
+
+/* A stop ends all subscribers and handlers, so the time of no use is not counted beyond it. */
+static void
+note_last_uses (HwEngine *self)
+{
+  self->shut_down_us = self->now_us;
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    self->shut_down_us = MAX (self->shut_down_us, ((HwBusEntry *) at->data)->bus->last_used_us);
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    hw_activity_note_use (at->data, (HwInstant){ .monotonic_us = self->shut_down_us });
+}
+
+static void
+stop_bus (HwBus *bus)
+{
+  /* The bus will be there again, so publishers hear UNAVAILABLE and not CLOSED. */
+  if (!bus->is_closing)
+    bus->is_stopping = TRUE;
+  hw_bus_close (bus);
 }
 
 void
 hw_engine_shut_down (HwEngine *self)
 {
-  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+  g_autoptr (GList) entries = NULL;
 
+  if (!self->is_shut_down)
+    note_last_uses (self);
   self->is_shut_down = TRUE;
   stop_stats (self);
+  /* These have nobody to tell, and nothing to drain. */
+  for (GList *at = self->activity.resting.head; at != NULL; at = at->next)
+    stop_bus (((HwBusEntry *) at->data)->bus);
+  entries = g_list_copy (self->activity.awake.head);
   for (GList *at = entries; at != NULL; at = at->next)
     {
       HwBusEntry *entry = at->data;
       g_autoptr (HwBus) bus = g_object_ref (entry->bus);
 
       refuse_waiters (entry, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
-      /* The bus will be there again, so publishers hear UNAVAILABLE and not CLOSED. */
-      if (!bus->is_closing)
-        bus->is_stopping = TRUE;
-      hw_bus_close (bus);
+      stop_bus (bus);
     }
   if (self->router != NULL)
     self->router->review (self->router_data);
@@ -801,12 +863,8 @@ hw_engine_shut_down (HwEngine *self)
 gboolean
 hw_engine_is_drained (HwEngine *self)
 {
-  GHashTableIter iter;
-  gpointer value;
-
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &value))
-    if (!is_drained (self, ((HwBusEntry *) value)->bus))
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    if (!is_drained (at->data))
       return FALSE;
   return TRUE;
 }
@@ -826,7 +884,10 @@ hw_engine_end_handlers (HwEngine *self)
 static void
 entry_free (HwBusEntry *self)
 {
-  self->engine->n_awaited -= self->state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
+  count_entry (self, -1);
+  g_tree_remove (self->engine->by_name, self->bus->log->name);
+  hw_activity_remove (self);
+  hw_memory_forget_bus (&self->engine->memory, &self->memory);
   hw_timed_clear (self);
   if (self->bus->groups != NULL)
     hw_groups_stop (self->bus->groups);
@@ -843,6 +904,8 @@ hw_registry_init (HwEngine *self)
 {
   self->entries =
     g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) entry_free);
+  self->by_name = g_tree_new ((GCompareFunc) strcmp);
+  self->creators = hw_ledger_new ();
   g_queue_init (&self->work);
 }
 

@@ -70,8 +70,10 @@ void hw_engine_ensure (HwEngine *self,
 GPtrArray *hw_engine_list (HwEngine *self, const HwCaller *caller);
 /* The same, and closed buses that still drain. */
 GPtrArray *hw_engine_list_all (HwEngine *self);
+/* The open buses that do not rest (activity.h), in no order. */
+GPtrArray *hw_engine_list_awake (HwEngine *self);
 
-/* Runs each bus with waiting publishes once. TRUE: call again. */
+/* Runs each bus with waiting publishes once, and goes on with the last tick. TRUE: call again. */
 gboolean hw_engine_run (HwEngine *self, HwInstant now);
 
 /* Whether a bus still waits for its last event. hw_engine_shut_down() would cut that short. */
@@ -96,6 +98,10 @@ HwBus *hw_engine_restore (HwEngine *self,
                           const HwBusOptions *options,
                           guint32 creator,
                           HwInstant now);
+/* The last step of that. @unused_us: for how long earlier runs have seen no use of @bus. */
+void hw_engine_restore_use (HwEngine *self, HwBus *bus, gint64 unused_us, HwInstant now);
+/* Returns: the monotonic time up to which the buses could be used. */
+gint64 hw_engine_get_stop_us (HwEngine *self);
 /* The store has reserved ids of @log up to @up_to. Publishes that waited for them go on. */
 void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant now);
 /* The store could reserve no ids. Publishes that wait for them fail with UNAVAILABLE and @reason.
@@ -121,5 +127,7 @@ void hw_registry_spend_memory (HwEngine *self, gsize bytes, HwInstant now);
 
 /* Returns: (nullable): NULL if the bus of @log has gone, even if another one has its name now. */
 HwBusEntry *hw_registry_find (HwEngine *self, const HwLog *log);
+/* Returns: (nullable): the open bus whose name comes next after @name. */
+HwBusEntry *hw_registry_find_next (HwEngine *self, const char *name);
 
 G_END_DECLS

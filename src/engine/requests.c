@@ -458,7 +458,7 @@ hw_bus_abandon_jobs (HwBus *self, const char *connection, gboolean held_several,
 void
 hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
 {
-  g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
+  g_autoptr (GPtrArray) buses = hw_engine_list_awake (self);
   guint n_jobs = 0;
 
   for (guint i = 0; i < buses->len; i++)

@@ -726,6 +726,7 @@ hw_stats_new (HwBus *bus, HwDispatcher *dispatcher, HwInstant now)
 void
 hw_stats_free (HwStats *self)
 {
+  g_clear_pointer (&self->stale_topics, g_hash_table_unref);
   g_hash_table_unref (self->topics);
   g_free (self);
 }

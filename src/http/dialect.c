@@ -143,7 +143,8 @@ static const HwHttpDialect bus_dialect = {
 };
 
 #define LIMITS                                                                                     \
-  "ring-max-bytes", "max-subscribers", "max-queued-bytes", "channel-capacity", "replay-budget-bytes"
+  "ring-max-bytes", "max-subscribers", "max-queued-bytes", "channel-capacity",                     \
+    "replay-budget-bytes", "expire-seconds"
 
 static const HwHttpDialect session_dialect = {
   .root = "session",

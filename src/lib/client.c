@@ -733,7 +733,7 @@ headway_client_create_bus_finish (HeadwayClient *self, GAsyncResult *result, GEr
  * @error: return location for an error
  *
  * Changes where and for how long a bus stores its events. The options are those of `SetStorage()`:
- * `storage` and `when-full` (`s`), `keep-bytes` and `keep-seconds` (`t`).
+ * `storage` and `when-full` (`s`), `keep-bytes`, `keep-seconds` and `expire-seconds` (`t`).
  *
  * Returns: `TRUE` if the bus was changed
  */

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 
+#include <malloc.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -47,9 +48,12 @@ hw_commits_wait (HwStateStore *self, gboolean is_urgent, HwStoreDone done, gpoin
 void
 hw_commits_cancel_reservation (HwStateStore *self, HwLog *log)
 {
-  for (GList *at = self->waiters.head; at != NULL; at = at->next)
-    if (((Waiter *) at->data)->log == log)
-      g_clear_pointer (&((Waiter *) at->data)->log, hw_log_unref);
+  Waiter *waiter = g_hash_table_lookup (self->reservations, log);
+
+  if (waiter == NULL)
+    return;
+  g_hash_table_remove (self->reservations, log);
+  g_clear_pointer (&waiter->log, hw_log_unref);
 }
 
 /* A bus in memory waits for the next transaction, and continues even if that fails. */
@@ -60,6 +64,7 @@ hw_commits_reserve (HwStateStore *self, HwLog *log, guint64 up_to)
 
   hw_commits_cancel_reservation (self, log);
   g_queue_push_tail (&self->waiters, g_memdup2 (&waiter, sizeof waiter));
+  g_hash_table_insert (self->reservations, log, g_queue_peek_tail (&self->waiters));
   g_clear_handle_id (&self->retry_id, g_source_remove);
   hw_commits_begin (self);
 }
@@ -88,6 +93,8 @@ answer_waiters (HwStateStore *self, gboolean may_use_ids)
           g_queue_push_tail (&self->waiters, waiter);
           continue;
         }
+      if (waiter->log != NULL)
+        g_hash_table_remove (self->reservations, waiter->log);
       if (waiter->log != NULL && g_tree_lookup (self->unreadable, waiter->log->name) != NULL)
         refuse_bus (self, waiter->log);
       else if (waiter->log != NULL)
@@ -260,13 +267,24 @@ answer_batch (HwStateStore *self, HwTurnsEntry *entry)
   hw_turns_answer (&self->durable.turns, entry, error);
 }
 
+/* The records of the last run lie below the restored buses, where glibc would keep their pages. */
+static void
+free_loaded (HwStateStore *self)
+{
+  g_clear_pointer (&self->loaded, g_tree_unref);
+#ifdef __GLIBC__
+  malloc_trim (0);
+#endif
+}
+
 static void
 on_committed (const GError *error, gpointer user_data)
 {
   HwStateStore *self = user_data;
   GQueue written = hw_durable_settle (&self->durable, self->transaction, report (self, error));
 
-  g_clear_pointer (&self->loaded, g_tree_unref);
+  if (self->loaded != NULL)
+    free_loaded (self);
   if (error != NULL)
     {
       hw_records_complete (self->changes, self->writing);
@@ -340,13 +358,23 @@ hw_commits_begin (HwStateStore *self)
   hw_disk_commit (self->disk, self->transaction, on_committed, self);
 }
 
+/* A bus stays awake for as long as it has expired events on the disk. */
+void
+hw_commits_review (HwStateStore *self)
+{
+  g_autoptr (GPtrArray) buses = self->engine != NULL ? hw_engine_list_awake (self->engine) : NULL;
+
+  for (guint i = 0; buses != NULL && i < buses->len; i++)
+    hw_durable_review (&self->durable, ((HwBus *) buses->pdata[i])->log);
+}
+
 /* Events expire, and the readers of closed buses leave, without a word to the store. */
 static gboolean
 on_tick (gpointer user_data)
 {
   HwStateStore *self = user_data;
 
-  hw_durable_review (&self->durable, NULL);
+  hw_commits_review (self);
   hw_commits_check_move (self);
   hw_cleanup_run (self);
   hw_commits_begin (self);
@@ -358,6 +386,7 @@ hw_commits_init (HwStateStore *self)
 {
   self->changes = hw_records_new ();
   self->writing = hw_records_new ();
+  self->reservations = g_hash_table_new (NULL, NULL);
   hw_polled_init (&self->gathered, on_gathered, self);
   self->timer_fd = timerfd_create (CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
   if (self->timer_fd >= 0)
@@ -382,6 +411,7 @@ hw_commits_clear (HwStateStore *self)
     close (g_steal_fd (&self->timer_fd));
   g_clear_pointer (&self->transaction, hw_transaction_free);
   g_queue_clear_full (&self->waiters, waiter_free);
+  g_hash_table_unref (self->reservations);
   g_tree_unref (self->changes);
   g_tree_unref (self->writing);
   g_clear_error (&self->trouble);

@@ -3,6 +3,7 @@
 
 #include "store/durable.h"
 
+#include "base/links.h"
 #include "engine/bus.h"
 #include "store/ranges.h"
 #include "store/topic-index.h"
@@ -12,6 +13,10 @@
 
 /* A full file trims at most this many buses in one transaction. */
 #define TRIMMED_MAX 64
+
+/* A start sweeps all logs, and many buses can expire at once. A transaction takes such logs until
+ * it has this many. */
+#define SWEPT_MAX 128
 
 #define RELEASED_RANGES_MAX 4096
 
@@ -27,6 +32,8 @@ typedef struct
   gboolean must_sweep;
   gboolean is_retired;
   gboolean is_active;
+  GList link;
+  GQueue *list;       /* borrowed, nullable: `deferred`, if that has `link` */
   HwRanges *released; /* owned: held events to delete */
   GArray *held_ids;   /* owned, of guint64: held events to add */
   guint n_held_ids;   /* of these are in `part` */
@@ -59,6 +66,15 @@ activate (HwDurable *self, Stored *stored)
   if (!stored->is_active)
     g_ptr_array_add (self->active, stored);
   stored->is_active = TRUE;
+  hw_link_move (&stored->link, &stored->list, NULL);
+  return stored;
+}
+
+static Stored *
+defer (HwDurable *self, Stored *stored)
+{
+  if (!stored->is_active)
+    hw_link_move (&stored->link, &stored->list, &self->deferred);
   return stored;
 }
 
@@ -74,19 +90,20 @@ ensure_stored (HwDurable *self, guint64 number)
   Stored *stored = g_hash_table_lookup (self->logs, &number);
 
   if (stored != NULL)
-    return activate (self, stored);
+    return stored;
   stored = g_new (Stored, 1);
   /* A sweep brings the head to the disk, and ends what the last run has left undone. */
   *stored = (Stored){
     .head.number = number,
     .changes = { self->changes, number },
     .must_sweep = TRUE,
+    .link.data = stored,
     .released = hw_ranges_new (),
     .held_ids = g_array_new (FALSE, FALSE, sizeof (guint64)),
   };
   self->last_number = MAX (self->last_number, number);
   g_hash_table_insert (self->logs, &stored->changes.number, stored);
-  return activate (self, stored);
+  return defer (self, stored);
 }
 
 void
@@ -121,6 +138,9 @@ tell_log (const Stored *self, HwStoreState state)
 {
   if (self->log == NULL || self->log->options.storage != HW_STORAGE_DURABLE)
     return;
+  /* A full file can shorten the ring of a resting bus. */
+  if (self->head.first_id > self->log->first_id && self->log->bus != NULL)
+    hw_bus_wake (self->log->bus);
   hw_log_set_first (self->log, self->head.first_id);
   self->log->stored_bytes = hw_head_get_bytes (&self->head);
   self->log->stored_us = self->head.first_us;
@@ -132,6 +152,8 @@ hw_durable_add (HwDurable *self, HwLog *log, guint64 number)
 {
   Stored *stored = ensure_stored (self, number > 0 ? number : self->last_number + 1);
 
+  if (number == 0)
+    activate (self, stored);
   stored->log = hw_log_ref (log);
   stored->head.last_id = log->last_id;
   if (stored->head.first_id == 0)
@@ -169,7 +191,7 @@ hw_durable_remove (HwDurable *self, HwLog *log)
   Stored *stored = g_hash_table_lookup (self->open, log);
 
   if (g_hash_table_remove (self->open, log))
-    release_log (activate (self, stored));
+    release_log (defer (self, stored));
 }
 
 void
@@ -183,17 +205,19 @@ hw_durable_retire (HwDurable *self, HwLog *log)
     hw_durable_remove (self, log);
 }
 
-/* No transaction has run yet, so all logs are active. */
+/* No transaction has run yet, so those logs are still deferred. */
 void
 hw_durable_keep_unclaimed (HwDurable *self)
 {
-  for (guint i = self->active->len; i-- > 0;)
+  g_autoptr (GList) all = g_list_copy (self->deferred.head);
+
+  for (GList *at = all; at != NULL; at = at->next)
     {
-      Stored *stored = g_ptr_array_index (self->active, i);
+      Stored *stored = at->data;
 
       if (stored->log != NULL)
         continue;
-      g_ptr_array_remove_index_fast (self->active, i);
+      hw_link_move (&stored->link, &stored->list, NULL);
       g_hash_table_remove (self->logs, &stored->changes.number);
     }
 }
@@ -210,13 +234,9 @@ hw_durable_update_log (HwDurable *self, HwLog *log)
 void
 hw_durable_review (HwDurable *self, HwLog *log)
 {
-  Stored *stored = log != NULL ? g_hash_table_lookup (self->open, log) : NULL;
-  GHashTableIter iter;
+  Stored *stored = g_hash_table_lookup (self->open, log);
 
   if (stored != NULL)
-    activate (self, stored);
-  g_hash_table_iter_init (&iter, self->logs);
-  while (log == NULL && next_stored (&iter, &stored))
     activate (self, stored);
 }
 
@@ -337,7 +357,7 @@ has_closing_bus (HwDurable *self)
 gboolean
 hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
 {
-  if (counts_retired && has_closing_bus (self))
+  if (self->deferred.length > 0 || (counts_retired && has_closing_bus (self)))
     return TRUE;
   for (guint i = 0; i < self->active->len; i++)
     {
@@ -368,6 +388,12 @@ is_unreserved (const Stored *self)
 }
 
 static void
+deactivate (HwDurable *self, guint index)
+{
+  ((Stored *) g_ptr_array_remove_index_fast (self->active, index))->is_active = FALSE;
+}
+
+static void
 add_retention (HwDurable *self, HwTransaction *transaction)
 {
   for (guint i = self->active->len; i-- > 0;)
@@ -376,12 +402,23 @@ add_retention (HwDurable *self, HwTransaction *transaction)
       HwPart part;
 
       if (stored->is_retired && stored->log != NULL && stored->log->bus == NULL)
-        hw_durable_remove (self, stored->log);
+        {
+          deactivate (self, i);
+          hw_durable_remove (self, stored->log);
+          continue;
+        }
       part = plan (stored);
       if (part.must_sweep || hw_part_must_trim (&part) || has_held_work (stored))
         ensure_part (self, stored, transaction);
       else if (!stored->is_retired && stored->unindexed_id == 0)
-        ((Stored *) g_ptr_array_remove_index_fast (self->active, i))->is_active = FALSE;
+        deactivate (self, i);
+    }
+  /* It takes at least one, so that busy logs cannot hold the others up. */
+  while (self->deferred.head != NULL)
+    {
+      ensure_part (self, self->deferred.head->data, transaction);
+      if (transaction->parts->len >= SWEPT_MAX)
+        break;
     }
 }
 
@@ -579,14 +616,25 @@ hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *bu
   add_indexing (self, transaction, add_batches (self, transaction));
 }
 
+static void
+set_state (HwDurable *self, HwStoreState state)
+{
+  GHashTableIter iter;
+  Stored *stored;
+
+  self->state = state;
+  g_hash_table_iter_init (&iter, self->open);
+  while (next_stored (&iter, &stored))
+    tell_log (stored, state);
+}
+
 GQueue
 hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreState state)
 {
   GQueue written;
 
   if (state != self->state)
-    hw_durable_review (self, NULL);
-  self->state = state;
+    set_state (self, state);
   for (guint i = self->active->len; i-- > 0;)
     {
       Stored *stored = g_ptr_array_index (self->active, i);

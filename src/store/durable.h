@@ -19,6 +19,7 @@ typedef struct
     *logs; /* owned: number → the struct in durable.c, also of closed buses with rows left */
   GHashTable *open;  /* owned: HwLog → the same struct */
   GPtrArray *active; /* owned: those that may have work. A transaction looks at no others */
+  GQueue deferred;   /* those whose sweep waits until a transaction has room for it */
   guint64 last_number;
   HwStoreState state;     /* as the logs know it */
   gint64 next_warning_us; /* that the file is full */
@@ -55,7 +56,7 @@ void hw_durable_release (HwDurable *self, HwLog *log, HwIdRange range);
 
 /* Sets the first event and the stored size in @log, which has just become durable. */
 void hw_durable_update_log (HwDurable *self, HwLog *log);
-/* Lets the next transaction apply the retention of @log, (nullable): of all logs. */
+/* Lets the next transaction apply the retention of @log. */
 void hw_durable_review (HwDurable *self, HwLog *log);
 
 /* Puts waiting batches and due deletions into @transaction. */

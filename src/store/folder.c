@@ -252,9 +252,9 @@ hw_folder_give_up_marks (HwFolder *self)
 }
 
 gboolean
-hw_folder_read_old_table (HwFolder *self, char **text, GError **error)
+hw_folder_read_file (HwFolder *self, const char *name, char **text, GError **error)
 {
-  g_autofree char *path = g_build_filename (self->path, OLD_FILE, NULL);
+  g_autofree char *path = g_build_filename (self->path, name, NULL);
   g_autoptr (GError) failure = NULL;
 
   *text = NULL;
@@ -263,6 +263,12 @@ hw_folder_read_old_table (HwFolder *self, char **text, GError **error)
     return TRUE;
   g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED, failure->message);
   return FALSE;
+}
+
+gboolean
+hw_folder_read_old_table (HwFolder *self, char **text, GError **error)
+{
+  return hw_folder_read_file (self, OLD_FILE, text, error);
 }
 
 void

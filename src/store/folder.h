@@ -53,8 +53,9 @@ gboolean hw_folder_flush (HwFolder *self, GError **error);
 /* Tells the next start that ids are used above their marks. FALSE: the disk refuses that. */
 gboolean hw_folder_give_up_marks (HwFolder *self);
 
-/* @text: (out) (transfer full) (nullable): the file `buses`, in which earlier versions kept their
- * marks; NULL if there is none. */
+/* @text: (out) (transfer full) (nullable): NULL if there is no such file. */
+gboolean hw_folder_read_file (HwFolder *self, const char *name, char **text, GError **error);
+/* Reads the file `buses`, in which earlier versions kept their marks. */
 gboolean hw_folder_read_old_table (HwFolder *self, char **text, GError **error);
 void hw_folder_delete_old_table (HwFolder *self);
 

@@ -8,13 +8,24 @@
 /* Beyond so many closed buses the lowest mark becomes the floor. */
 #define CLOSED_MAX 4096
 
+#define HIDES_LOSS  "floor-hides-loss"
+#define BY_MARK_KEY "%020" G_GUINT64_FORMAT "%s"
+
+static void
+add_closed (HwMarks *self, const char *name, guint64 mark)
+{
+  hw_records_put_number (self->closed, "", name, mark);
+  hw_records_put (self->by_mark, g_strdup (name), BY_MARK_KEY, mark, name);
+}
+
 void
 hw_marks_init (HwMarks *self, HwRecords *records, HwRecords *changes)
 {
-  *self = (HwMarks){ changes, hw_records_new (), hw_records_new (),
-                     hw_records_get_number (records, "floor") };
+  *self = (HwMarks){ changes,           hw_records_new (),
+                     hw_records_new (), hw_records_get_number (records, "floor"),
+                     hw_records_new (), hw_records_get_number (records, HIDES_LOSS) != 0 };
   for (HwRecordIter at = { records, "closed/" }; hw_record_iter_next (&at);)
-    hw_records_put (self->closed, g_strdup (at.text), "%s", at.name);
+    add_closed (self, at.name, g_ascii_strtoull (at.text, NULL, 10));
   hw_records_put_number (changes, "", "floor", self->floor);
 }
 
@@ -23,6 +34,7 @@ hw_marks_clear (HwMarks *self)
 {
   g_clear_pointer (&self->open, g_tree_unref);
   g_clear_pointer (&self->closed, g_tree_unref);
+  g_clear_pointer (&self->by_mark, g_tree_unref);
 }
 
 guint64
@@ -33,9 +45,22 @@ hw_marks_get (HwMarks *self, const char *name)
   return g_tree_lookup (marks, name) != NULL ? hw_records_get_number (marks, name) : self->floor;
 }
 
+gboolean
+hw_marks_remembers (HwMarks *self, const char *name)
+{
+  return self->hides_loss || g_tree_lookup (self->closed, name) != NULL ||
+         g_tree_lookup (self->open, name) != NULL;
+}
+
 static void
 remove_closed (HwMarks *self, const char *name)
 {
+  g_autofree char *key = NULL;
+
+  if (g_tree_lookup (self->closed, name) == NULL)
+    return;
+  key = g_strdup_printf (BY_MARK_KEY, hw_records_get_number (self->closed, name), name);
+  g_tree_remove (self->by_mark, key);
   hw_records_put (self->changes, NULL, "closed/%s", name);
   g_tree_remove (self->closed, name);
 }
@@ -48,6 +73,17 @@ hw_marks_put (HwMarks *self, const HwLog *log, guint64 number, guint64 mark)
   hw_records_put_bus (self->changes, log, &log->options, number, mark);
 }
 
+void
+hw_marks_restore (HwMarks *self, const HwLog *log, guint64 number, const char *stored)
+{
+  g_autofree char *text = hw_bus_record_print (log, &log->options, number, log->last_id);
+
+  if (g_strcmp0 (text, stored) == 0)
+    hw_records_put_number (self->open, "", log->name, log->last_id);
+  else
+    hw_marks_put (self, log, number, log->last_id);
+}
+
 static void
 raise_floor (HwMarks *self, guint64 mark)
 {
@@ -56,37 +92,38 @@ raise_floor (HwMarks *self, guint64 mark)
 }
 
 static void
-fold_into_floor (HwMarks *self, const char *name)
+fold_lowest_into_floor (HwMarks *self)
 {
+  g_autofree char *name = g_strdup (g_tree_node_value (g_tree_node_first (self->by_mark)));
+
   raise_floor (self, hw_records_get_number (self->closed, name));
   remove_closed (self, name);
 }
 
-static const char *
-find_lowest (HwRecords *marks)
+static void
+set_hides_loss (HwMarks *self, gboolean hides_loss)
 {
-  guint64 lowest = G_MAXUINT64;
-  const char *name = NULL;
-
-  for (HwRecordIter at = { marks, "" }; hw_record_iter_next (&at);)
-    {
-      guint64 mark = g_ascii_strtoull (at.text, NULL, 10);
-
-      name = mark < lowest ? at.name : name;
-      lowest = MIN (lowest, mark);
-    }
-  return name;
+  if (self->hides_loss != hides_loss)
+    hw_records_put_number (self->changes, "", HIDES_LOSS, hides_loss ? 1 : 0);
+  self->hides_loss = hides_loss;
 }
 
 void
 hw_marks_close (HwMarks *self, const HwLog *log)
 {
-  if (g_tree_nnodes (self->closed) >= CLOSED_MAX)
-    fold_into_floor (self, find_lowest (self->closed));
   g_tree_remove (self->open, log->name);
-  hw_records_put_number (self->closed, "", log->name, log->last_id);
-  hw_records_put_number (self->changes, "closed/", log->name, log->last_id);
   hw_records_put (self->changes, NULL, "bus/%s", log->name);
+  /* The floor covers a bus that has used no id, such as one whose creation has failed. */
+  if (log->origin_id > 0 && log->last_id == log->origin_id)
+    return;
+  remove_closed (self, log->name);
+  if (g_tree_nnodes (self->closed) >= CLOSED_MAX)
+    {
+      fold_lowest_into_floor (self);
+      set_hides_loss (self, FALSE);
+    }
+  add_closed (self, log->name, log->last_id);
+  hw_records_put_number (self->changes, "closed/", log->name, log->last_id);
 }
 
 void
@@ -96,7 +133,8 @@ hw_marks_raise (HwMarks *self)
 
   raise_floor (self, (guint64) CLAMP (now_us, 0, (gint64) HW_ID_MAX));
   while (g_tree_nnodes (self->closed) > 0)
-    fold_into_floor (self, g_tree_node_key (g_tree_node_first (self->closed)));
+    fold_lowest_into_floor (self);
+  set_hides_loss (self, TRUE);
 }
 
 /* --- The file of earlier versions ------------------------------------------------------------ */

@@ -17,6 +17,10 @@ typedef struct
   HwRecords *open;    /* owned: name → mark */
   HwRecords *closed;  /* owned: name → mark */
   guint64 floor;      /* the mark of all other names */
+  HwRecords *by_mark; /* owned: the names of `closed`, under keys that sort by mark */
+  /* Damage has raised the floor, so any name may be that of a lost bus. This is forgotten as the
+   * name of a closed bus is, when later ones have displaced it. */
+  gboolean hides_loss;
 } HwMarks;
 
 /* @records: of the last run. */
@@ -24,6 +28,10 @@ void hw_marks_init (HwMarks *self, HwRecords *records, HwRecords *changes);
 void hw_marks_clear (HwMarks *self);
 
 guint64 hw_marks_get (HwMarks *self, const char *name);
+/* Whether an earlier bus of that name is known, or may have been lost. */
+gboolean hw_marks_remembers (HwMarks *self, const char *name);
+/* hw_marks_put() with the last id of a restored bus. Writes nothing if its record is @stored. */
+void hw_marks_restore (HwMarks *self, const HwLog *log, guint64 number, const char *stored);
 /* Saves the record of an open bus. @number: see HwBusRecord. */
 void hw_marks_put (HwMarks *self, const HwLog *log, guint64 number, guint64 mark);
 /* Keeps only the last id of a bus. */

@@ -24,6 +24,7 @@ store_lib = static_library('headway-store', files(
     'topic-index.c',
     'transaction.c',
     'turns.c',
+    'unused.c',
     'vfs.c',
   ),
   include_directories: [root_inc, src_inc],

@@ -38,6 +38,8 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
   [7] = "",
   /* The tables stay. Idempotency keys may follow the facts of a row, see appends.h. */
   [8] = "",
+  /* The tables stay. An older version would erase expire-seconds from the record of a bus. */
+  [9] = "",
 };
 
 gboolean

@@ -7,7 +7,7 @@ G_BEGIN_DECLS
 
 /* `PRAGMA user_version` of the files that this version writes. It must stay below 256, and must not
  * be 6, 10, 18 and so on: versions that write format 2 take those for a flipped bit. */
-#define HW_SQLITE_FORMAT 8
+#define HW_SQLITE_FORMAT 9
 
 /* The oldest format that the statements of sqlite.c can read as it is. Such a file is migrated in
  * its first transaction, so that headwayd also starts on a full disk. */

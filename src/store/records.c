@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define UNRESERVED_WORD " unreserved=1"
+#define ORIGIN_WORD     " origin="
 #define VERSION_WORD    " version="
 
 /* Limits of hw_log_records_put_slice(), for the keys and for the values. */
@@ -71,18 +72,32 @@ hw_record_iter_next (HwRecordIter *self)
 
 /* --- Buses ----------------------------------------------------------------------------------- */
 
+char *
+hw_bus_record_print (const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark)
+{
+  g_autofree char *words = hw_bus_options_to_text (options);
+
+  return g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %s %u %" G_GUINT64_FORMAT
+                          " %s%s" ORIGIN_WORD "%" G_GUINT64_FORMAT VERSION_WORD "%d",
+                          number, log->start_id, log->epoch, log->creator, mark, words,
+                          options->is_unreserved ? UNRESERVED_WORD : "", log->origin_id,
+                          HW_BUS_RECORD_VERSION);
+}
+
 void
 hw_records_put_bus (
   HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark)
 {
-  g_autofree char *words = hw_bus_options_to_text (options);
-  char *text =
-    g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %s %u %" G_GUINT64_FORMAT
-                     " %s%s" VERSION_WORD "%d",
-                     number, log->start_id, log->epoch, log->creator, mark, words,
-                     options->is_unreserved ? UNRESERVED_WORD : "", HW_BUS_RECORD_VERSION);
+  hw_records_put (self, hw_bus_record_print (log, options, number, mark), "bus/%s", log->name);
+}
 
-  hw_records_put (self, text, "bus/%s", log->name);
+/* Returns: the number behind @word in @text, or 0. */
+static guint64
+find_number (const char *text, const char *word)
+{
+  const char *found = strstr (text, word);
+
+  return found != NULL ? g_ascii_strtoull (found + strlen (word), NULL, 10) : 0;
 }
 
 void
@@ -97,18 +112,15 @@ hw_records_put_snapshot (HwRecords *self, const HwLog *log, HwStorage storage)
 gboolean
 hw_bus_record_parse (HwBusRecord *self, const char *text)
 {
-  const char *version = text != NULL ? strstr (text, VERSION_WORD) : NULL;
   int length = 0;
 
-  if (version != NULL &&
-      g_ascii_strtoull (version + strlen (VERSION_WORD), NULL, 10) > HW_BUS_RECORD_VERSION)
-    return FALSE;
-  if (text == NULL ||
+  if (text == NULL || find_number (text, VERSION_WORD) > HW_BUS_RECORD_VERSION ||
       sscanf (text, "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %64s %u %" G_GUINT64_FORMAT " %n",
               &self->number, &self->start_id, self->epoch, &self->creator, &self->mark,
               &length) != 5 ||
       !hw_bus_options_from_text (&self->options, text + length))
     return FALSE;
+  self->origin_id = find_number (text, ORIGIN_WORD);
   self->options.is_unreserved = strstr (text, UNRESERVED_WORD) != NULL;
   return TRUE;
 }

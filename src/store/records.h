@@ -13,6 +13,7 @@ G_BEGIN_DECLS
  *
  *   bus/NAME            an open bus (HwBusRecord)
  *   closed/NAME, floor  the last ids of closed buses (marks.h)
+ *   floor-hides-loss    see HwMarks
  *   head/N              the range of the events of log number N (rows.h)
  *   head/serial         counts the transactions (folder.h)
  *   group/NAME/…        records that the engine attaches to a bus (HW_RECORD_OF_BUS)
@@ -57,14 +58,20 @@ gboolean hw_record_iter_next (HwRecordIter *self);
 
 typedef struct
 {
-  guint64 number;   /* of its log; 0: the store has no events of this bus */
-  guint64 start_id; /* the last id when its epoch began */
+  guint64 number;    /* of its log; 0: the store has no events of this bus */
+  guint64 start_id;  /* the last id when its epoch began */
+  guint64 origin_id; /* see HwLog */
   char epoch[HW_EPOCH_MAX + 1];
   guint32 creator;
   guint64 mark; /* a bus in memory has used no id above this one */
   HwBusOptions options;
 } HwBusRecord;
 
+/* Returns: (transfer full): the text of the record that hw_records_put_bus() would save. */
+char *hw_bus_record_print (const HwLog *log,
+                           const HwBusOptions *options,
+                           guint64 number,
+                           guint64 mark);
 void hw_records_put_bus (
   HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark);
 /* Saves the snapshot of @log under its name if @storage is the cluster, and else deletes that

@@ -8,6 +8,10 @@
 
 #include <string.h>
 
+/* So many buses in memory get their ids at the start. Any others wait for one commit at their first
+ * publish, which spares the start and the stop a record for each finished session. */
+#define RESERVING_MAX 1024
+
 /* Finds out whether the records know all ids that earlier runs have used. */
 static gboolean
 judge_records (HwStateStore *self, GError **error)
@@ -85,7 +89,16 @@ restore_log (HwEngine *engine, const char *name, const HwBusRecord *record, gboo
 
   if (is_whole)
     bus->log->start_id = record->start_id;
+  bus->log->origin_id = record->origin_id;
   return bus->log;
+}
+
+static void
+restore_mark (HwStateStore *self, const HwLog *log, guint64 number)
+{
+  g_autofree char *name = g_strconcat ("bus/", log->name, NULL);
+
+  hw_marks_restore (&self->marks, log, number, g_tree_lookup (self->loaded, name));
 }
 
 /* Gives the bus of @log the records that it has attached to itself, and those in @records. */
@@ -116,8 +129,7 @@ restore_durable (HwStateStore *self, HwEngine *engine, const char *name, HwBusRe
   record->mark = MAX (head.last_id, lacks_ids ? self->marks.floor : record->start_id);
   log = restore_log (engine, name, record, !lacks_ids);
   log->granted_id = HW_ID_MAX;
-  hw_marks_put (&self->marks, log, hw_durable_add (&self->durable, log, record->number),
-                log->last_id);
+  restore_mark (self, log, hw_durable_add (&self->durable, log, record->number));
   hw_log_records_load (&(HwLogRecords){ self->loaded, record->number }, log);
   hw_log_expire (log, hw_clock_now ());
   resume_bus (self, log, &(HwLogRecords){ self->loaded, record->number });
@@ -157,7 +169,10 @@ restore_in_memory (HwStateStore *self,
   log = restore_log (engine, name, record, is_whole);
   if (is_whole && !hw_rings_fill (rings, record->number, log, error))
     return FALSE;
-  hw_log_has_ids (log, 0, hw_clock_now ());
+  if (self->waiters.length < RESERVING_MAX)
+    hw_log_has_ids (log, 0, hw_clock_now ());
+  else
+    restore_mark (self, log, 0);
   resume_bus (self, log,
               &(HwLogRecords){ hw_rings_get_records (rings), is_whole ? record->number : 0 });
   return TRUE;
@@ -245,6 +260,13 @@ on_collect_metrics (HwEngine *engine, HwStateStore *self)
                   (gint64) self->durable.turns.weight);
 }
 
+static void
+on_bus_awaited (HwEngine *engine, HwBus *bus, HwStateStore *self)
+{
+  if (!hw_marks_remembers (&self->marks, bus->log->name))
+    bus->log->origin_id = bus->log->last_id;
+}
+
 gboolean
 hw_state_store_start (HwStateStore *self,
                       HwEngine *engine,
@@ -259,7 +281,8 @@ hw_state_store_start (HwStateStore *self,
   for (HwRecordIter at = { self->loaded, "bus/" }; hw_record_iter_next (&at);)
     if (!restore_bus (self, engine, &at, rings, error))
       return FALSE;
-  if (!hw_rings_delete (rings, error))
+  if (!hw_unused_restore (self->folder, engine, !self->lacks_heads, error) ||
+      !hw_rings_delete (rings, error))
     return FALSE;
   /* Any log that no bus has claimed may belong to one of these. */
   if (g_tree_nnodes (self->unreadable) > 0)
@@ -268,6 +291,7 @@ hw_state_store_start (HwStateStore *self,
   g_set_weak_pointer (&self->engine, engine);
   self->rings_folder = g_strdup (rings_folder);
   g_signal_connect_object (engine, "collect-metrics", G_CALLBACK (on_collect_metrics), self, 0);
+  g_signal_connect_object (engine, "bus-awaited", G_CALLBACK (on_bus_awaited), self, 0);
   hw_commits_start (self);
   return TRUE;
 }

@@ -41,9 +41,18 @@ list_logs (HwEngine *engine)
 }
 
 static guint64
-measure (const HwLog *log)
+measure (const HwBus *bus)
 {
-  return log->ring.bytes + log->held_bytes;
+  return bus->log->ring.bytes + bus->log->held_bytes;
+}
+
+static gboolean
+has_groups (const HwBus *bus)
+{
+  guint n;
+
+  hw_bus_get_groups (bus, &n);
+  return n > 0;
 }
 
 /* Returns: the bytes that each bus may save, so that all together save at most @max_bytes. Small
@@ -51,15 +60,18 @@ measure (const HwLog *log)
 static guint64
 share (GPtrArray *logs, guint64 max_bytes)
 {
+  g_autofree guint64 *sizes = g_new (guint64, logs->len);
   guint64 low = 0, high = max_bytes;
 
+  for (guint i = 0; i < logs->len; i++)
+    sizes[i] = measure (((HwLog *) logs->pdata[i])->bus);
   while (low < high)
     {
       guint64 middle = high - (high - low) / 2;
       guint64 sum = 0;
 
       for (guint i = 0; i < logs->len; i++)
-        sum += MIN (measure (g_ptr_array_index (logs, i)), middle);
+        sum += MIN (sizes[i], middle);
       if (sum <= max_bytes)
         low = middle;
       else
@@ -68,17 +80,55 @@ share (GPtrArray *logs, guint64 max_bytes)
   return low;
 }
 
-/* Adds @log with its last events, up to @max_bytes. */
+/* A bus with groups keeps its equal share, however new the others are. Returns: what it leaves. */
+static guint64
+shorten_logs_with_groups (GPtrArray *logs, guint64 max_bytes)
+{
+  guint64 each = share (logs, max_bytes);
+
+  for (guint i = 0; i < logs->len; i++)
+    {
+      HwBus *bus = ((HwLog *) logs->pdata[i])->bus;
+
+      if (!has_groups (bus))
+        continue;
+      /* Unfinished jobs are given up last, and fairly. */
+      while (measure (bus) > each && hw_bus_shed (bus))
+        continue;
+      max_bytes -= MIN (each, measure (bus));
+    }
+  return max_bytes;
+}
+
 static void
-add_log (HwTransaction *transaction, const HwLog *log, guint64 max_bytes)
+shorten_logs (GPtrArray *logs, guint64 max_bytes, gint64 now_us)
+{
+  g_autofree HwRingPlace *places = g_new0 (HwRingPlace, logs->len);
+  guint64 left = shorten_logs_with_groups (logs, max_bytes);
+  HwShedding rings;
+  guint32 account;
+  guint64 freed;
+
+  hw_shedding_init (&rings, measure);
+  hw_shedding_set_limit (&rings, left, logs->len);
+  for (guint i = 0; i < logs->len; i++)
+    {
+      places[i].bus = ((HwLog *) logs->pdata[i])->bus;
+      if (!has_groups (places[i].bus))
+        hw_shedding_put (&rings, &places[i], now_us);
+    }
+  while (rings.bytes > left && hw_shedding_find_heaviest (&rings, &account) > 0)
+    hw_shedding_take (&rings, account, rings.bytes - left, now_us, &freed);
+  hw_shedding_clear (&rings);
+}
+
+static void
+add_log (HwTransaction *transaction, const HwLog *log)
 {
   HwHead head = { .number = transaction->parts->len + 1 };
   HwPart *part;
   const HwEvent *event;
 
-  /* Unfinished jobs are given up last, and fairly. */
-  while (measure (log) > max_bytes && hw_bus_shed (log->bus))
-    continue;
   head.last_id = log->last_id - log->ring.length;
   hw_head_empty (&head);
   part = hw_transaction_add_part (transaction, (HwPart){ .head = head,
@@ -119,12 +169,12 @@ hw_rings_save (const char *folder, HwEngine *engine, guint64 max_bytes)
   g_autoptr (GPtrArray) logs = list_logs (engine);
   g_autoptr (HwTransaction) transaction = hw_transaction_new ();
   g_autoptr (GError) error = NULL;
-  guint64 each = share (logs, max_bytes);
 
   if (logs->len == 0)
     return;
+  shorten_logs (logs, max_bytes, hw_engine_get_stop_us (engine));
   for (guint i = 0; i < logs->len; i++)
-    add_log (transaction, g_ptr_array_index (logs, i), each);
+    add_log (transaction, g_ptr_array_index (logs, i));
   for (guint n = 1; n < SAVE_ATTEMPTS; n++)
     if (write_file (folder, transaction, NULL))
       return;

@@ -9,7 +9,7 @@ G_BEGIN_DECLS
 /* The rings, values and keys of buses in memory, between a clean stop and the next start (decision
  * 103). They lie in the runtime directory, which is memory too. All functions block. */
 
-/* Leaves the last events of all rings of @engine, up to @max_bytes. */
+/* Leaves up to @max_bytes of the rings of @engine, as HwShedding chooses them. */
 void hw_rings_save (const char *folder, HwEngine *engine, guint64 max_bytes);
 
 /* The rings that the last run has left. */

@@ -533,6 +533,8 @@ scan_table (sqlite3 *db, const char *table, HwRecords *records)
 {
   g_autofree char *sql = g_strconcat ("SELECT * FROM ", table, NULL);
   sqlite3_stmt *statement = NULL;
+  /* The spares repeat the records in the same order, so they need no search. */
+  GTreeNode *known = g_tree_node_first (records);
   gboolean is_whole = TRUE;
   int n = 0;
 
@@ -544,10 +546,13 @@ scan_table (sqlite3 *db, const char *table, HwRecords *records)
       const char *name = (const char *) sqlite3_column_text (statement, 0);
       const char *text = (const char *) sqlite3_column_text (statement, 1);
 
-      if (is_text && text != NULL && get_number (statement, 2) == checksum_record (name, text))
-        g_tree_insert (records, g_strdup (name), g_strdup (text));
-      else
+      if (!is_text || text == NULL || get_number (statement, 2) != checksum_record (name, text))
         is_whole = FALSE;
+      else if (known != NULL && strcmp (g_tree_node_key (known), name) == 0 &&
+               g_strcmp0 (g_tree_node_value (known), text) == 0)
+        known = g_tree_node_next (known);
+      else
+        known = g_tree_node_next (g_tree_insert_node (records, g_strdup (name), g_strdup (text)));
     }
   return sqlite3_finalize (statement) == SQLITE_OK && is_whole ? n : -1;
 }

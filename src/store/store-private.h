@@ -9,6 +9,7 @@
 #include "store/reads.h"
 #include "store/rings.h"
 #include "store/store.h"
+#include "store/unused.h"
 
 G_BEGIN_DECLS
 
@@ -62,10 +63,11 @@ struct _HwStateStore
   HwReads reads;
   gboolean has_read_failed; /* the journal has said so */
   guint reread_id;
-  guint pause_idle_id;  /* the next read waits for this source */
-  guint pause_timer_id; /* or for this one */
-  GQueue waiters;       /* Waiter (owned) */
-  GQueue moves;         /* HwMove (owned); the first one is under way */
+  guint pause_idle_id;      /* the next read waits for this source */
+  guint pause_timer_id;     /* or for this one */
+  GQueue waiters;           /* Waiter (owned) */
+  GHashTable *reservations; /* owned: HwLog → the one of these that waits for its ids */
+  GQueue moves;             /* HwMove (owned); the first one is under way */
 
   HwRecords *changes;         /* owned: for the next transaction */
   HwRecords *writing;         /* owned: changes in the present one, which a failure gives back */
@@ -93,6 +95,8 @@ void hw_commits_wait (HwStateStore *self, gboolean is_urgent, HwStoreDone done, 
 /* Grants @log its ids after such a transaction, instead of any that it asked for earlier. */
 void hw_commits_reserve (HwStateStore *self, HwLog *log, guint64 up_to);
 void hw_commits_cancel_reservation (HwStateStore *self, HwLog *log);
+/* Lets the next transaction apply the retention of all logs. */
+void hw_commits_review (HwStateStore *self);
 /* As HwStoreInterface.change(). */
 void hw_commits_change (
   HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);

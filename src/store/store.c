@@ -228,6 +228,14 @@ flush (HwStateStore *self)
     g_main_context_iteration (NULL, TRUE);
 }
 
+/* A change of storage writes the record by itself, and may have failed. */
+static gboolean
+has_exact_record (HwStateStore *self, const HwLog *log)
+{
+  return hw_marks_get (&self->marks, log->name) == log->last_id && log->bus->n_changes == 0 &&
+         !hw_log_is_in_cluster (log);
+}
+
 gboolean
 hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
 {
@@ -246,7 +254,7 @@ hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
     {
       HwLog *log = ((HwBus *) g_ptr_array_index (buses, i))->log;
 
-      if (is_open (self, log))
+      if (is_open (self, log) && !has_exact_record (self, log))
         hw_marks_put (&self->marks, log, hw_durable_get_number (&self->durable, log), log->last_id);
     }
   hw_rings_save (self->rings_folder, self->engine, rings_bytes);
@@ -259,7 +267,10 @@ hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
   hw_cleanup_clear (self);
   hw_folder_finish (self->folder);
   if (self->trouble == NULL)
-    return TRUE;
+    {
+      hw_unused_save (self->folder, self->engine);
+      return TRUE;
+    }
   hw_turns_refuse (&self->durable.turns, G_MAXINT64, self->trouble);
   g_propagate_error (error, g_error_copy (self->trouble));
   return FALSE;

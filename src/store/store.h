@@ -23,8 +23,8 @@ G_DECLARE_FINAL_TYPE (HwStateStore, hw_state_store, HW, STATE_STORE, GObject)
 HwStateStore *hw_state_store_open (const char *folder, gint64 wait_us, GError **error);
 
 /* Restores the buses of the last run, and the rings that it left in @rings_folder. Blocks, during
- * start only. The store serves @engine from then on. FALSE: the rings cannot be read; nothing on
- * the disk has changed, and the caller frees both objects. */
+ * start only. The store serves @engine from then on. FALSE: a file cannot be read or deleted; no
+ * event is lost, and the caller frees both objects. */
 gboolean hw_state_store_start (HwStateStore *self,
                                HwEngine *engine,
                                const char *rings_folder,

@@ -152,7 +152,8 @@ test_reply_of_another_version (void)
     "{'name': <'b'>, 'store-bytes': <@t 0>, 'store-state': <'ok'>, 'leader': <''>, "
     "'inbox-waiting': <@t 0>, 'inbox-refused': <@t 0>, 'dropped-early': <@t 0>, "
     "'conflict': <''>, 'ring-size': <@u 0>, "
-    "'storage': <'tape'>, 'keep-seconds': <@t 0>, 'when-full': <'drop'>}");
+    "'storage': <'tape'>, 'keep-seconds': <@t 0>, 'when-full': <'drop'>, 'expire-seconds': <@t "
+    "0>}");
 
   g_assert_cmpvariant (bus, expected);
 }

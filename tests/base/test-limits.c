@@ -28,6 +28,7 @@ static const Expected expected_options[] = {
   { "keep-bytes", "keepBytes", TRUE, 1048576, G_GUINT64_CONSTANT (1099511627776), 33554432 },
   { "keep-seconds", "keepSeconds", TRUE, 0, G_MAXUINT32, 0 },
   { "when-full", "whenFull", FALSE, 0, HW_WHEN_FULL_REFUSE, HW_WHEN_FULL_DROP },
+  { "expire-seconds", "expireSeconds", TRUE, 0, G_MAXUINT32, 0 },
 };
 
 static const HwField *

@@ -167,6 +167,11 @@ class Input(Case):
         )
         self.assertEqual(self.data(), [3])
 
+    def test_expiry(self):
+        self.run_headway("create", "e", "--storage=durable", "--expire-seconds=1h")
+        self.assertIn("after 3600 s without use", self.run_headway("info", "e")[0])
+        self.assertNotIn("expire", self.run_headway("set", "e", "--expire-seconds=0", "--json")[0])
+
     def test_units(self):
         bus = json.loads(
             self.run_headway(

@@ -62,6 +62,19 @@ if get_option('b_sanitize') == 'none'
     protocol: 'tap',
     timeout: 300,
   )
+  shift = shared_module('shift', 'shift.c')
+  foreach name, env : {'daemon-sessions': test_env, 'daemon-sessions-long': long_env}
+    shift_env = env
+    shift_env.set('HEADWAY_SHIFT_LIBRARY', shift.full_path())
+    test(name, python,
+      args: files('test-daemon-sessions.py'),
+      env: shift_env,
+      depends: [daemon_files, shift],
+      suite: name.endswith('-long') ? 'long' : 'integration',
+      protocol: 'tap',
+      timeout: 900,
+    )
+  endforeach
 endif
 
 durable_env = long_env

@@ -72,7 +72,7 @@ class StorageCase(Case):
 
     def follow(self, query: str, bus: str = "b") -> Iterator[dict[str, Any]]:
         self.streams.append(self.stream(self.daemon, bus, root="bus", query=query))
-        return self.streams[-1].follow()
+        return itertools.dropwhile(lambda frame: frame["data"] == {"truncated": True}, self.streams[-1].follow())
 
     def replay(self, query: str = "?after=0", bus: str = "b") -> list[Any]:
         """The ids of the events, and in their place the reasons of the gaps."""
@@ -536,7 +536,7 @@ class FilesTest(StorageCase):
     def test_a_later_format_ends_the_start_and_stays_untouched(self) -> None:
         self.begin()
         self.assert_clean(self.daemon)
-        for number in (9, 10):
+        for number in (10, 11):
             with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
                 file.executescript(f"PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version = {number}")
                 after_crash = self.files()
@@ -554,7 +554,7 @@ class FilesTest(StorageCase):
         self.assertGreaterEqual(self.post({})["lastId"], first_new_id)
         self.assertNotIn(b"private-text", self.back_up())
         self.assertFalse(any(b"private-text" in data for data in self.files().values()))
-        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(8,)])
+        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(9,)])
 
     def copy_full_fixture(self, fixture: str = "format-2-full", **targets: str) -> None:
         for name in ("state", "run"):

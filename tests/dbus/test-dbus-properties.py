@@ -22,6 +22,7 @@ CHANGES = {
     "KeepBytes": ("keep-bytes", "t", 2**20),
     "KeepSeconds": ("keep-seconds", "t", 60),
     "WhenFull": ("when-full", "s", "refuse"),
+    "ExpireSeconds": ("expire-seconds", "t", 3600),
 }
 
 

@@ -75,6 +75,7 @@ BUS_OPTIONS = {
     "replay-budget-bytes": numbers("t", 0, ID_MAX),
     "keep-bytes": numbers("t", 2**20, 2**40),
     "keep-seconds": numbers("t", 0, U32),
+    "expire-seconds": [V("t", 0), V("u", 3600), V("t", U32), V("t", U32 + 1), V("s", "1h")],
     "storage": words("memory", "durable", "cluster"),
     "when-full": words("drop", "refuse"),
     "unknown": [V("u", 1)],

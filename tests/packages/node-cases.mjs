@@ -214,6 +214,10 @@ export async function callsWorkWithMockTimers(bus) {
   mock.timers?.reset();
 }
 
+export async function aBusCanExpire(bus) {
+  assert.equal((await client.createBus(bus, { expireSeconds: 3600 })).expireSeconds, 3600);
+}
+
 export async function aMethodCanBeTheCallbackOfMap(bus) {
   await Promise.all([bus].map(client.createBus.bind(client)));
   assert.deepEqual(

@@ -319,6 +319,7 @@ class Calls(Case):
         self.assertEqual(
             self.client.create_bus("b", storage="durable", keep_seconds=HOUR)["keepSeconds"], 3600
         )
+        self.assertEqual(self.client.create_bus("e", expire_seconds=HOUR)["expireSeconds"], 3600)
         self.assertEqual([job["id"] for job in self.client.list_jobs("q", "12")], [12])
         self.assertEqual(
             [job["id"] for job in self.client.list_jobs("q", [decimal.Decimal(12)])], [12]

@@ -33,12 +33,23 @@ hw_share_check (const HwShare *self, gboolean may_all, HwError code, GError **er
 
 /* --- Ledgers --------------------------------------------------------------------------------- */
 
+/* Each bus has several ledgers, and most are never used. Those share this empty table. */
+static GHashTable *
+get_no_amounts (void)
+{
+  static GHashTable *none;
+
+  if (none == NULL)
+    none = g_hash_table_new (NULL, NULL);
+  return none;
+}
+
 HwLedger *
 hw_ledger_new (void)
 {
   HwLedger *self = g_rc_box_new0 (HwLedger);
 
-  self->amounts = g_hash_table_new (NULL, NULL);
+  self->amounts = g_hash_table_ref (get_no_amounts ());
   return self;
 }
 
@@ -65,6 +76,11 @@ hw_ledger_add (HwLedger *self, guint32 account, gssize change)
 {
   gsize amount = hw_ledger_get (self, account) + (gsize) change;
 
+  if (G_UNLIKELY (self->total == 0) && self->amounts == get_no_amounts ())
+    {
+      g_hash_table_unref (self->amounts);
+      self->amounts = g_hash_table_new (NULL, NULL);
+    }
   self->total += (gsize) change;
   if (amount > 0)
     g_hash_table_insert (self->amounts, GUINT_TO_POINTER (account), GSIZE_TO_POINTER (amount));

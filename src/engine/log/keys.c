@@ -217,6 +217,14 @@ hw_keys_expire (HwKeys *self, guint n, guint seconds, HwInstant now)
     remove_key (self, self->by_age.head->data);
 }
 
+gint64
+hw_keys_get_next_expiry_us (const HwKeys *self, guint seconds)
+{
+  if (self->by_age.head == NULL)
+    return G_MAXINT64;
+  return ((const Key *) self->by_age.head->data)->real_us + seconds * (gint64) G_USEC_PER_SEC;
+}
+
 /* Keys come with every publish of the library, so they leave most of the budget to other state. */
 static gboolean
 check_budget (HwKeys *self, const HwBatch *batch, GError **error)

@@ -52,6 +52,8 @@ gboolean hw_keys_check_scheduled (
   HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error);
 /* Forgets up to @n keys that are older than @seconds. */
 void hw_keys_expire (HwKeys *self, guint n, guint seconds, HwInstant now);
+/* When the oldest key will be that old, in microseconds since 1970; G_MAXINT64: there is none. */
+gint64 hw_keys_get_next_expiry_us (const HwKeys *self, guint seconds);
 
 /* @first_id: of the events that a key stands for. @line: (transfer full) (nullable): the key as
  * text; NULL if the key is forgotten. */

@@ -21,6 +21,9 @@
 
 #define SEGMENT_IDS 1024
 
+/* The data of a store with the set of the logs that point to it. */
+#define LOGS_KEY "headway-logs"
+
 /* The postings of a part of the ring. */
 typedef struct
 {
@@ -330,6 +333,40 @@ hw_log_release (HwLog *self, HwIdRange range)
 
 /* --- Construction --------------------------------------------------------------------------- */
 
+static void
+on_store_gone (gpointer logs, GObject *store)
+{
+  GHashTableIter iter;
+  gpointer log;
+
+  g_hash_table_iter_init (&iter, logs);
+  while (g_hash_table_iter_next (&iter, &log, NULL))
+    ((HwLog *) log)->store = NULL;
+  g_hash_table_unref (logs);
+}
+
+/* All logs share one weak reference, because GObject searches all of them to remove one.
+ * @store: (nullable). */
+static void
+link_store (HwLog *self, HwStore *store)
+{
+  GHashTable *logs;
+
+  if (self->store != NULL)
+    g_hash_table_remove (g_object_get_data (G_OBJECT (self->store), LOGS_KEY), self);
+  self->store = store;
+  if (store == NULL)
+    return;
+  logs = g_object_get_data (G_OBJECT (store), LOGS_KEY);
+  if (logs == NULL)
+    {
+      logs = g_hash_table_new (NULL, NULL);
+      g_object_set_data (G_OBJECT (store), LOGS_KEY, logs);
+      g_object_weak_ref (G_OBJECT (store), on_store_gone, logs);
+    }
+  g_hash_table_add (logs, self);
+}
+
 HwLog *
 hw_log_new (const char *name,
             const char *epoch,
@@ -370,7 +407,7 @@ hw_log_unref (HwLog *self)
 {
   if (--self->ref_count > 0)
     return;
-  g_clear_weak_pointer (&self->store);
+  link_store (self, NULL);
   ring_clear (&self->ring);
   g_free (self->ring.events);
   g_clear_pointer (&self->ring.segments, g_tree_unref);
@@ -406,7 +443,7 @@ hw_log_set_creator (HwLog *self, guint32 creator)
 void
 hw_log_set_store (HwLog *self, HwStore *store, guint64 granted_id)
 {
-  g_set_weak_pointer (&self->store, store);
+  link_store (self, store);
   self->granted_id = granted_id;
 }
 
@@ -523,6 +560,20 @@ hw_log_expire (HwLog *self, HwInstant now)
     }
   if (self->first_id > 0)
     hw_log_set_first (self, self->expired_id + 1);
+}
+
+gint64
+hw_log_get_next_expiry_us (const HwLog *self, guint key_seconds)
+{
+  gint64 keep_us = (gint64) self->options.keep_seconds * G_USEC_PER_SEC;
+  gint64 next_us = hw_keys_get_next_expiry_us (self->keys, key_seconds);
+  const HwEvent *first = hw_log_lookup (self, self->ring.first_id);
+
+  if (keep_us > 0 && first != NULL)
+    next_us = MIN (next_us, hw_event_get_timestamp (first) + keep_us);
+  if (keep_us > 0 && self->stored_bytes > 0)
+    next_us = MIN (next_us, self->stored_us + keep_us);
+  return next_us;
 }
 
 /* @error: (nullable). */

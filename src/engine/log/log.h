@@ -88,6 +88,9 @@ struct _HwLog
   guint64 last_id;  /* the last id that an event has */
   guint64 first_id; /* retention has removed all ids below; 0: the ring is all that there is */
   guint64 start_id; /* the last id when this epoch began */
+  /* The last id when the bus began, if no earlier bus of its name is known; else 0. No event had
+   * the ids up to here, so position 0 means the same. */
+  guint64 origin_id;
   /* A quarter of the ring has passed since the event before this id, by count or by bytes. A reader
    * that has heard nothing since is told its position (decision 81). */
   guint64 old_id;
@@ -184,6 +187,14 @@ hw_log_is_led_here (const HwLog *self)
   return self->contact != NULL;
 }
 
+/* Returns: the position to tell a reader that has come as far as @id. A bus that is only awaited
+ * can get another origin while its reader reconnects, so the origin is told as 0. */
+static inline guint64
+hw_log_get_position (const HwLog *self, guint64 id)
+{
+  return id == self->origin_id ? 0 : id;
+}
+
 /* From now on only ids up to @granted_id may be used, and @store is asked for more. */
 void hw_log_set_store (HwLog *self, HwStore *store, guint64 granted_id);
 
@@ -214,6 +225,8 @@ void hw_log_set_first (HwLog *self, guint64 first_id);
 void hw_log_set_unstored (HwLog *self);
 /* Drops the events of the ring that are older than keep-seconds. */
 void hw_log_expire (HwLog *self, HwInstant now);
+/* When the next event or key will be too old, in microseconds since 1970; G_MAXINT64: never. */
+gint64 hw_log_get_next_expiry_us (const HwLog *self, guint key_seconds);
 
 /* The store answers HwStoreInterface.append() with one of these. @batch: (transfer full); if its
  * `first_id` is set, the log has its events already. */

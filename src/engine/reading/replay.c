@@ -22,28 +22,30 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
   guint64 first = hw_log_get_first_id (self->log);
   guint64 earliest = first > 0 ? first : next_bus_id;
   gboolean is_mismatch = cursor->epoch != NULL && !hw_epoch_equal (self->log->epoch, cursor->epoch);
+  guint64 after = cursor->last_event_id > 0 ? cursor->last_event_id : self->log->origin_id;
   HwReplayGapCause reason;
 
-  self->first_lost_id = MIN (cursor->last_event_id + 1, earliest);
+  self->next_id = after + 1;
+  self->first_lost_id = MIN (after + 1, earliest);
   /* Cursor 0 without an epoch asks for all that is kept. */
   if (!is_session && cursor->last_event_id == 0 && cursor->epoch == NULL)
     {
       self->next_id = earliest;
       self->wants_all_kept = TRUE;
-      self->is_truncated = earliest > 1;
+      self->is_truncated = earliest > after + 1;
       return;
     }
   /* Ids never go back, so a reader with the last id of an earlier epoch has all of that epoch. */
-  if (!is_session && cursor->last_event_id == self->log->start_id)
+  if (!is_session && after == self->log->start_id)
     is_mismatch = FALSE;
   /* A log that has kept events of the earlier epoch tells of the restart behind them. */
-  if (!is_session && first > 0 && MAX (first, cursor->last_event_id) < self->log->start_id)
+  if (!is_session && first > 0 && MAX (first, after) < self->log->start_id)
     is_mismatch = FALSE;
-  if (is_mismatch || cursor->last_event_id >= next_bus_id)
+  if (is_mismatch || after >= next_bus_id)
     reason = HW_REPLAY_GAP_UNKNOWN_POSITION;
-  else if (first == 0 && cursor->last_event_id < next_bus_id - 1)
+  else if (first == 0 && after < next_bus_id - 1)
     reason = HW_REPLAY_GAP_EMPTY_LOG;
-  else if (first > cursor->last_event_id + 1)
+  else if (first > after + 1)
     reason = HW_REPLAY_GAP_DROPPED;
   else
     return;
@@ -61,7 +63,6 @@ hw_replay_init (HwReplay *self, const HwCursor *cursor, HwLogReader *reader, gbo
   *self = (HwReplay){
     .log = reader->log,
     .reader = reader,
-    .next_id = cursor->last_event_id + 1,
     .until = hw_replay_find_end (reader->log, cursor),
     .last_sent_id = cursor->last_event_id,
   };

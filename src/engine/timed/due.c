@@ -77,6 +77,7 @@ hw_schedule_wake (HwSchedule *self)
 
   if (self->bus == NULL || first == NULL)
     return;
+  hw_bus_wake (self->bus);
   if (self->paused_until_us > self->tasks->now.monotonic_us)
     hw_tasks_add (self->tasks, &self->task, self->paused_until_us, on_due, self);
   else

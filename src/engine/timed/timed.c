@@ -85,6 +85,7 @@ hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GErro
 HwSchedule *
 hw_timed_ensure_schedule (HwBusEntry *entry)
 {
+  hw_bus_wake (entry->bus);
   if (entry->schedule == NULL)
     entry->schedule = hw_schedule_new (entry->engine->schedule_host, entry->engine, entry->bus,
                                        entry->engine->load_zone);

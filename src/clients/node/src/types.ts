@@ -200,6 +200,8 @@ export interface BusOptions {
   whenFull?: 'drop' | 'refuse';
   keepBytes?: number;
   keepSeconds?: number;
+  /** Closes the bus when it has been unused for this long. Not for cluster buses. */
+  expireSeconds?: number;
   ringSize?: number;
   ringMaxBytes?: number;
   maxSubscribers?: number;

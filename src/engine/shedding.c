@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/shedding.h"
+
+#define LARGE_BYTES ((guint64) 4 * 1024 * 1024)
+#define TINY_BYTES  ((guint64) 16 * 1024)
+
+/* Small steps shorten equal rings evenly. Events of the same age are neighbours in memory, so their
+ * holes then join to whole pages. */
+#define STEP_PART 64
+
+/* Added to the age key of a ring in use, which puts it behind all unused ones. */
+#define IN_USE_KEY (G_MAXINT64 / 2)
+
+/* The rings of one account; there is at least one. */
+typedef struct
+{
+  HwTimers by_size;   /* the key is the negative size */
+  HwTimers by_age[2]; /* by is_tiny() */
+  guint64 bytes;
+  guint64 tiny_bytes;
+} Account;
+
+static void
+account_free (gpointer data)
+{
+  Account *self = data;
+
+  g_ptr_array_unref (self->by_size.heap);
+  for (guint i = 0; i < G_N_ELEMENTS (self->by_age); i++)
+    g_clear_pointer (&self->by_age[i].heap, g_ptr_array_unref);
+  g_free (self);
+}
+
+void
+hw_shedding_init (HwShedding *self, guint64 (*measure) (const HwBus *bus))
+{
+  *self = (HwShedding){ g_hash_table_new_full (NULL, NULL, NULL, account_free), measure };
+}
+
+void
+hw_shedding_clear (HwShedding *self)
+{
+  g_clear_pointer (&self->accounts, g_hash_table_unref);
+}
+
+void
+hw_shedding_set_limit (HwShedding *self, guint64 max_bytes, guint n_buses)
+{
+  self->small_bytes = max_bytes / 4 / MAX (n_buses, 1);
+  self->large_bytes = MAX (MIN (LARGE_BYTES, max_bytes / 4), self->small_bytes);
+}
+
+/* --- Places ---------------------------------------------------------------------------------- */
+
+static Account *
+find_account (const HwShedding *self, guint32 account)
+{
+  return g_hash_table_lookup (self->accounts, GUINT_TO_POINTER (account));
+}
+
+static gboolean
+is_tiny (const HwRingPlace *ring)
+{
+  return ring->bytes <= TINY_BYTES;
+}
+
+/* Whether emptying @ring could cost jobs, or the events that its subscribers are just reading. */
+static gboolean
+is_busy (const HwRingPlace *ring)
+{
+  guint n_groups;
+
+  hw_bus_get_groups (ring->bus, &n_groups);
+  return n_groups > 0 || (ring->is_running && ring->bus->n_subscribers > 0);
+}
+
+void
+hw_shedding_remove (HwShedding *self, HwRingPlace *ring)
+{
+  Account *account;
+
+  if (ring->bytes == 0)
+    return;
+  account = find_account (self, ring->account);
+  hw_timers_unset (&account->by_size, &ring->by_size);
+  hw_timers_unset (&account->by_age[is_tiny (ring)], &ring->by_age);
+  account->tiny_bytes -= is_tiny (ring) ? ring->bytes : 0;
+  account->bytes -= ring->bytes;
+  self->bytes -= ring->bytes;
+  ring->bytes = 0;
+  if (account->bytes == 0)
+    g_hash_table_remove (self->accounts, GUINT_TO_POINTER (ring->account));
+}
+
+void
+hw_shedding_put (HwShedding *self, HwRingPlace *ring, gint64 now_us)
+{
+  const HwBus *bus = ring->bus;
+  gboolean is_in_use = !bus->is_resting && now_us - bus->last_used_us < HW_RECENT_US;
+  Account *account;
+
+  hw_shedding_remove (self, ring);
+  if (bus->log->ring.length == 0 && bus->log->held_bytes == 0)
+    return;
+  ring->bytes = self->measure (bus);
+  ring->account = bus->log->usage.creator;
+  ring->is_running = is_in_use && now_us - bus->last_event_us < HW_RECENT_US;
+  ring->by_size.owner = ring->by_age.owner = ring;
+  account = find_account (self, ring->account);
+  if (account == NULL)
+    {
+      account = g_new0 (Account, 1);
+      g_hash_table_insert (self->accounts, GUINT_TO_POINTER (ring->account), account);
+    }
+  account->tiny_bytes += is_tiny (ring) ? ring->bytes : 0;
+  account->bytes += ring->bytes;
+  self->bytes += ring->bytes;
+  hw_timers_set (&account->by_size, &ring->by_size, -(gint64) ring->bytes);
+  if (!is_busy (ring))
+    hw_timers_set (&account->by_age[is_tiny (ring)], &ring->by_age,
+                   is_in_use ? IN_USE_KEY + bus->last_event_us : bus->last_used_us);
+}
+
+/* --- Accounts -------------------------------------------------------------------------------- */
+
+/* Returns: (nullable). */
+static HwRingPlace *
+peek (const HwTimers *heap)
+{
+  const HwTimer *first = hw_timers_peek (heap);
+
+  return first != NULL ? first->owner : NULL;
+}
+
+/* An account whose rings are all small is left alone. All such rings together have at most a
+ * quarter of the limit. */
+static guint64
+weigh (const HwShedding *self, const Account *account)
+{
+  guint64 largest = peek (&account->by_size)->bytes;
+  guint64 allowance = account->by_size.heap->len * self->small_bytes;
+
+  return MAX (account->bytes - MIN (account->bytes, allowance),
+              largest - MIN (largest, self->small_bytes));
+}
+
+guint64
+hw_shedding_weigh (const HwShedding *self, guint32 account)
+{
+  const Account *found = find_account (self, account);
+
+  return found != NULL ? weigh (self, found) : 0;
+}
+
+HwLedger *
+hw_shedding_weigh_all (const HwShedding *self)
+{
+  HwLedger *weights = hw_ledger_new ();
+  GHashTableIter iter;
+  gpointer key, account;
+
+  g_hash_table_iter_init (&iter, self->accounts);
+  while (g_hash_table_iter_next (&iter, &key, &account))
+    hw_ledger_add (weights, GPOINTER_TO_UINT (key), (gssize) weigh (self, account));
+  return weights;
+}
+
+guint64
+hw_shedding_find_heaviest (const HwShedding *self, guint32 *account)
+{
+  GHashTableIter iter;
+  gpointer key, each;
+  guint64 most = 0;
+
+  g_hash_table_iter_init (&iter, self->accounts);
+  while (g_hash_table_iter_next (&iter, &key, &each))
+    if (weigh (self, each) > most)
+      {
+        most = weigh (self, each);
+        *account = GPOINTER_TO_UINT (key);
+      }
+  return most;
+}
+
+/* --- Taking ---------------------------------------------------------------------------------- */
+
+/* Tiny rings go by their age too once they are more than a quarter of the account. Otherwise they
+ * could pile up until no other ring had room. Returns: (nullable). */
+static HwRingPlace *
+find_oldest (const Account *account)
+{
+  HwRingPlace *usual = peek (&account->by_age[FALSE]);
+  HwRingPlace *tiny = peek (&account->by_age[TRUE]);
+
+  if (tiny == NULL || account->tiny_bytes <= account->bytes / 4)
+    return usual;
+  return usual != NULL && usual->by_age.at_us <= tiny->by_age.at_us ? usual : tiny;
+}
+
+/* @wanted: (out): the bytes to take from the result. */
+static HwRingPlace *
+choose (const HwShedding *self, const Account *account, guint64 excess, guint64 *wanted)
+{
+  HwRingPlace *largest = peek (&account->by_size);
+  HwRingPlace *oldest = find_oldest (account);
+  guint64 step = MIN (excess, MAX (largest->bytes, excess) / STEP_PART + 1);
+
+  if (largest->bytes > self->large_bytes)
+    {
+      *wanted = MIN (step, largest->bytes - self->large_bytes);
+      return largest;
+    }
+  if (oldest == NULL || (oldest->is_running && is_busy (largest)))
+    {
+      *wanted = MIN (step, largest->bytes - self->small_bytes);
+      return largest;
+    }
+  /* The end of a finished conversation is of no use without its beginning. */
+  *wanted = oldest->is_running ? excess : oldest->bytes;
+  return oldest;
+}
+
+HwRingPlace *
+hw_shedding_take (HwShedding *self, guint32 account, guint64 excess, gint64 now_us, guint64 *freed)
+{
+  guint64 wanted;
+  HwRingPlace *ring = choose (self, find_account (self, account), excess, &wanted);
+
+  *freed = 0;
+  while (*freed < wanted && hw_bus_shed (ring->bus))
+    *freed = ring->bytes - MIN (ring->bytes, self->measure (ring->bus));
+  if (*freed > 0)
+    hw_shedding_put (self, ring, now_us);
+  else
+    hw_shedding_remove (self, ring);
+  return ring;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The file `unused` in the state directory tells the next run how long each bus has been unused.
+ *
+ * A subscriber uses a bus without waiting for the disk, so whatever is stored while headwayd serves
+ * clients could miss the last use before a crash, and the bus would expire early. Hence a stop
+ * writes the file, and a start deletes it before it accepts clients, which even a full disk allows.
+ * All functions block. */
+#pragma once
+
+#include "engine/engine.h"
+#include "store/folder.h"
+
+G_BEGIN_DECLS
+
+/* Precondition: the last transaction has ended. */
+void hw_unused_save (HwFolder *folder, HwEngine *engine);
+/* Tells @engine the times of all restored buses, and deletes the file. A bus without a valid line
+ * counts as just used. @is_current: FALSE if the folder may be an old copy. */
+gboolean hw_unused_restore (HwFolder *folder,
+                            HwEngine *engine,
+                            gboolean is_current,
+                            GError **error);
+
+G_END_DECLS
