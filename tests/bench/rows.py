@@ -11,6 +11,7 @@ import subprocess
 from collections.abc import Callable
 
 import answers
+import buses
 import celery_jobs
 import commands
 import cluster
@@ -436,6 +437,20 @@ def memory_rows():
         yield Row(f'memory-{name}', title, {'headway': lambda scale, run=run: {**UNTIMED, **run(scale)}}, ('bytes',), goals)
 
 
+def bus_rows():
+    kinds = {'memory': 'buses in memory', 'durable': 'durable buses'}
+    targets = (('A start with 100 000 {}', 'start_s', '<= 5', 's'),
+               ('Processor use of 100 000 idle {}', 'idle_percent', '<= 0.5', '%'),
+               ('Memory for each of 100 000 {}', 'bytes', '<= 6000', 'bytes'))
+    goals = [Goal(work.format(words), lambda of, kind=kind, number=number: of(kind, number), *limit)
+             for kind, words in kinds.items() for work, number, *limit in targets]
+    for count in (10000, 100000):
+        runs = {kind: lambda scale, kind=kind, n=count: buses.idle(scale, kind, n) for kind in kinds}
+        yield Row(f'buses-{count}', f'{count} idle buses with one event each, after a restart', runs,
+                  ('start_s', 'start_cpu_s', 'stop_s', 'idle_percent', 'bytes'),
+                  goals if count == 100000 else [])
+
+
 # --- The engine, and growth -----------------------------------------------------------------------
 
 def engine_rows():
@@ -498,7 +513,7 @@ def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
             *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *node_rows(), *python_rows(), *celery_rows(),
             *command_rows(), *answer_rows(),
-            *library_rows(), *cluster_job_rows(), *growth_rows()]
+            *library_rows(), *cluster_job_rows(), *bus_rows(), *growth_rows()]
 
 
 # The pictures: title → (what the points are over, points as (size, row, contender, number)).
