@@ -170,6 +170,38 @@ export async function aPageRenewsARefusedTicketOnce(bus) {
   assert.deepEqual(await Promise.all([stuck.next(), stuck.return()]), [DONE, DONE]);
 }
 
+export async function aPageRepeatsAFailedRenewalForSomeTime(bus) {
+  const { proxy, url } = await setUp(bus, 1);
+  const good = () => client.createTicket(bus, ORIGIN);
+  const away = () => Promise.reject(new RangeError('the application is restarting'));
+  const expired = stream(notice('0@e', 'closed', { reason: 'expired' }));
+  const calls = [good, away, () => '', good];
+  const events = subscribe(url, { after: 0, ticket: () => (calls.shift() ?? away)() });
+  proxy.faults.push(expired);
+  assert.equal((await take(events)).id, 1);
+  const { setTimeout } = globalThis;
+  calls.push(() => {
+    globalThis.setTimeout = (wake, _ms, ...rest) => setTimeout(wake, 0, ...rest);
+    return away();
+  });
+  proxy.faults.push(expired);
+  proxy.cut();
+  await assert.rejects(events.next(), RangeError);
+}
+
+export async function aPageLearnsOfALossThatNoEventFollows(bus) {
+  const { url } = await setUp(bus, 5);
+  const losses = [];
+  for (const after of [0, (await client.position(bus)).replace('5', '1')]) {
+    const stop = new AbortController();
+    const onLoss = (loss) => losses.push(loss) && stop.abort();
+    const events = subscribe(url, { after, topics: ['quiet'], signal: stop.signal, onLoss });
+    assert.deepEqual(await events.next(), DONE);
+  }
+  assert.deepEqual(losses[0], { lost: 0, truncated: true });
+  assert.deepEqual([losses.length, losses[1].lost !== 0, losses[1].truncated], [2, true, false]);
+}
+
 // @long
 export async function aPageOutlivesItsTicketsWhileItsBusIsMissing(bus) {
   const { address } = await startProxy();
@@ -219,6 +251,7 @@ export async function theBrowserModuleStandsAloneAndChecksItsArguments(bus) {
     { topics: 't' },
     { after: null },
     { ticket: '' },
+    { onLoss: true },
     { last: 1 },
     7,
   ];

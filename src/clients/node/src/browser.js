@@ -20,6 +20,8 @@ export const SILENCE_MS = 30_000;
 const SILENT_HEARTBEATS = 4;
 const SILENCE_MIN_MS = 2000;
 const SILENCE_MAX_MS = 60_000;
+/** Of a renewal of the ticket. With the pauses between them, they take about 30 s. */
+const RENEWAL_ATTEMPTS = 15;
 /** Above the largest event, and protects from a server that never ends a line. */
 const FRAME_CHARACTERS_MAX = 16 << 20;
 
@@ -690,7 +692,7 @@ class PageSource {
     for (const type of ['pagehide', 'pageshow'])
       page.addEventListener?.(type, this.#onTransition, { signal });
     this.#isInterrupted = false;
-    if (this.#needsTicket) await this.#fetchTicket(signal);
+    if (this.#needsTicket) await this.#obtainTicket(signal);
     while (this.#isHidden && !signal.aborted)
       await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
     signal.throwIfAborted();
@@ -701,6 +703,23 @@ class PageSource {
     }
     this.#connection = new FetchConnection(this.#url, this.endpoint);
     return this.#connection;
+  }
+
+  /**
+   * A function that has worked before may fail only because its server is restarting.
+   * @param {AbortSignal} signal
+   */
+  async #obtainTicket(signal) {
+    const backoff = new Backoff();
+    for (let left = this.#connection === undefined ? 1 : RENEWAL_ATTEMPTS; left > 1; left--) {
+      try {
+        return await this.#fetchTicket(signal);
+      } catch {
+        await sleep(backoff.nextMs(), signal);
+        signal.throwIfAborted();
+      }
+    }
+    return this.#fetchTicket(signal);
   }
 
   /** @param {AbortSignal} signal */
