@@ -96,6 +96,20 @@ export async function aBatchInDoubtIsResentUnchanged(bus) {
   assert.deepEqual(await stored(bus), [1, 2]);
 }
 
+export async function aRefusalAfterDoubtRepeatsNoEventAndFailsNoOtherTopic(bus) {
+  const proxy = await startProxy();
+  const publisher = proxy.client.publisher(bus);
+  // Another machine of a cluster can have lower limits.
+  proxy.faults.push(loseAnswer, answer(413));
+  const error = await publisher.pipe('t', range(4)).catch((error) => error);
+  assert.deepEqual([await stored(bus), error?.inDoubt], [range(4), true]);
+  const denial = answer(403, '{"error":"no","code":"denied"}');
+  proxy.faults.push(answer(502), denial, denial);
+  const refused = assert.rejects(publisher.pipe('bad', [0]), { code: 'denied' });
+  await Promise.all([refused, publisher.pipe('good', [1])]);
+  assert.deepEqual(await stored(bus, 'good'), [1]);
+}
+
 export async function aBatchFailsInDoubtAfterTheRetryTime(bus) {
   const proxy = await startProxy({ retryMs: 50 });
   const publisher = proxy.client.publisher(bus);
@@ -190,13 +204,21 @@ export async function aPipeJoinsStrings(bus) {
   await publisher.pipe('fast', stalling('fast', 2), { joinMs: 20 });
   assert.deepEqual(await stored(bus, 'slow'), ['a', 'bcd']);
   assert.deepEqual(await stored(bus, 'fast'), ['a', 'bc', 'd']);
+
+  async function* interrupted() {
+    yield* 'ab';
+    await publisher.send('mixed', 0);
+  }
+  await publisher.pipe('mixed', interrupted(), { joinMs: HOUR_MS });
+  await publisher.flush();
+  assert.deepEqual(await stored(bus, 'mixed'), ['a', 'b', 0]);
 }
 
 // @long
 export async function aPublisherWaitsForRoomInAQueue(bus) {
   await client.createBus(bus, { queue: true, keepBytes: 1 << 20 });
   await client.createGroup(bus, 'g');
-  const publisher = (await startProxy({ retryMs: 0 })).client.publisher(bus);
+  const publisher = client.publisher(bus);
   const items = range(30).map((number) => [number, 'x'.repeat(40_000)]);
   const piping = publisher.pipe('t', items);
   await until(() => warnings.some((text) => text.includes('waiting for room')));
@@ -204,6 +226,16 @@ export async function aPublisherWaitsForRoomInAQueue(bus) {
   const handle = ({ data }) => done.push(data[0]) === 30 && stop.abort();
   await Promise.all([piping, client.work(bus, 'g', handle, { signal: stop.signal })]);
   assert.deepEqual(done, range(30));
+}
+
+// @long
+export async function aQueueThatStaysFullRefusesEventsAfterTheRetryTime(bus) {
+  await client.createBus(bus, { queue: true, keepBytes: 1 << 20 });
+  await client.createGroup(bus, 'g');
+  const publisher = (await startProxy({ retryMs: 50 })).client.publisher(bus);
+  const piping = publisher.pipe('t', Array(12).fill('x'.repeat(100_000)));
+  await assert.rejects(piping, { code: 'bus_full', inDoubt: false });
+  await publisher.close();
 }
 
 // @long

@@ -364,6 +364,14 @@ class Publishing(rig.Case):
             assert.deepEqual(await stored(), range(300));"""
         self.finish(self.node(code))
 
+    def test_a_full_quota_holds_up_no_other_topic(self):
+        self.start_daemon("--set=memory-max-bytes=8M").call("PUT", "/bus/b", {})
+        code = """const publisher = (await startProxy({ retryMs: 1e7 })).client.publisher('b');
+            for (const n of range(12)) await publisher.send(`v${n}`, 'x'.repeat(2e5), { retain: true });
+            await publisher.pipe('t', [1]);
+            await assert.rejects(publisher.flush(), { code: 'quota_exceeded', status: 429 });"""
+        self.finish(self.node(code, HEADWAY_TOKEN=self.daemon.token("producer", "publish b")))
+
     def test_a_bus_that_cannot_be_created_fails_a_batch_as_a_whole(self):
         self.start_daemon("--set=auto-create-buses=false")
         code = """const proxy = await startProxy();

@@ -7,6 +7,7 @@ import signal
 import sys
 import textwrap
 import time
+import unittest.mock
 
 import python_flavors as flavors
 import rig
@@ -205,11 +206,40 @@ class Blocking(flavors.Case):
 
     def test_a_denial_or_a_lasting_lack_of_room_fails_no_other_topic(self):
         self.publisher = self.connect(retry_for=0.05).publisher(self.bus)
-        for status, code in (403, "denied"), (429, "quota_exceeded"):
+        for status, code in (403, "denied"), (429, "bus_full"):
             self.proxy.spoil(f'"bad.{code}"', (status, {}, json.dumps({"code": code})), 100)
             self.call(self.send_all, [(code, 1), (f"bad.{code}", 2), (code, 3)])
             self.assertEqual(self.refusal(self.publisher.flush).code, code)
             self.assertEqual(self.stored(code), [1, 3])
+
+    @long
+    def test_a_full_quota_holds_up_no_other_topic(self):
+        self.use_own_daemon("memory-max-bytes=8M")
+        self.direct.create_bus(self.bus)
+        token = self.daemon.token("producer", "publish *")
+        publisher = self.connect(retry_for=HOUR, token=token).publisher(self.bus)
+        for number in range(12):
+            self.call(publisher.send, f"v{number}", "x" * 200_000, retain=True)
+        self.call(publisher.pipe, "t", [1])
+        error = self.refusal(publisher.flush)
+        self.assertEqual((error.code, error.status, self.stored()), ("quota_exceeded", 429, [1]))
+
+    def test_batches_are_paced_but_no_call_waits_for_that(self):
+        for number in range(3):
+            self.call(self.publisher.send, "t", number)
+            wait_for(lambda: len(self.stored()) > number, "the event")
+        self.enterContext(unittest.mock.patch("headway._outbox.BATCH_INTERVAL", HOUR))
+        self.call(self.publisher.pipe, "t", [3])
+        self.call(self.publisher.send, "t", 4)
+        time.sleep(0.05)
+        self.assertEqual(len(self.batches()), 4)
+        self.call(self.publisher.flush)
+        piping, feed = self.begin_pipe("t", 5)
+        wait_for(lambda: 5 in self.stored(), "the first item")
+        self.enterContext(unittest.mock.patch("headway._outbox.BUFFER_EVENTS", 2))
+        feed.give(*range(6, 13), END)
+        piping.result(PATIENCE)
+        self.assertEqual(self.stored(), list(range(13)))
 
     def test_a_batch_may_exceed_the_ring(self):
         self.direct.create_bus(self.bus, ring_size=16)

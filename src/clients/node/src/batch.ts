@@ -2,7 +2,7 @@
 // Sends one batch of a publisher until its outcome is known, or the retry time is over.
 import { randomUUID } from 'node:crypto';
 
-import { HeadwayError } from './errors.js';
+import { hasCode, HeadwayError } from './errors.js';
 import { Backoff, isTransient, sleep } from './retry.js';
 import { type Entry, isWanted } from './send-buffer.js';
 import type { Transport } from './transport.js';
@@ -19,17 +19,10 @@ export interface Destination {
   warn: Warn;
 }
 
-/**
- * A batch that is invalid or too large was so in an earlier attempt too. Other refusals prove
- * nothing, because a machine of a cluster does not know the keys that another one has published.
- */
-function provesUnpublished({ status, code }: HeadwayError): boolean {
-  return status === 413 || (status === 400 && code !== undefined);
-}
-
-/** Whether a part of the batch could be accepted. */
-function dependsOnEvents(error: HeadwayError): boolean {
-  return [400, 403, 413, 429, 501].includes(error.status ?? 0);
+/** Any other refusal, such as that of the token, would be the same for each half of a batch. */
+function mayConcernOneEvent(error: HeadwayError): boolean {
+  const isRefusal = [400, 403, 413, 429, 501].includes(error.status ?? 0);
+  return isRefusal && !hasCode(error, 'host_refused') && !isTransient(error);
 }
 
 async function post({ transport, path }: Destination, batch: Entry[], key: string): Promise<void> {
@@ -43,38 +36,91 @@ async function post({ transport, path }: Destination, batch: Entry[], key: strin
     );
 }
 
-/** Throws if all events have failed. After `split`, none is published, but some could be. */
-export async function sendBatch(to: Destination, batch: Entry[]): Promise<'done' | 'split'> {
-  const backoff = new Backoff();
-  const key = randomUUID();
-  let isInDoubt = false;
-  let deadline;
-  let pauses = 0;
-  for (;;) {
-    if (!isInDoubt) batch = batch.filter(isWanted);
-    try {
-      if (batch.length > 0) await post(to, batch, key);
-      return 'done';
-    } catch (error) {
-      if (!(error instanceof HeadwayError)) throw error;
-      isInDoubt = error.inDoubt || (isInDoubt && !provesUnpublished(error));
-      const mayPass: boolean = isTransient(error);
-      const maySplit = batch.length > 1 && !isInDoubt && dependsOnEvents(error);
-      if (maySplit && (!mayPass || pauses >= PAUSES_BEFORE_SPLIT)) return 'split';
-      if (error.status === 429 && !isInDoubt) {
-        if (++pauses === PAUSES_BEFORE_SPLIT && !mayPass)
-          to.warn(`${error.message}; the publisher of bus "${to.bus}" is waiting for room`, error);
-        deadline = undefined;
-        await sleep(backoff.nextMs(error));
-        continue;
+/**
+ * The events that are being published, through all repetitions and halvings.
+ *
+ * The key changes only when headwayd has accepted it. If an attempt was in doubt and its repetition
+ * is refused, the halves therefore cannot be published in addition to the whole.
+ */
+export class Batch {
+  readonly #to: Destination;
+  /** A stack, whose top is sent next. */
+  readonly #parts: Entry[][];
+  #key = randomUUID();
+  #isKeyInDoubt = false;
+  /** In a full queue, until that has once been in vain. */
+  #awaitsRoom = true;
+
+  constructor(to: Destination, entries: Entry[]) {
+    this.#to = to;
+    this.#parts = [entries];
+  }
+
+  /** Passes each event to `settle` once, in order. */
+  async send(settle: (entries: Entry[], error?: HeadwayError) => void): Promise<void> {
+    for (let part; (part = this.#parts.pop()) !== undefined;) {
+      const outcome = await this.#sendPart(part).catch((error: HeadwayError) => error);
+      if (outcome === 'done') {
+        settle(part);
+      } else if (outcome === 'split') {
+        const half = part.length >> 1;
+        this.#parts.push(part.slice(half), part.slice(0, half));
+      } else {
+        const rest = mayConcernOneEvent(outcome) ? [] : this.#parts.splice(0).reverse();
+        if (this.#isKeyInDoubt) outcome.message += '; the events may have been published';
+        outcome.inDoubt = this.#isKeyInDoubt;
+        settle(part.concat(...rest), outcome);
       }
-      deadline ??= performance.now() + to.retryMs;
-      const leftMs = deadline - performance.now();
-      if (leftMs <= 0 || !(mayPass || error.status === 429)) {
-        if (isInDoubt) error.message += '; the events may have been published';
-        throw Object.assign(error, { inDoubt: isInDoubt });
-      }
-      await sleep(Math.min(backoff.nextMs(error), leftMs));
     }
+  }
+
+  /** Throws if all events have failed. After `split`, some of them could be accepted. */
+  async #sendPart(part: Entry[]): Promise<'done' | 'split'> {
+    const { bus, retryMs, warn } = this.#to;
+    const backoff = new Backoff();
+    let isInDoubt = false;
+    let deadline;
+    for (let pauses = 0; ; pauses++) {
+      if (!isInDoubt) part = part.filter(isWanted);
+      if (part.length === 0) return 'done';
+      try {
+        await post(this.#to, part, this.#key);
+        this.#key = randomUUID();
+        this.#isKeyInDoubt = false;
+        return 'done';
+      } catch (error) {
+        if (!(error instanceof HeadwayError)) throw error;
+        if (error.inDoubt) isInDoubt = this.#isKeyInDoubt = true;
+        if (error.status === 429 && !isInDoubt) {
+          const isHopeless = !isTransient(error) || pauses >= PAUSES_BEFORE_SPLIT;
+          if (part.length > 1 && isHopeless) return 'split';
+          if (hasCode(error, 'rate_limited')) {
+            deadline = undefined;
+            await sleep(backoff.nextMs(error));
+            continue;
+          }
+        }
+        if (this.#isWorthRepeating(error, isInDoubt)) {
+          deadline ??= performance.now() + retryMs;
+          const leftMs = deadline - performance.now();
+          if (leftMs > 0) {
+            if (pauses === 1 && hasCode(error, 'bus_full'))
+              warn(`${error.message}; the publisher of bus "${bus}" is waiting for room`, error);
+            await sleep(Math.min(backoff.nextMs(error), leftMs));
+            continue;
+          }
+          this.#awaitsRoom = false;
+        }
+        if (part.length > 1 && mayConcernOneEvent(error)) return 'split';
+        throw error;
+      }
+    }
+  }
+
+  /** Waiting for a quota, such as that of values, would hold up events that do not need it. */
+  #isWorthRepeating(error: HeadwayError, isInDoubt: boolean): boolean {
+    if (hasCode(error, 'bus_full') || (error.status === 429 && isInDoubt))
+      return this.#awaitsRoom || isTransient(error);
+    return error.inDoubt || isTransient(error);
   }
 }

@@ -44,6 +44,7 @@ export interface PipeSetup {
 
 /** One call of `pipe()`: reads the items, joins strings, and counts the open outcomes. */
 export class Pipe implements Owner {
+  readonly topic: string;
   hasFailed = false;
   /** The strings that wait for the end of the joining time. */
   held?: { text: string; bytes: number };
@@ -56,7 +57,8 @@ export class Pipe implements Owner {
   #onSettled = () => {};
   #reject: (error: unknown) => void = () => {};
 
-  constructor(source: unknown) {
+  constructor(topic: string, source: unknown) {
+    this.topic = topic;
     this.#items = iterate(source);
   }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // A publisher has one request in progress. What is sent meanwhile forms the next batch, so batches
 // grow with the load, and a single event waits for nothing.
-import { type Destination, sendBatch } from './batch.js';
+import { Batch, type Destination } from './batch.js';
 import { checkData, TIMING } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError } from './errors.js';
 import { Pipe } from './pipe.js';
@@ -60,11 +60,13 @@ export class BatchingPublisher implements Publisher {
 
   async send(topic: string, data: unknown, options: EventOptions = {}): Promise<void> {
     this.#checkOpen();
-    return this.#add(topic, this.#encode(topic, data, checkEventOptions(checkOptions(options))));
+    const json = this.#encode(topic, data, checkEventOptions(checkOptions(options)));
+    for (const pipe of this.#pipes) if (pipe.topic === topic) pipe.sendHeld();
+    return this.#add(topic, json);
   }
 
   async pipe(topic: string, items: unknown, pipeOptions: PipeOptions = {}): Promise<void> {
-    const pipe = new Pipe(items);
+    const pipe = new Pipe(topic, items);
     this.#pipes.add(pipe);
     try {
       const { joinMs = 0, signal, ...options } = checkOptions(pipeOptions);
@@ -156,22 +158,17 @@ export class BatchingPublisher implements Publisher {
       // The events of this turn of the event loop share the request.
       await pollEvents();
       this.#nextBatchAt = performance.now() + BATCH_INTERVAL_MS;
-      await this.#deliver(this.#buffer.peekBatch());
+      const batch = new Batch(this.#to, this.#buffer.peekBatch());
+      await batch.send((entries, error) => this.#settle(entries, error));
     }
     this.#isDraining = false;
     this.#updateExitCheck();
   }
 
   /** `batch` has the oldest events of the buffer. */
-  async #deliver(batch: Entry[]): Promise<void> {
-    const outcome = await sendBatch(this.#to, batch).catch((error: HeadwayError) => error);
-    if (outcome === 'split') {
-      const half = batch.length >> 1;
-      await this.#deliver(batch.slice(0, half));
-      return this.#deliver(batch.slice(half));
-    }
-    if (outcome === 'done') batch.forEach(({ owner }) => owner?.settle());
-    else this.#fail(batch.filter(isWanted), outcome);
+  #settle(batch: Entry[], error?: HeadwayError): void {
+    if (error === undefined) batch.forEach(({ owner }) => owner?.settle());
+    else this.#fail(batch.filter(isWanted), error);
     this.#buffer.removeOldest(batch.length);
     for (const flush of this.#flushes) {
       if (flush.serial >= (this.#buffer.oldest?.serial ?? Infinity)) break;

@@ -22,6 +22,9 @@ from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
 BUFFER_EVENTS, BUFFER_BYTES = 8192, 4 << 20
 BATCH_EVENTS, BATCH_BYTES = 4096, 1 << 20
 JOIN_BYTES = 64 << 10
+# Seconds between the starts of two batches that no call waits for. At this pace, the keys of ten
+# minutes stay below the 65 536 that a bus keeps.
+BATCH_INTERVAL = 0.01
 
 _OPTIONS = "type", "retain", "ttl", "meta", "principal", "priority"
 
@@ -103,7 +106,7 @@ class Batch:
         self.retry_for, self.timeout = retry_for, timeout
         self.key = os.urandom(16).hex()
         self.is_key_in_doubt = False
-        self.awaits_room = True  # in a full queue or quota, until that has once been in vain
+        self.awaits_room = True  # in a full queue, until that has once been in vain
         self._begin_part()
 
     def _begin_part(self) -> None:
@@ -163,7 +166,9 @@ class Batch:
         if error.in_doubt:
             self.is_in_doubt = self.is_key_in_doubt = True
         may_pass = error.in_doubt or is_temporary(error)
-        if may_pass or (error.status == 429 and self.awaits_room):
+        # Waiting for a quota, such as that of values, would hold up events that do not need it.
+        needs_room = error.code == "bus_full" or (error.status == 429 and self.is_in_doubt)
+        if may_pass or (needs_room and self.awaits_room):
             if (pause := self._find_pause(error)) is not None:
                 return pause, []
             self.awaits_room = False
@@ -192,6 +197,8 @@ class Outbox:
         self.due = math.inf  # no holder is due earlier
         self.batch: Batch | None = None
         self.batch_end = 0  # the number of the first event behind the batch
+        self.next_batch_at = -math.inf
+        self.urgent_end = 0  # the events before this number do not wait for that time
         self.failure: Error | None = None  # for the next flush()
         self.n_failed = 0
         self.has_news = False  # whether the sender has to be woken
@@ -206,9 +213,15 @@ class Outbox:
         entry = Entry(text, self.n_events, self.n_bytes, pipe)
         self.n_events += 1
         self.n_bytes += len(text)
-        self.has_news = True
+        self.has_news |= not self.entries
         self.entries.append(entry)
+        if (pipe is not None and pipe.last is None) or not self.has_room(entry):
+            self.hurry()
         return entry
+
+    def hurry(self) -> None:
+        """Lets what was sent so far leave without a pause."""
+        self.urgent_end, self.has_news = self.n_events, True
 
     def add(self, topic: str, text: bytes) -> Entry:
         """The event has its place in the order at once. The caller then waits for has_room()."""
@@ -247,6 +260,7 @@ class Outbox:
         """Returns the last event that a flush has to wait for."""
         for pipe in list(self.holders):
             self.release(pipe)
+        self.hurry()
         return self.entries[-1] if self.entries else None
 
     def end(self, pipe: Pipe) -> None:
@@ -292,6 +306,14 @@ class Outbox:
     def is_idle(self) -> bool:
         return not self.entries and not self.holders
 
+    def find_pause(self) -> float:
+        """Returns the seconds after which next_request() may have something to send again."""
+        batch_due = self.next_batch_at if self.entries else math.inf
+        return min(self.due, batch_due) - time.monotonic()
+
+    def _is_batch_due(self) -> bool:
+        return self.entries[0].number < self.urgent_end or time.monotonic() >= self.next_batch_at
+
     def _release_due(self) -> None:
         if (now := time.monotonic()) >= self.due:
             for pipe in [pipe for pipe in self.holders if pipe.due <= now]:
@@ -307,6 +329,7 @@ class Outbox:
                 break
             entries.append(entry)
         self.batch_end = entries[-1].number + 1
+        self.next_batch_at = time.monotonic() + BATCH_INTERVAL
         return Batch(entries, self.retry_for, self.timeout)
 
     def _remove_settled(self, batch: Batch) -> None:
@@ -317,9 +340,9 @@ class Outbox:
             self.batch = None
 
     def next_request(self) -> Request | None:
-        """Returns None if there is nothing to send before `due`."""
+        """Returns None if there is nothing to send yet."""
         self._release_due()
-        while self.entries:
+        while self.entries and (self.batch or self._is_batch_due()):
             self.batch = batch = self.batch or self._begin_batch()
             if (request := batch.next_request(self.path)) is not None:
                 return request

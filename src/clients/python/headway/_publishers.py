@@ -150,6 +150,7 @@ class Publisher:
     def _drain(self, pipe: Pipe) -> None:
         with self._sender.lock:
             self._outbox.release(pipe)
+            self._outbox.hurry()
             self._sender.wait_for(lambda: self._outbox.is_settled(pipe.last))
         pipe.check()
 
@@ -241,5 +242,6 @@ class AsyncPublisher:
 
     async def _drain(self, pipe: Pipe) -> None:
         self._outbox.release(pipe)
+        self._outbox.hurry()
         await self._sender.wait_for(lambda: self._outbox.is_settled(pipe.last))
         pipe.check()

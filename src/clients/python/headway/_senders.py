@@ -70,7 +70,7 @@ class ThreadSender:
                 if outbox.is_idle() and (outbox.is_closed or now >= idle_until):
                     self.thread = None
                 else:
-                    self.news.wait(min(outbox.due - now, LINGER))
+                    self.news.wait(min(outbox.find_pause(), LINGER))
         return None
 
     def _run(self) -> None:
@@ -144,5 +144,5 @@ class TaskSender:
         self.task, self.outbox.has_news = None, False
         self._tell_progress()
         if not self.outbox.is_idle():
-            delay = self.outbox.due - time.monotonic()
+            delay = self.outbox.find_pause()
             self.timer = asyncio.get_running_loop().call_later(delay, self._start)
