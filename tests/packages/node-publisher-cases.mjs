@@ -35,6 +35,13 @@ export async function sendsKeepTheirOrderWithinTwiceTheBuffer(bus) {
   await assert.rejects(publisher.pipe('t', []), { code: 'closed' });
 }
 
+export async function aPipeRefusesBytesAndTheOptionOfPython(bus) {
+  const publisher = client.publisher(bus);
+  await assert.rejects(publisher.pipe('t', new PassThrough().end('line')), /setEncoding/);
+  await assert.rejects(publisher.pipe('t', ['a'], { join: 50 }), /use joinMs/);
+  assert.equal(await client.position(bus), '0');
+}
+
 // @long
 export async function batchesAndTheBufferAreLimitedInBytes(bus) {
   const proxy = await startProxy();

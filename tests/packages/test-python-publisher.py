@@ -351,6 +351,41 @@ class ForwardProxy(flavors.ForwardProxy, Blocking):
     pass
 
 
+class Sources(flavors.Case):
+    def test_a_blocking_pipe_ends_with_its_job(self):
+        self.direct.create_bus(self.bus, queue=True)
+        self.direct.publish(self.bus, "t", 1)
+        closed = []
+
+        def lines(job):
+            try:
+                self.direct.cancel_jobs(self.bus, topics=["t"])
+                job.cancelled.wait(PATIENCE)
+                yield "late"
+            except GeneratorExit:
+                closed.append(job.id)
+
+        def handle(job):
+            publisher.pipe("t", lines(job))
+
+        with self.direct.publisher(f"{self.bus}.log") as publisher:
+            self.direct.work(self.bus, "g", handle, until_empty=True)
+        self.assertEqual((closed, self.direct.position(f"{self.bus}.log")), ([1], "0"))
+
+    def test_bytes_are_refused_with_advice(self):
+        with self.assertRaisesRegex(TypeError, "decode them"):
+            self.direct.publisher(self.bus).pipe("t", [b"line"])
+
+    def test_an_iterable_that_blocks_the_event_loop_gets_a_warning(self):
+        async def pipe():
+            async with headway.AsyncClient() as client:
+                await client.publisher(self.bus).pipe("t", map(time.sleep, [0.11, 0.11]))
+
+        with self.assertLogs("headway") as logs:
+            asyncio.run(pipe())
+        self.assertIn("blocks the event loop", logs.output[0])
+
+
 class Programs(flavors.Case):
     def run_script(self, script):
         prelude = f"import asyncio, os, sys, headway; bus = {self.bus!r}\n"

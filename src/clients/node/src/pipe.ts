@@ -121,6 +121,11 @@ export class Pipe implements Owner {
   }
 
   #add(item: unknown): void {
+    if (item instanceof Uint8Array)
+      throw new HeadwayError(
+        'invalid_json',
+        "pipe() got bytes; decode them first, with setEncoding('utf8') or a TextDecoderStream",
+      );
     if (typeof item !== 'string' || this.#setup.joinMs === 0) {
       this.sendHeld();
       this.#send(item);

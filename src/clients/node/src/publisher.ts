@@ -3,7 +3,7 @@
 // grow with the load, and a single event waits for nothing.
 import { Batch, type Destination } from './batch.js';
 import { checkData, TIMING } from './encoding.js';
-import { checkOptions, checkRange, HeadwayError } from './errors.js';
+import { checkOptions, checkRange, HeadwayError, refuseUnknown } from './errors.js';
 import { Pipe } from './pipe.js';
 import { pollEvents, TIMER_MAX_MS } from './retry.js';
 import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
@@ -70,6 +70,7 @@ export class BatchingPublisher implements Publisher {
     this.#pipes.add(pipe);
     try {
       const { joinMs = 0, signal, ...options } = checkOptions(pipeOptions);
+      if ('join' in options) refuseUnknown({ join: options.join }, 'use joinMs');
       const encode = this.#createEncoder(topic, checkEventOptions(options));
       this.#checkOpen();
       await pipe.run({

@@ -233,6 +233,8 @@ class Outbox:
     def add_item(self, pipe: Pipe, item: Any) -> None:
         pipe.check()
         self.check_open()
+        if isinstance(item, (bytes, bytearray)):
+            raise TypeError("pipe() got bytes; decode them first, as text=True of Popen does")
         if not pipe.join or not isinstance(item, str):
             self.release(pipe)
             pipe.last = self._append(pipe.encode(item), pipe)

@@ -5,13 +5,19 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
-from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterator
+import time
+from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterator, Sized
 
 from ._outbox import Entry, Pipe, encode_event
 from ._senders import TaskSender, ThreadSender
-from ._types import Duration, Error, log
+from ._types import Duration, Error, job_cancellation, log, warn_once
 
 ITEMS_PER_TURN = 64  # after which a pipe lets other tasks run, even if its iterable never waits
+BLOCKING_MAX = 0.2  # seconds for which a plain iterator may hold up an event loop without a warning
+_BLOCKING = (
+    "the iterable of pipe() blocks the event loop, so its items are sent late; "
+    "pass an asynchronous iterable, or use the publisher of Client"
+)
 
 
 @contextlib.contextmanager
@@ -49,8 +55,16 @@ class _Source:
 
     def begin_async(self) -> AsyncIterator[Any]:
         async def adapt(iterator: Iterator[Any]) -> AsyncIterator[Any]:
-            for item in iterator:
+            may_block = not isinstance(self.iterable, Sized)
+            blocked, asked_at = 0.0, time.monotonic()
+            for count, item in enumerate(iterator, 1):
+                blocked += time.monotonic() - asked_at
+                if may_block and blocked > BLOCKING_MAX:
+                    warn_once(_BLOCKING)
                 yield item
+                asked_at = time.monotonic()
+                if count % ITEMS_PER_TURN == 0:
+                    blocked = 0
 
         if not isinstance(self.iterable, AsyncIterable):
             return adapt(self.begin(iter))
@@ -119,8 +133,9 @@ class Publisher:
         """Sends each item with the `options` of send(), and returns when all are published.
 
         With `join`, the first string is sent at once, and then the strings of that many seconds
-        become one event. If the pipe fails or is interrupted, it sends nothing further and closes
-        the iterable. If the iterable raises, the earlier items are published first.
+        become one event. If the pipe fails or is interrupted, or its job is cancelled, it sends
+        nothing further and closes the iterable. If the iterable raises, the earlier items are
+        published first.
         """
         source = _Source(iterable)
         try:
@@ -131,9 +146,13 @@ class Publisher:
             raise
 
     def _pump(self, pipe: Pipe, source: _Source) -> None:
+        cancellation = job_cancellation.get(None)
         try:
             for item in source.begin(iter):
                 with self._sender.lock:
+                    if cancellation is not None and cancellation.is_set():
+                        self._outbox.end(pipe)
+                        raise Error("the job of this pipe was cancelled", "cancelled")
                     self._outbox.add_item(pipe, item)
                     self._sender.wait_for(lambda: self._outbox.has_room(pipe.last))
                 pipe.check()

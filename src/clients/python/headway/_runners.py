@@ -24,7 +24,7 @@ from typing import Any, Awaitable, Callable, Generator
 from ._executor import Leftovers, attempt_token, tracking
 from ._failures import is_deliberate, tells_of_stop_signal
 from ._signals import signals
-from ._types import Job, log
+from ._types import Job, job_cancellation, log
 from ._worker import ABANDON_AFTER, Runner, Worker
 
 # Seconds for which a failure waits for the stop signal that has ended a program of the handler.
@@ -107,7 +107,9 @@ class Threads:
             return False
         self.threads[job] = threading.get_ident()
         try:
-            result = self.context.copy().run(self.handler, job)
+            context = self.context.copy()
+            context.run(job_cancellation.set, job.cancelled)
+            result = context.run(self.handler, job)
             if inspect.iscoroutine(result):
                 result.close()
                 raise self.worker.refuse_handler(_NOT_BLOCKING)

@@ -2,6 +2,7 @@
 """The values and exceptions that a program sees, and their conversion to and from JSON."""
 from __future__ import annotations
 
+import contextvars
 import dataclasses
 import datetime
 import decimal
@@ -163,6 +164,12 @@ def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Even
         lost,
         position,
     )
+
+
+# In a blocking handler, `cancelled` of its job.
+job_cancellation: contextvars.ContextVar[threading.Event] = contextvars.ContextVar(
+    "headway_job_cancellation"
+)
 
 
 class Job:
