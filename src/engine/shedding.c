@@ -217,8 +217,9 @@ choose (const HwShedding *self, const Account *account, guint64 excess, guint64 
       *wanted = MIN (step, largest->bytes - self->small_bytes);
       return largest;
     }
-  /* The end of a finished conversation is of no use without its beginning. */
-  *wanted = oldest->is_running ? excess : oldest->bytes;
+  /* The end of a finished conversation is of no use without its beginning. A running one keeps
+   * its end, unless that is about to become tiny, and would then outlast whole rings. */
+  *wanted = oldest->is_running && oldest->bytes > excess + 2 * TINY_BYTES ? excess : oldest->bytes;
   return oldest;
 }
 

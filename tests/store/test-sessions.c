@@ -186,6 +186,15 @@ test_oldest_rings_are_emptied (Fixture *f)
 }
 
 static void
+test_burst_of_sessions_leaves_no_tails (Fixture *f)
+{
+  f->life.table->limits.memory_max_bytes = MIB;
+  for (char name[] = "a"; *name <= 'z'; (*name)++)
+    publish (f, name, WHOLE);
+  assert_rings (f, "abcdefghijklmnopqrstuvwxyz", "-+c?W{5,}$");
+}
+
+static void
 test_order_survives_a_restart (Fixture *f)
 {
   converse (f, "fedcba");
@@ -504,6 +513,7 @@ main (int argc, char **argv)
 {
   g_test_init (&argc, &argv, NULL);
   add ("/sessions/oldest-rings-are-emptied", test_oldest_rings_are_emptied);
+  add ("/sessions/burst-of-sessions-leaves-no-tails", test_burst_of_sessions_leaves_no_tails);
   add ("/sessions/order-survives-a-restart", test_order_survives_a_restart);
   add ("/sessions/large-rings-pay-first", test_large_rings_pay_first);
   add ("/sessions/heaviest-account-pays", test_heaviest_account_pays);
