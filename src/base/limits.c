@@ -117,7 +117,7 @@ hw_bus_options_get (const HwBusOptions *options, const HwField *spec)
   return hw_field_get_number (spec, options);
 }
 
-/* A start calls the next two for each bus, so they avoid printf() and copies of words. */
+/* A start calls the next two for each bus, so they avoid printf(), searches and copies. */
 
 char *
 hw_bus_options_to_text (const HwBusOptions *options)
@@ -140,6 +140,7 @@ gboolean
 hw_bus_options_from_text (HwBusOptions *options, const char *text)
 {
   g_autofree char *words = g_strdup (text);
+  const HwField *next = hw_bus_option_fields;
   guint64 given = 0;
   HwLimits limits;
 
@@ -155,9 +156,10 @@ hw_bus_options_from_text (HwBusOptions *options, const char *text)
       if (value == NULL)
         return FALSE;
       *value++ = '\0';
-      spec = hw_fields_find (hw_bus_option_fields, word);
+      spec = g_strcmp0 (next->key, word) == 0 ? next : hw_fields_find (hw_bus_option_fields, word);
       if (spec == NULL)
         continue;
+      next = spec + 1;
       if (!g_ascii_string_to_unsigned (value, 10, 0, G_MAXUINT64, &number, NULL) ||
           !hw_field_check_range (spec, spec->key, number, NULL))
         return FALSE;

@@ -74,14 +74,9 @@ hw_marks_put (HwMarks *self, const HwLog *log, guint64 number, guint64 mark)
 }
 
 void
-hw_marks_restore (HwMarks *self, const HwLog *log, guint64 number, const char *stored)
+hw_marks_restore (HwMarks *self, const HwLog *log)
 {
-  g_autofree char *text = hw_bus_record_print (log, &log->options, number, log->last_id);
-
-  if (g_strcmp0 (text, stored) == 0)
-    hw_records_put_number (self->open, "", log->name, log->last_id);
-  else
-    hw_marks_put (self, log, number, log->last_id);
+  hw_records_put_number (self->open, "", log->name, log->last_id);
 }
 
 static void

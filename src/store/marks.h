@@ -30,8 +30,8 @@ void hw_marks_clear (HwMarks *self);
 guint64 hw_marks_get (HwMarks *self, const char *name);
 /* Whether an earlier bus of that name is known, or may have been lost. */
 gboolean hw_marks_remembers (HwMarks *self, const char *name);
-/* hw_marks_put() with the last id of a restored bus. Writes nothing if its record is @stored. */
-void hw_marks_restore (HwMarks *self, const HwLog *log, guint64 number, const char *stored);
+/* Notes a restored bus whose record stays as it is. */
+void hw_marks_restore (HwMarks *self, const HwLog *log);
 /* Saves the record of an open bus. @number: see HwBusRecord. */
 void hw_marks_put (HwMarks *self, const HwLog *log, guint64 number, guint64 mark);
 /* Keeps only the last id of a bus. */

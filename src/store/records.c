@@ -72,23 +72,19 @@ hw_record_iter_next (HwRecordIter *self)
 
 /* --- Buses ----------------------------------------------------------------------------------- */
 
-char *
-hw_bus_record_print (const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark)
-{
-  g_autofree char *words = hw_bus_options_to_text (options);
-
-  return g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %s %u %" G_GUINT64_FORMAT
-                          " %s%s" ORIGIN_WORD "%" G_GUINT64_FORMAT VERSION_WORD "%d",
-                          number, log->start_id, log->epoch, log->creator, mark, words,
-                          options->is_unreserved ? UNRESERVED_WORD : "", log->origin_id,
-                          HW_BUS_RECORD_VERSION);
-}
-
 void
 hw_records_put_bus (
   HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark)
 {
-  hw_records_put (self, hw_bus_record_print (log, options, number, mark), "bus/%s", log->name);
+  g_autofree char *words = hw_bus_options_to_text (options);
+  char *text =
+    g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %s %u %" G_GUINT64_FORMAT
+                     " %s%s" ORIGIN_WORD "%" G_GUINT64_FORMAT VERSION_WORD "%d",
+                     number, log->start_id, log->epoch, log->creator, mark, words,
+                     options->is_unreserved ? UNRESERVED_WORD : "", log->origin_id,
+                     HW_BUS_RECORD_VERSION);
+
+  hw_records_put (self, text, "bus/%s", log->name);
 }
 
 /* Returns: the number behind @word in @text, or 0. */

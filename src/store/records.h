@@ -67,11 +67,6 @@ typedef struct
   HwBusOptions options;
 } HwBusRecord;
 
-/* Returns: (transfer full): the text of the record that hw_records_put_bus() would save. */
-char *hw_bus_record_print (const HwLog *log,
-                           const HwBusOptions *options,
-                           guint64 number,
-                           guint64 mark);
 void hw_records_put_bus (
   HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark);
 /* Saves the snapshot of @log under its name if @storage is the cluster, and else deletes that

@@ -93,12 +93,14 @@ restore_log (HwEngine *engine, const char *name, const HwBusRecord *record, gboo
   return bus->log;
 }
 
+/* @is_unchanged: its stored record still describes @log. */
 static void
-restore_mark (HwStateStore *self, const HwLog *log, guint64 number)
+restore_mark (HwStateStore *self, const HwLog *log, guint64 number, gboolean is_unchanged)
 {
-  g_autofree char *name = g_strconcat ("bus/", log->name, NULL);
-
-  hw_marks_restore (&self->marks, log, number, g_tree_lookup (self->loaded, name));
+  if (is_unchanged)
+    hw_marks_restore (&self->marks, log);
+  else
+    hw_marks_put (&self->marks, log, number, log->last_id);
 }
 
 /* Gives the bus of @log the records that it has attached to itself, and those in @records. */
@@ -117,19 +119,25 @@ resume_bus (HwStateStore *self, HwLog *log, const HwLogRecords *records)
 
 /* The ring of a durable bus begins empty, so the start takes no longer with many events. */
 static void
-restore_durable (HwStateStore *self, HwEngine *engine, const char *name, HwBusRecord *record)
+restore_durable (HwStateStore *self,
+                 HwEngine *engine,
+                 const char *name,
+                 const HwRecordIter *stored,
+                 HwBusRecord *record)
 {
   HwHead head = hw_head_load (self->loaded, record->number);
   /* A move into memory that was not completed is undone. The bus may have used ids there. */
   gboolean lacks_ids =
     record->options.storage == HW_STORAGE_MEMORY ? self->lacks_marks : self->lacks_heads;
+  gboolean is_unchanged =
+    !lacks_ids && record->options.storage == HW_STORAGE_DURABLE && g_str_equal (name, stored->name);
   HwLog *log;
 
   record->options.storage = HW_STORAGE_DURABLE;
   record->mark = MAX (head.last_id, lacks_ids ? self->marks.floor : record->start_id);
   log = restore_log (engine, name, record, !lacks_ids);
   log->granted_id = HW_ID_MAX;
-  restore_mark (self, log, hw_durable_add (&self->durable, log, record->number));
+  restore_mark (self, log, hw_durable_add (&self->durable, log, record->number), is_unchanged);
   hw_log_records_load (&(HwLogRecords){ self->loaded, record->number }, log);
   hw_log_expire (log, hw_clock_now ());
   resume_bus (self, log, &(HwLogRecords){ self->loaded, record->number });
@@ -151,17 +159,19 @@ restore_shared (HwStateStore *self, HwEngine *engine, const char *name, const Hw
   hw_marks_put (&self->marks, log, 0, log->last_id);
 }
 
-/* @stored_name: of the bus in the last run. */
+/* @stored: the record of the bus in the last run. */
 static gboolean
 restore_in_memory (HwStateStore *self,
                    HwEngine *engine,
                    const char *name,
-                   const char *stored_name,
+                   const HwRecordIter *stored,
                    HwBusRecord *record,
                    HwRings *rings,
                    GError **error)
 {
-  gboolean is_whole = hw_rings_find (rings, stored_name, record);
+  gboolean is_unchanged =
+    record->number == 0 && hw_rings_find_same (rings, name, stored->text, &record->number);
+  gboolean is_whole = is_unchanged || hw_rings_find (rings, stored->name, record);
   HwLog *log;
 
   if (!is_whole && self->lacks_marks)
@@ -172,7 +182,7 @@ restore_in_memory (HwStateStore *self,
   if (self->waiters.length < RESERVING_MAX)
     hw_log_has_ids (log, 0, hw_clock_now ());
   else
-    restore_mark (self, log, 0);
+    restore_mark (self, log, 0, is_unchanged);
   resume_bus (self, log,
               &(HwLogRecords){ hw_rings_get_records (rings), is_whole ? record->number : 0 });
   return TRUE;
@@ -219,7 +229,8 @@ restore_bus (
   g_autofree char *name = NULL;
   HwBusRecord record;
 
-  if (!hw_bus_record_parse (&record, at->text) || !hw_head_is_valid (self->loaded, record.number))
+  if (!hw_bus_record_parse (&record, at->text) ||
+      (record.number > 0 && !hw_head_is_valid (self->loaded, record.number)))
     {
       g_warning (
         "bus \"%s\" is unavailable because its record cannot be parsed; a newer version of "
@@ -232,9 +243,9 @@ restore_bus (
   if (record.options.storage == HW_STORAGE_CLUSTER)
     restore_shared (self, engine, name, &record);
   else if (record.number > 0 && !is_in_rings (rings, at->name, record))
-    restore_durable (self, engine, name, &record);
+    restore_durable (self, engine, name, at, &record);
   else
-    return restore_in_memory (self, engine, name, at->name, &record, rings, error);
+    return restore_in_memory (self, engine, name, at, &record, rings, error);
   return TRUE;
 }
 

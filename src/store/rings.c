@@ -259,6 +259,18 @@ hw_rings_find (HwRings *self, const char *name, HwBusRecord *record)
 }
 
 gboolean
+hw_rings_find_same (HwRings *self, const char *name, const char *text, guint64 *number)
+{
+  g_autofree char *key = g_strconcat ("bus/", name, NULL);
+  const char *saved = g_tree_lookup (self->records, key);
+
+  if (saved == NULL || g_strcmp0 (strchr (saved, ' '), strchr (text, ' ')) != 0)
+    return FALSE;
+  *number = g_ascii_strtoull (saved, NULL, 10);
+  return TRUE;
+}
+
+gboolean
 hw_rings_fill (HwRings *self, guint64 number, HwLog *log, GError **error)
 {
   g_autoptr (GArray) rows = hw_rows_new ();

@@ -23,6 +23,9 @@ gboolean hw_rings_delete (HwRings *self, GError **error);
 void hw_rings_free (HwRings *self);
 /* Replaces @record if the last run has left the ring of that bus and epoch. */
 gboolean hw_rings_find (HwRings *self, const char *name, HwBusRecord *record);
+/* The usual case of that, which needs no parsing: the ring was left with the record @text, apart
+ * from its @number, (out). */
+gboolean hw_rings_find_same (HwRings *self, const char *name, const char *text, guint64 *number);
 /* Fills @log. @number: of the record that hw_rings_find() has given. */
 gboolean hw_rings_fill (HwRings *self, guint64 number, HwLog *log, GError **error);
 /* Returns: (transfer none). */

@@ -228,12 +228,15 @@ flush (HwStateStore *self)
     g_main_context_iteration (NULL, TRUE);
 }
 
-/* A change of storage writes the record by itself, and may have failed. */
 static gboolean
 has_exact_record (HwStateStore *self, const HwLog *log)
 {
-  return hw_marks_get (&self->marks, log->name) == log->last_id && log->bus->n_changes == 0 &&
-         !hw_log_is_in_cluster (log);
+  /* A change of storage writes the record by itself, and may have failed. */
+  if (log->bus->n_changes > 0 || hw_log_is_in_cluster (log))
+    return FALSE;
+  /* The last id of a durable bus is in its head. */
+  return log->options.storage == HW_STORAGE_DURABLE ||
+         hw_marks_get (&self->marks, log->name) == log->last_id;
 }
 
 gboolean
