@@ -71,9 +71,9 @@ static HwFrame *
 build_position (HwHttpRequest *request, const HwLog *log)
 {
   static const HwNotice notice = { .kind = HW_NOTICE_POSITION };
+  guint64 id = hw_log_get_position (log, log->last_id);
 
-  return build_notice (request, &notice, log->last_id > 0 ? log->last_id : HW_RESUME_FROM_START,
-                       log->epoch);
+  return build_notice (request, &notice, id > 0 ? id : HW_RESUME_FROM_START, log->epoch);
 }
 
 /* @subscription: (transfer full). */

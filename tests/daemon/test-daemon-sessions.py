@@ -146,7 +146,7 @@ class NewBusTest(SessionsCase):
         self.begin()
         self.restart_with_floor(50)
         info = self.client().bus("new", "Subscribe", "(asa{sv})", [], {})[1]
-        for query in ("?after=0",):
+        for query in "?after=0", "":
             early = self.follow(query)
             early.read_frames(1)
             self.assertNotIn(b"id: 50", early.body)

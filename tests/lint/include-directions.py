@@ -14,8 +14,9 @@ GROUPS = EVENT | PARTS | {'engine/groups'}
 BUS = READING | GROUPS | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-TOP = {'engine/core', 'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/requests', 'engine/timed'}
-ENGINE = STATS | TOP | {'engine/holders', 'engine/memory', 'engine/router'}
+TOP = {'engine/core', 'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/requests', 'engine/timed',
+       'engine/activity'}
+ENGINE = STATS | TOP | {'engine/holders', 'engine/memory', 'engine/router', 'engine/shedding'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
@@ -26,7 +27,8 @@ MAY_INCLUDE = {
     'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/groups': GROUPS,
     **{part: ENGINE for part in TOP},
     'engine/holders': HANDLERS | {'engine/holders'},
-    'engine/memory': HANDLERS | {'engine/holders', 'engine/memory'},
+    'engine/memory': HANDLERS | {'engine/holders', 'engine/memory', 'engine/shedding'},
+    'engine/shedding': HANDLERS | {'engine/shedding'},
     'access': ENGINE | {'access'},
     'wire': WIRE,
     'store': ENGINE | {'store'},
