@@ -156,3 +156,12 @@ def dispatch(self, count):
 @app.task(bind=True)
 def extend_chord(self):
     self.add_to_chord(echo.s(1))
+
+
+def report_progress(task_id, count, text, children=()):
+    """Stores the states of a task with the argument `text`."""
+    echo.push_request(id=task_id, args=[text], kwargs={})
+    echo.request.children.extend(children)
+    for step in range(count):
+        echo.update_state(state="PROGRESS", meta=step)
+    echo.pop_request()

@@ -72,6 +72,27 @@ class Chords(ChordCase):
         self.await_quiet()
         self.assertEqual(self.runs(), ["go", "collected 2"])
 
+    def test_only_a_final_state_without_a_mark_ends_a_member(self):
+        self.worker("-Psolo")
+        task_id = self.client(
+            """
+            def start(name):
+                return celery.chord([echo.s(1).set(task_id=name, queue='unserved')], echo.s())()
+            result = start('a')
+            start('b')
+            app.backend.mark_as_revoked('a', reason='revoked')
+            echo.update_state('b', 'SUCCESS', 1)
+            assert 'headway' not in str(app.backend.get_task_meta('b'))
+            show(result.id)"""
+        )
+        count = self.count_unlocks()
+        wait_for(lambda: self.count_unlocks() > count + 6, "further looks")
+        self.assertEqual(self.events("celery.chords", "chord.*.claim"), [])
+        self.client(
+            "app.backend.mark_as_failure('a', KeyError(1)); app.backend.mark_as_revoked('a')"
+        )
+        self.assertIn("raised KeyError(1)", self.outcome(task_id))
+
     def test_get_raises_the_exception_of_a_member_however_soon_the_chord_ends(self):
         self.worker("-Psolo")
         chord = "celery.chord([fail.s(3).set(countdown=0.1)], echo.s())"

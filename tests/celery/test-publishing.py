@@ -481,5 +481,44 @@ class Access(Case):
         )
 
 
+class Progress(Case):
+    def setUp(self):
+        super().setUp()
+        self.configure({"result_extended": True})
+        self.daemon.call("PUT", "/bus/celery.results", {"storage": "durable", "keepBytes": 1 << 20})
+
+    def test_states_share_what_stays_the_same_and_a_final_state_is_whole(self):
+        seen = self.client(
+            """
+            text, children = noise(10_000), [app.AsyncResult(noise(32)) for _ in range(120)]
+            for count in range(10):
+                report_progress('a', 1, text, children[:count])
+            report_progress('a', 20, text, children)
+            result = app.AsyncResult('a')
+            show(result.info, result.args == [text], len(result.children))
+            report_progress('a', 1, 'x' * 5000)
+            show(result.args == ['x' * 5000], result.children)
+            app.backend.mark_as_done('a', 1, celery.app.task.Context(args=[text]))"""
+        )
+        self.assertEqual(seen, [[19, True, 120], [True, []]])
+        self.assertEqual(len(self.events("celery.results", "piece.*")), 2)
+        *_, shared, _, final = (event["data"] for event in self.events("celery.results", "task.a"))
+        self.assertLess(len(str(shared)), 500)
+        self.assertEqual((len(final["args"][0]), "pieces" in final), (10_000, False))
+
+    def test_pieces_are_renewed_and_a_task_that_fills_the_bus_gets_one_warning(self):
+        seen = self.client(
+            """
+            text, result = noise(10_000), app.AsyncResult('a')
+            for _ in range(20):
+                report_progress('a', 1, text)
+                echo.update_state('greedy', 'PROGRESS', noise(100_000))
+                show(result.args == [text])"""
+        )
+        self.assertEqual(seen, [True] * 20)
+        self.assertGreater(self.daemon.call("GET", "/bus/celery.results")["firstEventId"], 5)
+        self.assertEqual(self.errors.count("task greedy take over a sixteenth"), 1)
+
+
 if __name__ == "__main__":
     rig.main()

@@ -5,6 +5,7 @@ twins/redis.json what Redis does.
 
 With HEADWAY_LONG, all scenarios run, and on both sides. With HEADWAY_RENEW too, redis.json is
 written anew.
+HEADWAY_SCENARIOS selects scenarios by a regular expression for their names.
 Redis plays a racy scenario only if it has no record.
 """
 import json
@@ -29,6 +30,8 @@ class Twins(rig.Case):
     maxDiff = None
 
     def play(self, side, setup, scenarios):
+        if not scenarios:
+            return {}
         folder = pathlib.Path(self.folder, side)
         folder.mkdir()
         environment = {
@@ -59,7 +62,9 @@ class Twins(rig.Case):
         scenarios = [
             scenario
             for scenario in SCENARIOS
-            if scenario.setup == setup and (IS_LONG or not scenario.is_slow)
+            if scenario.setup == setup
+            and (IS_LONG or not scenario.is_slow)
+            and re.search(os.environ.get("HEADWAY_SCENARIOS", ""), scenario.name)
         ]
         record = json.loads(RECORD.read_text())
         redis = dict(record["outcomes"])

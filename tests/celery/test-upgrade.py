@@ -142,6 +142,22 @@ class Deploy(Case):
         self.worker()
         self.assertEqual(self.client("show(dispatch.delay(100_000).get(20))", **self.old), "sent")
 
+    def test_an_older_reader_copes_with_marks_and_shared_pieces(self):
+        for name in "json", "pickle":
+            self.configure(
+                {"result_extended": True, "result_serializer": name, "accept_content": [name]}
+            )
+            self.client(
+                "report_progress(app.backend.serializer, 3, 'x' * 9000)\n"
+                f"echo.update_state('early-{name}', 'SUCCESS', 7)"
+            )
+            script = f"""
+                result = app.AsyncResult('{name}')
+                show(result.info, len(result.args), app.AsyncResult('early-{name}').get(20))"""
+            has_arguments = (self.release, name) == ("0.5.0", "json")
+            self.assertEqual(self.client(script, **self.old), [2, has_arguments, 7])
+            self.assertEqual(self.client(script), [2, 1, 7])
+
     def test_an_older_headwayd(self):
         build = releases.build_release(self.release) / "build"
         self.daemon.end()

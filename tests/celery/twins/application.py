@@ -184,3 +184,26 @@ def dispatch(count):
     for number in range(count):
         add.delay(number, number)
     return count
+
+
+@app.task(bind=True)
+def announce(self, state, then):
+    """Stores a final state before its end."""
+    self.update_state(state=state, meta="early" if state == "SUCCESS" else KeyError("early"))
+    if then == "ignore":
+        raise Ignore
+    if then == "replace":
+        raise self.replace(nap.s(0.5, "replaced"))
+    return nap.run(0.5, "returned")
+
+
+@app.task(bind=True)
+def load(self, _text, steps, size=0):
+    for step in range(steps):
+        self.update_state(state="PROGRESS", meta=[step, noise(size)])
+    hold.run("loaded")
+
+
+@app.task(serializer="pickle")
+def represent(*values):
+    return repr(values)

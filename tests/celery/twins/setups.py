@@ -42,6 +42,7 @@ SETUPS = {
             "broker_transport_options": {"priority_steps": list(range(10))},
         },
     ),
+    "inheriting": Setup(("-c2",), {"task_inherit_parent_priority": True}),
     "local-time": Setup(
         ("-c1",), {"enable_utc": False, "timezone": "America/Los_Angeles", "task_protocol": 1}
     ),

@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import contextvars
+import enum
 import functools
 import math
 import threading
@@ -22,16 +24,50 @@ from .._types import Error, Json, log, warn_once
 from . import _private, _unlock
 from ._buses import Buses, find_buses
 from ._chords import Chord, to_shape
+from ._interim import InterimStates
 from ._names import UNLOCK_TASK, to_segment
 from ._options import warn_of_backend_settings
 from ._outages import reporting
-from ._states import ResultTooLarge, States, Watch
+from ._states import INNER_PIECES, PROVISIONAL, ResultTooLarge, States, Watch
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
 PARENTS_PERIOD = 0.5  # seconds between two checks of the earlier steps of the chains in a group
 # How many results with a then() callback are polled at once, and for how long each. They take
 # turns, because each poll needs a connection.
 WAITING_MAX, WAITING_SECONDS = 64, 1
+INTERIM_MAX = 1024  # unfinished tasks of which a backend remembers the states
+
+
+class _Kind(enum.Enum):
+    """Of the state that is being stored, which Celery passes to set() only in serialized form."""
+
+    INTERIM = enum.auto()  # not final
+    PROVISIONAL = enum.auto()  # final, although its task may be running or waiting
+    OUTCOME = enum.auto()
+
+
+_kind = contextvars.ContextVar[_Kind | None]("headway_kind", default=None)
+
+
+@contextlib.contextmanager
+def _storing(kind: _Kind) -> Iterator[None]:
+    token = _kind.set(kind)
+    try:
+        yield
+    finally:
+        _kind.reset(token)
+
+
+def _classify(task_id: str, state: str, request: Any) -> _Kind:
+    if state not in states.READY_STATES:
+        return _Kind.INTERIM
+    if request is not None:
+        # Only update_state() passes a request without going through a method mark_as_…().
+        return _kind.get() or _Kind.PROVISIONAL
+    if state == states.REVOKED:  # from the revoke command, since Celery 5.6
+        return _Kind.PROVISIONAL
+    is_own = celery.current_task and celery.current_task.request.id == task_id
+    return _Kind.PROVISIONAL if is_own else _Kind.OUTCOME
 
 
 def _has_work(callback: Any) -> bool:
@@ -92,6 +128,7 @@ class Backend(KeyValueStoreBackend):
         super().__init__(*arguments, **options)
         # By group id: the function that starts a chord whose header is a generator.
         self.unsized_chords: dict[str, Callable[[], None]] = {}
+        self.interim: dict[str, InterimStates] = {}  # by key, the least recently used first
         self.waiting_slots = threading.Semaphore(WAITING_MAX)
         self.app.GroupResult.supports_native_join = property(_can_join_natively)
         if self.app.finalized and UNLOCK_TASK in self.app.tasks:
@@ -129,21 +166,51 @@ class Backend(KeyValueStoreBackend):
         return [self.get(key) for key in keys]
 
     def set(self, key: str, value: str | bytes) -> None:
-        self.states.write(key, value)
+        kind, interim = _kind.get(), self.interim.pop(key, None)
+        if kind is _Kind.INTERIM:
+            interim = self.interim[key] = interim or InterimStates(self.states, key)
+            if len(self.interim) > INTERIM_MAX:
+                self.interim.pop(next(iter(self.interim.copy())), None)
+            interim.write(value)
+        elif kind is _Kind.PROVISIONAL:
+            self.states.write(key, self.encode({**self.states.load(value), PROVISIONAL: True}))
+        else:
+            self.states.write(key, value)
+
+    def meta_from_decoded(self, meta: Json) -> Any:
+        meta.pop(PROVISIONAL, None)
+        if INNER_PIECES in meta:
+            meta.update(self.states.read_inner_pieces(meta.pop(INNER_PIECES)))
+        return super().meta_from_decoded(meta)
+
+    def _find_raw_state(self, task_id: str) -> Json:
+        payload = self.get(self.get_key_for_task(task_id))
+        return self.decode(payload) if payload else {"status": states.PENDING}
 
     def delete(self, key: str) -> None:
         if self.states.find_event(key) is not None:
             self.states.publish(key, None)
 
     def store_result(
-        self, task_id: str, result: Any, state: str, *arguments: Any, **options: Any
+        self,
+        task_id: str,
+        result: Any,
+        state: str,
+        traceback: Any = None,
+        request: Any = None,
+        **options: Any,
     ) -> Any:
-        try:
-            return super().store_result(task_id, result, state, *arguments, **options)
-        except ResultTooLarge as error:
-            if state not in states.EXCEPTION_STATES:
-                raise
-            return super().store_result(task_id, error, state)
+        with _storing(_classify(task_id, state, request)):
+            try:
+                return super().store_result(task_id, result, state, traceback, request, **options)
+            except ResultTooLarge as error:
+                if state not in states.EXCEPTION_STATES:
+                    raise
+                return super().store_result(task_id, error, state)
+
+    def mark_as_done(self, *arguments: Any, **options: Any) -> None:
+        with _storing(_Kind.OUTCOME):
+            super().mark_as_done(*arguments, **options)
 
     def _announce_failure(
         self, task_id: str, error: object, traceback: object, request: Any
@@ -188,11 +255,11 @@ class Backend(KeyValueStoreBackend):
                 request.headway_has_failed = True
             with _logging_errors(task_id):
                 self._announce_failure(task_id, exc, traceback, request)
-        with _logging_errors(task_id):
+        with _logging_errors(task_id), _storing(_Kind.OUTCOME):
             super().mark_as_failure(task_id, exc, traceback, request, *arguments, **options)
 
     def mark_as_revoked(self, task_id: str, *arguments: Any, **options: Any) -> None:
-        with _logging_errors(task_id):
+        with _logging_errors(task_id), _storing(_Kind.OUTCOME):
             super().mark_as_revoked(task_id, *arguments, **options)
 
     # Chords
@@ -248,11 +315,20 @@ class Backend(KeyValueStoreBackend):
             return
         if buses.find_optional(buses.chords) is not None:
             with buses.using_optional(buses.chords):
-                return Chord(self, request.group).write_part(
-                    request.id, state, result, request.chord
-                )
-        if self.get_state(request.id) not in states.READY_STATES:
-            self.store_result(request.id, result, state, request=request)
+                return Chord(self, request.group).write_part(request, state, result)
+        meta = self._find_raw_state(request.id)
+        with _storing(_Kind.OUTCOME):
+            if meta.pop(PROVISIONAL, False):
+                # store_result() would not replace a SUCCESS.
+                meta.update(status=state, result=self.encode_result(result, state))
+                self.set(self.get_key_for_task(request.id), self.encode(meta))
+            elif meta["status"] not in states.READY_STATES:
+                self.store_result(request.id, result, state, request=request)
+
+    def confirm_state(self, request: Any) -> None:
+        """Makes a provisional state the outcome of a member that has ended without another."""
+        if PROVISIONAL in (meta := self._find_raw_state(request.id)):
+            self.on_chord_part_return(request, meta["status"], meta["result"])
 
     # Waiting
 

@@ -8,7 +8,7 @@
     chord.ID.done      the callback has been started, or has been failed
 
 A worker of version 0.4 publishes no parts, and Celery itself skips them after some failures. So a
-stored result counts too.
+stored result counts too, unless it is marked as provisional.
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -117,31 +117,32 @@ class Chord:
         ]:
             self.buses.publish_all(self.bus, events)
 
-    def write_part(self, task_id: object, state: str, result: Any, callback: Any) -> None:
+    def write_part(self, request: Any, state: str, result: Any) -> None:
         """Publishes the outcome of one member of the chord.
 
         Raises ResultTooLarge if a result does not fit into an event. Celery then fails the task,
         and reports that failure as the outcome.
         """
-        backend, is_needed = self.backend, state != states.SUCCESS or not _ignores_arguments(
-            callback
-        )
-        payload = backend.encode(
-            {"status": state, "result": backend.encode_result(result, state) if is_needed else None}
-        )
+        backend = self.backend
+        part: Json = {"status": state, "result": None}
+        if state != states.SUCCESS or not _ignores_arguments(request.chord):
+            part["result"] = backend.encode_result(result, state)
+        if backend.app.conf.task_inherit_parent_priority:
+            part["priority"] = (getattr(request, "delivery_info", None) or {}).get("priority")
+        payload = backend.encode(part)
         for is_compressed in False, True:
             data = (
                 to_compressed(payload) if is_compressed else to_data(payload, backend.content_type)
             )
             try:
-                return self.buses.publish(self.bus, self._to_topic(task_id), data)
+                return self.buses.publish(self.bus, self._to_topic(request.id), data)
             except Error as error:
                 if error.status != 413:
                     raise
                 refusal = refuse_result(self.buses, data, error)
         if state == states.SUCCESS or isinstance(result, type(refusal)):
             raise refusal
-        self.write_part(task_id, state, refusal, callback)
+        self.write_part(request, state, refusal)
 
     def _apply(self, record: Record, event: Json) -> None:
         kind, data = event["topic"][len(self.prefix) + 1 :], event["data"]
@@ -176,15 +177,9 @@ class Chord:
                 self._apply(record, event)
 
     def find_result(self, task_id: object, began_ms: int) -> Json | None:
-        event = self.backend.states.find_event(self.backend.get_key_for_task(task_id))
-        if (
-            event is None
-            or event["_meta"]["serverTimestamp"] < began_ms
-            or not (payload := self.backend.states.to_payload(event["data"]))
-        ):
-            return None
-        meta: Json = self.backend.decode_result(payload)
-        return meta if meta["status"] in states.READY_STATES else None
+        topic = self.backend.get_key_for_task(task_id)
+        meta: Json | None = self.backend.states.find_outcome(topic, began_ms)
+        return meta
 
     def find_missing(self, record: Record) -> list[Any]:
         """Reads the rest of the chord, and returns the ids of the tasks that may not have ended.
@@ -226,6 +221,11 @@ class Chord:
     def _decode(self, data: Any) -> Json:
         meta: Json = self.backend.decode_result(to_payload(data))
         return meta
+
+    def find_priority(self, record: Record) -> Any:
+        """Returns the priority of the last member to end that has recorded one, or None."""
+        parts = (self.backend.decode(to_payload(data)) for data in reversed(record.parts.values()))
+        return next((part["priority"] for part in parts if "priority" in part), None)
 
     def get_outcome(self, record: Record, task_id: object) -> Json:
         return record.results.get(task_id) or self._decode(record.parts[self._to_topic(task_id)])

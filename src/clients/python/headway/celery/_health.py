@@ -15,7 +15,11 @@ PERIOD = 20  # seconds between two checks of a bus
 QUIET = 600  # seconds between two messages about one bus
 
 
-def _to_resize(buses: Buses, bus: Json, mebibytes: int) -> str:
+def count_room(bus: Json) -> int:
+    return int(bus["ringMaxBytes" if bus["storage"] == "memory" else "keepBytes"])
+
+
+def to_resize(buses: Buses, bus: Json, mebibytes: int) -> str:
     storage = ["--storage=durable"] if bus["storage"] == "memory" else []
     return buses.to_command("set", bus["name"], *storage, f"--keep-bytes={mebibytes}M")
 
@@ -25,19 +29,19 @@ def describe_loss(buses: Buses, bus: Json) -> str:
     return (
         f'bus "{bus["name"]}" is full, '
         f'and drops {"results" if bus["name"] == buses.results else "events"} before their '
-        f'{bus["keepSeconds"]} s are over; to make room, run: {_to_resize(buses, bus, mebibytes)}'
+        f'{bus["keepSeconds"]} s are over; to make room, run: {to_resize(buses, bus, mebibytes)}'
     )
 
 
 def _mention_size(buses: Buses, bus: Json, least: int, usual: int) -> None:
-    room = bus["ringMaxBytes" if bus["storage"] == "memory" else "keepBytes"]
+    room = count_room(bus)
     if room < least << 20:
         log.warning(
             'bus "%s" has only %d MiB instead of %d MiB; an administrator can run: %s',
             bus["name"],
             room >> 20,
             usual,
-            _to_resize(buses, bus, usual),
+            to_resize(buses, bus, usual),
         )
 
 

@@ -28,8 +28,10 @@ BACKEND_OVERRIDES = (
     "get_key_for_group",
     "get_key_for_task",
     "iter_native",
+    "mark_as_done",
     "mark_as_failure",
     "mark_as_revoked",
+    "meta_from_decoded",
     "mget",
     "on_chord_part_return",
     "set",
@@ -130,6 +132,11 @@ def has_callbacks(result: Any) -> bool:
         listener and not isinstance(listener, vine.barrier)
         for listener in result.on_ready.listeners
     )
+
+
+def is_replacement(ignore: Exception) -> bool:
+    """Returns whether Task.replace() has raised this Ignore."""
+    return ignore.args == ("Replaced by new task",)
 
 
 def revoke_in_this_worker(task_id: str) -> None:

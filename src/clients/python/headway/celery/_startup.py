@@ -122,8 +122,17 @@ def _fail_lost_retry(
         )
 
 
+def _end_silent_member(task: Any, retval: Any = None, state: str | None = None, **_: Any) -> None:
+    """Ends a member of a chord that has raised Ignore or Reject, which Celery does not count."""
+    is_ignored = state == states.IGNORED and not _private.is_replacement(retval)
+    is_dropped = state == states.REJECTED and not retval.requeue
+    if (is_ignored or is_dropped) and task.request.chord and isinstance(task.backend, Backend):
+        task.backend.confirm_state(task.request)
+
+
 def connect() -> None:
     signals.worker_init.connect(_prepare)
     signals.worker_ready.connect(_start_watching)
     signals.worker_shutting_down.connect(_stop)
     signals.task_postrun.connect(_fail_lost_retry)
+    signals.task_postrun.connect(_end_silent_member)

@@ -13,6 +13,7 @@ from typing import Any, Iterator
 
 import kombu.serialization
 from celery import exceptions
+from celery.states import READY_STATES, SUCCESS
 from kombu.exceptions import EncodeError
 
 from .. import _calls
@@ -20,10 +21,15 @@ from .._protocol import Backoff, bus_path, fetch, is_temporary, with_query
 from .._types import Error, Json, encode, log, warn_once
 from ._buses import RETRY_FOR, Buses, in_batches
 from ._health import describe_loss
-from ._values import read_pieces, to_compressed, to_data, to_payload, write_pieces
+from ._values import Tally, read_pieces, to_compressed, to_data, to_payload, write_pieces
 
 # The members that Celery itself adds to a state. They go into pieces if the state is too large.
 BOOKKEEPING = "children", "args", "kwargs"
+# These two members are inside the serialized state, because version 0.4 can read a format other
+# than JSON only as a plain string.
+PROVISIONAL = "headway_provisional"  # marks a final state that does not prove the end of its task
+INNER_PIECES = "headway_pieces"
+PROVISIONAL_MAX = 256  # states that find_outcome() skips; each worker stores one for a revocation
 SILENCE = 10  # seconds after which a wait asks whether its result may have been dropped
 
 
@@ -62,17 +68,47 @@ class States:
     def to_payload(self, data: Any) -> str | bytes | None:
         """Returns the serialized state in the data of an event, joined with its pieces.
 
-        Returns None if the bus has dropped a piece, since it is about to drop the state too.
+        If the bus has dropped a piece, a final state gives None, since it is about to be dropped
+        too. Any other state can be much younger than its pieces, and is returned without them.
         """
         if not isinstance(data, dict) or "pieces" not in data:
             return to_payload(data)
-        if (pieces := read_pieces(self.buses, self.bus, data["pieces"])) is None:
-            return None
         rest = to_payload({name: value for name, value in data.items() if name != "pieces"})
+        if (pieces := read_pieces(self.buses, self.bus, data["pieces"])) is None:
+            return None if data.get("status", SUCCESS) in READY_STATES else rest
         payload: str | bytes = self.backend.encode(
             {**self.backend.decode(rest), **self.backend.decode(pieces)}
         )
         return payload
+
+    def read_inner_pieces(self, reference: Json) -> Json:
+        pieces = read_pieces(self.buses, self.bus, reference)
+        return {} if pieces is None else self.backend.decode(pieces)
+
+    def load(self, payload: str | bytes) -> Json:
+        """Decodes what this process has serialized, even if it does not accept that format."""
+        kind, encoding = self.backend.content_type, self.backend.content_encoding
+        meta: Json = kombu.serialization.loads(payload, kind, encoding, accept={kind})
+        return meta
+
+    def find_outcome(self, topic: str, since_ms: int) -> Json | None:
+        """Returns the state with which a task has ended since that time, or None.
+
+        A provisional state ends no task, but may follow the state that has.
+        """
+        for count in 1, PROVISIONAL_MAX:
+            page = self.buses.read_page(self.bus, RETRY_FOR, topic=topic, last=count)
+            if page is None or not page["events"]:
+                return None
+            for event in reversed(page["events"]):
+                if event["data"] is None or event["_meta"]["serverTimestamp"] < since_ms:
+                    return None
+                meta = self.backend.decode(to_payload(event["data"]))
+                if meta["status"] not in READY_STATES:
+                    return None
+                if PROVISIONAL not in meta:
+                    return dict(self.backend.meta_from_decoded(meta))
+        return None
 
     def publish(self, topic: str, data: Any) -> None:
         """Publishes an event on the results bus.
@@ -84,22 +120,20 @@ class States:
             self.create_bus()
         self.buses.publish(self.bus, topic, data)
 
-    def _shrink(self, topic: str, payload: str | bytes) -> Iterator[Any]:
+    def _shrink(self, topic: str, payload: str | bytes, tally: Tally | None) -> Iterator[Any]:
         """Yields ever smaller forms of a state, as the data of an event.
 
         The compressed form comes last, because version 0.4 cannot read it.
         """
         backend, extra = self.backend, {}
         yield to_data(payload, backend.content_type)
-        meta = kombu.serialization.loads(
-            payload, backend.content_type, backend.content_encoding, accept={backend.content_type}
-        )
+        meta = self.load(payload)
         if bulk := {
             name: meta[name]
             for name in (["result"] if topic.startswith("group.") else BOOKKEEPING)
             if meta.get(name)
         }:
-            extra = {"pieces": write_pieces(self.buses, self.bus, backend.encode(bulk))}
+            extra = {"pieces": write_pieces(self.buses, self.bus, backend.encode(bulk), tally)}
             payload = backend.encode({**meta, **dict.fromkeys(bulk, [])})
             if isinstance(data := to_data(payload, backend.content_type), dict):
                 yield {**data, **extra}
@@ -109,10 +143,13 @@ class States:
             **extra,
         }
 
-    def write(self, topic: str, payload: str | bytes) -> None:
-        for data in self._shrink(topic, payload):
+    def write(self, topic: str, payload: str | bytes, tally: Tally | None = None) -> None:
+        for data in self._shrink(topic, payload, tally):
             try:
-                return self.publish(topic, data)
+                self.publish(topic, data)
+                if tally is not None:
+                    tally(data)
+                return
             except Error as error:
                 if error.status != 413:
                     raise

@@ -8,17 +8,19 @@ the whole chord only when those members have ended, which happens a few times at
 # mypy: disable-error-code="import"
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
 import os
 import time
-from typing import Any, Callable, Iterable
+from typing import Any, Callable, Iterable, Iterator
 
+import kombu.serialization
 from celery import states
 from celery.canvas import group, maybe_signature
 from celery.exceptions import ChordError, Reject
 from celery.result import result_from_tuple
-from kombu.exceptions import OperationalError
+from kombu.exceptions import EncodeError, OperationalError, SerializerNotInstalled
 
 from .._protocol import bus_path, is_temporary
 from .._types import Error, Json, log
@@ -100,6 +102,33 @@ def _find_queue(app: Any, callback: Any) -> str:
     )
 
 
+def _list_serializers(app: Any, signature: Any) -> Iterator[str | None]:
+    """Yields the serializer of `signature`, and those of the tasks in it if it is a workflow."""
+    task, kwargs = app.tasks.get(signature["task"]), signature.get("kwargs") or {}
+    yield signature.get("options", {}).get("serializer") or getattr(task, "serializer", None)
+    if signature.get("subtask_type") in ("chain", "group", "chord"):
+        for inner in filter(None, map(kwargs.get, ("tasks", "header", "body"))):
+            for each in [inner] if isinstance(inner, dict) else inner:
+                yield from _list_serializers(app, each)
+
+
+def _choose_serializer(app: Any, callback: Any, kwargs: Json) -> str:
+    """Returns the serializer of `callback`, whose arguments the unlock message has to carry.
+
+    The default stays if that serializer cannot encode the message: YAML refuses a signature.
+    """
+    default: str = app.tasks[UNLOCK_TASK].serializer
+    names = dict.fromkeys(filter(None, _list_serializers(app, callback)))
+    if "pickle" in names:  # it preserves the arguments of tasks with other serializers too
+        return "pickle"
+    for name in names:
+        if name != default:
+            with contextlib.suppress(EncodeError, SerializerNotInstalled):
+                kombu.serialization.dumps([callback, kwargs], name)
+                return name
+    return default
+
+
 def send(
     backend: Any,
     group_id: str,
@@ -127,6 +156,7 @@ def send(
             kwargs,
             countdown=delay,
             queue=queue,
+            serializer=_choose_serializer(app, callback, kwargs),
             expires=None,
             add_to_parent=False,
             priority=callback.options.get("priority", getattr(task, "priority", 0)),
@@ -259,9 +289,11 @@ class _Run:
         As on Redis, a member of the chord is the parent of the callback.
         """
         shape = record.get_shape()
-        self.task.push_request(
-            **{**vars(self.task.request), "id": [self.task.request.id, *flatten(shape)][-1]}
-        )
+        parent = {**vars(self.task.request), "id": [self.task.request.id, *flatten(shape)][-1]}
+        if self.task.app.conf.task_inherit_parent_priority:
+            if (priority := self.chord.find_priority(record)) is not None:
+                parent["delivery_info"] = {**parent["delivery_info"], "priority": priority}
+        self.task.push_request(**parent)
         try:
             self.callback.delay(self._collect(record, shape))
         except ChordError as error:
@@ -355,6 +387,14 @@ def install(app: Any, backend_class: type) -> None:
     if vars(task).get("is_for_headway"):
         return
     stock: Callable[..., None] = task.run
+    stock_retry = task.retry
+
+    def retry(**options: Any) -> Any:
+        """Celery would send each further message with the default serializer."""
+        if isinstance(app.backend, backend_class):
+            request = task.request
+            options["serializer"] = _choose_serializer(app, request.args[1], request.kwargs)
+        return stock_retry(**options)
 
     def run(group_id: str, callback: Any, **kwargs: Any) -> None:
         if not isinstance(app.backend, backend_class):
@@ -373,4 +413,5 @@ def install(app: Any, backend_class: type) -> None:
         True,
         True,
     )
+    task.retry = retry
     task.rate_limit = task.max_retries = task.expires = None

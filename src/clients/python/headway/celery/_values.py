@@ -11,13 +11,15 @@ import base64
 import json
 import os
 import zlib
-from typing import Any
+from typing import Any, Callable
 
 from .._types import Json
 from ._buses import Buses
 from ._messages import parse, to_base64, to_bytes
 
 PIECE_BYTES_MAX = 512 << 10
+
+Tally = Callable[[Any], None]  # is called with the data of each event that has been published
 
 
 def to_data(payload: str | bytes, content_type: str) -> Any:
@@ -39,13 +41,16 @@ def to_payload(data: Any) -> str | bytes:
     )
 
 
-def write_pieces(buses: Buses, bus: str, payload: str | bytes) -> Json:
+def write_pieces(buses: Buses, bus: str, payload: str | bytes, tally: Tally | None = None) -> Json:
     """Publishes `payload` in compressed pieces, and returns the reference for read_pieces()."""
     size = min(buses.find_size_limit() // 2, PIECE_BYTES_MAX)
     whole, topic = zlib.compress(to_bytes(payload)), f"piece.{os.urandom(16).hex()}"
     starts = range(0, len(whole), size)
     for start in starts:
-        buses.publish(bus, topic, [start, to_base64(whole[start : start + size])])
+        data = [start, to_base64(whole[start : start + size])]
+        buses.publish(bus, topic, data)
+        if tally is not None:
+            tally(data)
     return {"topic": topic, "count": len(starts)}
 
 
