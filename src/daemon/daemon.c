@@ -48,7 +48,9 @@
 /* A stop waits so long for buses that are closing. */
 #define CLOSE_US (3 * G_USEC_PER_SEC)
 /* After that, the old headwayd drains its readers, deletes closed buses and saves the rest. */
-#define REPLACE_WAIT_US (CLOSE_US + 10 * G_USEC_PER_SEC)
+#define ACTIVATION_WAIT_US (CLOSE_US + 10 * G_USEC_PER_SEC)
+/* Very many buses take longer, and if --replace gives up, no headwayd is left. */
+#define REPLACE_WAIT_US G_TIME_SPAN_MINUTE
 
 struct _HwDaemon
 {
@@ -481,9 +483,10 @@ static gboolean
 open_state (HwDaemon *self, GError **error)
 {
   /* A message bus starts the next headwayd while the last one still drains its readers. */
-  gboolean may_wait = self->options->may_replace || g_getenv ("DBUS_STARTER_ADDRESS") != NULL;
-  gint64 wait_us = may_wait ? REPLACE_WAIT_US : 0;
+  gint64 wait_us = g_getenv ("DBUS_STARTER_ADDRESS") != NULL ? ACTIVATION_WAIT_US : 0;
 
+  if (self->options->may_replace)
+    wait_us = REPLACE_WAIT_US;
   self->store = hw_state_store_open (self->options->state_dir, wait_us, error);
   if (self->store == NULL)
     return FALSE;

@@ -839,15 +839,17 @@ class ReplaceTest(Case):
 
     @long
     def test_old_one_that_hangs(self) -> None:
-        """It is waited for, 13 s long, and then the new one says why it leaves."""
+        """It is waited for, a minute long, and then the new one says why it leaves."""
         old = self.run_daemon()
         client = self.client()
         client.create("b")
         old.kill(signal.SIGSTOP)
         try:
             started = time.monotonic()
-            self.assert_fails(self.start("--replace", log="log2"), 1, f"{self.folder}/state")
-            self.assertGreater(time.monotonic() - started, 12)
+            new = self.start("--replace", log="log2")
+            new.process.wait(120)
+            self.assert_fails(new, 1, f"{self.folder}/state")
+            self.assertGreater(time.monotonic() - started, 59)
         finally:
             old.kill(signal.SIGCONT)
         self.assertEqual(old.wait(), 0)
