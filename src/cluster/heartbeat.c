@@ -47,7 +47,7 @@ hw_heartbeat_ask (HwHeartbeat *self)
 static void
 take_inbox_counts (HwEngine *engine, const PGresult *result)
 {
-  g_autoptr (GPtrArray) buses = hw_engine_list (engine, NULL);
+  g_autoptr (GPtrArray) buses = hw_engine_list_awake (engine);
 
   for (guint i = 0; i < buses->len; i++)
     ((HwBus *) buses->pdata[i])->log->n_inbox = ((HwBus *) buses->pdata[i])->log->n_inbox_refused =

@@ -30,12 +30,16 @@
 
 #define IS_MOVING "another machine is moving the bus"
 
+/* Follows the options of a bus in the database. Versions before 0.6 ignore it. */
+#define ORIGIN_WORD " origin="
+
 /* The row of kind `bus` in an answer. */
 typedef struct
 {
   char state[16];
   char epoch[HW_EPOCH_MAX + 1];
   guint64 start_id;
+  guint64 origin_id;
   guint64 first_id;
   guint64 last_id;
   guint64 bytes;
@@ -466,11 +470,15 @@ static HwQuery *
 begin_call (HwMember *self, HwQueryKind kind, const HwBusOptions *options)
 {
   HwQuery *query = hw_query_new (kind, self->log);
+  g_autofree char *words = hw_bus_options_to_text (options);
+  GString *text = g_string_new (words);
 
+  if (self->log->origin_id > 0)
+    g_string_append_printf (text, ORIGIN_WORD "%" G_GUINT64_FORMAT, self->log->origin_id);
   hw_query_add (query, self->sender);
   hw_query_add_number (query, ++self->n_calls);
   hw_query_add (query, self->machine->engine->limits.node);
-  hw_query_add_options (query, options);
+  hw_query_add_string (query, text, FALSE);
   return query;
 }
 
@@ -797,10 +805,13 @@ static gboolean
 read_bus (const PGresult *result, SharedBus *bus)
 {
   HwAnswer row = { result, "bus" };
+  const char *origin;
   int length = 0;
 
   if (!hw_answer_next (&row))
     return FALSE;
+  origin = strstr (row.text, ORIGIN_WORD);
+  bus->origin_id = origin != NULL ? g_ascii_strtoull (origin + strlen (ORIGIN_WORD), NULL, 10) : 0;
   bus->first_id = row.number;
   bus->last_id = row.id;
   return sscanf (row.text,
@@ -857,6 +868,7 @@ jump (HwMember *self, const SharedBus *bus, const PGresult *result)
   hw_values_clear (log->values);
   hw_answer_load_records (result, log);
   log->options = bus->options;
+  log->origin_id = bus->origin_id;
   log->first_id = bus->first_id;
   log->is_shared = TRUE;
   log->lacks_values = self->must_jump = FALSE;

@@ -94,8 +94,9 @@ struct _HwCluster
   gint64 next_save_us;
   guint tick_id;
   guint check_id;
-  gboolean must_check; /* whether a local bus has the name of a cluster bus */
-  char *node;          /* owned, nullable: the setting cluster-node */
+  gboolean must_check;  /* whether a local bus has the name of a cluster bus */
+  GHashTable *suspects; /* owned: the names of the buses that may have a `conflict` */
+  char *node;           /* owned, nullable: the setting cluster-node */
 };
 
 static void store_iface_init (HwStoreInterface *iface);
@@ -402,29 +403,45 @@ take_search (HwCluster *self, const PGresult *result)
     g_clear_pointer (&read->keys, g_bytes_unref);
 }
 
+/* @is_split: whether the cluster has a bus @name. Returns: whether to check that name again. */
+static gboolean
+check_local_bus (HwCluster *self, const char *name, gboolean is_split)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->machine.engine->entries, name);
+  HwLog *log;
+
+  if (entry == NULL)
+    return FALSE;
+  log = entry->bus->log;
+  if (entry->state != HW_BUS_ENTRY_OPEN || entry->bus->is_closing ||
+      find_member (self, log) != NULL)
+    return TRUE;
+  if (is_split && g_strcmp0 (log->conflict, "cluster-bus") != 0)
+    g_warning ("bus \"%s\" is local to this machine, and shares nothing with the cluster bus of "
+               "that name; to join that, close it and create it with --storage=cluster",
+               log->name);
+  log->conflict = is_split ? "cluster-bus" : NULL;
+  return is_split;
+}
+
+/* Any reader can cause a look, so this must not visit all local buses. */
 static void
 check_local_buses (HwCluster *self, const PGresult *result)
 {
-  g_autoptr (GPtrArray) buses = hw_engine_list (self->machine.engine, NULL);
   g_autoptr (GHashTable) shared = g_hash_table_new (g_str_hash, g_str_equal);
+  GHashTableIter iter;
+  gpointer name;
 
   self->must_check = FALSE;
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
-    g_hash_table_add (shared, (gpointer) at.text);
-  for (guint i = 0; i < buses->len; i++)
     {
-      HwLog *log = ((HwBus *) buses->pdata[i])->log;
-      gboolean is_split = g_hash_table_contains (shared, log->name);
-
-      if (find_member (self, log) != NULL)
-        continue;
-      if (is_split && g_strcmp0 (log->conflict, "cluster-bus") != 0)
-        g_warning (
-          "bus \"%s\" is local to this machine, and shares nothing with the cluster bus of "
-          "that name; to join that, close it and create it with --storage=cluster",
-          log->name);
-      log->conflict = is_split ? "cluster-bus" : NULL;
+      g_hash_table_add (shared, (gpointer) at.text);
+      g_hash_table_add (self->suspects, g_strdup (at.text));
     }
+  g_hash_table_iter_init (&iter, self->suspects);
+  while (g_hash_table_iter_next (&iter, &name, NULL))
+    if (!check_local_bus (self, name, g_hash_table_contains (shared, name)))
+      g_hash_table_iter_remove (&iter);
 }
 
 static void
@@ -661,6 +678,8 @@ static void
 on_bus_added (HwCluster *self, HwBus *bus)
 {
   hw_lookups_release (&self->lookups, bus->log->name);
+  if (bus->log->conflict != NULL || hw_log_is_in_cluster (bus->log))
+    g_hash_table_add (self->suspects, g_strdup (bus->log->name));
   if (self->check_id == 0 || hw_log_is_in_cluster (bus->log))
     return;
   self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SWEEP_US);
@@ -682,6 +701,9 @@ add_member (HwCluster *self, HwLog *log, HwMemberStep step)
   hw_leader_new (member, &self->coordinator.mailbox);
   g_queue_push_tail (&self->machine.members, member);
   g_hash_table_replace (self->machine.by_name, log->name, member);
+  /* A new bus may yet be refused, so it waits for on_bus_added(). */
+  if (step != HW_MEMBER_CREATING)
+    g_hash_table_add (self->suspects, g_strdup (log->name));
   activate (self);
   return member;
 }
@@ -1013,6 +1035,7 @@ hw_cluster_finalize (GObject *object)
   hw_polled_clear (&self->machine.work);
   g_object_unref (self->machine.local);
   g_hash_table_unref (self->machine.by_name);
+  g_hash_table_unref (self->suspects);
   hw_lookups_clear (&self->lookups);
   g_free (self->node);
   g_clear_error (&self->machine.trouble);
@@ -1031,6 +1054,7 @@ hw_cluster_init (HwCluster *self)
 {
   self->link = hw_link_new (&link_class, self);
   self->machine.by_name = g_hash_table_new (g_str_hash, g_str_equal);
+  self->suspects = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   hw_lookups_init (&self->lookups);
   hw_coordinator_init (&self->coordinator, &self->machine);
   hw_turns_init (&self->machine.turns);

@@ -237,12 +237,6 @@ hw_query_add_number (HwQuery *self, guint64 number)
 }
 
 void
-hw_query_add_options (HwQuery *self, const HwBusOptions *options)
-{
-  self->values[self->n++] = hw_bus_options_to_text (options);
-}
-
-void
 hw_query_add_string (HwQuery *self, GString *value, gboolean is_binary)
 {
   self->lengths[self->n] = (int) value->len;

@@ -85,7 +85,6 @@ void hw_query_add_string (HwQuery *self, GString *value, gboolean is_binary);
 /* Adds a JSON object. @records: of log number 0. */
 void hw_query_add_records (HwQuery *self, HwRecords *records);
 void hw_query_add_number (HwQuery *self, guint64 number);
-void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
 /* Adds the arguments `layout` to `records` of headway.append(). @records: of log number 0. */
 void hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records);
 /* Adds the columns `envelopes` and `facts` of @row. */

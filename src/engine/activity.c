@@ -9,6 +9,8 @@
 /* After a change of the settings, one tick sets the alarms of so many buses anew. */
 #define STALE_PER_TICK 8192
 
+#define EXAMINED_VALUES_MAX 64
+
 /* --- Use and expiry -------------------------------------------------------------------------- */
 
 gboolean
@@ -44,10 +46,13 @@ get_expiry_us (const HwBusEntry *entry)
 {
   const HwLog *log = entry->bus->log;
   guint64 seconds = log->options.expire_seconds;
+  /* In a queue without a group, each event is a job that waits for the first one. */
+  gboolean has_jobs =
+    log->options.when_full == HW_WHEN_FULL_REFUSE && hw_log_get_first_id (log) > 0;
 
   if (seconds == 0 && log->options.storage == HW_STORAGE_MEMORY)
     seconds = entry->engine->limits.bus_expire_seconds;
-  if (seconds == 0 || hw_log_is_in_cluster (log))
+  if (seconds == 0 || has_jobs || hw_log_is_in_cluster (log))
     return G_MAXINT64;
   return entry->bus->last_used_us + (gint64) seconds * G_USEC_PER_SEC;
 }
@@ -126,13 +131,33 @@ note_settings (HwEngine *engine)
   self->key_seconds = engine->limits.key_seconds;
 }
 
+/* hw_engine_review_rights() must find transient values. Keeping a bus with very many values awake
+ * costs less than examining them all in each tick. */
+static gboolean
+may_have_transient_value (const HwBusEntry *entry)
+{
+  guint64 id = 0;
+
+  if (hw_expiries_count (entry->expiries) == 0)
+    return FALSE;
+  for (guint i = 0; i < EXAMINED_VALUES_MAX; i++)
+    {
+      const HwEvent *value = hw_values_next (entry->bus->log->values, id);
+
+      if (value == NULL || hw_event_is_transient (value))
+        return value != NULL;
+      id = value->id;
+    }
+  return TRUE;
+}
+
 void
 hw_activity_rest (HwBusEntry *entry, HwInstant now)
 {
   HwBus *bus = entry->bus;
 
   if (bus->is_closing || bus->subscriptions->len > 0 || bus->groups != NULL ||
-      hw_log_is_in_cluster (bus->log) || is_in_use (entry))
+      hw_log_is_in_cluster (bus->log) || is_in_use (entry) || may_have_transient_value (entry))
     return;
   note_settings (entry->engine);
   hw_activity_remove (entry);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Most buses of a server are finished sessions, which must cost no time. So a bus is either awake
  * or resting, and periodic work looks only at those that are awake. A resting bus is open and
- * local, and has no subscribers, handlers, groups, scheduled events or waiting publishes.
- * hw_bus_wake() ends its rest, and so does an alarm when the bus, an event or a key expires. */
+ * local, and has no subscribers, handlers, groups, scheduled events, transient values or waiting
+ * publishes. hw_bus_wake() ends its rest, and so does an alarm when the bus, an event or a key
+ * expires. */
 #pragma once
 
 #include "engine/core.h"

@@ -332,6 +332,40 @@ get_reserved_bytes (const HwBusOptions *options)
                                                                            : 0;
 }
 
+/* Adds what all buses but @bus, (nullable), are promised or about to be promised. */
+static void
+add_reservations (
+  HwEngine *self, const HwBus *bus, guint32 creator, gboolean may_all, HwShare *share)
+{
+  guint64 resting = self->budget->reserved;
+
+  if (bus != NULL && bus->is_resting)
+    resting -= bus->log->usage.reserved;
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    {
+      const HwBusEntry *entry = at->data;
+      guint64 reserved = get_reserved_bytes (hw_bus_get_next_options (entry->bus));
+
+      resting -= entry->bus->log->usage.reserved;
+      if (entry->state != HW_BUS_ENTRY_AWAITED && entry->bus != bus)
+        {
+          share->all += reserved;
+          share->own += counts_for (entry, creator) ? reserved : 0;
+        }
+    }
+  share->all += resting;
+  /* The creators of the resting buses matter only if they could take this one beyond its half. */
+  if (may_all || share->own + resting <= share->max / 2)
+    return;
+  for (GList *at = self->activity.resting.head; at != NULL; at = at->next)
+    {
+      const HwBusEntry *entry = at->data;
+
+      if (entry->bus != bus && counts_for (entry, creator))
+        share->own += entry->bus->log->usage.reserved;
+    }
+}
+
 /* A bus keeps the room on the disk that it was promised, so new promises have a bound.
  * @bus: (nullable): is to get @options. */
 static gboolean
@@ -349,8 +383,6 @@ check_keep_bytes (HwEngine *self,
   const HwLedger *overdraft = self->budget->overdraft;
   guint64 own = hw_ledger_get (overdraft, creator & ~HW_CREATOR_WITHOUT_RIGHTS);
   g_autoptr (GError) excess = NULL;
-  GHashTableIter iter;
-  gpointer value;
 
   /* Another storage takes no room on this disk. */
   if (options->storage > HW_STORAGE_DURABLE)
@@ -380,18 +412,7 @@ check_keep_bytes (HwEngine *self,
   /* State beyond the reservations has a twentieth of the store to itself. */
   share.all += overdraft->total - MIN (overdraft->total, self->limits.store_max_bytes / 20);
   share.own += own - MIN (own, self->limits.store_max_bytes / 20);
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &value))
-    {
-      const HwBusEntry *entry = value;
-      guint64 reserved = get_reserved_bytes (hw_bus_get_next_options (entry->bus));
-
-      if (entry->state != HW_BUS_ENTRY_AWAITED && entry->bus != bus)
-        {
-          share.all += reserved;
-          share.own += counts_for (entry, creator) ? reserved : 0;
-        }
-    }
+  add_reservations (self, bus, creator, may_all, &share);
   return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
 

@@ -841,10 +841,7 @@ hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id)
   for (guint i = 0; i < subscriptions->len && is_other; i++)
     hw_subscription_end_with_bus (g_ptr_array_index (subscriptions, i), HW_CLOSED_STOP);
   if (is_other || self->log->last_id < start_id)
-    {
-      hw_log_jump (self->log, start_id);
-      self->log->origin_id = 0;
-    }
+    hw_log_jump (self->log, start_id);
   g_strlcpy (self->log->epoch, epoch, sizeof self->log->epoch);
   self->log->start_id = start_id;
 }

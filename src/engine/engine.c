@@ -462,7 +462,7 @@ hw_engine_back_up (HwEngine *self,
 void
 hw_engine_review_rights (HwEngine *self, HwInstant now)
 {
-  g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
+  g_autoptr (GPtrArray) buses = hw_engine_list_awake (self);
 
   hw_holders_review (self->holders, &self->rights, now);
   if (self->router != NULL)

@@ -109,7 +109,7 @@ hw_marks_close (HwMarks *self, const HwLog *log)
   g_tree_remove (self->open, log->name);
   hw_records_put (self->changes, NULL, "bus/%s", log->name);
   /* The floor covers a bus that has used no id, such as one whose creation has failed. */
-  if (log->origin_id > 0 && log->last_id == log->origin_id)
+  if (log->origin_id > 0 && log->last_id == log->origin_id && log->last_id <= self->floor)
     return;
   remove_closed (self, log->name);
   if (g_tree_nnodes (self->closed) >= CLOSED_MAX)

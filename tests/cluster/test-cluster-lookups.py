@@ -3,13 +3,16 @@
 """The first request for a bus that only other machines have."""
 import contextlib
 import json
+import pathlib
 import select
 import signal
 import socket
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster_harness import PROGRAMS, ClusterCase, Machine, main, wait_until
+from id_floor import set_floor
 from support import long
 
 
@@ -61,6 +64,69 @@ class LookupTest(ClusterCase):
         self.create("jobs")
         self.assertEqual(next(frames)["type"], "closed")
         self.assertEqual(self.b.replay(), [1])
+
+    def raise_floor(self, machine, floor):
+        machine.stop()
+        set_floor(f"{machine.folder}/state", floor)
+        machine.start()
+
+    def assert_history(self, bus, ids, truncated=None):
+        for machine in self.a, self.b:
+            page = machine.request("GET", f"/bus/{bus}/log")[1]
+            found = [event["id"] for event in page["events"]], page.get("truncated")
+            self.assertEqual(found, (ids, truncated), (machine.name, bus))
+
+    def test_a_new_bus_claims_no_loss_on_any_machine(self):
+        self.raise_floor(self.a, 50)
+        self.assert_history(self.create("new"), [51])
+        self.a.call("PUT", "", {"storage": "memory"}, 201)
+        self.create("jobs")
+        for change in {"storage": "local"}, {"storage": "cluster"}, {"ringSize": 9}:
+            self.a.call("PATCH", "", change)
+        self.assert_history("jobs", [51])
+        self.raise_floor(self.b, 70)
+        self.assert_history("jobs", [51])
+
+    @long
+    def test_the_cluster_remembers_a_name_that_the_creator_never_had(self):
+        self.b.post({})
+        self.b.shell("headway close jobs")
+        wait_until(lambda: "closed" in self.sql("SELECT state FROM headway.bus"), "the end")
+        self.raise_floor(self.a, 50)
+        self.assert_history(self.create("jobs"), [51], True)
+
+    @long
+    def test_resting_buses_do_not_slow_down_requests(self):
+        def revoke(name):
+            self.b.request("POST", "/tokens", {"name": name, "rights": "subscribe a"})
+            return self.b.request("DELETE", f"/tokens/{name}")
+
+        def create(name, storage="memory", **options):
+            return self.b.request("PUT", f"/bus/{name}", {"storage": storage, **options})
+
+        calls = {
+            404: lambda name: self.b.request("GET", "/bus/missing"),
+            204: revoke,
+            201: lambda name: create(name, "local", keepBytes=1 << 20),
+        }
+
+        def measure(status, prefix):
+            """Returns the median of the processor time that the main thread needs for a call."""
+            clock, times = pathlib.Path(f"/proc/{self.b.daemon.pid}/schedstat"), []
+            for n in range(21):
+                before = int(clock.read_text().split()[0])
+                self.assertEqual(calls[status](f"{prefix}{n}")[0], status)
+                times.append(int(clock.read_text().split()[0]) - before)
+            return sorted(times)[10]
+
+        self.b.join()
+        few = {status: measure(status, "few") for status in calls}
+        with ThreadPoolExecutor(32) as pool:
+            list(pool.map(create, range(15000)))
+        self.b.stop()
+        self.b.start()
+        for status in calls:
+            self.assertLess(measure(status, "many"), 3 * few[status] + 1e6, status)
 
     @long
     def test_requests_wait_for_a_bounded_time_and_in_bounded_numbers(self):

@@ -6,11 +6,10 @@ import contextlib
 import os
 import pathlib
 import re
-import sqlite3
-import zlib
 from concurrent.futures import ThreadPoolExecutor
 
 from daemon_harness import Case, ask, diagnose, main, summary, wait_until
+from id_floor import set_floor
 from support import long
 
 DAY = 86400
@@ -67,6 +66,17 @@ class ExpiryTest(SessionsCase):
         self.assert_clean(self.daemon)
         self.assertNotIn(b"private", (self.state / "headway.db").read_bytes())
 
+    def test_a_queue_keeps_the_jobs_that_wait_for_its_first_group(self):
+        self.begin()
+        for bus in "jobs", "empty":
+            self.do("PUT", f"/bus/{bus}", EXPIRING | {"whenFull": "refuse"})
+        self.do("POST", "/bus/jobs/events", {"topic": "a", "data": 1})
+        self.assert_clean(self.daemon)
+        self.begin()
+        self.pass_days(8)
+        self.await_end("empty")
+        self.assertEqual(self.do("GET", "/bus/jobs")["firstEventId"], 1)
+
     def test_time_without_headwayd_does_not_count(self):
         self.begin()
         self.do("PUT", "/bus/day", {"expireSeconds": DAY})
@@ -113,14 +123,35 @@ class RoomTest(SessionsCase):
         self.assertEqual(values.read_frames(1)[0]["data"], "kept")
 
 
+class RestingTest(SessionsCase):
+    def make_token(self, name):
+        order = {"name": name, "rights": "publish,subscribe,manage s*", "expires": "90d"}
+        return {"Authorization": "Bearer " + self.do("POST", "/tokens", order)["token"]}
+
+    def rest(self):
+        self.do("PUT", "/bus/alarm", {"expireSeconds": DAY})
+        self.pass_days(1)
+        self.await_end("alarm")
+
+    def test_reservations_of_resting_buses_count(self):
+        def reserve(method, bus, mib, **token):
+            options = {"storage": "durable", "keepBytes": mib << 20}
+            return self.call(method, f"/bus/{bus}", options, **token)[0]
+
+        self.begin(f"--set=store-max-bytes={80 << 20}")
+        first, second = self.make_token("first"), self.make_token("second")
+        self.assertEqual(reserve("PUT", "s1", 20, **first), 201)
+        self.rest()
+        self.assertEqual(reserve("PUT", "s2", 11, **first), 429)
+        self.assertEqual(reserve("PUT", "s2", 41), 429)
+        self.assertEqual(reserve("PUT", "s2", 20, **second), 201)
+        self.assertEqual(reserve("PATCH", "s1", 30, **first), 200)
+
+
 class NewBusTest(SessionsCase):
     def restart_with_floor(self, floor):
-        """Stands in for thousands of closed buses, which MonthTest has."""
         self.assert_clean(self.daemon)
-        row = ("floor", str(floor), zlib.crc32(b"floor\0%d" % floor))
-        with contextlib.closing(sqlite3.connect(self.state / "headway.db")) as file, file:
-            for table in "records", "spares":
-                file.execute(f"REPLACE INTO {table} VALUES (?, ?, ?)", row)
+        set_floor(self.state, floor)
         self.begin()
 
     def follow(self, query):
@@ -146,11 +177,11 @@ class NewBusTest(SessionsCase):
         self.begin()
         self.restart_with_floor(50)
         info = self.client().bus("new", "Subscribe", "(asa{sv})", [], {})[1]
-        for query in "?after=0", "":
-            early = self.follow(query)
-            early.read_frames(1)
-            self.assertNotIn(b"id: 50", early.body)
+        readers = [self.follow(query) for query in ("?after=0", "")]
         self.restart_with_floor(70)
+        for early in readers:
+            self.assertEqual(early.read_frames(2)[-1]["type"], "closed")
+            self.assertNotIn(b"id: 50", early.body)
         self.do("POST", "/bus/new/events", {"topic": "a", "data": 1})
         again = self.follow(f"?after={info['last-id']}@{info['epoch']}")
         self.assertEqual(summary(again.read_frames(2)), "#71 rc(1)")

@@ -221,6 +221,9 @@ test_transient_ends_with_the_permission (void)
   publish (&m, new_value (&m, "a", 0, presence));
   hw_engine_review_rights (m.engine, m.now);
   test_settle (&m);
+  /* An idle bus is reviewed too. */
+  pass (&m, 3000);
+  hw_engine_tick (m.engine, m.now, 0);
   g_assert_true (has_value (&m));
   hw_engine_set_rules (m.engine, NULL, NULL);
   hw_engine_review_rights (m.engine, m.now);

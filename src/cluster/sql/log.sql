@@ -320,7 +320,9 @@ BEGIN
     SELECT * INTO b FROM headway.bus WHERE number = own FOR UPDATE;
   ELSIF b.number IS NULL THEN
     IF purpose = 'create' THEN
-      SELECT greatest(seen, max(last)) INTO seen FROM headway.bus WHERE name = bus_name;
+      -- The word `origin` says that no earlier bus of this name is known.
+      SELECT greatest(seen, max(last)), CASE count(*) WHEN 0 THEN wanted ELSE split_part(wanted, ' origin=', 1) END
+      INTO seen, wanted FROM headway.bus WHERE name = bus_name;
       start_id := seen;
     END IF;
     INSERT INTO headway.bus (name, state, epochs, options, start, first, last, holder)

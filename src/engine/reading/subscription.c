@@ -409,7 +409,7 @@ take_last_words (HwSubscription *self, HwTake *take)
     hw_take_add_notice (take, &position, last_id);
   if (self->has_closing && hw_take_fits_notice (take))
     {
-      hw_take_add_notice (take, &self->closing, last_id);
+      hw_take_add_notice (take, &self->closing, hw_log_get_position (self->log, last_id));
       self->has_closing = FALSE;
     }
 }
