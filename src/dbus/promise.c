@@ -78,18 +78,28 @@ on_looked_up (gpointer data)
   hw_dbus_promise_end (promise);
 }
 
+static gboolean
+is_reader (const char *member)
+{
+  static const char *const verbs[] = { "Describe",   "Fetch", "Find",    "Get",
+                                       "Introspect", "List",  "Monitor", "Subscribe" };
+
+  for (guint i = 0; i < G_N_ELEMENTS (verbs); i++)
+    if (g_str_has_prefix (member, verbs[i]))
+      return TRUE;
+  return FALSE;
+}
+
 gboolean
 hw_dbus_promise_hold_for_lookup (HwDBusCall *call)
 {
-  static const char *const readers[] = { "Subscribe", "Fetch",      "Monitor", "Get",
-                                         "GetAll",    "Introspect", NULL };
   const char *path = g_dbus_message_get_path (call->message);
   HwEngine *engine = call->door->engine;
   g_autofree HwDBusPromise *promise = NULL;
   g_autofree char *name = NULL;
 
   if (engine->limits.bus.storage != HW_STORAGE_CLUSTER ||
-      !g_strv_contains (readers, g_dbus_message_get_member (call->message)))
+      !is_reader (g_dbus_message_get_member (call->message)))
     return FALSE;
   name = hw_dbus_path_find_bus (path);
   promise = g_new (HwDBusPromise, 1);

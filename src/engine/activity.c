@@ -180,7 +180,10 @@ hw_activity_review (HwBusEntry *entry, HwInstant now)
     return;
   /* A bus whose end cannot be stored would be back after the next start. */
   if (now.monotonic_us >= get_expiry_us (entry) && bus->log->store_state == HW_STORE_OK)
-    hw_bus_close (bus);
+    {
+      g_info ("closing bus \"%s\", which has been unused for too long", bus->log->name);
+      hw_bus_close (bus);
+    }
   else if (now.monotonic_us - bus->last_used_us >= HW_RECENT_US &&
            now.real_us < get_retention_us (entry))
     hw_activity_rest (entry, now);

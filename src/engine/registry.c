@@ -479,6 +479,9 @@ open_bus (HwEngine *self, const char *name, HwInstant now, const Waiter *waiter)
       return;
     }
   bus = lookup (self, name, &error);
+  /* A caller that has just made sure of the bus is about to publish. */
+  if (bus != NULL)
+    hw_bus_use (bus, now);
   if (bus != NULL && waiter->must_be_new)
     g_set_error (&error, HW_ERROR, HW_ERROR_BUS_EXISTS, "bus \"%s\" already exists", name);
   answer (waiter, bus, error);

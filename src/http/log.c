@@ -22,6 +22,9 @@
  * match, and ends the turn. */
 #define TURN_EVENTS (8 * HW_DISPATCH_EVENTS)
 
+/* Nothing wakes a reader when the store that it waits for is given up. */
+#define STORE_CHECK_US G_USEC_PER_SEC
+
 /* A page that is being filled. Its request owns it. */
 typedef struct
 {
@@ -155,6 +158,7 @@ static void
 take_turn (gpointer data)
 {
   Page *self = data;
+  g_autoptr (GError) error = NULL;
   gboolean is_ready;
   gboolean is_awaited;
 
@@ -170,6 +174,11 @@ take_turn (gpointer data)
     hw_polled_set_due (&self->polled, 0);
   else if (self->is_caught_up)
     hw_polled_set_due (&self->polled, self->wait_until_us);
+  else if (self->subscription->log->is_unreadable &&
+           !hw_log_reader_check (&self->subscription->reader, &error))
+    hw_http_request_answer_error (self->request, error);
+  else
+    hw_polled_set_due (&self->polled, g_get_monotonic_time () + STORE_CHECK_US);
 }
 
 static gboolean

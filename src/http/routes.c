@@ -99,7 +99,12 @@ answer_existing (HwHttpRequest *request, HwBus *bus, const GError *exists)
     if ((creation->given & hw_field_get_bit (at, hw_bus_option_fields)) != 0 &&
         hw_bus_options_get (&bus->log->options, at) != hw_bus_options_get (&creation->options, at))
       {
-        hw_http_request_answer_error (request, exists);
+        g_autoptr (GError) differs = g_error_new (
+          HW_ERROR, exists->code,
+          "%s with another %s; PATCH or \"headway set\" changes the options of storage",
+          exists->message, at->key);
+
+        hw_http_request_answer_error (request, request->dialect->is_strict ? differs : exists);
         return;
       }
   answer_bus (request, 200, bus);

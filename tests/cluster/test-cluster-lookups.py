@@ -55,6 +55,9 @@ class LookupTest(ClusterCase):
                 self.b.shell(f"headway {command} {self.create(command)} --json"),
                 '"data":7|"lastEventId":1',
             )
+        self.b.shell(f"headway scheduled {self.create('scheduled')}")
+        refusal = self.b.call("PUT", "", {"keepSeconds": 5}, 409)
+        self.assertIn("another keep-seconds", refusal["error"])
         self.assertEqual(self.b.request("GET", "/bus/missing/log")[0], 404)
         self.assertIn("no bus", self.b.shell("headway info missing", 1))
 
@@ -144,6 +147,15 @@ class LookupTest(ClusterCase):
                 self.assertIn(b" 404 ", peer.recv(99))
                 self.assertGreaterEqual(time.monotonic() - began, 1)
         wait_until(lambda: self.b.ask("GET")[0] == 200, "the bus")
+
+    @long
+    def test_a_history_names_the_database_that_is_away(self):
+        self.create("jobs")
+        self.b.call("GET")
+        with self.stalled_database():
+            peer = self.send("jobs/log")
+            peer.settimeout(60)
+            self.assertRegex(peer.recv(999), b"(?s) 503 .*cluster_away")
 
     @long
     def test_a_stop_does_not_call_the_bus_missing(self):

@@ -77,6 +77,16 @@ class ExpiryTest(SessionsCase):
         self.await_end("empty")
         self.assertEqual(self.do("GET", "/bus/jobs")["firstEventId"], 1)
 
+    def test_creating_a_bus_again_is_a_use(self):
+        self.begin()
+        for bus in "resumed", "unused":
+            self.do("PUT", f"/bus/{bus}", EXPIRING)
+        self.pass_days(6)
+        self.do("PUT", "/bus/resumed", EXPIRING)
+        self.pass_days(2)
+        self.await_end("unused")
+        self.assertEqual(self.names(), ["resumed"])
+
     def test_time_without_headwayd_does_not_count(self):
         self.begin()
         self.do("PUT", "/bus/day", {"expireSeconds": DAY})
