@@ -158,6 +158,14 @@ def extend_chord(self):
     self.add_to_chord(echo.s(1))
 
 
+@app.task(bind=True)
+def succeed_early(self, is_rejected=False):
+    self.update_state(state="SUCCESS", meta="early")
+    if is_rejected:
+        raise Reject(requeue=False)
+    return "returned"
+
+
 def report_progress(task_id, count, text, children=()):
     """Stores the states of a task with the argument `text`."""
     echo.push_request(id=task_id, args=[text], kwargs={})

@@ -149,6 +149,18 @@ class Long(ChordCase):
         )
         worker.wait_error("add_to_chord.. needs the bus")
 
+    def test_a_member_with_a_marked_state_ends_on_a_worker_that_cannot_write_parts(self):
+        task_id = self.start_chord(
+            "[succeed_early.s(), succeed_early.s(True)], echo.s().set(queue='other')"
+        )
+        self.worker("-Psolo", "-Qother")
+        self.use_token(
+            "publish,work celery\npublish,subscribe celery.results\n"
+            "publish,subscribe celery.control"
+        )
+        self.worker("-Psolo")
+        self.assertEqual(self.outcome(task_id), "['returned', 'early']")
+
     def test_a_slow_chord_outlasts_the_traffic_of_others(self):
         self.daemon.call("PUT", "/bus/celery.chords", {"storage": "durable", "keepBytes": 1 << 20})
         self.worker("-Pthreads", "-c4")

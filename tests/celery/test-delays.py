@@ -54,6 +54,35 @@ class Delays(DelayCase):
         self.assertEqual(self.jobs("retrying")[0]["event"]["data"]["headers"]["id"], far)
         self.assertEqual((self.runs(), sum("shop.note" in line for line in worker.err)), ([], 0))
 
+    def test_only_a_delayed_task_that_expires_gets_a_lane_and_only_without_rules_for_lanes(self):
+        self.daemon.call("PUT", "/bus/celery", rig.QUEUE)
+        rules = {"ordered": True, "newestOnly": True, "maxRunningPerQueue": 1, "maxRunning": 1}
+        for name, value in rules.items():
+            options = {"topics": [f"{name}.*"], "by": "topic", name: value}
+            self.daemon.call("PUT", f"/bus/celery/groups/{name}", options)
+        self.client(
+            f"""
+            for queue in {list(rules)}:
+                note.apply_async([1], queue=queue, countdown=900, expires=999)
+            note.apply_async([1], countdown=900)
+            note.apply_async([1], expires=999)"""
+        )
+        scheduled = self.daemon.call("GET", "/bus/celery/scheduled")["events"]
+        topics = [each["event"]["topic"] for each in scheduled + self.jobs("waiting")]
+        self.assertEqual(len(topics), 6)
+        self.assertEqual([each for each in topics if "%" in each], ["maxRunning.shop.note.%due"])
+
+    def test_a_purge_counts_the_delayed_tasks_wherever_they_wait(self):
+        self.client(
+            """
+            for tenant in 'a', '.'.join('a' * 16), 'a' * 300:
+                for delay in None, 3600, 400 * 86400:
+                    note.apply_async([1], countdown=delay, expires=1e8,
+                                     headers={'tenant': tenant})"""
+        )
+        self.assertIn("Purged 9 messages", self.celery("purge", "-f"))
+        self.assertIn("deleted 6 delayed tasks", self.errors)
+
     def test_a_revocation_needs_no_worker_and_costs_other_tasks_no_request(self):
         revoked, old = self.client(
             """

@@ -122,7 +122,7 @@ class Manual(Project):
             (len(SCRIPTS), sorted(SCRIPTS)),
             (
                 PAGE.count("```sh"),
-                ["buses", "drain", "environment", "find", "rules", "token", "watch"],
+                ["buses", "containers", "drain", "environment", "find", "rules", "token", "watch"],
             ),
         )
 
@@ -220,6 +220,23 @@ class Manual(Project):
             ["token:proj"],
         )
         self.assertEqual(self.errors, "")
+
+
+@long
+class Containers(Project):
+    daemon_arguments = ("--http-address=127.0.0.1:0",)
+
+    def test_the_environment_and_the_metric_for_the_length_of_a_queue(self):
+        setup = (SCRIPTS["buses"] + SCRIPTS["token"]).replace(" --system", "")
+        setup += SCRIPTS["containers"].replace("http://headway:8787", self.daemon.addresses["http"])
+        self.assertEqual(self.shell(setup + "celery -A shop call shop.add").wait_exit(), 0)
+        self.assertEqual(
+            [job["event"]["principal"] for job in self.jobs("waiting")], ["token:proj"]
+        )
+        metrics = self.shell("headway metrics")
+        self.assertEqual(metrics.wait_exit(), 0)
+        selector = re.search(r"`(headway_group_jobs.*?)`", PAGE)[1]
+        self.assertIn(selector.replace(",", ',group="celery",') + " 1", metrics.out)
 
 
 @long

@@ -481,6 +481,49 @@ class Access(Case):
         )
 
 
+class Urls(Case):
+    daemon_arguments = ("--http-address=127.0.0.1:0",)
+
+    def test_options_in_the_url_of_the_broker_take_precedence_and_reach_the_backend(self):
+        urls = [
+            "headway://",
+            "headway.celery.transport://",
+            f"headway+http+unix://{self.daemon.socket}",
+        ]
+        self.client(
+            f"""
+            for number, url in enumerate({urls}):
+                url += f'?bus=shop{{number}}&fair_by={{"user" if number else "none"}}'
+                other = celery.Celery(broker=url, backend=url if number == 2 else 'headway://')
+                other.conf.broker_transport_options = {{'bus': 'unused', 'fair_by': 'unused'}}
+                other.send_task('a', headers={{'user': 'b'}})
+                other.backend.store_result('c', 1, 'SUCCESS')"""
+        )
+        for number, topic in enumerate(["celery.all", "celery.b", "celery.b"]):
+            self.assertEqual(len(self.events(f"shop{number}", topic)), 1)
+            self.assertEqual(len(self.events(f"shop{number}.results", "task.c")), 1)
+
+    def test_a_wrong_url_is_explained_and_a_socket_can_have_any_name(self):
+        self.use_token("publish,subscribe celery*")
+        numbered = 'no numbered databases, so remove "/0"'
+        causes = {
+            "headway:///0": numbered,
+            "headway://localhost:6379/0?bus=a": numbered,
+            f'headway+{self.daemon.addresses["http"]}/0': numbered,
+            f"headway+http+unix://{self.daemon.socket}/0": numbered,
+            "headway://?fairby=none": "expected only bus and fair_by",
+            "headway://?bus=": "has no value",
+        }
+        for name in "0", "a?b", "a?bus=b":
+            os.symlink(self.daemon.socket, f"{self.folder}/{name}")
+            causes[f"headway+http+unix://{self.folder}/{name}"] = "accepted"
+        errors = self.client(
+            f"for url in {list(causes)}: show(refusal(lambda: kombu.Connection(url).connect()))"
+        )
+        for cause, error in zip(causes.values(), errors, strict=True):
+            self.assertIn(cause, error or "accepted")
+
+
 class Progress(Case):
     def setUp(self):
         super().setUp()

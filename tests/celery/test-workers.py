@@ -228,6 +228,29 @@ class Control(Case):
         self.assertEqual(len(self.daemon.call("GET", "/bus/celery/scheduled")["events"]), 1)
 
 
+class LostLeases(Case):
+    @long(also_small=True)
+    def test_only_the_lost_deliveries_are_dropped(self):
+        """The same worker gets the tasks again. The larger number exceeds Python's stack."""
+        count = 500 if IS_LONG else 3
+        worker = self.worker("-c1", "--prefetch-multiplier=2000", LEASE="5")
+        self.client("gated.delay('go')")
+        self.await_runs(1)
+        last = self.client(f"show([collect.delay([0] * n).id for n in range({count})][-1])")
+        worker.wait_error(last)
+        worker.process.send_signal(signal.SIGSTOP)
+        self.await_group(inFlight=0)
+        worker.process.send_signal(signal.SIGCONT)
+        worker.wait_error(f"job {count + 1} has timed out or lost its lease")
+        self.touch("go")
+        wait_for(lambda: len(self.events("celery.results", f"task.{last}")), "the last result")
+        self.await_group(done=count + 1)
+        wait_for(lambda: len(set(self.runs())) == count + 1, "all tasks")
+        self.assertEqual(len([run for run in self.runs() if run != "go"]), count)
+        states = [event["data"]["status"] for event in self.events("celery.results", "task.*")]
+        self.assertEqual(set(states), {"SUCCESS"})
+
+
 class Promises(Case):
     """With a lease of a second. The suite `long` runs them with the real one."""
 

@@ -1094,6 +1094,28 @@ shop.note.apply_async(['wanted'], countdown=0.1)""",
         )
         self.assertRegex(log, '"celery.revoked" is local.*--storage=cluster')
 
+    def test_a_worker_names_each_local_bus_beside_a_cluster_queue(self):
+        machine = Machine(
+            self, "a", f"cluster='{self.servers.address()}'\n", flags=["--http-address=127.0.0.1:0"]
+        )
+        machine.shell("headway create celery --queue --storage=cluster")
+        for name in "revoked", "chords":
+            machine.shell(f"headway create celery.{name} --storage=durable")
+        secret = machine.shell("headway token create w manage,publish,subscribe 'celery*'").strip()
+        address = machine.daemon.tcp_address()
+        words = "-m celery -A shop --result-backend=headway+http://%s:%d worker -Psolo" % address
+
+        def list_advice():
+            worker = start_celery(self, address, secret, *words.split())
+            worker.wait_error('"celery.chords" is local')
+            return re.findall("is local.* run: (.*)", "\n".join(worker.err))
+
+        names = "control", "revoked", "results", "chords"
+        commands = [f"headway set celery.{name} --storage=cluster" for name in names]
+        self.assertEqual(list_advice(), commands)
+        machine.shell(" && ".join(commands[:-1]))
+        self.assertEqual(list_advice(), commands[-1:])
+
     def test_a_caller_on_a_machine_that_has_joined_no_bus_says_that_the_revocations_are_local(self):
         machine = Machine(
             self, "a", f"cluster='{self.servers.address()}'\n", flags=["--http-address=127.0.0.1:0"]

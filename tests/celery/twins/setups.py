@@ -8,6 +8,7 @@ class Setup:
     words: tuple
     settings: dict
     is_quick: bool = False  # `make check` has time for it
+    query: str = ""  # of the URL of the broker, on Headway
 
 
 SETUPS = {
@@ -43,6 +44,7 @@ SETUPS = {
         },
     ),
     "inheriting": Setup(("-c2",), {"task_inherit_parent_priority": True}),
+    "serial": Setup(("-c1",), {}, query="?fair_by=none&bus=shop"),
     "local-time": Setup(
         ("-c1",), {"enable_utc": False, "timezone": "America/Los_Angeles", "task_protocol": 1}
     ),

@@ -59,6 +59,8 @@ class Stage:
         os.environ[
             "TWIN_URL"
         ] = f'{"headway+http+unix" if side == "headway" else "redis+socket"}://{self.socket}'
+        if side == "headway" and setup.query:
+            os.environ["CELERY_BROKER_URL"] = os.environ["TWIN_URL"] + setup.query
         self.warnings = Warnings()
         logging.getLogger("headway").addHandler(self.warnings)
 

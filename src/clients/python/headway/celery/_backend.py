@@ -29,6 +29,7 @@ from ._names import UNLOCK_TASK, to_segment
 from ._options import warn_of_backend_settings
 from ._outages import reporting
 from ._states import INNER_PIECES, PROVISIONAL, ResultTooLarge, States, Watch
+from ._urls import find_broker_options
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
 PARENTS_PERIOD = 0.5  # seconds between two checks of the earlier steps of the chains in a group
@@ -49,13 +50,17 @@ class _Kind(enum.Enum):
 _kind = contextvars.ContextVar[_Kind | None]("headway_kind", default=None)
 
 
-@contextlib.contextmanager
-def _storing(kind: _Kind) -> Iterator[None]:
-    token = _kind.set(kind)
-    try:
-        yield
-    finally:
-        _kind.reset(token)
+class _Storing:
+    """Sets the kind for a block. Every result passes through here, and contextlib is slower."""
+
+    def __init__(self, kind: _Kind) -> None:
+        self.kind = kind
+
+    def __enter__(self) -> None:
+        self.token = _kind.set(self.kind)
+
+    def __exit__(self, *_: object) -> None:
+        _kind.reset(self.token)
 
 
 def _classify(task_id: str, state: str, request: Any) -> _Kind:
@@ -140,7 +145,7 @@ class Backend(KeyValueStoreBackend):
     @functools.cached_property
     def buses(self) -> Buses:
         warn_of_backend_settings(self.app.conf)
-        return find_buses(self.url, self.app.conf.broker_transport_options)
+        return find_buses(self.url, find_broker_options(self.app.conf))
 
     @functools.cached_property
     def states(self) -> States:
@@ -185,7 +190,7 @@ class Backend(KeyValueStoreBackend):
 
     def _find_raw_state(self, task_id: str) -> Json:
         payload = self.get(self.get_key_for_task(task_id))
-        return self.decode(payload) if payload else {"status": states.PENDING}
+        return dict(self.decode(payload)) if payload else {"status": states.PENDING}
 
     def delete(self, key: str) -> None:
         if self.states.find_event(key) is not None:
@@ -200,7 +205,7 @@ class Backend(KeyValueStoreBackend):
         request: Any = None,
         **options: Any,
     ) -> Any:
-        with _storing(_classify(task_id, state, request)):
+        with _Storing(_classify(task_id, state, request)):
             try:
                 return super().store_result(task_id, result, state, traceback, request, **options)
             except ResultTooLarge as error:
@@ -209,7 +214,7 @@ class Backend(KeyValueStoreBackend):
                 return super().store_result(task_id, error, state)
 
     def mark_as_done(self, *arguments: Any, **options: Any) -> None:
-        with _storing(_Kind.OUTCOME):
+        with _Storing(_Kind.OUTCOME):
             super().mark_as_done(*arguments, **options)
 
     def _announce_failure(
@@ -255,11 +260,11 @@ class Backend(KeyValueStoreBackend):
                 request.headway_has_failed = True
             with _logging_errors(task_id):
                 self._announce_failure(task_id, exc, traceback, request)
-        with _logging_errors(task_id), _storing(_Kind.OUTCOME):
+        with _logging_errors(task_id), _Storing(_Kind.OUTCOME):
             super().mark_as_failure(task_id, exc, traceback, request, *arguments, **options)
 
     def mark_as_revoked(self, task_id: str, *arguments: Any, **options: Any) -> None:
-        with _logging_errors(task_id), _storing(_Kind.OUTCOME):
+        with _logging_errors(task_id), _Storing(_Kind.OUTCOME):
             super().mark_as_revoked(task_id, *arguments, **options)
 
     # Chords
@@ -317,7 +322,7 @@ class Backend(KeyValueStoreBackend):
             with buses.using_optional(buses.chords):
                 return Chord(self, request.group).write_part(request, state, result)
         meta = self._find_raw_state(request.id)
-        with _storing(_Kind.OUTCOME):
+        with _Storing(_Kind.OUTCOME):
             if meta.pop(PROVISIONAL, False):
                 # store_result() would not replace a SUCCESS.
                 meta.update(status=state, result=self.encode_result(result, state))

@@ -32,6 +32,7 @@ from .._protocol import (
 from .._types import Error, Json, log, warn_once
 from ._names import to_group, to_task_pattern
 from ._outages import worker_life
+from ._urls import explain_database, merge_options, split_url
 
 T = TypeVar("T")
 
@@ -138,6 +139,10 @@ class Buses:
                     f"{error}; headway:// is the headwayd of your user, "
                     "and headway://system the system instance, which runs",
                 )
+            # A number can be the prefix of a proxy or the name of a socket, so it is tried first.
+            is_unreachable = error.status is None and not self.endpoint.reached[0]
+            if is_unreachable or (error.status == 404 and error.code not in MISSING):
+                error.args = (f"{error}{explain_database(self.endpoint.address)}",)
             raise
 
     def send(self, request: Request) -> Answer:
@@ -489,12 +494,13 @@ def find_buses(url: str | None, options: Mapping[str, Any]) -> Buses:
     `url` may lack the prefix "headway+", which Celery and kombu remove. Callers with the same
     settings get the same instance, and so share its connections.
     """
-    named = re.fullmatch(r"headway(?:\.celery\.\w+)?://(.*?)/*|(localhost)?/*", url or "")
+    url, options = split_url(url)[0], merge_options(url, options)
+    named = re.fullmatch(r"headway(?:\.celery\.\w+)?://(.*?)/*|(localhost)?/*", url)
     host = named and (named[1] or "localhost")
     if host not in (None, "localhost", "system"):
         raise ValueError(
             'the URL headway:// takes no host but "system"; '
-            "write headway+http://HOST:PORT or headway+https://HOST:PORT"
+            f"write headway+http://HOST:PORT or headway+https://HOST:PORT{explain_database(url)}"
         )
     address = (
         default_address()

@@ -65,6 +65,15 @@ def suits_schedule(group: Json, due_ms: int) -> bool:
     )
 
 
+def needs_own_lane(group: Json, data: Json) -> bool:
+    """Returns whether a delayed task should pass the backlog of its tenant when it is due.
+
+    A second lane would defeat the options of a group that apply to each lane.
+    """
+    has_lane_rules = any(map(group.get, ("ordered", "newestOnly", "maxRunningPerQueue")))
+    return bool(find_header(data, "expires")) and not has_lane_rules
+
+
 def check_room(buses: Buses, group: Json, due_ms: int) -> None:
     """Raises an error if a further postponed job could take the room of tasks that are due.
 

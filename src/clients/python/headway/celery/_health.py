@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What a worker says about buses that are too small."""
+"""What a worker says about buses that are too small, or local to one machine of a cluster."""
 from __future__ import annotations
 
 import contextlib
@@ -8,7 +8,7 @@ import time
 from typing import Callable
 
 from .._protocol import bus_path
-from .._types import Error, Json, log
+from .._types import Error, Json, log, warn_once
 from ._buses import QUEUE_MIB, RESULTS_MIB, RESULTS_MIN_MIB, Buses
 
 PERIOD = 20  # seconds between two checks of a bus
@@ -62,6 +62,33 @@ def mention_results(buses: Buses, expires: float | None, create: Callable[[], No
             bus["keepSeconds"],
             buses.to_command("set", bus["name"], f"--keep-seconds={math.ceil(expires or 0)}"),
         )
+
+
+def warn_of_local_bus(buses: Buses, name: str) -> None:
+    effect = {
+        buses.control: "commands such as revoke and ping miss the workers of other machines",
+        buses.revoked: "a delayed task that was revoked on one machine may run on another",
+        buses.results: "a result can be read only on the machine that has stored it",
+        buses.chords: "a chord fails or hangs if its tasks run on several machines",
+    }[name]
+    warn_once(
+        f'bus "{name}" is local, so {effect}; close it if the cluster has one of that name, '
+        f'or else run: {buses.to_command("set", name, "--storage=cluster")}'
+    )
+
+
+def mention_local_buses(broker: Buses, backend: Buses | None) -> None:
+    """A backend on a headwayd outside the cluster serves all machines, and gets no warning."""
+    if (broker.describe(broker.tasks) or {}).get("storage") != "cluster":
+        return
+    candidates = [(broker, broker.control), (broker, broker.revoked)]
+    if backend is not None:
+        candidates += [(backend, backend.results), (backend, backend.chords)]
+    for buses, name in candidates:
+        with contextlib.suppress(Error):  # a worker needs no permission for an unused bus
+            bus = buses.find(bus_path(name))
+            if bus is not None and bus["storage"] != "cluster" and buses.has_cluster():
+                warn_of_local_bus(buses, name)
 
 
 class LossWatch:

@@ -36,6 +36,10 @@ class Delivery:
     position: str | None = None  # of a broadcast
     is_revoked: bool = False
 
+    def is_lost(self) -> bool:
+        """Returns whether headwayd has said that the lease has ended or the job is cancelled."""
+        return self.job is not None and self.job.cancelled.is_set()
+
 
 class Inbox:
     """A thread-safe queue of the deliveries and errors that Celery has yet to receive.

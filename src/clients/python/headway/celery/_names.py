@@ -10,6 +10,7 @@ import hashlib
 import re
 
 UNLOCK_TASK = "celery.chord_unlock"
+LANE_WORDS_MAX = 16  # the dots of a longer name are escaped
 KEY_WORDS_MAX = 4  # how many words of a routing key go into the topic of a broadcast
 
 
@@ -52,7 +53,8 @@ def to_task_topic(queue: str, key: str) -> str:
 
     The dots of a key such as "shop.tasks.send" stay, so that patterns can select a module.
     """
-    is_dotted = len(key) <= 150 and re.fullmatch(r"[\w-]+(\.[\w-]+){1,15}", key, re.ASCII)
+    is_short = len(key) <= 150 and key.count(".") < LANE_WORDS_MAX
+    is_dotted = is_short and re.fullmatch(r"[\w-]+(\.[\w-]+)+", key, re.ASCII)
     return f"{to_segment(queue)}.{key if is_dotted else to_segment(key, 150)}"
 
 
@@ -63,6 +65,17 @@ def to_held_topic(topic: str) -> str:
     tasks of their tenant.
     """
     return f"{topic}.%held"
+
+
+def to_held_patterns(queue: str) -> list[str]:
+    """Within a pattern, "*" stands for only one segment."""
+    counts = range(1, LANE_WORDS_MAX + 1)
+    return [to_held_topic(to_segment(queue) + ".*" * count) for count in counts]
+
+
+def to_due_topic(topic: str) -> str:
+    """Returns the topic for scheduled tasks that could expire behind the backlog of `topic`."""
+    return f"{topic}.%due"
 
 
 def to_broadcast_topic(exchange: str, key: str) -> str:

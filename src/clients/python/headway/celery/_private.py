@@ -65,6 +65,10 @@ WORKER_NAMES = (
     "celery.worker.consumer:Gossip.compatible_transports",
     "celery.worker.consumer:Mingle.compatible_transports",
     "celery.worker.state:revoked.add",
+    "celery.worker.state:requests",
+    "celery.worker.state:reserved_requests.discard",
+    "celery.worker.worker:WorkController._process_task",
+    "celery.worker.worker:WorkController.semaphore",
 )
 
 
@@ -141,6 +145,36 @@ def is_replacement(ignore: Exception) -> bool:
 
 def revoke_in_this_worker(task_id: str) -> None:
     _find("celery.worker.state:revoked").add(task_id)
+
+
+def filter_requests(worker: Any, drop: Callable[[Any], bool]) -> None:
+    """Calls `drop` just before a request goes to the pool, and forgets it if that returns True."""
+    process, state = worker._process_task, importlib.import_module("celery.worker.state")
+    n_releases = 0
+
+    def release_slot() -> None:
+        """A release processes the next request, so a loop keeps many drops from recursing."""
+        nonlocal n_releases
+        n_releases += 1
+        if n_releases == 1:
+            try:
+                while n_releases > 0:
+                    worker.semaphore.release()
+                    n_releases -= 1
+            finally:
+                n_releases = 0
+
+    def process_unless_dropped(request: Any) -> None:
+        if not drop(request):
+            process(request)
+            return
+        state.reserved_requests.discard(request)
+        if state.requests.get(request.id) is request:  # or else it has been delivered again
+            del state.requests[request.id]
+        if worker.semaphore is not None:
+            release_slot()
+
+    worker._process_task = process_unless_dropped
 
 
 def allow_talk_between_workers(driver_type: str) -> None:

@@ -17,7 +17,7 @@ from .._types import Error, Json, warn_once
 from . import _delays
 from ._buses import TIMEOUT, Buses
 from ._messages import compress, encode, split
-from ._names import UNLOCK_TASK, to_broadcast_topic, to_held_topic, to_task_topic
+from ._names import UNLOCK_TASK, to_broadcast_topic, to_due_topic, to_held_topic, to_task_topic
 from ._options import Ordering
 from ._outages import worker_life
 from ._revocations import SENT_AT
@@ -85,6 +85,7 @@ class Publication:
         self.began_at = time.time()
         self.is_compressed = False
         self.is_scheduled: dict[str, bool] = {}  # by queue
+        self.has_own_lane: dict[str, bool] = {}  # by queue
         self.caveat = ""  # what earlier attempts have done, for the message of a later error
         self.has_stored_revocation = False
 
@@ -176,7 +177,10 @@ class Publication:
         """
         envelope["data"]["properties"][SENT_AT] = int(self.began_at)
         if self.is_scheduled.setdefault(queue, _delays.suits_schedule(group, due_ms)):
-            self.is_scheduled[queue] = self._schedule(buses, {**envelope, "at": due_ms}, number)
+            scheduled: Json = {**envelope, "at": due_ms}
+            if self.has_own_lane.setdefault(queue, _delays.needs_own_lane(group, envelope["data"])):
+                scheduled["topic"] = to_due_topic(envelope["topic"])
+            self.is_scheduled[queue] = self._schedule(buses, scheduled, number)
         if not self.is_scheduled[queue]:
             if not self.caveat and not _is_retry(envelope["data"]):
                 _delays.check_room(buses, group, due_ms)

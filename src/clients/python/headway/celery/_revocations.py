@@ -14,6 +14,7 @@ from .._protocol import is_temporary
 from .._types import Error, Json, warn_once
 from ._buses import Buses, in_batches
 from ._delays import find_header
+from ._health import warn_of_local_bus
 from ._names import to_segment
 
 SENT_AT = "headway_sent_at"  # a property of a delayed task, in seconds since 1970
@@ -53,12 +54,7 @@ def _find_bus(buses: Buses) -> bool:
     # The check for a warning must not keep a revocation from being stored.
     with contextlib.suppress(Error):
         if bus is not None and bus["storage"] != "cluster" and _may_have_other_machines(buses):
-            warn_once(
-                f'bus "{buses.revoked}" is local, '
-                "so a delayed task that was revoked on one machine may run on another; close "
-                "it if the cluster has one of that name, or else run: "
-                f'{buses.to_command("set", buses.revoked, "--storage=cluster")}'
-            )
+            warn_of_local_bus(buses, buses.revoked)
     return bus is not None
 
 

@@ -13,6 +13,7 @@ from typing import Any
 from .._types import Error
 from ._names import is_routed, to_broadcast_pattern
 from ._private import list_apps
+from ._urls import find_broker_options
 
 Binding = tuple[str, str]  # a routing key or pattern, and a queue
 
@@ -37,7 +38,7 @@ class Routes:
             if (
                 app.configured
                 and str(app.conf.broker_write_url).startswith("headway")
-                and (app.conf.broker_transport_options.get("bus") or "celery") == self.bus
+                and (find_broker_options(app.conf).get("bus") or "celery") == self.bus
             ):
                 for queue in list(app.amqp.queues.values()):
                     self.is_transient.setdefault(queue.name, queue.auto_delete or queue.exclusive)

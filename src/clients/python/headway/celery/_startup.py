@@ -17,7 +17,8 @@ from . import _health, _private, _unlock
 from ._backend import Backend
 from ._buses import GROUPS_MAX, Buses, find_buses
 from ._outages import worker_life
-from ._transport import Transport
+from ._transport import Channel, Transport
+from ._urls import find_broker_options
 
 
 def _find_broker(app: Any) -> Buses | None:
@@ -29,6 +30,18 @@ def _find_broker(app: Any) -> Buses | None:
         if isinstance(connection.transport, Transport):
             return find_buses(connection.hostname, connection.transport_options)
     return None
+
+
+def _drop_if_lost(request: Any) -> bool:
+    """Stores no state and no revocation, because another delivery of the task has to run."""
+    message = request.message
+    channel = getattr(message, "channel", None)
+    if not isinstance(channel, Channel) or not channel.drop_if_lost(message.delivery_tag):
+        return False
+    log.info(
+        "task %s is dropped here, because its job has lost its lease or was cancelled", request.id
+    )
+    return True
 
 
 def _prepare(sender: Any, **_: Any) -> None:
@@ -48,9 +61,10 @@ def _prepare(sender: Any, **_: Any) -> None:
     # reports a backend that cannot be loaded.
     with contextlib.suppress(Exception):
         if isinstance(app.backend, Backend):
-            find_buses(app.backend.url, app.conf.broker_transport_options)
+            find_buses(app.backend.url, find_broker_options(app.conf))
     if (buses := _find_broker(app)) is None:
         return
+    _private.filter_requests(sender, _drop_if_lost)
     count = sum(
         not queue.auto_delete and not queue.exclusive
         for queue in app.amqp.queues.consume_from.values()
@@ -79,6 +93,9 @@ def _watch_buses(broker: Buses | None, backend: Backend | None) -> None:
             _health.mention_results(backend.buses, backend.expires, backend.states.create_bus)
     except Error as error:
         log.warning("%s", error)
+    if broker is not None:
+        with contextlib.suppress(Error):  # mention_queue() has met the same error
+            _health.mention_local_buses(broker, None if backend is None else backend.buses)
     # Most applications never revoke a task, and an idle worker should be quiet.
     while watches := [
         watch for watch in watches if watch.look() or watch.name == watch.buses.results
@@ -96,43 +113,43 @@ def _start_watching(sender: Any, **_: Any) -> None:
     ).start()
 
 
+def _mention_order(sender: Any, **_: Any) -> None:
+    """On Redis, a worker with a concurrency of 1 is the usual way to run tasks in order."""
+    app, limit = sender.app, sender.controller.max_concurrency or sender.pool.limit
+    if limit == 1 and _find_broker(app) and "fair_by" not in find_broker_options(app.conf):
+        log.info(
+            "tasks with different names or tenants take turns; to run each queue in the order of "
+            'the calls, publishers can add "?fair_by=none" to the URL of the broker'
+        )
+
+
 def _stop(**_: Any) -> None:
     worker_life.stop()
 
 
-def _fail_lost_retry(
-    task_id: str, task: Any, retval: Any = None, state: str | None = None, **_: Any
-) -> None:
+def _fail_lost_retry(task: Any, error: Exception) -> None:
     """Marks a task as failed if its retry could not be published.
 
     Celery drops such a task and leaves its state as it was, so get() and its chord would wait for
     ever.
     """
-    if (
-        state == states.REJECTED
-        and not retval.requeue
-        and isinstance(retval.reason, (Error, OperationalError))
-    ):
-        task.backend.mark_as_failure(
-            task_id,
-            retval.reason,
-            None,
-            task.request,
-            store_result=not task.ignore_result or task.store_errors_even_if_ignored,
-        )
+    is_stored = not task.ignore_result or task.store_errors_even_if_ignored
+    task.backend.mark_as_failure(task.request.id, error, None, task.request, store_result=is_stored)
 
 
-def _end_silent_member(task: Any, retval: Any = None, state: str | None = None, **_: Any) -> None:
-    """Ends a member of a chord that has raised Ignore or Reject, which Celery does not count."""
+def _end_task(task: Any, retval: Any = None, state: str | None = None, **_: Any) -> None:
+    """Handles a task that has ended with Ignore or Reject, for which Celery records nothing."""
     is_ignored = state == states.IGNORED and not _private.is_replacement(retval)
     is_dropped = state == states.REJECTED and not retval.requeue
-    if (is_ignored or is_dropped) and task.request.chord and isinstance(task.backend, Backend):
+    if is_dropped and isinstance(retval.reason, (Error, OperationalError)):
+        _fail_lost_retry(task, retval.reason)
+    elif (is_ignored or is_dropped) and task.request.chord and isinstance(task.backend, Backend):
         task.backend.confirm_state(task.request)
 
 
 def connect() -> None:
     signals.worker_init.connect(_prepare)
     signals.worker_ready.connect(_start_watching)
+    signals.worker_ready.connect(_mention_order)
     signals.worker_shutting_down.connect(_stop)
-    signals.task_postrun.connect(_fail_lost_retry)
-    signals.task_postrun.connect(_end_silent_member)
+    signals.task_postrun.connect(_end_task)

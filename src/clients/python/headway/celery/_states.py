@@ -83,7 +83,7 @@ class States:
 
     def read_inner_pieces(self, reference: Json) -> Json:
         pieces = read_pieces(self.buses, self.bus, reference)
-        return {} if pieces is None else self.backend.decode(pieces)
+        return {} if pieces is None else dict(self.backend.decode(pieces))
 
     def load(self, payload: str | bytes) -> Json:
         """Decodes what this process has serialized, even if it does not accept that format."""

@@ -22,7 +22,6 @@ from amqp.protocol import queue_declare_ok_t
 from kombu.exceptions import ChannelError, ContentDisallowed, DecodeError, OperationalError
 from kombu.transport import base
 
-from .. import _calls
 from .._failures import to_nack
 from .._leases import RELEASE
 from .._protocol import is_temporary
@@ -33,12 +32,13 @@ from ._buses import MISSING, find_buses
 from ._delays import find_header
 from ._inbox import Delivery, Inbox, Source
 from ._messages import Message, is_task, to_data
-from ._names import UNLOCK_TASK, to_group, to_task_pattern
 from ._options import Ordering, warn_of_broker_settings
 from ._outages import worker_life
 from ._publisher import Publication
+from ._purge import purge
 from ._routing import Filter, Routes
 from ._sources import Jobs
+from ._urls import merge_options
 from ._window import Window
 
 REFUSAL_PAUSE = 0.2  # seconds; kombu pauses between attempts only if it cannot connect
@@ -147,31 +147,11 @@ class Channel(base.StdChannel):
         self.transport.routes.bindings[exchange].discard((routing_key or "", queue))
 
     def queue_purge(self, queue: str, **_: Any) -> int:
-        """Cancels the waiting and the scheduled tasks."""
-        buses, prefix = self.transport.buses, to_task_pattern(queue)[:-1]
+        buses = self.transport.buses
         with _retryable():
             if self.transport.routes.is_transient.get(queue) or buses.find_group(queue) is None:
                 return 0
-            jobs: Json = {"group": to_group(queue), "states": ["waiting", "retrying"]}
-            n_chords = buses.call(
-                _calls.cancel_jobs(buses.tasks, **jobs, topics=[f"{prefix}{UNLOCK_TASK}"])
-            )
-            count = n_chords + buses.call(_calls.cancel_jobs(buses.tasks, **jobs))
-            for item in buses.call(_calls.list_scheduled(buses.tasks)):
-                topic = item["event"].get("topic", "")
-                if (
-                    item.get("key")
-                    and topic.startswith(prefix)
-                    and buses.call(_calls.cancel_scheduled(buses.tasks, item["key"]))
-                ):
-                    count, n_chords = count + 1, n_chords + (topic == f"{prefix}{UNLOCK_TASK}")
-        if n_chords:
-            log.warning(
-                'the purge of queue "%s" has also ended %d chords; their callbacks will not run',
-                queue,
-                n_chords,
-            )
-        return count
+            return purge(buses, queue)
 
     def queue_delete(
         self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any
@@ -393,6 +373,15 @@ class Channel(base.StdChannel):
                 RELEASE if requeue else _to_dead_letter(delivery, reason) if reason else None,
             )
 
+    def drop_if_lost(self, tag: str) -> bool:
+        """Gives up a message whose job is no longer ours, and returns whether it has."""
+        delivery, _ = self.unacknowledged.get(tag, (None, None))
+        if delivery is None or not delivery.is_lost():
+            return False
+        del self.unacknowledged[tag]
+        delivery.source.settle_delivery(delivery, RELEASE)
+        return True
+
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         self._settle(delivery_tag)
 
@@ -451,7 +440,7 @@ class Transport(base.Transport):
         super().__init__(client)
         # Otherwise kombu 5.2 would connect for ever, whatever the retry policy of the task says.
         client.transport_options.setdefault("max_retries", 0)
-        self.ordering = Ordering(client.transport_options)
+        self.ordering = Ordering(merge_options(client.hostname, client.transport_options))
         if len(client.alt) > 1:
             raise ValueError("Headway takes one URL; put a load balancer before several machines")
         self.pid = os.getpid()
@@ -500,7 +489,7 @@ class Transport(base.Transport):
             if isinstance(item, Error):
                 with _retryable():
                     raise item
-            if item.source in self.receivers and not (item.job and item.job.cancelled.is_set()):
+            if item.source in self.receivers and not item.is_lost():
                 self.delivered_at = time.monotonic()
                 self.receivers[item.source](item)
                 return True

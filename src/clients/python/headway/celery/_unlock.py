@@ -103,13 +103,14 @@ def _find_queue(app: Any, callback: Any) -> str:
 
 
 def _list_serializers(app: Any, signature: Any) -> Iterator[str | None]:
-    """Yields the serializer of `signature`, and those of the tasks in it if it is a workflow."""
+    """Yields the serializer of `signature`, and those of the first tasks if it is a workflow."""
     task, kwargs = app.tasks.get(signature["task"]), signature.get("kwargs") or {}
     yield signature.get("options", {}).get("serializer") or getattr(task, "serializer", None)
-    if signature.get("subtask_type") in ("chain", "group", "chord"):
-        for inner in filter(None, map(kwargs.get, ("tasks", "header", "body"))):
-            for each in [inner] if isinstance(inner, dict) else inner:
-                yield from _list_serializers(app, each)
+    if (kind := signature.get("subtask_type")) in ("chain", "group", "chord"):
+        inner = kwargs["header" if kind == "chord" else "tasks"]
+        tasks = [inner] if isinstance(inner, dict) else list(inner)
+        for each in tasks[:1] if kind == "chain" else tasks:
+            yield from _list_serializers(app, each)
 
 
 def _choose_serializer(app: Any, callback: Any, kwargs: Json) -> str:
