@@ -40,7 +40,7 @@
 #define CONNECTION_FD 3
 #define ALIVE_FD      4
 /* A filter that a job has started may need this long for the last lines of that job. */
-#define LINGER_US (250 * G_TIME_SPAN_MILLISECOND)
+#define LINGER_US (2 * G_TIME_SPAN_SECOND)
 /* A watchdog that dies at once must not keep a processor busy. */
 #define RESTART_MS 100
 

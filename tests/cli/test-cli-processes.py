@@ -204,7 +204,7 @@ class Session(ProcessCase):
             self.wait(lambda: not os.path.exists(f"{self.folder}/go"))
 
     def test_captured_output_has_the_last_lines_of_a_filter(self):
-        worker = self.work("(sleep 0.03; echo last line >&2) &", "--until-empty")
+        worker = self.work("(sleep 0.5; echo last line >&2) &", "--until-empty")
         worker.wait_error("last line")
 
     def test_failed_jobs_leave_no_descriptor_and_no_process(self):
