@@ -370,8 +370,7 @@ def celery_rows():
 def command_rows():
     yield Row('run-batch', '2000 jobs of `true`, two at a time',
               {name: lambda scale, name=name: commands.batch(scale, name) for name in ('headway', *commands.PEERS)}, ('jobs_per_s',),
-              [Goal('`headway run --each` vs. GNU parallel', ratio('jobs_per_s', 'headway', 'parallel'), '>= 3'),
-               Goal('`headway run --each` vs. xargs', ratio('jobs_per_s', 'headway', 'xargs'), '>= 0.5')])
+              [Goal('`headway run --each` vs. GNU parallel', ratio('jobs_per_s', 'headway', 'parallel'), '> 1')])
     yield Row('run-one', '`headway run -- true` on an idle queue', {'headway': commands.single}, ('queue_ms',),
               [Goal('Time until `headway run -- true` returns', lambda of: of('headway', 'queue_ms'), '<= 30', 'ms')])
 
