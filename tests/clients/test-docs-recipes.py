@@ -107,6 +107,12 @@ class Triggers(RecipeCase):
         self.run_shell("headway pub chores cleanup null; headway pub chores standup null --wait")
         self.assertEqual(self.finish(worker), ["standup"])
 
+    def test_the_job_on_weekdays_has_one_attempt(self):
+        self.script("standup.sh", "echo ran >> runs; exit 1")
+        self.start(self.install(recipe("A job at 9:00 on weekdays")[0]))
+        self.run_shell("! headway pub chores standup null --wait")
+        self.assertEqual(self.run_shell("cat runs").split(), ["ran"])
+
     def wake_twice_while_away(self, age):
         self.script("sync.sh", 'echo "$HEADWAY_ID"')
         command = self.install(
