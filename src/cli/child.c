@@ -19,6 +19,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <termios.h>
@@ -29,6 +30,7 @@
 #define FIRST_LINE_MAX 1000
 #define ERRORS_END_MAX 8192
 #define PROGRESS_FD    3
+#define TERM_DELAY_US  (10 * G_TIME_SPAN_SECOND)
 #define KILL_DELAY_US  (10 * G_TIME_SPAN_SECOND)
 /* SIGKILL does not end a process of another user, or one that waits for a hung file system. */
 #define ABANDON_DELAY_US (5 * G_TIME_SPAN_SECOND)
@@ -69,6 +71,7 @@ struct _HwCliChild
   guint timeout_ms;
   guint timeout;
   guint poll;
+  gint64 term_us;   /* when SIGTERM follows a SIGINT; 0: none is pending */
   gint64 kill_us;   /* when the session gets SIGKILL; 0: it may outlive the command */
   gint64 linger_us; /* until when output that is kept is awaited, once the command has exited */
   gboolean has_exited;
@@ -313,6 +316,14 @@ end_session (HwCliChild *self, gint64 delay_us)
   self->kill_us = self->kill_us != 0 ? MIN (self->kill_us, kill_us) : kill_us;
 }
 
+static void
+terminate_session (HwCliChild *self)
+{
+  self->term_us = 0;
+  hw_cli_session_signal (&self->session, SIGTERM);
+  end_session (self, KILL_DELAY_US);
+}
+
 static gboolean
 awaits_output (HwCliChild *self)
 {
@@ -329,8 +340,10 @@ poll_session (gpointer user_data)
   gboolean is_alive;
 
   self->poll = 0;
-  if (self->has_exited && self->result.status != 0 && self->awaits_session != NULL &&
-      self->awaits_session (&self->result, self->user_data))
+  if (self->term_us != 0 && g_get_monotonic_time () >= self->term_us)
+    terminate_session (self);
+  if (self->kill_us == 0 && self->has_exited && self->result.status != 0 &&
+      self->awaits_session != NULL && self->awaits_session (&self->result, self->user_data))
     end_session (self, KILL_DELAY_US);
   overdue_us = g_get_monotonic_time () - self->kill_us;
   is_alive =
@@ -356,6 +369,15 @@ hw_cli_child_has_exited (HwCliChild *self)
 }
 
 void
+hw_cli_child_send_sigint (HwCliChild *self)
+{
+  hw_cli_session_signal (&self->session, SIGINT);
+  self->term_us = g_get_monotonic_time () + TERM_DELAY_US;
+  end_session (self, TERM_DELAY_US + KILL_DELAY_US);
+  poll_after (self, SESSION_POLL_MS);
+}
+
+void
 hw_cli_child_kill (HwCliChild *self)
 {
   hw_cli_session_signal (&self->session, SIGKILL);
@@ -378,8 +400,7 @@ on_cancelled (GCancellable *cancellable, gpointer user_data)
 {
   HwCliChild *self = user_data;
 
-  hw_cli_session_signal (&self->session, SIGTERM);
-  end_session (self, KILL_DELAY_US);
+  terminate_session (self);
   poll_after (self, SESSION_POLL_MS);
   return G_SOURCE_REMOVE;
 }
@@ -415,11 +436,20 @@ on_exited (GPid pid, int wait_status, gpointer user_data)
 
 /* --- The start ------------------------------------------------------------------------------ */
 
+void
+hw_cli_child_set_nice (int wanted)
+{
+  for (int value = MAX (wanted, PRIO_MIN); value < PRIO_MAX; value++)
+    if (setpriority (PRIO_PROCESS, 0, value) == 0)
+      return;
+}
+
 /* In memory that parent and child share. */
 typedef struct
 {
   pid_t parent;
   const guint32 *umask;
+  const gint32 *nice;
   HwCliSession session;
   gboolean merges_output;
 } Shared;
@@ -442,6 +472,9 @@ set_up_child (gpointer user_data)
   /* The parent may have died before the line above. */
   if (getppid () != shared->parent)
     _exit (1);
+  /* This comes last, because the parent waits for execve(). */
+  if (shared->nice != NULL)
+    hw_cli_child_set_nice (*shared->nice);
 }
 
 /* Opens a pseudoterminal like standard output, in the order of pipe(). Nobody types into it, so the
@@ -536,6 +569,7 @@ spawn (HwCliChild *self,
     }
   shared->parent = getpid ();
   shared->umask = options->umask;
+  shared->nice = options->nice;
   shared->merges_output = options->merges_output;
   has_started =
     g_spawn_async_with_pipes_and_fds (options->folder, (const char *const *) options->command,

@@ -60,8 +60,9 @@ typedef struct
   /* nullable: whether the rest of the session must end too, now that the command has failed */
   HwCliChildCheckFunc awaits_session;
   HwCliChildOutputFunc on_output; /* nullable: gets all output, which is then not passed through */
-  const char *folder;             /* nullable, as is the next */
+  const char *folder;             /* nullable, as are the next two */
   const guint32 *umask;
+  const gint32 *nice;
   int input_fd;           /* borrowed: instead of `input`; 0: none */
   gboolean merges_output; /* standard error goes to standard output */
 } HwCliChildOptions;
@@ -72,8 +73,15 @@ HwCliChild *hw_cli_child_start (const HwCliChildOptions *options,
                                 gpointer user_data,
                                 GError **error);
 gboolean hw_cli_child_has_exited (HwCliChild *self);
+/* Sends SIGINT to the session of the command. What is left of it gets SIGTERM after 10 s, and
+ * SIGKILL after another 10 s. Call this at most once. */
+void hw_cli_child_send_sigint (HwCliChild *self);
 /* Kills the session of the command. The callback follows from the main loop. */
 void hw_cli_child_kill (HwCliChild *self);
+
+/* Gives the calling thread, and so its later children, the nice value @wanted, or else the nearest
+ * one that it is permitted to have. Async-signal-safe. */
+void hw_cli_child_set_nice (int wanted);
 
 /* Returns: (transfer full): the environment of this process with the variables that describe
  * @event. */

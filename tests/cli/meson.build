@@ -16,9 +16,9 @@ test('cli-arguments', python,
   suite: 'unit',
   protocol: 'tap',
 )
-slow_scripts = ['jobs', 'log', 'processes', 'run', 'run-habits', 'scheduled', 'upgrade']
+slow_scripts = ['jobs', 'log', 'processes', 'run', 'run-callers', 'run-habits', 'scheduled', 'upgrade']
 foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes',
-  'run', 'run-habits', 'run-twins', 'scheduled', 'sessions', 'sub', 'table', 'upgrade', 'wait', 'work']
+  'run', 'run-callers', 'run-habits', 'run-twins', 'scheduled', 'sessions', 'sub', 'table', 'upgrade', 'wait', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
@@ -29,7 +29,7 @@ foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'i
   )
 endforeach
 
-foreach name : ['fair', 'handle', 'jobs', 'run', 'run-habits', 'run-twins', 'sessions', 'sub', 'table', 'wait']
+foreach name : ['fair', 'handle', 'jobs', 'run', 'run-callers', 'run-habits', 'run-twins', 'sessions', 'sub', 'table', 'wait']
   test('cli-' + name + '-long', python,
     args: files('test-cli-' + name + '.py'),
     env: long_env,

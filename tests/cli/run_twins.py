@@ -4,18 +4,26 @@
 What they print is compared.
 
 They come from the manuals of xargs, GNU parallel and nohup, and from disturbances of these uses.
-SIDES defines their commands.
+SIDES defines their commands. $ONE and $LATER are for pipelines in which no subshell may
+come between.
 """
 import dataclasses
+import os
 
 SHARED = r"""
 exec 2> errors
 ok() { "$@" && echo succeeded || echo failed; }
 await() { for _ in $(seq 1500); do "$@" && return; sleep 0.02; done; echo "not in time: $*"; }
 said() { grep -q -e "$1" errors && echo told || echo silent; }
+# Presses Ctrl-C for a script once it has made the file `begun`.
+ctrl_c() {
+    setsid -w bash -c "$(declare -f); echo \$\$ > group; $1" \
+    | { await test -e begun; kill -INT -- -$(cat group); cat; }
+}
 """
 SIDES = {
     "twin": r"""
+ONE= LATER=nohup RETRIES=--retries
 one() { "$@"; }
 feed() { "$@"; }
 thrice() { "$@" > try || "$@" > try || "$@" > try; cat try; }
@@ -26,8 +34,10 @@ whole() { parallel --will-cite "$@"; }
 halting() { parallel --will-cite -q --halt soon,fail=1 "$@"; }
 later() { nohup "$@" > later.out 2>&1 & }
 result() { wait $!; cat later.out; }
+afterwards() { wait $! && xargs "$@"; }
 """,
     "headway": r"""
+ONE='headway run --wait --' LATER='headway run --' RETRIES=--attempts
 one() { headway run --wait -- "$@"; }
 feed() { headway run --wait --stdin -- "$@"; }
 thrice() { headway run --wait --attempts=3 -- "$@"; }
@@ -38,11 +48,20 @@ whole() { par "$@"; }
 halting() { headway run --each --halt "$@"; }
 later() { id=$(headway run -- "$@"); }
 result() { headway output $id --follow 2>&1; }
+afterwards() { headway run --each --after=$id "$@"; }
 """,
 }
 
 # Prints the highest number of jobs that have run at once.
 OVERLAP = r"""sh -c 'echo 1 >> trace; sleep 0.3; echo -1 >> trace' && awk '{n += $1; if (n > most) most = n} END {print most}' trace"""
+
+# Writes the script `trap`, which notes the signal that ends it.
+TRAP = """echo 'for name in INT TERM; do trap "echo $name > signal; exit 1" $name; done
+touch begun; for _ in $(seq 1500); do sleep 0.02; done' > trap"""
+# Runs a program that may not lower its nice value, even as root.
+UNPRIVILEGED = "prlimit --nice=0" + (
+    " setpriv --bounding-set=-sys_nice" if os.geteuid() == 0 else ""
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,6 +112,34 @@ SCENARIOS = {
         "`--stdin`",
         "told\ntold\n",
     ),
+    "a slow pipe that is not passed on": Scenario(
+        "{ await test -e ended; } | $ONE touch ended; said --stdin", "`--stdin`", "told\n"
+    ),
+    "a loop that reads from a pipe": Scenario(
+        "seq 2 | while read -r n; do $LATER true > id; done; said --stdin"
+    ),
+    "a process substitution": Scenario(
+        "ok one cat <(echo data); said 'process substitution'", "`<(…)`", "failed\ntold\n"
+    ),
+    "the nice value": Scenario("nice -n 39 $ONE nice"),
+    "a nice command beside another": Scenario(
+        f"""[ -z "$ONE" ] || queue='headway run --queue=nice -j2 --wait'
+        {UNPRIVILEGED} nice -n 39 $queue sh -c 'touch begun; until [ -e go ]; do sleep 0.02; done' &
+        await test -e begun; $queue touch go; wait; said 'nice value 19'""",
+        "nice value",
+        "told\n",
+        is_slow=True,
+    ),
+    "Ctrl-C lets the command clean up": Scenario(
+        f"{TRAP}; ctrl_c 'one sh trap'; await test -s signal; cat signal"
+    ),
+    "a command that ignores Ctrl-C": Scenario(
+        """echo 'trap "" INT; touch begun; sleep 18; touch done' > deaf
+        ctrl_c 'one sh deaf'; ok test -e done""",
+        "SIGTERM",
+        "failed\n",
+        is_slow=True,
+    ),
     "a closed pipe": Scenario("one yes | head -n1; echo ${PIPESTATUS[0]}"),
     "a closed output": Scenario("one echo a >&- || echo failed"),
     "Ctrl-C stops the script": Scenario(
@@ -109,6 +156,16 @@ SCENARIOS = {
         """export -f later; setsid -w bash -c 'later sh -c "touch begun; sleep 0.5; touch done"
                                         until [ -e begun ]; do sleep 0.02; done; kill -HUP 0'; await test -e done; ls done"""
     ),
+    "a pipe into the background": Scenario(
+        "echo data | $LATER cat > id; said --stdin", "`--stdin`", "told\n"
+    ),
+    "a batch after a command that fails": Scenario(
+        """later false; seq ${id:-1} | each 2 true
+        touch photo; echo photo | ok afterwards rm; ls photo; said --queue""",
+        "`--after`",
+        "failed\nphoto\ntold\n",
+        is_slow=True,
+    ),
     # xargs
     "one job for each line": Scenario("seq 3 | each 1 echo item"),
     "spaces, quotes and dashes": Scenario(
@@ -121,6 +178,14 @@ SCENARIOS = {
     "the limit holds": Scenario(f"seq 6 | each 3 {OVERLAP}"),
     "the limit holds beside another batch": Scenario(
         f"(await test -e trace; seq 3 | each 3 true) & seq 4 | each 1 {OVERLAP}; wait"
+    ),
+    "a small batch does not slow down another": Scenario(
+        """{ echo 0; await test -e small; seq 2; } | ok each 2 timeout 15 sh -c \\
+            'touch $0; until [ $0 = 0 ] || [ -e 1 -a -e 2 ]; do sleep 0.02; done' &
+        await test -e 0; echo small | each 1 touch; wait"""
+    ),
+    "Ctrl-C lets a batch clean up": Scenario(
+        f"{TRAP}; ctrl_c 'echo trap | each 1 sh'; await test -s signal; cat signal"
     ),
     "a failure does not stop the others": Scenario(
         """seq 3 | ok each 1 sh -c 'echo $0; [ $0 != 2 ]'"""
@@ -159,6 +224,9 @@ SCENARIOS = {
         "seq 6 | par -j2 sh -c 'mkdir slot{%} && sleep 0.2 && rmdir slot{%} && echo {%}' | sort -u"
     ),
     "halting": Scenario("seq 5 | ok halting -j1 sh -c 'echo $0; [ $0 != 2 ]'"),
+    "halting with retries": Scenario(
+        "seq 9 | ok halting -j1 $RETRIES=2 sh -c 'echo $0 >> starts; [ $0 != 2 ]'; cat starts"
+    ),
     "an item in a script": Scenario(
         "echo a | ok par sh -c 'echo {}'; said 'as code'", "in a shell script", "failed\ntold\n"
     ),

@@ -123,6 +123,8 @@ class Command(RunCase):
             ([], "COMMAND is missing"),
             (["--each"], "COMMAND is missing"),
             (["--null", "true"], "require --each"),
+            (["--cron", "0 9 * * *", "true"], 'recipe "A job at 9:00 on weekdays"'),
+            (["--every=1h", "true"], "headway pub --every"),
             (["-j0", "true"], "1 to 256"),
             (["--again=1", "true"], "only one of"),
             (["--queue=a/b", "true"], "not a valid name"),

@@ -8,7 +8,6 @@
 
 #include "cli/group.h"
 #include "cli/progress-bar.h"
-#include "cli/run/bell.h"
 #include "cli/run/items.h"
 #include "cli/run/launcher.h"
 #include "cli/run/output.h"
@@ -268,11 +267,9 @@ cancel (Batch *self)
   stop_queuing (self);
   self->is_cancelled = TRUE;
   self->check_us = 0;
-  headway_client_cancel_jobs (self->queue->client, self->queue->name,
-                              g_variant_new_parsed ("{'topics': <[%s]>}", self->submission->topic),
-                              NULL, &error);
-  hw_run_bell_ring (self->queue);
-  if (error == NULL)
+  if (hw_run_forward_signal (self->queue, self->submission->record,
+                             g_variant_new_parsed ("{'topics': <[%s]>}", self->submission->topic),
+                             &error))
     return TRUE;
   g_prefix_error (&error, _ ("the jobs may not be cancelled: "));
   fail (self, error);

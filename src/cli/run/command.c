@@ -229,6 +229,23 @@ hw_run_command_check (char **arguments, gboolean takes_item, GError **error)
                         program, takes_item ? "'… \"$1\"' sh {}" : quoted);
 }
 
+void
+hw_run_command_warn_of_descriptor (const HwRunCommand *self)
+{
+  /* The path may be the value of an option. A script that has it among other words probably opens
+   * the descriptor itself. */
+  static const char pattern[] = "^(\\S*[=@:]|-\\w+)?/(dev|proc/self)/fd/([3-9]|[1-9][0-9]+)$";
+
+  for (char **word = self->arguments; *word != NULL; word++)
+    if (strstr (*word, "/fd/") != NULL && g_regex_match_simple (pattern, *word, G_REGEX_RAW, 0))
+      {
+        hw_cli_say (_ ("the command does not get the file descriptor of the argument %s; use a "
+                       "file, or put the process substitution into the command: bash -c '…'"),
+                    *word);
+        return;
+      }
+}
+
 /* --- Display --------------------------------------------------------------------------------- */
 
 char *

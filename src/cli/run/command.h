@@ -38,6 +38,8 @@ typedef struct
   gint64 at_us;   /* since 1970; 0: at once */
   guint64 *after; /* owned, nullable: the ids of the jobs that must have succeeded */
   gsize n_after;
+  gboolean has_nice; /* FALSE for a record of version 0.5 too */
+  gint32 nice;       /* of the caller */
 } HwRunCommand;
 
 void hw_run_command_clear (HwRunCommand *self);
@@ -48,6 +50,8 @@ gboolean hw_run_command_check (char **arguments, gboolean takes_item, GError **e
 /* Whether @arguments contain {#} or {%}. Also warns of GNU parallel's placeholders for columns,
  * such as {1}, which Headway does not replace. */
 gboolean hw_run_command_find_numbers (char **arguments);
+/* Warns of an argument that names a descriptor of the caller, as a shell makes for `<(…)`. */
+void hw_run_command_warn_of_descriptor (const HwRunCommand *self);
 /* Returns: (nullable): the name of an option of @self that a worker of version 0.4 would ignore. */
 const char *hw_run_command_find_new_option (const HwRunCommand *self);
 /* Returns: (transfer full): the arguments with @item, (nullable), in place of the placeholders, or

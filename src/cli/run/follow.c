@@ -4,7 +4,6 @@
 #include "cli/run/follow.h"
 
 #include "cli/group.h"
-#include "cli/run/bell.h"
 #include "cli/run/launcher.h"
 #include "cli/run/output.h"
 #include "cli/run/signals.h"
@@ -39,9 +38,7 @@ await_end (Follow *self, GError **error)
 
   if (hw_run_get_signal () != 0 && !self->is_cancelled)
     {
-      headway_client_cancel_jobs (self->queue->client, self->queue->name, self->selector, NULL,
-                                  &cause);
-      hw_run_bell_ring (self->queue);
+      hw_run_forward_signal (self->queue, self->job->record, self->selector, &cause);
       self->is_cancelled = TRUE;
     }
   if (cause == NULL)

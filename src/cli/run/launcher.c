@@ -14,6 +14,7 @@
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #define STARTING_US        500
 #define OLD_WORKER_LOOKS   5
 #define RESTARTS_MAX       10
+#define NICE_STEP_NS       10000000L
 #define STOPPING_US        (20 * G_TIME_SPAN_MILLISECOND)
 #define MANAGER_TIMEOUT_US (25 * G_TIME_SPAN_SECOND) /* the default timeout of D-Bus */
 
@@ -36,7 +38,11 @@ typedef enum
 static void
 set_stage (int lock, Stage stage)
 {
-  futimens (lock, (struct timespec[]){ { .tv_nsec = UTIME_OMIT }, { stage } });
+  struct timespec time = { stage };
+
+  if (stage == STAGE_RUNNING)
+    time.tv_nsec = (MAX (getpriority (PRIO_PROCESS, 0), 0) + 1) * NICE_STEP_NS;
+  futimens (lock, (struct timespec[]){ { .tv_nsec = UTIME_OMIT }, time });
 }
 
 static gboolean
@@ -348,6 +354,54 @@ hw_run_has_old_worker (HwRunQueue *queue)
   if (lock >= 0)
     close (lock);
   return is_old;
+}
+
+/* --- The nice value -------------------------------------------------------------------------- */
+
+/* Returns: the id of the process whose standard input is the file @lock, or 0. */
+static id_t
+search_worker (const struct stat *lock)
+{
+  g_autoptr (GDir) processes = g_dir_open ("/proc", 0, NULL);
+
+  for (const char *name; processes != NULL && (name = g_dir_read_name (processes)) != NULL;)
+    {
+      g_autofree char *path = g_strdup_printf ("/proc/%s/fd/0", name);
+      g_autofree char *target = g_file_read_link (path, NULL);
+      struct stat input;
+
+      /* Check the name first, because another program may read from a file system that hangs. */
+      if (target != NULL && g_str_has_suffix (target, LOCK_FILE) && stat (path, &input) == 0 &&
+          input.st_dev == lock->st_dev && input.st_ino == lock->st_ino)
+        return (id_t) g_ascii_strtoull (name, NULL, 10);
+    }
+  return 0;
+}
+
+int
+hw_run_find_worker_nice (HwRunQueue *queue)
+{
+  g_autofree char *path = g_build_filename (queue->folder, LOCK_FILE, NULL);
+  struct stat lock;
+  id_t worker;
+
+  if (stat (path, &lock) < 0)
+    return 0;
+  if (lock.st_mtime == STAGE_RUNNING && lock.st_mtim.tv_nsec >= NICE_STEP_NS)
+    return (int) (lock.st_mtim.tv_nsec / NICE_STEP_NS) - 1;
+  worker = search_worker (&lock);
+  if (worker == 0)
+    return 0;
+  return MAX (getpriority (PRIO_PROCESS, worker), 0);
+}
+
+void
+hw_run_warn_of_nice (HwRunQueue *queue, const HwRunCommand *command, int worker_nice)
+{
+  if (command->has_nice && worker_nice > MAX (command->nice, 0))
+    hw_cli_say (_ ("the command gets the nice value %d instead of %d, because the worker of queue "
+                   "\"%s\" cannot lower its own; to avoid that, choose another queue with --queue"),
+                worker_nice, command->nice, queue->name);
 }
 
 /* --- The worker's side ----------------------------------------------------------------------- */

@@ -7,7 +7,8 @@
  * stop makes the file one byte long. A publisher then waits for the lock, to start a successor.
  *
  * The modification time of the file encodes whether the worker is starting or running. Version 0.4
- * leaves a real time there, which is how its workers are recognized. */
+ * leaves a real time there, which is how its workers are recognized. The fraction of the second
+ * encodes the nice value of a running worker; version 0.5 leaves it at 0. */
 #pragma once
 
 #include "cli/run/queue.h"
@@ -18,6 +19,10 @@ G_BEGIN_DECLS
 gboolean hw_run_launch_worker (HwRunQueue *queue, GError **error);
 /* Whether the queue has a worker of version 0.4. */
 gboolean hw_run_has_old_worker (HwRunQueue *queue);
+/* Returns: the nice value of the queue's worker if that is known and positive, and otherwise 0. */
+int hw_run_find_worker_nice (HwRunQueue *queue);
+/* Warns if @command will inherit @worker_nice, and that is above both 0 and its caller's. */
+void hw_run_warn_of_nice (HwRunQueue *queue, const HwRunCommand *command, int worker_nice);
 /* Whether workers are units of a service manager. */
 gboolean hw_run_has_manager (void);
 /* Warns if the worker will be stopped when a remote or text login ends. */

@@ -14,6 +14,8 @@
 /* The ids of --after have to fit into the `_meta` of an event. */
 #define AFTER_MAX 100
 
+#define REFUSED_FLAGS (G_OPTION_FLAG_HIDDEN | G_OPTION_FLAG_OPTIONAL_ARG)
+
 static gboolean
 parse_priority (HwRunOptions *options, GError **error)
 {
@@ -108,6 +110,16 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
          check_combination (options, error);
 }
 
+static gboolean
+refuse_recurrence (const char *option, const char *value, gpointer user_data, GError **error)
+{
+  return hw_cli_refuse (error,
+                        _ ("a queued command does not recur; use \"headway pub %s\" with "
+                           "a permanent worker, as in the recipe \"A job at 9:00 on "
+                           "weekdays\" in the manual's recipes.md"),
+                        option);
+}
+
 /* Replaces -0 with --null, because the common option parser takes -0 for a number. */
 static void
 spell_out_null (char **words)
@@ -177,6 +189,8 @@ hw_run_options_apply (HwCli *cli, char **argv, HwCliRunFunc func)
     { "resume", 0, 0, G_OPTION_ARG_NONE, &options.resumes,
       N_ ("Start the commands that wait without a worker, as after a reboot") },
     { "worker", 0, G_OPTION_FLAG_HIDDEN, G_OPTION_ARG_NONE, &options.is_worker },
+    { "cron", 0, REFUSED_FLAGS, G_OPTION_ARG_CALLBACK, refuse_recurrence },
+    { "every", 0, REFUSED_FLAGS, G_OPTION_ARG_CALLBACK, refuse_recurrence },
     { NULL },
   };
   g_auto (GStrv) ours = hw_cli_split_options (entries, argv, &options.command);

@@ -393,6 +393,18 @@ ensure_bus (HwCli *cli, const char *root, const char *name, GError **error)
   return self;
 }
 
+static int
+lock_queues (const char *root, GError **error)
+{
+  int lock = hw_run_record_open (root, "queues.lock", O_RDWR | O_CREAT, error);
+
+  if (lock < 0 || flock (lock, LOCK_EX) == 0)
+    return lock;
+  hw_run_set_file_error (root, error);
+  close (lock);
+  return -1;
+}
+
 HwRunQueue *
 hw_run_queue_ensure (HwCli *cli, const char *name, guint parallel, guint initial, GError **error)
 {
@@ -403,15 +415,39 @@ hw_run_queue_ensure (HwCli *cli, const char *name, guint parallel, guint initial
   if (root == NULL || ((g_mkdir_with_parents (root, 0700) < 0 || g_chmod (root, 0700) < 0) &&
                        !hw_run_set_file_error (root, error)))
     return NULL;
-  lock = hw_run_record_open (root, "queues.lock", O_RDWR | O_CREAT, error);
+  lock = lock_queues (root, error);
   if (lock < 0)
     return NULL;
-  if (flock (lock, LOCK_EX) == 0 || hw_run_set_file_error (root, error))
-    self = ensure_bus (cli, root, name, error);
+  self = ensure_bus (cli, root, name, error);
   if (self != NULL && !ensure_group (self, parallel, initial, error))
     g_clear_pointer (&self, hw_run_queue_free);
   close (lock);
   return g_steal_pointer (&self);
+}
+
+/* --- The limit ------------------------------------------------------------------------------- */
+
+int
+hw_run_queue_lock (HwRunQueue *self, GError **error)
+{
+  g_autofree char *root = g_path_get_dirname (self->folder);
+
+  return lock_queues (root, error);
+}
+
+gboolean
+hw_run_queue_set_limit (HwRunQueue *self, guint limit, GError **error)
+{
+  return ensure_group (self, limit, limit, error);
+}
+
+guint
+hw_run_queue_fetch_limit (HwRunQueue *self)
+{
+  g_autoptr (GVariant) group = describe_group (self->client, self->name, NULL);
+  guint64 limit = group != NULL ? hw_cli_dbus_get_number (group, "max-running") : 1;
+
+  return limit > 0 && limit < HW_RUN_PARALLEL_MAX ? (guint) limit : HW_RUN_PARALLEL_MAX;
 }
 
 /* --- Jobs ------------------------------------------------------------------------------------ */

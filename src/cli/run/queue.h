@@ -54,6 +54,13 @@ HwRunQueue *hw_run_queue_ensure (
 void hw_run_queue_free (HwRunQueue *self);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunQueue, hw_run_queue_free)
 
+/* Waits for the lock under which queues are created and their limits change. Returns: a descriptor
+ * that holds it until it is closed, or -1. */
+int hw_run_queue_lock (HwRunQueue *self, GError **error);
+gboolean hw_run_queue_set_limit (HwRunQueue *self, guint limit, GError **error);
+/* Returns: how many jobs of the queue may run at once, or 1 if headwayd does not tell. */
+guint hw_run_queue_fetch_limit (HwRunQueue *self);
+
 /* Whether the bus is known to have been closed, even if there is a new one of its name. */
 gboolean hw_run_queue_is_closed (HwRunQueue *self);
 /* Fails with HW_CLI_ERROR_FAILED if the bus or its group is known to be gone. */

@@ -150,11 +150,12 @@ write_terms (const char *record, const HwRunCommand *command, GError **error)
   gboolean is_needed = command->takes_item || hw_run_command_find_new_option (command) != NULL;
   g_autoptr (GVariant) terms = g_variant_ref_sink (g_variant_new_parsed (
     "{'place': <(%t, %t, %t)>, 'input': <%b>, 'numbers': <%b>, 'halt': <%b>, 'keep-order': <%b>, "
-    "'cap': <%u>, 'priority': <%i>, 'at': <%x>, 'after': <%@at>, 'merge': <%b>}",
+    "'cap': <%u>, 'priority': <%i>, 'at': <%x>, 'after': <%@at>, 'merge': <%b>, "
+    "'nice': <%i>}",
     command->place.mounts, command->place.device, command->place.inode, command->has_input,
     command->has_numbers, command->halts, command->keeps_order, command->cap, command->priority,
     command->at_us, hw_cli_ids_to_variant (command->after, command->n_after),
-    command->merges_output));
+    command->merges_output, command->nice));
 
   return hw_run_record_write (record, "terms", O_CREAT | (is_needed ? O_DSYNC : 0), 0,
                               g_variant_get_data (terms), g_variant_get_size (terms), error);
@@ -193,6 +194,7 @@ read_terms (const char *record, HwRunCommand *command, GError **error)
   g_variant_lookup (terms, "cap", "u", &command->cap);
   g_variant_lookup (terms, "priority", "i", &command->priority);
   g_variant_lookup (terms, "at", "x", &command->at_us);
+  command->has_nice = g_variant_lookup (terms, "nice", "i", &command->nice);
   command->cap = MIN (command->cap, HW_RUN_PARALLEL_MAX);
   if (g_variant_lookup (terms, "after", "@at", &after))
     {

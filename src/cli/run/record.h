@@ -12,6 +12,7 @@
  *   N.M       the output of start M of row N; see output.h
  *   N.now     row N is to start without waiting for its time
  *   halted    a job of a batch with --halt has failed
+ *   sigint    the caller has cancelled its jobs because of Ctrl-C
  *
  * Numbers are in the byte order of the machine. Version 0.4 uses these files too, so it must not
  * run a job whose terms it would ignore. The event of such a job names its record under another
@@ -28,6 +29,7 @@ G_BEGIN_DECLS
 
 #define HW_RUN_INPUT  "input"
 #define HW_RUN_HALTED "halted"
+#define HW_RUN_SIGINT "sigint"
 #define HW_RUN_UNREAD "unread"
 
 /* A flag in `n_failures` of a job that has ended: its output file was written completely. */

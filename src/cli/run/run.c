@@ -10,6 +10,7 @@
 #include "cli/run/options.h"
 #include "cli/run/place.h"
 #include "cli/run/resume.h"
+#include "cli/run/series.h"
 #include "cli/run/signals.h"
 #include "cli/run/stdin.h"
 #include "cli/run/worker.h"
@@ -17,6 +18,7 @@
 #include <errno.h>
 #include <glib/gi18n.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -58,15 +60,15 @@ report_end (const HwRunJob *job)
 }
 
 static int
-await_one (HwRunSubmission *submission, const HwRunOptions *options)
+await_one (HwRunSubmission *submission, gboolean checks_input)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (HwRunJob) job = hw_run_job_load (submission->record, 0, &error);
 
   if (job == NULL || !hw_run_follow (submission->queue, job, submission->command, &error))
     return hw_cli_fail (error);
-  if (!submission->command->has_input && options->again == 0 && hw_run_get_signal () == 0)
-    hw_run_stdin_warn_of_pipe ();
+  if (checks_input && hw_run_get_signal () == 0)
+    hw_run_stdin_warn_at_end ();
   return report_end (job);
 }
 
@@ -74,8 +76,11 @@ static int
 run_one (HwRunSubmission *submission, const HwRunOptions *options)
 {
   g_autoptr (GError) error = NULL;
+  gboolean checks_input = !options->reads_input;
   const char *id;
 
+  if (checks_input && hw_run_stdin_warn_at_call ())
+    checks_input = FALSE;
   for (guint i = 0; !hw_run_submission_add (submission, NULL, &error); i++)
     {
       if (!g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK) || hw_run_get_signal () != 0)
@@ -86,7 +91,7 @@ run_one (HwRunSubmission *submission, const HwRunOptions *options)
       g_usleep (FULL_US);
     }
   if (options->waits)
-    return await_one (submission, options);
+    return await_one (submission, checks_input);
   id = HW_CLI_NUMBER (submission->first_id);
   if (hw_cli_print_line (id) != HW_CLI_EXIT_OK)
     {
@@ -180,6 +185,8 @@ add_terms (HwRunCommand *command, const HwRunOptions *options)
   command->keeps_order = options->keeps_order;
   command->cap = options->is_batch ? (guint32) options->parallel : 0;
   command->priority = (gint32) options->priority;
+  command->has_nice = TRUE;
+  command->nice = getpriority (PRIO_PROCESS, 0);
   command->at_us = options->at_us;
   command->merges_output =
     options->waits && !options->is_batch && command->attempts == 1 && has_one_output ();
@@ -211,6 +218,38 @@ check_after (HwCli *cli, const char *name, const HwRunCommand *command, GError *
     g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
                  _ ("--after: not every ID is a job of queue \"%s\""), name);
   return jobs != NULL && g_variant_n_children (jobs) >= command->n_after;
+}
+
+/* For a batch without --queue. Each queue numbers its own jobs, so the id that a single command has
+ * printed can also be that of an old job of a batch. Fails if that would start the batch wrongly.
+ */
+static gboolean
+check_after_is_unambiguous (HwCli *cli, const HwRunCommand *command, GError **error)
+{
+  g_autoptr (HwRunQueue) batches = NULL;
+  g_autoptr (GVariant) jobs = NULL;
+
+  if (command->n_after == 0 || (batches = hw_run_queue_find (cli, HW_RUN_BATCH_QUEUE)) == NULL)
+    return TRUE;
+  jobs = headway_client_list_jobs (
+    batches->client, HW_RUN_QUEUE,
+    g_variant_new_parsed ("{'ids': <%@at>, 'group': <%s>, "
+                          "'states': <['waiting', 'running', 'retrying', 'failed']>}",
+                          hw_cli_ids_to_variant (command->after, command->n_after), HW_RUN_GROUP),
+    NULL, NULL);
+  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+    {
+      g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
+      guint64 id = hw_cli_dbus_get_number (listed, "id");
+
+      if (hw_run_has_succeeded (batches, id))
+        return hw_cli_refuse (error,
+                              _ ("--after: job %s has succeeded in queue \"batch\", but not "
+                                 "in queue \"run\"; say which one you mean with "
+                                 "--queue=run or --queue=batch"),
+                              HW_CLI_NUMBER (id));
+    }
+  return TRUE;
 }
 
 /* Fails if the worker or headwayd is too old for the options of @command. An upgrade does not
@@ -258,6 +297,55 @@ say_conditions (HwRunQueue *queue, const HwRunCommand *command)
   hw_run_warn_of_logout (queue);
 }
 
+/* --- The limit ------------------------------------------------------------------------------- */
+
+static void
+say_limit (HwRunQueue *queue, guint limit)
+{
+  if (isatty (STDERR_FILENO))
+    hw_cli_say (_ ("from now on, the limit of queue \"%s\" is %s at a time"), queue->name,
+                HW_CLI_NUMBER (limit));
+}
+
+/* Makes the @limit of a batch that of its queue, unless this would slow down another batch. The
+ * @submission exists by now, so of two batches that start together, at least one sees the other. */
+static gboolean
+apply_batch_limit (HwRunSubmission *submission, guint limit, GError **error)
+{
+  HwRunQueue *queue = submission->queue;
+  int lock = hw_run_queue_lock (queue, error);
+  gboolean is_kept, is_set;
+
+  if (lock < 0)
+    return FALSE;
+  /* With a headwayd or a worker of version 0.4, only the limit of the queue can restrain a batch.
+   */
+  is_kept = submission->command->cap > 0 && hw_run_queue_fetch_limit (queue) > limit &&
+            hw_run_submission_has_other_batch (submission) && !hw_run_has_old_worker (queue);
+  is_set = !is_kept && hw_run_queue_set_limit (queue, limit, error);
+  close (lock);
+  if (is_set)
+    say_limit (queue, limit);
+  return is_kept || is_set;
+}
+
+/* Opens or creates the queue, and applies a --parallel that is not that of a batch. Returns:
+ * (transfer full) (nullable). */
+static HwRunQueue *
+ensure_queue (HwCli *cli, const char *name, const HwRunOptions *options, GError **error)
+{
+  guint n_processors = MIN (g_get_num_processors (), HW_RUN_PARALLEL_MAX);
+  guint limit = (guint) options->parallel;
+  HwRunQueue *queue;
+
+  if (options->is_batch)
+    return hw_run_queue_ensure (cli, name, 0, limit > 0 ? limit : n_processors, error);
+  queue = hw_run_queue_ensure (cli, name, limit, 1, error);
+  if (queue != NULL && limit > 0)
+    say_limit (queue, limit);
+  return queue;
+}
+
 /* --- The call -------------------------------------------------------------------------------- */
 
 /* Gives the record its standard input: ours with --stdin, or else that of the record @earlier. */
@@ -285,13 +373,17 @@ submit (HwRunQueue *queue, HwRunCommand *command, const char *earlier, const HwR
 
   if (!check_versions (queue, command, &error))
     return hw_cli_fail (error);
-  if (!options->is_batch && !command->has_input && earlier == NULL)
-    hw_run_stdin_warn_of_file ();
+  hw_run_command_warn_of_descriptor (command);
   hw_run_catch_signals ();
   submission = hw_run_submission_new (queue, command, &error);
   if (submission == NULL || !hw_run_place_check (queue, submission->record, command, &error) ||
       !store_input (submission, earlier, options, &error))
     return hw_cli_fail (error);
+  if (options->is_batch && options->parallel > 0 &&
+      !apply_batch_limit (submission, (guint) options->parallel, &error))
+    return hw_cli_fail (error);
+  if (options->is_batch && isatty (STDIN_FILENO))
+    hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   status = options->is_batch ? hw_run_batch (submission, options->uses_nul, options->detaches)
                              : run_one (submission, options);
   if (status == HW_CLI_EXIT_OK && is_detached)
@@ -302,7 +394,6 @@ submit (HwRunQueue *queue, HwRunCommand *command, const char *earlier, const HwR
 static int
 queue_command (HwCli *cli, const HwRunOptions *options, const char *name, mode_t mask)
 {
-  guint initial = options->is_batch ? MIN (g_get_num_processors (), HW_RUN_PARALLEL_MAX) : 1;
   g_auto (HwRunCommand) command = { 0 };
   g_autofree char *earlier = NULL;
   g_autoptr (HwRunQueue) queue = NULL;
@@ -317,14 +408,12 @@ queue_command (HwCli *cli, const HwRunOptions *options, const char *name, mode_t
   else if (!describe_caller (options, mask, &command, &error))
     return hw_cli_fail (error);
   add_terms (&command, options);
-  if (!check_after (cli, name, &command, &error) ||
-      (queue = hw_run_queue_ensure (cli, name, (guint) options->parallel, initial, &error)) == NULL)
+  if (options->is_batch && options->queue == NULL &&
+      !check_after_is_unambiguous (cli, &command, &error))
     return hw_cli_fail (error);
-  if (options->parallel > 0 && isatty (STDERR_FILENO))
-    hw_cli_say (_ ("from now on, the limit of queue \"%s\" is %s at a time"), name,
-                HW_CLI_NUMBER (options->parallel));
-  if (options->is_batch && isatty (STDIN_FILENO))
-    hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
+  if (!check_after (cli, name, &command, &error) ||
+      (queue = ensure_queue (cli, name, options, &error)) == NULL)
+    return hw_cli_fail (error);
   if (command.arguments[0] == NULL)
     return hw_run_resume_queue (queue, &error) ? HW_CLI_EXIT_OK : hw_cli_fail (error);
   return submit (queue, &command, earlier, options);

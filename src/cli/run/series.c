@@ -5,11 +5,14 @@
 
 #include "cli/dbus.h"
 #include "cli/run/attempt.h"
+#include "cli/run/launcher.h"
 
 #include <fcntl.h>
 #include <glib/gi18n.h>
+#include <sys/resource.h>
 
 #define PARKED_MS      (24 * 3600 * 1000)
+#define RECHECK_MS     1000
 #define IDS_PER_CALL   1024
 #define CALLS_PER_WAKE 16
 
@@ -21,6 +24,42 @@ compare_ids (gconstpointer a, gconstpointer b, gpointer user_data)
 }
 
 static void
+add_id (GTree *ids, guint64 id)
+{
+  g_tree_insert (ids, g_memdup2 (&id, sizeof id), NULL);
+}
+
+static gboolean
+is_retried (HwRunSeries *series, guint64 id)
+{
+  return g_tree_lookup_node (series->retried, &id) != NULL;
+}
+
+/* Finds the jobs that an earlier worker has left during an attempt or between two. */
+static void
+load_retried (HwRunSeries *series)
+{
+  for (HwRunJob job = { series->record }; hw_run_job_reload (&job, NULL); job.index++)
+    if (job.row.mark.state == HW_RUN_STARTED ||
+        (job.row.mark.state == HW_RUN_QUEUED && hw_run_mark_count_failures (&job.row.mark) > 0))
+      add_id (series->retried, job.row.id);
+}
+
+/* headwayd alternates between woken jobs and those that it has never delivered, so only a limit
+ * keeps a batch in order. One that has none borrows that of the queue, from a retry until no job is
+ * parked. */
+static void
+update_cap (HwRunRoster *self, HwRunSeries *series)
+{
+  gboolean is_catching_up = series->cap > 0 && g_tree_nnodes (series->parked) > 0;
+
+  if (series->command.cap == 0 && (is_catching_up || g_tree_nnodes (series->retried) > 0))
+    series->cap = hw_run_queue_fetch_limit (self->queue);
+  else
+    series->cap = series->command.cap;
+}
+
+static void
 series_free (gpointer data)
 {
   HwRunSeries *self = data;
@@ -28,6 +67,7 @@ series_free (gpointer data)
   g_free (self->record);
   hw_run_command_clear (&self->command);
   g_tree_unref (self->parked);
+  g_tree_unref (self->retried);
   g_free (self);
 }
 
@@ -55,8 +95,14 @@ hw_run_roster_get (HwRunRoster *self, const char *record, GError **error)
       if (!hw_run_record_read_command (record, &command, error))
         return NULL;
       series = g_new (HwRunSeries, 1);
-      *series = (HwRunSeries){ g_strdup (record), command,
-                               .parked = g_tree_new_full (compare_ids, NULL, g_free, NULL) };
+      *series = (HwRunSeries){ g_strdup (record), command, .cap = command.cap,
+                               .parked = g_tree_new_full (compare_ids, NULL, g_free, NULL),
+                               .retried = g_tree_new_full (compare_ids, NULL, g_free, NULL) };
+      if (command.halts && command.attempts > 1)
+        load_retried (series);
+      update_cap (self, series);
+      /* The caller may have met another worker, so the log gets this warning too. */
+      hw_run_warn_of_nice (self->queue, &command, getpriority (PRIO_PROCESS, 0));
       command = (HwRunCommand){ 0 };
       g_hash_table_insert (self->series, series->record, series);
     }
@@ -112,9 +158,17 @@ cancel_waiting (HwRunRoster *self, HwRunSeries *series)
 void
 hw_run_roster_note_outcome (HwRunRoster *self, HwRunSeries *series, const HwRunJob *job)
 {
-  if (!series->command.halts || job->row.mark.state != HW_RUN_FAILED ||
-      job->row.mark.cause == HW_RUN_CANCELLED || job->row.mark.cause == HW_RUN_CUT_OFF ||
-      hw_run_record_has (series->record, HW_RUN_HALTED))
+  if (!series->command.halts)
+    return;
+  if (job->row.mark.state == HW_RUN_QUEUED)
+    {
+      add_id (series->retried, job->row.id);
+      update_cap (self, series);
+    }
+  else
+    g_tree_remove (series->retried, &job->row.id);
+  if (job->row.mark.state != HW_RUN_FAILED || job->row.mark.cause == HW_RUN_CANCELLED ||
+      job->row.mark.cause == HW_RUN_CUT_OFF || hw_run_record_has (series->record, HW_RUN_HALTED))
     return;
   hw_run_record_write (series->record, HW_RUN_HALTED, O_CREAT, 0, "", 0, NULL);
   cancel_waiting (self, series);
@@ -162,6 +216,12 @@ find_outcome (HwRunQueue *queue, guint64 id)
   return job->row.mark.state == HW_RUN_SUCCEEDED ? OUTCOME_GOOD : OUTCOME_BAD;
 }
 
+gboolean
+hw_run_has_succeeded (HwRunQueue *queue, guint64 id)
+{
+  return find_outcome (queue, id) == OUTCOME_GOOD;
+}
+
 /* Checks the jobs of --after in order. Returns: the outcome of the first one that has not
  * succeeded, or OUTCOME_GOOD if all have. */
 static Outcome
@@ -182,8 +242,14 @@ follow (HwRunRoster *self, HwRunSeries *series)
 static HwRunVerdict
 park (HwRunSeries *series, const HwRunJob *job, HeadwayJob *delivery, char *reason)
 {
-  g_tree_insert (series->parked, g_memdup2 (&job->row.id, sizeof job->row.id), NULL);
-  headway_job_postpone (delivery, reason, PARKED_MS);
+  /* Nothing is woken while a job is being retried, so that job has to come back by itself. */
+  if (is_retried (series, job->row.id))
+    headway_job_postpone (delivery, reason, RECHECK_MS);
+  else
+    {
+      add_id (series->parked, job->row.id);
+      headway_job_postpone (delivery, reason, PARKED_MS);
+    }
   g_free (reason);
   return HW_RUN_VERDICT_SETTLED;
 }
@@ -197,17 +263,18 @@ refuse (HwRunJob *job, HwRunCause cause, int code)
 }
 
 /* Whether starting the job @id would exceed the limit of its batch. Parked jobs with lower ids
- * count as running, so that they start first. */
+ * count as running, so that they start first, unless they are waiting for this one. */
 static gboolean
 exceeds_cap (HwRunSeries *series, guint64 id)
 {
+  GTreeNode *first = is_retried (series, id) ? NULL : g_tree_node_first (series->parked);
   guint n = series->n_running;
 
-  for (GTreeNode *at = g_tree_node_first (series->parked);
-       at != NULL && n < series->command.cap && *(guint64 *) g_tree_node_key (at) < id;
+  for (GTreeNode *at = first;
+       at != NULL && n < series->cap && *(guint64 *) g_tree_node_key (at) < id;
        at = g_tree_node_next (at))
     n++;
-  return series->command.cap > 0 && n >= series->command.cap;
+  return series->cap > 0 && n >= series->cap;
 }
 
 HwRunVerdict
@@ -248,22 +315,24 @@ hw_run_roster_judge (HwRunRoster *self, HwRunSeries *series, HwRunJob *job, Head
     return park (series, job, delivery,
                  g_strdup_printf (_ ("waits for job %s"),
                                   HW_CLI_NUMBER (command->after[series->n_followed])));
+  if (g_tree_nnodes (series->retried) > 0 && !is_retried (series, job->row.id))
+    return park (series, job, delivery,
+                 g_strdup (_ ("waits for its batch, which was held up by a retry")));
   if (exceeds_cap (series, job->row.id))
     return park (series, job, delivery,
-                 g_strdup_printf (_ ("waits for its batch, whose limit is %u"), command->cap));
+                 g_strdup_printf (_ ("waits for its batch, whose limit is %u"), series->cap));
   return HW_RUN_VERDICT_START;
 }
 
 /* --- Bringing jobs back ---------------------------------------------------------------------- */
 
-/* Stores the lowest ids of the parked jobs in @ids, at most @max. Returns: their number. */
+/* Stores the lowest ids of @set in @ids, at most @max. Returns: their number. */
 static guint
-list_parked (HwRunSeries *series, guint64 *ids, guint max)
+list_ids (GTree *set, guint64 *ids, guint max)
 {
   guint n = 0;
 
-  for (GTreeNode *at = g_tree_node_first (series->parked); at != NULL && n < max;
-       at = g_tree_node_next (at))
+  for (GTreeNode *at = g_tree_node_first (set); at != NULL && n < max; at = g_tree_node_next (at))
     ids[n++] = *(guint64 *) g_tree_node_key (at);
   return n;
 }
@@ -298,17 +367,20 @@ wake (HwRunRoster *self, HwRunSeries *series)
   gboolean is_early = series->command.takes_item && series->command.at_us > g_get_real_time ();
   Outcome outcome =
     g_tree_nnodes (series->parked) > 0 && !is_early ? follow (self, series) : OUTCOME_OPEN;
-  guint cap = outcome == OUTCOME_GOOD ? series->command.cap : 0;
+  guint cap = outcome == OUTCOME_GOOD ? series->cap : 0;
   guint64 ids[IDS_PER_CALL];
   guint n;
 
+  if (g_tree_nnodes (series->retried) > 0)
+    return;
   if (outcome == OUTCOME_OPEN || (cap > 0 && series->n_running >= cap) || self->worker == NULL ||
       !headway_worker_flush (self->worker, NULL, NULL))
     return;
   if (cap > 0)
-    make_due (self, ids, list_parked (series, ids, cap - series->n_running));
-  for (guint i = 0; cap == 0 && i < CALLS_PER_WAKE &&
-                    (n = list_parked (series, ids, IDS_PER_CALL)) > 0 && make_due (self, ids, n);
+    make_due (self, ids, list_ids (series->parked, ids, cap - series->n_running));
+  for (guint i = 0;
+       cap == 0 && i < CALLS_PER_WAKE && (n = list_ids (series->parked, ids, IDS_PER_CALL)) > 0 &&
+       make_due (self, ids, n);
        i++)
     while (n-- > 0)
       g_tree_remove (series->parked, &ids[n]);
@@ -356,13 +428,13 @@ hw_run_roster_wake_inherited (HwRunRoster *self)
     }
 }
 
-/* Forgets those of the first @max parked jobs that were cancelled or have otherwise ended. Returns:
- * whether all of them had, so that the caller should check further ones. */
+/* Forgets those of the first @max jobs of @set that were cancelled or have otherwise ended.
+ * Returns: whether all of them had, so that the caller should check further ones. */
 static gboolean
-drop_cancelled (HwRunRoster *self, HwRunSeries *series, guint max)
+drop_cancelled (HwRunRoster *self, GTree *set, guint max)
 {
   guint64 ids[IDS_PER_CALL];
-  guint n = list_parked (series, ids, max);
+  guint n = list_ids (set, ids, max);
   g_autoptr (GVariant) jobs =
                n > 0 ? headway_client_list_jobs (
                          self->queue->client, self->queue->name,
@@ -376,7 +448,7 @@ drop_cancelled (HwRunRoster *self, HwRunSeries *series, guint max)
     {
       g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
 
-      g_tree_remove (series->parked, &(guint64){ hw_cli_dbus_get_number (listed, "id") });
+      g_tree_remove (set, &(guint64){ hw_cli_dbus_get_number (listed, "id") });
     }
   return jobs != NULL && g_variant_n_children (jobs) == n;
 }
@@ -426,12 +498,15 @@ hw_run_roster_tick (HwRunRoster *self)
   g_hash_table_iter_init (&iter, self->series);
   while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &series))
     {
-      for (guint i = 0; i < CALLS_PER_WAKE && series->n_running < series->command.cap &&
-                        drop_cancelled (self, series, i == 0 ? series->command.cap : IDS_PER_CALL);)
+      update_cap (self, series);
+      drop_cancelled (self, series->retried, IDS_PER_CALL);
+      for (guint i = 0; i < CALLS_PER_WAKE && series->n_running < series->cap &&
+                        drop_cancelled (self, series->parked, i == 0 ? series->cap : IDS_PER_CALL);)
         i++;
       if (!g_hash_table_contains (open, &(guint64){ get_awaited (series) }))
         wake (self, series);
-      if (!series->is_recent && series->n_running == 0 && g_tree_nnodes (series->parked) == 0)
+      if (!series->is_recent && series->n_running == 0 && g_tree_nnodes (series->parked) == 0 &&
+          g_tree_nnodes (series->retried) == 0)
         g_hash_table_iter_remove (&iter);
       else
         series->is_recent = FALSE;

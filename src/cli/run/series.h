@@ -4,7 +4,8 @@
  * A job that may not start yet is postponed in headwayd, so that it occupies no slot. headwayd
  * delivers a single command with --at again when it is due. Any other such job is "parked": the
  * worker postpones it for a day, remembers its id, and wakes it with a retry as soon as it may
- * start. Parked jobs wait for --after, or for the --at or the --parallel limit of their batch.
+ * start. Parked jobs wait for --after, for the --at or the --parallel limit of their batch, or with
+ * --halt for a job of their batch that is being retried.
  *
  * A postponed job can also come back too early, so the conditions are checked at every delivery. */
 #pragma once
@@ -19,9 +20,11 @@ typedef struct
 {
   char *record; /* owned */
   HwRunCommand command;
+  guint cap; /* `command.cap`, or the limit that a batch without one has after a retry */
   guint n_running;
   guint n_followed; /* how many jobs at the start of `command.after` have succeeded */
   GTree *parked;    /* owned: the ids (owned) of the parked jobs */
+  GTree *retried;   /* owned: with --halt, the ids (owned) of the jobs that are being retried */
   guint8 slots[HW_RUN_PARALLEL_MAX + 1]; /* by slot: whether a job of this series occupies it */
   gboolean is_recent;                    /* the series was used since the last tick */
 } HwRunSeries;
@@ -52,6 +55,9 @@ typedef enum
   HW_RUN_VERDICT_FAILED,  /* the job cannot run; the cause is in its mark */
 } HwRunVerdict;
 
+/* Whether an --after for the job @id of @queue is met already. */
+gboolean hw_run_has_succeeded (HwRunQueue *queue, guint64 id);
+
 /* Decides whether @job may start now. If not, the job is postponed, cancelled or marked failed. */
 HwRunVerdict hw_run_roster_judge (HwRunRoster *self,
                                   HwRunSeries *series,
@@ -61,8 +67,9 @@ HwRunVerdict hw_run_roster_judge (HwRunRoster *self,
 /* Assigns a slot to a job of @series that is starting. Returns: the slot, counted from 1. */
 guint hw_run_roster_occupy (HwRunRoster *self, HwRunSeries *series);
 void hw_run_roster_vacate (HwRunRoster *self, HwRunSeries *series, guint slot);
-/* Halts a batch with --halt if @job has failed. Call this before reporting the outcome, so that the
- * waiting jobs are cancelled before headwayd can deliver the next one. */
+/* Halts a batch with --halt if @job has failed, and holds it back while @job has attempts left.
+ * Call this before reporting the outcome, so that the waiting jobs are cancelled before headwayd
+ * can deliver the next one. */
 void hw_run_roster_note_outcome (HwRunRoster *self, HwRunSeries *series, const HwRunJob *job);
 
 /* Wakes the parked jobs that may start now that the job @ended_id has an outcome. */

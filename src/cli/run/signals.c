@@ -3,8 +3,10 @@
 
 #include "cli/run/signals.h"
 
+#include "cli/run/bell.h"
 #include "cli/stop-signals.h"
 
+#include <fcntl.h>
 #include <signal.h>
 
 static int received; /* atomic, as is the next */
@@ -46,6 +48,23 @@ void
 hw_run_set_signal (int number)
 {
   g_atomic_int_compare_and_exchange (&received, number == 0 ? SIGPIPE : 0, number);
+}
+
+gboolean
+hw_run_forward_signal (HwRunQueue *queue, const char *record, GVariant *selector, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+
+  /* If the file cannot be written, the commands still end, by SIGTERM. */
+  if (hw_run_get_signal () == SIGINT)
+    hw_run_record_write (record, HW_RUN_SIGINT, O_CREAT, 0, "", 0, NULL);
+  headway_client_cancel_jobs (queue->client, queue->name, selector, NULL, &cause);
+  hw_run_bell_ring (queue);
+  if (cause == NULL)
+    return TRUE;
+  hw_run_record_remove (record, HW_RUN_SIGINT);
+  g_propagate_error (error, g_steal_pointer (&cause));
+  return FALSE;
 }
 
 void

@@ -90,24 +90,89 @@ warn (void)
                  "redirect the input from /dev/null"));
 }
 
-void
-hw_run_stdin_warn_of_file (void)
+static gboolean
+is_pipe_with_data (const struct stat *input)
+{
+  int n_bytes;
+
+  return (S_ISFIFO (input->st_mode) || S_ISSOCK (input->st_mode)) &&
+         ioctl (STDIN_FILENO, FIONREAD, &n_bytes) == 0 && n_bytes > 0;
+}
+
+static gboolean
+is_pipe_with_writer (const struct stat *input)
+{
+  GPollFD end = { STDIN_FILENO, G_IO_HUP };
+
+  return S_ISFIFO (input->st_mode) && g_poll (&end, 1, 0) == 0;
+}
+
+/* Whether the link @path in /proc leads to @input, or /proc does not tell. */
+static gboolean
+may_lead_to (const char *path, const struct stat *input)
 {
   struct stat status;
 
-  if (fstat (STDIN_FILENO, &status) == 0 && S_ISREG (status.st_mode) && status.st_size > 0 &&
-      lseek (STDIN_FILENO, 0, SEEK_CUR) == 0)
-    warn ();
+  if (stat (path, &status) < 0)
+    return errno != ENOENT;
+  return status.st_dev == input->st_dev && status.st_ino == input->st_ino;
+}
+
+/* Whether the pipe @input may be the parent's. A shell in a `while read` loop has it as its own
+ * standard input. sshd holds the other end whether or not there will be any data. Other descriptors
+ * for reading do not count, because a shell has one until it has started the whole pipeline. */
+static gboolean
+may_belong_to_parent (const struct stat *input, gboolean has_data)
+{
+  g_autofree char *folder = g_strdup_printf ("/proc/%d/fd", (int) getppid ());
+  g_autoptr (GDir) descriptors = g_dir_open (folder, 0, NULL);
+
+  if (descriptors == NULL)
+    return TRUE;
+  for (const char *name; (name = g_dir_read_name (descriptors)) != NULL;)
+    {
+      g_autofree char *path = g_build_filename (folder, name, NULL);
+      struct stat link;
+      gboolean is_idle_writer =
+        !has_data && lstat (path, &link) == 0 && (link.st_mode & S_IWUSR) != 0;
+
+      if ((g_str_equal (name, "0") || is_idle_writer) && may_lead_to (path, input))
+        return TRUE;
+    }
+  return FALSE;
+}
+
+static gboolean
+is_meant_for_call (const struct stat *input)
+{
+  /* In the other order, a writer could write and exit between the two checks. */
+  gboolean has_writer = is_pipe_with_writer (input);
+  gboolean has_data = is_pipe_with_data (input);
+
+  if (S_ISREG (input->st_mode))
+    return input->st_size > 0 && lseek (STDIN_FILENO, 0, SEEK_CUR) == 0;
+  if (!(has_data || has_writer) || may_belong_to_parent (input, has_data))
+    return FALSE;
+  /* The parent may just have closed its end without writing anything. */
+  return is_pipe_with_writer (input) || is_pipe_with_data (input);
+}
+
+gboolean
+hw_run_stdin_warn_at_call (void)
+{
+  struct stat input;
+
+  if (fstat (STDIN_FILENO, &input) < 0 || !is_meant_for_call (&input))
+    return FALSE;
+  warn ();
+  return TRUE;
 }
 
 void
-hw_run_stdin_warn_of_pipe (void)
+hw_run_stdin_warn_at_end (void)
 {
-  struct stat status;
-  int n_bytes;
+  struct stat input;
 
-  if (fstat (STDIN_FILENO, &status) == 0 &&
-      (S_ISFIFO (status.st_mode) || S_ISSOCK (status.st_mode)) &&
-      ioctl (STDIN_FILENO, FIONREAD, &n_bytes) == 0 && n_bytes > 0)
+  if (fstat (STDIN_FILENO, &input) == 0 && is_pipe_with_data (&input))
     warn ();
 }

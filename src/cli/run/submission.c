@@ -99,10 +99,13 @@ hw_run_submission_reopen (HwRunQueue *queue,
     return NULL;
   self = take_over (queue, command, g_steal_pointer (&record));
   if (self == NULL)
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                 _ ("another \"headway run\" is waiting for batch \"%s\""), topic);
-  else
-    hw_run_record_remove (self->record, HW_RUN_HALTED);
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                   _ ("another \"headway run\" is waiting for batch \"%s\""), topic);
+      return NULL;
+    }
+  hw_run_record_remove (self->record, HW_RUN_HALTED);
+  hw_run_record_remove (self->record, HW_RUN_SIGINT);
   return self;
 }
 
@@ -142,6 +145,20 @@ hw_run_submission_has_started (HwRunSubmission *self)
   HwRunJob first = { self->record };
 
   return hw_run_job_reload (&first, NULL) && first.row.mark.n_starts > 0;
+}
+
+/* A batch removes its file reading.RECORD after it has queued its last job, so look in that order.
+ */
+gboolean
+hw_run_submission_has_other_batch (HwRunSubmission *self)
+{
+  g_autoptr (GDir) entries = g_dir_open (self->queue->folder, 0, NULL);
+  g_autofree char *own = dup_reading_name (self);
+
+  for (const char *name; entries != NULL && (name = g_dir_read_name (entries)) != NULL;)
+    if (g_str_has_prefix (name, HW_RUN_READING_PREFIX) && !g_str_equal (name, own))
+      return TRUE;
+  return hw_run_queue_is_busy (self->queue, "batch.*", NULL) != 0;
 }
 
 /* --- Publishing ------------------------------------------------------------------------------ */
@@ -314,6 +331,17 @@ send_parcel (HwRunSubmission *self, Parcel *parcel, GError **error)
   return FALSE;
 }
 
+static gboolean
+launch_worker (HwRunSubmission *self, GError **error)
+{
+  if (!hw_run_launch_worker (self->queue, error))
+    return FALSE;
+  if (!self->has_checked_nice)
+    hw_run_warn_of_nice (self->queue, self->command, hw_run_find_worker_nice (self->queue));
+  self->has_checked_nice = TRUE;
+  return TRUE;
+}
+
 gboolean
 hw_run_submission_add (HwRunSubmission *self, GPtrArray *items, GError **error)
 {
@@ -338,7 +366,7 @@ hw_run_submission_add (HwRunSubmission *self, GPtrArray *items, GError **error)
   self->n_item_bytes += bytes->len;
   if (items != NULL)
     g_ptr_array_remove_range (items, 0, parcel.n);
-  return hw_run_launch_worker (self->queue, error);
+  return launch_worker (self, error);
 }
 
 /* --- Sending rows again ---------------------------------------------------------------------- */
@@ -416,8 +444,7 @@ hw_run_submission_resend (HwRunSubmission *self, guint64 *n_unsent, guint64 *n_d
     return FALSE;
   *n_unsent -= n;
   *n_done += n_succeeded;
-  return (parcel.n == 0 && g_variant_n_children (jobs) == 0) ||
-         hw_run_launch_worker (self->queue, error);
+  return (parcel.n == 0 && g_variant_n_children (jobs) == 0) || launch_worker (self, error);
 }
 
 /* --- Input that was cut off ------------------------------------------------------------------ */

@@ -26,6 +26,7 @@ typedef struct
   guint n_refused; /* the size of the last publish if that was refused, or else 0 */
   gint64 stuck_us; /* since when the queue is full without an unfinished job, or 0 */
   gboolean is_reading;
+  gboolean has_checked_nice;
 } HwRunSubmission;
 
 /* Returns: (transfer full) (nullable). */
@@ -59,6 +60,9 @@ gboolean hw_run_submission_resend (HwRunSubmission *self,
 void hw_run_submission_end_input (HwRunSubmission *self);
 /* Whether the first job of the record has started. */
 gboolean hw_run_submission_has_started (HwRunSubmission *self);
+/* Whether another batch of the queue has input or unfinished jobs left. @self must have no jobs
+ * yet. */
+gboolean hw_run_submission_has_other_batch (HwRunSubmission *self);
 
 /* Queues the failing job that stands for lost input, if the input of a batch was cut off. @name:
  * the batch's file reading.RECORD. Returns: whether that job is queued. */

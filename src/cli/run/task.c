@@ -94,7 +94,17 @@ hw_run_task_has_lost_lease (HwRunTask *self)
 void
 hw_run_task_cancel (HwRunTask *self)
 {
-  terminate (self, HW_RUN_CANCELLED, 0);
+  /* Both the bell and the lease report a cancellation. */
+  if (self->cause != HW_RUN_EXITED)
+    return;
+  if (hw_cli_child_has_exited (self->child) ||
+      !hw_run_record_has (self->job->record, HW_RUN_SIGINT))
+    {
+      terminate (self, HW_RUN_CANCELLED, 0);
+      return;
+    }
+  self->cause = HW_RUN_CANCELLED;
+  hw_cli_child_send_sigint (self->child);
 }
 
 /* A lost lease also cancels the delivery. The command keeps running then, because headwayd will
@@ -196,16 +206,13 @@ spawn (HwRunTask *self, const char *item, int input_fd, GError **error)
   g_autofree char *variable = g_strdup_printf (SLOT_VARIABLE "%u", self->slot);
   g_autofree char **environment = item != NULL ? add_slot (command->environment, variable) : NULL;
 
-  self->child =
-    hw_cli_child_start (&(HwCliChildOptions){ arguments,
-                                              item != NULL ? environment : command->environment,
-                                              .input_fd = input_fd,
-                                              .merges_output = command->merges_output,
-                                              .folder = command->folder, .umask = &command->umask,
-                                              .on_output = on_output,
-                                              .cancellable = self->terminate,
-                                              .awaits_session = is_being_ended },
-                        on_exited, self, error);
+  self->child = hw_cli_child_start (
+    &(HwCliChildOptions){ arguments, item != NULL ? environment : command->environment,
+                          .input_fd = input_fd, .merges_output = command->merges_output,
+                          .folder = command->folder, .umask = &command->umask,
+                          .nice = command->has_nice ? &command->nice : NULL, .on_output = on_output,
+                          .cancellable = self->terminate, .awaits_session = is_being_ended },
+    on_exited, self, error);
   if (input_fd > 0)
     close (input_fd);
   return self->child != NULL;
@@ -222,6 +229,9 @@ start (HwRunTask *self, int *code, GError **error)
   *code = 0;
   if (self->job->row.mark.n_failures > 0 || command->at_us != 0)
     hw_run_job_clear_hurry (self->job);
+  /* An earlier Ctrl-C does not concern a job that the user has retried. */
+  if (self->job->row.mark.state == HW_RUN_DEAD_LETTER)
+    hw_run_record_remove (self->job->record, HW_RUN_SIGINT);
   hw_run_job_begin (self->job);
   if (access (command->folder, X_OK) < 0)
     {

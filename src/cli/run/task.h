@@ -32,6 +32,7 @@ void hw_run_task_add_delivery (HwRunTask *self, HeadwayJob *delivery);
 /* Whether the latest delivery has lost its lease, so that headwayd cannot report a cancellation
  * through it. */
 gboolean hw_run_task_has_lost_lease (HwRunTask *self);
+/* Ends the command, beginning with SIGINT after a Ctrl-C of its caller, and else with SIGTERM. */
 void hw_run_task_cancel (HwRunTask *self);
 /* Sends SIGTERM, and SIGKILL later or on the second call. */
 void hw_run_task_interrupt (HwRunTask *self);

@@ -9,6 +9,7 @@
 #include "cli/run/worker.h"
 
 #include "base/json-slice.h"
+#include "cli/child.h"
 #include "cli/companions.h"
 #include "cli/dbus.h"
 #include "cli/reconnect.h"
@@ -626,6 +627,9 @@ hw_run_work (HwRunQueue *queue)
   Worker self = { queue, NULL, tasks, failures, asked, stop, &roster, { queue->cli, stop } };
   guint signals, tick;
 
+  /* The worker serves all callers, so it sheds the nice value of the first as far as it may. */
+  if (getpriority (PRIO_PROCESS, 0) > 0)
+    hw_cli_child_set_nice (0);
   if (!hw_run_lock_reopen (queue))
     return HW_CLI_EXIT_OK;
   if (!hw_run_lock_take (queue))
