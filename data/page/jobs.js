@@ -29,7 +29,16 @@ import {
   updates,
   write,
 } from './page.js'
-import {cancelEvent, describeEntry, drawSchedule, formatDuration, loadSchedule} from './schedule.js'
+import {
+  RUN_GROUP,
+  cancelEvent,
+  describeEntry,
+  drawSchedule,
+  formatDuration,
+  isHeldCommand,
+  loadSchedule,
+  startTimeOf,
+} from './schedule.js'
 
 const PAGE_JOBS = 50
 const PAGE_REQUESTS = 20 // headwayd examines a bounded part of the log, so a response may be empty
@@ -38,7 +47,6 @@ const CELL_CHARACTERS = 400
 const STUCK_MS = 10 * 60 * 1000
 const RELOAD_MS = 5000
 const WORKER_START_MS = 1000
-const RUN_GROUP = 'headway-run' // of the queues of `headway run`
 
 Object.assign(GERMAN, {
   '% waiting with no worker': '% warten ohne Worker',
@@ -101,6 +109,8 @@ Object.assign(GERMAN, {
   'started %': 'gestartet %',
   'finished %': 'beendet %',
   'next attempt %': 'nächster Versuch %',
+  'waits until %': 'wartet bis %',
+  'runs after %': 'läuft nach %',
   'The result is no longer stored': 'Das Ergebnis ist nicht mehr gespeichert',
 })
 
@@ -323,10 +333,23 @@ const summarizeData = job =>
       ? job.event.data
       : dataOf(job.texts.event, CELL_CHARACTERS)
 
+// The worker gives the reason for a command that it has postponed. Until a place is free, it has
+// not seen the command, so only the event tells what that waits for.
+function describeHold(job, format) {
+  if (job.group !== RUN_GROUP || job.state !== 'waiting') return ''
+  const [at, after] = [startTimeOf(job), job.event?._meta?.after]
+  const ids = Array.isArray(after) ? after.filter(Number.isInteger).map(id => `#${id}`) : []
+  return join(at && t('waits until %', format(at)), ids.length && t('runs after %', ids.join(', ')))
+}
+
+const hasNextAttempt = job => job.retryAt && !isHeldCommand(job)
+
+// A command of `headway run` has no way to report progress.
 function describeStall(job) {
   const since = job.progressAt ?? job.startedAt
   return (
     job.state === 'running' &&
+    job.group !== RUN_GROUP &&
     Date.now() - since >= STUCK_MS &&
     t('no progress for %', formatAge(since))
   )
@@ -334,7 +357,8 @@ function describeStall(job) {
 
 // Shows the buttons that apply to `job`, and hides the others.
 function showActions(job, retry, cancel, cancelLabel) {
-  retry.hidden = !RETRIABLE.includes(job.state)
+  // The worker would only postpone a held command again.
+  retry.hidden = !RETRIABLE.includes(job.state) || isHeldCommand(job)
   cancel.hidden =
     !job.group || job.cancelling || !(UNFINISHED.includes(job.state) || job.state === 'failed')
   write(retry, t('Retry'))
@@ -364,10 +388,11 @@ function drawRow(row) {
     note.lastChild,
     join(
       stall,
+      describeHold(job, formatTime),
       priorityOf(job),
       text.slice(0, CELL_CHARACTERS),
       job.worker,
-      ...(job.retryAt
+      ...(hasNextAttempt(job)
         ? [
             job.attempts && t('attempts: %', job.attempts),
             t('next attempt %', formatTime(job.retryAt)),
@@ -748,7 +773,8 @@ function drawJob(job, bus) {
       describeStall(job),
       published && t('published %', time(published)),
       job.startedAt && t('started %', time(job.startedAt)),
-      job.retryAt && t('next attempt %', time(job.retryAt)),
+      describeHold(job, time),
+      hasNextAttempt(job) && t('next attempt %', time(job.retryAt)),
       job.finishedAt && t('finished %', time(job.finishedAt)),
     ),
   )

@@ -23,11 +23,13 @@ const PAGE_REQUESTS = 20
 const SCAN_EVENTS = 1000
 const CELL_CHARACTERS = 400
 const QUESTION_CHARACTERS = 120
+export const RUN_GROUP = 'headway-run' // of the queues of `headway run`
 const END = '-' // of a list, as its position
 
 Object.assign(GERMAN, {
   'in %': 'in %',
   'due': 'fällig',
+  'no fixed time': 'keine feste Zeit',
   'every %': 'alle %',
   'once': 'einmal',
   'refused': 'abgelehnt',
@@ -60,6 +62,26 @@ const formatDate = new Intl.DateTimeFormat(navigator.languages, {
   timeStyle: 'medium',
 }).format
 const topicOf = ({event}) => event?.topic ?? event?.type ?? ''
+
+export const isHeldCommand = job => job.group === RUN_GROUP && Boolean(job.postponed)
+
+// The time of a command's --at or --in, if that is still to come.
+export function startTimeOf(job) {
+  const at = job.event?._meta?.at
+  return Number.isFinite(at) && new Date(at) > Date.now() ? at : undefined
+}
+
+// The worker of `headway run` postpones a command for up to a day at a time, and brings it back
+// itself, so `retryAt` does not tell when that command starts.
+const dueTimeOf = job => (isHeldCommand(job) ? startTimeOf(job) : job.retryAt)
+const sortTimeOf = ({at}) => at ?? Number.MAX_SAFE_INTEGER
+const describeDate = ({at}) => (at === undefined ? t('no fixed time') : formatDate(at))
+
+function describeDistance({at, refusedAt}) {
+  if (refusedAt) return t('refused')
+  if (at === undefined) return ''
+  return at > Date.now() ? t('in %', formatDuration(at - Date.now())) : t('due')
+}
 
 // Only the page can filter scheduled events by topic.
 async function fetchEvents({bus, patterns}, state, after) {
@@ -100,7 +122,7 @@ export async function loadSchedule(view, fetchPostponed) {
     after =>
       fetchPostponed(after).then(page => ({
         ...page,
-        entries: page.jobs.map(job => ({job, at: job.retryAt, event: job.event})),
+        entries: page.jobs.map(job => ({job, at: dueTimeOf(job), event: job.event})),
       })),
     after => fetchEvents(view, 'refused', after),
   ]
@@ -113,7 +135,7 @@ export async function loadSchedule(view, fetchPostponed) {
   return {
     entries: pages
       .flatMap(page => page.entries)
-      .sort((a, b) => ('refusedAt' in a) - ('refusedAt' in b) || a.at - b.at),
+      .sort((a, b) => ('refusedAt' in a) - ('refusedAt' in b) || sortTimeOf(a) - sortTimeOf(b)),
     next: pages.map(page => (page.more ? page.next : END)).join(' '),
     more: pages.some(page => page.more),
   }
@@ -132,7 +154,7 @@ export const describeEntry = entry =>
   join(
     topicOf(entry),
     entry.job && `#${entry.job.id}`,
-    formatDate(entry.at),
+    describeDate(entry),
     summarizeData(entry).slice(0, QUESTION_CHARACTERS),
     entry.event?.data?.headers?.task &&
       t(
@@ -141,19 +163,12 @@ export const describeEntry = entry =>
   )
 
 function drawEntry(row, entry, summary) {
-  const {job, at, key, cron, timeZone, everyMs, reason, refusedAt} = entry
+  const {job, key, cron, timeZone, everyMs, reason} = entry
   const [[date, distance], [title, note], [rule, zone], [button]] = [...row.children].map(
     cell => cell.children,
   )
-  write(date, formatDate(at))
-  write(
-    distance,
-    refusedAt
-      ? t('refused')
-      : at > Date.now()
-        ? t('in %', formatDuration(at - Date.now()))
-        : t('due'),
-  )
+  write(date, describeDate(entry))
+  write(distance, describeDistance(entry))
   write(title.firstChild, topicOf(entry))
   write(title.lastChild, summary)
   write(

@@ -554,6 +554,32 @@ class JobsTest(JobsCase):
             "#job-rows", r'(?s)#1\s+sh -c "conve…IMG_1.jpg\s.*#3\s+sh -c "conve…IMG_3.jpg'
         )
 
+    def test_commands_show_what_they_wait_for_and_are_never_stuck(self):
+        self.environment.update(XDG_STATE_HOME=self.folder, XDG_RUNTIME_DIR=self.folder)
+        self.addCleanup(
+            self.shell,
+            "headway cancel run --all; headway wait run; flock headway/run/*/run@*/worker.lock true",
+        )
+        self.shell(
+            """headway run --in=84h true; headway run --after=1 true
+               echo a | headway run --queue=run --each --detach --in=210m true
+               headway run sh -c 'touch begun; exec sleep 600'
+               until [ -e begun ]; do sleep 0.02; done; headway run --in=1h --after=4 true"""
+        )
+        self.open_page()
+        self.page.click("#tabs [value=scheduled]")
+        self.page.wait_text(
+            "#schedule-rows",
+            r"(?s)in 3 h.*#3.*in 3 d.*#1.*no fixed time\s+command.*waits for job 1",
+        )
+        self.page.run("const now = Date.now; Date.now = () => now() + 660_000;0")
+        self.page.click("#tabs [value=all]")
+        self.page.wait_text("#job-rows", r"(?s)#5.*waits until .* runs after #4.*running\s+1\d min")
+        self.assertNotRegex(self.page.text("#job-rows"), "stuck|no progress|next attempt|Retry")
+        self.page.click("#job-rows tr:last-child .open")
+        self.page.wait_text("#job-reason", "waits until")
+        self.assertNotIn("next attempt", self.page.text("#job-facts"))
+
     def test_removing_a_task_of_celery_points_to_revoke(self):
         self.shell(
             'headway create q --queue; headway group create q g; headway pub q t \'{"headers": {"task": "add"}}\' --in=1h'
