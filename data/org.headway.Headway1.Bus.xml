@@ -385,6 +385,21 @@
     </method>
 
     <!--
+        AdvanceScheduled:
+        @key: The key of the event.
+        @count: The number of waiting events with that key, which are now due.
+        @since: 0.6
+
+        Makes a scheduled event due now, and does nothing if none waits with @key. It applies to the events that the caller could cancel. On a ``durable`` bus, it returns when the new time is on disk. A recurring event cannot be advanced.
+
+        Errors: ``InvalidOption``, ``NotAuthorized``, ``NotSupported`` if the leader of a cluster bus is older than 0.6, ``QuotaExceeded``, ``Unavailable``.
+    -->
+    <method name="AdvanceScheduled">
+      <arg name="key" type="s" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+    </method>
+
+    <!--
         ListJobs:
         @options: Which jobs; see below.
         @jobs: One dictionary per job, by default in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker``, ``reason`` and ``stack``, the numbers ``attempts`` and ``priority``, of which the latter has type i, the times ``started-at``, ``progress-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling``, ``postponed`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.

@@ -337,6 +337,11 @@ static const HwField cancel_reply[] = {
   { NULL },
 };
 
+static const HwField advance_request[] = {
+  { "key", HW_FIELD_STRING, IN (key), .flags = HW_FIELD_REQUIRED },
+  { NULL },
+};
+
 /* --- Selected jobs --------------------------------------------------------------------------- */
 
 const char *const hw_job_status_names[] = {
@@ -464,6 +469,9 @@ const HwOperation hw_operations[HW_N_OPERATIONS] = {
   [HW_OPERATION_CANCEL_SCHEDULED] = {
     "CancelScheduled", { "key", REST }, { "count" },
     "DELETE", "scheduled", cancel_request, cancel_reply, HW_OPERATION_COMMITS },
+  [HW_OPERATION_ADVANCE_SCHEDULED] = {
+    "AdvanceScheduled", { "key" }, { "count" },
+    "POST", "scheduled/advance", advance_request, count_reply, HW_OPERATION_COMMITS },
   [HW_OPERATION_SEND_REPORTS] = {
     "SendReports", { NULL }, { NULL },
     "", "", none, none, HW_OPERATION_COMMITS },

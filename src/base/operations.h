@@ -142,6 +142,7 @@ typedef enum
   HW_OPERATION_FIND_SCHEDULED,
   HW_OPERATION_LIST_SCHEDULED,
   HW_OPERATION_CANCEL_SCHEDULED,
+  HW_OPERATION_ADVANCE_SCHEDULED,
   HW_N_PUBLIC_OPERATIONS,
   /* Only headwayd asks for this. It is answered when the waiting reports of the bus have left. */
   HW_OPERATION_SEND_REPORTS = HW_N_PUBLIC_OPERATIONS,

@@ -578,6 +578,7 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
   Call *self = user_data;
   gboolean has_jobs = reply != NULL && reply->items != NULL && reply->items->len > 0;
+  g_autoptr (GError) refusal = NULL;
 
   if (self->operation == HW_OPERATION_DESCRIBE_SCHEDULED &&
       g_error_matches (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED))
@@ -585,6 +586,14 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
       ask_older_leader (self);
       return;
     }
+  /* The leader's own message speaks of "this version", which the caller would take for ours. */
+  if (self->operation == HW_OPERATION_ADVANCE_SCHEDULED &&
+      g_error_matches (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED))
+    error = refusal =
+      g_error_new (HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                   "the leader of bus \"%s\" cannot advance a scheduled event; upgrade its "
+                   "headwayd to version 0.6",
+                   get_log (self)->name);
   if (g_error_matches (error, HW_ERROR, HW_ERROR_UNAVAILABLE)
         ? is_take (self) || self->mail.kind == HW_MAIL_RECALL
         : is_take (self) && self->done == NULL && has_jobs)

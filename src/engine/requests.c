@@ -662,6 +662,21 @@ cancel_scheduled (Call *self, GError **error)
   return TRUE;
 }
 
+static gboolean
+advance_scheduled (Call *self, GError **error)
+{
+  const char *key = self->request->key != NULL ? self->request->key : "";
+  g_auto (HwOwner) own = { 0 };
+  const HwOwner *owner;
+  HwSchedule *schedule;
+
+  if ((!hw_key_is_delivery (key) && !hw_key_check (key, error)) ||
+      (schedule = find_schedule (self, &own, &owner, error)) == NULL)
+    return FALSE;
+  hw_schedule_advance (schedule, owner, key, self->reply_to->func, self->reply_to->user_data);
+  return TRUE;
+}
+
 /* --- Cluster buses -------------------------------------------------------------------------- */
 
 /* A caller without any permission for the request causes no mail, and is reported here. */
@@ -709,6 +724,7 @@ static const Handler handlers[HW_N_OPERATIONS] = {
   [HW_OPERATION_FIND_SCHEDULED] = list_scheduled,
   [HW_OPERATION_LIST_SCHEDULED] = list_scheduled,
   [HW_OPERATION_CANCEL_SCHEDULED] = cancel_scheduled,
+  [HW_OPERATION_ADVANCE_SCHEDULED] = advance_scheduled,
   [HW_OPERATION_SEND_REPORTS] = send_reports,
 };
 

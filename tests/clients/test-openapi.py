@@ -206,6 +206,7 @@ VALID = {
     "createBus": {"path": {"bus": "new"}},
     "putGroup": {"path": {"bus": "putGroup", "group": "new"}},
     "takeJobs": {"body": {"waitMs": 0, "untilEmpty": True}},
+    "advanceScheduled": {"body": {"key": "k"}},
     "cancelScheduled": {"query": {"all": 1}},
     **dict.fromkeys(("ackJobs", "nackJobs", "extendLeases"), {"body": {"receipts": [RECEIPT]}}),
     **dict.fromkeys(

@@ -46,6 +46,17 @@ class TimedTest(ClusterCase):
             self.assertTrue(schedule(b, 1, key=key, principal="shop")["duplicate"])
         self.assertNotIn("duplicate", schedule(b, 1, key="due", principal="other"))
 
+    def test_any_machine_advances_an_event(self):
+        a, b = self.led_pair()
+        for count, machine in enumerate((a, b), 1):
+            schedule(a, 3_600_000, key="k", replace=True, data=count)
+            self.assertEqual(machine.call("POST", "/scheduled/advance", {"key": "k"})["count"], 1)
+            b.wait_for(count)
+        a.stop()
+        wait_until(lambda: b.ask("DELETE", "/scheduled?key=none")[0] == 200, "the new leader")
+        self.assertEqual(b.call("POST", "/scheduled/advance", {"key": "k"})["count"], 0)
+        self.assertEqual(read_data(b), [1, 2])
+
     def test_a_time_in_seconds_is_refused(self):
         _, b = self.led_pair()
         self.assertIn(

@@ -101,7 +101,10 @@ class Checks(ReleaseChecks):
         with running_release(self.release):
             old = self.machine("old")
         self.join(old)
-        self.join(self.machine("new"))
+        self.join(new := self.machine("new"))
+        status, answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "k"})
+        self.assertEqual((status, answer["code"]), (501, "not_supported"))
+        self.assertRegex(answer["error"], "the leader .* upgrade")
         self.assert_migrated()
         self.assert_remaining_jobs("states/groups/late", [13])
         # It connects to the migrated schema too, and then sends its requests to the new leader.

@@ -114,6 +114,18 @@ class TimedTest(Case):
             {event[1]: event[4] for event in self.fetch()}["soon"], outcome["at"] * 1000
         )
 
+    def test_advance(self) -> None:
+        def advance(key: str) -> int:
+            return self.own.bus("b", "AdvanceScheduled", "(s)", key)[0]
+
+        publish(self.own, "once", delay_ms=HOUR_MS, key="k")
+        publish(self.own, "hourly", every_ms=HOUR_MS, key="hourly")
+        for key, text in ("hourly", "recurs"), ("", "key"), ("ä", "key"):
+            self.assertRaisesRegex(Exception, f"InvalidOption.*{text}", advance, key)
+        self.assertEqual([advance("none"), advance("k")], [0, 1])
+        wait_until(self.fetch, "the event")
+        self.assertEqual([event[1] for event in self.fetch()], ["once"])
+
     def test_replace_list_and_cancel(self) -> None:
         at = int(time.time() * 1000) + HOUR_MS
         publish(self.own, "old", at=at, key="k", replace=True)

@@ -235,6 +235,10 @@
       <arg name="options" type="a{sv}" direction="in"/>
       <arg name="count" type="u" direction="out"/>
     </method>
+    <method name="AdvanceScheduled">
+      <arg name="key" type="s" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+    </method>
     <method name="ListJobs">
       <arg name="options" type="a{sv}" direction="in"/>
       <arg name="jobs" type="aa{sv}" direction="out"/>

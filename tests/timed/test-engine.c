@@ -418,6 +418,126 @@ test_keys (void)
   hw_standing_unref (user.standing);
 }
 
+typedef struct
+{
+  TestCall call;
+  gint64 count; /* -1 after an error, and -2 before the answer */
+} Advance;
+
+static void
+on_advanced (const HwReply *reply, const GError *error, gpointer advance)
+{
+  ((Advance *) advance)->count = reply != NULL ? (gint64) reply->count : -1;
+}
+
+static void
+begin_advance (TestMachine *m, const char *key, Advance *advance)
+{
+  advance->count = -2;
+  test_request (m, HW_OPERATION_ADVANCE_SCHEDULED, NULL,
+                g_variant_new_parsed ("{'key': <%s>}", key), &advance->call, on_advanced, advance);
+}
+
+static gint64
+advance (TestMachine *m, const char *key)
+{
+  Advance request;
+
+  begin_advance (m, key, &request);
+  test_settle (m);
+  return request.count;
+}
+
+static void
+test_advance (gconstpointer options)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwCaller manager, user;
+
+  test_machine_init (&m, *(const HwBusOptions *) options);
+  manager = m.caller;
+  schedule (&m, "p", HOUR_MS, "k", FALSE);
+  m.caller = user = new_user (&m, 7);
+  g_assert_cmpint (advance (&m, "k"), ==, 0);
+  schedule (&m, "p", HOUR_MS, "k", TRUE);
+  schedule (&m, "p", HOUR_MS, "own", TRUE);
+  g_assert_cmpint (advance (&m, "own"), ==, 1);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  m.caller = manager;
+  g_assert_cmpint (advance (&m, "k"), ==, 2);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 3);
+  g_assert_cmpint (advance (&m, "k"), ==, 0);
+  g_assert_cmpuint (count_listed (&m), ==, 0);
+  hw_standing_unref (user.standing);
+}
+
+static void
+test_advance_survives_a_crash (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  Advance request;
+
+  test_machine_init (&m, durable);
+  schedule (&m, "p", HOUR_MS, "k", TRUE);
+  /* Finding nothing takes no commit. */
+  begin_advance (&m, "other", &request);
+  g_assert_cmpint (request.count, ==, 0);
+  begin_advance (&m, "k", &request);
+  g_assert_cmpint (request.count, ==, -2);
+  test_commit (&m);
+  g_assert_cmpint (request.count, ==, 1);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 0);
+  test_restart (&m, TEST_CRASH, 0);
+  pass (&m, 1);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  g_assert_cmpuint (test_count_records (&m), ==, 0);
+}
+
+static void
+test_failed_commit_undoes_advances (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  Advance requests[3];
+  HwBatch *batch;
+
+  test_machine_init (&m, durable);
+  schedule (&m, "first", HOUR_MS, "k", TRUE);
+  begin_advance (&m, "k", &requests[0]);
+  begin_advance (&m, "k", &requests[1]);
+  batch = test_batch (&m, "later", "a", 1, 1);
+  batch->at_ms = m.now.real_us / 1000 + 1000;
+  batch->key = g_strdup ("k");
+  batch->replaces = TRUE;
+  hw_engine_publish (m.engine, &m.caller, m.bus, batch, m.now);
+  begin_advance (&m, "k", &requests[2]);
+  test_run (&m);
+  test_fail_commit (&m, 0);
+  for (guint i = 0; i < G_N_ELEMENTS (requests); i++)
+    g_assert_cmpint (requests[i].count, ==, -1);
+  test_settle (&m);
+  test_restart (&m, TEST_CRASH, 0);
+  pass (&m, HOUR_MS / 2);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 0);
+  pass (&m, HOUR_MS);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  g_assert_cmpstr (get_last (&m)->principal->name, ==, "first");
+}
+
+static void
+test_advanced_event_can_be_cancelled (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  Advance request;
+
+  test_machine_init (&m, durable);
+  schedule (&m, "p", HOUR_MS, "k", TRUE);
+  begin_advance (&m, "k", &request);
+  g_assert_cmpuint (cancel (&m, "k"), ==, 1);
+  test_restart (&m, TEST_CRASH, 0);
+  pass (&m, HOUR_MS);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 0);
+}
+
 static void
 test_permission_is_checked_again (void)
 {
@@ -1068,5 +1188,13 @@ main (int argc, char **argv)
                         test_key_that_expires_first_is_no_duplicate);
   g_test_add_func ("/timed/keys/next-run-while-the-last-is-published",
                    test_next_run_while_the_last_is_published);
+  g_test_add_data_func ("/timed/advance/has-the-rights-of-cancelling-in-memory", &memory,
+                        test_advance);
+  g_test_add_data_func ("/timed/advance/has-the-rights-of-cancelling-on-disk", &durable,
+                        test_advance);
+  g_test_add_func ("/timed/advance/survives-a-crash", test_advance_survives_a_crash);
+  g_test_add_func ("/timed/advance/is-undone-by-a-failed-commit",
+                   test_failed_commit_undoes_advances);
+  g_test_add_func ("/timed/advance/can-be-cancelled", test_advanced_event_can_be_cancelled);
   return g_test_run ();
 }

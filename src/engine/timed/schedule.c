@@ -320,6 +320,7 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
 }
 
 typedef struct _Cancellation Cancellation;
+typedef struct _Advance Advance;
 
 /* A publish that waits for its zone, or a later request that must not overtake one. The adapter
  * charges its caller for it until the answer. */
@@ -329,8 +330,10 @@ typedef struct
   HwBatch *batch;             /* owned, nullable */
   HwCaller caller;            /* owns its pointers */
   Cancellation *cancellation; /* owned, nullable: instead of the others */
+  Advance *advance;           /* likewise */
 } Parked;
 
+static void begin_advance (Advance *self, const GError *refusal);
 static void begin_cancellation (Cancellation *self, const GError *refusal);
 
 static gboolean
@@ -347,6 +350,8 @@ unpark (HwSchedule *self, const GError *error)
 
   if (parked->cancellation != NULL)
     begin_cancellation (parked->cancellation, error);
+  else if (parked->advance != NULL)
+    begin_advance (parked->advance, error);
   else if (error != NULL)
     hw_batch_finish (parked->batch, error);
   else
@@ -749,6 +754,124 @@ hw_schedule_count_of_token (const HwSchedule *self, const char *identity)
 {
   return self != NULL ? GPOINTER_TO_UINT (g_hash_table_lookup (self->timetable.counts, identity))
                       : 0;
+}
+
+/* --- Advancing -------------------------------------------------------------------------------- */
+
+typedef struct
+{
+  HwScheduleItem *item; /* borrowed: a removal is committed later, and undone earlier */
+  gint64 old_ms;
+} Advanced;
+
+/* A request to make events due, until its answer. */
+struct _Advance
+{
+  HwSchedule *schedule; /* owned */
+  char *key;            /* owned */
+  HwOwner owner;        /* without a name for all owners */
+  GArray *changed;      /* owned: Advanced */
+  guint count;          /* includes the events that were due already */
+  HwReplyFunc done;
+  gpointer user_data; /* borrowed */
+};
+
+static void
+end_advance (const GError *error, gpointer user_data)
+{
+  g_autofree Advance *self = user_data;
+  HwTimetable *timetable = &self->schedule->timetable;
+
+  for (guint i = 0; i < self->changed->len; i++)
+    {
+      const Advanced *change = &g_array_index (self->changed, Advanced, i);
+
+      if (error != NULL)
+        {
+          hw_timetable_set_time (timetable, change->item, change->old_ms);
+          hw_timetable_put_record (timetable, change->item);
+        }
+      hw_timetable_set_flags (timetable, change->item, change->item->flags & ~HW_ITEM_ADVANCING);
+    }
+  hw_schedule_wake (self->schedule);
+  self->done (error == NULL ? &(HwReply){ .count = self->count } : NULL, error, self->user_data);
+  g_array_unref (self->changed);
+  hw_owner_clear (&self->owner);
+  g_free (self->key);
+  hw_schedule_unref (self->schedule);
+}
+
+/* A period counts from the due time, so advancing would move all later occurrences too. */
+static gboolean
+check_none_recurs (const GPtrArray *items, GError **error)
+{
+  for (guint i = 0; i < items->len; i++)
+    {
+      const HwScheduleItem *item = items->pdata[i];
+
+      if (hw_schedule_entry_recurs (&item->entry))
+        return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                          "the event with key \"%s\" recurs, and cannot be advanced; publish a "
+                          "separate event instead",
+                          item->entry.key);
+    }
+  return TRUE;
+}
+
+/* @refusal: (nullable). */
+static void
+begin_advance (Advance *self, const GError *refusal)
+{
+  HwSchedule *schedule = self->schedule;
+  const HwOwner *owner = self->owner.name != NULL ? &self->owner : NULL;
+  g_autoptr (GPtrArray) found = NULL;
+  g_autoptr (GError) error = NULL;
+  gint64 now_ms;
+
+  found = find (schedule, self->key, owner, FALSE, HW_ITEM_REMOVING | HW_ITEM_PUBLISHING);
+  if (refusal != NULL || !check_storage (schedule, &error) || !check_none_recurs (found, &error) ||
+      found->len == 0)
+    {
+      end_advance (refusal != NULL ? refusal : error, self);
+      return;
+    }
+  self->count = found->len;
+  now_ms = hw_schedule_get_time (schedule, schedule->tasks->now).real_us / 1000;
+  for (guint i = 0; i < found->len; i++)
+    {
+      HwScheduleItem *item = found->pdata[i];
+      const Advanced change = { item, item->entry.at_ms };
+
+      if (item->entry.at_ms <= now_ms || (item->flags & HW_ITEM_ADVANCING) != 0)
+        continue;
+      g_array_append_val (self->changed, change);
+      hw_timetable_set_flags (&schedule->timetable, item, item->flags | HW_ITEM_ADVANCING);
+      hw_timetable_set_time (&schedule->timetable, item, now_ms);
+      hw_timetable_put_record (&schedule->timetable, item);
+    }
+  /* A repetition waits too, because the commit of the first request may yet fail. */
+  hw_log_commit (schedule->timetable.log, end_advance, self);
+}
+
+void
+hw_schedule_advance (
+  HwSchedule *self, const HwOwner *owner, const char *key, HwReplyFunc done, gpointer user_data)
+{
+  Advance *advance = g_new (Advance, 1);
+  const Parked parked = { .advance = advance };
+
+  *advance = (Advance){
+    .schedule = g_rc_box_acquire (self),
+    .key = g_strdup (key),
+    .owner = owner != NULL ? hw_owner_copy (owner) : (HwOwner){ 0 },
+    .changed = g_array_new (FALSE, FALSE, sizeof (Advanced)),
+    .done = done,
+    .user_data = user_data,
+  };
+  if (self->parked.length > 0)
+    g_queue_push_tail (&self->parked, g_memdup2 (&parked, sizeof parked));
+  else
+    begin_advance (advance, NULL);
 }
 
 /* --- Start and stop -------------------------------------------------------------------------- */

@@ -48,7 +48,7 @@ void hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, 
 /* FALSE with INVALID_OPTION if the members of @batch for scheduling do not go together. */
 gboolean hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error);
 
-/* These two serve the operations of the same names. @owner: (nullable): only its events. */
+/* These three serve the operations of the same names. @owner: (nullable): only its events. */
 
 /* Lists at most 1 MiB, but at least one event. @has_more: (out). Returns: (transfer full)
  * (element-type HwScheduled). */
@@ -65,6 +65,9 @@ void hw_schedule_cancel (HwSchedule *self,
                          const HwSchedulePosition *position,
                          HwReplyFunc done,
                          gpointer user_data);
+/* Makes the events with @key due now, and calls @done in the same way. */
+void hw_schedule_advance (
+  HwSchedule *self, const HwOwner *owner, const char *key, HwReplyFunc done, gpointer user_data);
 
 /* Each new event has a higher number. @self: (nullable). */
 guint64 hw_schedule_get_last_number (const HwSchedule *self);

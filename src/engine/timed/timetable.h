@@ -39,7 +39,8 @@ typedef enum
   HW_ITEM_ADDING = 1 << 0, /* until the commit */
   HW_ITEM_REMOVING = 1 << 1,
   HW_ITEM_PUBLISHING = 1 << 2,
-  HW_ITEM_STALLED = 1 << 3, /* it is due, but its time zone is missing */
+  HW_ITEM_STALLED = 1 << 3,   /* it is due, but its time zone is missing */
+  HW_ITEM_ADVANCING = 1 << 4, /* until the commit of its new time */
 } HwScheduleItemFlags;
 
 typedef struct
