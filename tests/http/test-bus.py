@@ -203,6 +203,8 @@ def what_is_missing_is_told_in_its_place():
                     frame = stream.next()
                     assert (frame.type, frame.data) == ("gap", gap), (after, frame)
                     assert frame.raw.startswith(b"id: 2@%s\n" % epoch[:8].encode()), frame.raw
+                if after == "0":
+                    assert stream.next().data == {"truncated": True}
                 assert stream.ids(3) == [3, 4, 5], after
 
 
