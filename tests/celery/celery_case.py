@@ -162,6 +162,40 @@ class Case(rig.Case):
             self.assertEqual(response.status, 200, response.read())
 
 
+class ChordCase(Case):
+    def setUp(self):
+        super().setUp()
+        self.configure({"result_chord_retry_interval": 0.1})
+
+    def start_chord(self, text, options=""):
+        return self.client(f"show(celery.chord({text}).apply_async({options}).id)")
+
+    def outcome(self, task_id):
+        return self.client(f"show(repr(app.AsyncResult('{task_id}').get(30, propagate=False)))")
+
+    def count_unlocks(self):
+        return len(self.events("celery", "celery.celery.chord_unlock"))
+
+    def repeat(self, topic):
+        """As a crash of headwayd or of a worker would."""
+        event = self.events("celery", topic)[-1]
+        self.daemon.call(
+            "POST", "/bus/celery/events", {"topic": event["topic"], "data": event["data"]}
+        )
+
+    def await_quiet(self):
+        def is_quiet():
+            first = self.group()
+            scheduled = self.daemon.call("GET", "/bus/celery/scheduled")["events"]
+            return (
+                first["waiting"] + first["inFlight"] + first["retrying"] == 0
+                and not scheduled
+                and first["done"] == self.group()["done"]
+            )
+
+        wait_for(is_quiet, "the end of all tasks")
+
+
 def resident_kib(program):
     return next(
         int(line.split()[1])

@@ -4,7 +4,7 @@ celery_env.append('PYTHONPATH', meson.current_source_dir() / 'twins')
 long_celery_env = celery_env
 long_celery_env.set('HEADWAY_LONG', '1')
 
-foreach name : ['chords', 'delays', 'faults', 'manual', 'publishing', 'twins', 'upgrade', 'workers']
+foreach name : ['chords', 'delays', 'faults', 'manual', 'publishing', 'twins', 'upgrade', 'waking', 'workers']
   test('celery-' + name, python,
     args: files('test-' + name + '.py'),
     env: celery_env,
@@ -15,7 +15,7 @@ foreach name : ['chords', 'delays', 'faults', 'manual', 'publishing', 'twins', '
   )
 endforeach
 
-foreach name : ['chords', 'delays', 'faults', 'manual', 'twins', 'upgrade', 'workers']
+foreach name : ['chords', 'delays', 'faults', 'manual', 'twins', 'upgrade', 'waking', 'workers']
   test('celery-' + name + '-long', python,
     args: files('test-' + name + '.py'),
     env: long_celery_env,

@@ -9,7 +9,7 @@ import sys
 import time
 
 import headway.celery  # noqa: F401
-from celery import Celery
+from celery import Celery, signals
 from celery.exceptions import Reject
 from kombu import Exchange, Queue
 from kombu.common import Broadcast
@@ -23,6 +23,8 @@ app.conf.update(
 )
 if "LEASE" in os.environ:
     headway.celery._sources.LEASE = float(os.environ["LEASE"])
+if "IDLE" in os.environ:  # every chord counts as idle for that many seconds
+    headway.celery._unlock.Idleness.count_seconds = lambda _: float(os.environ["IDLE"])
 if "eventlet" in sys.modules:
     # With any broker, Celery 5.5 fails at SIGTERM, because its signal handler prints through
     # eventlet's os.write().
@@ -44,6 +46,13 @@ def noise(size):
 def await_file(name):
     while not os.path.exists(name):
         time.sleep(0.02)
+
+
+if "GATED_RETRY" in os.environ:
+
+    @signals.before_task_publish.connect(sender="celery.chord_unlock")
+    def hold_retry(**_):
+        gated.run("retry")
 
 
 @app.task

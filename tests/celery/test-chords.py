@@ -4,42 +4,8 @@
 import json
 import signal
 
-from celery_case import Case, rig, wait_for
+from celery_case import ChordCase, rig, wait_for
 from support import long
-
-
-class ChordCase(Case):
-    def setUp(self):
-        super().setUp()
-        self.configure({"result_chord_retry_interval": 0.1})
-
-    def start_chord(self, text):
-        return self.client(f"show(celery.chord({text})().id)")
-
-    def outcome(self, task_id):
-        return self.client(f"show(repr(app.AsyncResult('{task_id}').get(30, propagate=False)))")
-
-    def count_unlocks(self):
-        return len(self.events("celery", "celery.celery.chord_unlock"))
-
-    def repeat(self, topic):
-        """As a crash of headwayd or of a worker would."""
-        event = self.events("celery", topic)[-1]
-        self.daemon.call(
-            "POST", "/bus/celery/events", {"topic": event["topic"], "data": event["data"]}
-        )
-
-    def await_quiet(self):
-        def is_quiet():
-            first = self.group()
-            scheduled = self.daemon.call("GET", "/bus/celery/scheduled")["events"]
-            return (
-                first["waiting"] + first["inFlight"] + first["retrying"] == 0
-                and not scheduled
-                and first["done"] == self.group()["done"]
-            )
-
-        wait_for(is_quiet, "the end of all tasks")
 
 
 class Chords(ChordCase):
@@ -55,7 +21,7 @@ class Chords(ChordCase):
 
     def test_repeated_parts_count_once_and_repeated_unlock_tasks_call_back_once(self):
         self.worker("-Pthreads", "-c8")
-        task_id = self.start_chord("[add.s(1, 1), gated.s('go', 5)], collect.s()")
+        task_id = self.start_chord("[add.s(1, 1), gated.s('go', 5)], collect.s()", "interval=0.1")
         wait_for(lambda: self.count_unlocks() > 1, "the second look")
         for topic in "celery.shop.add", "celery.celery.chord_unlock":
             self.repeat(topic)
@@ -77,7 +43,8 @@ class Chords(ChordCase):
         task_id = self.client(
             """
             def start(name):
-                return celery.chord([echo.s(1).set(task_id=name, queue='unserved')], echo.s())()
+                header = [echo.s(1).set(task_id=name, queue='unserved')]
+                return celery.chord(header, echo.s()).apply_async(interval=0.1)
             result = start('a')
             start('b')
             app.backend.mark_as_revoked('a', reason='revoked')

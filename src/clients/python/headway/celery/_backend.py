@@ -15,6 +15,7 @@ from typing import Any, Callable, Iterator
 
 import celery
 from celery import exceptions, states
+from celery.app.task import Context
 from celery.backends.base import KeyValueStoreBackend
 from celery.result import ResultSet
 from kombu.utils.compat import detect_environment
@@ -23,13 +24,14 @@ from .._protocol import is_temporary
 from .._types import Error, Json, log, warn_once
 from . import _private, _unlock
 from ._buses import Buses, find_buses
-from ._chords import Chord, to_shape
+from ._chords import Chord, find_members, to_shape
 from ._interim import InterimStates
 from ._names import UNLOCK_TASK, to_segment
 from ._options import warn_of_backend_settings
 from ._outages import reporting
 from ._states import INNER_PIECES, PROVISIONAL, ResultTooLarge, States, Watch
 from ._urls import find_broker_options
+from ._waking import request_wake
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
 PARENTS_PERIOD = 0.5  # seconds between two checks of the earlier steps of the chains in a group
@@ -205,13 +207,18 @@ class Backend(KeyValueStoreBackend):
         request: Any = None,
         **options: Any,
     ) -> Any:
-        with _Storing(_classify(task_id, state, request)):
+        with _Storing(kind := _classify(task_id, state, request)):
             try:
-                return super().store_result(task_id, result, state, traceback, request, **options)
+                stored = super().store_result(task_id, result, state, traceback, request, **options)
             except ResultTooLarge as error:
                 if state not in states.EXCEPTION_STATES:
                     raise
-                return super().store_result(task_id, error, state)
+                stored = super().store_result(task_id, error, state)
+        # Celery names no chord for a task that no worker has run: one that is not registered, the
+        # callback of a failed inner chord, or one whose state a program stores.
+        if kind is _Kind.OUTCOME and getattr(request, "hostname", None) is None:
+            request_wake(self.buses, task_id)
+        return stored
 
     def mark_as_done(self, *arguments: Any, **options: Any) -> None:
         with _Storing(_Kind.OUTCOME):
@@ -263,9 +270,16 @@ class Backend(KeyValueStoreBackend):
         with _logging_errors(task_id), _Storing(_Kind.OUTCOME):
             super().mark_as_failure(task_id, exc, traceback, request, *arguments, **options)
 
-    def mark_as_revoked(self, task_id: str, *arguments: Any, **options: Any) -> None:
+    def mark_as_revoked(
+        self, task_id: str, reason: str = "", request: Any = None, *arguments: Any, **options: Any
+    ) -> None:
+        """Also ends the members of a chord in the rest of the chain, which will never be sent."""
         with _logging_errors(task_id), _Storing(_Kind.OUTCOME):
-            super().mark_as_revoked(task_id, *arguments, **options)
+            super().mark_as_revoked(task_id, reason, request, *arguments, **options)
+            for step in find_members(getattr(request, "chain", None) or ()):
+                member = Context(id=step["task_id"], group=step["group_id"], chord=step["chord"])
+                error = exceptions.TaskRevokedError(reason)
+                self.on_chord_part_return(member, states.REVOKED, error)
 
     # Chords
 

@@ -172,15 +172,17 @@ class Buses:
     def read_page(self, bus: str, retry_for: float = 0, **parameters: Any) -> Json | None:
         return self.find(with_query(f"{bus_path(bus)}/log", parameters), retry_for)
 
-    def read_pages(self, bus: str, topics: list[str], after: str | None = None) -> Iterator[Json]:
-        while (page := self.read_page(bus, RETRY_FOR, topic=topics, after=after)) is not None:
+    def read_pages(
+        self, bus: str, topics: list[str], after: str | None = None, **selection: Any
+    ) -> Iterator[Json]:
+        while page := self.read_page(bus, RETRY_FOR, topic=topics, after=after, **selection):
             yield page
             if not page["more"]:
                 break
             after = page["next"]
 
-    def publish(self, bus: str, topic: str, data: Any) -> None:
-        self.call(_calls.publish(bus, topic, data), RETRY_FOR)
+    def publish(self, bus: str, topic: str, data: Any, type: str | None = None) -> None:
+        self.call(_calls.publish(bus, topic, data, type=type), RETRY_FOR)
 
     def publish_all(self, bus: str, events: list[tuple[str, Any]]) -> None:
         self.call(_calls.publish_many(bus, events), RETRY_FOR)

@@ -25,6 +25,7 @@ from ._buses import Buses, in_batches
 from ._names import to_segment
 from ._states import refuse_result
 from ._values import read_pieces, to_compressed, to_data, to_payload, write_pieces
+from ._waking import WAKE_TOPIC, find_waker, to_key
 
 INLINE_BYTES_MAX = 8 << 10  # a larger header is published in pieces
 ENVELOPE_BYTES = 200  # of an event, besides its topic and its data
@@ -42,6 +43,24 @@ def to_shape(results: Iterable[Any]) -> Shape:
 def flatten(shape: Shape) -> Iterator[Any]:
     for item in shape:
         yield from flatten(item) if isinstance(item, list) else [item]
+
+
+def has_turned_over(bus: Json, event_id: int, share: float) -> bool:
+    """Whether `bus` has to drop events soon, and over `share` of its events follow `event_id`."""
+    if bus.get("storeBytes", 0) <= bus.get("keepBytes", 0) // 4:
+        return False
+    return bool(bus["lastEventId"] - event_id > share * (bus["lastEventId"] - bus["firstEventId"]))
+
+
+def find_members(signatures: Iterable[Any]) -> Iterator[Json]:
+    """Yields the options of the tasks in `signatures` that belong to a chord, at any depth."""
+    for signature in signatures:
+        options, kind = signature.get("options", {}), signature.get("subtask_type")
+        if all(map(options.get, ("chord", "group_id", "task_id"))):
+            yield options
+        if kind in ("chain", "group", "chord"):
+            inner = signature["kwargs"].get("body" if kind == "chord" else "tasks") or []
+            yield from find_members([inner] if isinstance(inner, dict) else inner)
 
 
 def _ignores_arguments(callback: Any) -> bool:
@@ -91,6 +110,9 @@ class Chord:
     def _to_topic(self, task_id: object) -> str:
         return f"{self.prefix}.part.{to_segment(str(task_id))}"
 
+    def to_key(self, task_id: object) -> str:
+        return to_key(self._to_topic(task_id))
+
     def write(self, kind: str, data: Any) -> None:
         self.buses.publish(self.bus, f"{self.prefix}.{kind}", data)
 
@@ -117,8 +139,14 @@ class Chord:
         ]:
             self.buses.publish_all(self.bus, events)
 
+    def _publish_part(self, task_id: object, data: Any) -> None:
+        topic, waker = self._to_topic(task_id), find_waker(self.backend.app)
+        self.buses.publish(self.bus, topic, data, None if waker is None else waker.name)
+        if waker is not None and not waker.wake(to_key(topic)):
+            self.buses.publish(self.bus, WAKE_TOPIC, to_key(topic))
+
     def write_part(self, request: Any, state: str, result: Any) -> None:
-        """Publishes the outcome of one member of the chord.
+        """Publishes the outcome of one member, and wakes the chord if it waits for that one.
 
         Raises ResultTooLarge if a result does not fit into an event. Celery then fails the task,
         and reports that failure as the outcome.
@@ -135,7 +163,7 @@ class Chord:
                 to_compressed(payload) if is_compressed else to_data(payload, backend.content_type)
             )
             try:
-                return self.buses.publish(self.bus, self._to_topic(request.id), data)
+                return self._publish_part(request.id, data)
             except Error as error:
                 if error.status != 413:
                     raise
@@ -202,18 +230,22 @@ class Chord:
             if missing:
                 return missing
 
-    def drop_ended(self, task_ids: list[Any], position: str, began_ms: int) -> list[Any]:
-        """Returns those of `task_ids` that may not have ended.
-
-        Unlike find_missing(), this has a cost that does not depend on the size of the chord.
-        """
+    def drop_written(self, task_ids: list[Any], position: str) -> list[Any]:
+        """Returns those of `task_ids` that have no part."""
         ended = {
             event["topic"]
             for topics in in_batches(map(self._to_topic, task_ids))
             for page in self.buses.read_pages(self.bus, topics, position)
             for event in page["events"]
         }
-        missing = [task_id for task_id in task_ids if self._to_topic(task_id) not in ended]
+        return [task_id for task_id in task_ids if self._to_topic(task_id) not in ended]
+
+    def drop_ended(self, task_ids: list[Any], position: str, began_ms: int) -> list[Any]:
+        """Returns those of `task_ids` that may not have ended.
+
+        Unlike find_missing(), this has a cost that does not depend on the size of the chord.
+        """
+        missing = self.drop_written(task_ids, position)
         while missing and self.find_result(missing[-1], began_ms) is not None:
             missing.pop()
         return missing

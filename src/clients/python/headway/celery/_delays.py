@@ -45,6 +45,13 @@ def find_due_ms(data: Any) -> int | None:
         return None
 
 
+def with_eta(data: Json, timestamp: float) -> Json:
+    """Returns a copy of a delayed task with another `eta`."""
+    name = "headers" if "task" in data else "body"
+    eta = datetime.datetime.fromtimestamp(timestamp, datetime.timezone.utc)
+    return {**data, name: {**data[name], "eta": eta.isoformat()}}
+
+
 def _count_ms_until(due_ms: int) -> int:
     return due_ms - int(time.time() * 1000)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import dataclasses
 import itertools
 import os
 import time
@@ -44,6 +45,28 @@ def publishing_once(key: str) -> Iterator[None]:
         yield
     finally:
         _fixed_keys.reset(token)
+
+
+@dataclasses.dataclass
+class Sleep:
+    """Asks that a retry waits in the schedule under `key`, for `seconds` or until it is woken."""
+
+    key: str
+    seconds: float
+    has_begun: bool = False  # if the schedule has no room, the retry keeps its own countdown
+
+
+_sleep = contextvars.ContextVar[Sleep | None]("headway_sleep", default=None)
+
+
+@contextlib.contextmanager
+def sleeping(sleep: Sleep | None) -> Iterator[None]:
+    """Applies `sleep` to a retry of the current task in this block."""
+    token = _sleep.set(sleep)
+    try:
+        yield
+    finally:
+        _sleep.reset(token)
 
 
 def _is_retry(data: Json) -> bool:
@@ -98,19 +121,14 @@ class Publication:
 
     def _post(self, buses: Buses, bus: str, envelope: Json, number: int) -> Json:
         deadline = time.monotonic() + RATE_WAIT
+        headers = {} if "key" in envelope else {"Idempotency-Key": f"{self.key}.{number}"}
         while True:
             body = encode(
                 {**envelope, "data": compress(envelope["data"])} if self.is_compressed else envelope
             )
             try:
                 answer: Json = buses.send(
-                    Request(
-                        "POST",
-                        f"{bus_path(bus)}/events",
-                        body,
-                        {"Idempotency-Key": f"{self.key}.{number}"},
-                        TIMEOUT,
-                    )
+                    Request("POST", f"{bus_path(bus)}/events", body, headers, TIMEOUT)
                 ).json()
                 return answer
             except Error as error:
@@ -167,6 +185,15 @@ class Publication:
             return False
         return True
 
+    def _begin_sleep(self, buses: Buses, group: Json, envelope: Json, sleep: Sleep) -> bool:
+        """The `eta` is the present, or a worker would postpone the task after it was woken."""
+        delay_ms = round(sleep.seconds * 1000)
+        if _delays.suits_schedule(group, int(self.began_at * 1000) + delay_ms):
+            data = _delays.with_eta(envelope["data"], self.began_at)
+            timing = {"delayMs": delay_ms, "key": sleep.key, "replace": True}
+            sleep.has_begun = self._schedule(buses, {**envelope, "data": data, **timing}, 0)
+        return sleep.has_begun
+
     def _delay(
         self, buses: Buses, queue: str, group: Json, envelope: Json, due_ms: int, number: int
     ) -> None:
@@ -176,6 +203,9 @@ class Publication:
         would end that task permanently.
         """
         envelope["data"]["properties"][SENT_AT] = int(self.began_at)
+        if (sleep := _sleep.get()) is not None and _is_retry(envelope["data"]):
+            if self._begin_sleep(buses, group, envelope, sleep):
+                return
         if self.is_scheduled.setdefault(queue, _delays.suits_schedule(group, due_ms)):
             scheduled: Json = {**envelope, "at": due_ms}
             if self.has_own_lane.setdefault(queue, _delays.needs_own_lane(group, envelope["data"])):

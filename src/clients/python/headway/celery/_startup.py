@@ -17,8 +17,10 @@ from . import _health, _private, _unlock
 from ._backend import Backend
 from ._buses import GROUPS_MAX, Buses, find_buses
 from ._outages import worker_life
+from ._relay import Relay
 from ._transport import Channel, Transport
 from ._urls import find_broker_options
+from ._waking import Waker
 
 
 def _find_broker(app: Any) -> Buses | None:
@@ -64,6 +66,7 @@ def _prepare(sender: Any, **_: Any) -> None:
             find_buses(app.backend.url, find_broker_options(app.conf))
     if (buses := _find_broker(app)) is None:
         return
+    app.headway_waker = Waker(buses)
     _private.filter_requests(sender, _drop_if_lost)
     count = sum(
         not queue.auto_delete and not queue.exclusive
@@ -113,6 +116,13 @@ def _start_watching(sender: Any, **_: Any) -> None:
     ).start()
 
 
+def _start_relay(sender: Any, **_: Any) -> None:
+    app = sender.app
+    if isinstance(app.backend, Backend) and hasattr(app, "headway_waker"):
+        relay = Relay(app.backend.buses, app.headway_waker, app.conf.result_chord_retry_interval)
+        threading.Thread(target=relay.run, name="headway-chords", daemon=True).start()
+
+
 def _mention_order(sender: Any, **_: Any) -> None:
     """On Redis, a worker with a concurrency of 1 is the usual way to run tasks in order."""
     app, limit = sender.app, sender.controller.max_concurrency or sender.pool.limit
@@ -150,6 +160,7 @@ def _end_task(task: Any, retval: Any = None, state: str | None = None, **_: Any)
 def connect() -> None:
     signals.worker_init.connect(_prepare)
     signals.worker_ready.connect(_start_watching)
+    signals.worker_ready.connect(_start_relay)
     signals.worker_ready.connect(_mention_order)
     signals.worker_shutting_down.connect(_stop)
     signals.task_postrun.connect(_end_task)

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The task that starts the callback of a chord.
 
-It is Celery's own celery.chord_unlock with one more argument, `progress`, so that a worker of
-version 0.4 can run it too. That argument lists a few members that have not ended. The task reads
-the whole chord only when those members have ended, which happens a few times at most.
+It is Celery's own celery.chord_unlock with two more arguments, so that a worker of version 0.4 can
+run it too. `progress` lists a few members that have not ended. The task reads the whole chord only
+when those members have ended, which happens a few times at most.
+
+While members keep ending, the task polls. Otherwise its message sleeps for as long as the chord has
+been idle, so that the delay doubles, and the last missing member wakes it (_waking.py).
 """
 # mypy: disable-error-code="import"
 from __future__ import annotations
@@ -25,14 +28,16 @@ from kombu.exceptions import EncodeError, OperationalError, SerializerNotInstall
 from .._protocol import bus_path, is_temporary
 from .._types import Error, Json, log
 from ._buses import CHORDS_MIB
-from ._chords import Chord, Record, Shape, flatten, to_shape
+from ._chords import Chord, Record, Shape, flatten, has_turned_over, to_shape
 from ._names import UNLOCK_TASK
-from ._publisher import publishing_once
+from ._publisher import Sleep, publishing_once, sleeping
+from ._waking import SLEEP_MAX, Waker, find_waker, to_awaited_topic
 
 WATCHED_MAX = 32
 # Seconds before the first check of a chord, so that a short chord ends soon. The delay then
 # doubles up to the application's retry interval.
 FIRST_DELAY = 0.125
+WARN_AFTER = 24 * 3600  # seconds without progress
 COPIED_SHARE = 16  # a chord is copied only if it takes at most this part of the bus
 
 # Celery's own task needs all ids in its message. The first message has them if version 0.4 could
@@ -59,6 +64,27 @@ class Progress:
 
     def to_json(self) -> Json:
         return {**vars(self), "nonce": os.urandom(8).hex()}
+
+
+@dataclasses.dataclass
+class Idleness:
+    """The argument `idleness`. Version 0.5 passes it on, but refuses new members in `progress`."""
+
+    since: float = 0  # the time of the last progress, in seconds since 1970
+    missing: list[Any] | None = None  # the number of missing members, and the last of them
+    n_unwatched: int = 0  # the missing members beyond `watched` of Progress
+    counted_at: float = 0  # when the whole chord was read for that number
+    sample: list[Any] | None = None  # a few members without a part
+    announced: list[Any] | None = None  # the member on awaited.ID, and `last_id` of Progress then
+    has_warned: bool = False
+
+    @classmethod
+    def from_json(cls, members: Json) -> Idleness:
+        """Ignores the members that a later version may add."""
+        return cls(**{name: members[name] for name in members.keys() & vars(cls()).keys()})
+
+    def count_seconds(self) -> float:
+        return time.time() - self.since
 
 
 def begin_progress(bus: Json) -> Progress:
@@ -177,8 +203,11 @@ def send(
 class _Run:
     """One run of the task."""
 
-    def __init__(self, task: Any, group_id: str, callback: Any, progress: Progress) -> None:
+    def __init__(
+        self, task: Any, group_id: str, callback: Any, progress: Progress, kwargs: Json
+    ) -> None:
         self.task, self.group_id, self.callback, self.progress = task, group_id, callback, progress
+        self.kwargs, self.idleness = kwargs, Idleness.from_json(kwargs.get("idleness", {}))
         self.backend = task.app.backend
         self.chord = Chord(self.backend, group_id)
 
@@ -194,12 +223,14 @@ class _Run:
         return bus
 
     def _is_getting_old(self, bus: Json) -> bool:
-        """Whether the chord began in the older half of a bus that has to drop events soon."""
-        return (
-            not self.progress.is_large
-            and bus.get("storeBytes", 0) > bus["keepBytes"] // 4
-            and 2 * self.progress.last_id < bus["firstEventId"] + bus["lastEventId"]
-        )
+        return not self.progress.is_large and has_turned_over(bus, self.progress.last_id, 1 / 2)
+
+    def _needs_count(self) -> bool:
+        """Whether members that are not watched may have made progress unnoticed for too long."""
+        idleness = self.idleness
+        if idleness.missing is None:
+            return True
+        return idleness.n_unwatched > 0 and time.time() >= idleness.counted_at + SLEEP_MAX
 
     def _renew(self, record: Record, bus: Json) -> None:
         """Copies a slow chord to the end of the bus, so that newer events do not push it out.
@@ -229,7 +260,7 @@ class _Run:
         """Updates the progress, ends a complete or lost chord, and returns whether it has ended."""
         chord, progress = self.chord, self.progress
         bus = self._find_intact_bus() if progress.watched else None
-        if bus is not None and not self._is_getting_old(bus):
+        if bus is not None and not self._is_getting_old(bus) and not self._needs_count():
             progress.watched = chord.drop_ended(progress.watched, progress.after, progress.began_ms)
             if progress.watched:
                 return False
@@ -247,10 +278,18 @@ class _Run:
             self._end(record, lambda: self._call_back(record))
         else:
             progress.watched, progress.began_ms = missing[-WATCHED_MAX:], record.began_ms
+            self._note_count(record, missing)
             if bus is not None and self._is_getting_old(bus):
                 self._renew(record, bus)
             return False
         return True
+
+    def _note_count(self, record: Record, missing: list[Any]) -> None:
+        idleness = self.idleness
+        idleness.n_unwatched = len(missing) - len(self.progress.watched)
+        idleness.counted_at = time.time()
+        sample = [*list(record.results)[:1], *missing[:2], *missing[-2:]]
+        idleness.sample = list(dict.fromkeys(sample))
 
     def _end(self, record: Record, action: Callable[[], None]) -> None:
         """Claims the chord, and runs `action` unless another unlock message has claimed it first.
@@ -313,6 +352,69 @@ class _Run:
         except ChordError:  # Celery takes the traceback from the exception that is being handled
             self.backend.chord_error_from_stack(self.callback, error)
 
+    def _note_progress(self) -> None:
+        idleness, watched = self.idleness, self.progress.watched
+        missing = [idleness.n_unwatched + len(watched), watched[-1]]
+        if missing != idleness.missing:
+            idleness.since, idleness.missing, idleness.has_warned = time.time(), missing, False
+        elif idleness.count_seconds() >= WARN_AFTER and not idleness.has_warned:
+            idleness.has_warned = True
+            log.warning(
+                "chord %s has made no progress for a day, and waits for task %s; "
+                "if that task is lost, end the chord with: celery control revoke %s",
+                self.group_id,
+                watched[-1],
+                self.task.request.id,
+            )
+
+    def _has_silent_members(self) -> bool:
+        """Whether a member has ended without a part, as on version 0.4, so that others may too."""
+        chord, progress, idleness = self.chord, self.progress, self.idleness
+        idleness.sample = chord.drop_written(idleness.sample or [], progress.after)
+        return any(chord.find_result(task_id, progress.began_ms) for task_id in idleness.sample)
+
+    def _plan_sleep(self, waker: Waker) -> Sleep | None:
+        seconds = self.idleness.count_seconds()
+        if self.kwargs.get("interval") or seconds < self.task.default_retry_delay:
+            return None
+        if not waker.probe() or (seconds < SLEEP_MAX and self._has_silent_members()):
+            return None
+        return Sleep(self.chord.to_key(self.progress.watched[-1]), min(seconds, SLEEP_MAX))
+
+    def _send_successor(self, sleep: Sleep | None) -> Any:
+        task, kwargs = self.task, {**self.kwargs}
+        kwargs.update(progress=self.progress.to_json(), idleness=vars(self.idleness))
+        if len(kwargs["result"]) > LATER_IDS_MAX:
+            kwargs["result"] = NO_IDS
+        delay = kwargs.get("interval") or min(
+            task.default_retry_delay, FIRST_DELAY * 2 ** min(task.request.retries, 20)
+        )
+        with sleeping(sleep):
+            return task.retry(kwargs=kwargs, countdown=delay, add_to_parent=False, throw=False)
+
+    def look_again(self) -> Any:
+        """Sends the next unlock message, and returns the exception that tells Celery so."""
+        chord, progress, idleness = self.chord, self.progress, self.idleness
+        self._note_progress()
+        waker, sleep, member = find_waker(self.task.app), None, progress.watched[-1]
+        # No error may keep the successor from being sent, since that alone can end the chord.
+        with contextlib.suppress(Exception):
+            sleep = None if waker is None else self._plan_sleep(waker)
+        if waker is None or sleep is None:
+            return self._send_successor(None)
+        announced, idleness.announced = idleness.announced, [member, progress.last_id]
+        retry = self._send_successor(sleep)
+        with chord.buses.using_optional(chord.bus):
+            # In a cluster, only a publish makes sure that this machine has all earlier parts.
+            is_in_cluster = (chord.buses.find_optional(chord.bus) or {}).get("storage") == "cluster"
+            if announced != idleness.announced or (sleep.has_begun and is_in_cluster):
+                chord.buses.publish(chord.bus, to_awaited_topic(member), sleep.key)
+        if sleep.has_begun:
+            retry.when = round(sleep.seconds, 1)  # for the log of the worker
+            if not chord.drop_ended([member], progress.after, progress.began_ms):
+                waker.wake(sleep.key)
+        return retry
+
 
 def _may_pass(error: Exception) -> bool:
     return isinstance(error, (OperationalError, Reject)) or (
@@ -335,18 +437,6 @@ def _adopt(backend: Any, group_id: str, ids: list[Any]) -> Progress | None:
     return None
 
 
-def _look_again(task: Any, kwargs: Json, progress: Progress) -> None:
-    ids = kwargs["result"] if len(kwargs["result"]) <= LATER_IDS_MAX else NO_IDS
-    delay = kwargs.get("interval") or min(
-        task.default_retry_delay, FIRST_DELAY * 2 ** min(task.request.retries, 20)
-    )
-    raise task.retry(
-        kwargs={**kwargs, "result": ids, "progress": progress.to_json()},
-        countdown=delay,
-        add_to_parent=False,
-    )
-
-
 def _unlock(
     task: Any, stock: Callable[..., None], group_id: str, callback: Any, kwargs: Json
 ) -> None:
@@ -358,7 +448,7 @@ def _unlock(
     )
     if progress is None:
         return stock(group_id, callback, **kwargs)
-    run = _Run(task, group_id, maybe_signature(callback, task.app), progress)
+    run = _Run(task, group_id, maybe_signature(callback, task.app), progress, kwargs)
     try:
         if run.is_over():
             return
@@ -374,7 +464,7 @@ def _unlock(
                 raise
             return stock(group_id, callback, **kwargs)
         return run.fail(ChordError(f"Join error: {error!r}"))
-    _look_again(task, kwargs, progress)
+    raise run.look_again()
 
 
 def install(app: Any, backend_class: type) -> None:

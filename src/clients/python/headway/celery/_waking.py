@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Wakes the unlock messages that sleep in the schedule of the task bus.
+
+Such a message has a key that is made from the topic of the part for which it waits. A member writes
+its part and then advances that key, whereas the unlock task schedules the message and then looks
+for the part. In any order, one of them therefore finds what the other has written.
+
+_relay.py steps in for members that cannot do so. It uses these topics of the bus for chords:
+
+    awaited.ID   the key of the message that waits for this task
+    wake         a key that the workers are to advance
+    waker.NAME   a Waker of this name exists, and wakes all its messages now
+"""
+from __future__ import annotations
+
+import hashlib
+import os
+import time
+from typing import Any
+
+from .._protocol import bus_path, is_temporary, with_query
+from .._types import Error
+from ._buses import RETRY_FOR, Buses
+from ._names import to_segment
+
+KEY_PREFIX = "chord:"
+WAKE_TOPIC = "wake"
+SLEEP_MAX = 3600  # seconds
+REFUSAL_PAUSE = 60  # seconds for which a request that was refused permanently is not repeated
+
+_unreadable_until: dict[Buses, float] = {}
+
+
+def to_key(part_topic: str) -> str:
+    return KEY_PREFIX + hashlib.sha256(part_topic.encode()).hexdigest()[:32]
+
+
+def to_awaited_topic(task_id: object) -> str:
+    return f"awaited.{to_segment(str(task_id))}"
+
+
+def request_wake(buses: Buses, task_id: object) -> None:
+    """Lets the workers wake the chord that waits for a task, if there is one."""
+    if time.monotonic() < _unreadable_until.get(buses, 0):
+        return
+    try:
+        page = buses.read_page(buses.chords, RETRY_FOR, topic=to_awaited_topic(task_id), last=1)
+        if page and page["events"]:
+            buses.publish(buses.chords, WAKE_TOPIC, page["events"][0]["data"])
+    except Error as error:
+        if is_temporary(error):
+            raise
+        _unreadable_until[buses] = time.monotonic() + REFUSAL_PAUSE
+
+
+class Waker:
+    """Advances keys for a worker whose broker is Headway.
+
+    Without the permission `manage`, it reaches only the messages of its own user or token. Wakers
+    with the same `name` reach those of each other.
+    """
+
+    def __init__(self, broker: Buses) -> None:
+        self.broker = broker
+        owner = broker.endpoint.headers.get("Authorization") or os.geteuid()
+        self.name = hashlib.sha256(f"{broker.tasks} {owner}".encode()).hexdigest()[:12]
+        self.refused_until = 0.0
+
+    def is_refused(self) -> bool:
+        return time.monotonic() < self.refused_until
+
+    def wake(self, key: str) -> bool:
+        """Returns False if headwayd refuses, as it does if it or its leader is older than 0.6."""
+        if self.is_refused():
+            return False
+        target = f"{bus_path(self.broker.tasks)}/scheduled/advance"
+        try:
+            self.broker.fetch("POST", target, {"key": key}, RETRY_FOR)
+        except Error as error:
+            if is_temporary(error):
+                raise
+            self.refused_until = time.monotonic() + REFUSAL_PAUSE
+            return False
+        return True
+
+    def probe(self) -> bool:
+        """Returns whether waking works, by trying a key that no message has."""
+        return self.wake(KEY_PREFIX)
+
+    def wake_all(self) -> None:
+        """Lists the keys first, since a message that was woken soon returns to the schedule."""
+        target, after, keys = f"{bus_path(self.broker.tasks)}/scheduled", None, list[str]()
+        end_ms = (time.time() + 2 * SLEEP_MAX) * 1000  # allows for clocks that differ
+        while (page := self.broker.find(with_query(target, {"after": after}))) is not None:
+            keys += (item.get("key", "") for item in page["events"])
+            if not page["more"] or any(item["at"] > end_ms for item in page["events"]):
+                break
+            after = page["next"]
+        for key in keys:
+            if key.startswith(KEY_PREFIX):
+                self.wake(key)
+
+
+def find_waker(app: Any) -> Waker | None:
+    """Returns None outside a worker, with another broker, and for some time after a refusal."""
+    waker: Waker | None = getattr(app, "headway_waker", None)
+    return None if waker is None or waker.is_refused() else waker
