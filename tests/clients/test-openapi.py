@@ -477,6 +477,8 @@ class OpenApiTest(harness.Case):
             self.assertEqual(
                 self.call("DELETE", "/bus/{bus}/scheduled", query=query, bus="timed"), {"count": 1}
             )
+        answer = self.call("POST", "/bus/{bus}/scheduled/advance", {"key": "k"}, bus="timed")
+        self.assertEqual(answer, {"count": 0})
 
     def use_groups(self):
         group = "/bus/{bus}/groups/{group}"
