@@ -74,7 +74,8 @@ def save_log(result: Result) -> None:
     )
     try:
         path.parent.mkdir(exist_ok=True)
-        path.write_text(result.output)
+        use = f"{result.processor_seconds:.1f} s of processor time in {result.seconds:.1f} s"
+        path.write_text(f"{result.output}# {use}\n")
     except OSError as error:
         print(f"cannot write {path}: {error.strerror}", file=sys.stderr)
 
