@@ -151,6 +151,11 @@ SUMMARY = [
         "tokens/s",
         "python-joined",
     ),
+    *(
+        Figure(f"100 000 idle {buses}, {what}", "buses-100000", number, unit, kind, rounds=1)
+        for kind, buses in (("memory", "buses in memory"), ("durable", "durable buses"))
+        for what, number, unit in (("start", "start_s", "s"), ("memory for each", "bytes", "bytes"))
+    ),
     Figure("Durable bus, replay over SSE", "history-replay", *EVENTS, "headway"),
     Figure(
         "Replay of the 30 events of one topic among 3000",

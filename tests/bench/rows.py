@@ -447,7 +447,7 @@ def bus_rows():
         runs = {kind: lambda scale, kind=kind, n=count: buses.idle(scale, kind, n) for kind in kinds}
         yield Row(f'buses-{count}', f'{count} idle buses with one event each, after a restart', runs,
                   ('start_s', 'start_cpu_s', 'stop_s', 'idle_percent', 'bytes'),
-                  goals if count == 100000 else [])
+                  goals if count == 100000 else [], repetitions=1 if count == 100000 else 0)
 
 
 # --- The engine, and growth -----------------------------------------------------------------------
