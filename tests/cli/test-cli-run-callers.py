@@ -70,6 +70,12 @@ class Input(CallerCase):
         ):
             self.assertEqual(self.shell(script).count("--stdin"), 1, script)
 
+    def test_a_wrapper_does_not_count_as_the_parent(self):
+        call = "timeout 600 timeout 500 headway run"
+        slow = "until [ -e ended ]; do sleep 0.02; done"
+        self.assertIn("--stdin", self.shell(f"{slow} | {call} --wait touch ended"))
+        self.assertNotIn("--stdin", self.shell(f"seq 2 | while read n; do {call} true; done"))
+
     def test_an_empty_pipe_of_the_parent_or_without_a_writer_gets_none(self):
         reader, writer = os.pipe()
         self.addCleanup(os.close, reader)
@@ -201,6 +207,24 @@ class Batches(CallerCase):
         self.assertEqual(set(self.await_starts(count + 1)), {"1", "2"})
         self.headway("cancel", "batch", "2")
         self.assert_ends_in_order()
+
+    @long
+    def test_a_halting_batch_that_has_waited_for_another_job(self):
+        for number, options in enumerate((["-j1"], ["-j1", "-k"], [], ["-k"])):
+            queue = f"--queue=q{number}"
+            self.queue(queue, "--in=1s", "true")
+            options += queue, "--each", "--after=1", "--halt", "--attempts=2"
+            self.headway("run", *options, *FLAKY, stdin=b"1\n2\n3\n4\n", status=1)
+            self.assertEqual(self.starts()[3 * number :], ["1", "2", "2"], options)
+
+    @long
+    def test_a_halting_batch_keeps_its_order_after_waiting_for_another_job(self):
+        self.queue("--queue=batch", "-j1", "--in=1s", "true")
+        # That job ends before the worker has seen all of these.
+        self.hold_up("--after=1", count=5000)
+        self.let_go()
+        starts = [int(item) for item in self.await_starts(30) if item != "2"]
+        self.assertEqual(starts[:20], [1, *range(3, 22)])
 
     @long
     def test_several_items_of_a_halting_batch_are_retried_at_once(self):

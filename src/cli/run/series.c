@@ -59,6 +59,15 @@ update_cap (HwRunRoster *self, HwRunSeries *series)
     series->cap = series->command.cap;
 }
 
+/* The wait for --after or --at can end before the worker has seen all jobs. With --halt, those must
+ * not overtake the parked ones, so the batch borrows a limit then too. */
+static void
+begin_catching_up (HwRunRoster *self, HwRunSeries *series)
+{
+  if (series->command.halts && series->cap == 0 && g_tree_nnodes (series->parked) > 0)
+    series->cap = hw_run_queue_fetch_limit (self->queue);
+}
+
 static void
 series_free (gpointer data)
 {
@@ -318,6 +327,8 @@ hw_run_roster_judge (HwRunRoster *self, HwRunSeries *series, HwRunJob *job, Head
   if (g_tree_nnodes (series->retried) > 0 && !is_retried (series, job->row.id))
     return park (series, job, delivery,
                  g_strdup (_ ("waits for its batch, which was held up by a retry")));
+  if (early_us <= 0)
+    begin_catching_up (self, series);
   if (exceeds_cap (series, job->row.id))
     return park (series, job, delivery,
                  g_strdup_printf (_ ("waits for its batch, whose limit is %u"), series->cap));
@@ -367,12 +378,16 @@ wake (HwRunRoster *self, HwRunSeries *series)
   gboolean is_early = series->command.takes_item && series->command.at_us > g_get_real_time ();
   Outcome outcome =
     g_tree_nnodes (series->parked) > 0 && !is_early ? follow (self, series) : OUTCOME_OPEN;
-  guint cap = outcome == OUTCOME_GOOD ? series->cap : 0;
   guint64 ids[IDS_PER_CALL];
-  guint n;
+  guint cap = 0, n;
 
   if (g_tree_nnodes (series->retried) > 0)
     return;
+  if (outcome == OUTCOME_GOOD)
+    {
+      begin_catching_up (self, series);
+      cap = series->cap;
+    }
   if (outcome == OUTCOME_OPEN || (cap > 0 && series->n_running >= cap) || self->worker == NULL ||
       !headway_worker_flush (self->worker, NULL, NULL))
     return;

@@ -20,7 +20,7 @@ typedef struct
 {
   char *record; /* owned */
   HwRunCommand command;
-  guint cap; /* `command.cap`, or the limit that a batch without one has after a retry */
+  guint cap; /* `command.cap`, or the limit that a batch without one has after a wait */
   guint n_running;
   guint n_followed; /* how many jobs at the start of `command.after` have succeeded */
   GTree *parked;    /* owned: the ids (owned) of the parked jobs */

@@ -118,13 +118,57 @@ may_lead_to (const char *path, const struct stat *input)
   return status.st_dev == input->st_dev && status.st_ino == input->st_ino;
 }
 
+/* Returns: (transfer full) (nullable). @length: (out) (optional). */
+static char *
+read_process_file (pid_t pid, const char *name, gsize *length)
+{
+  g_autofree char *path = g_strdup_printf ("/proc/%d/%s", (int) pid, name);
+  char *contents = NULL;
+
+  g_file_get_contents (path, &contents, length, NULL);
+  return contents;
+}
+
+/* Whether @pid only passes @input on to this call, as timeout, time and flock do. The command line
+ * of such a program ends with ours. */
+static gboolean
+is_wrapper (pid_t pid, const struct stat *input)
+{
+  gsize n_ours = 0, n_theirs = 0;
+  g_autofree char *ours = read_process_file (getpid (), "cmdline", &n_ours);
+  g_autofree char *theirs = read_process_file (pid, "cmdline", &n_theirs);
+  g_autofree char *path = g_strdup_printf ("/proc/%d/fd/0", (int) pid);
+
+  return ours != NULL && theirs != NULL && n_theirs > n_ours &&
+         memcmp (theirs + n_theirs - n_ours, ours, n_ours) == 0 && may_lead_to (path, input);
+}
+
+/* Returns: the nearest ancestor that is not a wrapper, or 0 if /proc does not tell. */
+static pid_t
+find_parent (const struct stat *input)
+{
+  static const char label[] = "\nPPid:";
+  pid_t pid = getppid ();
+
+  while (is_wrapper (pid, input))
+    {
+      g_autofree char *status = read_process_file (pid, "status", NULL);
+      const char *line = status != NULL ? strstr (status, label) : NULL;
+
+      if (line == NULL)
+        return 0;
+      pid = (pid_t) g_ascii_strtoll (line + strlen (label), NULL, 10);
+    }
+  return pid;
+}
+
 /* Whether the pipe @input may be the parent's. A shell in a `while read` loop has it as its own
  * standard input. sshd holds the other end whether or not there will be any data. Other descriptors
  * for reading do not count, because a shell has one until it has started the whole pipeline. */
 static gboolean
 may_belong_to_parent (const struct stat *input, gboolean has_data)
 {
-  g_autofree char *folder = g_strdup_printf ("/proc/%d/fd", (int) getppid ());
+  g_autofree char *folder = g_strdup_printf ("/proc/%d/fd", (int) find_parent (input));
   g_autoptr (GDir) descriptors = g_dir_open (folder, 0, NULL);
 
   if (descriptors == NULL)
