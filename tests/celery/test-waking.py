@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 import time
 
 from celery_case import ChordCase, rig, wait_for
@@ -137,6 +138,14 @@ class Ends(Case):
         self.touch("go")
         self.assertEqual(self.await_runs(2), ["go", "collected 1"])
 
+    def test_the_token_of_the_manual(self):
+        self.use_token("manage,publish,subscribe celery*")
+        self.sleepy_worker("-Pthreads")
+        self.start_chord("[gated.s('go')], collect.s()")
+        self.await_sleep()
+        self.touch("go")
+        self.assertEqual(self.await_runs(2), ["go", "collected 1"])
+
     def test_turnover_renews_a_chord_and_a_deleted_bus_ends_it(self):
         self.sleepy_worker()
         task_id = self.start_chord(ELSEWHERE)
@@ -150,6 +159,45 @@ class Ends(Case):
         self.assertGreater(self.daemon.call("GET", "/bus/celery.chords")["firstEventId"], 100)
         self.daemon.call("DELETE", "/bus/celery.chords")
         self.assertIn("were lost", self.outcome(task_id))
+
+
+@long
+class ReplacedTokens(Case):
+    def sleep_under_old_token(self, rights):
+        self.client("app.backend.store_result('a', 1, 'SUCCESS')")
+        self.start_chord(ELSEWHERE)
+        worker = self.sleepy_worker("-Pprefork", HEADWAY_TOKEN=self.daemon.token("old", rights))
+        return worker, self.await_sleep()[0]
+
+    def command(self, *words, text=""):
+        words = os.environ["HEADWAY"], f"--http=http+unix:{self.daemon.socket}", *words
+        return subprocess.check_output(words, input=text, text=True, env=self.daemon.environment)
+
+    def revoke_old_token(self):
+        self.daemon.call("DELETE", "/tokens/old")
+
+    def test_a_worker_that_stops_leaves_no_chord_to_its_token(self):
+        worker, _ = self.sleep_under_old_token(RIGHTS)
+        self.stop_worker(worker)
+        wait_for(lambda: not self.sleepers(), "the wake-up")
+        self.revoke_old_token()
+        self.sleepy_worker("-Qcelery,other", HEADWAY_TOKEN=self.daemon.token("new", RIGHTS))
+        self.assertEqual(self.await_runs(1), ["collected 1"])
+
+    def test_a_refused_chord_is_reported_and_can_be_resumed(self):
+        rights = "manage,publish,subscribe celery*"
+        worker, item = self.sleep_under_old_token(rights)
+        self.kill(worker)
+        self.revoke_old_token()
+        self.daemon.call("POST", "/bus/celery/scheduled/advance", {"key": item["key"]})
+        wait_for(lambda: not self.sleepers(), "the refusal")
+        self.use_token(rights)
+        worker = self.worker("-Psolo", "-Qcelery,other")
+        worker.wait_error("1 chords cannot end.*scheduled celery --refused")
+        self.assertEqual(self.runs(), [])
+        item = json.loads(self.command("scheduled", "celery", "--refused", "--json"))
+        self.command("pub", "celery", "--ndjson", text=json.dumps(item["event"]) + "\n")
+        self.assertEqual(self.await_runs(1), ["collected 1"])
 
 
 @long

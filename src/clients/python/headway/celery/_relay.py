@@ -7,6 +7,7 @@ token. The parts of version 0.5 have the type "message".
 """
 from __future__ import annotations
 
+import contextlib
 import time
 from typing import Any
 
@@ -32,6 +33,7 @@ class Relay:
         self.position = "0"
         self.sweeps: dict[str, int] = {}  # by the name of a Waker: the id of its last event
         self.is_sweep_due = False
+        self.reports_at = 0.0
 
     def _wake(self, **selection: Any) -> None:
         for page in self.buses.read_pages(self.buses.chords, TOPICS, **selection):
@@ -71,6 +73,10 @@ class Relay:
         if self.is_sweep_due and self.waker.probe():
             self.waker.wake_all()
             self.is_sweep_due = False
+        if bus is not None and not self.waker.is_refused() and time.monotonic() >= self.reports_at:
+            self.reports_at = time.monotonic() + PERIOD
+            with contextlib.suppress(Error):  # a missing warning must not stop the waking
+                self.waker.report_refused()
         return bus is not None
 
     def _await_event(self) -> None:

@@ -20,7 +20,7 @@ from ._outages import worker_life
 from ._relay import Relay
 from ._transport import Channel, Transport
 from ._urls import find_broker_options
-from ._waking import Waker
+from ._waking import Waker, find_waker
 
 
 def _find_broker(app: Any) -> Buses | None:
@@ -123,6 +123,11 @@ def _start_relay(sender: Any, **_: Any) -> None:
         threading.Thread(target=relay.run, name="headway-chords", daemon=True).start()
 
 
+def _hand_over_chords(sender: Any, **_: Any) -> None:
+    if (waker := find_waker(sender.app)) is not None and isinstance(sender.app.backend, Backend):
+        waker.hand_over()
+
+
 def _mention_order(sender: Any, **_: Any) -> None:
     """On Redis, a worker with a concurrency of 1 is the usual way to run tasks in order."""
     app, limit = sender.app, sender.controller.max_concurrency or sender.pool.limit
@@ -163,4 +168,5 @@ def connect() -> None:
     signals.worker_ready.connect(_start_relay)
     signals.worker_ready.connect(_mention_order)
     signals.worker_shutting_down.connect(_stop)
+    signals.worker_shutdown.connect(_hand_over_chords)
     signals.task_postrun.connect(_end_task)

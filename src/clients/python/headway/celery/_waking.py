@@ -13,13 +13,15 @@ _relay.py steps in for members that cannot do so. It uses these topics of the bu
 """
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import os
+import threading
 import time
 from typing import Any
 
 from .._protocol import bus_path, is_temporary, with_query
-from .._types import Error
+from .._types import Error, log
 from ._buses import RETRY_FOR, Buses
 from ._names import to_segment
 
@@ -27,6 +29,7 @@ KEY_PREFIX = "chord:"
 WAKE_TOPIC = "wake"
 SLEEP_MAX = 3600  # seconds
 REFUSAL_PAUSE = 60  # seconds for which a request that was refused permanently is not repeated
+HAND_OVER_MAX = 5  # seconds by which waking may delay the exit of a worker
 
 _unreadable_until: dict[Buses, float] = {}
 
@@ -65,6 +68,7 @@ class Waker:
         owner = broker.endpoint.headers.get("Authorization") or os.geteuid()
         self.name = hashlib.sha256(f"{broker.tasks} {owner}".encode()).hexdigest()[:12]
         self.refused_until = 0.0
+        self.reported: str | None = None  # the position of the last refused event that was seen
 
     def is_refused(self) -> bool:
         return time.monotonic() < self.refused_until
@@ -99,6 +103,36 @@ class Waker:
         for key in keys:
             if key.startswith(KEY_PREFIX):
                 self.wake(key)
+
+    def hand_over(self) -> None:
+        """Turns the sleeping messages into jobs, which outlive the token of this worker."""
+
+        def wake_all() -> None:
+            with contextlib.suppress(Error):  # the messages then sleep on, as after a crash
+                self.wake_all()
+
+        if "Authorization" in self.broker.endpoint.headers:
+            thread = threading.Thread(target=wake_all, name="headway-hand-over", daemon=True)
+            thread.start()
+            thread.join(HAND_OVER_MAX)
+
+    def report_refused(self) -> None:
+        """Does not publish them again, since that would let a revoked token start tasks."""
+        broker = self.broker
+        query = {"state": "refused", "after": self.reported}
+        page = broker.find(with_query(f"{bus_path(broker.tasks)}/scheduled", query))
+        if page is None or not page["events"]:
+            return
+        self.reported = page["next"]
+        if items := [item for item in page["events"] if item.get("key", "").startswith(KEY_PREFIX)]:
+            log.warning(
+                "%d chords cannot end, because headwayd has refused their unlock messages (%s); "
+                'to resume a chord, pipe its member "event" from "%s" into "%s"',
+                len(items),
+                items[0]["reason"],
+                broker.to_command("scheduled", broker.tasks, "--refused", "--json"),
+                broker.to_command("pub", broker.tasks, "--ndjson"),
+            )
 
 
 def find_waker(app: Any) -> Waker | None:
