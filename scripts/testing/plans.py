@@ -19,14 +19,16 @@ SANITIZED_CLIENT_AREAS = {"cli", "cluster", "lib"}
 EXTRAS = (
     # Repetitions of other programs in another setting
     "daemon-access-dbus-broker",
+    "faults-dbus-broker",
     "http/publish-tls",
     # Installations of the packages
     "celery-manual",
     "packages-npm",
     "packages-wheel",
-    # Floods
+    # Floods and full quotas
     "dbus-burst",
     "dbus-flood",
+    "groups-limits",
     # Tests of the project's own tools
     "bench/harness",
     "lint-test-linters",
