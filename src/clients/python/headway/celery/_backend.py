@@ -31,7 +31,7 @@ from ._options import warn_of_backend_settings
 from ._outages import reporting
 from ._states import INNER_PIECES, PROVISIONAL, ResultTooLarge, States, Watch
 from ._urls import find_broker_options
-from ._waking import request_wake
+from ._waking import find_waker, request_wake
 
 FAILURE_TEXT_MAX = 16000  # characters of an error or a traceback on the topic failure.ID
 PARENTS_PERIOD = 0.5  # seconds between two checks of the earlier steps of the chains in a group
@@ -217,7 +217,7 @@ class Backend(KeyValueStoreBackend):
         # Celery names no chord for a task that no worker has run: one that is not registered, the
         # callback of a failed inner chord, or one whose state a program stores.
         if kind is _Kind.OUTCOME and getattr(request, "hostname", None) is None:
-            request_wake(self.buses, task_id)
+            request_wake(self.buses, task_id, find_waker(self.app))
         return stored
 
     def mark_as_done(self, *arguments: Any, **options: Any) -> None:

@@ -42,14 +42,17 @@ def to_awaited_topic(task_id: object) -> str:
     return f"awaited.{to_segment(str(task_id))}"
 
 
-def request_wake(buses: Buses, task_id: object) -> None:
+def request_wake(buses: Buses, task_id: object, waker: Waker | None) -> None:
     """Lets the workers wake the chord that waits for a task, if there is one."""
     if time.monotonic() < _unreadable_until.get(buses, 0):
         return
     try:
         page = buses.read_page(buses.chords, RETRY_FOR, topic=to_awaited_topic(task_id), last=1)
         if page and page["events"]:
-            buses.publish(buses.chords, WAKE_TOPIC, page["events"][0]["data"])
+            buses.publish(buses.chords, WAKE_TOPIC, key := page["events"][0]["data"])
+            # The relays take some time to notice a new bus.
+            if waker is not None and str(key).startswith(KEY_PREFIX):
+                waker.wake(key)
     except Error as error:
         if is_temporary(error):
             raise
