@@ -144,13 +144,17 @@ class After(CallerCase):
         self.headway("run", "--wait", "true")
         for _ in range(2):
             self.queue("--in=1h", "true")
-        for ids in "1", "3", "2,3":
+        for ids in "1", "3", "2,3", "3,5":
             self.headway("run", "--each", f"--after={ids}", *RECORD, stdin=b"wrong\n", status=2)
             self.assertIn("--queue=run or --queue=batch", self.errors)
         self.detach("--after=2,4,5", "true")
+        self.assertIn('means job 4 of queue "batch"', self.errors)
         self.detach("--after=3", "--queue=run", *RECORD)
         self.headway("run", "--each", "--after=3", "--queue=batch", *RECORD, stdin=b"right\n")
         self.assertEqual(self.starts(), ["right"])
+        self.headway("cancel", "run", "3")
+        self.detach("--after=3", "true")
+        self.assertIn("add --queue=run", self.errors)
 
 
 class Batches(CallerCase):

@@ -220,34 +220,50 @@ check_after (HwCli *cli, const char *name, const HwRunCommand *command, GError *
   return jobs != NULL && g_variant_n_children (jobs) >= command->n_after;
 }
 
+/* Returns: (transfer full) (nullable): the job @id of the queue `run`, unless it has succeeded. */
+static GVariant *
+find_unsuccessful_command (HwCli *cli, guint64 id)
+{
+  GVariant *selector =
+    g_variant_new_parsed ("{'ids': <[%t]>, 'group': <%s>, "
+                          "'states': <['waiting', 'running', 'retrying', 'failed', 'cancelled']>}",
+                          id, HW_RUN_GROUP);
+  g_autoptr (GVariant) jobs = headway_client_list_jobs (hw_cli_get_client (cli), HW_RUN_QUEUE,
+                                                        selector, NULL, NULL);
+
+  if (jobs == NULL || g_variant_n_children (jobs) == 0)
+    return NULL;
+  return g_variant_get_child_value (jobs, 0);
+}
+
 /* For a batch without --queue. Each queue numbers its own jobs, so the id that a single command has
- * printed can also be that of an old job of a batch. Fails if that would start the batch wrongly.
- */
+ * printed can also be that of an old job of a batch. Fails if that would start the batch wrongly,
+ * and warns if it may. */
 static gboolean
 check_after_is_unambiguous (HwCli *cli, const HwRunCommand *command, GError **error)
 {
   g_autoptr (HwRunQueue) batches = NULL;
-  g_autoptr (GVariant) jobs = NULL;
 
-  if (command->n_after == 0 || (batches = hw_run_queue_find (cli, HW_RUN_BATCH_QUEUE)) == NULL)
-    return TRUE;
-  jobs = headway_client_list_jobs (
-    batches->client, HW_RUN_QUEUE,
-    g_variant_new_parsed ("{'ids': <%@at>, 'group': <%s>, "
-                          "'states': <['waiting', 'running', 'retrying', 'failed']>}",
-                          hw_cli_ids_to_variant (command->after, command->n_after), HW_RUN_GROUP),
-    NULL, NULL);
-  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+  if (command->n_after > 0)
+    batches = hw_run_queue_find (cli, HW_RUN_BATCH_QUEUE);
+  /* One id at a time, because an id that the queue has not reached fails the whole request. */
+  for (gsize i = 0; i < command->n_after; i++)
     {
-      g_autoptr (GVariant) listed = g_variant_get_child_value (jobs, i);
-      guint64 id = hw_cli_dbus_get_number (listed, "id");
+      guint64 id = command->after[i];
+      g_autoptr (GVariant) listed = find_unsuccessful_command (cli, id);
 
-      if (hw_run_has_succeeded (batches, id))
+      if (listed == NULL)
+        continue;
+      if (batches != NULL && !hw_cli_dbus_has_text (listed, "state", "cancelled") &&
+          hw_run_has_succeeded (batches, id))
         return hw_cli_refuse (error,
                               _ ("--after: job %s has succeeded in queue \"batch\", but not "
                                  "in queue \"run\"; say which one you mean with "
                                  "--queue=run or --queue=batch"),
                               HW_CLI_NUMBER (id));
+      hw_cli_say (_ ("--after means job %s of queue \"batch\"; to follow the single command with "
+                     "that id, add --queue=run"),
+                  HW_CLI_NUMBER (id));
     }
   return TRUE;
 }
