@@ -118,15 +118,13 @@ may_lead_to (const char *path, const struct stat *input)
   return status.st_dev == input->st_dev && status.st_ino == input->st_ino;
 }
 
-/* Returns: (transfer full) (nullable). @length: (out) (optional). */
-static char *
-read_process_file (pid_t pid, const char *name, gsize *length)
+/* @contents: (out) (transfer full). @length: (out) (optional). */
+static gboolean
+read_process_file (pid_t pid, const char *name, char **contents, gsize *length)
 {
   g_autofree char *path = g_strdup_printf ("/proc/%d/%s", (int) pid, name);
-  char *contents = NULL;
 
-  g_file_get_contents (path, &contents, length, NULL);
-  return contents;
+  return g_file_get_contents (path, contents, length, NULL);
 }
 
 /* Whether @pid only passes @input on to this call, as timeout, time and flock do. The command line
@@ -135,11 +133,12 @@ static gboolean
 is_wrapper (pid_t pid, const struct stat *input)
 {
   gsize n_ours = 0, n_theirs = 0;
-  g_autofree char *ours = read_process_file (getpid (), "cmdline", &n_ours);
-  g_autofree char *theirs = read_process_file (pid, "cmdline", &n_theirs);
+  g_autofree char *ours = NULL;
+  g_autofree char *theirs = NULL;
   g_autofree char *path = g_strdup_printf ("/proc/%d/fd/0", (int) pid);
 
-  return ours != NULL && theirs != NULL && n_theirs > n_ours &&
+  return read_process_file (getpid (), "cmdline", &ours, &n_ours) &&
+         read_process_file (pid, "cmdline", &theirs, &n_theirs) && n_theirs > n_ours &&
          memcmp (theirs + n_theirs - n_ours, ours, n_ours) == 0 && may_lead_to (path, input);
 }
 
@@ -152,8 +151,9 @@ find_parent (const struct stat *input)
 
   while (is_wrapper (pid, input))
     {
-      g_autofree char *status = read_process_file (pid, "status", NULL);
-      const char *line = status != NULL ? strstr (status, label) : NULL;
+      g_autofree char *status = NULL;
+      const char *line =
+        read_process_file (pid, "status", &status, NULL) ? strstr (status, label) : NULL;
 
       if (line == NULL)
         return 0;
