@@ -21,6 +21,7 @@ EXTRAS = (
     "daemon-access-dbus-broker",
     "faults-dbus-broker",
     "http/publish-tls",
+    "packages-asyncio",
     # Installations of the packages
     "celery-manual",
     "packages-npm",
@@ -29,6 +30,12 @@ EXTRAS = (
     "dbus-burst",
     "dbus-flood",
     "groups-limits",
+    # Costly scenarios of parts that other programs test too
+    "client-page-jobs",
+    "cluster-docs",
+    "cluster-guarantees",
+    "groups-workers",
+    "store-topic-index",
     # Tests of the project's own tools
     "bench/harness",
     "lint-test-linters",
