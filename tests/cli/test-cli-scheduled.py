@@ -238,7 +238,8 @@ class Waiting(Case):
 
         self.run_headway("pub", "b", "t", "1", "--in=1h")
         self.run_headway("pub", "b", "t", "1", "--retain", "--ttl=1h")
-        time.sleep(1)
+        # The command has read the bus, whose watch takes two more rounds of a second to end.
+        time.sleep(3.5)
         began, before = time.monotonic(), count_wakeups()
         time.sleep(3)
         # The daemon has one housekeeping tick a second.
