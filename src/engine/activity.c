@@ -6,7 +6,7 @@
 #include "base/links.h"
 #include "engine/timed/timed.h"
 
-/* After a change of the settings, one tick sets the alarms of so many buses anew. */
+/* After a change of the settings, one tick sets the alarms of this many buses anew. */
 #define STALE_PER_TICK 8192
 
 #define EXAMINED_VALUES_MAX 64

@@ -16,7 +16,7 @@
 
 /* The steps of one call. The next call goes on. */
 #define STEPS_MAX 256
-/* A step takes from up to so many rings, until it has this part of the excess. */
+/* A step takes from up to this many rings, until it has this part of the excess. */
 #define STEP_RINGS 32
 #define STEP_PART  64
 

@@ -15,7 +15,7 @@
 
 #define EXPIRED_KEYS_PER_TICK 256
 
-/* A tick looks at so many buses, and leaves the others to hw_engine_run(). */
+/* A tick looks at this many buses, and leaves the others to hw_engine_run(). */
 #define VISITS_PER_TURN 256
 
 /* A call of hw_engine_create() or hw_engine_ensure(). */

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* So many buses in memory get their ids at the start. Any others wait for one commit at their first
+/* This many buses in memory get their ids at the start. Others wait for one commit at their first
  * publish, which spares the start and the stop a record for each finished session. */
 #define RESERVING_MAX 1024
 

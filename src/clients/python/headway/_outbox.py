@@ -196,7 +196,7 @@ class Outbox:
         self.holders: dict[Pipe, None] = {}  # the pipes that hold strings, as an ordered set
         self.due = math.inf  # no holder is due earlier
         self.batch: Batch | None = None
-        self.batch_end = 0  # the number of the first event behind the batch
+        self.batch_end = 0  # the number of the first event after the batch
         self.next_batch_at = -math.inf
         self.urgent_end = 0  # the events before this number do not wait for that time
         self.failure: Error | None = None  # for the next flush()
