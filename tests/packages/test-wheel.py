@@ -106,7 +106,7 @@ class Installed(rig.Case):
 
     def run_celery(self, has_import):
         """Without the import, Celery finds the backend by the entry point of the package."""
-        page = pathlib.Path(ROOT, "docs/celery.md").read_text()
+        page = pathlib.Path(ROOT, "docs/celery.md").read_text().partition("## In containers")[0]
         example = re.search(r"<!-- tasks.py -->\n```python\n(.*?)```", page, re.DOTALL)[1]
         variables = (
             {} if has_import else dict(re.findall(r"^export (CELERY_\w+)=(.*)", page, re.MULTILINE))
