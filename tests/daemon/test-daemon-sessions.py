@@ -8,7 +8,7 @@ import pathlib
 import re
 from concurrent.futures import ThreadPoolExecutor
 
-from daemon_harness import Case, ask, diagnose, main, summary, wait_until
+from daemon_harness import MANAGER, ROOT, Case, ask, diagnose, main, summary, wait_until
 from id_floor import set_floor
 from support import long
 
@@ -26,6 +26,9 @@ class SessionsCase(Case):
     def begin(self, *options):
         env = {"LD_PRELOAD": os.environ["HEADWAY_SHIFT_LIBRARY"], "HEADWAY_SHIFT": str(self.shift)}
         self.daemon = self.run_daemon(*options, env=env)
+        # headwayd is ready at the signal NameAcquired, which precedes the reply to RequestName. A
+        # shift between the two would time that call out. This call reaches it after both.
+        self.client().get(ROOT, MANAGER, "Version")
 
     def pass_days(self, days):
         os.truncate(self.shift, self.shift.stat().st_size + days * DAY)
