@@ -1328,6 +1328,13 @@ class Answers(rig.Case):
             self.ask(ok + b"Content-Length: 3\r\n\r\n", method="HEAD", count=2), ([None] * 2, 1)
         )
 
+    def test_no_text_becomes_a_line_of_a_request(self):
+        endpoint = headway._endpoint.Endpoint("http://127.0.0.1:1", "", None)
+        for target, value in ("/a b", "1"), ("/a\nX:y", "1"), ("/", "1\rX: y"), ("/", "1\nX: y"):
+            request = headway._protocol.Request("GET", target, headers={"Last-Event-ID": value})
+            with self.assertRaisesRegex(ValueError, "line break"):
+                headway._http._to_head(endpoint, request)
+
 
 @long
 class CallsWithoutHttptools(Calls):

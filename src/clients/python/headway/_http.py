@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Blocking connections to headwayd.
 
-Direct ones use http.client, which takes a fraction of the time of httpx for a request. It knows
-neither asyncio nor every kind of proxy, so `_httpx` has those. One caller uses a connection at a
-time, and another thread may interrupt it.
+Direct ones read their answers with http.client or httptools, and take a fraction of the time of
+httpx for a request. They know neither asyncio nor proxies, so `_httpx` has those. One caller uses a
+connection at a time, and another thread may interrupt it.
 """
 from __future__ import annotations
 
@@ -95,15 +95,13 @@ class _Reader(io.RawIOBase):
 class _Exchange:
     """What http.client takes for its socket during one request.
 
-    It joins the head and the body, which would otherwise wake headwayd twice. It also applies the
-    deadline of the request to each read and write, whereas the timeout of a socket starts again
-    with every byte.
+    It applies the deadline of the request to each read and write, whereas the timeout of a socket
+    starts again with every byte.
     """
 
     def __init__(self, opened: socket.socket, request: Request) -> None:
         self.socket = opened
         self.request = request
-        self.pieces: list[bytes] = []
         self.has_ended = False
 
     def timed(self) -> socket.socket:
@@ -114,11 +112,7 @@ class _Exchange:
         return self.socket
 
     def sendall(self, data: bytes) -> None:
-        self.pieces.append(data)
-
-    def flush(self) -> None:
-        rest = memoryview(b"".join(self.pieces))
-        self.pieces.clear()
+        rest = memoryview(data)
         # headwayd may refuse a large body and close the connection before the end. Its answer says
         # why.
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
@@ -131,8 +125,17 @@ class _Exchange:
     def makefile(self, _mode: str) -> io.BufferedReader:
         return io.BufferedReader(_Reader(self))
 
-    def close(self) -> None:
-        """The connection owns the socket."""
+
+def _to_head(endpoint: Endpoint, request: Request) -> bytes:
+    """http.client takes several times as long for this, which limits the rate of a worker."""
+    lines = [f"{request.method} {endpoint.prefix}{request.target} HTTP/1.1"]
+    lines += map(": ".join, (*endpoint.headers.items(), *request.headers.items()))
+    if request.body or request.method != "GET":
+        lines.append(f"Content-Length: {len(request.body)}")
+    text = "".join(lines)
+    if "\r" in text or "\n" in text or " " in request.target:
+        raise ValueError("the request has a line break in its head, or a space in its target")
+    return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n"
 
 
 def _is_readable(opened: socket.socket) -> bool:
@@ -147,12 +150,9 @@ def _is_readable(opened: socket.socket) -> bool:
 class DirectConnection(Connection):
     def __init__(self, endpoint: Endpoint) -> None:
         super().__init__(endpoint)
-        self.http = http.client.HTTPConnection("localhost")
         self.used_at = 0.0
 
     def close(self) -> None:
-        self.http.close()
-        self.http = http.client.HTTPConnection("localhost")
         if self.socket is not None:
             self.socket.close()
             self.socket = None
@@ -190,24 +190,15 @@ class DirectConnection(Connection):
             raise
 
     def _write(self, opened: socket.socket, request: Request) -> _Exchange:
-        self.http.sock = exchange = _Exchange(opened, request)
-        self.http.putrequest(
-            request.method,
-            self.endpoint.prefix + request.target,
-            skip_host=True,
-            skip_accept_encoding=True,
-        )
-        for name, value in (*self.endpoint.headers.items(), *request.headers.items()):
-            self.http.putheader(name, value)
-        if request.body or request.method != "GET":
-            self.http.putheader("Content-Length", str(len(request.body)))
-        self.http.endheaders(request.body or None)
-        exchange.flush()
+        exchange = _Exchange(opened, request)
+        # Two writes would wake headwayd twice.
+        exchange.sendall(_to_head(self.endpoint, request) + request.body)
         return exchange
 
     def _begin(self, opened: socket.socket, request: Request) -> http.client.HTTPResponse:
         exchange = self._write(opened, request)
-        response = self.http.getresponse()
+        response = http.client.HTTPResponse(cast(socket.socket, exchange), method=request.method)
+        response.begin()
         if exchange.has_ended:  # http.client takes that for the end of the headers
             raise http.client.RemoteDisconnected("the connection ended in the middle of the answer")
         return response
@@ -222,7 +213,7 @@ class DirectConnection(Connection):
         response = self._begin(opened, request)
         return (
             Answer(response.status, cast(Mapping[str, str], response.headers), response.read()),
-            self.http.sock is not None,
+            not response.will_close,
         )
 
     def send(self, request: Request) -> Answer:
@@ -236,7 +227,6 @@ class DirectConnection(Connection):
             raise
         if not keeps_alive:
             self.close()
-        self.http.close()  # which makes it ready for the next request, and leaves the socket open
         self.used_at = time.monotonic()
         return self.endpoint.check(answer)
 

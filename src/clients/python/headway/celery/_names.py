@@ -13,6 +13,8 @@ UNLOCK_TASK = "celery.chord_unlock"
 LANE_WORDS_MAX = 16  # the dots of a longer name are escaped
 KEY_WORDS_MAX = 4  # how many words of a routing key go into the topic of a broadcast
 
+_UNSAFE = re.compile(r"[^\w@:=+,/-]")
+
 
 def _to_bytes(text: str) -> bytes:
     return text.encode(errors="surrogatepass")
@@ -28,7 +30,7 @@ def _hash(text: str) -> str:
 
 def to_segment(text: str, max_bytes: int = 96) -> str:
     """Percent-encodes what a segment cannot have. The end of a long text is replaced by a hash."""
-    escaped = re.sub(r"[^\w@:=+,/-]", _escape, text) or "%"
+    escaped = _UNSAFE.sub(_escape, text) or "%"
     escaped = "%68eadway" if escaped == "headway" else escaped  # a topic cannot begin with it
     return (
         escaped
