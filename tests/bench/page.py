@@ -7,7 +7,7 @@ import math
 import pathlib
 import re
 import statistics
-import textwrap
+import string
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -414,19 +414,30 @@ def summary(results: Results, figures: list[Figure], before: str) -> str:
         raise SystemExit(
             f'bench: some figures are not on the page yet; measure them with --rows={",".join(sorted(missing))}'
         )
-    return table(
-        ["workload", "Headway", "compared with", "ratio"],
+    machines = dict(re.findall(r"(?m)^- Machine ([A-Z]) has (.*)\.$", before))
+    return with_machines(
         [
             [
                 figure.work,
                 cell(figure, figure.ours, figure.unit),
                 "; ".join(cell(figure, names) for names in figure.peers),
                 "; ".join(ratio_cell(figure, names) for names in figure.peers),
+                machine(results),
             ]
             if figure.row in results["rows"]
-            else kept[figure.work]
+            else [*kept[figure.work][:-1], machines[kept[figure.work][-1]]]
             for figure in figures
-        ],
+        ]
+    )
+
+
+def with_machines(body: list[list[str]]) -> str:
+    """The table of @body, after a list of the machines that its last column describes."""
+    letters = dict(zip(dict.fromkeys(cells[-1] for cells in body), string.ascii_uppercase))
+    legend = "".join(f"- Machine {letter} has {text}.\n" for text, letter in letters.items())
+    return f"{legend}\n" + table(
+        ["workload", "Headway", "compared with", "ratio", "machine"],
+        [[*cells[:-1], letters[cells[-1]]] for cells in body],
     )
 
 
@@ -444,14 +455,8 @@ def headlines(performance: str) -> str:
 
 def machine(results: Results) -> str:
     platform = ", ".join(f'{name} {results["versions"][name]}' for name in PLATFORM)
-    text = "Measured on {cores} cores ({processor}, Linux {kernel}), with ".format_map(
-        results["machine"]
-    )
-    return textwrap.fill(
-        f"{text}{platform}. The lowest and the highest round are in parentheses.",
-        120,
-        break_on_hyphens=False,
-    )
+    hardware = "{cores} cores ({processor}, Linux {kernel})".format_map(results["machine"])
+    return f"{hardware}, with {platform}"
 
 
 def objections(
@@ -489,16 +494,9 @@ def publish(root: str, parts: list[Results], rows: list[Row], is_update: bool = 
         raise SystemExit("\n    ".join(["bench: these results cannot be published:", *problems]))
     results = {**parts[0], "rows": merged}
 
-    def summarize(before: str) -> str:
-        if len(merged) < len(rows) and machine(results) not in before:
-            raise SystemExit(
-                f"bench: the other figures of the page are from another machine or platform than this:\n{machine(results)}"
-            )
-        return f"{machine(results)}\n\n{summary(results, SUMMARY, before)}"
-
     # No page changes unless both can.
     page, readme = pathlib.Path(root, "docs/performance.md"), pathlib.Path(root, "README.md")
-    page_text = rewritten(page, "summary", summarize)
+    page_text = rewritten(page, "summary", lambda before: summary(results, SUMMARY, before))
     readme_text = rewritten(readme, "headlines", lambda _: headlines(page_text))
     page.write_text(page_text, "utf-8")
     readme.write_text(readme_text, "utf-8")

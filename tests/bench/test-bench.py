@@ -196,9 +196,11 @@ def an_update_changes_only_its_rows(_build: str) -> list[str]:
     new['rows']['cluster-jobs-killed']['contenders']['pg-boss']['median']['gave_up'] = 1
     update = {**new, 'commit': 'b', 'rows': {name: new['rows'][name] for name in ('node-jobs-1', 'cluster-jobs-killed')}}
     text, readme = published(old, update=update)
-    refusal, _ = published(old, update={**update, 'machine': {**old['machine'], 'cores': 99}})
+    mixed, _ = published(old, update={**update, 'machine': {**old['machine'], 'cores': 99}})
+    moved = [work for work, cells in page.read_tables(mixed).items() if cells[-1] == 'B']
     return (same((text, readme), published(new)) + same(('| 70 jobs/s |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
-            same('another machine' in refusal, True))
+            same(('Machine B has 99 cores' in mixed, 'Machine B' in text), (True, False)) +
+            same(moved, [figure.work for figure in page.SUMMARY if figure.row in update['rows']]))
 
 
 def two_digits(_build: str) -> list[str]:
