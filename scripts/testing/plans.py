@@ -10,7 +10,8 @@ UNITS = {"unit", "fuzz"}
 # The part `daemon` has the long tests of all other areas, so that a new area is not left out.
 LONG_AREAS = {
     "cluster": {"cluster"},
-    "clients": {"bench", "celery", "cli", "clients", "lib", "packages"},
+    "clients": {"bench", "cli", "clients", "lib", "packages"},
+    "celery": {"celery"},
     "system": {"portability", "system"},
     "platforms": {"platforms"},
 }
@@ -103,6 +104,7 @@ PARTS: dict[str, Callable[[], list[Program]]] = {
     "daemon": lambda: long_tests("daemon"),
     "cluster": lambda: long_tests("cluster"),
     "clients": lambda: long_tests("clients"),
+    "celery": lambda: long_tests("celery"),
     "system": lambda: long_tests("system"),
     "sanitized-daemon": lambda: sanitized_tests(of_clients=False),
     "sanitized-clients": lambda: sanitized_tests(of_clients=True),

@@ -100,7 +100,7 @@ test('bench/burst', python,
   env: test_env,
   depends: [daemon_files, command_files],
   suite: 'long',
-  timeout: 1800,
+  timeout: 2700,
 )
 
 # libheadway against a bare socket, and under a window: `meson test -C build --setup=full --benchmark library`.

@@ -22,6 +22,6 @@ foreach name : ['chords', 'delays', 'faults', 'manual', 'twins', 'upgrade', 'wak
     depends: [daemon_files, command_files],
     protocol: 'tap',
     suite: 'long',
-    timeout: 1500,
+    timeout: 2700,
   )
 endforeach

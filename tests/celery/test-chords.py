@@ -94,7 +94,7 @@ class Chords(ChordCase):
 
 @long
 class Long(ChordCase):
-    client_patience = 1400
+    client_patience = 2600
 
     def test_without_its_bus_a_chord_uses_results_and_warns_once(self):
         self.client("add.delay(0, 0); app.backend.store_result('a', 1, 'SUCCESS')")

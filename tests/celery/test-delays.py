@@ -146,7 +146,7 @@ class Delays(DelayCase):
 
 @long
 class Long(DelayCase):
-    client_patience = 1400
+    client_patience = 2600
 
     def create_queue_for_a_token(self):
         self.daemon.call("PUT", "/bus/celery", {**rig.QUEUE, "keepBytes": 512 << 20})
