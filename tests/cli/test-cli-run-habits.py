@@ -421,6 +421,8 @@ class Long(RunCase):
             os.utime(path, (time.time() - 8 * 86400,) * 2)
         self.headway("run", "--wait", "true")
         self.assertGreater(len(os.listdir(record.parent)), 100)
+        while (count := len(os.listdir(record.parent))) > 100:
+            self.wait(lambda: len(os.listdir(record.parent)) <= max(count - 100, 100))
         self.wait(lambda: not self.workers())
         self.assertEqual(len(self.files("command")), 1)
 
