@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Which events of its own client a `pre` handler checks, and for whom it is suspended."""
 import json
+import shutil
 import textwrap
 from unittest import mock
 
@@ -251,8 +252,10 @@ class Guards(Case):
             self.skipTest("only with the history of the repository")
         build = releases.build_release("0.5.0") / "build"
         self.env["GSETTINGS_SCHEMA_DIR"] = str(build / "data")
+        self.stop_daemon()
+        shutil.rmtree(f"{self.folder}/state")  # its format is too new for that release
         with mock.patch("cli_case.HEADWAYD", str(build / "src/daemon/headwayd")):
-            self.restart_daemon()
+            self.start_daemon()
         lines = self.host(
             """
             print(guard(strict=True)[0].message)
