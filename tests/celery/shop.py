@@ -113,6 +113,16 @@ def flaky(self):
     return self.request.retries
 
 
+@app.task(bind=True)
+def orderly(self):
+    """Succeeds only after its RETRY is stored, which would hide the success from older readers."""
+    if self.request.retries == 0:
+        raise self.retry(countdown=0.05)
+    while self.backend.get_state(self.request.id) != "RETRY":
+        time.sleep(0.05)
+    return 2
+
+
 @app.task(bind=True, acks_late=True)
 def reject(self, requeue):
     if os.path.exists("rejected"):

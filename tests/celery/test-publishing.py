@@ -90,6 +90,23 @@ class Results(Case):
                 r"the result is too large for Headway, with \d{7} bytes .*1048576 bytes .event-max-bytes",
             )
 
+    def test_a_retry_that_is_stored_late_does_not_hide_a_success(self):
+        script = """
+            def show_after(*states):
+                result, backend = app.AsyncResult(celery.uuid()), app.backend
+                key = backend.get_key_for_task(result.id)
+                for state in states:
+                    meta = {'status': state, 'result': 7 if state == 'SUCCESS' else None}
+                    backend.set(key, backend.encode(meta)) if state else result.forget()
+                is_ready = backend.get_state(result.id) == 'SUCCESS'
+                show(is_ready and result.get(10), bool(backend.states.find_outcome(key, 0)))
+            show_after('SUCCESS', 'RETRY', 'RETRY')
+            show_after('SUCCESS', None, 'RETRY')
+            show_after('FAILURE', 'RETRY')"""
+        for name in "json", "pickle":
+            self.configure({"result_serializer": name, "accept_content": [name]})
+            self.assertEqual(self.client(script), [[7, True], [False, False], [False, False]])
+
     def test_a_pickled_result(self):
         self.configure(
             {

@@ -116,7 +116,7 @@ class Deploy(Case):
     WORKFLOWS = """
         results = [celery.chord([add.s(n, 0) for n in range(count)], total.s())() for count in (3, 150)]
         results += [celery.chord([add.s(1, 1) | add.s(1), add.s(1, 1) | celery.group(add.s(1), add.s(2))], echo.s())(),
-                    celery.chord([add.s(1, 1), fail.s(1)], total.s())(), add.apply_async([1, 2], countdown=0.5), flaky.delay()]
+                    celery.chord([add.s(1, 1), fail.s(1)], total.s())(), add.apply_async([1, 2], countdown=0.5), orderly.delay()]
         show([repr(app.AsyncResult(result.id).get(100, propagate=False))[:12] for result in results])"""
     OUTCOME = ["3", "11175", "[3, [3, 4]]", 'ChordError("', "3", "2"]
     release, n_warnings = "0.4.0", 1

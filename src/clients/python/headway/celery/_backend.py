@@ -166,8 +166,9 @@ class Backend(KeyValueStoreBackend):
         return f'group.{to_segment(f"{group_id}{key}", 240)}'
 
     def get(self, key: str) -> str | bytes | None:
-        event = self.states.find_event(key)
-        return None if event is None else self.states.to_payload(event["data"])
+        if (event := self.states.find_event(key)) is None:
+            return None
+        return self.states.to_payload(self.states.skip_late_retry(event)["data"])
 
     def mget(self, keys: list[str]) -> list[str | bytes | None]:
         return [self.get(key) for key in keys]

@@ -7,13 +7,14 @@ an event whose data is null.
 # mypy: disable-error-code="import", allow-subclassing-any
 from __future__ import annotations
 
+import functools
 import math
 import time
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 import kombu.serialization
 from celery import exceptions
-from celery.states import READY_STATES, SUCCESS
+from celery.states import READY_STATES, RETRY, SUCCESS
 from kombu.exceptions import EncodeError
 
 from .. import _calls
@@ -21,6 +22,7 @@ from .._protocol import Backoff, bus_path, fetch, is_temporary, with_query
 from .._types import Error, Json, encode, log, warn_once
 from ._buses import RETRY_FOR, Buses, in_batches
 from ._health import describe_loss
+from ._messages import to_bytes
 from ._values import Tally, read_pieces, to_compressed, to_data, to_payload, write_pieces
 
 # The members that Celery itself adds to a state. They go into pieces if the state is too large.
@@ -30,6 +32,7 @@ BOOKKEEPING = "children", "args", "kwargs"
 PROVISIONAL = "headway_provisional"  # marks a final state that does not prove the end of its task
 INNER_PIECES = "headway_pieces"
 PROVISIONAL_MAX = 256  # states that find_outcome() skips; each worker stores one for a revocation
+LATE_RETRIES_MAX = 8  # after one success
 SILENCE = 10  # seconds after which a wait asks whether its result may have been dropped
 
 
@@ -64,6 +67,30 @@ class States:
             if page and page["events"] and page["events"][-1]["data"] is not None
             else None
         )
+
+    def _has_status(self, event: Json, status: str) -> bool:
+        if isinstance(data := event["data"], dict) and "status" in data:
+            return bool(data["status"] == status)
+        # The search saves a second decoding of most results.
+        if data is None or status.encode() not in to_bytes(payload := to_payload(data)):
+            return False
+        return bool(self.backend.decode(payload).get("status") == status)
+
+    def skip_late_retry(self, event: Json, read: Callable[[Json], Json] | None = None) -> Json:
+        """Returns `event`, or the success before it if it is a RETRY.
+
+        Celery sends a retry before it stores that state, so the next attempt can succeed first. It
+        does not mean to replace a success, but its check and its write are two steps.
+        """
+        if not event["topic"].startswith("task.") or not self._has_status(event, RETRY):
+            return event
+        query = {"topic": event["topic"], "before": event["id"], "last": LATE_RETRIES_MAX}
+        page = read(query) if read else self.buses.read_page(self.bus, RETRY_FOR, **query)
+        earlier: Json
+        for earlier in reversed(page["events"] if page else []):
+            if not self._has_status(earlier, RETRY):
+                return earlier if self._has_status(earlier, SUCCESS) else event
+        return event
 
     def to_payload(self, data: Any) -> str | bytes | None:
         """Returns the serialized state in the data of an event, joined with its pieces.
@@ -100,7 +127,7 @@ class States:
             page = self.buses.read_page(self.bus, RETRY_FOR, topic=topic, last=count)
             if page is None or not page["events"]:
                 return None
-            for event in reversed(page["events"]):
+            for event in map(self.skip_late_retry, reversed(page["events"])):
                 if event["data"] is None or event["_meta"]["serverTimestamp"] < since_ms:
                     return None
                 meta = self.backend.decode(to_payload(event["data"]))
@@ -273,9 +300,7 @@ class Watch:
         for event in self._read():
             if event is None:
                 yield None
-            elif (
-                event["topic"] in self.topics
-                and event["data"] is not None
-                and (payload := self.states.to_payload(event["data"]))
-            ):
-                yield event["topic"], self.states.backend.decode_result(payload)
+            elif event["topic"] in self.topics and event["data"] is not None:
+                event = self.states.skip_late_retry(event, functools.partial(self._insist, "/log"))
+                if payload := self.states.to_payload(event["data"]):
+                    yield event["topic"], self.states.backend.decode_result(payload)
