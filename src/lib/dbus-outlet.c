@@ -403,11 +403,18 @@ static void
 on_described (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   Outlet *self = user_data;
-  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "a{sv}", NULL);
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "a{sv}", &error);
   g_autoptr (GVariant) bus = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
   const char *storage;
   guint64 last_id;
 
+  /* headwayd could be back for the next call, and the lines would then stay in doubt. */
+  if (error != NULL && hw_failure_is_transient (error))
+    {
+      retry (self, error);
+      return;
+    }
   if (bus != NULL && g_variant_lookup (bus, "LastEventId", "t", &last_id) &&
       g_variant_lookup (bus, "Storage", "&s", &storage) && !g_str_equal (storage, "cluster") &&
       last_id == self->last_id && !self->outlet.has_scheduled)
