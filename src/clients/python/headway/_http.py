@@ -128,7 +128,7 @@ class _Exchange:
 
 def _to_head(endpoint: Endpoint, request: Request) -> bytes:
     """http.client takes several times as long for this, which limits the rate of a worker."""
-    lines = [f"{request.method} {endpoint.prefix}{request.target} HTTP/1.1"]
+    lines = [f"{request.method} {endpoint.prefix + request.target} HTTP/1.1"]
     lines += map(": ".join, (*endpoint.headers.items(), *request.headers.items()))
     if request.body or request.method != "GET":
         lines.append(f"Content-Length: {len(request.body)}")
