@@ -123,6 +123,20 @@ def orderly(self):
     return 2
 
 
+@app.task(bind=True, max_retries=1)
+def overtaken(self):
+    """Its RETRY is stored only after the next attempt has failed."""
+    retry = self.retry(countdown=0, exc=ValueError("no"), throw=False)
+    while self.backend.get_state(self.request.id) != "FAILURE":
+        time.sleep(0.05)
+    raise retry
+
+
+@app.task(bind=True)
+def postponed(self):
+    raise self.retry(countdown=600)
+
+
 @app.task(bind=True, acks_late=True)
 def reject(self, requeue):
     if os.path.exists("rejected"):

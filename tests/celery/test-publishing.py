@@ -107,6 +107,41 @@ class Results(Case):
             self.configure({"result_serializer": name, "accept_content": [name]})
             self.assertEqual(self.client(script), [[7, True], [False, False], [False, False]])
 
+    def test_a_retry_that_is_stored_late_hides_only_the_failure_of_an_earlier_call(self):
+        self.worker("--pool=threads", "--concurrency=2")
+        script = """
+            def await_events(count):
+                read, topic = app.backend.buses.read_page, 'task.twice'
+                while len((read('celery.results', topic=topic) or {}).get('events', ())) < count:
+                    time.sleep(0.05)
+                return app.AsyncResult('twice')
+            overtaken.apply_async(task_id='twice')
+            show(await_events(2).state, repr(app.AsyncResult('twice').get(10, propagate=False)))
+            postponed.apply_async(task_id='twice')
+            show(await_events(3).state, 'headway' in str(list(app.backend.get_task_meta('twice'))))"""
+        self.assertEqual(self.client(script), [["FAILURE", "ValueError('no')"], ["RETRY", False]])
+
+    def test_earlier_states_may_be_large_or_unreadable(self):
+        self.configure({"result_serializer": "pickle", "accept_content": ["pickle"]})
+        script = """
+            backend = app.backend
+            for task_id in 'late', 'revoked':
+                for state in 'PROGRESS', 'PROGRESS', 'PROGRESS':
+                    backend.store_result(task_id, 'x' * 600_000, state)
+            backend.mark_as_done('late', 7)
+            backend.set('task.late', backend.encode({'status': 'RETRY', 'result': None}))
+            show(backend.get_state('late'))
+            backend.mark_as_failure('revoked', ValueError())
+            backend.mark_as_revoked('revoked')
+            show((backend.states.find_outcome('task.revoked', 0) or {}).get('status'))
+            class OfTheWorker(Exception):
+                pass
+            backend.mark_as_retry('odd', OfTheWorker())
+            backend.mark_as_retry('odd', ValueError())
+            del OfTheWorker
+            show(backend.get_state('odd'))"""
+        self.assertEqual(self.client(script), ["SUCCESS", "FAILURE", "RETRY"])
+
     def test_a_pickled_result(self):
         self.configure(
             {

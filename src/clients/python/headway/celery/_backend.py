@@ -29,7 +29,7 @@ from ._interim import InterimStates
 from ._names import UNLOCK_TASK, to_segment
 from ._options import warn_of_backend_settings
 from ._outages import reporting
-from ._states import INNER_PIECES, PROVISIONAL, ResultTooLarge, States, Watch
+from ._states import INNER_PIECES, PROVISIONAL, SENT_AFTER, ResultTooLarge, States, Watch
 from ._urls import find_broker_options
 from ._waking import find_waker, request_wake
 
@@ -65,6 +65,11 @@ class _Storing:
         _kind.reset(self.token)
 
 
+def _find_own_request() -> Any:
+    """Returns the request of the task that this thread is running, or None."""
+    return celery.current_task.request if celery.current_task else None
+
+
 def _classify(task_id: str, state: str, request: Any) -> _Kind:
     if state not in states.READY_STATES:
         return _Kind.INTERIM
@@ -73,7 +78,7 @@ def _classify(task_id: str, state: str, request: Any) -> _Kind:
         return _kind.get() or _Kind.PROVISIONAL
     if state == states.REVOKED:  # from the revoke command, since Celery 5.6
         return _Kind.PROVISIONAL
-    is_own = celery.current_task and celery.current_task.request.id == task_id
+    is_own = getattr(_find_own_request(), "id", None) == task_id
     return _Kind.PROVISIONAL if is_own else _Kind.OUTCOME
 
 
@@ -173,13 +178,27 @@ class Backend(KeyValueStoreBackend):
     def mget(self, keys: list[str]) -> list[str | bytes | None]:
         return [self.get(key) for key in keys]
 
+    def on_task_call(self, producer: Any, task_id: str) -> Json:
+        """Notes where the states of the next attempt begin, if a task is sending itself again."""
+        if (request := _find_own_request()) is not None and request.id == task_id:
+            with contextlib.suppress(Error):  # Celery would reject the task
+                setattr(request, SENT_AFTER, self.states.find_last_id())
+        return {}
+
+    def _mark_retry(self, key: str, value: str | bytes) -> str | bytes:
+        request = _find_own_request()
+        if hasattr(request, SENT_AFTER) and key == self.get_key_for_task(request.id):
+            mark = {SENT_AFTER: getattr(request, SENT_AFTER)}
+            value = self.encode({**self.states.load(value), **mark})
+        return value
+
     def set(self, key: str, value: str | bytes) -> None:
         kind, interim = _kind.get(), self.interim.pop(key, None)
         if kind is _Kind.INTERIM:
             interim = self.interim[key] = interim or InterimStates(self.states, key)
             if len(self.interim) > INTERIM_MAX:
                 self.interim.pop(next(iter(self.interim.copy())), None)
-            interim.write(value)
+            interim.write(self._mark_retry(key, value))
         elif kind is _Kind.PROVISIONAL:
             self.states.write(key, self.encode({**self.states.load(value), PROVISIONAL: True}))
         else:
@@ -187,6 +206,7 @@ class Backend(KeyValueStoreBackend):
 
     def meta_from_decoded(self, meta: Json) -> Any:
         meta.pop(PROVISIONAL, None)
+        meta.pop(SENT_AFTER, None)
         if INNER_PIECES in meta:
             meta.update(self.states.read_inner_pieces(meta.pop(INNER_PIECES)))
         return super().meta_from_decoded(meta)

@@ -10,12 +10,12 @@ from __future__ import annotations
 import functools
 import math
 import time
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Collection, Iterator
 
 import kombu.serialization
 from celery import exceptions
 from celery.states import READY_STATES, RETRY, SUCCESS
-from kombu.exceptions import EncodeError
+from kombu.exceptions import DecodeError, EncodeError
 
 from .. import _calls
 from .._protocol import Backoff, bus_path, fetch, is_temporary, with_query
@@ -27,13 +27,16 @@ from ._values import Tally, read_pieces, to_compressed, to_data, to_payload, wri
 
 # The members that Celery itself adds to a state. They go into pieces if the state is too large.
 BOOKKEEPING = "children", "args", "kwargs"
-# These two members are inside the serialized state, because version 0.4 can read a format other
-# than JSON only as a plain string.
+# These members are inside the serialized state, because version 0.4 can read a format other than
+# JSON only as a plain string.
 PROVISIONAL = "headway_provisional"  # marks a final state that does not prove the end of its task
 INNER_PIECES = "headway_pieces"
+SENT_AFTER = "headway_sent_after"  # in a RETRY: the last event id before the next attempt was sent
 PROVISIONAL_MAX = 256  # states that find_outcome() skips; each worker stores one for a revocation
-LATE_RETRIES_MAX = 8  # after one success
+LATE_RETRIES_MAX = 8  # after one outcome
 SILENCE = 10  # seconds after which a wait asks whether its result may have been dropped
+
+PageReader = Callable[[Json], Json]
 
 
 class ResultTooLarge(EncodeError):
@@ -68,28 +71,56 @@ class States:
             else None
         )
 
-    def _has_status(self, event: Json, status: str) -> bool:
-        if isinstance(data := event["data"], dict) and "status" in data:
-            return bool(data["status"] == status)
-        # The search saves a second decoding of most results.
-        if data is None or status.encode() not in to_bytes(payload := to_payload(data)):
-            return False
-        return bool(self.backend.decode(payload).get("status") == status)
+    def _decode_if(self, event: Json, statuses: Collection[str]) -> Json | None:
+        """Returns the state in `event`, without its pieces, if it has one of `statuses`."""
+        if (data := event["data"]) is None:
+            return None
+        # These checks save a second decoding of most results.
+        if isinstance(data, dict) and "status" in data:
+            if str(data["status"]) not in statuses:
+                return None
+        elif not any(status.encode() in to_bytes(to_payload(data)) for status in statuses):
+            return None
+        try:
+            meta: Json = self.backend.decode(to_payload(data))
+        except DecodeError:  # an earlier state may have a class that only workers know
+            return None
+        return meta if meta.get("status") in statuses else None
 
-    def skip_late_retry(self, event: Json, read: Callable[[Json], Json] | None = None) -> Json:
-        """Returns `event`, or the success before it if it is a RETRY.
+    def _read_back(
+        self, topic: str, before: int | None, count: int, read: PageReader | None = None
+    ) -> Iterator[Json]:
+        """Asks for one event at a time, because a page at its size limit lacks the newest ones."""
+        for _ in range(count):
+            query = {"topic": topic, "before": before, "last": 1}
+            page = read(query) if read else self.buses.read_page(self.bus, RETRY_FOR, **query)
+            if page is None or not page["events"]:
+                return
+            yield page["events"][-1]
+            before = page["events"][-1]["id"]
 
-        Celery sends a retry before it stores that state, so the next attempt can succeed first. It
-        does not mean to replace a success, but its check and its write are two steps.
+    def find_last_id(self) -> int:
+        bus = self.buses.find(bus_path(self.bus))
+        return 0 if bus is None else int(bus["lastEventId"])
+
+    def skip_late_retry(self, event: Json, read: PageReader | None = None) -> Json:
+        """Returns `event`, or the outcome of a later attempt if `event` is a RETRY that hides one.
+
+        Celery sends a retry before it stores that state, so the next attempt can end first. Celery
+        never means to replace a success, whereas a failure may be that of an earlier call with the
+        same id.
         """
-        if not event["topic"].startswith("task.") or not self._has_status(event, RETRY):
+        if not event["topic"].startswith("task.") or not (retry := self._decode_if(event, [RETRY])):
             return event
-        query = {"topic": event["topic"], "before": event["id"], "last": LATE_RETRIES_MAX}
-        page = read(query) if read else self.buses.read_page(self.bus, RETRY_FOR, **query)
-        earlier: Json
-        for earlier in reversed(page["events"] if page else []):
-            if not self._has_status(earlier, RETRY):
-                return earlier if self._has_status(earlier, SUCCESS) else event
+        for earlier in self._read_back(event["topic"], event["id"], LATE_RETRIES_MAX, read):
+            if (meta := self._decode_if(earlier, [RETRY, *READY_STATES])) is None:
+                break
+            is_newer = earlier["id"] > retry.get(SENT_AFTER, math.inf)
+            if meta["status"] != RETRY:
+                is_outcome = is_newer and PROVISIONAL not in meta
+                return earlier if is_outcome or meta["status"] == SUCCESS else event
+            if SENT_AFTER in retry and not is_newer:
+                break
         return event
 
     def to_payload(self, data: Any) -> str | bytes | None:
@@ -123,18 +154,14 @@ class States:
 
         A provisional state ends no task, but may follow the state that has.
         """
-        for count in 1, PROVISIONAL_MAX:
-            page = self.buses.read_page(self.bus, RETRY_FOR, topic=topic, last=count)
-            if page is None or not page["events"]:
+        for event in map(self.skip_late_retry, self._read_back(topic, None, PROVISIONAL_MAX)):
+            if event["data"] is None or event["_meta"]["serverTimestamp"] < since_ms:
                 return None
-            for event in map(self.skip_late_retry, reversed(page["events"])):
-                if event["data"] is None or event["_meta"]["serverTimestamp"] < since_ms:
-                    return None
-                meta = self.backend.decode(to_payload(event["data"]))
-                if meta["status"] not in READY_STATES:
-                    return None
-                if PROVISIONAL not in meta:
-                    return dict(self.backend.meta_from_decoded(meta))
+            meta = self.backend.decode(to_payload(event["data"]))
+            if meta["status"] not in READY_STATES:
+                return None
+            if PROVISIONAL not in meta:
+                return dict(self.backend.meta_from_decoded(meta))
         return None
 
     def publish(self, topic: str, data: Any) -> None:
