@@ -34,6 +34,7 @@ BACKEND_OVERRIDES = (
     "meta_from_decoded",
     "mget",
     "on_chord_part_return",
+    "on_task_call",
     "set",
     "set_chord_size",
     "store_result",
