@@ -262,7 +262,6 @@ SUMMARY = [
         "s",
         "headway",
         ["celery"],
-        rounds=1,
     ),
     Figure(
         "Celery on Headway, the wait of a quiet tenant behind 10 000 tasks",

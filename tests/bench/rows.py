@@ -361,8 +361,7 @@ def celery_rows():
     yield Row('celery-get', 'delay().get() of Celery with an idle worker, synced to disk', runs(celery_jobs.round_trip), ('p50_us',),
               [Goal('Time of `delay().get()` on Headway vs. on Redis', ratio('p50_us', 'headway', 'celery'), '<= 1')])
     yield Row('celery-chord', 'a chord of 10 000 Celery tasks, from the call to its result, synced to disk', runs(celery_jobs.chord),
-              ('wait_s',), [Goal('Time of a chord of 10 000 on Headway vs. on Redis', ratio('wait_s', 'headway', 'celery'), '<= 1')],
-              repetitions=1)
+              ('wait_s',), [Goal('Time of a chord of 10 000 on Headway vs. on Redis', ratio('wait_s', 'headway', 'celery'), '<= 1')])
     yield Row('celery-quiet', 'the wait of one Celery task behind 10 000 of another tenant', runs(celery_jobs.quiet_wait), ('wait_s',),
               repetitions=1)
 
