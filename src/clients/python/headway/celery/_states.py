@@ -76,13 +76,14 @@ class States:
         if (data := event["data"]) is None:
             return None
         # These checks save a second decoding of most results.
-        if isinstance(data, dict) and "status" in data:
-            if str(data["status"]) not in statuses:
-                return None
-        elif not any(status.encode() in to_bytes(to_payload(data)) for status in statuses):
+        names_status = isinstance(data, dict) and "status" in data
+        if names_status and str(data["status"]) not in statuses:
+            return None
+        payload = to_payload(data)
+        if not names_status and not any(name.encode() in to_bytes(payload) for name in statuses):
             return None
         try:
-            meta: Json = self.backend.decode(to_payload(data))
+            meta: Json = self.backend.decode(payload)
         except DecodeError:  # an earlier state may have a class that only workers know
             return None
         return meta if meta.get("status") in statuses else None
