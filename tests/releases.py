@@ -10,7 +10,13 @@ import subprocess
 from unittest import mock
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-COMMITS = {"0.2.0": "901c2b2", "0.3.0": "0c05ad47", "0.4.0": "3cad6683", "0.5.0": "e0c8995d"}
+COMMITS = {
+    "0.2.0": "901c2b2",
+    "0.3.0": "0c05ad47",
+    "0.4.0": "3cad6683",
+    "0.5.0": "e0c8995d",
+    "0.6.0": "81ff54e5",
+}
 # From GLib 2.76 on, g_string_append_len() is also a macro, which cannot take the compound literal
 # that 0.4.0 and 0.5.0 pass to it. Parentheses select the function.
 BUILD = """git -C "$1" archive "$2" | tar -x
