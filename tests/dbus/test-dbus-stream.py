@@ -11,6 +11,7 @@ import termios
 import threading
 
 from harness import IS_SHORT, GLib, Server, Suite, complete, expect, gap, over, same, wait_until
+from support import open_descriptors
 
 suite = Suite()
 UNKNOWN = 'org.freedesktop.DBus.Error.UnknownMethod'
@@ -282,7 +283,11 @@ def slow_routed_and_broadcast_readers_are_told_their_loss(server, name):
 # --- A frame that is begun when the drain window is over
 
 def descriptors(server):
-    return set(os.listdir(f'/proc/{server.process.pid}/fd'))
+    return open_descriptors(server.process.pid)
+
+
+def no_descriptor_is_left(server, before):
+    wait_until(lambda: descriptors(server) <= before)
 
 
 def begin(bus, form='ndjson', size=300 * 1024, **options):
@@ -322,20 +327,19 @@ def with_window(client, milliseconds, func):
 @suite.test
 def a_begun_frame_is_finished_after_close(server, name):
     client = server.client()
-    before = []
 
     def check():
         for mode in MODES:
             for form in ('ndjson', 'sse'):
                 bus = client.bus(f'{name}-{mode}-{form}')
-                before.append(descriptors(server))
+                before = descriptors(server)
                 subscription, end, start = begin(bus, form, mode=mode)
                 subscription.call('Close')
                 pass_window(client, 1)
                 same(bus.get('SubscriberCount'), 0)
                 only_the_begun(form, start + Reader(end).finish())
                 wait_until(lambda: client.test('StreamCount')[0] == 0)
-                same(descriptors(server), before.pop())
+                no_descriptor_is_left(server, before)
     with_window(client, 100, check)
 
 
@@ -369,7 +373,7 @@ def a_begun_frame_goes_with_its_reader(server, name):
         pass_window(client, 1)
         end.close()
         wait_until(lambda: client.test('StreamCount')[0] == 0)
-        same(descriptors(server), before)
+        no_descriptor_is_left(server, before)
     with_window(client, 100, check)
 
 
@@ -388,13 +392,13 @@ def a_begun_frame_goes_with_its_owner(server, name):
         pass_window(client, 2)
         owner.leave()
         wait_until(lambda: client.test('StreamCount')[0] == 0)
-        same(descriptors(server), before)
+        no_descriptor_is_left(server, before)
 
         owner = server.client()
         streams.append(begin(bus.of(owner)))
         owner.leave()
         wait_until(lambda: client.test('StreamCount')[0] == 0)
-        same(descriptors(server), before)
+        no_descriptor_is_left(server, before)
         for _, end, start in streams:
             data = start + Reader(end).finish()
             assert b'behind' not in data, data[-100:]
@@ -601,9 +605,8 @@ def a_reader_may_close_its_side_to_write(server, name):
 def descriptors_are_close_on_exec_and_none_is_left(server, name):
     client = server.client()
     bus = client.bus(name)
-    folder = f'/proc/{server.process.pid}/fd'
     wait_until(lambda: client.test('StreamCount')[0] == 0)
-    before = set(os.listdir(folder))
+    before = descriptors(server)
     subscription = bus.subscribe()
     end = subscription.open_stream()
     same(fcntl.fcntl(end, fcntl.F_GETFD) & fcntl.FD_CLOEXEC, fcntl.FD_CLOEXEC)
@@ -611,13 +614,13 @@ def descriptors_are_close_on_exec_and_none_is_left(server, name):
     read_lines(end, 1)
 
     # The reader's end goes as soon as the message bus has it.
-    wait_until(lambda: len(set(os.listdir(folder)) - before) == 1)
-    number = (set(os.listdir(folder)) - before).pop()
+    wait_until(lambda: len(descriptors(server) - before) == 1)
+    number, _ = (descriptors(server) - before).pop()
     with open(f'/proc/{server.process.pid}/fdinfo/{number}', encoding='utf-8') as file:
         flags = [line.split()[1] for line in file if line.startswith('flags:')][0]
     assert int(flags, 8) & os.O_CLOEXEC, flags
     end.close()
-    wait_until(lambda: set(os.listdir(folder)) == before)
+    no_descriptor_is_left(server, before)
 
 
 @suite.test

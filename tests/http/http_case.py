@@ -21,7 +21,7 @@ from sse_strict import BusStream, StrictStream
 # For timing.py too.
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from headwayd import wait_until  # noqa: E402
-from support import require
+from support import open_descriptors, require
 from support.sizes import is_selected
 
 SERVER = os.environ.get("HTTP_TEST_SERVER", "http-test-server")
@@ -98,7 +98,7 @@ class Server:
         return json.loads(self.process.stdout.readline())
 
     def fds(self):
-        return len(os.listdir("/proc/%d/fd" % self.process.pid))
+        return open_descriptors(self.process.pid)
 
     def rss_kb(self):
         with open("/proc/%d/status" % self.process.pid) as status:

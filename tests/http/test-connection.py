@@ -67,7 +67,7 @@ def connections_come_and_go_without_a_trace():
                     peer.shutdown(socket.SHUT_WR)
                 peer.close()
             server.wait_for(lambda: server.counts()["connections"] == 0, "no connection")
-            server.wait_for(lambda: server.fds() == fds, "descriptors")
+            server.wait_for(lambda: server.fds() <= fds, "descriptors")
             memory.append(server.rss_kb())
         assert server.counts()["streams"] == 0
         if "HTTP_TEST_SANITIZED" not in os.environ:
@@ -310,7 +310,7 @@ def the_stop_does_not_wait_for_the_dead():
 def a_server_without_descriptors_recovers():
     with Server("--max-connections", "100000", G_DEBUG="fatal-criticals") as server:
         server.create("b")
-        most = server.fds() + 8
+        most = len(server.fds()) + 8
         subprocess.run(["prlimit", "--pid", str(server.process.pid), "--nofile=%d" % most], check=True)
         peers = [server.connect() for _ in range(30)]
         time.sleep(0.3)

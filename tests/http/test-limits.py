@@ -175,7 +175,7 @@ def case_85_a_reader_that_stays_dead(stretch):
             server.stream("b").close()
             server.wait_streams(0, limit(3))
             assert server.counts()["drain_timeout"] == 1
-            server.wait_for(lambda: server.fds() == before, "descriptors")
+            server.wait_for(lambda: server.fds() <= before, "descriptors")
             # What the reader finds when it comes back is a broken end, not a clean one.
             try:
                 while stream.peer.recv(65536):
@@ -284,7 +284,7 @@ def case_89_resets_in_the_middle():
             peer.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             peer.close()
         server.wait_streams(0)
-        server.wait_for(lambda: server.fds() == fds, "descriptors")
+        server.wait_for(lambda: server.fds() <= fds, "descriptors")
         counts = server.counts()
         assert counts["connections"] == 0
         assert counts["client_disconnect"] + counts["socket_error"] >= counts["opened"] - 1, counts

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the Python tests of all areas share. CONTRIBUTING.md shows how to use it."""
 
+from .descriptors import open_descriptors
 from .message_bus import MessageBus
 from .requirements import IS_SANITIZED, faketime_library, find_program, missing, needs, require
 from .sizes import IS_LONG, IS_SHORT, long
@@ -15,5 +16,6 @@ __all__ = [
     "long",
     "missing",
     "needs",
+    "open_descriptors",
     "require",
 ]

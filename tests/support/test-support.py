@@ -3,11 +3,13 @@
 
 import os
 import re
+import socket
 import subprocess
 import sys
 import unittest
 
 import unittest_tap
+from support import open_descriptors
 
 SIZES = """
 class A(TestCase):
@@ -64,6 +66,15 @@ class Requirements(unittest.TestCase):
         done = run("require('sh'); require('module:absent'); import absent")
         self.assertEqual(done.stdout, "1..0 # SKIP the Python module absent is missing\n")
         self.assertEqual(done.returncode, 0)
+
+
+class Descriptors(unittest.TestCase):
+    def test_a_late_close_neither_looks_like_a_leak_nor_hides_one(self):
+        with socket.socket() as closed_late:
+            number, before = closed_late.fileno(), open_descriptors(os.getpid())
+        self.assertLess(open_descriptors(os.getpid()), before)
+        with socket.socket():
+            self.assertEqual([new for new, _ in open_descriptors(os.getpid()) - before], [number])
 
 
 if __name__ == "__main__":
