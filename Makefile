@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell test coverage check check-long check-platform lint bench format install uninstall deb packages clean
+.PHONY: build demo shell test coverage check check-all check-long check-platform lint bench format install uninstall deb packages clean
 
-# A newer compiler's warnings must not stop an installation, even in a folder that `make check` has used.
+# A newer compiler's warnings must not stop an installation, even in a folder that `make check-all` has used.
 build:
 	@scripts/install-packages.sh build
 	@WERROR=false scripts/build.sh build
@@ -29,6 +29,9 @@ coverage:
 check:
 	@scripts/check.sh
 
+check-all:
+	@scripts/check.sh --all
+
 # PART is one or more of those that `scripts/list-tests.py --parts` prints. Without it, all run.
 check-long:
 	@scripts/check-long.sh $(PART)
@@ -43,7 +46,7 @@ bench:
 	@scripts/bench.sh
 
 lint:
-	@scripts/install-packages.sh build check
+	@scripts/install-packages.sh build check check-all
 	@scripts/install-npm.sh
 	@scripts/run-tests.py $$(scripts/list-tests.py --lint)
 

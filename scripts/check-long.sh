@@ -13,7 +13,7 @@ if [[ ${1:-} == --renew ]]; then
     options=(--renew)
     shift
 fi
-scripts/install-packages.sh build check packages long
+scripts/install-packages.sh build check check-all packages long
 list=$(scripts/list-tests.py --parts)
 mapfile -t known <<< "$list"
 advisory=''

@@ -59,6 +59,7 @@ def main() -> list[str]:
         "--changed-files", action="store_true", help="print the files of that change instead"
     )
     choice.add_argument("--check", action="store_true", help="those of `make check`")
+    choice.add_argument("--check-all", action="store_true", help="those of `make check-all`")
     choice.add_argument("--lint", action="store_true", help="those of `make lint`")
     choice.add_argument(
         "--part", choices=plans.PARTS, help="those of this part of `make check-long`"
@@ -71,6 +72,8 @@ def main() -> list[str]:
         return changes.changed_files()
     if arguments.check:
         programs = plans.check()
+    elif arguments.check_all:
+        programs = plans.check_all()
     elif arguments.lint:
         programs = plans.in_suites("build", {"lint"})
     elif arguments.part:

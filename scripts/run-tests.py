@@ -9,6 +9,9 @@ of each program is kept in FOLDER/test-logs. The summary
 more. With CI=true a skipped case is a failed one, unless its reason begins with "only with", and so
 names another version of a tool. With HEADWAY_REQUIRE_TOOLS=1 on Debian 12 or 13, so is a case that
 is skipped because a tool "is missing".
+
+If HEADWAY_RESULTS names a file, each result is added to it. A program whose result is already there
+does not run again, but counts in the summary and the exit status.
 """
 import argparse
 import dataclasses
@@ -22,7 +25,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from testing import programs, schedule
+from testing import programs, records, schedule
 from testing.execution import Result
 
 LINES_MAX = 40  # of what one failed program said
@@ -165,16 +168,23 @@ def main() -> int:
         parser.error(str(error))
     except subprocess.CalledProcessError as error:
         return error.returncode
-    if not programs.build(chosen):
+    # A test that runs this script must not add to the file.
+    record = os.environ.pop("HEADWAY_RESULTS", "")
+    results = records.read(record, chosen) if record else []
+    finished = {result.program.address for result in results}
+    remaining = [program for program in chosen if program.address not in finished]
+    if not programs.build(remaining):
         return 1
 
     if arguments.short:
         os.environ["HEADWAY_SHORT"] = "1"
     capacity = len(os.sched_getaffinity(0)) * (LOAD_TO_MEASURE if arguments.renew else LOAD_TO_RUN)
-    began, results = time.monotonic(), []
-    for result in schedule.run_all(chosen, capacity, arguments.patience):
+    began = time.monotonic()
+    for result in schedule.run_all(remaining, capacity, arguments.patience):
         results.append(result)
         save_log(result)
+        if record:
+            records.append(record, result)
         minutes, seconds = divmod(int(time.monotonic() - began), 60)
         verdict = "FAILED" if failures(result) else "ok" if result.passed else "skipped"
         print(

@@ -10,7 +10,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 folder='build-test'
-sections=(build check packages)
+sections=(build check check-all packages)
 selection=(--areas "$@")
 if [[ ${1:-} == --coverage ]]; then
     folder='build-coverage'

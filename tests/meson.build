@@ -79,8 +79,12 @@ add_test_setup('quick',
   timeout_multiplier: 5,
 )
 add_test_setup('full')
-# The suites of a program that `make check` runs, but plain `meson test` has no time for.
+# The suites of an integration test that plain `meson test` has no time for.
 slow_integration = ['integration', 'slow']
+# `make check` leaves the suite `extended` to `make check-all`. Its programs are costly, or they need
+# root, a namespace or a package outside the section [check] of scripts/packages.txt.
+extended_integration = ['integration', 'extended']
+slow_extended_integration = ['integration', 'slow', 'extended']
 
 subdir('support')
 subdir('base')

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Which test programs `make check` and each part of `make check-long` run, and in which build
-folder.
+"""Which test programs `make check`, `make check-all` and each part of `make check-long` run, and
+in which build folder.
 """
 from collections.abc import Callable
 
@@ -16,32 +16,6 @@ LONG_AREAS = {
     "platforms": {"platforms"},
 }
 SANITIZED_CLIENT_AREAS = {"cli", "cluster", "lib"}
-# `make check` has no time for these, so they are the part `extras`. `make test` still selects them.
-EXTRAS = (
-    # Repetitions of other programs in another setting
-    "daemon-access-dbus-broker",
-    "faults-dbus-broker",
-    "http/publish-tls",
-    "packages-asyncio",
-    # Installations of the packages
-    "celery-manual",
-    "packages-npm",
-    "packages-wheel",
-    # Floods and full quotas
-    "dbus-burst",
-    "dbus-flood",
-    "groups-limits",
-    # Costly scenarios of parts that other programs test too
-    "client-page-jobs",
-    "cluster-docs",
-    "cluster-guarantees",
-    "groups-workers",
-    "store-topic-index",
-    # Tests of the project's own tools
-    "bench/harness",
-    "lint-test-linters",
-    "lint-test-test-scripts",
-)
 
 
 def in_suites(folder: str, suites: set[str]) -> list[Program]:
@@ -53,17 +27,15 @@ def usual(folder: str) -> list[Program]:
     return [program for program in programs_in(folder).values() if program.suites != {"long"}]
 
 
-def extras() -> list[Program]:
-    return [program for program in usual("build") if program.name in EXTRAS]
-
-
 def check() -> list[Program]:
-    """The unit and fuzz tests are built only with the sanitizers, except those that cannot run
-    under them.
-    """
-    sanitized = in_suites("build-asan", UNITS)
-    names = {program.name for program in sanitized + extras()}
-    return sanitized + [program for program in usual("build") if program.name not in names]
+    programs = in_suites("build", {"unit", "integration"})
+    return [program for program in programs if "extended" not in program.suites]
+
+
+def check_all() -> list[Program]:
+    """Fuzz tests find little without the sanitizers."""
+    plain = [program for program in usual("build") if "fuzz" not in program.suites]
+    return plain + in_suites("build-asan", UNITS) + sanitized_tests(of_clients=False)
 
 
 def full_units() -> list[Program]:
@@ -100,7 +72,6 @@ def platform_tests(*names: str) -> list[Program]:
 
 PARTS: dict[str, Callable[[], list[Program]]] = {
     "units": full_units,
-    "extras": extras,
     "daemon": lambda: long_tests("daemon"),
     "cluster": lambda: long_tests("cluster"),
     "clients": lambda: long_tests("clients"),

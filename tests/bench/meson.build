@@ -17,7 +17,7 @@ foreach name, sources : {
   )
 endforeach
 
-# The guard of the hot paths: in every check, since instructions are the same on a busy machine. Only as CI builds.
+# The guard of the hot paths: in `make check-all`, since instructions are the same on a busy machine. Only as CI builds.
 if get_option('buildtype') == 'debugoptimized' and get_option('optimization') == '2' and has_lto
   hot_paths_args = [
     files('hot-paths.py'),
@@ -28,7 +28,7 @@ if get_option('buildtype') == 'debugoptimized' and get_option('optimization') ==
   test('bench/hot-paths', python,
     args: hot_paths_args,
     # The flags of a distribution change the counts, so plain `meson test` leaves it out.
-    suite: ['unit', 'slow'],
+    suite: ['unit', 'slow', 'extended'],
     protocol: 'tap',
     timeout: 120,
   )
@@ -84,12 +84,12 @@ benchmark('bench', python,
   verbose: true,
 )
 
-# That the harness works is looked at in every check.
+# `make check-all` tests that the harness works.
 test('bench/harness', python,
   args: [files('test-bench.py'), meson.project_build_root()],
   env: test_env,
   depends: [daemon_files, command_files] + bench_tools,
-  suite: slow_integration,
+  suite: slow_extended_integration,
   protocol: 'tap',
   timeout: 150,
 )

@@ -16,14 +16,20 @@ test('cli-arguments', python,
   suite: 'unit',
   protocol: 'tap',
 )
-slow_scripts = ['jobs', 'log', 'processes', 'run', 'run-callers', 'run-habits', 'scheduled', 'upgrade']
+suites = {'log': slow_integration}
+foreach script : ['completion', 'input', 'run-twins']
+  suites += {script: extended_integration}
+endforeach
+foreach script : ['jobs', 'processes', 'run', 'run-callers', 'run-habits', 'scheduled', 'upgrade']
+  suites += {script: slow_extended_integration}
+endforeach
 foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes',
   'run', 'run-callers', 'run-habits', 'run-twins', 'scheduled', 'sessions', 'sub', 'table', 'upgrade', 'wait', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
     depends: [command_files, daemon_files],
-    suite: script in slow_scripts ? slow_integration : 'integration',
+    suite: suites.get(script, 'integration'),
     protocol: 'tap',
     timeout: 300,
   )

@@ -6,7 +6,7 @@ clients_env = test_env
 clients_env.append('PYTHONPATH', meson.project_source_root() / 'tests/cluster')
 long_clients_env = clients_env
 long_clients_env.set('HEADWAY_LONG', '1')
-foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
+foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: files('test-@0@.py'.format(client)),
     env: clients_env,

@@ -88,6 +88,7 @@ class ModuleTest(SiteCase):
         wanted = count() + more
         harness.wait_for(lambda: count() >= wanted, "another attempt")
 
+    @long(also_small=True)
     def test_the_example_of_the_manual(self):
         self.write("ticket", json.loads(self.ticket()))
         self.write("example.html", "<body>" + example("html", "headway-browser.js"))
@@ -95,6 +96,7 @@ class ModuleTest(SiteCase):
         self.publish("weather.wind")
         self.page.wait_text("body", r"^weather.wind\s*$")
 
+    @long(also_small=True)
     def test_it_selects_by_position_and_topics(self):
         for topic in "a.old", "a.new", "b", "c":
             self.publish(topic)
@@ -136,6 +138,7 @@ class ModuleTest(SiteCase):
         self.publish("third")
         self.assert_gets("first", "second", "third")
 
+    @long(also_small=True)
     def test_a_wrong_ticket_is_replaced_also_on_another_origin(self):
         for address in "", self.headwayd.url:
             self.page.load(self.origin)
@@ -176,6 +179,7 @@ class ModuleTest(SiteCase):
             os.unlink(f"{self.folder}/{status}.status")
         self.assert_gets(*topics)
 
+    @long(also_small=True)
     def test_it_resumes_on_another_origin_before_its_first_event(self):
         self.read("", url=self.headwayd.url + PATH)
         self.wait_readers("news", 1)
@@ -200,6 +204,7 @@ class ModuleTest(SiteCase):
         self.assert_gets("first", "second")
         self.wait_readers("news", 1)
 
+    @long(also_small=True)
     def test_it_reports_lost_events_and_a_missing_beginning(self):
         self.shell("headway set news --ring-size=2")
         self.read()
@@ -213,6 +218,7 @@ class ModuleTest(SiteCase):
         self.assert_gets("d", "e")
         self.assertEqual(self.members("truncated"), [True, False])
 
+    @long(also_small=True)
     def test_it_reports_a_crash_as_an_unknown_loss(self):
         self.read()
         self.assert_gets("first")

@@ -99,6 +99,7 @@ class ChatCase(SiteCase):
 
 
 class Scenarios:
+    @long(also_small=True)
     def test_a_reload_continues_the_answer(self):
         self.start_chat()
         self.ask_and_hold(30)
@@ -183,6 +184,7 @@ class Scenarios:
         *_, report = (event for event in map(json.loads, lines) if event["type"] == "job_failed")
         self.assertLess(report["_meta"]["serverTimestamp"] / 1000 - killed, 10)
 
+    @long(also_small=True)
     def test_a_killed_headwayd_loses_and_repeats_nothing(self):
         self.start_chat()
         self.ask_and_hold(200)
@@ -264,10 +266,6 @@ class NodeTest(Scenarios, ChatCase):
 @long
 class PythonTest(Scenarios, ChatCase):
     language = "python3"
-
-    @long(also_small=True)
-    def test_a_reload_continues_the_answer(self):
-        super().test_a_reload_continues_the_answer()
 
 
 class ManualTest(harness.Case):

@@ -4,7 +4,7 @@
 cluster_tests = ['cluster', 'cluster-inbox', 'cluster-jobs', 'cluster-joining', 'cluster-timed',
   'cluster-lookups', 'cluster-queries', 'cluster-upgrade', 'cluster-when']
 if get_option('b_sanitize') == 'none'
-  cluster_tests += ['cluster-clocks', 'cluster-docs', 'cluster-guarantees', 'cluster-setups']
+  cluster_tests += ['cluster-clocks', 'cluster-docs', 'cluster-failover', 'cluster-guarantees', 'cluster-setups']
 else
   cluster_tests += 'cluster-suites'
 endif

@@ -18,6 +18,7 @@ from timing import SOAK
 
 @long
 class FailoverTest(LoadCase):
+    @long(also_small=True)
     def test_the_death_of_the_first_server_loses_nothing(self) -> None:
         waits = []
         with self.load(3) as load:

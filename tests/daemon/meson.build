@@ -33,12 +33,16 @@ if get_option('b_sanitize') == 'none'
   programs += {'daemon-slow': test_env}
 endif
 
+suites = {'daemon-disk': slow_integration, 'daemon-watch': slow_integration}
+foreach name : ['access', 'declared', 'group-metrics', 'page', 'shares', 'start', 'tokens', 'wear']
+  suites += {'daemon-' + name: extended_integration}
+endforeach
 foreach name, env : programs
   test(name, python,
     args: files('test-' + name + '.py'),
     env: env,
     depends: [daemon_files, command_files, name == 'daemon-disk' ? failing_disk : []],
-    suite: name in ['daemon-disk', 'daemon-watch'] ? slow_integration : 'integration',
+    suite: suites.get(name, 'integration'),
     protocol: 'tap',
     timeout: 180,
   )

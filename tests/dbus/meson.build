@@ -14,13 +14,17 @@ dbus_test_env = test_env
 dbus_test_env.set('HEADWAY_DBUS_TEST_SERVER', dbus_test_server.full_path())
 dbus_test_env.set('PYTHONDONTWRITEBYTECODE', '1')
 
-foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-tools', 'dbus-system-bus', 'dbus-activation']
+suites = {'dbus-bridge': slow_extended_integration, 'dbus-burst': slow_extended_integration, 'dbus-flood': slow_integration}
+foreach name : ['activation', 'groups', 'strangers', 'system-bus']
+  suites += {'dbus-' + name: extended_integration}
+endforeach
+foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-strangers', 'dbus-tools', 'dbus-system-bus', 'dbus-activation']
   test(name,
     python,
     args: files('test-' + name + '.py'),
     depends: [dbus_test_server, command_files],
     protocol: 'tap',
-    suite: name in ['dbus-burst', 'dbus-flood'] ? slow_integration : 'integration',
+    suite: suites.get(name, 'integration'),
     env: dbus_test_env,
     timeout: 300,
   )
@@ -31,7 +35,7 @@ foreach name : ['dbus-bridge', 'dbus-groups', 'dbus-properties', 'dbus-timed']
     args: files('test-' + name + '.py'),
     depends: [daemon_files, command_files],
     protocol: 'tap',
-    suite: name == 'dbus-bridge' ? slow_integration : 'integration',
+    suite: suites.get(name, 'integration'),
     env: dbus_test_env,
     timeout: 240,
   )
@@ -64,7 +68,7 @@ foreach suffix, variables : {'': dbus_test_env, '-long': long_dbus_env}
     args: files('test-dbus-blocking.py'),
     depends: [dbus_test_server, sd_bus_client],
     protocol: 'tap',
-    suite: suffix == '' ? 'integration' : 'long',
+    suite: suffix == '' ? extended_integration : 'long',
     env: blocking_env,
     timeout: 600,
   )
@@ -104,7 +108,7 @@ foreach name : ['dbus-monitor', 'dbus-objects', 'dbus-publish-text', 'dbus-watch
       args: files('test-' + name + '.py'),
       depends: [daemon_files, proxy_client],
       protocol: 'tap',
-      suite: suffix == '' ? 'integration' : 'long',
+      suite: {'': extended_integration, '-dbus-broker': slow_extended_integration, '-long': 'long'}[suffix],
       env: variables,
       timeout: 300,
     )

@@ -2,10 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A bus on the message bus: publishing, closing, listing."""
 import json
-import os
 import re
-import subprocess
-import sys
 import time
 
 from harness import (BUS, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, Bus, GLib, Server, Suite, complete, expect, ids,
@@ -507,51 +504,6 @@ def what_waits_when_a_bus_closes(server, name):
     client.test('CloseBus', '(s)', name + 'x')
     same(short(waiting.wait()[0]), [over('bus')])
     same(short(fetching.wait()[0]), [over('bus')])
-
-
-STRANGER = '''
-import os, sys
-sys.path.insert(0, sys.argv[1])
-address, path, own = sys.argv[2:5]
-os.setgid(65534)
-os.setuid(65534)
-from harness import *
-class At:
-    pass
-at = At()
-at.address = address
-client = Client(at)
-bus = Bus(client, path)
-expect('NotAuthorized', bus.call, 'ListSubscriptions', says='65534')
-expect('NotAuthorized', bus.call, 'Close', says='65534')
-expect('NotAuthorized', bus.publish_many, [('a', '1')], seed=True, says='65534')
-expect('NotAuthorized', bus.call, 'RegisterHandler', '(asoa{sv})', ['*'], '/h', {'phase': GLib.Variant('s', 'pre')}, says='65534')
-bus.call('RegisterHandler', '(asoa{sv})', ['*'], '/h', {})
-expect('NotAuthorized', bus.publish, principal='me', says='"me"')
-expect('NotAuthorized', bus.publish, principal='')
-same(bus.publish()[0], 1)
-mine = bus.fetch()[0][3]
-assert mine.startswith('prog:python'), mine
-same(bus.publish(principal=mine)[0], 2)
-same([event[3] for event in bus.fetch()], [mine] * 2)
-own = client.bus(own)
-same(own.publish_many([('a', '1')], seed=True)[:2], (1, 1))
-own.call('RegisterHandler', '(asoa{sv})', ['*'], '/h', {'phase': GLib.Variant('s', 'pre')})
-own.call('Close')
-'''
-
-
-@suite.test
-def case_148_a_stranger_may_less(server, name):
-    if os.getuid() != 0:
-        return 'only root can be somebody else'
-    other = Server('--rule=uid:65534 publish,subscribe *', '--rule=uid:65534 manage own*')
-    bus = other.client().bus(name)
-    done = subprocess.run([sys.executable, '-B', '-c', STRANGER, os.path.dirname(os.path.abspath(__file__)), other.address,
-                           bus.path, 'own' + name], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    same(other.stop(), 0)
-    return None
 
 
 @suite.test

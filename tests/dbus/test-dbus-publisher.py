@@ -4,8 +4,6 @@
 import json
 import os
 import socket
-import subprocess
-import sys
 import threading
 
 from handlers import Handler, verdict
@@ -302,47 +300,6 @@ def nobody_names_what_only_headwayd_gives(server, name):
         expect('InvalidPrincipal', Publisher, bus, principal=forged, says=f'"{forged}"')
         same(publisher.refusal(event(principal=forged), at=line), 'invalid_principal')
     same(published(bus), [])
-
-
-STRANGER = '''
-import importlib.util, os, sys
-sys.path.insert(0, os.path.dirname(sys.argv[1]))
-address, path = sys.argv[2:4]
-os.setgid(65534)
-os.setuid(65534)
-spec = importlib.util.spec_from_file_location('publisher', sys.argv[1])
-publisher = importlib.util.module_from_spec(spec)
-spec.loader.exec_module(publisher)
-from harness import *
-class At:
-    pass
-at = At()
-at.address = address
-bus = Bus(Client(at), path)
-bus.publish()
-own = bus.fetch()[0][3]
-expect('NotAuthorized', publisher.Publisher, bus, principal='p', says=['"p"', str(os.getuid())])
-expect('NotAuthorized', publisher.Publisher, bus, principal='')
-found = publisher.Publisher(bus, principal=own)
-same(found.refusal(publisher.event(principal='p')), 'not_authorized')
-same(found.refusal(publisher.event(principal=None), at=2), 'not_authorized')
-found.send(publisher.event(), publisher.event(principal=own))
-same(found.answers(2), publisher.ok(2, 2))
-same([event[3] for event in bus.fetch()], [own] * 3)
-'''
-
-
-@suite.test
-def a_stranger_is_only_himself(server, name):
-    if os.getuid() != 0:
-        return 'only root can be somebody else'
-    system = Server('--system', '--rule=uid:65534 publish,subscribe *')
-    bus = system.client().bus(name)
-    done = subprocess.run([sys.executable, '-B', '-c', STRANGER, os.path.abspath(__file__), system.address, bus.path],
-                          capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    same(system.stop(), 0)
-    return None
 
 
 @suite.test

@@ -5,7 +5,7 @@ foreach program : ['dbus-daemon', 'dbus-broker']
   faults = {'args': files('test-faults.py'), 'depends': daemon_files, 'protocol': 'tap'}
   test('faults-' + program, python,
     env: faults_env,
-    suite: slow_integration + (program == 'dbus-broker' ? ['long'] : []),
+    suite: slow_extended_integration + (program == 'dbus-broker' ? ['long'] : []),
     timeout: 240,
     kwargs: faults,
   )
@@ -34,7 +34,7 @@ test('faults-publishers', python,
 # The tests of the system instance run under dbus-daemon in tests/daemon, and here under dbus-broker.
 broker_env = test_env
 broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
-foreach name, suite : { 'daemon-access': 'integration', 'daemon-tokens': 'long', 'daemon-shares': 'long', 'daemon-wear': 'long' }
+foreach name, suite : { 'daemon-access': extended_integration, 'daemon-tokens': 'long', 'daemon-shares': 'long', 'daemon-wear': 'long' }
   test(name + '-dbus-broker', python,
     args: files('..' / 'daemon' / 'test-' + name + '.py'),
     env: broker_env,

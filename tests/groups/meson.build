@@ -25,7 +25,7 @@ foreach name : sized_tests
     'protocol': 'tap',
     'timeout': 900,
   }
-  test('groups-' + name, python, env: test_env, suite: name == 'limits' ? slow_integration : 'integration', kwargs: script)
+  test('groups-' + name, python, env: test_env, suite: name == 'limits' ? slow_extended_integration : 'integration', kwargs: script)
   test('groups-' + name + '-long', python, env: long_env, suite: 'long', kwargs: script)
 endforeach
 

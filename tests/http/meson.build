@@ -53,7 +53,7 @@ foreach name, suite : {
   'input': 'integration',
   'entrance': 'integration',
   'stream': 'integration',
-  'publish': slow_integration,
+  'publish': slow_extended_integration,
   'bus': 'long',
   'routed': 'long',
   'rates': 'long',

@@ -37,8 +37,8 @@ LANGUAGES = {
 # in loops.
 ANALYZER_NODES = 1000 if "HEADWAY_SHORT" in os.environ else 10000
 ANALYZER = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={ANALYZER_NODES}"]
-# The linters accept all files of this commit. Advancing it after `make check` shortens the next.
-ACCEPTED = "5e24b43dadc842fe2689635eb2092fe9833537d5"
+# The linters accept all files of this commit. Advancing it after `make check-all` shortens the next.
+ACCEPTED = "81ff54e50dadec295bec62173748c79d0ab71bba"
 # These slow tools judge each file by itself, with the settings of the file named here.
 INCREMENTAL = {"black": None, "clang-tidy": ".clang-tidy", "flake8": ".flake8"}
 # Each version of these tools has checks of its own. npm installs fixed versions of others.

@@ -55,7 +55,7 @@ def write(root, path, text):
 
 
 def expect(root, tool, complaint):
-    """Runs the program as `make check` does.
+    """Runs the program as `make check-all` does.
 
     It must fail and print @complaint, or pass if that is None.
     """

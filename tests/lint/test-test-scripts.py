@@ -16,12 +16,12 @@ from support import needs
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 
-# name: area, suite, whether it needs the command
+# name: area, suites, whether it needs the command
 PROGRAMS = {
     "ring": ("engine", "unit", False),
     "http/log": ("http", "integration", False),
     "http/log-long": ("http", "long", False),
-    "daemon-access": ("daemon", "integration", True),
+    "daemon-access": ("daemon", "integration extended", True),
     "cli-sub": ("cli", "integration", True),
     "cluster-long": ("cluster", "long", False),
     "celery-workers": ("celery", "clients", False),
@@ -29,6 +29,9 @@ PROGRAMS = {
     "lint-linters": ("lint", "lint", False),
 }
 USUAL = {name for name, (_, suite, _) in PROGRAMS.items() if suite != "long"}
+ALL = {f"build/{name}" for name in USUAL} | {
+    f"build-asan/{name}" for name in ("ring", "http/log", "daemon-access")
+}
 ALWAYS = {"lint-source-rules"}
 BUILD_SCRIPT = '#!/bin/sh\ncd "$(dirname "$0")/.." && { [ -d "$2" ] || meson setup "$2" --wrap-mode=nodownload; }\n'
 PASSING = "echo 1..1; echo ok 1 A.test_a"
@@ -43,9 +46,11 @@ class Project(unittest.TestCase):
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory())).resolve()
         shutil.copytree(TESTS.parent / "scripts", cls.root / "scripts")
+        shutil.copytree(TESTS.parent / ".ci", cls.root / ".ci")
+        shutil.copy(TESTS.parent / "Makefile", cls.root)
         cls.write("scripts/build.sh", BUILD_SCRIPT)
-        cls.write("scripts/install-packages.sh", "#!/bin/sh\n")
-        cls.write("scripts/install-npm.sh", "#!/bin/sh\n")
+        cls.write("scripts/install-packages.sh", '#!/bin/sh\necho "$@" >> installed\n')
+        cls.write("scripts/install-npm.sh", "#!/bin/sh\necho npm >> installed\n")
         cls.write(".gitignore", "/build*/\n")
         cls.write("tests/processor-use.txt", "# The header.\n")
         cls.write(
@@ -61,7 +66,7 @@ class Project(unittest.TestCase):
         for name, (_, suite, needs_command) in PROGRAMS.items():
             cls.write(cls.script_of(name), PASSING)
             lines.append(
-                f"test('{name}', find_program('sh'), args: files('{cls.script_of(name)}'), suite: '{suite}', protocol: 'tap', "
+                f"test('{name}', find_program('sh'), args: files('{cls.script_of(name)}'), suite: {suite.split()}, protocol: 'tap', "
                 f"timeout: 600, depends: [{'command' if needs_command else ''}])"
             )
         cls.write("meson.build", "\n".join(lines))
@@ -107,7 +112,7 @@ class Project(unittest.TestCase):
         inherited = {
             name: value
             for name, value in os.environ.items()
-            if name not in ("CI", "HEADWAY_CASE", "HEADWAY_REQUIRE_TOOLS", "HEADWAY_SHORT")
+            if name != "CI" and not name.startswith(("HEADWAY_", "MAKE"))
         }
         return subprocess.run(
             command, cwd=self.root, env={**inherited, **env}, capture_output=True, text=True
@@ -166,12 +171,10 @@ class Selection(Project):
         self.assertEqual(done.returncode, 1)
         self.assertIn("AREA", done.stderr)
 
-    def test_check_runs_each_usual_program_once_whatever_has_changed(self):
+    def test_the_checks_select_by_suite_whatever_has_changed(self):
         self.write("README.md")
-        self.assertEqual(
-            self.listed("--check"),
-            {"build-asan/ring"} | {f"build/{name}" for name in USUAL - {"ring"}},
-        )
+        self.assertEqual(self.listed("--check"), {"build/ring", "build/http/log", "build/cli-sub"})
+        self.assertEqual(self.listed("--check-all"), ALL)
 
     def test_each_long_program_is_in_one_part(self):
         listed = [
@@ -338,6 +341,28 @@ class Running(Project):
             (self.root / "tests/processor-use.txt").read_text(),
             r"^# The header.\nring +\d+ +0\.0\d\n$",
         )
+
+    def test_the_quick_check_installs_only_its_own_packages(self):
+        self.assertRegex(self.call("make", "check").stdout, r"\n3 passed, 0 failed\n$")
+        self.assertEqual((self.root / "installed").read_text(), "build check\n")
+
+    def test_ci_runs_each_program_once_in_each_build_and_counts_all(self):
+        for name in USUAL:
+            note = f'echo "${{PWD##*/}}/{name}$HEADWAY_RESULTS" >> ../runs'
+            self.write(self.script_of(name), f"{note}; {PASSING}")
+        done = self.call("bash", ".ci/run")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertCountEqual((self.root / "runs").read_text().split(), ALL)
+        self.assertEqual(done.stdout.splitlines()[-1], f"{len(ALL)} passed, 0 failed")
+
+    def test_ci_ends_with_a_failure_of_either_step(self):
+        for name in "cli-sub", "celery-workers":
+            self.write(self.script_of(name), SECOND_FAILS)
+            done = self.call("bash", ".ci/run")
+            self.assertNotEqual(done.returncode, 0)
+            summary = f"# the reason\n{len(ALL)} passed, 1 failed\n.* build/{name}:A.test_b\n$"
+            self.assertRegex(done.stdout, summary)
+            self.write(self.script_of(name), PASSING)
 
     def test_the_long_check_goes_on_after_a_failed_part(self):
         self.write(self.script_of("http/log-long"), SECOND_FAILS)

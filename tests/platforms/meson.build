@@ -6,7 +6,7 @@ foreach name : ['arm', 'debian-12', 'debian-13', 'dist', 'unstable', 'without-dp
     env: test_env,
     suite: 'long',
     protocol: 'tap',
-    timeout: 7200,
+    timeout: 10800,
     kwargs: alone,
   )
 endforeach

@@ -44,10 +44,13 @@ class PlatformCase(unittest.TestCase):
         output = self.shell(script)
         self.assertRegex(output, r"(?m)^[1-9]\d* passed, 0 failed")
         diagnose("\n".join(re.findall(r"(?m)^(?:skipped: |\d+ passed, ).*", output)))
+        return output
 
 
 class ReadmeChecks:
-    """For a PlatformCase. `make check` is last, because its packages would hide missing ones."""
+    """For a PlatformCase. Targets that install more come later, because they hide missing packages."""
+
+    with_results = "HEADWAY_RESULTS=/root/results"
 
     def test_1_demo(self):
         self.shell("make demo")
@@ -59,8 +62,13 @@ class ReadmeChecks:
         # The tests must not be disturbed by an installed Headway.
         self.shell("make install")
 
-    def test_3_deb(self):
+    def test_3_check(self):
+        output = self.assert_tests_pass(f"{self.with_results} make check")
+        self.assertRegex(output, r"\n\d+ passed, 0 failed\n$")
+        self.shell("command -v chromium nginx node pg_ctlcluster prometheus", status=1)
+
+    def test_4_deb(self):
         self.shell("make deb")
 
-    def test_4_check(self):
-        self.assert_tests_pass("make check")
+    def test_5_check_all(self):
+        self.assert_tests_pass(f"{self.with_results} make check-all")

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """`make deb` installs all that debian/control asks for.
 
-Otherwise it works only on a machine that has run `make check`.
+Otherwise it works only on a machine that has run `make check-all`.
 """
 
 import pathlib

@@ -9,7 +9,7 @@ foreach name : ['damage', 'hold', 'marks', 'marks-disk', 'records', 'search', 's
   endif
   test('store-' + name, program,
     protocol: 'tap',
-    suite: 'unit',
+    suite: name == 'marks-disk' ? ['unit', 'extended'] : 'unit',
     env: test_env,
     timeout: 120,
   )
@@ -29,7 +29,7 @@ test('store-topic-index', python,
   args: files('test-topic-index.py'),
   env: test_env,
   depends: [daemon_files],
-  suite: slow_integration,
+  suite: slow_extended_integration + 'long',
   protocol: 'tap',
   timeout: 180,
 )

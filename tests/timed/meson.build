@@ -12,7 +12,7 @@ foreach name : ['calendar', 'daemon', 'local-zone']
     env: test_env,
     depends: [command_files, daemon_files],
     protocol: 'tap',
-    suite: 'integration',
+    suite: name == 'local-zone' ? extended_integration : 'integration',
     timeout: 300,
   )
 endforeach

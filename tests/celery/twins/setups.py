@@ -7,7 +7,7 @@ import dataclasses
 class Setup:
     words: tuple
     settings: dict
-    is_quick: bool = False  # `make check` has time for it
+    is_quick: bool = False  # `make check-all` has time for it
     query: str = ""  # of the URL of the broker, on Headway
 
 
