@@ -60,6 +60,11 @@ class ReleaseChecks:
                 narrow(self.call("GET", path), expected), narrow(expected, expected), path
             )
 
+    def read_beginning(self, bus):
+        """Returns the first id, and whether earlier events are missing."""
+        page = self.call("GET", f"{bus}/log?after=0&limit=1")
+        return page["events"][0]["id"], page.get("truncated", False)
+
     def work_off(self, group):
         """Acknowledges the running jobs, and then all that it gets.
 

@@ -23,8 +23,9 @@ class FixtureCase(ReleaseChecks, Case):
             for packed in self.fixture.glob(f"{name}*.gz"):
                 content = gzip.decompress(packed.read_bytes())
                 pathlib.Path(self.folder, folder, packed.stem).write_bytes(content)
-        for name in "lock", "current":
-            shutil.copy(self.fixture / name, f"{self.folder}/state")
+        for path in self.fixture.iterdir():
+            if path.suffix not in (".gz", ".json"):
+                shutil.copy(path, f"{self.folder}/state")
         self.load_client(self.fixture / "client.json")
 
     def read_log(self, bus, after):
@@ -173,14 +174,44 @@ class Killed05Test(FixtureCase):
         return self.call("POST", "keys/events", event, Idempotency_Key=f"order/{number}")
 
     def test_keys_hold_whose_records_were_deferred(self):
+        base = self.saved["answers"]["/bus/keys"]["lastEventId"] - 5
         for _ in range(2):
             self.daemon = self.run_daemon()
             self.assert_same_answers()
             for number in range(1, 6):
-                self.assertEqual(self.publish(number), {"id": number, "duplicate": True})
+                self.assertEqual(self.publish(number), {"id": base + number, "duplicate": True})
             self.assert_clean(self.daemon)
         self.daemon = self.run_daemon()
-        self.assertEqual(self.publish(6), {"id": 6})
+        self.assertEqual(self.publish(6), {"id": base + 6})
+
+
+class Upgrade06Test(Upgrade05Test):
+    fixture = STATES / "format-9"
+
+    def test_the_time_without_use_still_counts(self):
+        self.run_daemon("--config", self.config("bus-expire-seconds=3600\n"))
+        client = self.client()
+        wait_until(lambda: "idle" not in client.list_buses(), "the end of the unused bus")
+        self.assertLessEqual({"kept", "recent"}, client.list_buses().keys())
+
+    def test_buses_that_began_above_the_first_id_are_whole(self):
+        self.daemon = self.run_daemon()
+        for bus in "session", "recent":
+            self.assertEqual(self.read_beginning(bus), (3, False), bus)
+        self.assertEqual(self.read_beginning("lossy"), (14, True))
+
+
+class Clock06Test(Clock05Test):
+    fixture = STATES / "format-9"
+
+
+class Killed06Test(Killed05Test):
+    fixture = STATES / "format-9-killed"
+
+    def test_a_new_bus_may_have_the_name_of_a_lost_one(self):
+        self.daemon = self.run_daemon()
+        first_id = self.call("POST", "new/events", {"topic": "t", "data": 1})["id"]
+        self.assertEqual(self.read_beginning("new"), (first_id, True))
 
 
 if __name__ == "__main__":
