@@ -381,7 +381,7 @@ void hw_handler_tell_skipped (HwHandler *self);
 /* Ends @self if it drains and has done all it had to. */
 void hw_handler_end_if_drained (HwHandler *self);
 
-/* A chain leads one event through the handlers that match it, see dispatcher.c. */
+/* A chain leads one event through the handlers that match it, see private.h. */
 typedef struct _HwChain HwChain;
 
 /**

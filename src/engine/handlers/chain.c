@@ -1,0 +1,670 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Leads an event from one handler to the next, by their verdicts; see HwChain. */
+#include "config.h"
+
+#include "engine/handlers/private.h"
+
+#include "base/links.h"
+
+/* The journal hears of failures of one handler at most once in this time. */
+#define TELL_US ((gint64) G_USEC_PER_SEC)
+
+static void head_changed (HwHandlerQueue *queue, HwInstant now);
+static void take_turn (HwChain *self, HwInstant now);
+
+static gboolean
+is_serial_post (const HwChain *self)
+{
+  return self->is_serial && self->phase == HW_PHASE_POST;
+}
+
+static void
+leave_queue (HwStep *self, HwInstant now)
+{
+  HwHandlerQueue *queue = self->queue;
+  gboolean is_head;
+
+  if (queue == NULL)
+    return;
+  if (self->is_waiting)
+    hw_step_count_waiting (self, -1);
+  self->queue = NULL;
+  is_head = queue->steps.head == &self->link;
+  hw_queue_unlink (&queue->steps, &self->link);
+  if (self->is_sharing)
+    hw_handler_queues_count_sharer (&self->handler->queues, self->chain->event->principal, -1);
+  if (queue->steps.head == NULL)
+    hw_handler_queues_set_idle (self->handler, queue, now);
+  else if (is_head)
+    head_changed (queue, now);
+}
+
+/* --- The end of a chain ---------------------------------------------------------------------- */
+
+static gboolean
+is_over (const HwStep *self)
+{
+  return self->state == HW_STEP_DONE || self->state == HW_STEP_GONE;
+}
+
+static void
+finish_step (HwStep *self, HwStepState state)
+{
+  HwHandler *handler = self->handler;
+
+  if (self->state == HW_STEP_READY)
+    hw_step_remove_ready (self->chain->dispatcher, self);
+  else if (self->state == HW_STEP_WITHHELD)
+    hw_queue_unlink (&handler->withheld, &self->ready_link);
+  hw_timers_unset (&self->chain->dispatcher->timers, &self->timer);
+  self->state = state;
+  handler->n_unfinished--;
+  hw_handler_end_if_drained (handler);
+}
+
+/* The step is not needed any more, and its handler has lost nothing. */
+static void
+spare_step (HwStep *self)
+{
+  /* end_handler() has counted steps whose turn had not come. */
+  if (self->state == HW_STEP_ASIDE && self->handler->state == HW_HANDLER_ENDED)
+    {
+      self->state = HW_STEP_DONE;
+      return;
+    }
+  finish_step (self, HW_STEP_DONE);
+  self->handler->handled++;
+}
+
+/* Precondition: no call is in flight. Steps that never ran count as handled. */
+static void
+chain_free (HwChain *self, HwInstant now)
+{
+  for (guint i = 0; i < self->n_steps; i++)
+    {
+      HwStep *step = &self->steps[i];
+
+      if (!is_over (step))
+        spare_step (step);
+      leave_queue (step, now);
+    }
+  for (guint i = 0; i < self->n_steps; i++)
+    {
+      g_clear_pointer (&self->steps[i].event, hw_event_unref);
+      g_free (self->steps[i].reason);
+      g_object_unref (self->steps[i].handler);
+    }
+  hw_event_unref (self->event);
+  g_free (self);
+}
+
+/* @reason: (nullable): why the event is denied. */
+static void
+chain_finish (HwChain *self, const char *reason, HwInstant now)
+{
+  g_autoptr (HwEvent) event = self->is_changed ? hw_event_ref (self->event) : NULL;
+  g_autofree char *copy = g_strdup (reason);
+  HwChainDone done = self->done;
+  gpointer data = self->data;
+
+  chain_free (self, now);
+  if (done != NULL)
+    done (event, copy, now, data);
+}
+
+/* --- Judges ---------------------------------------------------------------------------------- */
+
+/* Returns: (transfer none) (nullable) */
+static HwJudge *
+find_judge (const GArray *judges, const HwHandler *handler)
+{
+  for (guint i = 0; i < judges->len; i++)
+    {
+      HwJudge *judge = &g_array_index (judges, HwJudge, i);
+
+      if (judge->number == handler->number)
+        return judge;
+    }
+  return NULL;
+}
+
+/* Tells the publisher what came of the handler. */
+static void
+note_judge (const HwStep *self, HwVerdict verdict)
+{
+  GArray *judges = self->chain->batch != NULL ? self->chain->batch->judges : NULL;
+  HwHandler *handler = self->handler;
+  HwJudge *judge = judges != NULL ? find_judge (judges, handler) : NULL;
+  HwJudgePart part = HW_JUDGE_ASKED;
+
+  if (judges == NULL)
+    return;
+  if (verdict == HW_VERDICT_SKIP || hw_suspension_passes (self))
+    part = HW_JUDGE_SKIPPED;
+  else if (verdict == HW_VERDICT_ERROR || verdict == HW_VERDICT_TIMEOUT)
+    part = HW_JUDGE_FAILED;
+  if (judge == NULL)
+    {
+      g_array_set_size (judges, judges->len + 1);
+      judge = &g_array_index (judges, HwJudge, judges->len - 1);
+      judge->number = handler->number;
+      judge->name = g_ref_string_acquire (handler->name);
+      judge->program = handler->program != NULL ? hw_principal_ref (handler->program) : NULL;
+    }
+  judge->part = MAX (judge->part, part);
+  judge->is_late = judge->is_late || verdict == HW_VERDICT_TIMEOUT;
+}
+
+/* --- Phase post ------------------------------------------------------------------------------ */
+
+static const HwGapReason gap_reasons[HW_N_DISPATCH_DROPS] = {
+  [HW_DISPATCH_DROP_FULL] = HW_GAP_FULL,         [HW_DISPATCH_DROP_CHAIN_CAP] = HW_GAP_FULL,
+  [HW_DISPATCH_DROP_BUDGET] = HW_GAP_BUDGET,     [HW_DISPATCH_DROP_TIMEOUT] = HW_GAP_FULL,
+  [HW_DISPATCH_DROP_UNREGISTERED] = HW_GAP_FULL,
+};
+
+/* The next call tells the handler that it has lost the event. */
+static void
+lose_step (HwStep *self, HwDispatchDropReason reason, HwInstant now)
+{
+  finish_step (self, HW_STEP_GONE);
+  /* Nobody has published `session_closed`, and the registration ends without it too. */
+  if (hw_event_ignores_filters (self->chain->event))
+    return;
+  self->handler->dropped++;
+  hw_metrics_add (self->chain->dispatcher->metrics, HW_METRIC_DISPATCH_DROPS + (guint) reason, 1);
+  hw_step_add_security (self, HW_SECURITY_EVENTS_LOST, now);
+  if (self->queue != NULL)
+    hw_handler_queue_add_loss (self->queue, gap_reasons[reason], self->chain->event);
+}
+
+static void
+chain_lose (HwChain *self, HwDispatchDropReason reason, HwInstant now)
+{
+  for (guint i = 0; i < self->n_steps; i++)
+    if (!is_over (&self->steps[i]))
+      lose_step (&self->steps[i], reason, now);
+  chain_free (self, now);
+}
+
+/* Precondition: the steps have found their queues, but not entered them. */
+static void
+chain_refuse (HwChain *self, HwDispatchDropReason reason, HwInstant now)
+{
+  for (guint i = 0; i < self->n_steps; i++)
+    {
+      HwStep *step = &self->steps[i];
+
+      lose_step (step, reason, now);
+      if (step->queue->steps.head == NULL)
+        hw_handler_queues_set_idle (step->handler, step->queue, now);
+      step->queue = NULL;
+    }
+  chain_free (self, now);
+}
+
+/* Drops the newest event of the heaviest queue until @self fits, so that no principal falls below
+ * its share. FALSE: with @self, its own queue would be the heaviest. */
+static gboolean
+make_room (HwStep *self, HwInstant now)
+{
+  HwHandlerQueues *queues = &self->handler->queues;
+  guint64 cost = hw_event_get_cost (self->chain->event);
+
+  /* An escaped webhook can be larger than the whole budget (decision 9). */
+  if (cost > queues->budget_bytes)
+    return queues->large_bytes == 0;
+  while (queues->bytes + cost > queues->budget_bytes)
+    {
+      HwHandlerQueue *heaviest = hw_weights_get_heaviest (&queues->weights, 0, NULL, FALSE);
+
+      if (heaviest == NULL || self->queue->weight.bytes + cost >= heaviest->weight.bytes)
+        return FALSE;
+      chain_lose (((HwStep *) heaviest->steps.tail->data)->chain, HW_DISPATCH_DROP_BUDGET, now);
+    }
+  return TRUE;
+}
+
+static gboolean
+has_room (HwChain *self, HwDispatchDropReason *reason, HwInstant now)
+{
+  gboolean is_full = FALSE;
+
+  for (guint i = 0; i < self->n_steps; i++)
+    {
+      hw_step_find_queue (&self->steps[i], now);
+      is_full =
+        is_full || self->steps[i].queue->waiting >= self->steps[i].handler->queues.queue_max;
+    }
+  *reason = self->is_serial ? HW_DISPATCH_DROP_CHAIN_CAP : HW_DISPATCH_DROP_FULL;
+  if (is_full)
+    return FALSE;
+  *reason = HW_DISPATCH_DROP_BUDGET;
+  for (guint i = 0; i < self->n_steps; i++)
+    if (!make_room (&self->steps[i], now))
+      return FALSE;
+  return TRUE;
+}
+
+static void
+start_if_first (HwChain *self, HwInstant now)
+{
+  if (self->is_running || self->n_heads < self->n_queued)
+    return;
+  self->is_running = TRUE;
+  for (guint i = 0; i < self->n_steps; i++)
+    if (self->steps[i].is_waiting)
+      hw_step_count_waiting (&self->steps[i], -1);
+  take_turn (self, now);
+}
+
+void
+hw_chain_post (
+  HwDispatcher *dispatcher, HwHandler *const *handlers, guint n, HwEvent *event, HwInstant now)
+{
+  HwChain *self = hw_steps_create_chain (dispatcher, handlers, n, event, HW_PHASE_POST);
+  HwDispatchDropReason reason;
+
+  if (!has_room (self, &reason, now))
+    {
+      chain_refuse (self, reason, now);
+      return;
+    }
+  self->n_queued = n;
+  for (guint i = 0; i < n; i++)
+    self->n_heads += hw_step_enter_queue (&self->steps[i]) ? 1 : 0;
+  if (self->is_serial)
+    start_if_first (self, now);
+  else if (self->n_heads > 0)
+    hw_step_want_call (&self->steps[0], now);
+}
+
+/* --- Phase pre ------------------------------------------------------------------------------- */
+
+/* Precondition: phase `pre`. The deadline is over at once if the event passes without the handler.
+ */
+static void
+begin_step (HwStep *self, HwInstant now)
+{
+  if (!hw_suspension_passes (self))
+    {
+      hw_step_ask (self, now);
+      return;
+    }
+  hw_step_find_queue (self, now);
+  hw_suspension_keep (self->handler, self->chain->event);
+  hw_step_enter_queue (self);
+  hw_timers_set (&self->chain->dispatcher->timers, &self->timer, now.monotonic_us);
+}
+
+/* Takes the handlers that have missed a deadline of the same batch out of @matches. Each counts as
+ * one more missed deadline. */
+static void
+leave_out_late (GPtrArray *matches, const GArray *judges)
+{
+  for (guint i = matches->len; i > 0; i--)
+    {
+      HwHandler *handler = g_ptr_array_index (matches, i - 1);
+      const HwJudge *judge = find_judge (judges, handler);
+
+      if (judge == NULL || !judge->is_late)
+        continue;
+      handler->admitted++;
+      handler->handled++;
+      hw_metrics_add (handler->dispatcher->metrics,
+                      hw_metric_verdicts (HW_PHASE_PRE, HW_VERDICT_TIMEOUT), 1);
+      g_ptr_array_remove_index (matches, i - 1);
+    }
+}
+
+HwChain *
+hw_chain_pre (HwDispatcher *dispatcher,
+              GPtrArray *matches,
+              HwEvent *event,
+              HwInstant now,
+              const HwBatch *batch,
+              gboolean overlaps,
+              HwChainDone done,
+              gpointer data)
+{
+  HwChain *self;
+
+  leave_out_late (matches, batch->judges);
+  if (matches->len == 0)
+    return NULL;
+  self = hw_steps_create_chain (dispatcher, (HwHandler *const *) matches->pdata, matches->len,
+                                event, HW_PHASE_PRE);
+  self->batch = batch;
+  self->overlaps = overlaps;
+  self->done = done;
+  self->data = data;
+  for (guint i = 0; i < (self->is_serial ? 1 : self->n_steps); i++)
+    begin_step (&self->steps[i], now);
+  return self;
+}
+
+void
+hw_chain_detach (HwChain *self, HwInstant now)
+{
+  gboolean is_called = FALSE;
+
+  self->done = NULL;
+  self->batch = NULL;
+  for (guint i = 0; i < self->n_steps; i++)
+    {
+      HwStep *step = &self->steps[i];
+
+      if (step->state == HW_STEP_CALLED)
+        is_called = TRUE;
+      else if (!is_over (step))
+        {
+          spare_step (step);
+          leave_queue (step, now);
+          self->n_left--;
+        }
+    }
+  if (!is_called)
+    chain_free (self, now);
+}
+
+/* All steps have run. The first denial counts, else the last change of the data. */
+static void
+combine (HwChain *self, HwInstant now)
+{
+  for (guint i = 0; i < self->n_steps; i++)
+    if (self->steps[i].verdict == HW_VERDICT_DENY)
+      {
+        chain_finish (self, self->steps[i].reason, now);
+        return;
+      }
+  for (guint i = self->n_steps; i > 0 && !self->is_changed; i--)
+    if (self->steps[i - 1].event != NULL)
+      {
+        hw_event_unref (self->event);
+        self->event = g_steal_pointer (&self->steps[i - 1].event);
+        self->is_changed = TRUE;
+      }
+  chain_finish (self, NULL, now);
+}
+
+/* --- Steps ----------------------------------------------------------------------------------- */
+
+static void
+head_changed (HwHandlerQueue *queue, HwInstant now)
+{
+  HwStep *step = queue->steps.head->data;
+
+  if (is_serial_post (step->chain))
+    {
+      step->chain->n_heads++;
+      start_if_first (step->chain, now);
+    }
+  else if (step->state == HW_STEP_QUEUED && !hw_suspension_passes (step))
+    hw_step_want_call (step, now);
+}
+
+static void
+tell_failure (HwStep *self, HwVerdict verdict, const char *reason, HwInstant now)
+{
+  HwHandler *handler = self->handler;
+
+  if (handler->told_us != 0 && now.monotonic_us - handler->told_us < TELL_US)
+    return;
+  handler->told_us = now.monotonic_us;
+  if (verdict == HW_VERDICT_TIMEOUT)
+    g_info ("handler %u (%s) of bus \"%s\", phase %s: timeout: no answer within %" G_GINT64_FORMAT
+            " ms",
+            handler->number, handler->name, handler->bus->log->name, hw_phase_names[handler->phase],
+            handler->timeout_us / 1000);
+  else
+    g_info ("handler %u (%s) of bus \"%s\", phase %s: error: %s", handler->number, handler->name,
+            handler->bus->log->name, hw_phase_names[handler->phase],
+            reason != NULL ? reason : "unknown");
+}
+
+/* @reason: (nullable): of an error. The journal leaves out why an application denies an event. */
+static void
+count_verdict (HwStep *self, HwVerdict verdict, const char *reason, HwInstant now)
+{
+  HwHandler *handler = self->handler;
+
+  note_judge (self, verdict);
+  hw_metrics_add (self->chain->dispatcher->metrics, hw_metric_verdicts (handler->phase, verdict),
+                  1);
+  /* Formatting a message that is then dropped would cost a third of a call. */
+  if (!g_log_writer_default_would_drop (G_LOG_LEVEL_DEBUG, G_LOG_DOMAIN))
+    g_debug ("handler %u of bus \"%s\", phase %s: %s", handler->number, handler->bus->log->name,
+             hw_phase_names[handler->phase], hw_verdict_names[verdict]);
+  /* hw_handler_tell_state() has told of the others. */
+  if ((verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT) ||
+      hw_suspension_applies (handler, self->chain->event->principal) ||
+      handler->state == HW_HANDLER_GONE)
+    return;
+  tell_failure (self, verdict, reason, now);
+  hw_step_add_security (self, HW_SECURITY_HANDLER_FAILED, now);
+}
+
+/* Applies the `on-error` of the handler to a failure. */
+static HwVerdict
+resolve (const HwStep *self, HwVerdict verdict)
+{
+  if (verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT)
+    return verdict;
+  return self->handler->on_error == HW_ON_ERROR_DENY ? HW_VERDICT_DENY : HW_VERDICT_CONTINUE;
+}
+
+static const char *
+reason_for (const HwStep *self, HwVerdict verdict)
+{
+  if (verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT)
+    return "denied by a handler";
+  if (self->handler->state == HW_HANDLER_GONE)
+    return "handler_gone";
+  if (hw_suspension_applies (self->handler, self->chain->event->principal))
+    return "handler_suspended";
+  return verdict == HW_VERDICT_TIMEOUT ? "a handler did not answer in time" : "a handler failed";
+}
+
+/* The step at `at` is over. @event: (transfer full) (nullable). Returns: TRUE if the next step has
+ * its turn; else the chain is gone. */
+static gboolean
+advance (HwChain *self, HwVerdict verdict, HwEvent *event, const char *reason, HwInstant now)
+{
+  HwStep *step = &self->steps[self->at];
+  HwVerdict resolved = resolve (step, verdict);
+
+  if (event != NULL)
+    {
+      hw_event_unref (self->event);
+      self->event = event;
+      self->is_changed = TRUE;
+    }
+  if (resolved == HW_VERDICT_DENY)
+    chain_finish (self,
+                  reason != NULL && verdict == HW_VERDICT_DENY ? reason
+                                                               : reason_for (step, verdict),
+                  now);
+  else if (resolved == HW_VERDICT_FINAL || self->at + 1 == self->n_steps ||
+           (self->phase == HW_PHASE_PRE && self->done == NULL))
+    chain_finish (self, NULL, now);
+  else
+    {
+      self->at++;
+      return TRUE;
+    }
+  return FALSE;
+}
+
+/* Begins the step at `at`. Steps whose handlers have left end at once, as errors. So do those of
+ * suspended ones in phase `post`; begin_step() ends them in phase `pre`. */
+static void
+take_turn (HwChain *self, HwInstant now)
+{
+  for (;;)
+    {
+      HwStep *step = &self->steps[self->at];
+
+      if (step->state == HW_STEP_ASIDE && step->handler->state == HW_HANDLER_ENDED)
+        spare_step (step);
+      else if (self->phase == HW_PHASE_POST &&
+               hw_suspension_applies (step->handler, self->event->principal) && !is_over (step))
+        {
+          hw_suspension_keep (step->handler, self->event);
+          lose_step (step, HW_DISPATCH_DROP_TIMEOUT, now);
+        }
+      if (!is_over (step))
+        break;
+      count_verdict (step, HW_VERDICT_ERROR, "the handler has disconnected", now);
+      if (!advance (self, HW_VERDICT_ERROR, NULL, NULL, now))
+        return;
+    }
+  if (self->phase == HW_PHASE_PRE)
+    {
+      begin_step (&self->steps[self->at], now);
+      return;
+    }
+  hw_step_set_deadline (&self->steps[self->at], now);
+  hw_step_want_call (&self->steps[self->at], now);
+}
+
+static void
+end_fan_out_step (
+  HwStep *self, HwVerdict verdict, HwEvent *event, const char *reason, HwInstant now)
+{
+  HwChain *chain = self->chain;
+
+  self->verdict = resolve (self, verdict);
+  self->event = event;
+  self->reason =
+    g_strdup (reason != NULL && verdict == HW_VERDICT_DENY ? reason : reason_for (self, verdict));
+  if (--chain->n_left == 0)
+    combine (chain, now);
+}
+
+void
+hw_chain_end_step (HwStep *self, HwVerdict verdict, HwEvent *event, char *reason, HwInstant now)
+{
+  g_autofree char *owned_reason = reason;
+  HwChain *chain = self->chain;
+
+  if (self->state == HW_STEP_CALLED)
+    hw_step_steal_call (chain->dispatcher, self);
+  count_verdict (self, verdict, reason, now);
+  finish_step (self, HW_STEP_DONE);
+  self->handler->handled++;
+  if (!is_serial_post (chain))
+    leave_queue (self, now);
+  if (!chain->is_serial && chain->phase == HW_PHASE_PRE)
+    end_fan_out_step (self, verdict, event, reason, now);
+  else if (advance (chain, verdict, event, reason, now))
+    take_turn (chain, now);
+}
+
+static void
+end_late_step (HwStep *self, HwInstant now)
+{
+  HwChain *chain = self->chain;
+
+  if (self->state == HW_STEP_CALLED)
+    {
+      hw_step_abandon_call (chain->dispatcher, self);
+      self->state = HW_STEP_QUEUED;
+      hw_steps_review_room (self->handler, now);
+    }
+  else if (chain->phase == HW_PHASE_POST)
+    {
+      /* The handler was never called for the event, and so has lost it. */
+      lose_step (self, HW_DISPATCH_DROP_TIMEOUT, now);
+      count_verdict (self, HW_VERDICT_TIMEOUT, NULL, now);
+      if (advance (chain, HW_VERDICT_TIMEOUT, NULL, NULL, now))
+        take_turn (chain, now);
+      return;
+    }
+  hw_chain_end_step (self, HW_VERDICT_TIMEOUT, NULL, NULL, now);
+}
+
+void
+hw_chain_time_out_step (HwStep *self, HwInstant now)
+{
+  g_autoptr (HwHandler) handler = g_object_ref (self->handler);
+  g_autoptr (HwEvent) event = hw_event_ref (self->chain->event);
+  /* FALSE: the dispatcher had no call left for it, or it was busy with other answers. */
+  gboolean is_hanging = (handler->in_flight > 0 || !handler->has_room) &&
+                        handler->answered_us <= now.monotonic_us - handler->timeout_us;
+  /* A call that began shortly before the deadline shows only that the handler is busy. */
+  gboolean is_slow = self->queue->asked_us <= now.monotonic_us - handler->timeout_us / 2 &&
+                     (self->state == HW_STEP_CALLED || !self->is_sharing);
+  gboolean is_withheld = self->state == HW_STEP_WITHHELD;
+  gboolean counts = !self->chain->is_copy && !hw_suspension_applies (handler, event->principal);
+
+  end_late_step (self, now);
+  if (handler->state == HW_HANDLER_READY && counts && (is_hanging || is_slow || is_withheld))
+    hw_suspension_note_miss (handler, event, is_hanging, now);
+}
+
+/* --- The end of a handler -------------------------------------------------------------------- */
+
+static void
+lose_post (HwStep *self, HwInstant now)
+{
+  HwChain *chain = self->chain;
+  gboolean is_turn = chain->is_running && self == &chain->steps[chain->at];
+  gboolean is_head = self->queue->steps.head == &self->link;
+
+  lose_step (self, HW_DISPATCH_DROP_UNREGISTERED, now);
+  if (!chain->is_serial)
+    {
+      chain_free (chain, now);
+      return;
+    }
+  chain->n_queued--;
+  chain->n_heads -= is_head ? 1 : 0;
+  leave_queue (self, now);
+  if (is_turn)
+    take_turn (chain, now);
+  else if (chain->n_queued == 0)
+    chain_free (chain, now);
+  else
+    start_if_first (chain, now);
+}
+
+/* Precondition: the answer to the call is not wanted any more. */
+static void
+give_up_call (HwStep *self, HwInstant now)
+{
+  HwChain *chain = self->chain;
+
+  hw_step_abandon_call (chain->dispatcher, self);
+  self->state = HW_STEP_QUEUED;
+  spare_step (self);
+  leave_queue (self, now);
+  if (chain->is_serial || --chain->n_left == 0)
+    chain_free (chain, now);
+}
+
+static void
+lose_handler (HwStep *self, HwInstant now)
+{
+  if (self->state == HW_STEP_CALLED && self->chain->phase == HW_PHASE_PRE &&
+      self->chain->done == NULL)
+    give_up_call (self, now);
+  else if (self->state == HW_STEP_CALLED)
+    {
+      hw_step_abandon_call (self->chain->dispatcher, self);
+      self->state = HW_STEP_QUEUED;
+      hw_chain_end_step (self, HW_VERDICT_ERROR, NULL, g_strdup ("the handler has disconnected"),
+                         now);
+    }
+  else if (self->chain->phase == HW_PHASE_PRE)
+    hw_chain_end_step (self, HW_VERDICT_ERROR, NULL, g_strdup ("the handler has disconnected"),
+                       now);
+  else if (!is_over (self))
+    lose_post (self, now);
+}
+
+void
+hw_chain_lose_steps (HwHandlerQueue *queue, HwInstant now)
+{
+  while (queue->steps.tail != NULL && !is_over (queue->steps.tail->data))
+    lose_handler (queue->steps.tail->data, now);
+}

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A registration: its options, its state, and its place among the handlers of its bus. */
+#include "config.h"
+
+#include "engine/handlers/private.h"
+
+#include "base/error.h"
+#include "engine/match/index.h"
+
+#include <string.h>
+
+G_DEFINE_FINAL_TYPE (HwHandler, hw_handler, G_TYPE_OBJECT)
+
+const char *const hw_handler_state_names[] = { "ready", "suspended", "gone", "leaving", "leaving" };
+
+/* The order of calls: priority, name, registration. */
+static int
+compare_handlers (gconstpointer a, gconstpointer b)
+{
+  const HwHandler *first = *(HwHandler *const *) a;
+  const HwHandler *second = *(HwHandler *const *) b;
+  int names;
+
+  if (first->priority != second->priority)
+    return first->priority < second->priority ? -1 : 1;
+  names = strcmp (first->name, second->name);
+  if (names != 0)
+    return names;
+  return (first->number > second->number) - (first->number < second->number);
+}
+
+/* Sorts the handlers, and leaves out doubles and those that hw_handler_set_match() has to skip. */
+static void
+tidy_matches (GPtrArray *matches, guint64 number)
+{
+  guint n = 0;
+
+  g_ptr_array_sort (matches, compare_handlers);
+  for (guint i = 0; i < matches->len; i++)
+    {
+      HwHandler *handler = g_ptr_array_index (matches, i);
+
+      if ((n > 0 && g_ptr_array_index (matches, n - 1) == handler) ||
+          (handler->last_pending > 0 && handler->last_pending < number))
+        continue;
+      g_ptr_array_index (matches, n++) = handler;
+    }
+  g_ptr_array_set_size (matches, (gint) n);
+}
+
+GPtrArray *
+hw_handler_set_match (HwHandlerSet *self, HwPhase phase, const HwEvent *event, guint64 number)
+{
+  g_ptr_array_set_size (self->matches, 0);
+  hw_topic_index_match (self->indexes[phase], hw_event_get_topic (event), self->matches);
+  if (self->matches->len > 1 || self->n_draining > 0)
+    tidy_matches (self->matches, number);
+  return self->matches;
+}
+
+void
+hw_handler_stop_matching (HwHandler *self)
+{
+  if (!self->is_matching)
+    return;
+  self->is_matching = FALSE;
+  self->set->n_draining -= self->last_pending > 0 ? 1 : 0;
+  hw_topic_index_remove_filter (self->set->indexes[self->phase], self->filter, self);
+}
+
+void
+hw_handler_tell_state (const HwHandler *self, const char *what)
+{
+  g_message ("handler %u (%s) of %s on bus \"%s\", phase %s, %s", self->number, self->name,
+             self->program != NULL ? self->program->name : "system", self->bus->log->name,
+             hw_phase_names[self->phase], what);
+}
+
+void
+hw_handler_tell_skipped (HwHandler *self)
+{
+  if (!self->is_skip_told)
+    hw_handler_tell_state (
+      self, "was skipped by an event that its own connection published during a request; "
+            "to check such events, register it with the option exempt=named (the property "
+            "\"strict\" in libheadway)");
+  self->is_skip_told = TRUE;
+}
+
+HwCallRoom
+hw_handler_get_room (const HwHandler *self, const HwPrincipal *principal, gsize size)
+{
+  if (!self->has_room)
+    return HW_CALL_ROOM_NONE;
+  if (self->transport->get_room == NULL)
+    return HW_CALL_ROOM_AMPLE;
+  return self->transport->get_room (principal, size, self->user_data);
+}
+
+void
+hw_handler_finish (HwHandler *self)
+{
+  HwDispatcher *dispatcher = self->dispatcher;
+
+  self->state = HW_HANDLER_ENDED;
+  hw_timers_unset (&dispatcher->timers, &self->pause);
+  hw_timers_unset (&dispatcher->timers, &self->recheck);
+  hw_timers_unset (&dispatcher->timers, &self->idle);
+  hw_timers_unset (&dispatcher->timers, &self->try);
+  hw_steps_update_level (dispatcher, self);
+  dispatcher->n_handlers--;
+  g_queue_push_tail (&dispatcher->ended, g_object_ref (self));
+}
+
+/* A publish that had to wait before @self drained still asks it. */
+static gboolean
+is_wanted (const HwHandler *self)
+{
+  guint64 oldest = self->set->oldest_pending;
+
+  return self->is_matching && oldest > 0 && oldest <= self->last_pending;
+}
+
+void
+hw_handler_end_if_drained (HwHandler *self)
+{
+  if (self->state != HW_HANDLER_DRAINING || self->n_unfinished > 0 || is_wanted (self))
+    return;
+  hw_handler_stop_matching (self);
+  hw_handler_finish (self);
+}
+
+HwHandlerInfo
+hw_handler_get_info (HwHandler *self)
+{
+  const HwHandlerQueues *queues = &self->queues;
+  guint n_suspended = self->state == HW_HANDLER_READY ? self->misses.suspended.length : 0;
+
+  return (HwHandlerInfo){
+    .bus = self->bus,
+    .number = self->number,
+    .patterns = self->filter->patterns,
+    .priority = self->priority,
+    .phase = self->phase,
+    .on_error = self->on_error,
+    .state = n_suspended > 0 ? HW_HANDLER_SUSPENDED : self->state,
+    .n_suspended = n_suspended,
+    .origin = self->origin,
+    .exempt = self->exempt,
+    .name = self->name,
+    .program = self->program,
+    .has_ended = self->is_told,
+    .is_revoked = self->is_revoked,
+    .admitted = self->admitted,
+    .handled = self->handled,
+    .dropped = self->dropped,
+    .pending = self->n_unfinished - self->in_flight,
+    .pending_bytes = queues->bytes + queues->large_bytes,
+    .in_flight = self->in_flight,
+    .active_principals = g_hash_table_size (queues->queues) - queues->idle.length,
+    .queues = g_hash_table_size (queues->queues),
+  };
+}
+
+const char **
+hw_handler_list_suspended (HwHandler *self, guint max)
+{
+  const char **names = g_new0 (const char *, max + 1);
+  guint n = 0;
+
+  for (GList *l = self->misses.suspended.tail; l != NULL && n < max; l = l->prev)
+    names[n++] = ((HwMissRecord *) l->data)->principal->name;
+  return names;
+}
+
+void
+hw_handler_options_init (HwHandlerOptions *options)
+{
+  *options = (HwHandlerOptions){
+    .priority = HW_HANDLER_PRIORITY_DEFAULT,
+    .phase = HW_PHASE_POST,
+    .on_error = HW_ON_ERROR_CONTINUE,
+    .timeout_ms = HW_HANDLER_TIMEOUT_MS_DEFAULT,
+    .uid = G_MAXUINT32,
+  };
+}
+
+static void
+hw_handler_finalize (GObject *object)
+{
+  HwHandler *self = HW_HANDLER (object);
+
+  hw_handler_queues_clear (&self->queues);
+  hw_misses_end_silence (&self->misses);
+  g_clear_pointer (&self->filter, hw_filter_unref);
+  g_clear_object (&self->bus);
+  g_clear_pointer (&self->program, hw_principal_unref);
+  g_clear_pointer (&self->passed, hw_event_unref);
+  g_clear_pointer (&self->name, g_ref_string_release);
+  G_OBJECT_CLASS (hw_handler_parent_class)->finalize (object);
+}
+
+static void
+hw_handler_class_init (HwHandlerClass *klass)
+{
+  G_OBJECT_CLASS (klass)->finalize = hw_handler_finalize;
+}
+
+static void
+hw_handler_init (HwHandler *self)
+{
+  self->level = -1;
+  self->level_link.data = self;
+  self->has_room = TRUE;
+  self->answered_us = G_MININT64;
+  self->pause = (HwTimer){ .owner = self, .kind = HW_HANDLER_TIMER_PAUSE };
+  self->recheck = (HwTimer){ .owner = self, .kind = HW_HANDLER_TIMER_RECHECK };
+  self->idle = (HwTimer){ .owner = self, .kind = HW_HANDLER_TIMER_IDLE };
+  self->try = (HwTimer){ .owner = self, .kind = HW_HANDLER_TIMER_TRY };
+}
+
+HwHandler *
+hw_handler_create (const HwHandlerOptions *options, GError **error)
+{
+  g_autoptr (HwFilter) filter = options->filter != NULL
+                                  ? hw_filter_ref (options->filter)
+                                  : hw_filter_new (options->patterns, NULL, error);
+  HwHandler *self;
+
+  if (filter == NULL)
+    return NULL;
+  if (options->timeout_ms < 1 || options->timeout_ms > HW_HANDLER_TIMEOUT_MS_MAX)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_HANDLER_TIMEOUT_MS_MAX,
+                               "timeout-ms is %u; expected 1 to %d", options->timeout_ms,
+                               HW_HANDLER_TIMEOUT_MS_MAX);
+      return NULL;
+    }
+  self = g_object_new (HW_TYPE_HANDLER, NULL);
+  self->filter = g_steal_pointer (&filter);
+  self->name = g_ref_string_new (options->name != NULL ? options->name : "");
+  self->is_named = options->is_named;
+  self->priority = options->priority;
+  self->phase = options->phase;
+  self->on_error = options->on_error;
+  self->timeout_us = options->timeout_ms * (gint64) 1000;
+  self->uid = options->uid;
+  self->program = options->program != NULL ? hw_principal_ref (options->program) : NULL;
+  self->origin = options->origin;
+  self->exempt = options->exempt;
+  return self;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* hw_dispatcher_offer() and hw_chain_pre() make a chain for an event, with a step for each handler.
+ * A step waits in a queue of its handler until hw_dispatcher_settle() calls it. The answer comes to
+ * give_back(), which ends the step, and the chain goes on.
+ *
+ * dispatcher.c calls the files below, and each of those calls only the ones listed before it. */
+#pragma once
+
+#include "engine/fairness/weights.h"
+#include "engine/handlers/dispatcher.h"
+#include "engine/handlers/misses.h"
+
+G_BEGIN_DECLS
+
+/* The calls that each handler is sure of. */
+#define HW_CALLS_OF_ALL 4
+
+/**
+ * HwHandlerQueue:
+ *
+ * The steps that one handler has to do for one principal, in order. Only the step at
+ * the head can be under way, so that a principal's events never overtake each other. A step of a
+ * chain keeps its place until the whole chain has ended.
+ */
+typedef struct
+{
+  HwPrincipal *principal; /* owned; of the shared queue the system principal */
+  GQueue steps;           /* HwStep (borrowed), by link */
+  guint waiting;          /* those of `steps` that are not under way */
+  HwWeight weight;        /* of those */
+  HwGap *gap;             /* owned, nullable: lost and not told */
+  GList idle_link;        /* in the list of idle queues */
+  gint64 idle_since_us;   /* monotonic; -1: not idle */
+  gint64 asked_us;        /* of the first call since the last answer; G_MAXINT64: none */
+} HwHandlerQueue;
+
+/**
+ * HwHandlerQueues:
+ *
+ * The queues of one handler: one for each principal, up to a number. Further
+ * principals share the queue of the system principal. Such a principal shares until none of its
+ * steps waits there, which keeps its events in order. An empty queue is kept for a while, because
+ * the next event may be near.
+ */
+typedef struct
+{
+  guint queue_max;      /* events that wait for one principal */
+  guint principals_max; /* queues */
+  guint64 budget_bytes; /* cost of all that wait */
+  guint64 large_bytes;  /* cost of the one event above the budget, which waits outside it */
+  GHashTable *queues;   /* HwPrincipal (borrowed: of the queue) → HwHandlerQueue (owned) */
+  GHashTable *sharers;  /* HwPrincipal (owned) → how many steps it has in the shared queue */
+  GQueue idle;          /* HwHandlerQueue (borrowed), by idle_link, the longest idle first */
+  HwWeights weights;    /* of the queues */
+  guint64 bytes;        /* cost of all that wait */
+  HwGap *gap;           /* owned, nullable: lost of queues that are gone, and not told */
+  HwPrincipal *system;  /* owned */
+} HwHandlerQueues;
+
+/* Kinds of HwTimer. */
+enum
+{
+  HW_HANDLER_TIMER_STEP,
+  HW_HANDLER_TIMER_PAUSE,
+  HW_HANDLER_TIMER_IDLE,
+  HW_HANDLER_TIMER_TRY,
+  HW_HANDLER_TIMER_PROBE,
+  HW_HANDLER_TIMER_RECHECK,
+};
+
+struct _HwHandler
+{
+  GObject parent_instance;
+
+  HwDispatcher *dispatcher; /* borrowed: outlives self until it has ended */
+  HwHandlerSet *set;        /* borrowed, likewise */
+  HwBus *bus;               /* owned */
+  HwFilter *filter;         /* owned: its patterns */
+  char *name;               /* owned GRefString */
+  gboolean is_named;
+  guint priority;
+  HwPhase phase;
+  HwOnError on_error;
+  gint64 timeout_us;
+  guint32 uid;
+  HwPrincipal *program; /* owned, nullable */
+  gconstpointer origin; /* never followed */
+  HwExempt exempt;
+  gboolean is_skip_told;
+  guint number;
+  const HwHandlerTransport *transport; /* borrowed, outlives self */
+  gpointer user_data;
+  gint64 told_us; /* when the journal was last told of a failure */
+
+  HwHandlerState state;
+  gboolean is_matching; /* stands in the index of `set` */
+  gboolean is_revoked;  /* hw_handler_revoke() has ended it */
+  gboolean is_told;     /* the transport has heard `ended` */
+  guint64 last_pending; /* draining, phase `pre`: number of the last publish that asks it */
+  HwHandlerQueues queues;
+  GQueue ready;      /* HwStep (borrowed), by ready_link: may be called */
+  GList level_link;  /* in the dispatcher's list of `level` */
+  gint level;        /* calls in flight when it was put there; -1: it stands in none */
+  gboolean has_room; /* hw_handler_set_room() */
+  HwTimer pause;     /* until calls are tried again */
+  GQueue withheld;   /* HwStep (borrowed), by ready_link: see must_withhold() */
+  HwTimer recheck;   /* of those */
+  HwTimer idle;      /* to free the queue that is idle for longest */
+
+  HwMisses misses;
+  gboolean has_abandoned;   /* a call, at any time */
+  gint64 answered_us;       /* of its last answer; G_MININT64: never */
+  HwTimer try;              /* suspended: until `may_try` */
+  gboolean may_try;         /* suspended: it may have one call */
+  HwEvent *passed;          /* owned, nullable: suspended: the last event that passed without it */
+  gint64 suspended_told_us; /* when the log was last told of a suspension; 0: never */
+  gboolean is_suspension_told;
+  gint64 principals_told_us; /* since then, the log has been told of `n_principals_told` */
+  guint n_principals_told;
+
+  guint n_unfinished; /* steps at it that are not done */
+  guint in_flight;
+  guint64 admitted;
+  guint64 handled;
+  guint64 dropped;
+};
+
+typedef enum
+{
+  HW_STEP_ASIDE,    /* of phase `pre`: its turn has not come */
+  HW_STEP_QUEUED,   /* in its queue */
+  HW_STEP_READY,    /* to be called as soon as the dispatcher has room */
+  HW_STEP_WITHHELD, /* the room that is left is not for its principal */
+  HW_STEP_CALLED,
+  HW_STEP_DONE,
+  HW_STEP_GONE, /* the handler left early: an error once this step has its turn */
+} HwStepState;
+
+/* The part of one handler in a chain. */
+struct _HwStep
+{
+  HwChain *chain;        /* borrowed: holds the step */
+  HwHandler *handler;    /* owned */
+  HwHandlerQueue *queue; /* borrowed, nullable: where it stands */
+  HwHandlerCall *call;   /* borrowed, nullable: while it is called */
+  GList link;            /* in `queue` */
+  GList ready_link;      /* in HwHandler.ready or `withheld` */
+  HwTimer timer;         /* its deadline */
+  HwStepState state;
+  gboolean is_sharing; /* stands in the queue that many principals share */
+  gboolean is_waiting; /* counted as waiting by its queue */
+  HwVerdict verdict;   /* of a step of phase `pre` that is done */
+  HwEvent *event;      /* owned, nullable: with new data from the handler */
+  char *reason;        /* owned, nullable: why the handler denied the event */
+};
+
+/**
+ * HwChain:
+ *
+ * Leads one event through the handlers that match it. Handlers of different
+ * priorities are called one after the other, those of one priority all at once. In phase `post` a
+ * chain has one handler, or it is serial.
+ *
+ * A serial chain of phase `post` enters the queues of all its handlers at the start. The first step
+ * begins when the chain is at the head of each queue. Two such chains never wait for each other,
+ * because events enter the queues in one order. The chain leaves all queues together, so that no
+ * event overtakes it.
+ *
+ * In phase `pre` a step enters its queue only when its turn comes. HwPending keeps the order there,
+ * and a handler can publish from within its call.
+ */
+struct _HwChain
+{
+  HwDispatcher *dispatcher; /* borrowed: outlives it */
+  HwEvent *event;           /* owned: with the data that steps have changed */
+  HwPhase phase;
+  gboolean is_copy;    /* phase `pre`: the event is decided, and the handler gets a copy */
+  gboolean overlaps;   /* see hw_chain_pre() */
+  gboolean is_serial;  /* one step after the other */
+  gboolean is_running; /* serial, phase `post`: it has begun */
+  gboolean is_changed; /* `event` is not the one it began with */
+  guint n_queued;      /* serial, phase `post`: queues it stands in */
+  guint n_heads;       /* at the head of how many of them */
+  guint n_left;        /* phase `pre`, not serial: steps that are not done */
+  guint n_steps;
+  guint at;             /* serial: the step whose turn it is */
+  const HwBatch *batch; /* borrowed, nullable: waits for it */
+  HwChainDone done;     /* nullable: nobody waits for it */
+  gpointer data;        /* of `done` */
+  HwStep steps[];
+};
+
+/* --- queues.c -------------------------------------------------------------------------------- */
+
+/* The next call for @self tells the handler that it has lost @event. */
+void hw_handler_queue_add_loss (HwHandlerQueue *self, HwGapReason reason, const HwEvent *event);
+void hw_handler_queues_init (HwHandlerQueues *self, const HwLimits *limits, HwPrincipal *system);
+/* Precondition: every queue is empty. */
+void hw_handler_queues_clear (HwHandlerQueues *self);
+void hw_handler_queues_set_busy (HwHandlerQueues *self, HwHandlerQueue *queue);
+/* Finds or makes the queue for the next step of @principal. At the limit, the queue that is idle
+ * for longest makes room. @is_shared: (out): whether @principal has to share the queue. */
+HwHandlerQueue *hw_handler_queues_ensure (HwHandlerQueues *self,
+                                          HwPrincipal *principal,
+                                          gboolean *is_shared);
+void hw_handler_queues_count_sharer (HwHandlerQueues *self, HwPrincipal *principal, gint change);
+/* Returns: (nullable): the link of the first step in the queue of @principal, or in the one that it
+ * has to share. */
+GList *hw_handler_queues_peek (const HwHandler *self, const HwPrincipal *principal);
+/* Precondition: @queue is empty. */
+void hw_handler_queues_set_idle (HwHandler *handler, HwHandlerQueue *queue, HwInstant now);
+/* Frees the queues of @handler that have been idle for long enough. */
+void hw_handler_queues_free_idle (HwDispatcher *self, HwHandler *handler, HwInstant now);
+
+/* --- steps.c --------------------------------------------------------------------------------- */
+
+void hw_steps_update_level (HwDispatcher *self, HwHandler *handler);
+void hw_step_add_ready (HwDispatcher *self, HwStep *step, gboolean is_first);
+void hw_step_remove_ready (HwDispatcher *self, HwStep *step);
+HwChain *hw_steps_create_chain (
+  HwDispatcher *dispatcher, HwHandler *const *handlers, guint n, HwEvent *event, HwPhase phase);
+/* Charges a security event to the owner of @self. A failure names its program, and a loss the
+ * principal that has lost the event. */
+void hw_step_add_security (HwStep *self, HwSecurityKind kind, HwInstant now);
+void hw_step_set_deadline (HwStep *self, HwInstant now);
+void hw_steps_review_room (HwHandler *handler, HwInstant now);
+/* Whether the step stays in its queue until the handler is tried again for its principal. It may
+ * not do so if a publisher, a chain or other principals would wait for it. */
+gboolean hw_step_is_parked (const HwStep *self);
+void hw_step_want_call (HwStep *self, HwInstant now);
+/* Counts one step more, or one less, that waits to be called. */
+void hw_step_count_waiting (HwStep *self, gint change);
+/* Returns: whether the step is at the head. */
+gboolean hw_step_enter_queue (HwStep *self);
+void hw_step_find_queue (HwStep *self, HwInstant now);
+/* Queues a `pre` step or a copy. Its deadline covers the wait in the queue too. */
+void hw_step_ask (HwStep *self, HwInstant now);
+/* Precondition: phase `pre`. What waits for @self stops waiting at the next hw_dispatcher_run(). */
+void hw_steps_expire (HwHandler *self, HwInstant now);
+void hw_step_begin_call (HwStep *self, HwInstant now);
+/* Returns: (transfer none): the call. Its transport still has to give it back. */
+HwHandlerCall *hw_step_steal_call (HwDispatcher *self, HwStep *step);
+void hw_step_abandon_call (HwDispatcher *self, HwStep *step);
+
+/* --- handler.c ------------------------------------------------------------------------------- */
+
+void hw_handler_stop_matching (HwHandler *self);
+void hw_handler_tell_state (const HwHandler *self, const char *what);
+HwCallRoom hw_handler_get_room (const HwHandler *self, const HwPrincipal *principal, gsize size);
+/* The transport is told by hw_dispatcher_settle(). */
+void hw_handler_finish (HwHandler *self);
+HwHandler *hw_handler_create (const HwHandlerOptions *options, GError **error);
+
+/* --- suspension.c ---------------------------------------------------------------------------- */
+
+gboolean hw_suspension_applies (const HwHandler *self, const HwPrincipal *principal);
+/* The event of @self does not wait for the handler (decisions 96, 97). */
+gboolean hw_suspension_passes (const HwStep *self);
+void hw_suspension_keep (HwHandler *self, HwEvent *event);
+void hw_suspension_trim (HwHandler *self, guint max, HwInstant now);
+void hw_suspension_end (HwHandler *self, HwHandlerState state);
+/* @is_hanging: the handler has answered for nobody during the whole deadline. */
+void hw_suspension_note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, HwInstant now);
+void hw_suspension_note_answer (HwStep *step, HwInstant now);
+/* Tries a handler again for one principal. Unanswered probes add up, so they must leave room for
+ * the events of the others. Scarce room is spent only on the principal's next event. */
+void hw_suspension_probe (HwMissRecord *record, HwInstant now);
+/* Lets a suspended handler have one call, with a copy if no event waits for it. */
+void hw_suspension_probe_all (HwHandler *self, HwInstant now);
+
+/* --- chain.c --------------------------------------------------------------------------------- */
+
+void hw_chain_post (
+  HwDispatcher *dispatcher, HwHandler *const *handlers, guint n, HwEvent *event, HwInstant now);
+void hw_chain_end_step (
+  HwStep *self, HwVerdict verdict, HwEvent *event, char *reason, HwInstant now);
+void hw_chain_time_out_step (HwStep *self, HwInstant now);
+/* Begins at the tail, so that no step comes to the head on the way. A step may take others with it,
+ * such as those of one publish that is denied. A step that is over can only be the head, of a chain
+ * that goes on at another handler. */
+void hw_chain_lose_steps (HwHandlerQueue *queue, HwInstant now);
+
+G_END_DECLS

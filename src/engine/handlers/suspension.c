@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Suspends a handler that misses deadlines, for one principal or for all, and probes it until it
+ * answers again (decisions 96, 222). */
+#include "config.h"
+
+#include "engine/handlers/private.h"
+
+/* The journal hears of the suspension of one handler at most once in this time. */
+#define TELL_SUSPEND_US (10 * (gint64) G_USEC_PER_SEC)
+/* Suspensions for single principals that it hears of in TELL_SUSPEND_US. */
+#define TELL_PRINCIPALS 10
+
+/* The time until the next try with a suspended handler (decision 96). */
+#define TRY_US (5 * (gint64) G_USEC_PER_SEC)
+
+gboolean
+hw_suspension_applies (const HwHandler *self, const HwPrincipal *principal)
+{
+  return self->state == HW_HANDLER_SUSPENDED || hw_misses_is_suspended (&self->misses, principal);
+}
+
+gboolean
+hw_suspension_passes (const HwStep *self)
+{
+  return self->chain->phase == HW_PHASE_PRE && !self->chain->is_copy &&
+         (self->handler->state == HW_HANDLER_GONE ||
+          hw_suspension_applies (self->handler, self->chain->event->principal));
+}
+
+void
+hw_suspension_keep (HwHandler *self, HwEvent *event)
+{
+  HwMissRecord *record = hw_misses_find (&self->misses, event->principal);
+
+  if (hw_misses_is_suspended (&self->misses, event->principal))
+    hw_misses_keep (&self->misses, record, event, self->queues.budget_bytes);
+  if (self->state != HW_HANDLER_SUSPENDED)
+    return;
+  /* Probes with the events of a slow principal would keep the handler suspended for all. */
+  if (record != NULL && self->passed != NULL &&
+      hw_misses_find (&self->misses, self->passed->principal) == NULL)
+    return;
+  g_clear_pointer (&self->passed, hw_event_unref);
+  self->passed = hw_event_ref (event);
+}
+
+static void
+tell_principal (const HwMissRecord *record, const char *state, const char *effect)
+{
+  const char *name = record->principal->name;
+  g_autofree char *what =
+    g_strdup_printf ("%s for principal \"%s\"%s", state, *name != '\0' ? name : "system", effect);
+
+  hw_handler_tell_state (record->handler, what);
+}
+
+static void
+tell_suspended_for (HwHandler *self, HwMissRecord *record, HwInstant now)
+{
+  if (now.monotonic_us - self->principals_told_us >= TELL_SUSPEND_US)
+    {
+      self->principals_told_us = now.monotonic_us;
+      self->n_principals_told = 0;
+    }
+  if (record->is_told || self->n_principals_told == TELL_PRINCIPALS)
+    return;
+  self->n_principals_told++;
+  record->is_told = TRUE;
+  tell_principal (record, "is suspended",
+                  self->phase == HW_PHASE_PRE && self->on_error == HW_ON_ERROR_DENY
+                    ? ", whose events are denied"
+                    : ", whose events do not wait for it");
+}
+
+static void
+set_probe (HwMissRecord *record, gint64 at_us)
+{
+  record->try.kind = HW_HANDLER_TIMER_PROBE;
+  hw_timers_set (&record->handler->dispatcher->timers, &record->try, at_us);
+}
+
+static void
+suspend_for (HwHandler *self, HwMissRecord *record, HwEvent *event, HwInstant now)
+{
+  record->may_try = FALSE;
+  set_probe (record, now.monotonic_us + TRY_US);
+  if (self->phase == HW_PHASE_PRE)
+    hw_suspension_keep (self, event);
+  for (GList *l = hw_handler_queues_peek (self, record->principal); l != NULL; l = l->next)
+    {
+      HwStep *step = l->data;
+
+      if (hw_suspension_passes (step))
+        hw_timers_set (&self->dispatcher->timers, &step->timer, now.monotonic_us);
+      else if (step->state == HW_STEP_READY && hw_step_is_parked (step))
+        {
+          hw_step_remove_ready (self->dispatcher, step);
+          hw_timers_unset (&self->dispatcher->timers, &step->timer);
+          step->state = HW_STEP_QUEUED;
+        }
+    }
+  tell_suspended_for (self, record, now);
+}
+
+/* Lets the handler have the next event of the principal. */
+static void
+unpark (HwMissRecord *record, HwInstant now)
+{
+  GList *head = hw_handler_queues_peek (record->handler, record->principal);
+  HwStep *step = head != NULL ? head->data : NULL;
+  gboolean was_parked = step != NULL && step->state == HW_STEP_QUEUED && hw_step_is_parked (step);
+
+  record->may_try = TRUE;
+  hw_timers_unset (&record->handler->dispatcher->timers, &record->try);
+  if (was_parked)
+    hw_step_want_call (step, now);
+}
+
+static void
+forget_record (HwMissRecord *record, HwInstant now)
+{
+  unpark (record, now);
+  hw_misses_remove (&record->handler->misses, record);
+}
+
+void
+hw_suspension_trim (HwHandler *self, guint max, HwInstant now)
+{
+  HwMissRecord *record;
+
+  while ((record = hw_misses_get_excess (&self->misses, max)) != NULL)
+    forget_record (record, now);
+}
+
+/* @event: (nullable): decided, to try again with. */
+static void
+suspend (HwHandler *self, HwEvent *event, HwInstant now)
+{
+  self->state = HW_HANDLER_SUSPENDED;
+  self->may_try = FALSE;
+  hw_timers_set (&self->dispatcher->timers, &self->try, now.monotonic_us + TRY_US);
+  if (self->phase == HW_PHASE_PRE)
+    {
+      hw_suspension_keep (self, event);
+      hw_steps_expire (self, now);
+    }
+  hw_steps_update_level (self->dispatcher, self);
+  if (self->suspended_told_us > 0 && now.monotonic_us - self->suspended_told_us < TELL_SUSPEND_US)
+    return;
+  self->suspended_told_us = now.monotonic_us;
+  self->is_suspension_told = TRUE;
+  hw_handler_tell_state (self,
+                         self->phase == HW_PHASE_PRE && self->on_error == HW_ON_ERROR_DENY
+                           ? "is suspended: it does not answer, and its events are denied"
+                           : "is suspended: it does not answer, and events do not wait for it");
+}
+
+void
+hw_suspension_end (HwHandler *self, HwHandlerState state)
+{
+  self->state = state;
+  hw_timers_unset (&self->dispatcher->timers, &self->try);
+  g_clear_pointer (&self->passed, hw_event_unref);
+  hw_steps_update_level (self->dispatcher, self);
+}
+
+void
+hw_suspension_note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, HwInstant now)
+{
+  HwMissRecord *record;
+
+  if (hw_misses_find (&self->misses, event->principal) == NULL)
+    hw_suspension_trim (self, MAX (self->queues.principals_max, 1) - 1, now);
+  record = hw_misses_add (&self->misses, self, event->principal);
+  /* A failed probe says nothing about other principals. */
+  if (is_hanging && !record->may_try && hw_misses_add_silent (&self->misses, event->principal))
+    suspend (self, event, now);
+  if (record->count == HW_MISSES_MAX)
+    suspend_for (self, record, event, now);
+}
+
+void
+hw_suspension_note_answer (HwStep *step, HwInstant now)
+{
+  HwHandler *self = step->handler;
+  HwMissRecord *record = hw_misses_find (&self->misses, step->chain->event->principal);
+
+  self->answered_us = now.monotonic_us;
+  step->queue->asked_us = G_MAXINT64;
+  if (self->misses.n_silent > 0)
+    hw_misses_end_silence (&self->misses);
+  if (record != NULL && record->is_told)
+    tell_principal (record, "is answering again", "");
+  if (record != NULL)
+    forget_record (record, now);
+  if (self->state != HW_HANDLER_SUSPENDED)
+    return;
+  hw_suspension_end (self, HW_HANDLER_READY);
+  for (GList *l = self->misses.suspended.head; l != NULL; l = l->next)
+    set_probe (l->data, now.monotonic_us);
+  if (self->is_suspension_told)
+    hw_handler_tell_state (self, "is answering again");
+  self->is_suspension_told = FALSE;
+}
+
+static void
+send_copy (HwHandler *self, HwEvent *event, HwInstant now)
+{
+  HwChain *chain = hw_steps_create_chain (self->dispatcher, &self, 1, event, self->phase);
+
+  chain->is_copy = TRUE;
+  hw_step_ask (&chain->steps[0], now);
+}
+
+void
+hw_suspension_probe (HwMissRecord *record, HwInstant now)
+{
+  HwHandler *self = record->handler;
+  gboolean is_idle = hw_handler_queues_peek (self, record->principal) == NULL;
+  gsize size = record->passed != NULL ? hw_event_get_size (record->passed) : 0;
+  HwCallRoom room = hw_handler_get_room (self, record->principal, size);
+
+  set_probe (record, now.monotonic_us + TRY_US + 1);
+  if (hw_handler_get_room (self, record->principal, 0) < HW_CALL_ROOM_FOR_PROBE)
+    return;
+  if (record->passed == NULL || room != HW_CALL_ROOM_AMPLE ||
+      (self->phase == HW_PHASE_POST && !is_idle))
+    unpark (record, now);
+  else if (is_idle && self->state == HW_HANDLER_READY)
+    send_copy (self, record->passed, now);
+}
+
+void
+hw_suspension_probe_all (HwHandler *self, HwInstant now)
+{
+  /* A call that is made now may have its deadline first. */
+  hw_timers_set (&self->dispatcher->timers, &self->try, now.monotonic_us + TRY_US + 1);
+  self->may_try = TRUE;
+  hw_steps_update_level (self->dispatcher, self);
+  if (self->passed != NULL && self->ready.length == 0 && self->in_flight == 0)
+    send_copy (self, self->passed, now);
+}
