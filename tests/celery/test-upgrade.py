@@ -108,6 +108,30 @@ class Upgrade05(Upgrade):
         self.assertEqual(self.await_runs(3), ["0", "3", "9"])
 
 
+class Upgrade06(Upgrade05):
+    fixture = HERE / "release-0.6.0"
+
+    def assert_other_tasks_end(self):
+        super().assert_other_tasks_end()
+        self.assertEqual(self.client("show(find('binary').get(60))"), 2)
+        # By now, the chord has had its chance to take the provisional state for an outcome.
+        self.worker("-Q", "last", "--pool=solo")
+        self.assertEqual(self.client("show(find('provisional').get(60))"), [2, 4])
+
+    def test_a_late_retry_does_not_hide_the_outcome(self):
+        self.assertEqual(self.client("show(find('overtaken').state)"), "FAILURE")
+
+    def test_states_that_share_their_arguments_are_whole(self):
+        for name in "json", "msgpack":
+            self.configure(
+                {"result_serializer": name, "accept_content": [name], "result_expires": None}
+            )
+            self.assertEqual(
+                self.client(f"result = find('steps-{name}'); show(result.info, result.args)"),
+                [2, ["x" * 9000]],
+            )
+
+
 @long
 @needs("release:0.5.0")
 class Deploy(Case):
@@ -120,6 +144,7 @@ class Deploy(Case):
         show([repr(app.AsyncResult(result.id).get(100, propagate=False))[:12] for result in results])"""
     OUTCOME = ["3", "11175", "[3, [3, 4]]", 'ChordError("', "3", "2"]
     release, n_warnings = "0.4.0", 1
+    serializers_with_pieces = ()  # with which a reader of the release finds shared arguments
 
     def setUp(self):
         super().setUp()
@@ -154,7 +179,7 @@ class Deploy(Case):
             script = f"""
                 result = app.AsyncResult('{name}')
                 show(result.info, len(result.args), app.AsyncResult('early-{name}').get(20))"""
-            has_arguments = (self.release, name) == ("0.5.0", "json")
+            has_arguments = name in self.serializers_with_pieces
             self.assertEqual(self.client(script, **self.old), [2, has_arguments, 7])
             self.assertEqual(self.client(script), [2, 1, 7])
 
@@ -184,6 +209,13 @@ class Deploy(Case):
 
 class Deploy05(Deploy):
     release, n_warnings = "0.5.0", 0
+    serializers_with_pieces = ("json",)
+
+
+@needs("release:0.6.0")
+class Deploy06(Deploy05):
+    release = "0.6.0"
+    serializers_with_pieces = "json", "pickle"
 
 
 if __name__ == "__main__":

@@ -268,15 +268,16 @@ class Nice(CallerCase):
 
 @long
 @can_be_nicer
-@needs("release:0.4.0", "release:0.5.0")
+@needs("release:0.4.0", "release:0.5.0", "prlimit", "setpriv")
 class Release05(CallerCase):
     version, limit_beside_a_small_batch = "0.5.0", 3
+    signal_after_ctrl_c = "TERM"
 
     def run_old(self, *arguments):
-        """Runs the command of the release with the nice value 19."""
-        script = """build=$1; shift
-                    LD_LIBRARY_PATH=$build/src/lib nice -n 39 "$build/src/cli/headway" run "$@"
-                 """
+        """Runs the command of the release with the nice value 19, which it cannot lower."""
+        script = f"""build=$1; shift; export LD_LIBRARY_PATH=$build/src/lib
+                     {UNPRIVILEGED} nice -n 39 "$build/src/cli/headway" run "$@"
+                  """
         return self.shell(script, build_release(self.version) / "build", *arguments)
 
     def test_its_worker_runs_new_commands(self):
@@ -287,7 +288,7 @@ class Release05(CallerCase):
         waiter = self.start("run", "--queue=batch", "--wait", *TRAP)
         self.await_starts(2)
         waiter.process.send_signal(signal.SIGINT)
-        self.assertEqual(self.await_starts(3), ["old", "up", "TERM"])
+        self.assertEqual(self.await_starts(3), ["old", "up", self.signal_after_ctrl_c])
         self.detach(*HOLD)
         self.detach("-j1", "true")
         self.assertEqual(self.limit(), self.limit_beside_a_small_batch)
@@ -302,6 +303,11 @@ class Release05(CallerCase):
 
 class Release04(Release05):
     version, limit_beside_a_small_batch = "0.4.0", 1
+
+
+@needs("release:0.6.0")
+class Release06(Release05):
+    version, signal_after_ctrl_c = "0.6.0", "INT"
 
 
 if __name__ == "__main__":

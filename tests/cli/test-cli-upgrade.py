@@ -97,5 +97,18 @@ class Upgrade05(Upgrade):
         )
 
 
+class Upgrade06(Upgrade05):
+    fixture = HERE / "release-0.6.0.tar.gz"
+
+    def test_a_command_keeps_the_nice_value_of_its_caller(self):
+        self.headway("run", "--resume")
+        self.headway("wait", "callers", "2")
+        self.assertEqual(self.headway("output", "callers", "2"), b"19\n")
+
+    def test_a_batch_continues_after_ctrl_c(self):
+        topic = self.job("3", "callers")["event"]["topic"]
+        self.assertEqual(self.headway("run", "--queue=callers", f"--continue={topic}"), b"a\nb\n")
+
+
 if __name__ == "__main__":
     main()

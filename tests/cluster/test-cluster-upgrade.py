@@ -54,6 +54,12 @@ class Checks(ReleaseChecks):
             expected,
         )
 
+    def check_advancing_through(self, new):
+        """The leader is a machine of the release."""
+        status, answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "k"})
+        self.assertEqual((status, answer["code"]), (501, "not_supported"))
+        self.assertRegex(answer["error"], "the leader .* upgrade")
+
     def test_everything_loads_and_goes_on(self):
         self.join(self.machine("a"))
         self.assert_migrated()
@@ -96,15 +102,13 @@ class Checks(ReleaseChecks):
         self.assertNotRegex(machine.daemon.errors(), "WARNING|HINT")
 
     @long
-    @needs("release:0.5.0")
+    @needs("release:0.6.0")
     def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
         with running_release(self.release):
             old = self.machine("old")
         self.join(old)
         self.join(new := self.machine("new"))
-        status, answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "k"})
-        self.assertEqual((status, answer["code"]), (501, "not_supported"))
-        self.assertRegex(answer["error"], "the leader .* upgrade")
+        self.check_advancing_through(new)
         self.assert_migrated()
         self.assert_remaining_jobs("states/groups/late", [13])
         # It connects to the migrated schema too, and then sends its requests to the new leader.
@@ -191,7 +195,7 @@ class Upgrade05Test(Upgrade04Test):
         self.assert_inbox_has_priorities()
 
     @long
-    @needs("release:0.5.0")
+    @needs("release:0.6.0")
     def test_that_release_leads_again_after_a_new_one(self):
         new = self.machine("new")
         self.join(new)
@@ -202,6 +206,40 @@ class Upgrade05Test(Upgrade04Test):
         self.assert_same_answers()
         self.assert_priorities_hold()
         self.assert_inbox_has_priorities()
+
+
+class Upgrade06Test(Upgrade05Test):
+    release, fixture = "0.6.0", "schema-10"
+    buses = *Upgrade05Test.buses, "talks"
+
+    def check_advancing_through(self, new):
+        answer = new.request("POST", "/bus/timed/scheduled/advance", {"key": "once"})
+        self.assertEqual(answer, (200, {"count": 1}))
+        wait_until(lambda: self.find_ids("timed", "once") == [3], "the advanced event")
+
+    def find_ids(self, bus, pattern):
+        return [each["id"] for each in self.call("GET", f"{bus}/log?topic={pattern}")["events"]]
+
+    def test_old_and_new_rows_are_found_by_topic(self):
+        self.join(self.machine("a"), ["talks"])
+        for topic in "chat.3.word", "other":
+            self.call("POST", "talks/events", {"topic": topic, "data": 1})
+        for pattern in "chat.3.word", "chat.3.*":
+            self.assertEqual(self.find_ids("talks", pattern), [9, 29, 43], pattern)
+
+    def test_a_bus_that_began_above_the_first_id_is_whole(self):
+        self.join(self.machine("a"), ["talks"])
+        self.assertEqual(self.read_beginning("talks"), (3, False))
+
+    @long
+    @needs("release:0.6.0")
+    def test_that_release_finds_new_rows_by_topic(self):
+        self.join(self.machine("new"), ["talks"])
+        for topic in "chat.3.word", "other":
+            self.call("POST", "talks/events", {"topic": topic, "data": 1})
+        with running_release(self.release):
+            self.join(self.machine("old"), ["talks"])
+        self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
 
 
 if __name__ == "__main__":
