@@ -15,6 +15,7 @@
 #include <string.h>
 
 #define BUS_CELLS         20 /* of the name of a bus, before that of a reader */
+#define NUMBER_CELLS      3
 #define FIRST_WIDTH_LEAST 8
 
 /* --- Tables --------------------------------------------------------------------------------- */
@@ -314,16 +315,20 @@ dup_principal (JsonObject *row)
   return g_strdup (*name != '\0' ? name : "system");
 }
 
-/* Cuts the name of the bus, because number and @name tell the rows apart. */
+/* Cuts the name of the bus and the number, because its last digits and @name tell the rows apart.
+ */
 static char *
 name_row (const char *bus, JsonObject *row, const char *name)
 {
   gboolean is_long = strlen (bus) > BUS_CELLS;
   guint64 number = get_number (row, "number");
+  const char *digits = HW_CLI_NUMBER (number);
 
+  if (strlen (digits) > NUMBER_CELLS)
+    digits += strlen (digits) - NUMBER_CELLS;
   return g_strdup_printf ("%.*s%s%s%s %s", is_long ? BUS_CELLS - 1 : BUS_CELLS, bus,
-                          is_long ? "~" : "", number > 0 ? "/" : "",
-                          number > 0 ? HW_CLI_NUMBER (number) : "", name);
+                          is_long ? "~" : "", number > 0 ? "/" : "", number > 0 ? digits : "",
+                          name);
 }
 
 static void

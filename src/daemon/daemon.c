@@ -12,6 +12,7 @@
 #include "daemon/journal.h"
 #include "daemon/loop.h"
 #include "daemon/name-holder.h"
+#include "daemon/object-numbers.h"
 #include "daemon/page-address.h"
 #include "daemon/preflight.h"
 #include "daemon/settings-watch.h"
@@ -71,6 +72,7 @@ struct _HwDaemon
   HwHttpSettings http_settings;    /* its strings are owned */
   GDBusConnection *connection;     /* owned, nullable: --no-dbus */
   HwDBusService *service;          /* owned, nullable: the same */
+  HwObjectNumbers *numbers;        /* owned, nullable: the same */
   HwNameHolder *holder;            /* owned, nullable: while --replace takes over */
   GMainLoop *loop;                 /* owned */
   guint owner_id;
@@ -100,6 +102,7 @@ hw_daemon_dispose (GObject *object)
   g_clear_handle_id (&self->tick_id, g_source_remove);
   g_clear_object (&self->holder);
   g_clear_object (&self->service);
+  g_clear_pointer (&self->numbers, hw_object_numbers_free);
   g_clear_object (&self->http);
   g_clear_pointer (&self->credentials, hw_credentials_free);
   hw_http_settings_clear (&self->http_settings);
@@ -394,6 +397,8 @@ on_tick (gpointer user_data)
     }
   hw_journal_tick (self->journal, now);
   hw_tokens_tick (self->tokens);
+  if (self->numbers != NULL)
+    hw_object_numbers_tick (self->numbers);
   apply_descriptor_limit (self);
   hw_engine_tick (self->engine, now, self->http_settings.drain_window_ms * (gint64) 1000);
   check_idle (self, now);
@@ -479,6 +484,25 @@ restore_tokens (HwDaemon *self)
     hw_tokens_restore (self->tokens, name, record);
 }
 
+/* Returns: FALSE with errno. */
+static gboolean
+create_runtime_dir (HwDaemon *self)
+{
+  int mode = self->options->is_system ? 0755 : 0700;
+
+  return g_mkdir_with_parents (self->options->runtime_dir, mode) == 0;
+}
+
+/* Only HTTP cannot do without the runtime directory. */
+static void
+restore_numbers (HwDaemon *self)
+{
+  if (self->connection == NULL)
+    return;
+  create_runtime_dir (self);
+  self->numbers = hw_object_numbers_new (self->engine, self->options->runtime_dir);
+}
+
 static gboolean
 open_state (HwDaemon *self, GError **error)
 {
@@ -496,6 +520,7 @@ open_state (HwDaemon *self, GError **error)
     hw_engine_new (HAVE_POSTGRESQL ? HW_STORE (self->cluster) : HW_STORE (self->store));
   self->engine->budget->own_uid = (guint32) getuid ();
   self->engine->load_zone = hw_zone_loader_start;
+  restore_numbers (self);
   restore_tokens (self);
   self->journal = hw_journal_new (self->engine);
   self->engine_loop = hw_loop_new (self->engine);
@@ -572,7 +597,7 @@ open_http (HwDaemon *self, GError **error)
 
   if (!self->options->has_http)
     return TRUE;
-  if (g_mkdir_with_parents (self->options->runtime_dir, self->options->is_system ? 0755 : 0700) < 0)
+  if (!create_runtime_dir (self))
     {
       int code = errno;
       g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code),
@@ -634,6 +659,8 @@ close_store (HwDaemon *self)
 {
   g_autoptr (GError) error = NULL;
 
+  /* A successor reads the number as soon as it gets the lock. */
+  g_clear_pointer (&self->numbers, hw_object_numbers_free);
   if (HAVE_POSTGRESQL)
     hw_cluster_close (self->cluster);
   if (!hw_state_store_close (self->store,

@@ -8,6 +8,7 @@ daemon_lib = static_library('headway-daemon', files(
     'journal.c',
     'loop.c',
     'name-holder.c',
+    'object-numbers.c',
     'options.c',
     'page-address.c',
     'preflight.c',

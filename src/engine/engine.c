@@ -318,6 +318,18 @@ hw_engine_find_subscription (HwEngine *self, guint number)
   return hw_holders_find (self->holders, number);
 }
 
+guint
+hw_engine_get_last_number (HwEngine *self)
+{
+  return MAX (self->last_number, self->dispatcher->last_number);
+}
+
+void
+hw_engine_set_last_number (HwEngine *self, guint number)
+{
+  self->last_number = self->dispatcher->last_number = number;
+}
+
 HwSubscription *
 hw_engine_subscribe (HwEngine *self,
                      const HwCaller *caller,

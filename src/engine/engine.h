@@ -102,6 +102,11 @@ const GPtrArray *hw_engine_get_subscriptions (HwEngine *self);
 /* Returns: (transfer none) (nullable): one of these. */
 HwSubscription *hw_engine_find_subscription (HwEngine *self, guint number);
 
+/* No subscription or handler has had a higher number than this, and those that are made after it
+ * was set get higher ones. It may be set only before the first of them. */
+guint hw_engine_get_last_number (HwEngine *self);
+void hw_engine_set_last_number (HwEngine *self, guint number);
+
 /* hw_handler_new() for @caller, whose user becomes the owner. Without patterns it brings all that
  * he may read. Also fails with NOT_AUTHORIZED. */
 HwHandler *hw_engine_register (HwEngine *self,

@@ -207,7 +207,7 @@ class Handle(Case):
         program.process.kill()
         self.assertIn("Denied: handler_gone", self.run_headway("pub", "demo", "g.a", "1", status=1)[1])
         self.assertEqual([handler["state"] for handler in json.loads(self.run_headway("info", "demo", "--json")[0])["handlers"]], ["gone"])
-        self.assertRegex(self.run_headway("top", "--once")[0], r"(?m)^demo/\d+ /\S+ +prog:test-cli-handle\.py +pre .* gone, its events are denied$")
+        self.assertRegex(self.run_headway("top", "--once")[0], r"(?m)^demo/\d{3} \S+ +prog:test-cli-handle\.py +pre .* gone, its events are denied$")
         self.handle(*guard)
         self.run_headway("pub", "demo", "g.a", "1")
 

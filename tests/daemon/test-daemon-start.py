@@ -87,7 +87,7 @@ class CommandLineTest(Case):
     def test_no_http(self) -> None:
         daemon = self.run_daemon("--no-http")
         self.assertEqual(daemon.ready, {"dbus": NAME, "http": []})
-        self.assertFalse(os.path.exists(f"{self.folder}/run"))
+        self.assertEqual(os.listdir(f"{self.folder}/run"), ["object-number"])
         self.assertEqual(self.client().get(ROOT, MANAGER, "HttpTokenFile"), "")
         self.client().create("b")
         self.assert_clean(daemon)

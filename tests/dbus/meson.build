@@ -30,7 +30,7 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
   )
 endforeach
 
-foreach name : ['dbus-bridge', 'dbus-groups', 'dbus-properties', 'dbus-timed']
+foreach name : ['dbus-bridge', 'dbus-groups', 'dbus-paths', 'dbus-properties', 'dbus-timed']
   test(name, python,
     args: files('test-' + name + '.py'),
     depends: [daemon_files, command_files],

@@ -157,7 +157,7 @@ void hw_handler_set_room (HwHandler *self, gboolean has_room, HwInstant now);
 
 /**
  * HwHandlerInfo:
- * @number: from 1, in order of registration at the dispatcher; never used twice
+ * @number: in order of registration at the dispatcher; never used twice
  * @patterns: ended by NULL; empty: every event
  * @program: (nullable): the principal of its owner
  * @state: SUSPENDED also if that holds only for some principals

@@ -134,7 +134,7 @@ struct _HwSubscription
   HwGate *gate;                                     /* owned, nullable */
   HwScope scope;                                    /* its principal is owned */
   HwMode mode;
-  guint number;         /* counts up from 1 over all buses of an engine; 0 for a fetch */
+  guint number;         /* counts up over all buses of an engine; 0 for a fetch */
   char *owner;          /* owned: the name of the connection that reads, or "" */
   guint32 uid;          /* of the reader, G_MAXUINT32 where that is not known */
   HwPrincipal *program; /* owned, nullable: of the reader */
