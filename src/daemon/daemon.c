@@ -740,6 +740,8 @@ on_name_acquired (GDBusConnection *connection, const char *name, gpointer user_d
   HwDaemon *self = user_data;
 
   self->has_name = TRUE;
+  if (self->holder != NULL)
+    hw_name_holder_finish (self->holder, self->engine->security);
   g_clear_object (&self->holder);
   tell_ready (self);
 }

@@ -3,7 +3,9 @@
 
 #include "daemon/name-holder.h"
 
+#include "base/clock.h"
 #include "base/names.h"
+#include "dbus/dropped.h"
 
 /* org.freedesktop.DBus.RequestName */
 #define ALLOW_REPLACEMENT 1
@@ -30,11 +32,19 @@ static const Purpose failing = {
   "a setting is invalid, or an HTTP address is not available",
 };
 
+/* What the holder shares with GDBus's worker thread. The connection owns it. */
+typedef struct
+{
+  const Purpose *purpose;
+  int n_dropped; /* atomic: publishes that wanted no reply */
+} Filter;
+
 struct _HwNameHolder
 {
   GObject parent_instance;
 
   GDBusConnection *connection; /* owned */
+  Filter *filter;              /* borrowed from the connection */
 };
 
 G_DEFINE_FINAL_TYPE (HwNameHolder, hw_name_holder, G_TYPE_OBJECT)
@@ -55,14 +65,26 @@ say_goodbye (GDBusConnection *connection)
   g_dbus_connection_close_sync (connection, NULL, NULL);
 }
 
+/* Returns: the number of publishes that wanted no reply; 0 if it was closed before. */
+static int
+close_connection (HwNameHolder *self)
+{
+  g_autoptr (GDBusConnection) connection = g_steal_pointer (&self->connection);
+
+  if (connection == NULL)
+    return 0;
+  say_goodbye (connection);
+  return g_atomic_int_get (&self->filter->n_dropped);
+}
+
 static void
 hw_name_holder_dispose (GObject *object)
 {
-  HwNameHolder *self = HW_NAME_HOLDER (object);
+  int n_dropped = close_connection (HW_NAME_HOLDER (object));
 
-  if (self->connection != NULL)
-    say_goodbye (self->connection);
-  g_clear_object (&self->connection);
+  if (n_dropped > 0)
+    g_message ("%d publishes that wanted no reply were dropped, because headwayd did not start",
+               n_dropped);
   G_OBJECT_CLASS (hw_name_holder_parent_class)->dispose (object);
 }
 
@@ -84,12 +106,15 @@ on_message (GDBusConnection *connection,
             gboolean is_incoming,
             gpointer user_data)
 {
-  const Purpose *purpose = user_data;
+  Filter *filter = user_data;
+  const Purpose *purpose = filter->purpose;
   g_autoptr (GDBusMessage) owned = message;
   g_autoptr (GDBusMessage) reply = NULL;
 
   if (!is_incoming || g_dbus_message_get_message_type (message) != G_DBUS_MESSAGE_TYPE_METHOD_CALL)
     return g_steal_pointer (&owned);
+  if (hw_dbus_dropped_applies (message))
+    g_atomic_int_inc (&filter->n_dropped);
   if ((g_dbus_message_get_flags (message) & G_DBUS_MESSAGE_FLAGS_NO_REPLY_EXPECTED) != 0)
     return NULL;
   reply = g_dbus_message_new_method_error_literal (message, purpose->error_name, purpose->message);
@@ -110,7 +135,9 @@ hold (const char *address, const char *name, const Purpose *purpose, GError **er
                                             NULL, NULL, error);
   if (self->connection == NULL)
     return NULL;
-  g_dbus_connection_add_filter (self->connection, on_message, (gpointer) purpose, NULL);
+  self->filter = g_new0 (Filter, 1);
+  self->filter->purpose = purpose;
+  g_dbus_connection_add_filter (self->connection, on_message, self->filter, g_free);
   reply =
     g_dbus_connection_call_sync (self->connection, "org.freedesktop.DBus", "/org/freedesktop/DBus",
                                  "org.freedesktop.DBus", "RequestName",
@@ -123,6 +150,16 @@ HwNameHolder *
 hw_name_holder_new (const char *address, const char *name, GError **error)
 {
   return hold (address, name, &replacing, error);
+}
+
+void
+hw_name_holder_finish (HwNameHolder *self, HwSecurityMonitor *security)
+{
+  HwInstant now = hw_clock_now ();
+
+  for (int n = close_connection (self); n > 0; n--)
+    hw_security_monitor_add_limit (security, HW_SECURITY_PUBLISH_DROPPED, HW_UID_NOBODY, NULL, NULL,
+                                   "headwayd was being replaced", now);
 }
 
 void

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "engine/watch/security.h"
+
 #include <gio/gio.h>
 
 G_BEGIN_DECLS
@@ -18,6 +20,10 @@ G_DECLARE_FINAL_TYPE (HwNameHolder, hw_name_holder, HW, NAME_HOLDER, GObject)
 
 /* @address: of the message bus. Blocks, during start only. */
 HwNameHolder *hw_name_holder_new (const char *address, const char *name, GError **error);
+
+/* Closes the connection once the name has gone on, and reports the publishes that wanted no reply.
+ * Blocks, during start only. */
+void hw_name_holder_finish (HwNameHolder *self, HwSecurityMonitor *security);
 
 /* Takes @name for a moment, unless it has an owner, to tell the calls that wait for its activation
  * that headwayd cannot start. Blocks. */

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/names.h"
+#include "dbus/dropped.h"
 #include "dbus/promise.h"
 #include "engine/event/topic.h"
 
@@ -514,6 +515,9 @@ hw_dbus_door_claim_socket (HwDBusDoor *self, HwDBusPeer *peer, HwClaim *claim, G
 static void
 answer (HwDBusCall *self, const char *error_name, GVariant *body, GUnixFDList *fds)
 {
+  if (error_name != NULL)
+    hw_dbus_dropped_report (self->door->engine->security, &self->peer->caller, self->message,
+                            error_name);
   hw_dbus_peer_answer (self->peer, self->door->connection, hw_dbus_peer_get_serial (self->message),
                        error_name, body, fds);
   g_object_unref (self->message);

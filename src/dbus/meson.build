@@ -22,6 +22,7 @@ dbus_lib = static_library('headway-dbus', dbus_info, files(
     'bus.c',
     'callees.c',
     'door.c',
+    'dropped.c',
     'group.c',
     'handler.c',
     'inbox.c',

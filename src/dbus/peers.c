@@ -7,15 +7,13 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/names.h"
+#include "dbus/dropped.h"
 
 #include <gio/gunixfdlist.h>
 #include <unistd.h>
 
-/* Calls of one peer that are held until the peer is known, or reads its answers. */
-#define HELD_MAX       1024
-#define HELD_BYTES_MAX (32 * 1024 * 1024)
-/* Further calls are refused later, so only their serials are kept. Calls beyond these get no
- * answer. */
+/* Calls that cannot be held are refused later, so only their serials are kept. Calls beyond these
+ * get no answer. */
 #define REFUSED_MAX 65536
 
 /* Bytes that an event or a list entry takes on the wire beyond its size in a GVariant, because each
@@ -50,7 +48,7 @@ G_DEFINE_FINAL_TYPE (HwDBusPeers, hw_dbus_peers, G_TYPE_OBJECT)
 
 /* --- Charges -------------------------------------------------------------------------------- */
 
-/* Bounds of one connection. Publishes have a larger one, because they come in bursts. */
+/* Bounds of one connection. Publishes are bounded by their bytes, because they come in bursts. */
 static const struct
 {
   guint maximum;
@@ -59,7 +57,7 @@ static const struct
   [HW_DBUS_CHARGE_SUBSCRIPTION] = { 256, "subscriptions" },
   [HW_DBUS_CHARGE_HANDLER] = { 256, "handlers" },
   [HW_DBUS_CHARGE_CALL] = { 64, "pending calls" },
-  [HW_DBUS_CHARGE_PUBLISH] = { 1024, "pending publishes" },
+  [HW_DBUS_CHARGE_PUBLISH] = { G_MAXUINT, "pending publishes" },
   [HW_DBUS_CHARGE_PUBLISHER] = { 64, "publishers" },
   [HW_DBUS_CHARGE_WORKER] = { 1, "workers" },
   [HW_DBUS_CHARGE_WATCHER] = { 1, "sets of watched objects" },
@@ -89,18 +87,29 @@ check_count (HwDBusPeer *peer, HwDBusChargeKind kind, GError **error)
   return FALSE;
 }
 
+/* Whether a call of @bytes may join @n_calls that have @used bytes. */
+static gboolean
+fits_backlog (guint n_calls, guint64 used, guint64 bytes)
+{
+  if (n_calls >= HW_DBUS_BACKLOG_CALLS)
+    used += (guint64) (n_calls + 1 - HW_DBUS_BACKLOG_CALLS) * HW_DBUS_BACKLOG_OVERHEAD;
+  /* The first one is let in whatever it has, because it has a limit of its own. */
+  return used == 0 || (used <= HW_DBUS_BACKLOG_BYTES && bytes <= HW_DBUS_BACKLOG_BYTES - used);
+}
+
 static gboolean
 check_bytes (HwDBusPeer *peer, guint64 bytes, GError **error)
 {
-  /* The first one is let in whatever it has: its own limit was checked. */
-  if (peer->publish_bytes == 0 ||
-      bytes <= HW_DBUS_PUBLISH_BYTES_MAX - MIN (peer->publish_bytes, HW_DBUS_PUBLISH_BYTES_MAX))
+  guint n_calls = peer->counts[HW_DBUS_CHARGE_PUBLISH];
+
+  if (fits_backlog (n_calls, peer->publish_bytes, bytes))
     return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, HW_DBUS_PUBLISH_BYTES_MAX,
+  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, HW_DBUS_BACKLOG_BYTES,
                            "connection %s has %" G_GUINT64_FORMAT
-                           " bytes of pending publishes, and %" G_GUINT64_FORMAT
-                           " more would exceed the limit of %d; wait for replies first",
-                           peer->name, peer->publish_bytes, bytes, HW_DBUS_PUBLISH_BYTES_MAX);
+                           " bytes in %u pending publishes, and %" G_GUINT64_FORMAT
+                           " more would exceed the limit of %d, with the overhead of each call; "
+                           "wait for replies first",
+                           peer->name, peer->publish_bytes, n_calls, bytes, HW_DBUS_BACKLOG_BYTES);
   return FALSE;
 }
 
@@ -309,6 +318,13 @@ refuse (HwDBusPeer *peer, guint32 serial, HwError code, const char *text)
                        g_variant_new ("(s)", text), NULL);
 }
 
+static void
+report_dropped (HwDBusPeer *peer, GDBusMessage *message, HwError code)
+{
+  hw_dbus_dropped_report (peer->peers->security, &peer->caller, message,
+                          hw_error_table[code].dbus_name);
+}
+
 /* --- Held calls ----------------------------------------------------------------------------- */
 
 static gboolean
@@ -357,6 +373,7 @@ drop_held (HwDBusPeer *peer)
     {
       g_autoptr (GDBusMessage) message = pop_held (peer);
 
+      report_dropped (peer, message, HW_ERROR_UNAVAILABLE);
       refuse (peer, hw_dbus_peer_get_serial (message), HW_ERROR_UNAVAILABLE,
               "the call was dropped before it was handled");
     }
@@ -393,6 +410,7 @@ on_late (HwDBusWaiter *waiter)
                                       : hw_dbus_account_new_error (&peer->account);
 
   hw_dbus_peer_report (peer, error);
+  report_dropped (peer, message, HW_ERROR_QUOTA_EXCEEDED);
   refuse (peer, hw_dbus_peer_get_serial (message), HW_ERROR_QUOTA_EXCEEDED, error->message);
   wait_for_room (peer);
 }
@@ -427,19 +445,14 @@ on_room_to_refuse (HwDBusWaiter *waiter)
   HwDBusPeer *peer = HW_DBUS_OWNER (waiter, HwDBusPeer, refused_waiter);
   guint n = MIN (peer->refused->len, HW_DISPATCH_EVENTS);
   g_autofree char *text =
-    g_strdup_printf ("%u calls (%" G_GUINT64_FORMAT
-                     " bytes) are already queued, and the limit is %d calls or %d bytes; "
-                     "connection %s must first read its %" G_GUINT64_FORMAT
-                     " bytes of unread replies",
-                     g_queue_get_length (&peer->held), peer->held_bytes, HELD_MAX, HELD_BYTES_MAX,
-                     peer->name, hw_dbus_account_get_unread (&peer->account));
+    g_strdup_printf ("too many calls are already queued: the limit is %d bytes, and %d calls "
+                     "behind unread replies; connection %s must first wait for its replies, and "
+                     "has %" G_GUINT64_FORMAT " bytes of unread replies",
+                     HW_DBUS_BACKLOG_BYTES, HW_DBUS_BACKLOG_CALLS, peer->name,
+                     hw_dbus_account_get_unread (&peer->account));
 
   for (guint i = 0; i < n; i++)
-    {
-      hw_security_monitor_add_limit (peer->peers->security, HW_SECURITY_QUOTA_EXCEEDED,
-                                     peer->caller.uid, NULL, NULL, text, hw_clock_now ());
-      refuse (peer, g_array_index (peer->refused, guint32, i), HW_ERROR_QUOTA_EXCEEDED, text);
-    }
+    refuse (peer, g_array_index (peer->refused, guint32, i), HW_ERROR_QUOTA_EXCEEDED, text);
   g_array_remove_range (peer->refused, 0, n);
   wait_to_refuse (peer);
 }
@@ -451,16 +464,29 @@ on_late_to_refuse (HwDBusWaiter *waiter)
   g_array_set_size (HW_DBUS_OWNER (waiter, HwDBusPeer, refused_waiter)->refused, 0);
 }
 
+/* A peer cannot help waiting to be identified, so its first calls may be many. */
+static gboolean
+can_hold (HwDBusPeer *peer, gsize bytes)
+{
+  gboolean has_unread = peer->is_known && peer->release == 0;
+
+  if (has_unread && peer->held.length >= HW_DBUS_BACKLOG_CALLS)
+    return FALSE;
+  return fits_backlog (peer->held.length, peer->held_bytes, bytes);
+}
+
 static void
 hold (HwDBusPeer *peer, GDBusMessage *message)
 {
   GVariant *body = g_dbus_message_get_body (message);
-  gsize bytes = body != NULL ? g_variant_get_size (body) : 0;
+  /* D-Bus limits the length of all names except the path. */
+  gsize bytes =
+    strlen (g_dbus_message_get_path (message)) + (body != NULL ? g_variant_get_size (body) : 0);
   guint32 serial = hw_dbus_peer_get_serial (message);
+  g_autofree char *detail = NULL;
   HeldCall *call;
 
-  if (g_queue_get_length (&peer->held) < HELD_MAX &&
-      (peer->held_bytes == 0 || peer->held_bytes + bytes <= HELD_BYTES_MAX))
+  if (can_hold (peer, bytes))
     {
       call = g_new (HeldCall, 1);
       *call = (HeldCall){ message, bytes, g_get_monotonic_time () };
@@ -468,6 +494,12 @@ hold (HwDBusPeer *peer, GDBusMessage *message)
       g_queue_push_tail (&peer->held, call);
       return;
     }
+  detail =
+    g_strdup_printf ("%u calls (%" G_GUINT64_FORMAT " bytes) of connection %s are already queued",
+                     peer->held.length, peer->held_bytes, peer->name);
+  hw_security_monitor_add_limit (peer->peers->security, HW_SECURITY_QUOTA_EXCEEDED,
+                                 peer->caller.uid, NULL, NULL, detail, hw_clock_now ());
+  report_dropped (peer, message, HW_ERROR_QUOTA_EXCEEDED);
   if (serial != 0 && peer->refused->len < REFUSED_MAX)
     g_array_append_val (peer->refused, serial);
   g_object_unref (message);
@@ -505,11 +537,6 @@ peer_forget (gpointer data)
   g_clear_handle_id (&peer->release, g_source_remove);
   hw_dbus_waiter_cancel (&peer->held_waiter);
   hw_dbus_waiter_cancel (&peer->refused_waiter);
-  if (!peer->is_known && !g_queue_is_empty (&peer->held))
-    identify_ended (peer);
-  /* A call must not vanish in silence because its sender was quick. */
-  while (!g_cancellable_is_cancelled (peer->peers->cancellable) && !g_queue_is_empty (&peer->held))
-    handle_next (peer);
   hw_dbus_peer_leave (peer);
   drop_held (peer);
   peer->peers = NULL;
@@ -526,6 +553,38 @@ forget (HwDBusPeers *self, const char *name)
     peer_forget (peer);
 }
 
+/* A call must not vanish because its sender was quick. A turn handles as many calls as the inbox
+ * brings, so that the calls of connections that are gone do not pile up. */
+static gboolean
+release_last (gpointer user_data)
+{
+  HwDBusPeer *peer = user_data;
+
+  for (guint i = 0; i < HW_DBUS_BACKLOG_CALLS && !g_queue_is_empty (&peer->held); i++)
+    handle_next (peer);
+  if (!g_queue_is_empty (&peer->held))
+    return G_SOURCE_CONTINUE;
+  peer->release = 0;
+  forget (peer->peers, peer->name);
+  return G_SOURCE_REMOVE;
+}
+
+/* Forgets @peer, (nullable), once its held calls are handled. */
+static void
+begin_leaving (HwDBusPeer *peer)
+{
+  if (peer == NULL || peer->is_leaving)
+    return;
+  peer->is_leaving = TRUE;
+  g_clear_handle_id (&peer->release, g_source_remove);
+  hw_dbus_waiter_cancel (&peer->held_waiter);
+  hw_dbus_waiter_cancel (&peer->refused_waiter);
+  if (!peer->is_known && !g_queue_is_empty (&peer->held))
+    identify_ended (peer);
+  if (release_last (peer) == G_SOURCE_CONTINUE)
+    peer->release = g_idle_add_full (G_PRIORITY_DEFAULT, release_last, peer, NULL);
+}
+
 static void
 on_identity (HwStanding *standing, gpointer user_data)
 {
@@ -533,7 +592,7 @@ on_identity (HwStanding *standing, gpointer user_data)
   g_autoptr (HwDBusPeers) self = question->self;
   g_autoptr (HwDBusPeer) peer = question->peer;
 
-  if (peer->has_left)
+  if (peer->has_left || peer->is_leaving)
     return;
   if (standing != NULL)
     hw_caller_init_user (&peer->caller, question->process.uid, standing, self->principals);
@@ -574,13 +633,13 @@ on_credentials (GObject *source, GAsyncResult *result, gpointer user_data)
       hw_identity_find (&question->process, question->self->is_session, on_identity, question);
       return;
     }
-  if (!peer->has_left)
+  if (!peer->has_left && !peer->is_leaving)
     {
       g_debug ("no user behind %s: %s", peer->name, error != NULL ? error->message : "not told");
       /* Only a peer that has left may get its identity from identify_ended(). The calls of a peer
        * that the message bus hides are refused. */
       peer->is_known = !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER);
-      forget (question->self, peer->name);
+      begin_leaving (peer);
     }
   hw_dbus_peer_unref (peer);
   g_object_unref (question->self);
@@ -603,7 +662,7 @@ on_name_owner_changed (GDBusConnection *connection,
     return;
   g_variant_get (parameters, "(&s&s&s)", &name, NULL, &new_owner);
   if (*new_owner == '\0')
-    forget (user_data, name);
+    begin_leaving (g_hash_table_lookup (HW_DBUS_PEERS (user_data)->peers, name));
 }
 
 static HwDBusPeer *
@@ -648,6 +707,9 @@ hw_dbus_peers_admit (HwDBusPeers *self, GDBusMessage *message)
       self->handle (peer, message, self->user_data);
       return;
     }
+  /* The inbox brings more calls in a turn than release_held() handles. */
+  if (peer->is_known && peer->release != 0 && can_handle_next (peer))
+    handle_next (peer);
   hold (peer, message);
   if (peer->is_known && peer->release == 0)
     wait_for_room (peer);

@@ -7,8 +7,11 @@
 
 G_BEGIN_DECLS
 
-/* Bytes of publishes that one peer may have pending. */
-#define HW_DBUS_PUBLISH_BYTES_MAX (32 * 1024 * 1024)
+/* The held calls of a peer may have so many bytes, and so may its pending publishes. Each call
+ * beyond the first HW_DBUS_BACKLOG_CALLS also counts for the memory that an empty one takes. */
+#define HW_DBUS_BACKLOG_BYTES    (32 * 1024 * 1024)
+#define HW_DBUS_BACKLOG_CALLS    1024
+#define HW_DBUS_BACKLOG_OVERHEAD 2048
 
 #define HW_DBUS_TYPE_PEERS (hw_dbus_peers_get_type ())
 G_DECLARE_FINAL_TYPE (HwDBusPeers, hw_dbus_peers, HW_DBUS, PEERS, GObject)
@@ -54,8 +57,9 @@ typedef struct
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */
   GQueue held;        /* HeldCall (owned) */
   guint64 held_bytes;
-  guint release;   /* source: handles the next held calls */
-  GArray *refused; /* owned: guint32: serials of calls that are to be refused */
+  gboolean is_leaving; /* its connection is gone, but some of its calls are still held */
+  guint release;       /* source: handles the next held calls */
+  GArray *refused;     /* owned: guint32: serials of calls that are to be refused */
   HwDBusWaiter held_waiter;
   HwDBusWaiter refused_waiter;
 } HwDBusPeer;

@@ -3,6 +3,8 @@
 
 #include "dbus/promise.h"
 
+#include "base/names.h"
+
 #include <string.h>
 
 /* A call that waits. It is charged like a publish, because most of them are. */
@@ -44,16 +46,20 @@ is_at_or_below (const char *path, const char *top)
 gboolean
 hw_dbus_promise_hold (HwDBusCall *call)
 {
+  const char *path = g_dbus_message_get_path (call->message);
   gsize bytes = call->arguments != NULL ? g_variant_get_size (call->arguments) : 0;
   GError *error = NULL;
 
+  /* A burst of Manager.Publish() has a promise for each call, and none of them concerns it. */
+  if (!g_str_has_prefix (path, HW_DBUS_BUS_PREFIX))
+    return FALSE;
   /* The call follows the latest promise, and so all earlier calls of Manager.Publish(). */
   for (GList *at = call->peer->promises.tail; at != NULL; at = at->prev)
     {
       HwDBusPromise *promise = at->data;
       Held *held;
 
-      if (!is_at_or_below (g_dbus_message_get_path (call->message), promise->path))
+      if (!is_at_or_below (path, promise->path))
         continue;
       held = g_new0 (Held, 1);
       held->call = call;

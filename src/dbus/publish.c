@@ -237,10 +237,14 @@ static void
 publish (Pending *pending, HwBus *bus, HwBatch *batch, HwInstant now, GError *error)
 {
   HwDBusCall *call = pending->call;
+  guint64 bytes = batch->cost;
 
+  /* A call keeps its message, which can be much larger than its events. */
+  if (call->peer->counts[HW_DBUS_CHARGE_PUBLISH] >= HW_DBUS_BACKLOG_CALLS)
+    bytes = MAX (bytes, g_variant_get_size (call->arguments));
   batch->origin = call->peer;
   if (error == NULL && hw_dbus_charge_take (&pending->charge, call->peer, HW_DBUS_CHARGE_PUBLISH,
-                                            batch->cost, NULL, &error))
+                                            bytes, NULL, &error))
     {
       hw_engine_publish (call->door->engine, &call->peer->caller, bus, batch, now);
       return;

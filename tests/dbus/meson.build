@@ -98,7 +98,7 @@ proxy_env.set('HEADWAY_PROXY_CLIENT', proxy_client.full_path())
 dbus_broker_env = proxy_env
 dbus_broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
 
-foreach name : ['dbus-monitor', 'dbus-objects', 'dbus-publish-text', 'dbus-watches']
+foreach name : ['dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-publish-text', 'dbus-watches']
   variants = {'': proxy_env, '-dbus-broker': dbus_broker_env}
   if name != 'dbus-publish-text'
     variants += {'-long': long_dbus_env}

@@ -53,16 +53,14 @@ def a_peer_in_its_first_calls_blocks_no_other(server, name):
 
 
 @suite.test
-def too_many_first_calls_are_refused(server, name):
+def a_burst_of_first_calls_is_answered(server, name):
     server.client().bus(name)
     bus = f'{ROOT}/bus/{name}'
     client = server.client()
     calls = [client.start(bus, BUS, 'Publish', '(ssa{sv})', 'a', '1', {}) for _ in range(1500)]
     wait_until(lambda: all(call.is_done for call in calls))
     done = [call.value[0] for call in calls if call.error is None]
-    same({call.error.name for call in calls if call.error is not None} - {'QuotaExceeded'}, set())
-    assert len(done) >= 1024, len(done)
-    same(done, list(range(1, len(done) + 1)))
+    same(done, list(range(1, 1501)))
 
 
 @suite.test

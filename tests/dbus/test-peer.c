@@ -23,7 +23,7 @@ on_left (HwDBusCharge *charge)
 }
 
 static void
-check_limit (HwDBusChargeKind kind, guint limit)
+check_limit (HwDBusChargeKind kind, guint limit, gint64 stated_limit)
 {
   g_autoptr (HwDBusPeer) peer = hw_dbus_peer_new (":1.1");
   g_autofree HwDBusCharge *charges = g_new0 (HwDBusCharge, limit + 1);
@@ -35,7 +35,7 @@ check_limit (HwDBusChargeKind kind, guint limit)
   g_assert_false (hw_dbus_charge_take (&charges[limit], peer, kind, 0, NULL, &error));
   g_assert_error (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
   g_assert_nonnull (strstr (error->message, text));
-  g_assert_cmpint (hw_error_get_details (error)->limit, ==, limit);
+  g_assert_cmpint (hw_error_get_details (error)->limit, ==, stated_limit);
   hw_dbus_charge_release (&charges[limit]);
   hw_dbus_charge_release (&charges[7]);
   hw_dbus_charge_release (&charges[7]);
@@ -48,9 +48,9 @@ check_limit (HwDBusChargeKind kind, guint limit)
 static void
 test_limits (void)
 {
-  check_limit (HW_DBUS_CHARGE_SUBSCRIPTION, 256);
-  check_limit (HW_DBUS_CHARGE_CALL, 64);
-  check_limit (HW_DBUS_CHARGE_PUBLISH, 1024);
+  check_limit (HW_DBUS_CHARGE_SUBSCRIPTION, 256, 256);
+  check_limit (HW_DBUS_CHARGE_CALL, 64, 64);
+  check_limit (HW_DBUS_CHARGE_PUBLISH, 1024 + 16384, HW_DBUS_BACKLOG_BYTES);
 }
 
 static void
@@ -64,10 +64,10 @@ test_bytes (void)
   g_assert_false (
     hw_dbus_charge_take (&charges[1], peer, HW_DBUS_CHARGE_PUBLISH, G_MAXUINT64, NULL, NULL));
   g_assert_false (hw_dbus_charge_take (&charges[1], peer, HW_DBUS_CHARGE_PUBLISH,
-                                       HW_DBUS_PUBLISH_BYTES_MAX, NULL, &error));
+                                       HW_DBUS_BACKLOG_BYTES, NULL, &error));
   g_assert_error (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
   g_assert_true (hw_dbus_charge_take (&charges[1], peer, HW_DBUS_CHARGE_PUBLISH,
-                                      HW_DBUS_PUBLISH_BYTES_MAX - 1, NULL, NULL));
+                                      HW_DBUS_BACKLOG_BYTES - 1, NULL, NULL));
   g_assert_false (hw_dbus_charge_take (&charges[2], peer, HW_DBUS_CHARGE_PUBLISH, 1, NULL, NULL));
   hw_dbus_charge_release (&charges[0]);
   hw_dbus_charge_release (&charges[1]);

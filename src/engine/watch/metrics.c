@@ -96,6 +96,7 @@ const char *const hw_security_kind_names[HW_N_SECURITY_KINDS] = {
   [HW_SECURITY_SUBSCRIBER_LIMIT] = "subscriber_limit",
   [HW_SECURITY_WEBHOOK_CHALLENGED] = "webhook_challenged",
   [HW_SECURITY_WEBHOOK_REFUSED] = "webhook_refused",
+  [HW_SECURITY_PUBLISH_DROPPED] = "publish_dropped",
 };
 static const char *const quota_levels[] = {
   [HW_QUOTA_LEVEL_PRINCIPAL] = "principal",

@@ -133,6 +133,7 @@ typedef enum
   HW_SECURITY_SUBSCRIBER_LIMIT,
   HW_SECURITY_WEBHOOK_CHALLENGED, /* no token yet, which is normal for some senders */
   HW_SECURITY_WEBHOOK_REFUSED,    /* for any cause, once the caller is known */
+  HW_SECURITY_PUBLISH_DROPPED,    /* refused for any cause, and its sender wanted no reply */
   HW_N_SECURITY_KINDS
 } HwSecurityKind;
 
