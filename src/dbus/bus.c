@@ -333,6 +333,7 @@ const HwDBusInterface hw_dbus_bus_interface = {
   .add_properties = add_properties,
   .may_watch = may_watch,
   .fingerprint = fingerprint,
+  .properties_bytes_max = 4 * 1024,
   .stop = stop,
   .clear = clear,
   .is_managed = TRUE,

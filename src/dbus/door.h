@@ -92,6 +92,8 @@ typedef struct
  * @poll: (nullable): for an interface with @load: calls hw_dbus_watches_update(), now or later;
  *   FALSE if the last answer lacked the object
  * @final_state: (nullable): the value that is announced for `State` when an object is gone for good
+ * @properties_bytes_max: for objects that can be watched before they exist: what such a watch is
+ *   charged for their properties
  * @stop: (nullable): answers what waits, because headwayd stops
  * @clear: frees the members of an object
  * @is_managed: whether the ObjectManager tells of the objects
@@ -113,6 +115,7 @@ struct _HwDBusInterface
   guint64 (*fingerprint) (HwDBusObject *object);
   gboolean (*poll) (HwDBusObject *object);
   const char *final_state;
+  gsize properties_bytes_max;
   void (*stop) (HwDBusObject *object);
   void (*clear) (HwDBusObject *object);
   gboolean is_managed;

@@ -53,10 +53,17 @@ handle_cancel_take (HwDBusCall *call)
 }
 
 static void
-on_loaded (HwDBusCall *call, const HwReply *reply)
+on_loaded (HwDBusCall *call, const HwReply *reply, const GError *error)
 {
   GroupObject *self = (GroupObject *) call->object;
 
+  if (reply == NULL)
+    {
+      if (error->code == HW_ERROR_NO_SUCH_GROUP || error->code == HW_ERROR_CLOSED)
+        hw_dbus_watches_await (call->door->watches, call, &hw_dbus_group_interface);
+      hw_dbus_call_fail (call, g_error_copy (error));
+      return;
+    }
   self->info = &reply->group;
   self->then (call);
 }
@@ -175,6 +182,7 @@ const HwDBusInterface hw_dbus_group_interface = {
   .may_watch = may_watch,
   .fingerprint = fingerprint,
   .poll = poll_groups,
+  .properties_bytes_max = 20 * 1024,
   .clear = clear,
 };
 

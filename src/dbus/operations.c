@@ -109,10 +109,10 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
   Pending *self = user_data;
   HwDBusReplyFunc func = self->func;
 
-  if (reply == NULL)
+  if (func != NULL)
+    func (pending_free (self), reply, error);
+  else if (reply == NULL)
     hw_dbus_call_fail (pending_free (self), g_error_copy (error));
-  else if (func != NULL)
-    func (pending_free (self), reply);
   else if (self->operation != HW_OPERATION_TAKE || !hold_jobs (self, reply))
     answer (self, *reply);
 }

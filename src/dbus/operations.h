@@ -11,11 +11,11 @@ G_BEGIN_DECLS
 /* Answers @call, (transfer full), now or later. @group: (nullable): of the object path. */
 void hw_dbus_operation_serve (HwDBusCall *call, HwBus *bus, const char *group);
 
-/* @call: (transfer full). */
-typedef void (*HwDBusReplyFunc) (HwDBusCall *call, const HwReply *reply);
+/* @call: (transfer full). Either @reply or @error is NULL. */
+typedef void (*HwDBusReplyFunc) (HwDBusCall *call, const HwReply *reply, const GError *error);
 
 /* Runs an operation without fields on behalf of @call, (transfer full). Then it calls @func, or
- * answers the call with the error. */
+ * refuses the call if its connection has too many. */
 void hw_dbus_operation_run (
   HwDBusCall *call, HwBus *bus, HwOperationId operation, const char *group, HwDBusReplyFunc func);
 

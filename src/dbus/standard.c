@@ -5,13 +5,26 @@
 
 #include "base/names.h"
 #include "dbus/bus.h"
-#include "dbus/info.h"
+#include "dbus/group.h"
 #include "dbus/operations.h"
 #include "dbus/principal-queue.h"
 #include "dbus/subscription-view.h"
 #include "dbus/watches.h"
 
 #include <string.h>
+
+/* Returns: (nullable): the interface of the bus or group that @path stands for, even if there is
+ * none yet. */
+static const HwDBusInterface *
+find_named_interface (const char *path)
+{
+  g_autofree char *bus = hw_dbus_path_to_bus (path);
+  g_autofree char *group = hw_dbus_path_find_group (path);
+
+  if (bus != NULL)
+    return &hw_dbus_bus_interface;
+  return group != NULL ? &hw_dbus_group_interface : NULL;
+}
 
 /* --- Introspection -------------------------------------------------------------------------- */
 
@@ -112,9 +125,8 @@ static void
 introspect (HwDBusCall *call, const HwReply *listed)
 {
   const char *path = g_dbus_message_get_path (call->message);
-  g_autofree char *bus_name = hw_dbus_path_to_bus (path);
+  const HwDBusInterface *named = find_named_interface (path);
   g_autoptr (GHashTable) children = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
-  g_autofree char *group_name = hw_dbus_path_find_group (path);
   g_autoptr (GList) names = NULL;
   g_autoptr (GString) xml = g_string_new (head);
   const GDBusInterfaceInfo *info = NULL;
@@ -124,10 +136,8 @@ introspect (HwDBusCall *call, const HwReply *listed)
   /* Tools ask for the types of Subscribe(), which works before there is a bus. */
   if (call->object != NULL)
     info = call->object->interface->info;
-  else if (bus_name != NULL)
-    info = &hw_dbus_info_bus_interface;
-  else if (group_name != NULL)
-    info = &hw_dbus_info_group_interface;
+  else if (named != NULL)
+    info = named->info;
   if (info != NULL)
     g_string_append (xml, standard_interfaces);
   if (g_str_equal (path, HW_DBUS_PATH))
@@ -151,12 +161,21 @@ introspect (HwDBusCall *call, const HwReply *listed)
 }
 
 static void
+on_groups_listed (HwDBusCall *call, const HwReply *reply, const GError *error)
+{
+  if (reply != NULL)
+    introspect (call, reply);
+  else
+    hw_dbus_call_fail (call, g_error_copy (error));
+}
+
+static void
 handle_introspect (HwDBusCall *call)
 {
   HwBus *bus = hw_dbus_bus_find (call->door, g_dbus_message_get_path (call->message));
 
   if (bus != NULL)
-    hw_dbus_operation_run (call, bus, HW_OPERATION_LIST_GROUPS, NULL, introspect);
+    hw_dbus_operation_run (call, bus, HW_OPERATION_LIST_GROUPS, NULL, on_groups_listed);
   else
     introspect (call, NULL);
 }
@@ -213,7 +232,10 @@ handle_get (HwDBusCall *call)
   else if (!hw_dbus_object_check_reader (call->object, call->peer, &error))
     hw_dbus_call_fail (call, error);
   else
-    hw_dbus_call_return (call, g_variant_new ("(v)", value));
+    {
+      hw_dbus_watches_add (call->door->watches, call->peer, call->object, properties);
+      hw_dbus_call_return (call, g_variant_new ("(v)", value));
+    }
 }
 
 static void
@@ -255,6 +277,16 @@ handle_set (HwDBusCall *call)
 }
 
 static void
+handle_missing (HwDBusCall *call)
+{
+  const HwDBusInterface *interface = find_named_interface (g_dbus_message_get_path (call->message));
+
+  if (interface != NULL)
+    hw_dbus_watches_await (call->door->watches, call, interface);
+  hw_dbus_call_reject_path (call);
+}
+
+static void
 handle_properties (HwDBusCall *call)
 {
   const char *member = g_dbus_message_get_member (call->message);
@@ -263,7 +295,7 @@ handle_properties (HwDBusCall *call)
                                                           : handle_set;
 
   if (call->object == NULL)
-    hw_dbus_call_reject_path (call);
+    handle_missing (call);
   else if (call->object->interface->load != NULL)
     call->object->interface->load (call, handle);
   else

@@ -20,15 +20,19 @@
 #define WATCHER_BYTES_MAX (16 * 1024 * 1024)
 #define WATCH_BYTES       384
 
-/* A watched path. It outlives its object, because a proxy does. */
+/* No bus or group has a longer path, and each round decodes the watched ones. */
+#define PATH_BYTES_MAX 2048
+
+/* A watched path. It can precede and outlive its object, because a proxy can. */
 typedef struct
 {
   char *path; /* owned */
   const HwDBusInterface *interface;
-  GVariant *snapshot; /* owned */
+  GVariant *snapshot; /* owned; NULL if there has been no object yet */
   guint64 fingerprint;
   guint n_watches; /* without the watchers of all managed objects */
   gboolean is_gone;
+  gboolean is_awaited;     /* a watcher has found no object, and so has none of its properties */
   guint64 serial;          /* of its latest change; 0: none */
   guint64 previous_serial; /* of the change before */
   guint64 added_serial;    /* of the change that tells all its properties */
@@ -123,29 +127,46 @@ set_snapshot (HwDBusWatches *self, Subject *subject, GVariant *properties)
     self->work -= WORK_OF_CHANGE;
 }
 
+static void
+note_added (HwDBusWatches *self, Subject *subject)
+{
+  note_change (self, subject, 0);
+  subject->added_serial = subject->serial;
+  subject->is_awaited = FALSE;
+}
+
+static Subject *
+ensure_subject (HwDBusWatches *self, const char *path, const HwDBusInterface *interface)
+{
+  Subject *subject = g_hash_table_lookup (self->by_path, path);
+
+  if (subject != NULL)
+    return subject;
+  subject = g_new0 (Subject, 1);
+  subject->path = g_strdup (path);
+  subject->interface = interface;
+  subject->link.data = subject;
+  g_hash_table_insert (self->by_path, subject->path, subject);
+  g_queue_push_tail_link (&self->subjects, &subject->link);
+  if (self->round == 0)
+    self->round = g_timeout_add (ROUND_MS, on_round, self);
+  return subject;
+}
+
 /* @properties: (nullable): NULL to read them. */
 static Subject *
 track (HwDBusWatches *self, HwDBusObject *object, GVariant *properties)
 {
-  Subject *subject = g_hash_table_lookup (self->by_path, object->path);
+  Subject *subject = ensure_subject (self, object->path, object->interface);
   g_autoptr (GVariant) current =
                properties != NULL ? g_variant_ref (properties) : hw_dbus_object_read (object);
 
-  if (subject == NULL)
-    {
-      subject = g_new0 (Subject, 1);
-      subject->path = g_strdup (object->path);
-      subject->interface = object->interface;
-      subject->link.data = subject;
-      g_hash_table_insert (self->by_path, subject->path, subject);
-      g_queue_push_tail_link (&self->subjects, &subject->link);
-    }
   subject->is_gone = FALSE;
   if (object->interface->fingerprint != NULL)
     subject->fingerprint = object->interface->fingerprint (object);
   set_snapshot (self, subject, current);
-  if (self->round == 0)
-    self->round = g_timeout_add (ROUND_MS, on_round, self);
+  if (subject->is_awaited)
+    note_added (self, subject);
   return subject;
 }
 
@@ -162,7 +183,7 @@ remove_subject (HwDBusWatches *self, Subject *subject)
   g_tree_remove (self->changes, &subject->serial);
   g_hash_table_remove (self->by_path, subject->path);
   g_queue_unlink (&self->subjects, &subject->link);
-  g_variant_unref (subject->snapshot);
+  g_clear_pointer (&subject->snapshot, g_variant_unref);
   g_free (subject->path);
   g_free (subject);
 }
@@ -289,6 +310,40 @@ make_room (Watcher *watcher, gsize bytes, GError **error)
   return check_room (watcher, bytes, error);
 }
 
+/* Returns: (nullable): the subject at @path, or NULL if @peer has no room to watch it. */
+static Subject *
+watch (HwDBusWatches *self,
+       HwDBusPeer *peer,
+       const char *path,
+       const HwDBusInterface *interface,
+       gsize properties_bytes)
+{
+  gsize bytes = WATCH_BYTES + strlen (path) + properties_bytes;
+  Subject *subject = g_hash_table_lookup (self->by_path, path);
+  Watcher *watcher = ensure_watcher (self, peer);
+  gsize charged = GPOINTER_TO_SIZE (g_hash_table_lookup (watcher->subjects, subject));
+  g_autoptr (GError) error = NULL;
+
+  /* An existing watch is never refused, and one that was charged an estimate gets the rest back. */
+  if (charged > 0)
+    bytes = MIN (bytes, charged);
+  else if (make_room (watcher, bytes, &error))
+    {
+      subject = ensure_subject (self, path, interface);
+      subject->n_watches++;
+    }
+  else
+    {
+      g_prefix_error (&error,
+                      "connection %s gets no PropertiesChanged for further objects: ", peer->name);
+      hw_dbus_peer_report (peer, error);
+      return NULL;
+    }
+  add_bytes (watcher, (gssize) bytes - (gssize) charged);
+  g_hash_table_insert (watcher->subjects, subject, GSIZE_TO_POINTER (bytes));
+  return subject;
+}
+
 /* --- Signals --------------------------------------------------------------------------------- */
 
 static guint64
@@ -398,27 +453,32 @@ hw_dbus_watches_add (HwDBusWatches *self,
                      HwDBusObject *object,
                      GVariant *properties)
 {
-  gsize bytes = WATCH_BYTES + strlen (object->path) + g_variant_get_size (properties);
-  g_autoptr (GError) error = NULL;
-  Subject *subject;
-  Watcher *watcher;
-
   if (self == NULL || peer->has_left || object->interface->may_watch == NULL)
     return;
-  subject = track (self, object, properties);
-  watcher = ensure_watcher (self, peer);
-  if (g_hash_table_contains (watcher->subjects, subject))
+  hw_dbus_watches_track (self, object, properties);
+  watch (self, peer, object->path, object->interface, g_variant_get_size (properties));
+}
+
+void
+hw_dbus_watches_await (HwDBusWatches *self,
+                       const HwDBusCall *call,
+                       const HwDBusInterface *interface)
+{
+  const char *path = g_dbus_message_get_path (call->message);
+  Subject *subject;
+  const char *name;
+
+  if (self == NULL || call->peer->has_left || strlen (path) > PATH_BYTES_MAX ||
+      g_str_equal (g_dbus_message_get_member (call->message), "Set"))
     return;
-  if (!make_room (watcher, bytes, &error))
-    {
-      g_prefix_error (&error,
-                      "connection %s gets no PropertiesChanged for further objects: ", peer->name);
-      hw_dbus_peer_report (peer, error);
-      return;
-    }
-  subject->n_watches++;
-  add_bytes (watcher, (gssize) bytes);
-  g_hash_table_insert (watcher->subjects, subject, GSIZE_TO_POINTER (bytes));
+  g_variant_get_child (call->arguments, 0, "&s", &name);
+  if (*name != '\0' && !g_str_equal (name, interface->info->name))
+    return;
+  subject = watch (self, call->peer, path, interface, interface->properties_bytes_max);
+  if (subject == NULL)
+    return;
+  subject->is_gone = subject->is_awaited = TRUE;
+  self->n_gone++;
 }
 
 void
@@ -454,10 +514,8 @@ hw_dbus_watches_introduce (HwDBusWatches *self, HwDBusObject *object)
     return;
   subject = track (self, object, NULL);
   /* On the system bus, InterfacesAdded has only the name. */
-  if (self->door->is_session)
-    return;
-  note_change (self, subject, 0);
-  subject->added_serial = subject->serial;
+  if (!self->door->is_session)
+    note_added (self, subject);
 }
 
 void

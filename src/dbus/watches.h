@@ -18,11 +18,17 @@ void hw_dbus_watches_free (HwDBusWatches *self);
 
 /* The functions below do nothing if @self is NULL. */
 
-/* GetAll() has given @properties to @peer. At a limit, the journal is told that no watch begins. */
+/* @peer has read all or one of @properties. At a limit, the journal is told that no watch begins.
+ */
 void hw_dbus_watches_add (HwDBusWatches *self,
                           HwDBusPeer *peer,
                           HwDBusObject *object,
                           GVariant *properties);
+/* @call, a method of Properties, has found no object of @interface. If it wanted to read one, its
+ * sender watches the path, and gets all properties when there is an object. */
+void hw_dbus_watches_await (HwDBusWatches *self,
+                            const HwDBusCall *call,
+                            const HwDBusInterface *interface);
 
 /* GetManagedObjects() calls the first for each object of its reply, and then the second. */
 void hw_dbus_watches_track (HwDBusWatches *self, HwDBusObject *object, GVariant *properties);

@@ -7,11 +7,13 @@ Environment: HEADWAY_PROXY_CLIENT: the program of proxy-client.c.
 import os
 import time
 
-from daemon_harness import BUS, NAME, ROOT, SUBSCRIPTION, Case, Gio, main, wait_until
+from daemon_harness import BUS, NAME, ROOT, SUBSCRIPTION, Case, Gio, Refused, main, wait_until
 from objects import PROPERTIES, Signals, create_group, dispatch, get_all, options, subscribe
 from objects_case import SessionCase, SystemCase
 from support import long
 from timing import limit, stretched
+
+GROUP = NAME + ".Group"
 
 
 class OnBothInstances:
@@ -28,6 +30,44 @@ class OnBothInstances:
         wanted = "uris=2 ring-size=5 paused=1 state=ended"
         self.assert_becomes(lambda: output().splitlines()[-1], wanted)
         self.assertLess(time.monotonic() - began, limit(2))
+
+    def test_get_starts_a_watch(self):
+        group, subscription = create_group(self.root, "g"), subscribe(self.root)
+        watcher = Signals(self.client())
+        names = {ROOT: "HttpUris", self.bus: "RingSize", group: "Paused", subscription: "State"}
+        for path, name in names.items():
+            watcher.client.get(path, "", name)
+        self.root.manager("OpenPage")
+        self.http("PATCH", "/bus/b", {"ringSize": 5})
+        self.http("PUT", "/bus/b/groups/g", {"paused": True})
+        self.root.call(subscription, SUBSCRIPTION, "Close")
+        self.assert_becomes(
+            lambda: {path: list(values) for path, values in watcher.changes().items()},
+            {path: [name] for path, name in names.items()},
+        )
+
+    def test_a_proxy_that_is_older_than_its_object_gets_all_properties(self):
+        deleted = create_group(self.root, "deleted")
+        get_all(self.root, deleted)
+        self.http("DELETE", "/bus/b/groups/deleted")
+        new = ROOT + "/bus/b2"
+        paths = {new: BUS, new + "/group/g": GROUP, self.bus + "/group/g": GROUP, deleted: GROUP}
+        connection = self.client().connection
+        proxies = [
+            Gio.DBusProxy.new_sync(connection, 0, None, NAME, path, interface, None)
+            for path, interface in paths.items()
+        ]
+
+        def cached():
+            dispatch()
+            return [set(proxy.get_cached_property_names()) for proxy in proxies]
+
+        self.root.create("b2")
+        for path in "b2/groups/g", "b/groups/g", "b/groups/deleted":
+            self.http("PUT", f"/bus/{path}", {})
+        self.assert_becomes(cached, [set(get_all(self.root, path)) for path in paths])
+        self.http("PUT", "/bus/b2/groups/g", {"paused": True})
+        wait_until(lambda: cached() and proxies[1].get_cached_property("Paused"), "the pause")
 
     def test_an_object_manager_client_stays_true(self):
         flags = Gio.DBusObjectManagerClientFlags.DO_NOT_AUTO_START
@@ -62,7 +102,7 @@ class SessionTest(OnBothInstances, SessionCase):
         watcher, bystander = Signals(self.client()), Signals(self.client())
         for path in self.bus, group, slow, closed:
             get_all(watcher.client, path)
-        bystander.client.get(self.bus, BUS, "RingSize")
+        bystander.client.bus("b", "ListGroups")
         get_all(bystander.client, ROOT)
 
         self.root.publish_many("b", 5)
@@ -141,8 +181,33 @@ class SystemTest(OnBothInstances, SystemCase):
         self.assert_becomes(read_all, [everything, of_bus, of_group, {}])
         self.assertEqual(self.count_security_events(), 0)
 
+    def test_only_those_who_may_read_a_new_object_are_told(self):
+        paths = new, mine, other = ROOT + "/bus/b2", self.bus + "/group/m", self.bus + "/group/o"
+        users = self.MANAGER, self.READER, self.WORKER, self.STRANGER
+        watchers = [Signals(self.client_of(user)) for user in users]
+        for watcher in watchers:
+            for path in paths:
+                self.assertRaises(Refused, watcher.client.get, path, "", "Name")
+        self.root.create("b2")
+        create_group(self.root, "o", topics=["other"])
+        create_group(self.root, "m", topics=["mine"])
+        self.assert_becomes(
+            lambda: [set(watcher.changes()) for watcher in watchers],
+            [{new, mine, other}, {new}, {mine}, set()],
+        )
+
 
 class LimitTest(SessionCase):
+    def test_watches_of_missing_objects_are_bounded_and_displace_no_others(self):
+        watcher = Signals(self.client())
+        get_all(watcher.client, self.bus)
+        for number in range(850):
+            self.assertRaises(Refused, get_all, watcher.client, f"{self.bus}/group/g{number}")
+        create_group(self.root, "g0")
+        last = create_group(self.root, "g849")
+        self.http("PATCH", "/bus/b", {"ringSize": 5})
+        self.assert_becomes(lambda: set(watcher.changes()), {self.bus, last})
+
     @long
     def test_a_connection_has_16_mib_of_watches(self):
         patterns = [f"{number:0250}" for number in range(64)]
