@@ -81,11 +81,12 @@ create_named (const char *name, HeadwayError code, const char *message)
   for (guint i = 0; i < G_N_ELEMENTS (names); i++)
     if (g_str_equal (names[i], name))
       error->code = FIRST_CODE + (int) i;
-  failure->is_overload = error->code == HEADWAY_ERROR_RATE_LIMITED;
+  g_strlcpy (failure->name, name, sizeof failure->name);
+  failure->is_overload =
+    error->code == HEADWAY_ERROR_RATE_LIMITED || hw_failure_is_over_dbus_limit (error);
   /* D-Bus has the reason only in the message. */
   failure->may_be_stored =
     error->code == HEADWAY_ERROR_UNAVAILABLE && hw_error_message_is_in_doubt (message);
-  g_strlcpy (failure->name, name, sizeof failure->name);
   if (retry != NULL)
     set_retry (failure, g_ascii_strtoull (retry + strlen (RETRY_PREFIX), NULL, 10));
   return error;
@@ -137,10 +138,17 @@ hw_failure_new_too_old (const char *refusal)
 }
 
 gboolean
+hw_failure_is_over_dbus_limit (const GError *error)
+{
+  return hw_failure_is (error, HEADWAY_ERROR_FAILED) &&
+         g_str_equal (hw_failure_of (error)->name, "LimitsExceeded");
+}
+
+gboolean
 hw_failure_is_transient (const GError *error)
 {
   return hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) ||
-         hw_failure_is (error, HEADWAY_ERROR_CLOSED);
+         hw_failure_is (error, HEADWAY_ERROR_CLOSED) || hw_failure_is_over_dbus_limit (error);
 }
 
 gboolean

@@ -10,7 +10,7 @@ typedef struct
 {
   char name[48];          /* see headway_error_get_name(); "": none */
   guint retry_ms;         /* the pause that the server has asked for; 0: none */
-  gboolean is_overload;   /* a rate limit, or a server without a free connection */
+  gboolean is_overload;   /* a rate limit, or a server or message bus without room */
   gboolean is_unanswered; /* headwayd may have got the request */
   gboolean may_be_stored; /* headwayd has refused it, but its disk or database may have it */
 } HwFailure;
@@ -35,7 +35,11 @@ GError *hw_failure_new_bad_answer (void);
  */
 GError *hw_failure_new_too_old (const char *refusal);
 
-/* Whether headwayd is away or stops, so that the same request may succeed later. */
+/* Whether the message bus has not passed a call on because of one of its limits, such as that on
+ * the unanswered calls of a connection. @error: (nullable). */
+gboolean hw_failure_is_over_dbus_limit (const GError *error);
+/* Whether headwayd is away, stops or is out of reach, so that the same request may succeed later.
+ */
 gboolean hw_failure_is_transient (const GError *error);
 /* Whether a queue or headwayd is full, which holds a publisher back for a while. */
 gboolean hw_failure_is_bus_full (const GError *error);

@@ -76,6 +76,7 @@ struct _HeadwaySubscription
   gboolean has_progress; /* this feed has delivered an event */
   gboolean is_paused;
   gboolean may_miss_close; /* the bus existed at a pause, and no feed has found it since */
+  gboolean may_start;      /* no call has got past the message bus yet */
   gboolean was_open;       /* any feed */
   HwRetry retry;
 };
@@ -790,8 +791,7 @@ open_feed (HeadwaySubscription *self)
   if (hw_link_is_http (hw_link_of (self->client)))
     self->feed = hw_http_feed_new (self->pump, &self->options, &self->cursor);
   else
-    self->feed = hw_dbus_feed_new (self->pump, &self->options, &self->cursor,
-                                   self->state == HEADWAY_STATE_IDLE);
+    self->feed = hw_dbus_feed_new (self->pump, &self->options, &self->cursor, self->may_start);
 }
 
 static gboolean
@@ -813,6 +813,7 @@ accept_feed (HeadwaySubscription *self)
   if (!self->was_open && !hw_feed_options_follow (&self->options))
     self->options.before = self->feed->last_id + 1;
   self->was_open = TRUE;
+  self->may_start = FALSE;
   self->may_miss_close = FALSE;
   if (!is_replaying)
     {
@@ -831,12 +832,14 @@ end_feed (HeadwaySubscription *self)
   /* The last feed of this reader may still hold the place that it needs. */
   gboolean is_crowded = hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED) ||
                         (self->was_open && hw_failure_is (error, HEADWAY_ERROR_SUBSCRIBER_LIMIT));
+  gboolean is_unsent = hw_failure_is_over_dbus_limit (error);
   /* A history is resumed only while that gets it further. headwayd cannot always say that it has
    * dropped a slow reader, because the notice has to fit into the socket. */
   gboolean may_retry =
-    hw_feed_options_follow (&self->options) || self->is_evicted || self->has_progress;
+    hw_feed_options_follow (&self->options) || self->is_evicted || self->has_progress || is_unsent;
   gint64 retry_ms = self->feed->retry_ms;
 
+  self->may_start = self->may_start && is_unsent;
   g_clear_pointer (&self->feed, hw_feed_free);
   if (error == NULL)
     error =
@@ -1091,6 +1094,7 @@ begin (HeadwaySubscription *self, Way way)
   if (self->state != HEADWAY_STATE_IDLE)
     return;
   self->way = way;
+  self->may_start = TRUE;
   self->begun_us = g_get_real_time ();
   self->pump = hw_pump_new (hw_link_of (self->client), self, on_pumped);
   self->retry = (HwRetry){ self->pump, .backoff_max_ms = HW_RETRY_LISTENER_MS };
