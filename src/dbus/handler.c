@@ -133,8 +133,8 @@ on_answer (GObject *source, GAsyncResult *result, gpointer user_data)
     give_back_answered (call, reply, now);
   else if (call != NULL)
     give_back_failed (call, error, name, now);
-  else if (!question->is_copy && (reply != NULL || is_of_application (name)))
-    hw_handler_answered_late (self->handler, principal, now);
+  else if (reply != NULL || is_of_application (name))
+    hw_handler_answered_late (self->handler, principal, question->is_copy, now);
   hw_dbus_object_unref (self);
 }
 

@@ -263,7 +263,11 @@ test_a_copy_every_5_s_brings_it_back (void)
   test_dispatch_pass (&f, 100);
   assert_dispatch (&f, "~guard.bob.4");
   test_dispatch_pass (&f, 4901);
-  assert_dispatch (&f, "guard.bob.4");
+  assert_dispatch (&f, "");
+  test_dispatch_pub (&f, "bob", "foo.a", "6");
+  test_dispatch_pass (&f, 0);
+  test_dispatch_pass (&f, 5001);
+  assert_dispatch (&f, "=6 +6 guard.bob.6");
   while (guard->calls->len > 0)
     test_answer_call (guard, "deny", "too late to deny it");
   g_assert_cmpint (state_of (guard), ==, HW_HANDLER_READY);
@@ -282,10 +286,77 @@ test_a_late_answer_brings_the_copy_at_once (void)
   guard = test_handler (&f, "guard", PRE (0));
   hang (&f, guard);
   alice = hw_principal_table_intern (f.table->principals, "alice", NULL);
-  hw_handler_answered_late (guard->handler, alice, f.now);
+  hw_handler_answered_late (guard->handler, alice, FALSE, f.now);
   assert_dispatch (&f, "guard.alice.3");
-  hw_handler_answered_late (guard->handler, alice, f.now);
+  hw_handler_answered_late (guard->handler, alice, FALSE, f.now);
   assert_dispatch (&f, "");
+}
+
+static void
+pass_a_minute (TestDispatch *f)
+{
+  for (guint i = 0; i < 600; i++)
+    test_dispatch_pass (f, 100);
+}
+
+static TestHandler *
+suspend_and_fail_the_copy (TestDispatch *f, gboolean is_for_all)
+{
+  TestHandler *guard = test_handler (f, "guard", PRE (DENY));
+
+  if (is_for_all)
+    {
+      miss (f, "alice", 2);
+      assert_asked_for_bob (f, guard);
+      miss (f, "carol", 1);
+      miss (f, "dave", 1);
+    }
+  else
+    miss (f, "alice", 2);
+  miss (f, "alice", 1);
+  g_assert_cmpuint (hw_handler_get_info (guard->handler).n_suspended, ==, is_for_all ? 0 : 1);
+  pass_a_minute (f);
+  assert_dispatch (f, "guard.alice.1 ~guard.alice.1");
+  return guard;
+}
+
+static void
+test_an_event_is_copied_once_and_later_ones_follow (void)
+{
+  for (int is_for_all = FALSE; is_for_all <= TRUE; is_for_all++)
+    {
+      g_auto (TestDispatch) f;
+      TestHandler *guard;
+
+      set_up (&f);
+      guard = suspend_and_fail_the_copy (&f, is_for_all);
+      guard->on_call = test_answer_at_once;
+      test_dispatch_pub (&f, "alice", "foo.a", "7");
+      pass_a_minute (&f);
+      assert_dispatch (&f, "-7:handler_suspended guard.alice.7");
+      g_assert_cmpint (state_of (guard), ==, HW_HANDLER_READY);
+    }
+}
+
+static void
+test_a_late_answer_to_the_last_copy_resumes_until_the_next_miss (void)
+{
+  for (int is_for_all = FALSE; is_for_all <= TRUE; is_for_all++)
+    {
+      g_auto (TestDispatch) f;
+      g_autoptr (HwPrincipal) alice = NULL;
+      TestHandler *guard;
+
+      set_up (&f);
+      guard = suspend_and_fail_the_copy (&f, is_for_all);
+      alice = hw_principal_table_intern (f.table->principals, "alice", NULL);
+      hw_handler_answered_late (guard->handler, alice, TRUE, f.now);
+      pass_a_minute (&f);
+      assert_dispatch (&f, "");
+      g_assert_cmpint (state_of (guard), ==, HW_HANDLER_READY);
+      miss (&f, is_for_all ? "bob" : "alice", 1);
+      g_assert_cmpint (state_of (guard), ==, HW_HANDLER_SUSPENDED);
+    }
 }
 
 /* Events of phase `post` that no chain holds up wait for their handler. */
@@ -463,5 +534,9 @@ main (int argc, char **argv)
                    test_suspensions_stay_within_handler_principals);
   g_test_add_func ("/dispatcher/absent/a-post-handler-goes-on-for-others",
                    test_a_post_handler_goes_on_for_others);
+  g_test_add_func ("/dispatcher/absent/an-event-is-copied-once-and-later-ones-follow",
+                   test_an_event_is_copied_once_and_later_ones_follow);
+  g_test_add_func ("/dispatcher/absent/a-late-answer-to-the-last-copy-resumes-until-the-next-miss",
+                   test_a_late_answer_to_the_last_copy_resumes_until_the_next_miss);
   return g_test_run ();
 }

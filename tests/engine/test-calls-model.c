@@ -255,7 +255,7 @@ answer (Model *self)
   else
     hw_handler_call_finish (call, verdict, "", 0, self->f.now);
   if (is_late)
-    hw_handler_answered_late (peer->handler, principal, self->f.now);
+    hw_handler_answered_late (peer->handler, principal, g_test_rand_bit (), self->f.now);
 }
 
 static void

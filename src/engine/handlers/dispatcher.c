@@ -268,14 +268,14 @@ hw_handler_drop (HwHandler *self, HwInstant now)
 }
 
 void
-hw_handler_answered_late (HwHandler *self, const HwPrincipal *principal, HwInstant now)
+hw_handler_answered_late (HwHandler *self,
+                          const HwPrincipal *principal,
+                          gboolean was_copy,
+                          HwInstant now)
 {
-  if (!hw_suspension_applies (self, principal))
+  if (self->state == HW_HANDLER_ENDED)
     return;
-  if (self->state == HW_HANDLER_SUSPENDED)
-    hw_suspension_probe_all (self, now);
-  else
-    hw_suspension_probe (hw_misses_find (&self->misses, principal), now);
+  hw_suspension_note_late_answer (self, principal, was_copy, now);
   hw_dispatcher_settle (self->dispatcher, now);
 }
 

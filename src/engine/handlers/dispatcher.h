@@ -147,9 +147,13 @@ void hw_handler_drop (HwHandler *self, HwInstant now);
 /* The owner has lost its right. The handler ends at once, even if it denies on errors. */
 void hw_handler_revoke (HwHandler *self, HwInstant now);
 
-/* The application has answered a call of an event that had been abandoned. If the handler is
- * suspended for all or for @principal, this brings the next try at once. */
-void hw_handler_answered_late (HwHandler *self, const HwPrincipal *principal, HwInstant now);
+/* The application has answered a call that had been abandoned. A handler that is suspended for all
+ * or for @principal is resumed if no event is left to probe it with. Otherwise the next probe comes
+ * at once, unless the call @was_copy. */
+void hw_handler_answered_late (HwHandler *self,
+                               const HwPrincipal *principal,
+                               gboolean was_copy,
+                               HwInstant now);
 
 /* @has_room: FALSE: no call is made, because the owner does not read. Events wait within the bounds
  * of their queues. A step of phase `pre` or of a chain keeps its deadline. */

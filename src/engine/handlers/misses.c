@@ -63,10 +63,30 @@ void
 hw_misses_keep (HwMisses *self, HwMissRecord *record, HwEvent *event, guint64 bytes_max)
 {
   drop_passed (self, record);
+  record->is_copied = FALSE;
   if (self->bytes + hw_event_get_cost (event) > bytes_max)
     return;
   record->passed = hw_event_ref (event);
   self->bytes += hw_event_get_cost (event);
+}
+
+void
+hw_misses_note_copy (HwMisses *self, const HwEvent *event)
+{
+  HwMissRecord *record = hw_misses_find (self, event->principal);
+
+  if (record == NULL || record->passed != event)
+    return;
+  drop_passed (self, record);
+  record->is_copied = TRUE;
+}
+
+void
+hw_misses_take_back (HwMisses *self, HwMissRecord *record)
+{
+  g_queue_unlink (&self->suspended, &record->link);
+  record->count--;
+  g_queue_push_tail_link (&self->warned, &record->link);
 }
 
 gboolean

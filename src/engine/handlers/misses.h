@@ -19,10 +19,11 @@ typedef struct
   GList link;             /* in `warned` or `suspended` */
 
   /* Of a suspension. */
-  HwTimer try;      /* until the next probe */
-  HwEvent *passed;  /* owned, nullable: the event to probe with */
-  gboolean may_try; /* there was none, so the next event is the probe */
-  gboolean is_told; /* the journal has it */
+  HwTimer try;        /* until the next probe */
+  HwEvent *passed;    /* owned, nullable: the event to probe with */
+  gboolean is_copied; /* that event has been used, and no later one has come */
+  gboolean may_try;   /* there was none, so the next event is the probe */
+  gboolean is_told;   /* the journal has it */
 } HwMissRecord;
 
 /**
@@ -65,6 +66,10 @@ void hw_misses_remove (HwMisses *self, HwMissRecord *record);
 HwMissRecord *hw_misses_get_excess (const HwMisses *self, guint max);
 /* Keeps @event for the probes of @record, unless all such events would exceed @bytes_max. */
 void hw_misses_keep (HwMisses *self, HwMissRecord *record, HwEvent *event, guint64 bytes_max);
+/* Makes sure that @event is not kept for another probe. */
+void hw_misses_note_copy (HwMisses *self, const HwEvent *event);
+/* Takes back the last miss of a suspended @record, so that a single further one suspends again. */
+void hw_misses_take_back (HwMisses *self, HwMissRecord *record);
 
 /* Returns: whether HW_MISSES_MAX principals have been added since hw_misses_end_silence(). */
 gboolean hw_misses_add_silent (HwMisses *self, HwPrincipal *principal);

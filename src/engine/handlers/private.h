@@ -262,6 +262,11 @@ void hw_suspension_end (HwHandler *self, HwHandlerState state);
 /* @is_hanging: the handler has answered for nobody during the whole deadline. */
 void hw_suspension_note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, HwInstant now);
 void hw_suspension_note_answer (HwStep *step, HwInstant now);
+/* See hw_handler_answered_late(). */
+void hw_suspension_note_late_answer (HwHandler *self,
+                                     const HwPrincipal *principal,
+                                     gboolean was_copy,
+                                     HwInstant now);
 /* Tries a handler again for one principal. Unanswered probes add up, so they must leave room for
  * the events of the others. Scarce room is spent only on the principal's next event. */
 void hw_suspension_probe (HwMissRecord *record, HwInstant now);

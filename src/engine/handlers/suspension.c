@@ -179,6 +179,25 @@ hw_suspension_note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, H
     suspend_for (self, record, event, now);
 }
 
+static void
+tell_resumed_for (HwMissRecord *record)
+{
+  if (record->is_told)
+    tell_principal (record, "is answering again", "");
+  record->is_told = FALSE;
+}
+
+static void
+resume (HwHandler *self, HwInstant now)
+{
+  hw_suspension_end (self, HW_HANDLER_READY);
+  for (GList *l = self->misses.suspended.head; l != NULL; l = l->next)
+    set_probe (l->data, now.monotonic_us);
+  if (self->is_suspension_told)
+    hw_handler_tell_state (self, "is answering again");
+  self->is_suspension_told = FALSE;
+}
+
 void
 hw_suspension_note_answer (HwStep *step, HwInstant now)
 {
@@ -189,26 +208,25 @@ hw_suspension_note_answer (HwStep *step, HwInstant now)
   step->queue->asked_us = G_MAXINT64;
   if (self->misses.n_silent > 0)
     hw_misses_end_silence (&self->misses);
-  if (record != NULL && record->is_told)
-    tell_principal (record, "is answering again", "");
   if (record != NULL)
-    forget_record (record, now);
-  if (self->state != HW_HANDLER_SUSPENDED)
-    return;
-  hw_suspension_end (self, HW_HANDLER_READY);
-  for (GList *l = self->misses.suspended.head; l != NULL; l = l->next)
-    set_probe (l->data, now.monotonic_us);
-  if (self->is_suspension_told)
-    hw_handler_tell_state (self, "is answering again");
-  self->is_suspension_told = FALSE;
+    {
+      tell_resumed_for (record);
+      forget_record (record, now);
+    }
+  if (self->state == HW_HANDLER_SUSPENDED)
+    resume (self, now);
 }
 
+/* An event is copied only once, because it may be what keeps the handler busy. */
 static void
 send_copy (HwHandler *self, HwEvent *event, HwInstant now)
 {
   HwChain *chain = hw_steps_create_chain (self->dispatcher, &self, 1, event, self->phase);
 
   chain->is_copy = TRUE;
+  hw_misses_note_copy (&self->misses, event);
+  if (self->passed == event)
+    g_clear_pointer (&self->passed, hw_event_unref);
   hw_step_ask (&chain->steps[0], now);
 }
 
@@ -222,6 +240,9 @@ hw_suspension_probe (HwMissRecord *record, HwInstant now)
 
   set_probe (record, now.monotonic_us + TRY_US + 1);
   if (hw_handler_get_room (self, record->principal, 0) < HW_CALL_ROOM_FOR_PROBE)
+    return;
+  /* No publisher has to wait for a handler that has not even answered the last copy. */
+  if (record->is_copied && (is_idle || self->phase == HW_PHASE_PRE))
     return;
   if (record->passed == NULL || room != HW_CALL_ROOM_AMPLE ||
       (self->phase == HW_PHASE_POST && !is_idle))
@@ -239,4 +260,38 @@ hw_suspension_probe_all (HwHandler *self, HwInstant now)
   hw_steps_update_level (self->dispatcher, self);
   if (self->passed != NULL && self->ready.length == 0 && self->in_flight == 0)
     send_copy (self, self->passed, now);
+}
+
+static void
+note_late_answer_for (HwMissRecord *record, gboolean was_copy, HwInstant now)
+{
+  HwHandler *self = record->handler;
+
+  if (record->passed == NULL && hw_handler_queues_peek (self, record->principal) == NULL)
+    {
+      unpark (record, now);
+      hw_misses_take_back (&self->misses, record);
+      tell_resumed_for (record);
+    }
+  else if (!was_copy && !record->may_try && self->state == HW_HANDLER_READY)
+    hw_suspension_probe (record, now);
+}
+
+void
+hw_suspension_note_late_answer (HwHandler *self,
+                                const HwPrincipal *principal,
+                                gboolean was_copy,
+                                HwInstant now)
+{
+  HwMissRecord *record = hw_misses_find (&self->misses, principal);
+
+  if (record != NULL && record->count == HW_MISSES_MAX)
+    note_late_answer_for (record, was_copy, now);
+  if (self->state != HW_HANDLER_SUSPENDED)
+    return;
+  /* The misses still count, so the next one suspends it again. */
+  if (self->passed == NULL && self->n_unfinished == 0)
+    resume (self, now);
+  else if (!was_copy)
+    hw_suspension_probe_all (self, now);
 }
