@@ -257,7 +257,7 @@
 
         Registers an object of the caller as a handler. headwayd then calls it for each matching event, one event at a time per principal. In the ``pre`` phase this includes events that are already waiting for their turn. The registration belongs to the calling connection, and ends when the bus is closed or, with the exception below, when the connection closes. A connection can have 256 registrations, and a bus 1024.
 
-        If several handlers match an event and all have the same priority, they are called concurrently. Otherwise they form a chain and are called one after another, ordered by priority, name and time of registration.
+        If several handlers match an event and all have the same priority, they are called concurrently. Otherwise they form a chain and are called one after another, ordered by priority, name and time of registration. In the ``post`` phase this applies separately to the handlers with the permission ``manage``, and to those of each other user or sandboxed application. The latter get the event as the managers with a lower priority number have left it, and affect nobody else.
 
         - ``priority`` (u): handlers with a lower number are called first; default 100
         - ``phase`` (s): with ``post`` (the default), the handler is called after the event has been offered to subscribers. With ``pre``, it is called before the event gets an id and can change or deny it; this requires the ``manage`` permission

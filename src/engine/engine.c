@@ -298,6 +298,8 @@ register_handler (HwEngine *self,
     return NULL;
   owned.uid = caller->uid;
   owned.program = caller->principal;
+  owned.account = hw_caller_get_account (caller);
+  owned.standing = caller->may_all ? NULL : caller->standing;
   handler = hw_handler_new (self->dispatcher, bus, &owned, transport, user_data, now, error);
   if (handler == NULL)
     return NULL;
@@ -682,7 +684,8 @@ hw_engine_init (HwEngine *self)
   self->pieces = g_rc_box_new0 (HwPieces);
   self->metrics = hw_metrics_new ();
   self->security = hw_security_monitor_new (self->metrics, on_security_report, self);
-  self->dispatcher = hw_dispatcher_new (&self->limits, self->metrics, self->security);
+  self->dispatcher =
+    hw_dispatcher_new (&self->limits, &self->rights, self->metrics, self->security);
   hw_registry_init (self);
   self->holders = hw_holders_new ();
   self->sockets = hw_ledger_new ();

@@ -147,6 +147,7 @@ static void
 add_peer (Model *self)
 {
   g_autoptr (GError) error = NULL;
+  g_autoptr (HwStanding) reader = hw_standing_new (g_strsplit ("reader", " ", 1));
   HwHandlerOptions options;
   Peer *peer = g_new0 (Peer, 1);
 
@@ -156,6 +157,8 @@ add_peer (Model *self)
   options.phase = g_test_rand_int_range (0, 4) == 0 ? HW_PHASE_PRE : HW_PHASE_POST;
   options.on_error = g_test_rand_int_range (0, 4) == 0 ? HW_ON_ERROR_DENY : HW_ON_ERROR_CONTINUE;
   options.timeout_ms = (guint) g_test_rand_int_range (1, 200);
+  options.account = (guint32) g_test_rand_int_range (0, 2);
+  options.standing = options.phase == HW_PHASE_POST && g_test_rand_bit () ? reader : NULL;
   peer->model = self;
   peer->calls = g_ptr_array_new ();
   peer->handler = hw_handler_new (self->f.dispatcher, self->f.bus, &options, &transport, peer,
@@ -224,6 +227,16 @@ publish (Model *self)
 
 /* --- Answers -------------------------------------------------------------------------------- */
 
+/* The new data begins with the same number, and is of any size up to twice the smallest budget. */
+static void
+rewrite (HwHandlerCall *call, HwInstant now)
+{
+  g_autofree char *data =
+    g_strdup_printf ("%u.%0*d", number_of (call->event), g_test_rand_int_range (1, 240), 0);
+
+  hw_handler_call_finish (call, "continue", data, strlen (data), now);
+}
+
 static void
 answer (Model *self)
 {
@@ -252,6 +265,8 @@ answer (Model *self)
     hw_handler_call_fail (call, "failed", self->f.now);
   else if (kind == 2)
     hw_handler_call_skip (call, self->f.now);
+  else if (kind < 7)
+    rewrite (call, self->f.now);
   else
     hw_handler_call_finish (call, verdict, "", 0, self->f.now);
   if (is_late)

@@ -80,6 +80,8 @@ spare_step (HwStep *self)
 static void
 chain_free (HwChain *self, HwInstant now)
 {
+  if (self->upstream != NULL)
+    hw_upstream_leave (self);
   for (guint i = 0; i < self->n_steps; i++)
     {
       HwStep *step = &self->steps[i];
@@ -255,16 +257,26 @@ start_if_first (HwChain *self, HwInstant now)
   for (guint i = 0; i < self->n_steps; i++)
     if (self->steps[i].is_waiting)
       hw_step_count_waiting (&self->steps[i], -1);
-  take_turn (self, now);
+  if (self->follower == NULL)
+    {
+      take_turn (self, now);
+      return;
+    }
+  /* The managers may have stopped a whole queue of events, which must not end by recursion. */
+  self->follower->is_waiting = TRUE;
+  hw_upstream_wake (self);
 }
 
 void
-hw_chain_post (
-  HwDispatcher *dispatcher, HwHandler *const *handlers, guint n, HwEvent *event, HwInstant now)
+hw_chain_post (HwChain *self, HwInstant now)
 {
-  HwChain *self = hw_steps_create_chain (dispatcher, handlers, n, event, HW_PHASE_POST);
+  guint n = self->n_steps;
   HwDispatchDropReason reason;
 
+  /* The event stays in the queue of a suspended manager, but other accounts go on without it. */
+  if (self->steps[0].result != NULL && !self->is_serial &&
+      hw_suspension_applies (self->steps[0].handler, self->event->principal))
+    hw_upstream_report (&self->steps[0], HW_VERDICT_TIMEOUT, NULL);
   if (!has_room (self, &reason, now))
     {
       chain_refuse (self, reason, now);
@@ -277,6 +289,77 @@ hw_chain_post (
     start_if_first (self, now);
   else if (self->n_heads > 0)
     hw_step_want_call (&self->steps[0], now);
+}
+
+/* --- Behind the managers --------------------------------------------------------------------- */
+
+/* FALSE: the chain waits for a manager, or is gone. */
+static gboolean
+follow (HwChain *self, HwInstant now)
+{
+  HwUpstreamState state = hw_upstream_catch_up (self);
+
+  self->follower->is_waiting = state == HW_UPSTREAM_PENDING;
+  if (state == HW_UPSTREAM_STOPPED)
+    chain_free (self, now);
+  else if (state == HW_UPSTREAM_LOST)
+    chain_lose (self, HW_DISPATCH_DROP_CHAIN_CAP, now);
+  return state == HW_UPSTREAM_PASSED;
+}
+
+static void
+trim_queues (HwHandlerQueues *queues, HwInstant now)
+{
+  while (queues->bytes > queues->budget_bytes)
+    {
+      HwHandlerQueue *heaviest = hw_weights_get_heaviest (&queues->weights, 0, NULL, FALSE);
+
+      chain_lose (((HwStep *) heaviest->steps.tail->data)->chain, HW_DISPATCH_DROP_BUDGET, now);
+    }
+}
+
+/* A chain that has not begun keeps the new data of the managers in memory. This may free it. */
+static void
+charge_new_data (HwChain *self, HwInstant now)
+{
+  g_autoptr (GPtrArray) handlers = g_ptr_array_new_with_free_func (g_object_unref);
+  gboolean fits = TRUE;
+
+  for (guint i = 0; i < self->n_steps; i++)
+    if (self->steps[i].queue != NULL)
+      hw_step_count_waiting (&self->steps[i], -1);
+  self->cost = self->upstream->cost;
+  for (guint i = 0; i < self->n_steps; i++)
+    {
+      HwHandler *handler = self->steps[i].handler;
+
+      if (self->steps[i].queue == NULL)
+        continue;
+      if (self->cost > handler->queues.budget_bytes && handler->queues.large_bytes > 0)
+        fits = FALSE;
+      hw_step_count_waiting (&self->steps[i], 1);
+      g_ptr_array_add (handlers, g_object_ref (handler));
+    }
+  if (!fits)
+    chain_lose (self, HW_DISPATCH_DROP_BUDGET, now);
+  for (guint i = 0; i < handlers->len; i++)
+    trim_queues (&((HwHandler *) handlers->pdata[i])->queues, now);
+}
+
+void
+hw_chain_run_woken (HwDispatcher *dispatcher, HwInstant now)
+{
+  while (dispatcher->woken.head != NULL)
+    {
+      HwChain *self = dispatcher->woken.head->data;
+
+      hw_queue_unlink (&dispatcher->woken, &self->follower->woken_link);
+      self->follower->is_woken = FALSE;
+      if (self->follower->is_waiting)
+        take_turn (self, now);
+      else if (!self->is_running && self->upstream->cost > self->cost)
+        charge_new_data (self, now);
+    }
 }
 
 /* --- Phase pre ------------------------------------------------------------------------------- */
@@ -444,15 +527,6 @@ count_verdict (HwStep *self, HwVerdict verdict, const char *reason, HwInstant no
   hw_step_add_security (self, HW_SECURITY_HANDLER_FAILED, now);
 }
 
-/* Applies the `on-error` of the handler to a failure. */
-static HwVerdict
-resolve (const HwStep *self, HwVerdict verdict)
-{
-  if (verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT)
-    return verdict;
-  return self->handler->on_error == HW_ON_ERROR_DENY ? HW_VERDICT_DENY : HW_VERDICT_CONTINUE;
-}
-
 static const char *
 reason_for (const HwStep *self, HwVerdict verdict)
 {
@@ -471,8 +545,10 @@ static gboolean
 advance (HwChain *self, HwVerdict verdict, HwEvent *event, const char *reason, HwInstant now)
 {
   HwStep *step = &self->steps[self->at];
-  HwVerdict resolved = resolve (step, verdict);
+  HwVerdict resolved = hw_step_resolve (step, verdict);
 
+  if (step->result != NULL)
+    hw_upstream_report (step, verdict, event);
   if (event != NULL)
     {
       hw_event_unref (self->event);
@@ -504,6 +580,8 @@ take_turn (HwChain *self, HwInstant now)
     {
       HwStep *step = &self->steps[self->at];
 
+      if (self->follower != NULL && !is_over (step) && !follow (self, now))
+        return;
       if (step->state == HW_STEP_ASIDE && step->handler->state == HW_HANDLER_ENDED)
         spare_step (step);
       else if (self->phase == HW_PHASE_POST &&
@@ -533,7 +611,7 @@ end_fan_out_step (
 {
   HwChain *chain = self->chain;
 
-  self->verdict = resolve (self, verdict);
+  self->verdict = hw_step_resolve (self, verdict);
   self->event = event;
   self->reason =
     g_strdup (reason != NULL && verdict == HW_VERDICT_DENY ? reason : reason_for (self, verdict));
@@ -611,6 +689,7 @@ lose_post (HwStep *self, HwInstant now)
   gboolean is_turn = chain->is_running && self == &chain->steps[chain->at];
   gboolean is_head = self->queue->steps.head == &self->link;
 
+  hw_upstream_report (self, HW_VERDICT_ERROR, NULL);
   lose_step (self, HW_DISPATCH_DROP_UNREGISTERED, now);
   if (!chain->is_serial)
     {

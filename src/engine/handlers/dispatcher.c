@@ -469,6 +469,7 @@ hw_dispatcher_settle (HwDispatcher *self, HwInstant now)
 
       tell_abandoned (self);
       hw_pending_settle (self, &budget, now);
+      hw_chain_run_woken (self, now);
       while ((handler = next_handler (self)) != NULL)
         if (must_withhold (handler->ready.head->data))
           withhold (self, handler->ready.head->data, now);
@@ -477,7 +478,7 @@ hw_dispatcher_settle (HwDispatcher *self, HwInstant now)
       tell_ended (self);
       is_busy = self->abandoned.length > 0 || next_handler (self) != NULL ||
                 self->settled.length > 0 || (self->published.length > 0 && budget > 0) ||
-                self->ended.length > 0;
+                self->ended.length > 0 || self->woken.length > 0;
     }
   self->is_settling = FALSE;
   announce (self);
@@ -525,7 +526,7 @@ dup_reason (const char *data, gsize length)
 static gboolean
 is_data_used (const HwStep *step)
 {
-  return step->chain->phase == HW_PHASE_PRE || step->chain->is_serial;
+  return step->chain->phase == HW_PHASE_PRE || step->chain->is_serial || step->result != NULL;
 }
 
 /* The body of a webhook can exceed event-max-bytes once it is escaped. If its new data could not,
@@ -683,7 +684,6 @@ void
 hw_dispatcher_offer (HwDispatcher *self, HwBus *bus, HwEvent *event, HwInstant now)
 {
   HwHandlerSet *set = g_hash_table_lookup (self->sets, bus);
-  HwHandler *const *handlers;
   GPtrArray *matches;
 
   if (set == NULL || hw_topic_index_size (set->indexes[HW_PHASE_POST]) == 0)
@@ -691,13 +691,7 @@ hw_dispatcher_offer (HwDispatcher *self, HwBus *bus, HwEvent *event, HwInstant n
   matches = hw_handler_set_match (set, HW_PHASE_POST, event, G_MAXUINT64);
   if (matches->len == 0)
     return;
-  handlers = (HwHandler *const *) matches->pdata;
-  /* Handlers of one priority do not wait for each other. */
-  if (handlers[0]->priority != handlers[matches->len - 1]->priority)
-    hw_chain_post (self, handlers, matches->len, event, now);
-  else
-    for (guint i = 0; i < matches->len; i++)
-      hw_chain_post (self, handlers + i, 1, event, now);
+  hw_accounts_offer (matches, event, now);
   hw_dispatcher_settle (self, now);
 }
 
@@ -819,11 +813,15 @@ hw_dispatcher_init (HwDispatcher *self)
 }
 
 HwDispatcher *
-hw_dispatcher_new (const HwLimits *limits, HwMetrics *metrics, HwSecurityMonitor *security)
+hw_dispatcher_new (const HwLimits *limits,
+                   const HwRights *rights,
+                   HwMetrics *metrics,
+                   HwSecurityMonitor *security)
 {
   HwDispatcher *self = g_object_new (HW_TYPE_DISPATCHER, NULL);
 
   self->limits = limits;
+  self->rights = rights;
   self->metrics = metrics;
   self->security = security;
   return self;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/bus.h"
+#include "engine/rights.h"
 #include "base/timers.h"
 
 G_BEGIN_DECLS
@@ -85,6 +86,8 @@ typedef struct
  * @priority: lower first
  * @timeout_ms: deadline of a step, 1 … HW_HANDLER_TIMEOUT_MS_MAX
  * @uid: of the owner, for security reports; G_MAXUINT32: not known
+ * @account: of the owner
+ * @standing: (nullable): of the owner; NULL: it may do everything
  * @program: (nullable): the principal of the owner
  * @origin: (nullable): stands for the owner's connection, compared with that of
  *   HwBatch and never followed
@@ -102,6 +105,8 @@ typedef struct
   HwOnError on_error;
   guint timeout_ms;
   guint32 uid;
+  guint32 account;
+  HwStanding *standing;
   HwPrincipal *program;
   gconstpointer origin;
   HwExempt exempt;
@@ -292,7 +297,8 @@ struct _HwDispatcher
 {
   GObject parent_instance;
 
-  const HwLimits *limits;      /* borrowed, outlives the handlers, as the next two do */
+  const HwLimits *limits;      /* borrowed, outlives the handlers, as the next three do */
+  const HwRights *rights;      /* borrowed */
   HwMetrics *metrics;          /* borrowed */
   HwSecurityMonitor *security; /* borrowed */
   HwTimers timers;
@@ -304,6 +310,7 @@ struct _HwDispatcher
   guint n_ready;    /* handlers in `levels` */
   GQueue ended;     /* HwHandler (owned): to be told */
   GQueue abandoned; /* HwHandlerCall (borrowed): their transports are to be told */
+  GQueue woken;     /* HwChain (borrowed): a manager has decided on their event */
   GQueue settled;   /* HwPending (owned), by link: have failed, their publishers are to be told */
   GQueue published; /* HwPending (owned), by link: decided, to be published in their turn */
   GHashTable *accounts; /* uid → what waits of it, see HwPending; nullable */
@@ -318,6 +325,7 @@ struct _HwDispatcher
 
 /* Arguments are borrowed; they outlive every handler. */
 HwDispatcher *hw_dispatcher_new (const HwLimits *limits,
+                                 const HwRights *rights,
                                  HwMetrics *metrics,
                                  HwSecurityMonitor *security);
 

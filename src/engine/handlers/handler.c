@@ -194,6 +194,7 @@ hw_handler_finalize (GObject *object)
   hw_misses_end_silence (&self->misses);
   g_clear_pointer (&self->filter, hw_filter_unref);
   g_clear_object (&self->bus);
+  g_clear_pointer (&self->standing, hw_standing_unref);
   g_clear_pointer (&self->program, hw_principal_unref);
   g_clear_pointer (&self->passed, hw_event_unref);
   g_clear_pointer (&self->name, g_ref_string_release);
@@ -245,6 +246,8 @@ hw_handler_create (const HwHandlerOptions *options, GError **error)
   self->on_error = options->on_error;
   self->timeout_us = options->timeout_ms * (gint64) 1000;
   self->uid = options->uid;
+  self->account = options->account;
+  self->standing = options->standing != NULL ? hw_standing_ref (options->standing) : NULL;
   self->program = options->program != NULL ? hw_principal_ref (options->program) : NULL;
   self->origin = options->origin;
   self->exempt = options->exempt;

@@ -68,6 +68,15 @@ enum
   HW_HANDLER_TIMER_RECHECK,
 };
 
+/* Whether the owner of a handler may manage its bus, under one generation of the rules. */
+typedef struct
+{
+  gboolean is_known;
+  guint generation;
+  guint32 creator; /* of the bus */
+  gboolean is_granted;
+} HwManagePermission;
+
 struct _HwHandler
 {
   GObject parent_instance;
@@ -83,6 +92,9 @@ struct _HwHandler
   HwOnError on_error;
   gint64 timeout_us;
   guint32 uid;
+  guint32 account;
+  HwStanding *standing; /* owned, nullable */
+  HwManagePermission manage;
   HwPrincipal *program; /* owned, nullable */
   gconstpointer origin; /* never followed */
   HwExempt exempt;
@@ -136,6 +148,46 @@ typedef enum
   HW_STEP_GONE, /* the handler left early: an error once this step has its turn */
 } HwStepState;
 
+typedef enum
+{
+  HW_UPSTREAM_PENDING,
+  HW_UPSTREAM_PASSED,
+  HW_UPSTREAM_STOPPED, /* by the verdict `deny` or `final` */
+  HW_UPSTREAM_LOST,
+} HwUpstreamState;
+
+typedef struct
+{
+  guint priority;
+  HwUpstreamState state;
+  HwEvent *event; /* owned, nullable: with new data */
+} HwUpstreamResult;
+
+/**
+ * HwUpstream:
+ *
+ * What the `post` handlers of managers have made of one event. The chain of another account enters
+ * its queues at once, so that it keeps the order of events. Before each step it waits for the
+ * results with a lower priority number. A GRcBox, which each of these chains holds.
+ */
+typedef struct
+{
+  GQueue followers; /* HwChain (borrowed), by HwFollower.link */
+  guint64 cost;     /* of the events in `results` */
+  guint n_results;
+  HwUpstreamResult results[]; /* in the order of calls */
+} HwUpstream;
+
+/* The place of a chain behind an HwUpstream. */
+typedef struct
+{
+  GList link;
+  GList woken_link; /* in HwDispatcher.woken, if `is_woken` */
+  gboolean is_woken;
+  gboolean is_waiting; /* for the next result */
+  guint n_taken;       /* results */
+} HwFollower;
+
 /* The part of one handler in a chain. */
 struct _HwStep
 {
@@ -147,11 +199,12 @@ struct _HwStep
   GList ready_link;      /* in HwHandler.ready or `withheld` */
   HwTimer timer;         /* its deadline */
   HwStepState state;
-  gboolean is_sharing; /* stands in the queue that many principals share */
-  gboolean is_waiting; /* counted as waiting by its queue */
-  HwVerdict verdict;   /* of a step of phase `pre` that is done */
-  HwEvent *event;      /* owned, nullable: with new data from the handler */
-  char *reason;        /* owned, nullable: why the handler denied the event */
+  gboolean is_sharing;      /* stands in the queue that many principals share */
+  gboolean is_waiting;      /* counted as waiting by its queue */
+  HwVerdict verdict;        /* of a step of phase `pre` that is done */
+  HwEvent *event;           /* owned, nullable: with new data from the handler */
+  char *reason;             /* owned, nullable: why the handler denied the event */
+  HwUpstreamResult *result; /* borrowed, nullable: other accounts wait for it */
 };
 
 /**
@@ -173,6 +226,9 @@ struct _HwChain
 {
   HwDispatcher *dispatcher; /* borrowed: outlives it */
   HwEvent *event;           /* owned: with the data that steps have changed */
+  guint64 cost;             /* that each of its waiting steps is charged */
+  HwUpstream *upstream;     /* owned, nullable */
+  HwFollower *follower;     /* owned, nullable */
   HwPhase phase;
   gboolean is_copy;    /* phase `pre`: the event is decided, and the handler gets a copy */
   gboolean overlaps;   /* see hw_chain_pre() */
@@ -235,12 +291,36 @@ gboolean hw_step_enter_queue (HwStep *self);
 void hw_step_find_queue (HwStep *self, HwInstant now);
 /* Queues a `pre` step or a copy. Its deadline covers the wait in the queue too. */
 void hw_step_ask (HwStep *self, HwInstant now);
+/* Calls @func, which must not change the queues, for each step in them. */
+void hw_steps_for_each (HwHandler *self, void (*func) (HwStep *, HwInstant), HwInstant now);
 /* Precondition: phase `pre`. What waits for @self stops waiting at the next hw_dispatcher_run(). */
 void hw_steps_expire (HwHandler *self, HwInstant now);
 void hw_step_begin_call (HwStep *self, HwInstant now);
 /* Returns: (transfer none): the call. Its transport still has to give it back. */
 HwHandlerCall *hw_step_steal_call (HwDispatcher *self, HwStep *step);
 void hw_step_abandon_call (HwDispatcher *self, HwStep *step);
+/* Applies the `on-error` of the handler to a failure. */
+HwVerdict hw_step_resolve (const HwStep *self, HwVerdict verdict);
+
+/* --- upstream.c ------------------------------------------------------------------------------ */
+
+HwUpstream *hw_upstream_new (HwHandler *const *managers, guint n);
+void hw_upstream_unref (HwUpstream *self);
+/* Leaves @chain, a follower, to hw_chain_run_woken(). */
+void hw_upstream_wake (HwChain *chain);
+/* @chain begins with the manager at the index @first. */
+void hw_upstream_lead (HwUpstream *self, HwChain *chain, guint first);
+/* Only the first report of a step counts. @event: (nullable): with new data. */
+void hw_upstream_report (HwStep *step, HwVerdict verdict, HwEvent *event);
+/* Does nothing if no manager comes before a handler of @chain. */
+void hw_upstream_follow (HwUpstream *self, HwChain *chain);
+/* Applies the results that come before the current step of @chain, up to the first that has not
+ * passed, whose state it returns. */
+HwUpstreamState hw_upstream_catch_up (HwChain *chain);
+/* Steps that have not reported count as lost. */
+void hw_upstream_leave (HwChain *chain);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwUpstream, hw_upstream_unref)
 
 /* --- handler.c ------------------------------------------------------------------------------- */
 
@@ -275,8 +355,10 @@ void hw_suspension_probe_all (HwHandler *self, HwInstant now);
 
 /* --- chain.c --------------------------------------------------------------------------------- */
 
-void hw_chain_post (
-  HwDispatcher *dispatcher, HwHandler *const *handlers, guint n, HwEvent *event, HwInstant now);
+/* @self: (transfer full): a new chain of phase `post`. */
+void hw_chain_post (HwChain *self, HwInstant now);
+/* Empties HwDispatcher.woken. */
+void hw_chain_run_woken (HwDispatcher *dispatcher, HwInstant now);
 void hw_chain_end_step (
   HwStep *self, HwVerdict verdict, HwEvent *event, char *reason, HwInstant now);
 void hw_chain_time_out_step (HwStep *self, HwInstant now);
@@ -284,5 +366,10 @@ void hw_chain_time_out_step (HwStep *self, HwInstant now);
  * such as those of one publish that is denied. A step that is over can only be the head, of a chain
  * that goes on at another handler. */
 void hw_chain_lose_steps (HwHandlerQueue *queue, HwInstant now);
+
+/* --- accounts.c ------------------------------------------------------------------------------ */
+
+/* @matches: from hw_handler_set_match(), not empty; this reorders it. */
+void hw_accounts_offer (GPtrArray *matches, HwEvent *event, HwInstant now);
 
 G_END_DECLS

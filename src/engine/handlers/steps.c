@@ -67,6 +67,7 @@ hw_steps_create_chain (
 
   self->dispatcher = dispatcher;
   self->event = hw_event_ref (event);
+  self->cost = hw_event_get_cost (event);
   self->phase = phase;
   self->is_serial = n > 1 && handlers[0]->priority != handlers[n - 1]->priority;
   self->n_steps = self->n_left = n;
@@ -149,12 +150,12 @@ void
 hw_step_count_waiting (HwStep *self, gint change)
 {
   HwHandlerQueues *queues = &self->handler->queues;
-  guint64 cost = hw_event_get_cost (self->chain->event) * (guint64) change;
+  guint64 cost = self->chain->cost * (guint64) change;
 
   /* For -1 the cost wraps around, and the sums wrap back. */
   self->is_waiting = change > 0;
   self->queue->waiting += (guint) change;
-  if (hw_event_get_cost (self->chain->event) > queues->budget_bytes)
+  if (self->chain->cost > queues->budget_bytes)
     {
       queues->large_bytes += cost;
       return;
@@ -200,7 +201,7 @@ hw_step_ask (HwStep *self, HwInstant now)
 }
 
 void
-hw_steps_expire (HwHandler *self, HwInstant now)
+hw_steps_for_each (HwHandler *self, void (*func) (HwStep *, HwInstant), HwInstant now)
 {
   GHashTableIter iter;
   gpointer queue;
@@ -208,7 +209,19 @@ hw_steps_expire (HwHandler *self, HwInstant now)
   g_hash_table_iter_init (&iter, self->queues.queues);
   while (g_hash_table_iter_next (&iter, NULL, &queue))
     for (GList *l = ((HwHandlerQueue *) queue)->steps.head; l != NULL; l = l->next)
-      hw_timers_set (&self->dispatcher->timers, &((HwStep *) l->data)->timer, now.monotonic_us);
+      func (l->data, now);
+}
+
+static void
+expire (HwStep *self, HwInstant now)
+{
+  hw_timers_set (&self->chain->dispatcher->timers, &self->timer, now.monotonic_us);
+}
+
+void
+hw_steps_expire (HwHandler *self, HwInstant now)
+{
+  hw_steps_for_each (self, expire, now);
 }
 
 void
@@ -246,4 +259,12 @@ hw_step_abandon_call (HwDispatcher *self, HwStep *step)
   call->handler->has_abandoned = TRUE;
   call->is_abandoning = TRUE;
   g_queue_push_tail (&self->abandoned, call);
+}
+
+HwVerdict
+hw_step_resolve (const HwStep *self, HwVerdict verdict)
+{
+  if (verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT)
+    return verdict;
+  return self->handler->on_error == HW_ON_ERROR_DENY ? HW_VERDICT_DENY : HW_VERDICT_CONTINUE;
 }

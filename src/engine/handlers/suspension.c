@@ -79,6 +79,15 @@ set_probe (HwMissRecord *record, gint64 at_us)
   hw_timers_set (&record->handler->dispatcher->timers, &record->try, at_us);
 }
 
+/* A serial chain reports when the step has its turn, and a call at its deadline. */
+static void
+release_followers (HwStep *step, HwInstant now)
+{
+  if (!step->chain->is_serial && step->state != HW_STEP_CALLED &&
+      hw_suspension_applies (step->handler, step->chain->event->principal))
+    hw_upstream_report (step, HW_VERDICT_TIMEOUT, NULL);
+}
+
 static void
 suspend_for (HwHandler *self, HwMissRecord *record, HwEvent *event, HwInstant now)
 {
@@ -90,6 +99,7 @@ suspend_for (HwHandler *self, HwMissRecord *record, HwEvent *event, HwInstant no
     {
       HwStep *step = l->data;
 
+      release_followers (step, now);
       if (hw_suspension_passes (step))
         hw_timers_set (&self->dispatcher->timers, &step->timer, now.monotonic_us);
       else if (step->state == HW_STEP_READY && hw_step_is_parked (step))
@@ -144,6 +154,8 @@ suspend (HwHandler *self, HwEvent *event, HwInstant now)
       hw_suspension_keep (self, event);
       hw_steps_expire (self, now);
     }
+  else
+    hw_steps_for_each (self, release_followers, now);
   hw_steps_update_level (self->dispatcher, self);
   if (self->suspended_told_us > 0 && now.monotonic_us - self->suspended_told_us < TELL_SUSPEND_US)
     return;
