@@ -39,6 +39,7 @@
         - ``request`` (t), since 0.6: in the ``pre`` phase, the number of this call, for the option ``request`` of Publish()
         - ``key`` (s), since 0.6: in the ``pre`` phase, the ``key`` of the publish, if the handler's own connection has made it with the option ``independent``
         - ``overlaps`` (b), since 0.6: only with ``key``; true if the connection had an open ``pre`` call when that publish arrived
+        - ``may-skip`` (b), since 0.7: only with ``overlaps``; true if the publish stops waiting for this call when one of those calls has used half its time
         - ``copy`` (b): true if the handler is suspended and the call only tests whether it replies again. The verdict is ignored, and the event may already have been published
         - ``lost`` (s): the JSON ``data`` of a ``gap`` event, if events were lost since the previous call. Their ids can be higher than that of this event
     -->

@@ -36,6 +36,14 @@
     </signal>
 
     <!--
+        Skipped:
+        @since: 0.7
+
+        Sent to the owner when a publish of its connection skips the handler without naming a call, the first time only. See the option ``exempt`` of RegisterHandler().
+    -->
+    <signal name="Skipped"/>
+
+    <!--
         Patterns:
         @since: 0.1
 

@@ -165,6 +165,8 @@ new_context (Registration *self, HwHandlerCall *call)
     hw_dbus_add (&builder, "key", "s", call->key);
   if (call->overlaps)
     hw_dbus_add (&builder, "overlaps", "b", TRUE);
+  if (call->overlaps && call->exempt != HW_EXEMPT_NAMED)
+    hw_dbus_add (&builder, "may-skip", "b", TRUE);
   if (call->is_copy)
     hw_dbus_add (&builder, "copy", "b", TRUE);
   return g_variant_builder_end (&builder);
@@ -255,8 +257,18 @@ transport_get_room (const HwPrincipal *principal, gsize size, gpointer user_data
   return hw_callee_get_room (self->callee, &self->entry, principal, size + CALL_SLACK);
 }
 
+static void
+transport_skipped (gpointer user_data)
+{
+  Registration *self = user_data;
+
+  g_dbus_connection_emit_signal (self->object.door->connection, self->owner->name,
+                                 self->object.path, HW_DBUS_REGISTRATION_INTERFACE, "Skipped", NULL,
+                                 NULL);
+}
+
 static const HwHandlerTransport transport = { transport_call, transport_abandon, transport_ended,
-                                              transport_get_room };
+                                              transport_get_room, transport_skipped };
 
 /* --- RegisterHandler() ---------------------------------------------------------------------- */
 

@@ -54,6 +54,7 @@ engine_lib = static_library('headway-engine', files(
     'groups/workers.c',
     'handlers/accounts.c',
     'handlers/chain.c',
+    'handlers/deadlocks.c',
     'handlers/dispatcher.c',
     'handlers/exemption.c',
     'handlers/handler.c',

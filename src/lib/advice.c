@@ -48,6 +48,15 @@ hw_advice_warn_in_memory (HwLink *link, const char *bus)
 }
 
 void
+hw_advice_warn_skipped (HwLink *link, const char *bus)
+{
+  advise (link,
+          _ ("an event of this program has skipped its own handler on bus \"%s\" unchecked; "
+             "to check all events, set the property \"strict\" of the handler"),
+          bus);
+}
+
+void
 hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer)
 {
   HwLink *link = hw_pump_get_link (call->pump);

@@ -217,6 +217,15 @@ hw_guards_is_request_for (GDBusMethodInvocation *invocation,
          (!needs_overlap || g_variant_lookup (context, "overlaps", "b", NULL));
 }
 
+static gboolean
+may_skip (GDBusMethodInvocation *invocation)
+{
+  GVariant *parameters = g_dbus_method_invocation_get_parameters (invocation);
+  g_autoptr (GVariant) context = g_variant_get_child_value (parameters, 1);
+
+  return g_variant_lookup (context, "may-skip", "b", NULL);
+}
+
 gboolean
 hw_guards_is_deciding (HwLink *link, const char *key, gboolean is_nested)
 {
@@ -232,7 +241,7 @@ hw_guards_is_deciding (HwLink *link, const char *key, gboolean is_nested)
         continue;
       for (GSList *open = guard->open; open != NULL; open = open->next)
         if (hw_guards_is_request_for (open->data, key, is_nested))
-          is_found = TRUE;
+          is_found |= !is_nested || !may_skip (open->data);
         else
           has_other = TRUE;
     }

@@ -61,7 +61,8 @@ typedef struct
 
 HwGuardRelation hw_guards_relate (HwLink *link, gboolean is_blocking);
 /* Whether the application has an open request for the publish with @key. @is_nested: only if that
- * publish may be part of the work on another request of a handler that is not strict. */
+ * publish may be part of the work on another request of a handler that is not strict, and headwayd
+ * is too old to end that wait by itself. */
 gboolean hw_guards_is_deciding (HwLink *link, const char *key, gboolean is_nested);
 /* Lets the publish with @key skip the handlers of this thread, which is waiting for it. */
 void hw_guards_waive (HwLink *link, const char *key);

@@ -3,6 +3,7 @@
  * Callbacks in the pump only note what has happened; step() acts on it. */
 #include "config.h"
 
+#include "lib/advice.h"
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/guards.h"
@@ -32,6 +33,7 @@ static const char handler_xml[] =
  * publishes from the [signal@Headway.Handler::request] callback, blocking ones in the handler's
  * thread and those that they wait behind, those for the principal of the request, and all while the
  * handler has no free call. A thread that has read or answered a request counts as the handler's.
+ * Any other publish skips it when a request that was already open has used half its time.
  * Set [property@Headway.Handler:strict] to check these publishes too.
  */
 struct _HeadwayHandler
@@ -605,6 +607,28 @@ on_lost (GDBusConnection *connection,
 }
 
 static void
+advise_strict (HeadwayHandler *self)
+{
+  if (self->deny_on_error)
+    hw_advice_warn_skipped (hw_link_of (self->client), self->bus);
+}
+
+static void
+on_skipped (GDBusConnection *connection,
+            const char *sender,
+            const char *path,
+            const char *interface,
+            const char *signal,
+            GVariant *parameters,
+            gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+
+  if (g_strcmp0 (sender, self->remote.daemon) == 0 && g_strcmp0 (path, self->remote.object) == 0)
+    advise_strict (self);
+}
+
+static void
 on_object_added (GDBusConnection *connection,
                  const char *sender,
                  const char *path,
@@ -670,6 +694,7 @@ waive_requests (gpointer handler, const char *key, gboolean needs_overlap)
                                                      G_DBUS_ERROR_NOT_SUPPORTED,
                                                      "the handler waits for this publish");
       g_queue_delete_link (&self->calls, at);
+      advise_strict (self);
     }
 }
 
@@ -882,6 +907,8 @@ headway_handler_start (HeadwayHandler *self)
                     "sender='" HW_DBUS_NAME "',member='InterfacesRemoved'", on_object_gone, self);
   hw_remote_listen (&self->remote, NULL, NULL, "Lost", NULL,
                     "sender='" HW_DBUS_NAME "',member='Lost'", on_lost, self);
+  if (self->guard != NULL)
+    hw_remote_listen (&self->remote, NULL, NULL, "Skipped", NULL, NULL, on_skipped, self);
   if (self->wait_for_bus)
     hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesAdded", NULL,
                       "sender='" HW_DBUS_NAME "',member='InterfacesAdded'", on_object_added, self);

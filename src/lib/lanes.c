@@ -254,6 +254,7 @@ must_overtake (Lane *lane, const HwCall *call, HwGuardRelation relation)
     return FALSE;
   if (call->handler_request != 0)
     return TRUE;
+  /* Never with a headwayd since 0.7, which lets the first publish skip if the two are stuck. */
   if (is_guarded (call))
     return g_strcmp0 (call->principal, first->call->principal) == 0 &&
            g_strcmp0 (call->bus, first->call->bus) == 0 &&

@@ -299,6 +299,7 @@ test_dispatch_pub_from (
 {
   HwBatch *batch = batch_new (f, data);
 
+  batch->is_independent = f->is_independent;
   batch->origin = origin;
   add (f, batch, principal, topic, data);
   hw_engine_publish (f->table, &test_publisher, f->bus, batch, f->now);

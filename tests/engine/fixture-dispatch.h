@@ -30,6 +30,7 @@ typedef struct
   GString *log;        /* owned */
   GPtrArray *handlers; /* owned TestHandler */
   gboolean shows_events;
+  gboolean is_independent; /* publishes have that option */
 } TestDispatch;
 
 /* The reaction to a call, beside keeping it. */

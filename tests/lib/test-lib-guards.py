@@ -7,6 +7,7 @@ import textwrap
 from unittest import mock
 
 from support import long, needs, require
+from timing import stretched
 
 require("module:gi")
 import releases
@@ -28,7 +29,7 @@ def guard(**options):
         actions.get(request.event.json, lambda _: request.deny('checked'))(request)
     ends = []
     handler = Headway.Handler(client=client, bus='b', patterns=['t.*'], phase=Headway.Phase.PRE,
-                              deny_on_error=True, **{'timeout_ms': 60000, **options})
+                              **{'deny_on_error': True, 'timeout_ms': 60000, **options})
     handler.connect('request', decide)
     handler.connect('closed', lambda _, error: ends.append(error))
     handler.start()
@@ -72,7 +73,9 @@ END = "\nfor request in held: request.accept()"
 
 class Guards(Case):
     def host(self, text):
-        return self.output(self.script(HOST + textwrap.dedent(text) + END), advice="in memory")
+        return self.output(
+            self.script(HOST + textwrap.dedent(text) + END), advice="in memory|strict"
+        )
 
     def restart_with_journal(self):
         self.stop_daemon()
@@ -143,7 +146,7 @@ class Guards(Case):
                 GLib.idle_add(client.publish_events_async, 'b', [event(None, 'audit')], None,
                               lambda *_: request.accept())
             actions['audit'] = audit
-            guard()
+            guard(timeout_ms=6000)
             print(*(start(event('alice', 'audit'), of=other)() for _ in range(2)))
             first, second = hold('bob', client), start(event('bob'))
             other.describe_bus('b')
@@ -151,6 +154,54 @@ class Guards(Case):
             print(first(), second())"""
         )
         self.assertEqual(lines, ["passed passed", "passed checked"])
+
+    @stretched
+    def test_a_worker_thread_may_publish_before_it_answers(self, stretch):
+        read_journal = self.restart_with_journal()
+        lines = self.host(
+            f"""
+            import concurrent.futures
+            worker, asked = concurrent.futures.ThreadPoolExecutor(1), []
+            def check(request):
+                block(event(None, 'audit'))
+                GLib.idle_add(request.deny, 'checked')
+            def audit(request):
+                request.defer()
+                asked.append(request.event.principal == 'alice')
+                worker.submit(check, request)
+            actions['audit'] = audit
+            guard(timeout_ms={1500 * stretch})
+            for _ in range(4):
+                print(start(event('alice', 'audit'), of=other)())
+                until(worker.submit(bool).done)
+                start(event('bob'), of=other)()
+            print(asked.count(False))"""
+        )
+        self.assertEqual(lines, ["checked"] * 4 + ["2"])
+        self.assertEqual(read_journal().count("waits for events of its own connection"), 1)
+
+    def test_asynchronous_publishes_keep_their_order_during_a_foreign_request(self):
+        lines = self.host(
+            """
+            guard(), hold('alice')
+            first, second = hold('bob', client), start(event('bob'))
+            start(event('carol'), of=Headway.Client())()
+            held[1].accept()
+            print(first(), second())"""
+        )
+        self.assertEqual(lines, ["passed checked"])
+
+    def test_the_first_skip_without_a_request_advises_strict(self):
+        for options, publish, count in (
+            ("", "block(event('bob')), block(event('bob'))", 1),
+            ("", "start(event('bob')), client.describe_bus('b')", 1),
+            ("", "block(event('bob', request=held[0]))", 0),
+            ("deny_on_error=False", "block(event('bob'))", 0),
+        ):
+            text = f"guard({options}), hold('alice'), {publish}, hold('carol', Headway.Client())"
+            program = self.script(HOST + text + END + "\nclient.close_bus('b')")
+            self.output(program, advice="strict")
+            self.assertEqual("".join(program.err).count('"strict"'), count, publish)
 
     def test_a_thread_that_has_used_a_request_counts_as_the_handlers(self):
         lines = self.host(

@@ -57,6 +57,7 @@ finish_step (HwStep *self, HwStepState state)
   else if (self->state == HW_STEP_WITHHELD)
     hw_queue_unlink (&handler->withheld, &self->ready_link);
   hw_timers_unset (&self->chain->dispatcher->timers, &self->timer);
+  hw_timers_unset (&self->chain->dispatcher->timers, &self->skip);
   self->state = state;
   handler->n_unfinished--;
   hw_handler_end_if_drained (handler);
@@ -372,6 +373,7 @@ begin_step (HwStep *self, HwInstant now)
   if (!hw_suspension_passes (self))
     {
       hw_step_ask (self, now);
+      hw_deadlocks_watch (self);
       return;
     }
   hw_step_find_queue (self, now);
@@ -406,7 +408,7 @@ hw_chain_pre (HwDispatcher *dispatcher,
               HwEvent *event,
               HwInstant now,
               const HwBatch *batch,
-              gboolean overlaps,
+              HwOverlap overlap,
               HwChainDone done,
               gpointer data)
 {
@@ -418,7 +420,7 @@ hw_chain_pre (HwDispatcher *dispatcher,
   self = hw_steps_create_chain (dispatcher, (HwHandler *const *) matches->pdata, matches->len,
                                 event, HW_PHASE_PRE);
   self->batch = batch;
-  self->overlaps = overlaps;
+  self->overlap = overlap;
   self->done = done;
   self->data = data;
   for (guint i = 0; i < (self->is_serial ? 1 : self->n_steps); i++)

@@ -79,7 +79,7 @@ open_request (HwDispatcher *self, HwHandlerCall *call, HwInstant now)
 
   if (batch != NULL && batch->is_independent && batch->origin == call->handler->origin)
     call->key = g_strdup (batch->key);
-  call->overlaps = call->key != NULL && call->step->chain->overlaps;
+  call->overlaps = call->key != NULL && call->step->chain->overlap.last_request != 0;
   self->last_request = MAX (self->last_request + 1, (guint64) now.real_us);
   call->request = self->last_request;
   call->origin = call->handler->origin;
@@ -117,6 +117,7 @@ call_free (HwHandlerCall *self)
   hw_event_unref (self->event);
   g_object_unref (self->handler);
   g_object_unref (self->dispatcher);
+  g_clear_pointer (&self->skipped, g_ptr_array_unref);
   g_free (self->key);
   g_free (self);
 }
@@ -499,6 +500,8 @@ give_back (HwHandlerCall *self, HwVerdict verdict, HwEvent *event, char *reason,
       hw_timers_unset (&dispatcher->timers, &self->handler->pause);
       hw_steps_update_level (dispatcher, self->handler);
     }
+  if (self->skipped != NULL)
+    hw_deadlocks_note_answer (self, now);
   if (step != NULL)
     {
       hw_suspension_note_answer (step, now);
@@ -617,6 +620,10 @@ fire (HwDispatcher *self, HwTimer *timer, HwInstant now)
     {
     case HW_HANDLER_TIMER_STEP:
       hw_chain_time_out_step (timer->owner, now);
+      break;
+    case HW_HANDLER_TIMER_SKIP:
+      if (hw_deadlocks_break (timer->owner, now))
+        hw_chain_end_step (timer->owner, HW_VERDICT_SKIP, NULL, NULL, now);
       break;
     case HW_HANDLER_TIMER_PAUSE:
       hw_steps_update_level (self, timer->owner);

@@ -65,6 +65,7 @@ extern const char *const hw_handler_state_names[];
  * @ended: (nullable): the handler gets no more calls. The handler was dropped, has drained after
  *   hw_handler_unregister(), or has lost its bus. Called once, never from hw_handler_new()
  * @get_room: (nullable): for an event of `size` bytes. It changes nothing
+ * @skipped: (nullable): see hw_handler_tell_skipped(). It must not call the engine
  *
  * How the engine reaches an application; `dbus/` does it over the message bus. The functions may
  * call any function of handlers and the dispatcher.
@@ -75,6 +76,7 @@ typedef struct
   void (*abandon) (HwHandler *handler, HwHandlerCall *call, gpointer user_data);
   void (*ended) (HwHandler *handler, gpointer user_data);
   HwCallRoom (*get_room) (const HwPrincipal *principal, gsize size, gpointer user_data);
+  void (*skipped) (gpointer user_data);
 } HwHandlerTransport;
 
 /**
@@ -253,6 +255,9 @@ struct _HwHandlerCall
   gconstpointer origin;     /* of the handler, as is the next */
   HwExempt exempt;
   GList link; /* in HwDispatcher.requests */
+  GPtrArray
+    *skipped;        /* owned, nullable: HwHandler (owned) that were skipped because of this call */
+  gint64 skipped_us; /* of the first skip */
 };
 
 /**
@@ -387,7 +392,8 @@ GPtrArray *hw_handler_set_match (HwHandlerSet *self,
 
 /* Whether an event of @principal with @size bytes would have to wait for another call of @self. */
 gboolean hw_handler_is_busy (HwHandler *self, HwPrincipal *principal, gsize size);
-/* Tells the journal, the first time only, that an event has skipped @self without asking to. */
+/* Tells the journal and the owner, the first time only, that an event has skipped @self without
+ * asking to. */
 void hw_handler_tell_skipped (HwHandler *self);
 
 /* Ends @self if it drains and has done all it had to. */
@@ -405,12 +411,18 @@ typedef struct _HwChain HwChain;
  */
 typedef void (*HwChainDone) (HwEvent *event, const char *reason, HwInstant now, gpointer data);
 
+/* The requests that were open when a publish arrived. All zeros: its connection had none. */
+typedef struct
+{
+  guint64 last_request; /* none of them has a higher number */
+  gint64 since_us;
+} HwOverlap;
+
 /**
  * hw_chain_pre:
  * @matches: from hw_handler_set_match()
  * @batch: its `judges` get what came of each handler. Those that have missed a deadline are not
  *   asked again
- * @overlaps: the connection of @batch had an open request when it arrived
  * @done: called later, never from here
  *
  * Lets the handlers of @matches decide about @event, by priority, name and registration.
@@ -422,7 +434,7 @@ HwChain *hw_chain_pre (HwDispatcher *dispatcher,
                        HwEvent *event,
                        HwInstant now,
                        const HwBatch *batch,
-                       gboolean overlaps,
+                       HwOverlap overlap,
                        HwChainDone done,
                        gpointer data);
 /* The decision is not wanted any more: steps that have not begun do not begin. */

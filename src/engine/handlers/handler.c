@@ -79,12 +79,15 @@ hw_handler_tell_state (const HwHandler *self, const char *what)
 void
 hw_handler_tell_skipped (HwHandler *self)
 {
-  if (!self->is_skip_told)
-    hw_handler_tell_state (
-      self, "was skipped by an event that its own connection published during a request; "
-            "to check such events, register it with the option exempt=named (the property "
-            "\"strict\" in libheadway)");
+  if (self->is_skip_told)
+    return;
+  hw_handler_tell_state (
+    self, "was skipped by an event that its own connection published during a request; "
+          "to check such events, register it with the option exempt=named (the property "
+          "\"strict\" in libheadway)");
   self->is_skip_told = TRUE;
+  if (self->transport->skipped != NULL)
+    self->transport->skipped (self->user_data);
 }
 
 HwCallRoom

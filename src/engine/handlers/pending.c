@@ -52,6 +52,7 @@ struct _HwPending
   HwBatch *batch;         /* owned */
   HwCaller caller;        /* its principal: owned, nullable */
   HwExemption *exemption; /* owned, nullable */
+  HwOverlap overlap;
   State state;
   GPtrArray *entries; /* owned, of owned Entry */
   guint64 number;     /* of the set, from 1 */
@@ -499,7 +500,7 @@ decide (Entry *self, HwInstant now)
       GPtrArray *matches = match (set, event, pending->exemption, pending->number);
 
       self->chain = hw_chain_pre (set->dispatcher, matches, event, now, pending->batch,
-                                  pending->exemption != NULL, on_decided, self);
+                                  pending->overlap, on_decided, self);
       if (self->chain != NULL)
         return FALSE;
     }
@@ -616,6 +617,8 @@ hw_pending_submit (
   if (!must_wait (set, batch, exemption))
     return FALSE;
   self = pending_new (set, caller, batch, g_steal_pointer (&exemption));
+  if (self->exemption != NULL)
+    self->overlap = (HwOverlap){ dispatcher->last_request, now.monotonic_us };
   if (check_room (self, &error))
     for (guint i = 0; i < self->entries->len; i++)
       line_run (((Entry *) g_ptr_array_index (self->entries, i))->line, now);

@@ -61,6 +61,7 @@ typedef struct
 enum
 {
   HW_HANDLER_TIMER_STEP,
+  HW_HANDLER_TIMER_SKIP,
   HW_HANDLER_TIMER_PAUSE,
   HW_HANDLER_TIMER_IDLE,
   HW_HANDLER_TIMER_TRY,
@@ -99,6 +100,7 @@ struct _HwHandler
   gconstpointer origin; /* never followed */
   HwExempt exempt;
   gboolean is_skip_told;
+  guint n_prompt_answers; /* in a row, see deadlocks.c */
   guint number;
   const HwHandlerTransport *transport; /* borrowed, outlives self */
   gpointer user_data;
@@ -198,6 +200,7 @@ struct _HwStep
   GList link;            /* in `queue` */
   GList ready_link;      /* in HwHandler.ready or `withheld` */
   HwTimer timer;         /* its deadline */
+  HwTimer skip;          /* see deadlocks.c */
   HwStepState state;
   gboolean is_sharing;      /* stands in the queue that many principals share */
   gboolean is_waiting;      /* counted as waiting by its queue */
@@ -230,8 +233,8 @@ struct _HwChain
   HwUpstream *upstream;     /* owned, nullable */
   HwFollower *follower;     /* owned, nullable */
   HwPhase phase;
-  gboolean is_copy;    /* phase `pre`: the event is decided, and the handler gets a copy */
-  gboolean overlaps;   /* see hw_chain_pre() */
+  gboolean is_copy; /* phase `pre`: the event is decided, and the handler gets a copy */
+  HwOverlap overlap;
   gboolean is_serial;  /* one step after the other */
   gboolean is_running; /* serial, phase `post`: it has begun */
   gboolean is_changed; /* `event` is not the one it began with */
@@ -352,6 +355,15 @@ void hw_suspension_note_late_answer (HwHandler *self,
 void hw_suspension_probe (HwMissRecord *record, HwInstant now);
 /* Lets a suspended handler have one call, with a copy if no event waits for it. */
 void hw_suspension_probe_all (HwHandler *self, HwInstant now);
+
+/* --- deadlocks.c ----------------------------------------------------------------------------- */
+
+/* Sets the timer `skip`, if the handler of @step may be waiting for its publish. */
+void hw_deadlocks_watch (HwStep *step);
+/* That timer has run out. TRUE: the caller has to end @step as skipped. */
+gboolean hw_deadlocks_break (HwStep *step, HwInstant now);
+/* @request has come back, in time or not. Precondition: it has `skipped`. */
+void hw_deadlocks_note_answer (const HwHandlerCall *request, HwInstant now);
 
 /* --- chain.c --------------------------------------------------------------------------------- */
 

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A handler that is not strict may wait for a publish of its own connection while that publish
+ * waits for the handler. Only time can reveal this, so the publish skips the handler once an
+ * earlier request has used half its time. An answer that promptly follows shows that the two did
+ * wait for each other (decision 225). */
+#include "config.h"
+
+#include "engine/handlers/private.h"
+
+#define PROMPT_US_MAX (250 * G_TIME_SPAN_MILLISECOND)
+
+/* After this many prompt answers in a row, the publishes of the connection no longer wait. */
+#define PROMPT_ANSWERS_MAX 2
+
+static gint64
+get_prompt_us (const HwHandlerCall *request)
+{
+  return MIN (request->handler->timeout_us / 10, PROMPT_US_MAX);
+}
+
+/* When @step skips its handler because of @request. */
+static gint64
+get_skip_us (const HwStep *step, const HwHandlerCall *request)
+{
+  gint64 since_us = step->chain->overlap.since_us;
+  gint64 half_us = request->deadline_us - request->handler->timeout_us / 2;
+  /* A handler that is free gets the time to check a publish that has come after that. */
+  gint64 checked_us =
+    since_us + MIN (get_prompt_us (request), (request->deadline_us - since_us) / 2);
+
+  /* A handler that always needs just over half its time must not seem to answer promptly twice. */
+  if (step->handler->n_prompt_answers > 0)
+    half_us += 2 * get_prompt_us (request);
+  return MAX (half_us, checked_us);
+}
+
+/* Returns: (transfer none) (nullable): the open request that lets @step skip first. */
+static HwHandlerCall *
+find_request (const HwStep *step)
+{
+  HwHandlerCall *first = NULL;
+
+  for (GList *at = step->chain->dispatcher->requests.head; at != NULL; at = at->next)
+    {
+      HwHandlerCall *request = at->data;
+
+      if (request->origin != step->handler->origin ||
+          request->request > step->chain->overlap.last_request)
+        continue;
+      if (first == NULL || get_skip_us (step, request) < get_skip_us (step, first))
+        first = request;
+    }
+  return first;
+}
+
+void
+hw_deadlocks_watch (HwStep *step)
+{
+  const HwChain *chain = step->chain;
+  const HwHandlerCall *request;
+
+  if (chain->overlap.last_request == 0 || chain->batch == NULL ||
+      chain->batch->origin != step->handler->origin || step->handler->exempt == HW_EXEMPT_NAMED)
+    return;
+  request = find_request (step);
+  step->skip = (HwTimer){ .owner = step, .kind = HW_HANDLER_TIMER_SKIP };
+  if (request != NULL)
+    hw_timers_set (&chain->dispatcher->timers, &step->skip, get_skip_us (step, request));
+}
+
+/* The application still works on the call, and may publish for it too. So the call moves to a chain
+ * that nobody waits for, and keeps its deadline and its place at the head of the queue. */
+static void
+leave_call_open (HwStep *step)
+{
+  HwDispatcher *dispatcher = step->chain->dispatcher;
+  HwChain *chain =
+    hw_steps_create_chain (dispatcher, &step->handler, 1, step->chain->event, HW_PHASE_PRE);
+  HwStep *open = &chain->steps[0];
+
+  chain->is_copy = TRUE;
+  open->state = HW_STEP_CALLED;
+  open->is_sharing = step->is_sharing;
+  open->call = g_steal_pointer (&step->call);
+  open->call->step = open;
+  open->queue = g_steal_pointer (&step->queue);
+  g_queue_insert_before_link (&open->queue->steps, &step->link, &open->link);
+  g_queue_unlink (&open->queue->steps, &step->link);
+  hw_timers_set (&dispatcher->timers, &open->timer, step->timer.at_us);
+  step->state = HW_STEP_QUEUED;
+}
+
+gboolean
+hw_deadlocks_break (HwStep *step, HwInstant now)
+{
+  HwHandlerCall *request = find_request (step);
+
+  if (request == NULL || step->chain->batch == NULL || hw_suspension_passes (step))
+    return FALSE;
+  if (get_skip_us (step, request) > now.monotonic_us)
+    {
+      hw_deadlocks_watch (step);
+      return FALSE;
+    }
+  if (request->skipped == NULL)
+    {
+      request->skipped = g_ptr_array_new_with_free_func (g_object_unref);
+      request->skipped_us = now.monotonic_us;
+    }
+  if (!g_ptr_array_find (request->skipped, step->handler, NULL))
+    g_ptr_array_add (request->skipped, g_object_ref (step->handler));
+  if (step->state == HW_STEP_CALLED)
+    leave_call_open (step);
+  hw_handler_tell_skipped (step->handler);
+  return TRUE;
+}
+
+void
+hw_deadlocks_note_answer (const HwHandlerCall *request, HwInstant now)
+{
+  gboolean is_prompt =
+    request->step != NULL && now.monotonic_us - request->skipped_us <= get_prompt_us (request);
+
+  for (guint i = 0; i < request->skipped->len; i++)
+    {
+      HwHandler *handler = g_ptr_array_index (request->skipped, i);
+
+      handler->n_prompt_answers = is_prompt ? handler->n_prompt_answers + 1 : 0;
+      if (handler->n_prompt_answers < PROMPT_ANSWERS_MAX || handler->exempt != HW_EXEMPT_DEPENDENT)
+        continue;
+      handler->exempt = HW_EXEMPT_CONNECTION;
+      hw_handler_tell_state (handler, "waits for events of its own connection, so from now on all "
+                                      "that are published during a request skip it; "
+                                      "to check them, set the property \"strict\" of libheadway "
+                                      "and name the request in the events that it waits for");
+    }
+}
