@@ -11,6 +11,7 @@ while :; do
         sleep 1
         continue
     fi
+    printf '%s\n' "$reply" | jq -r '.data[0][] | select(.[0] == 0) | "\(.[2]) \(.[5])"' >&2
     events='.data[0][] | select(.[2] != "session_closed")'
     printf '%s\n' "$reply" | jq -r "$events | select(.[0] > 0) | \"\\(.[0]) \\(.[1]) \\(.[5])\""
     printf '%s\n' "$reply" | jq -e 'any(.data[0][]; .[2] == "session_closed")' > /dev/null && exit

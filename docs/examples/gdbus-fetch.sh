@@ -16,6 +16,7 @@ while :; do
     case $reply in
         '([(uint64 0, '*)
             # A notice: events are missing here, or nothing has matched for a while.
+            printf '%s\n' "$reply" >&2
             id=$(printf '%s\n' "$reply" | sed -n "s/.*'resume-id': <uint64 \([0-9]*\)>.*/\1/p")
             id=${id:-0} ;;
         '([(uint64 '*)

@@ -14,11 +14,16 @@ async function read(have) {
   const manager = await proxy('/org/headway/Headway1', 'Manager');
   const news = await proxy(await manager.GetBus('news'), 'Bus');
   const [path, info] = await news.Subscribe(['weather.*'], have);
-  have.epoch = info.epoch;
+  have.epoch ??= info.epoch;
   const subscription = await proxy(path, 'Subscription');
   for (;;) {
     for (const [id, topic, type, , , data, extra] of await subscription.Receive(100, -1)) {
-      have['last-event-id'] = extra['resume-id'] ?? new Variant('t', id);
+      // Only a gap can move the position back, because a new epoch may have lower ids.
+      const resumeId = extra['resume-id']?.value ?? id;
+      if (resumeId > have['last-event-id'].value || (!id && type === 'gap')) {
+        have['last-event-id'] = new Variant('t', resumeId);
+        have.epoch = info.epoch;
+      }
       if (id) {
         console.log(String(id), topic, JSON.parse(data));
       } else {
