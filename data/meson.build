@@ -9,6 +9,7 @@ dbus_interfaces = files(
   'org.headway.Headway1.Subscription.xml',
 )
 install_data(dbus_interfaces, install_dir: datadir / 'dbus-1' / 'interfaces')
+install_headers('headway-qt.hpp', subdir: 'headway-1')
 
 install_data('openapi.json', 'prometheus' / 'alerts.yml', install_dir: datadir / 'headway')
 install_data(meson.project_source_root() / 'src/clients/node/src/browser.js',

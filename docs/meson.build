@@ -4,7 +4,7 @@ install_data(
   'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
-  'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md',
+  'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md', 'without-libheadway.md',
   install_dir: docdir,
 )
 install_data(
@@ -17,13 +17,17 @@ install_data(
   'examples/busctl-publish.sh',
   'examples/c-codegen.c',
   'examples/c-handler.c',
+  'examples/c-sdbus.c',
   'examples/c-sse.c',
   'examples/gdbus-fetch.sh',
   'examples/gdbus-publish.sh',
+  'examples/gjs-gio.js',
+  'examples/go-godbus.go',
   'examples/http-worker.sh',
   'examples/job-page.html',
   'examples/node-publish.mjs',
   'examples/node-receive.mjs',
+  'examples/qt-dbus.cpp',
   install_dir: docdir / 'examples',
 )
 install_data(

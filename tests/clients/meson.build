@@ -6,7 +6,7 @@ clients_env = test_env
 clients_env.append('PYTHONPATH', meson.project_source_root() / 'tests/cluster')
 long_clients_env = clients_env
 long_clients_env.set('HEADWAY_LONG', '1')
-foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
+foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: files('test-@0@.py'.format(client)),
     env: clients_env,
@@ -17,7 +17,7 @@ foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium'
   )
 endforeach
 
-# test-docs-clients.py builds these examples as their comments say. This target gives clang-tidy
+# examples.py builds these examples as their comments say. This target gives clang-tidy
 # their flags and their generated header.
 configure_file(
   input: dbus_interfaces,
@@ -33,7 +33,7 @@ static_library('examples', '../../docs/examples/c-codegen.c', '../../docs/exampl
   build_by_default: false,
 )
 
-foreach client : ['browser-module', 'chromium', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'openapi', 'page', 'page-jobs']
+foreach client : ['browser-module', 'chromium', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'openapi', 'page', 'page-jobs']
   test('client-@0@-long'.format(client), python,
     args: files('test-@0@.py'.format(client)),
     env: long_clients_env,

@@ -1,25 +1,18 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The programs of docs/clients.md without the library, run as they stand there, against a real headwayd.
-
-Each block of code in that page has a marker in front, `<!-- run NAME INTERPRETER -->`, and each is run here by its name.
-"""
-import functools
+"""The publishers of docs/without-libheadway.md and its readers of stored events, against a real headwayd."""
 import json
 import os
-import pathlib
 import re
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
-import unittest
 
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
+from examples import EXAMPLES, build  # noqa: E402
 
-EXAMPLES = pathlib.Path(harness.HERE, '..', '..', 'docs', 'examples')
 INTERPRETERS = {'sh': (['sh'], ''), 'node': (['node'], '.mjs')}
 EVENTS = f'{harness.NAME}.Bus'
 IN_C = ('c-codegen', 'c-sse')
@@ -30,19 +23,6 @@ def programs():
     """Interpreter and text of each example that publishes or subscribes."""
     return {path.stem: (name, path.read_text('utf-8')) for name, pattern in (('sh', '*-fetch.sh'), ('sh', '*-publish.sh'), ('node', '*.mjs'))
             for path in EXAMPLES.glob(pattern)}
-
-
-@functools.cache
-def build(name):
-    """Runs the commands in the first comment of an example in C, and returns the program."""
-    folder = tempfile.mkdtemp(prefix='headway-docs-')
-    unittest.addModuleCleanup(shutil.rmtree, folder)
-    source = pathlib.Path(shutil.copy(EXAMPLES / f'{name}.c', folder))
-    commands = re.findall(r'(?m)^ \*   (.*)', source.read_text('utf-8'))
-    strict = 'cc() { command cc -Wall -Werror "$@"; }'
-    subprocess.run(['bash', '-ec', '\n'.join([strict, *commands])], cwd=folder, check=True,
-                   env=dict(os.environ, XML=str(EXAMPLES / '../../data')))
-    return f'{folder}/{name}'
 
 
 def principal(name):
@@ -90,7 +70,7 @@ PUBLISHERS = ('gdbus-publish', 'busctl-publish', 'node-publish')
 class ClientCase(harness.Case):
     def run_program(self, daemon, name, *arguments):
         if name in IN_C:
-            return harness.Program(self, [build(name), *arguments], daemon.environment)
+            return harness.Program(self, [build(f'{name}.c'), *arguments], daemon.environment)
         interpreter, text = programs()[name]
         command, suffix = INTERPRETERS[interpreter]
         folder = tempfile.mkdtemp(prefix='headway-docs-')
@@ -116,7 +96,7 @@ class Page(ClientCase):
     def test_every_example_is_run(self):
         self.assertEqual(sorted([*programs(), *IN_C]), sorted([*READERS, *PUBLISHERS]))
         self.assertEqual({path.stem for path in EXAMPLES.iterdir()} - {*programs(), *IN_C},
-                         {'c-handler', 'chat', 'http-worker', 'job-page'})
+                         {'c-handler', 'chat', 'http-worker', 'job-page', 'c-sdbus', 'gjs-gio', 'go-godbus', 'qt-dbus'})
 
 
 class Publishers(ClientCase):
@@ -257,6 +237,7 @@ class Readers(ClientCase):
         daemon.publish('news', 'weather.wind', {'knots': 5})
         self.catch_up(reader, 5)
         self.assertEqual([int(re.search(r'\d+', line.removeprefix('([(uint64 '))[0]) for line in reader.lines], [4, 5, 6])
+        reader.wait_error(r'\bgap\b')
         self.end(daemon, reader)
 
     def judge_crash(self, name):
@@ -268,6 +249,14 @@ class Readers(ClientCase):
         self.catch_up(reader)
         reader.wait_error('^gap ')
         self.end(daemon, reader)
+
+    def judge_early_crash(self, name):
+        daemon = self.prepare(name)
+        reader = self.run_program(daemon, name)
+        reader.wait_error('^replay_complete ')
+        daemon.restart(signal.SIGKILL)
+        # An HTTP stream of an empty bus has no position to resume from.
+        reader.wait_error('"truncated":true' if name == 'c-sse' else '^gap ')
 
     def test_the_examples_in_c_refuse_a_wrong_position(self):
         daemon = self.daemon()
@@ -293,9 +282,10 @@ def reader_tests():
         word = name.replace('-', '_')
         setattr(Readers, f'test_{word}_returns_after_a_restart', lambda self, name=name: self.judge_restart(name))
         setattr(Readers, f'test_{word}_waits_for_the_first_headwayd', lambda self, name=name: self.judge_late_daemon(name))
-        if name in IN_C:
-            setattr(Readers, f'test_{word}_reports_the_gap_of_a_crash',
-                    lambda self, name=name: self.judge_crash(name))
+        if not name.endswith('-fetch'):
+            setattr(Readers, f'test_{word}_reports_the_gap_of_a_crash', lambda self, name=name: self.judge_crash(name))
+        if name in ('c-sse', 'node-receive'):
+            setattr(Readers, f'test_{word}_reports_a_crash_before_its_first_event', lambda self, name=name: self.judge_early_crash(name))
         if name != 'node-receive':
             setattr(Readers, f'test_{word}_goes_on_with_what_is_left', lambda self, name=name: self.judge_loss(name))
         if not name.endswith('-fetch'):
