@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # name: helpers
 foreach name, helpers : {
+    'object-numbers': [],
     'settings': [],
     'storms': [],
   }

@@ -104,6 +104,22 @@ class LimitTest(Case):
         """
         self.at_the_limit(program)
 
+    def test_a_worker_gets_the_job_of_a_publisher(self):
+        self.run_headway("create", "jobs", "--queue")
+        program = """
+            waiting, jobs = set(), []
+            worker = Headway.Worker(client=client, bus='jobs', group='g')
+            publisher = Headway.Publisher(client=client, bus='jobs')
+            for each in worker, publisher:
+                each.connect('waiting', lambda source, *_: waiting.add(source))
+            worker.next_async(None, lambda _, result: jobs.append(worker.next_finish(result)))
+            publisher.send('a', '1')
+            run_until(lambda: len(waiting) == 2)
+            thaw()
+            run_until(lambda: jobs)
+        """
+        self.at_the_limit(program)
+
     def test_a_publish_is_not_in_doubt_at_its_deadline(self):
         program = """
             began = time.monotonic()
