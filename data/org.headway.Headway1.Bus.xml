@@ -267,6 +267,7 @@
         - ``parallel`` (u): the maximum number of concurrent calls, 1 to 32 (the default). The limit is 32 for all handlers of a connection, with the exception below, and 96 for all connections
         - ``await`` (b): register even if the bus does not exist yet, so that the handler also gets the event that creates it; default false
         - ``exempt`` (s), since 0.6: which publishes of this connection skip the handler in the ``pre`` phase while the connection has an open ``pre`` call. With ``connection`` (the default), all do. With ``named``, only those do whose option ``request`` names that call; use this for a guard. With ``dependent``, which libheadway uses, all do except those with the option ``independent`` for whose principal the handler can be called at once. Such a publish skips it too, when a call that was open at its arrival has used half its time. If the reply to that call promptly follows twice in a row, ``connection`` applies from then on. The first event that skips a handler without naming a call is logged
+        - ``required`` (b), since 0.7: store the registration on this machine, so that no matching event passes while the handler is absent; default false. It needs ``name``, the ``pre`` phase, ``on-error`` set to ``deny``, and a durable or cluster bus. After a start of headwayd, matching publishes wait up to ``timeout-ms`` for a handler of that name, and are then denied as described below. The same holds at once after Unregister(). Due events and reports wait until it returns
 
         A handler that times out three times in a row for one principal is suspended for that principal, whose events then bypass it, or are denied if ``on-error`` is ``deny``. After timeouts for three principals with no reply between them, it is suspended for all. Every 5 s it gets a copy of the latest such event, whose verdict is ignored; no event is copied twice. It is resumed when it replies in time, or replies late while no event is left to copy. These changes are logged.
 
@@ -274,7 +275,7 @@
 
         A connection can have unanswered calls for 32 events or 256 KiB, and always for at least one event. Beyond that, up to eight of its handlers get one call each if they have no other unanswered call. Four of these calls are also available to handlers whose calls for a few principals have timed out. In the ``pre`` phase, an event of any size is handed over while less than 256 KiB are unanswered. A principal with an unanswered call that has timed out does not get the last free call of a handler. An event that cannot be handed over within ``timeout-ms`` is lost.
 
-        Errors: ``InvalidPattern``, ``InvalidOption``, ``NotAuthorized``, ``QuotaExceeded``, ``Closed``.
+        Errors: ``InvalidPattern``, ``InvalidOption``, ``NotAuthorized``, ``QuotaExceeded``, ``Closed``, ``Unavailable`` (a required handler could not be stored).
     -->
     <method name="RegisterHandler">
       <arg name="patterns" type="as" direction="in"/>
@@ -294,9 +295,10 @@
         - ``number`` (u), ``registration`` (o): its number, and its registration, whose path ends with that number
         - ``name`` (s): its ``name``, or the object path in the application
         - ``program`` (s): the principal of the connection that registered it
-        - ``state`` (s): ``ready``; ``suspended`` (it does not reply, for some principals or for all); ``gone`` (its connection closed without Unregister(), and matching events are denied); or ``leaving`` (it gets no new events)
+        - ``state`` (s): ``ready``; ``suspended`` (it does not reply, for some principals or for all); ``expected`` (since 0.7: it is required, headwayd has just started, and matching events wait for it); ``gone`` (its connection closed without Unregister(), or it is required and absent, and matching events are denied); or ``leaving`` (it gets no new events)
         - ``suspended-principals`` (u), ``suspended-for`` (as), since 0.6: present if it is suspended only for some principals: their number, and the names of the latest 16
         - ``phase`` (s), ``on-error`` (s), ``patterns`` (as): as registered
+        - ``required`` (b), since 0.7: present if it has that option
         - ``pending`` (u): the number of events waiting for it
         - ``dropped`` (t): the number of events it has lost
         - ``more`` (u): in the last entry, if the list did not fit into 1 MiB: the number of handlers left out

@@ -7,7 +7,7 @@
       @short_description: one registered handler
       @since: 0.1
 
-      This object belongs to the connection that called RegisterHandler() of org.headway.Headway1.Bus; other connections get ``NotOwner``, except that a caller with the permission ``manage`` on the bus can read its properties. If that connection has closed and the handler is still denying events, any caller that is allowed to close the bus can use the object.
+      This object belongs to the connection that called RegisterHandler() of org.headway.Headway1.Bus; other connections get ``NotOwner``, except that a caller with the permission ``manage`` on the bus can read its properties. If the handler is gone or expected, any caller that is allowed to close the bus can use the object.
 
       headwayd removes a handler when its owner loses the permission for it or uses too much memory. It then sends the object manager signal ``InterfacesRemoved``, with the path of this object, to the owner only.
   -->
@@ -20,7 +20,9 @@
 
         A second call during that time returns together with the first.
 
-        Errors: ``NotOwner``, ``NotAuthorized``, ``QuotaExceeded`` (too many calls of this connection are waiting).
+        A handler with the option ``required`` is gone afterwards, unless a successor is running: its object stays, and matching events are denied. Unregister() on a gone or expected registration removes it for good.
+
+        Errors: ``NotOwner``, ``NotAuthorized``, ``QuotaExceeded`` (too many calls of this connection are waiting), ``Unavailable`` (the removal of a required handler could not be stored).
     -->
     <method name="Unregister"/>
 

@@ -139,6 +139,7 @@ export const GERMAN = {
   'ready': 'bereit',
   'hung': 'hängt',
   'disconnected, denying all events': 'getrennt, lehnt alle Ereignisse ab',
+  'required, events wait for it': 'erforderlich, Ereignisse warten darauf',
   'finishing': 'wird beendet',
   'the ring buffer was too small': 'der Ringpuffer war zu klein',
   'the buffer was full': 'der Puffer war voll',
@@ -260,6 +261,7 @@ const STATES = {
   ended: [t('disconnected'), 'warn'],
   ready: [t('ready'), 'good'],
   suspended: [t('hung'), 'bad'],
+  expected: [t('required, events wait for it'), 'warn'],
   gone: [t('disconnected, denying all events'), 'bad'],
   leaving: [t('finishing'), 'good'],
 }

@@ -38,6 +38,7 @@ typedef struct
   guint64 priority;
   guint64 timeout_ms;
   guint64 parallel;
+  gboolean is_required;
 } Options;
 
 typedef struct
@@ -287,12 +288,12 @@ run (HwCli *cli, gpointer user_data)
   hw_cli_watchdog_start (client, NULL);
   self.loop = g_main_loop_new (NULL, FALSE);
   self.running = g_hash_table_new_full (NULL, NULL, NULL, g_object_unref);
-  self.handler =
-    g_object_new (HEADWAY_TYPE_HANDLER, "client", client, "bus", options->words[0], "patterns",
-                  options->words + 1, "phase", phase, "deny-on-error",
-                  g_strcmp0 (options->on_error, "deny") == 0, "name", options->name, "priority",
-                  (guint) options->priority, "timeout-ms", (guint) options->timeout_ms, "parallel",
-                  (guint) options->parallel, "wait-for-bus", TRUE, NULL);
+  self.handler = g_object_new (HEADWAY_TYPE_HANDLER, "client", client, "bus", options->words[0],
+                               "patterns", options->words + 1, "phase", phase, "deny-on-error",
+                               g_strcmp0 (options->on_error, "deny") == 0, "name", options->name,
+                               "priority", (guint) options->priority, "timeout-ms",
+                               (guint) options->timeout_ms, "parallel", (guint) options->parallel,
+                               "wait-for-bus", TRUE, "required", options->is_required, NULL);
   g_signal_connect (self.handler, "notify::awaited", G_CALLBACK (on_awaited), &self);
   g_signal_connect (self.handler, "lost", G_CALLBACK (on_lost), &self);
   g_signal_connect (self.handler, "request", G_CALLBACK (on_request), &self);
@@ -301,6 +302,10 @@ run (HwCli *cli, gpointer user_data)
   g_signal_connect (self.handler, "closed", G_CALLBACK (on_closed), &self);
   headway_handler_start (self.handler);
   run_loop (&self);
+  if (options->is_required && self.was_registered && self.is_signalled)
+    hw_cli_say (_ ("matching events are denied while no handler named \"%s\" is running; to end "
+                   "that, run it once without --required"),
+                options->name);
   g_signal_handlers_disconnect_by_data (self.handler, &self);
   headway_handler_close (self.handler);
   g_object_unref (self.handler);
@@ -310,6 +315,17 @@ run (HwCli *cli, gpointer user_data)
 }
 
 /* --- Options -------------------------------------------------------------------------------- */
+
+static gboolean
+check_required (const Options *options, GError **error)
+{
+  if (!options->is_required || (options->name != NULL && g_strcmp0 (options->phase, "pre") == 0 &&
+                                g_strcmp0 (options->on_error, "deny") == 0))
+    return TRUE;
+  g_set_error_literal (error, G_OPTION_ERROR, G_OPTION_ERROR_BAD_VALUE,
+                       _ ("--required needs --name, --phase=pre and --on-error=deny"));
+  return FALSE;
+}
 
 static gboolean
 check_options (HwCli *cli, gpointer user_data, GError **error)
@@ -324,7 +340,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
                               &options->parallel, error) &&
          hw_cli_check_choice ("phase", options->phase, "post", "pre", error) &&
          hw_cli_check_choice ("on-error", options->on_error, "continue", "deny", error) &&
-         hw_cli_child_check_command (options->command, error);
+         check_required (options, error) && hw_cli_child_check_command (options->command, error);
 }
 
 int
@@ -362,6 +378,8 @@ hw_cli_handle (HwCli *cli, char **argv)
       N_ ("DURATION") },
     { "name", 0, 0, G_OPTION_ARG_STRING, &options.name,
       N_ ("Name of the handler, which orders handlers of equal priority"), N_ ("NAME") },
+    { "required", 0, 0, G_OPTION_ARG_NONE, &options.is_required,
+      N_ ("Let no event pass while this handler is not running, even after a restart"), NULL },
     { "parallel", 0, 0, G_OPTION_ARG_STRING, &options.parallel_text,
       N_ ("Run up to NUMBER commands at a time, at most one per principal (default: 1)"),
       N_ ("NUMBER") },

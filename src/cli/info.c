@@ -20,6 +20,8 @@ hw_cli_describe_handler_state (const char *state)
 {
   if (g_str_equal (state, "suspended"))
     return _ ("suspended, not responding");
+  if (g_str_equal (state, "expected"))
+    return _ ("required, its events wait for it");
   if (g_str_equal (state, "gone"))
     return _ ("gone, its events are denied");
   return g_str_equal (state, "ready") ? "" : state;
@@ -34,6 +36,7 @@ append_handlers (GVariant *handlers, GString *json)
                                    { "program" },
                                    { "phase" },
                                    { "state" },
+                                   { "required" },
                                    { "suspended-principals", .json_name = "suspendedPrincipals" },
                                    { "suspended-for", .json_name = "suspendedFor" },
                                    { NULL } };

@@ -398,7 +398,8 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
   if (strlen (answer->facts) < answer->facts_length)
     batch->transaction = g_ascii_strtoull (strchr (answer->facts, '\0') + 1, NULL, 10);
   import_role (&caller, engine, get_role (answer, lane->kind), event);
-  yields = lane->kind == HW_ROWS_READY && must_yield (bus, event);
+  yields = lane->kind == HW_ROWS_READY &&
+           (must_yield (bus, event) || !hw_engine_check_handlers (engine, bus, batch, NULL));
   wait_us = hw_engine_get_wait_us (engine, &caller, bus, batch, hw_clock_now ());
   if (yields || (wait_us != 0 && wait_us != HW_RATE_NEVER))
     {

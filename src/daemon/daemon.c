@@ -22,6 +22,7 @@
 #include "daemon/takeover.h"
 #include "daemon/zone-loader.h"
 #include "dbus/service.h"
+#include "engine/required.h"
 #include "http/listener.h"
 #include "http/page.h"
 #include "http/server.h"
@@ -41,8 +42,9 @@
 #define DESCRIPTORS_KEPT (64 + 32)
 #define SOCKETS_MIN      8
 
-/* The kind of the records in which the store keeps tokens. */
-#define TOKEN_RECORDS "token"
+/* The kinds of the records in which the store keeps required handlers and tokens. */
+#define HANDLER_RECORDS "handler"
+#define TOKEN_RECORDS   "token"
 
 /* Calls that came before headwayd gave up its name have so long to be handled. */
 #define LEAVE_US G_USEC_PER_SEC
@@ -503,6 +505,27 @@ restore_numbers (HwDaemon *self)
   self->numbers = hw_object_numbers_new (self->engine, self->options->runtime_dir);
 }
 
+static void
+save_handler (
+  const char *key, GVariant *record, HwStoreDone done, gpointer done_data, gpointer store)
+{
+  hw_state_store_put_record (store, HANDLER_RECORDS, key, record, done, done_data);
+}
+
+static void
+restore_handlers (HwDaemon *self)
+{
+  g_autoptr (GHashTable) records = hw_state_store_list_records (self->store, HANDLER_RECORDS);
+  GHashTableIter iter;
+  gpointer key, record;
+
+  self->engine->save_handler = save_handler;
+  self->engine->save_data = self->store;
+  g_hash_table_iter_init (&iter, records);
+  while (g_hash_table_iter_next (&iter, &key, &record))
+    hw_required_restore (self->engine, key, record, hw_clock_now ());
+}
+
 static gboolean
 open_state (HwDaemon *self, GError **error)
 {
@@ -685,6 +708,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
   /* Clients find all buses, because there is neither a listener nor the name yet (decision 3). */
   if (!hw_state_store_start (self->store, self->engine, self->options->runtime_dir, error))
     return FALSE;
+  restore_handlers (self);
   if (HAVE_POSTGRESQL)
     hw_cluster_start (self->cluster, self->engine);
   if (!open_http (self, error))

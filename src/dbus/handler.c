@@ -10,6 +10,7 @@
 #include "dbus/info.h"
 #include "dbus/listing.h"
 #include "dbus/variant.h"
+#include "engine/required.h"
 
 #include <string.h>
 
@@ -23,7 +24,8 @@
 #define SUSPENDED_NAMES_MAX 16
 
 /* A handler of an application: the engine calls it through this object, which the application sees
- * as its registration. The object goes when the handler has ended. */
+ * as its registration. The object goes when the handler has ended. That of a required handler of
+ * the last run has only `handler` and `waiting`. */
 typedef struct
 {
   HwDBusObject object;
@@ -38,6 +40,7 @@ typedef struct
     *calls; /* HwHandlerCall (borrowed from the value) → Question (borrowed: GDBus has it) */
   guint64 n_reported; /* losses that a call has told */
   GQueue waiting;     /* PendingUnregister (owned): calls that wait until the handler has ended */
+  HwDBusCall *registering; /* owned, nullable: waits until a required handler is stored */
 } Registration;
 
 /* A call of HandleEvent() that the application has not answered. */
@@ -226,26 +229,49 @@ tell_revoked (Registration *self)
 }
 
 static void
+on_unregistered (const GError *error, gpointer user_data)
+{
+  g_autofree PendingUnregister *pending = user_data;
+
+  hw_dbus_charge_release (&pending->charge);
+  if (error != NULL)
+    hw_dbus_call_refuse (pending->call, HW_ERROR_UNAVAILABLE,
+                         "the handler has ended, but may be required again after a restart: %s",
+                         error->message);
+  else
+    hw_dbus_call_return (pending->call, NULL);
+}
+
+static void
+transport_detached (gpointer user_data)
+{
+  Registration *self = user_data;
+  HwHandlerInfo info = hw_handler_get_info (self->handler);
+  PendingUnregister *pending;
+
+  if (self->callee != NULL)
+    hw_callee_remove (self->callee, &self->entry);
+  hw_dbus_charge_release (&self->charge);
+  while ((pending = g_queue_pop_head (&self->waiting)) != NULL)
+    if (info.is_required && info.has_ended)
+      hw_required_commit (self->object.door->engine, self->handler, on_unregistered, pending);
+    else
+      on_unregistered (NULL, pending);
+}
+
+static void
 transport_ended (HwHandler *handler, gpointer user_data)
 {
   Registration *self = user_data;
   HwHandlerInfo info = hw_handler_get_info (handler);
-  PendingUnregister *pending;
 
   if (info.dropped > self->n_reported && !self->owner->has_left)
     g_dbus_connection_emit_signal (self->object.door->connection, self->owner->name,
                                    self->object.path, HW_DBUS_REGISTRATION_INTERFACE, "Lost",
                                    g_variant_new ("(t)", info.dropped - self->n_reported), NULL);
-  if (info.is_revoked)
+  if (info.is_revoked && self->owner != NULL)
     tell_revoked (self);
-  hw_callee_remove (self->callee, &self->entry);
-  hw_dbus_charge_release (&self->charge);
-  while ((pending = g_queue_pop_head (&self->waiting)) != NULL)
-    {
-      hw_dbus_charge_release (&pending->charge);
-      hw_dbus_call_return (pending->call, NULL);
-      g_free (pending);
-    }
+  transport_detached (self);
   hw_dbus_door_remove (self->object.door, self);
 }
 
@@ -267,8 +293,9 @@ transport_skipped (gpointer user_data)
                                  NULL);
 }
 
-static const HwHandlerTransport transport = { transport_call, transport_abandon, transport_ended,
-                                              transport_get_room, transport_skipped };
+static const HwHandlerTransport transport = { transport_call,    transport_abandon,
+                                              transport_ended,   transport_get_room,
+                                              transport_skipped, transport_detached };
 
 /* --- RegisterHandler() ---------------------------------------------------------------------- */
 
@@ -282,6 +309,7 @@ typedef struct
   guint parallel;
   gboolean awaits; /* bus.c has acted on it */
   HwExempt exempt;
+  gboolean is_required;
 } RegisterOptions;
 
 /* In the order of HwOnError. */
@@ -300,6 +328,7 @@ static const HwField specs[] = {
   { "parallel", HW_FIELD_UINT32, OFFSET (parallel), 1, HW_HANDLER_PARALLEL_MAX },
   { "await", HW_FIELD_BOOLEAN, OFFSET (awaits) },
   { "exempt", HW_FIELD_WORD, OFFSET (exempt), 0, 0, NULL, exempt_words },
+  { "required", HW_FIELD_BOOLEAN, OFFSET (is_required) },
   { NULL },
 };
 
@@ -321,6 +350,7 @@ read_options (HwHandlerOptions *options, guint *parallel, GVariant *arguments, G
   options->priority = values.priority;
   options->phase = values.phase;
   options->exempt = values.exempt;
+  options->is_required = values.is_required;
   options->on_error = values.on_error;
   options->timeout_ms = values.timeout_ms;
   options->is_named = values.name != options->name;
@@ -354,6 +384,14 @@ registration_new (HwDBusCall *call, const char *called_path, guint parallel)
   return self;
 }
 
+static void
+add_to_door (Registration *self)
+{
+  hw_dbus_door_add (self->object.door, self,
+                    g_strdup_printf (HW_DBUS_HANDLER_PREFIX "%u",
+                                     hw_handler_get_info (self->handler).number));
+}
+
 /* Charges the owner and registers @self. */
 static gboolean
 register_handler (Registration *self, HwBus *bus, const HwHandlerOptions *options, GError **error)
@@ -371,13 +409,31 @@ register_handler (Registration *self, HwBus *bus, const HwHandlerOptions *option
       hw_dbus_charge_release (&self->charge);
       return FALSE;
     }
-  hw_dbus_door_add (door, self,
-                    g_strdup_printf (HW_DBUS_HANDLER_PREFIX "%u",
-                                     hw_handler_get_info (self->handler).number));
+  add_to_door (self);
   hw_callee_add (self->callee, &self->entry, self->handler, now);
   /* The handler that this one replaces goes. */
   hw_dispatcher_run (door->engine->dispatcher, now);
   return TRUE;
+}
+
+/* The handler may have replaced another, so after a failure it has to go on denying. */
+static void
+on_stored (const GError *error, gpointer user_data)
+{
+  Registration *self = user_data;
+  HwDBusCall *call = g_steal_pointer (&self->registering);
+
+  if (error != NULL)
+    {
+      hw_handler_drop (self->handler, hw_clock_now ());
+      hw_dbus_call_refuse (call, HW_ERROR_UNAVAILABLE,
+                           "the required handler may not have been stored, and counts as gone "
+                           "until it registers again: %s",
+                           error->message);
+    }
+  else
+    hw_dbus_call_return (call, g_variant_new ("(o)", self->object.path));
+  hw_dbus_object_unref (self);
 }
 
 void
@@ -405,11 +461,38 @@ hw_dbus_register_handler (HwDBusCall *call, HwBus *bus)
       return;
     }
   self = registration_new (call, called_path, parallel);
-  if (register_handler (self, bus, &options, &error))
-    hw_dbus_call_return (call, g_variant_new ("(o)", self->object.path));
-  else
+  if (!register_handler (self, bus, &options, &error))
     hw_dbus_call_fail (call, error);
+  else if (options.is_required)
+    {
+      self->registering = call;
+      hw_required_commit (call->door->engine, self->handler, on_stored, hw_dbus_object_ref (self));
+    }
+  else
+    hw_dbus_call_return (call, g_variant_new ("(o)", self->object.path));
   hw_dbus_object_unref (self);
+}
+
+void
+hw_dbus_adopt_handlers (HwDBusDoor *door)
+{
+  g_autoptr (GPtrArray) buses = hw_engine_list_awake (door->engine);
+
+  for (guint i = 0; i < buses->len; i++)
+    {
+      const GPtrArray *handlers =
+        hw_dispatcher_get_handlers (door->engine->dispatcher, buses->pdata[i]);
+
+      for (guint k = 0; handlers != NULL && k < handlers->len; k++)
+        {
+          Registration *self = hw_dbus_object_new (door, &hw_dbus_handler_interface, sizeof *self);
+
+          self->handler = g_object_ref (handlers->pdata[k]);
+          hw_handler_set_transport (self->handler, &transport, self);
+          add_to_door (self);
+          hw_dbus_object_unref (self);
+        }
+    }
 }
 
 /* --- Listing -------------------------------------------------------------------------------- */
@@ -430,6 +513,8 @@ describe (gpointer thing, GVariantBuilder *entry)
   hw_dbus_add (entry, "patterns", "^as", info.patterns);
   hw_dbus_add (entry, "pending", "u", info.pending);
   hw_dbus_add (entry, "dropped", "t", info.dropped);
+  if (info.is_required)
+    hw_dbus_add (entry, "required", "b", TRUE);
   if (info.n_suspended > 0)
     {
       g_autofree const char **names = hw_handler_list_suspended (thing, SUSPENDED_NAMES_MAX);
@@ -476,7 +561,7 @@ check_caller (HwDBusObject *object, const HwDBusPeer *peer, GError **error)
 
   if (peer == self->owner)
     return TRUE;
-  if (info.state == HW_HANDLER_GONE)
+  if (hw_handler_state_is_absent (info.state))
     return hw_engine_check_right (object->door->engine, &peer->caller, info.bus->log->name,
                                   HW_RIGHT_DECIDE, hw_clock_now (), error);
   hw_security_monitor_add (object->door->engine->security, HW_SECURITY_NOT_OWNER, peer->caller.uid,
@@ -513,10 +598,10 @@ clear (HwDBusObject *object)
 {
   Registration *self = (Registration *) object;
 
-  g_hash_table_unref (self->calls);
-  hw_callee_unref (self->callee);
+  g_clear_pointer (&self->calls, g_hash_table_unref);
+  g_clear_pointer (&self->callee, hw_callee_unref);
   g_clear_object (&self->handler);
-  hw_dbus_peer_unref (self->owner);
+  g_clear_pointer (&self->owner, hw_dbus_peer_unref);
   g_free (self->called_path);
   g_free (self->bus_path);
 }

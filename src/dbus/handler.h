@@ -13,6 +13,9 @@ extern const HwDBusInterface hw_dbus_handler_interface;
  * full), with the path. */
 void hw_dbus_register_handler (HwDBusCall *call, HwBus *bus);
 
+/* Exports the registrations of the required handlers that the engine has restored. */
+void hw_dbus_adopt_handlers (HwDBusDoor *door);
+
 /* The answer of ListHandlers() (hw_dbus_new_list()). */
 GVariant *hw_dbus_list_handlers (HwDBusDoor *door, HwBus *bus);
 

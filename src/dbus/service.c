@@ -364,6 +364,7 @@ hw_dbus_service_new (GDBusConnection *connection,
   self->door->find_object = find_object;
   self->door->watches = hw_dbus_watches_new (self->door);
   self->manager = manager_new (self->door, info);
+  hw_dbus_adopt_handlers (self->door);
   return self;
 }
 

@@ -262,12 +262,17 @@ hw_admission_check_subscriber (HwEngine *self,
 }
 
 gboolean
-hw_admission_check_handler (HwEngine *self, const HwCaller *caller, HwBus *bus, GError **error)
+hw_admission_check_handler (HwEngine *self,
+                            const HwCaller *caller,
+                            HwBus *bus,
+                            const HwHandlerOptions *options,
+                            GError **error)
 {
   const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
   HwShare share = { "handlers", "the limit per bus", HW_HANDLERS_PER_BUS_MAX };
 
-  if (caller->may_all || handlers == NULL)
+  if (caller->may_all || handlers == NULL ||
+      hw_dispatcher_has_place_for (self->dispatcher, bus, options))
     return TRUE;
   share.all = handlers->len + 1;
   share.own = hw_holders_count (handlers, caller) + 1;

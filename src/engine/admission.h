@@ -95,6 +95,7 @@ gboolean hw_admission_check_subscriber (HwEngine *self,
 gboolean hw_admission_check_handler (HwEngine *self,
                                      const HwCaller *caller,
                                      HwBus *bus,
+                                     const HwHandlerOptions *options,
                                      GError **error);
 
 /* Whether @caller may have a group of a cluster bus report as @options say. Rules are local to a

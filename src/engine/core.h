@@ -65,7 +65,12 @@ struct _HwEngine
   HwTasks tasks; /* call hw_engine_run() at its deadline */
   /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
   HwStanding *(*find_token) (gpointer tokens, const char *name, gboolean is_declared);
-  gpointer tokens;        /* borrowed */
+  gpointer tokens; /* borrowed */
+  /* Saves the record of a required handler, or deletes it if @record is NULL. An engine with a
+   * store needs it for such handlers. */
+  void (*save_handler) (
+    const char *key, GVariant *record, HwStoreDone done, gpointer done_data, gpointer save_data);
+  gpointer save_data;     /* borrowed */
   HwZoneLoader load_zone; /* nullable: calendar events can use only UTC */
   const HwRouter *router; /* nullable: there are no cluster buses */
   gpointer router_data;   /* borrowed */
@@ -74,6 +79,7 @@ struct _HwEngine
   /* For the files of this folder. */
   HwStore *store;         /* owned, nullable */
   HwHolders *holders;     /* owned */
+  GHashTable *required;   /* owned: see required.c */
   HwRateLimiter *limiter; /* owned */
   HwPieces *pieces;       /* owned GRcBox: of all logs */
   GHashTable *entries;    /* name (owned by the bus) → HwBusEntry (owned): all buses */

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "engine/handlers/pending.h"
+#include "engine/required.h"
 #include "engine/timed/timed.h"
 
 /* A publisher asks again after this time whether too much waits for handlers of phase `pre`. */
@@ -192,6 +193,13 @@ hw_engine_has_pre (HwEngine *self, HwBus *bus)
   return hw_pending_may_wait (self->dispatcher, bus);
 }
 
+gboolean
+hw_engine_check_handlers (HwEngine *self, HwBus *bus, const HwBatch *batch, GError **error)
+{
+  return g_hash_table_size (self->required) == 0 ||
+         hw_pending_check_required (self->dispatcher, bus, batch, error);
+}
+
 static gboolean
 fits (guint64 amount, guint64 rate)
 {
@@ -285,6 +293,7 @@ register_handler (HwEngine *self,
   GError *refusal = NULL;
   HwHandler *handler;
 
+  hw_handler_options_set_owner (&owned, caller);
   if (options->phase == HW_PHASE_PRE)
     {
       if (!hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_DECIDE, now, error))
@@ -294,17 +303,16 @@ register_handler (HwEngine *self,
            narrowed != NULL)
     owned.filter = filter = hw_filter_new_within (NULL, narrowed);
   if (!hw_admission_record (self, caller, bus->log->name, HW_VERB_SUBSCRIBE, refusal, now, error) ||
-      !hw_admission_check_handler (self, caller, bus, error))
+      !hw_admission_check_handler (self, caller, bus, &owned, error) ||
+      (options->is_required && !hw_required_check (self, caller, bus, options, error)))
     return NULL;
-  owned.uid = caller->uid;
-  owned.program = caller->principal;
-  owned.account = hw_caller_get_account (caller);
-  owned.standing = caller->may_all ? NULL : caller->standing;
   handler = hw_handler_new (self->dispatcher, bus, &owned, transport, user_data, now, error);
   if (handler == NULL)
     return NULL;
   hw_bus_use (bus, now);
   hw_holders_add (self->holders, handler, caller);
+  if (options->is_required)
+    hw_required_add (handler, caller, options);
   return handler;
 }
 
@@ -549,6 +557,7 @@ hw_engine_dispose (GObject *object)
   while (hw_tasks_get_deadline_us (&self->tasks) == 0)
     hw_tasks_run (&self->tasks, self->tasks.now);
   hw_registry_clear (self);
+  hw_required_clear (self);
   g_clear_object (&self->store);
   if (self->security != NULL)
     hw_security_monitor_close (self->security);
@@ -663,7 +672,8 @@ publish_reports (
     }
   g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
   if (restore_standing (self, names, &caller, &error) &&
-      (bus = find_target (self, target, &error)) != NULL)
+      (bus = find_target (self, target, &error)) != NULL &&
+      hw_engine_check_handlers (self, bus, batch, &error))
     hw_engine_publish (self, &caller, bus, batch, now);
   else
     hw_batch_finish (batch, error);
@@ -673,8 +683,10 @@ publish_reports (
 static void
 hw_engine_init (HwEngine *self)
 {
-  static const HwScheduleHost schedule_host = { restore_standing, get_backlog_wait_us, charge_due,
-                                                hw_engine_has_pre, publish_due };
+  static const HwScheduleHost schedule_host = {
+    restore_standing,  get_backlog_wait_us,      charge_due,
+    hw_engine_has_pre, hw_engine_check_handlers, publish_due
+  };
 
   self->schedule_host = &schedule_host;
   self->report = publish_reports;
@@ -687,6 +699,7 @@ hw_engine_init (HwEngine *self)
   self->dispatcher =
     hw_dispatcher_new (&self->limits, &self->rights, self->metrics, self->security);
   hw_registry_init (self);
+  hw_required_init (self);
   self->holders = hw_holders_new ();
   self->sockets = hw_ledger_new ();
   self->budget = hw_budget_new (&self->limits);

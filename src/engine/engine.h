@@ -41,6 +41,12 @@ gboolean hw_engine_check_rates (HwEngine *self,
 guint hw_engine_count_scheduled (HwEngine *self, const HwStanding *token);
 /* Whether handlers of phase `pre` may have to decide about events of @bus. */
 gboolean hw_engine_has_pre (HwEngine *self, HwBus *bus);
+/* FALSE with UNAVAILABLE if a required handler of @batch is absent. Events that headwayd publishes
+ * for others have nobody to hear of a denial, so they stay where they are until it returns. */
+gboolean hw_engine_check_handlers (HwEngine *self,
+                                   HwBus *bus,
+                                   const HwBatch *batch,
+                                   GError **error);
 /* FALSE: a batch of this size is over a second of some rate, and never passes. */
 gboolean hw_engine_fits_rates (HwEngine *self, guint64 bytes, guint events);
 

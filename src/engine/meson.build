@@ -93,6 +93,7 @@ engine_lib = static_library('headway-engine', files(
     'memory.c',
     'registry.c',
     'requests.c',
+    'required.c',
     'rights.c',
     'serialize.c',
     'shedding.c',

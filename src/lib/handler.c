@@ -53,6 +53,7 @@ struct _HeadwayHandler
   gboolean registered;
   gboolean awaited;
   gboolean strict;
+  gboolean required;
 
   HwPump *pump; /* owned; NULL before the start and after the end */
   HwRemote remote;
@@ -66,11 +67,11 @@ struct _HeadwayHandler
   GQueue closers; /* GTask (owned): of close_async() */
 
   gboolean is_registering;
-  gboolean omits_exempt;     /* the last attempt has met a headwayd before 0.6 */
-  gboolean has_registration; /* `registered` follows it */
-  GError *failure;           /* owned, nullable: of the last attempt to register */
-  gboolean is_bus_missing;   /* `awaited` follows it */
-  gboolean is_unregistering;
+  gboolean omits_exempt;       /* the last attempt has met a headwayd before 0.6 */
+  gboolean has_registration;   /* `registered` follows it */
+  GError *failure;             /* owned, nullable: of the last attempt to register */
+  gboolean is_bus_missing;     /* `awaited` follows it */
+  gboolean is_unregistering;   /* atomic */
   gboolean is_over;            /* the bus or the registration has ended */
   gboolean is_close_cancelled; /* close_async() is cancelled */
   gboolean is_closed;
@@ -198,7 +199,7 @@ install_waiting (GObjectClass *object_class)
 }
 
 static void
-install_strict (GObjectClass *object_class)
+install_guard_options (GObjectClass *object_class)
 {
   const HwProperty properties[] = {
     /**
@@ -211,6 +212,18 @@ install_strict (GObjectClass *object_class)
      * Since: 0.6
      */
     { "strict", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, strict), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:required:
+     *
+     * Whether headwayd stores the registration, so that no matching event passes unchecked after a
+     * restart, or after the handler was closed. This needs a [property@Headway.Handler:name], the
+     * `PRE` phase, [property@Headway.Handler:deny-on-error], and a durable or cluster bus that
+     * already exists. A handler of the same name without this property ends the requirement. A
+     * headwayd before 0.7 refuses such a handler.
+     *
+     * Since: 0.7
+     */
+    { "required", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, required), HW_CONSTRUCT },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -430,14 +443,40 @@ headway_handler_get_strict (HeadwayHandler *self)
   return self->strict;
 }
 
+/**
+ * headway_handler_get_required:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:required].
+ *
+ * Returns: the value
+ *
+ * Since: 0.7
+ */
+gboolean
+headway_handler_get_required (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), FALSE);
+
+  return self->required;
+}
+
 /* --- Registration --------------------------------------------------------------------------- */
+
+/* A second Unregister would remove a required handler for good. */
+static gboolean
+begin_unregistering (HeadwayHandler *self)
+{
+  return g_atomic_int_compare_and_exchange (&self->is_unregistering, FALSE, TRUE);
+}
 
 static void
 unregister_now (GCancellable *closed, gpointer user_data)
 {
   HeadwayHandler *self = user_data;
 
-  if (self->remote.object != NULL && !hw_pump_is_inherited (self->remote.pump))
+  if (self->remote.object != NULL && !hw_pump_is_inherited (self->remote.pump) &&
+      begin_unregistering (self))
     hw_remote_call (&self->remote, HW_DBUS_REGISTRATION_INTERFACE, "Unregister", NULL, NULL);
 }
 
@@ -465,6 +504,13 @@ on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
   g_clear_pointer (&reply, g_variant_unref);
 }
 
+static gboolean
+is_refused_for (HeadwayHandler *self, const char *words)
+{
+  return hw_failure_is (self->failure, HEADWAY_ERROR_INVALID_OPTION) &&
+         strstr (self->failure->message, words) != NULL;
+}
+
 /* A headwayd before 0.6 exempts all publishes of the connection. Unless the handler is strict, it
  * accepts that: without a failure, step() registers again at once. */
 static void
@@ -473,13 +519,11 @@ heed_version (HeadwayHandler *self)
   g_autoptr (GError) refusal = NULL;
 
   hw_guard_set_supported (self->guard, self->has_registration && !self->omits_exempt);
-  self->omits_exempt = !self->omits_exempt &&
-                       hw_failure_is (self->failure, HEADWAY_ERROR_INVALID_OPTION) &&
-                       strstr (self->failure->message, "\"exempt\"") != NULL;
-  if (!self->omits_exempt)
+  self->omits_exempt = !self->omits_exempt && is_refused_for (self, "\"exempt\"");
+  if (!self->omits_exempt && !is_refused_for (self, "option \"required\""))
     return;
   refusal = g_steal_pointer (&self->failure);
-  if (self->strict)
+  if (self->strict || self->required)
     self->failure = hw_failure_new_too_old (refusal->message);
 }
 
@@ -497,6 +541,8 @@ on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
       g_clear_error (&self->failure);
       self->failure = g_steal_pointer (&error);
     }
+  if (reply != NULL)
+    g_atomic_int_set (&self->is_unregistering, FALSE);
   watch_client (self, TRUE);
   self->is_registering = FALSE;
   self->has_registration = reply != NULL;
@@ -514,7 +560,8 @@ on_described (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autoptr (GVariant) bus = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
   guint64 last_id = 0;
 
-  self->is_bus_missing = self->wait_for_bus && hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS);
+  self->is_bus_missing =
+    self->wait_for_bus && !self->required && hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS);
   if (!self->is_bus_missing && (bus == NULL || !self->has_registration ||
                                 !g_variant_lookup (bus, "LastEventId", "t", &last_id)))
     return;
@@ -531,13 +578,17 @@ call_register (HeadwayHandler *self)
 {
   g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (NULL);
   char *all[] = { NULL };
+  /* A new bus would be in memory, and stay behind after headwayd has refused a required handler. */
+  gboolean creates_bus = !self->wait_for_bus && !self->required;
 
   g_variant_dict_insert (&dict, "phase", "s", self->phase == HEADWAY_PHASE_PRE ? "pre" : "post");
   g_variant_dict_insert (&dict, "on-error", "s", self->deny_on_error ? "deny" : "continue");
   g_variant_dict_insert (&dict, "priority", "u", self->priority);
   g_variant_dict_insert (&dict, "timeout-ms", "u", self->timeout_ms);
   g_variant_dict_insert (&dict, "parallel", "u", self->parallel);
-  if (self->wait_for_bus)
+  if (self->required)
+    g_variant_dict_insert (&dict, "required", "b", TRUE);
+  if (!creates_bus)
     g_variant_dict_insert (&dict, "await", "b", TRUE);
   if (self->phase == HEADWAY_PHASE_PRE && !self->omits_exempt)
     g_variant_dict_insert (&dict, "exempt", "s", self->strict ? "named" : "dependent");
@@ -547,7 +598,7 @@ call_register (HeadwayHandler *self)
   g_clear_pointer (&self->remote.new_owner, g_free);
   self->is_registering = TRUE;
   self->has_registration = FALSE;
-  if (!self->wait_for_bus)
+  if (creates_bus)
     hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
                     g_variant_new ("(s)", self->bus), on_bus_made);
   hw_remote_call (&self->remote, HW_DBUS_BUS_INTERFACE, "RegisterHandler",
@@ -785,9 +836,8 @@ leave (HeadwayHandler *self)
 {
   if (!self->has_registration)
     finish (self, NULL);
-  else if (!self->is_unregistering)
+  else if (begin_unregistering (self))
     {
-      self->is_unregistering = TRUE;
       self->remote.timeout_ms = G_MAXINT;
       hw_remote_call (&self->remote, HW_DBUS_REGISTRATION_INTERFACE, "Unregister", NULL,
                       on_unregistered);
@@ -1023,7 +1073,7 @@ headway_handler_class_init (HeadwayHandlerClass *klass)
   object_class->finalize = headway_handler_finalize;
   install_properties (object_class);
   install_waiting (object_class);
-  install_strict (object_class);
+  install_guard_options (object_class);
 
   /**
    * HeadwayHandler::request:

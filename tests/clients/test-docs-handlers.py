@@ -50,6 +50,12 @@ class Handlers(harness.Case):
         program.wait(lambda: 'registered' in ''.join(program.lines + program.errors), 'the registration')
         return daemon, program
 
+    def test_required_handler(self):
+        daemon, _ = self.run_handler('required-handler')
+        daemon.restart()
+        self.assertRaises(harness.Refused, daemon.publish, 'orders', 'new', {})
+        self.assertEqual(daemon.publish('orders', 'new', {'amount': 1}), 1)
+
     def judge_interceptor(self, name):
         daemon, program = self.run_handler(name)
         self.assertEqual(daemon.publish('news', 'weather.wind', {'knots': 17.5}), 1)
@@ -125,6 +131,8 @@ class Handlers(harness.Case):
             daemon.publish('news', 'weather.wind', {'knots': 1})
         self.assertIn('handler_gone', str(refused.exception))
         command = re.search(r'^    (gdbus call .*?[^\\])$', read_page('limits.md'), re.MULTILINE | re.DOTALL).group(1)
+        info = subprocess.check_output([os.environ['HEADWAY'], 'info', 'news', '--json'], env=daemon.environment)
+        command = command.replace('NUMBER', str(json.loads(info)['handlers'][0]['number']))
         subprocess.run(['sh', '-c', command], env=daemon.environment, stdout=subprocess.DEVNULL, check=True)
         self.assertEqual(daemon.publish('news', 'weather.wind', {'knots': 1}), 1)
 
@@ -141,7 +149,7 @@ class Handlers(harness.Case):
         self.assertEqual(program.lines[:4], ['registered'] + [f'{knots + 1} weather.wind {{"knots": {knots}}}' for knots in range(3)])
 
     def test_every_program_is_run(self):
-        self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['shell-handler'])
+        self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['required-handler', 'shell-handler'])
         self.assertEqual(read_page().count('\n```') // 2, 2)
 
 

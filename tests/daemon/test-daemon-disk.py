@@ -67,6 +67,18 @@ class DiskTest(Case):
         self.assertIn("the disk works again", daemon.errors())
         self.assertEqual(client.list_buses()["orders"]["StoreState"], "ok")
 
+    def test_a_required_handler_is_confirmed_only_once_it_is_stored(self) -> None:
+        _, client = self.begin()
+        options = {key: GLib.Variant("s", value) for key, value in (("name", "guard"), ("phase", "pre"), ("on-error", "deny"))}
+        call = "orders", "RegisterHandler", "(asoa{sv})", [], "/h", {**options, "required": GLib.Variant("b", True)}
+        self.be("full")
+        for _ in range(2):
+            self.assert_refused("Unavailable", client.bus, *call)
+        self.be("well")
+        self.assert_refused("Denied", client.publish, "orders")
+        client.bus(*call)
+        self.assertEqual([handler["state"] for handler in client.bus("orders", "ListHandlers")[0]], ["ready"])
+
     def test_full_disk_holds_publishers_up(self) -> None:
         self.check_waits("full", "disk_full")
 

@@ -3,6 +3,8 @@
 
 #include "fixture-dispatch.h"
 
+#include "engine/required.h"
+
 #include <string.h>
 
 /* Random steps: publishes of several principals, answers of every kind, time, handlers that come,
@@ -159,12 +161,20 @@ add_peer (Model *self)
   options.timeout_ms = (guint) g_test_rand_int_range (1, 200);
   options.account = (guint32) g_test_rand_int_range (0, 2);
   options.standing = options.phase == HW_PHASE_POST && g_test_rand_bit () ? reader : NULL;
+  if (options.phase == HW_PHASE_PRE && options.on_error == HW_ON_ERROR_DENY && g_test_rand_bit ())
+    {
+      options.name = "guard";
+      options.is_named = options.is_required = TRUE;
+    }
   peer->model = self;
   peer->calls = g_ptr_array_new ();
   peer->handler = hw_handler_new (self->f.dispatcher, self->f.bus, &options, &transport, peer,
                                   self->f.now, &error);
   g_assert_no_error (error);
   g_ptr_array_add (self->peers, peer);
+  if (options.is_required)
+    hw_required_add (peer->handler, &test_publisher, &options);
+  hw_dispatcher_run (self->f.dispatcher, self->f.now);
 }
 
 static Peer *
@@ -389,12 +399,21 @@ finish (Model *self)
 }
 
 static void
+save_nothing (
+  const char *key, GVariant *record, HwStoreDone done, gpointer done_data, gpointer data)
+{
+  if (done != NULL)
+    done (NULL, done_data);
+}
+
+static void
 run_model (guint queue_max, guint principals_max, guint64 budget)
 {
   Model self = { 0 };
   HwLimits *limits;
 
   test_dispatch_set_up (&self.f);
+  self.f.table->save_handler = save_nothing;
   limits = &self.f.table->limits;
   limits->handler_queue = queue_max;
   limits->handler_principals = principals_max;

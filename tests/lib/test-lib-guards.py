@@ -257,6 +257,22 @@ class Guards(Case):
         )
         self.assertEqual(lines, ["passed passed passed", "passed checked", "checked checked"])
 
+    def test_no_way_to_close_a_required_handler_removes_it(self):
+        self.assertIn("no bus", self.host("print(guard(name='g', required=True)[0].message)")[0])
+        self.run_headway("create", "b", "--storage=durable")
+        for close in "client.close()", "handler.close_async(None, lambda *_: None)", "None":
+            lines = self.host(
+                f"""
+                handler = Headway.Handler(client=client, bus='b', phase=Headway.Phase.PRE,
+                                          deny_on_error=True, name='g', required=True)
+                handler.start()
+                until(lambda: handler.registered)
+                {close}, GLib.MainContext.default().iteration(False), handler.close()
+                print(handler.get_required())"""
+            )
+            self.assertEqual(lines, ["True"])
+            self.assertIn("handler_gone", self.run_headway("pub", "b", "t", "1", status=1)[1])
+
     @needs("gjs")
     def test_gjs(self):
         program = self.gjs(
@@ -297,16 +313,26 @@ class Guards(Case):
         self.assertRegex(self.run_headway("info", "b")[0], "(?m)not responding$")
         self.assertRegex(read_journal(), '(?s)is suspended for principal "alice".*is suspended: ')
 
-    @long
-    def test_with_a_released_daemon(self):
-        if not releases.has_release("0.5.0"):
-            self.skipTest("only with the history of the repository")
-        build = releases.build_release("0.5.0") / "build"
+    def start_release(self, version):
+        build = releases.build_release(version) / "build"
         self.env["GSETTINGS_SCHEMA_DIR"] = str(build / "data")
         self.stop_daemon()
         shutil.rmtree(f"{self.folder}/state")  # its format is too new for that release
         with mock.patch("cli_case.HEADWAYD", str(build / "src/daemon/headwayd")):
             self.start_daemon()
+
+    @long
+    @needs("release:0.6.0")
+    def test_with_a_daemon_that_lets_no_waiting_publish_skip(self):
+        self.start_release("0.6.0")
+        self.test_a_deferred_request_waits_for_a_publish_from_the_main_loop()
+        refusal = self.host("print(guard(name='g', required=True)[0].message)")[0]
+        self.assertRegex(refusal, "newer version.*required")
+
+    @long
+    @needs("release:0.5.0")
+    def test_with_a_released_daemon(self):
+        self.start_release("0.5.0")
         lines = self.host(
             """
             print(guard(strict=True)[0].message)

@@ -28,7 +28,8 @@ typedef struct
   char *name;           /* owned GRefString */
   HwPrincipal *program; /* owned, nullable */
   HwJudgePart part;
-  gboolean is_late; /* it has missed a deadline */
+  gboolean is_late;   /* it has missed a deadline */
+  gboolean is_absent; /* it is required, and has left without a verdict */
 } HwJudge;
 
 /* Returns: (transfer full): an empty array of HwJudge. */

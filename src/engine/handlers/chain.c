@@ -155,6 +155,8 @@ note_judge (const HwStep *self, HwVerdict verdict)
       judge->program = handler->program != NULL ? hw_principal_ref (handler->program) : NULL;
     }
   judge->part = MAX (judge->part, part);
+  judge->is_absent |= handler->is_required && handler->state >= HW_HANDLER_GONE &&
+                      (verdict == HW_VERDICT_ERROR || verdict == HW_VERDICT_TIMEOUT);
   judge->is_late = judge->is_late || verdict == HW_VERDICT_TIMEOUT;
 }
 

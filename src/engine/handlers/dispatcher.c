@@ -33,6 +33,7 @@ G_DEFINE_FINAL_TYPE (HwDispatcher, hw_dispatcher, G_TYPE_OBJECT)
 enum
 {
   SIGNAL_DEADLINE_CHANGED,
+  SIGNAL_HANDLER_ENDED,
   N_SIGNALS
 };
 
@@ -125,7 +126,7 @@ call_free (HwHandlerCall *self)
 /* --- Registering ---------------------------------------------------------------------------- */
 
 static gboolean
-check_room (HwBus *bus, const HwHandlerSet *set, GError **error)
+check_room (HwBus *bus, const HwHandlerSet *set, const HwHandlerOptions *options, GError **error)
 {
   guint n = set != NULL ? set->all->len : 0;
 
@@ -134,7 +135,7 @@ check_room (HwBus *bus, const HwHandlerSet *set, GError **error)
       g_set_error (error, HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", bus->log->name);
       return FALSE;
     }
-  if (n >= HW_HANDLERS_PER_BUS_MAX)
+  if (n >= HW_HANDLERS_PER_BUS_MAX && !hw_dispatcher_has_place_for (set->dispatcher, bus, options))
     {
       hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, HW_HANDLERS_PER_BUS_MAX,
                                "bus \"%s\" already has %u handlers; the limit is %d",
@@ -144,22 +145,26 @@ check_room (HwBus *bus, const HwHandlerSet *set, GError **error)
   return TRUE;
 }
 
-/* Whether @self takes the place of @gone (decision 97). */
-static gboolean
-is_successor (const HwHandler *self, const HwHandler *gone)
+gboolean
+hw_dispatcher_has_place_for (HwDispatcher *self, HwBus *bus, const HwHandlerOptions *options)
 {
-  if (gone->state != HW_HANDLER_GONE || self->phase != HW_PHASE_PRE)
-    return FALSE;
-  if (gone->is_named)
-    return self->is_named && strcmp (self->name, gone->name) == 0;
-  return self->program == gone->program &&
-         g_strv_equal (self->filter->patterns, gone->filter->patterns);
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self, bus);
+
+  for (guint i = 0; handlers != NULL && i < handlers->len; i++)
+    {
+      const HwHandler *handler = g_ptr_array_index (handlers, i);
+
+      if (handler->account == options->account && hw_handler_is_replaced_by (handler, options))
+        return TRUE;
+    }
+  return FALSE;
 }
 
 static void
 end_handler (HwHandler *self, HwInstant now)
 {
   g_autoptr (GList) queues = NULL;
+  gboolean was_expected = self->state == HW_HANDLER_EXPECTED;
 
   if (self->state == HW_HANDLER_ENDED)
     return;
@@ -174,6 +179,10 @@ end_handler (HwHandler *self, HwInstant now)
   self->handled += self->n_unfinished;
   self->n_unfinished = 0;
   hw_handler_finish (self);
+  if (!was_expected)
+    return;
+  self->set->n_expected--;
+  hw_pending_resume (self->set, now);
 }
 
 HwHandler *
@@ -187,7 +196,7 @@ hw_handler_new (HwDispatcher *dispatcher,
 {
   HwHandler *self;
 
-  if (!check_room (bus, g_hash_table_lookup (dispatcher->sets, bus), error))
+  if (!check_room (bus, g_hash_table_lookup (dispatcher->sets, bus), options, error))
     return NULL;
   self = hw_handler_create (options, error);
   if (self == NULL)
@@ -204,9 +213,26 @@ hw_handler_new (HwDispatcher *dispatcher,
   self->is_matching = TRUE;
   hw_topic_index_add_filter (self->set->indexes[self->phase], self->filter, self);
   for (guint i = 0; i < self->set->all->len; i++)
-    if (is_successor (self, g_ptr_array_index (self->set->all, i)))
+    if (hw_handler_is_replaced_by (g_ptr_array_index (self->set->all, i), options))
       end_handler (g_ptr_array_index (self->set->all, i), now);
   return self;
+}
+
+void
+hw_handler_expect (HwHandler *self, HwInstant now)
+{
+  self->state = HW_HANDLER_EXPECTED;
+  self->set->n_expected++;
+  self->try.kind = HW_HANDLER_TIMER_EXPECTED;
+  hw_timers_set (&self->dispatcher->timers, &self->try, now.monotonic_us + self->timeout_us);
+  hw_dispatcher_settle (self->dispatcher, now);
+}
+
+static void
+stop_expecting (HwHandler *self, HwInstant now)
+{
+  hw_handler_set_gone (self, "is required, but has not registered since the start");
+  hw_pending_resume (self->set, now);
 }
 
 void
@@ -216,7 +242,7 @@ hw_handler_unregister (HwHandler *self, HwInstant now)
 
   if (self->state >= HW_HANDLER_DRAINING)
     return;
-  if (self->state == HW_HANDLER_GONE)
+  if (hw_handler_state_is_absent (self->state))
     {
       end_handler (self, now);
       hw_dispatcher_settle (self->dispatcher, now);
@@ -229,7 +255,7 @@ hw_handler_unregister (HwHandler *self, HwInstant now)
       self->last_pending = set->last_pending;
       set->n_draining++;
     }
-  else
+  else if (!self->is_required)
     hw_handler_stop_matching (self);
   hw_handler_end_if_drained (self);
   hw_dispatcher_settle (self->dispatcher, now);
@@ -254,14 +280,11 @@ hw_handler_drop (HwHandler *self, HwInstant now)
 
   if (self->state == HW_HANDLER_ENDED || self->state == HW_HANDLER_GONE)
     return;
-  if (self->state < HW_HANDLER_DRAINING && self->phase == HW_PHASE_PRE &&
-      self->on_error == HW_ON_ERROR_DENY)
+  if (hw_handler_must_stay (self))
     {
       hw_suspension_end (self, HW_HANDLER_GONE);
       hw_suspension_trim (self, 0, now);
-      hw_steps_expire (self, now);
-      hw_handler_tell_state (self,
-                             "disconnected without calling Unregister(); its events are denied");
+      hw_handler_set_gone (self, "disconnected without calling Unregister()");
     }
   else
     end_handler (self, now);
@@ -414,6 +437,18 @@ tell_abandoned (HwDispatcher *self)
 }
 
 static void
+tell_detached (HwDispatcher *self)
+{
+  while (self->detached.length > 0)
+    {
+      g_autoptr (HwHandler) handler = g_queue_pop_head (&self->detached);
+
+      if (handler->state == HW_HANDLER_GONE && handler->transport->detached != NULL)
+        handler->transport->detached (handler->user_data);
+    }
+}
+
+static void
 tell_ended (HwDispatcher *self)
 {
   HwHandler *next;
@@ -426,6 +461,7 @@ tell_ended (HwDispatcher *self)
       handler->is_told = TRUE;
       if (set != NULL)
         g_ptr_array_remove (set->all, handler);
+      g_signal_emit (self, signals[SIGNAL_HANDLER_ENDED], 0, handler);
       if (handler->transport->ended != NULL)
         handler->transport->ended (handler, handler->user_data);
     }
@@ -477,6 +513,7 @@ hw_dispatcher_settle (HwDispatcher *self, HwInstant now)
         else
           start_call (self, handler->ready.head->data, now);
       tell_ended (self);
+      tell_detached (self);
       is_busy = self->abandoned.length > 0 || next_handler (self) != NULL ||
                 self->settled.length > 0 || (self->published.length > 0 && budget > 0) ||
                 self->ended.length > 0 || self->woken.length > 0;
@@ -636,6 +673,9 @@ fire (HwDispatcher *self, HwTimer *timer, HwInstant now)
       break;
     case HW_HANDLER_TIMER_RECHECK:
       recheck_withheld (timer->owner, now);
+      break;
+    case HW_HANDLER_TIMER_EXPECTED:
+      stop_expecting (timer->owner, now);
       break;
     case HW_HANDLER_TIMER_TRY:
       hw_suspension_probe_all (timer->owner, now);
@@ -810,6 +850,9 @@ hw_dispatcher_class_init (HwDispatcherClass *klass)
   signals[SIGNAL_DEADLINE_CHANGED] =
     g_signal_new ("deadline-changed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL,
                   NULL, G_TYPE_NONE, 0);
+  signals[SIGNAL_HANDLER_ENDED] =
+    g_signal_new ("handler-ended", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL,
+                  NULL, G_TYPE_NONE, 1, HW_TYPE_HANDLER);
 }
 
 static void

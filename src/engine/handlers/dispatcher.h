@@ -48,10 +48,18 @@ typedef enum
 {
   HW_HANDLER_READY,
   HW_HANDLER_SUSPENDED, /* has missed deadlines, and events pass without it (decision 96) */
+  HW_HANDLER_EXPECTED,  /* required before this start; its events wait for a successor */
   HW_HANDLER_GONE,      /* its owner has left, and it denies all that it judged (decision 97) */
   HW_HANDLER_DRAINING,  /* takes no new events */
   HW_HANDLER_ENDED,
 } HwHandlerState;
+
+/* Whether a handler in @state has no connection, and waits for a successor. */
+static inline gboolean
+hw_handler_state_is_absent (HwHandlerState state)
+{
+  return state == HW_HANDLER_EXPECTED || state == HW_HANDLER_GONE;
+}
 
 /* By HwHandlerState. */
 extern const char *const hw_handler_state_names[];
@@ -66,6 +74,7 @@ extern const char *const hw_handler_state_names[];
  *   hw_handler_unregister(), or has lost its bus. Called once, never from hw_handler_new()
  * @get_room: (nullable): for an event of `size` bytes. It changes nothing
  * @skipped: (nullable): see hw_handler_tell_skipped(). It must not call the engine
+ * @detached: (nullable): a required handler is GONE, and needs its owner no longer
  *
  * How the engine reaches an application; `dbus/` does it over the message bus. The functions may
  * call any function of handlers and the dispatcher.
@@ -77,6 +86,7 @@ typedef struct
   void (*ended) (HwHandler *handler, gpointer user_data);
   HwCallRoom (*get_room) (const HwPrincipal *principal, gsize size, gpointer user_data);
   void (*skipped) (gpointer user_data);
+  void (*detached) (gpointer user_data);
 } HwHandlerTransport;
 
 /**
@@ -85,6 +95,7 @@ typedef struct
  * @filter: (nullable): takes the place of @patterns
  * @name: (nullable): orders handlers of one priority
  * @is_named: FALSE: @name only says where the handler is, such as its object path
+ * @is_required: it stays as GONE even after hw_handler_unregister(), see required.h
  * @priority: lower first
  * @timeout_ms: deadline of a step, 1 … HW_HANDLER_TIMEOUT_MS_MAX
  * @uid: of the owner, for security reports; G_MAXUINT32: not known
@@ -102,6 +113,7 @@ typedef struct
   HwFilter *filter;
   const char *name;
   gboolean is_named;
+  gboolean is_required;
   guint priority;
   HwPhase phase;
   HwOnError on_error;
@@ -115,6 +127,7 @@ typedef struct
 } HwHandlerOptions;
 
 void hw_handler_options_init (HwHandlerOptions *options);
+void hw_handler_options_set_owner (HwHandlerOptions *options, const HwCaller *owner);
 
 #define HW_TYPE_HANDLER (hw_handler_get_type ())
 G_DECLARE_FINAL_TYPE (HwHandler, hw_handler, HW, HANDLER, GObject)
@@ -131,8 +144,9 @@ G_DECLARE_FINAL_TYPE (HwHandler, hw_handler, HW, HANDLER, GObject)
  * @transport: borrowed, outlives the handler
  *
  * Registers a handler, which sees every event that is published after this. It ends the handler
- * that is GONE and that it replaces; call hw_dispatcher_run() to tell that one's transport. Errors:
- * INVALID_PATTERN, INVALID_OPTION, QUOTA_EXCEEDED (HW_HANDLERS_PER_BUS_MAX), CLOSED.
+ * that is GONE or EXPECTED and that it replaces; call hw_dispatcher_run() to tell that one's
+ * transport. Errors: INVALID_PATTERN, INVALID_OPTION, QUOTA_EXCEEDED (HW_HANDLERS_PER_BUS_MAX),
+ * CLOSED.
  */
 HwHandler *hw_handler_new (HwDispatcher *dispatcher,
                            HwBus *bus,
@@ -142,8 +156,17 @@ HwHandler *hw_handler_new (HwDispatcher *dispatcher,
                            HwInstant now,
                            GError **error);
 
-/* Takes no new events. Once the waiting ones are handled, the transport hears `ended`. A handler
- * that is GONE ends at once. Idempotent. */
+/* Makes a new handler stand in for a required one of the last run. It is never called, and is GONE
+ * after its timeout. */
+void hw_handler_expect (HwHandler *self, HwInstant now);
+/* Lets an adapter hear of the end of such a handler. */
+void hw_handler_set_transport (HwHandler *self,
+                               const HwHandlerTransport *transport,
+                               gpointer user_data);
+
+/* Takes no new events. Once the waiting ones are handled, the transport hears `ended`, or
+ * `detached` if the handler is required and has no successor. A handler that is GONE or EXPECTED
+ * ends at once. */
 void hw_handler_unregister (HwHandler *self, HwInstant now);
 
 /* The owner has left. Waiting events count as lost, calls under way as errors of their steps. The
@@ -197,6 +220,8 @@ typedef struct
   const HwPrincipal *program;
   gconstpointer origin;
   HwExempt exempt;
+  guint32 account;
+  gboolean is_required;
   guint n_suspended;
   gboolean has_ended;
   gboolean is_revoked;
@@ -297,6 +322,8 @@ G_DECLARE_FINAL_TYPE (HwDispatcher, hw_dispatcher, HW, DISPATCHER, GObject)
  * engine owns it.
  *
  * Signal: `deadline-changed ()`, when hw_dispatcher_get_next_deadline_us() has become earlier.
+ *
+ * Signal: `handler-ended (HwHandler *)`, before its transport hears of it.
  */
 struct _HwDispatcher
 {
@@ -314,6 +341,7 @@ struct _HwDispatcher
   GQueue levels[HW_CALLS_MAX + 1];
   guint n_ready;    /* handlers in `levels` */
   GQueue ended;     /* HwHandler (owned): to be told */
+  GQueue detached;  /* likewise */
   GQueue abandoned; /* HwHandlerCall (borrowed): their transports are to be told */
   GQueue woken;     /* HwChain (borrowed): a manager has decided on their event */
   GQueue settled;   /* HwPending (owned), by link: have failed, their publishers are to be told */
@@ -352,6 +380,11 @@ void hw_dispatcher_tick (HwDispatcher *self, HwInstant now);
 /* The handlers of @bus that have not ended, in order of registration. (element-type HwHandler)
  * (transfer none) (nullable): NULL: there never was one. */
 const GPtrArray *hw_dispatcher_get_handlers (HwDispatcher *self, HwBus *bus);
+/* Whether a handler with @options would replace an absent one of its account, and so needs no room.
+ */
+gboolean hw_dispatcher_has_place_for (HwDispatcher *self,
+                                      HwBus *bus,
+                                      const HwHandlerOptions *options);
 /* Brings the gauges up to date. */
 void hw_dispatcher_collect (HwDispatcher *self);
 
@@ -371,6 +404,7 @@ struct _HwHandlerSet
   HwTopicIndex *indexes[HW_N_PHASES]; /* owned, of HwHandler (borrowed): those that match events */
   GPtrArray *matches;                 /* owned scratch */
   guint n_draining; /* handlers of phase `pre` that drain, and that older publishes still ask */
+  guint n_expected; /* handlers in that state */
 
   GHashTable *lines;      /* owned, nullable, of HwPending */
   GQueue undecided;       /* HwPending (borrowed), in order */

@@ -41,7 +41,7 @@ hw_exemption_add (HwExemption *self, HwHandler *handler, HwHandlerInfo info, HwB
   GHashTableIter iter;
   gpointer principal, numbers;
 
-  if (info.phase != HW_PHASE_PRE || info.origin != batch->origin ||
+  if (info.phase != HW_PHASE_PRE || info.origin != batch->origin || info.state == HW_HANDLER_GONE ||
       (info.exempt == HW_EXEMPT_NAMED && !self->is_named))
     return;
   g_hash_table_iter_init (&iter, self->skipped);

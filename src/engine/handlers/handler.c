@@ -11,7 +11,48 @@
 
 G_DEFINE_FINAL_TYPE (HwHandler, hw_handler, G_TYPE_OBJECT)
 
-const char *const hw_handler_state_names[] = { "ready", "suspended", "gone", "leaving", "leaving" };
+const char *const hw_handler_state_names[] = { "ready", "suspended", "expected",
+                                               "gone",  "leaving",   "leaving" };
+
+gboolean
+hw_handler_is_replaced_by (const HwHandler *self, const HwHandlerOptions *options)
+{
+  const char *const all[] = { NULL };
+
+  if (!hw_handler_state_is_absent (self->state) || options->phase != HW_PHASE_PRE)
+    return FALSE;
+  if (self->is_named)
+    return options->is_named && strcmp (options->name, self->name) == 0;
+  return options->program == self->program &&
+         g_strv_equal (options->patterns != NULL ? options->patterns : all, self->filter->patterns);
+}
+
+/* The next version of a guard may start before the last one stops. */
+static gboolean
+has_running_successor (const HwHandler *self)
+{
+  for (guint i = 0; i < self->set->all->len; i++)
+    {
+      const HwHandler *other = g_ptr_array_index (self->set->all, i);
+
+      if (other == self || other->state > HW_HANDLER_SUSPENDED || other->phase != HW_PHASE_PRE ||
+          !other->is_named)
+        continue;
+      if ((other->is_required || other->number > self->number) &&
+          strcmp (other->name, self->name) == 0)
+        return TRUE;
+    }
+  return FALSE;
+}
+
+gboolean
+hw_handler_must_stay (const HwHandler *self)
+{
+  if (self->is_required)
+    return !self->bus->is_closed && !has_running_successor (self);
+  return self->state < HW_HANDLER_DRAINING && self->phase == HW_PHASE_PRE &&
+         self->on_error == HW_ON_ERROR_DENY;
+}
 
 /* The order of calls: priority, name, registration. */
 static int
@@ -41,7 +82,8 @@ tidy_matches (GPtrArray *matches, guint64 number)
       HwHandler *handler = g_ptr_array_index (matches, i);
 
       if ((n > 0 && g_ptr_array_index (matches, n - 1) == handler) ||
-          (handler->last_pending > 0 && handler->last_pending < number))
+          (handler->last_pending > 0 && handler->last_pending < number &&
+           !hw_handler_must_stay (handler)))
         continue;
       g_ptr_array_index (matches, n++) = handler;
     }
@@ -125,12 +167,40 @@ is_wanted (const HwHandler *self)
 }
 
 void
+hw_handler_set_gone (HwHandler *self, const char *why)
+{
+  g_autofree char *what = g_strconcat (why, "; its events are denied", NULL);
+
+  self->set->n_expected -= self->state == HW_HANDLER_EXPECTED ? 1 : 0;
+  self->set->n_draining -= self->last_pending > 0 ? 1 : 0;
+  self->last_pending = 0;
+  self->state = HW_HANDLER_GONE;
+  hw_steps_update_level (self->dispatcher, self);
+  hw_steps_expire (self, (HwInstant){ 0 });
+  hw_handler_tell_state (self, what);
+  if (self->is_required)
+    g_queue_push_tail (&self->dispatcher->detached, g_object_ref (self));
+}
+
+void
 hw_handler_end_if_drained (HwHandler *self)
 {
-  if (self->state != HW_HANDLER_DRAINING || self->n_unfinished > 0 || is_wanted (self))
+  if (self->state != HW_HANDLER_DRAINING || is_wanted (self))
     return;
-  hw_handler_stop_matching (self);
-  hw_handler_finish (self);
+  if (hw_handler_must_stay (self))
+    hw_handler_set_gone (self, "has unregistered, but is required");
+  else if (self->n_unfinished == 0)
+    {
+      hw_handler_stop_matching (self);
+      hw_handler_finish (self);
+    }
+}
+
+void
+hw_handler_set_transport (HwHandler *self, const HwHandlerTransport *transport, gpointer user_data)
+{
+  self->transport = transport;
+  self->user_data = user_data;
 }
 
 HwHandlerInfo
@@ -150,6 +220,8 @@ hw_handler_get_info (HwHandler *self)
     .n_suspended = n_suspended,
     .origin = self->origin,
     .exempt = self->exempt,
+    .account = self->account,
+    .is_required = self->is_required,
     .name = self->name,
     .program = self->program,
     .has_ended = self->is_told,
@@ -186,6 +258,15 @@ hw_handler_options_init (HwHandlerOptions *options)
     .timeout_ms = HW_HANDLER_TIMEOUT_MS_DEFAULT,
     .uid = G_MAXUINT32,
   };
+}
+
+void
+hw_handler_options_set_owner (HwHandlerOptions *options, const HwCaller *owner)
+{
+  options->uid = owner->uid;
+  options->program = owner->principal;
+  options->account = hw_caller_get_account (owner);
+  options->standing = owner->may_all ? NULL : owner->standing;
 }
 
 static void
@@ -244,6 +325,7 @@ hw_handler_create (const HwHandlerOptions *options, GError **error)
   self->filter = g_steal_pointer (&filter);
   self->name = g_ref_string_new (options->name != NULL ? options->name : "");
   self->is_named = options->is_named;
+  self->is_required = options->is_required;
   self->priority = options->priority;
   self->phase = options->phase;
   self->on_error = options->on_error;

@@ -427,6 +427,81 @@ fail (HwPending *self, GError *error, HwInstant now)
   hw_queue_push (&dispatcher->settled, &self->link);
 }
 
+static void
+run_lines (HwPending *self, HwInstant now)
+{
+  for (guint i = 0; i < self->entries->len; i++)
+    line_run (((Entry *) g_ptr_array_index (self->entries, i))->line, now);
+}
+
+/* --- Required handlers ----------------------------------------------------------------------- */
+
+static void
+set_absent_error (GError **error, const char *name)
+{
+  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "the required handler %s is not running",
+               name);
+}
+
+gboolean
+hw_pending_check_required (HwDispatcher *dispatcher,
+                           HwBus *bus,
+                           const HwBatch *batch,
+                           GError **error)
+{
+  HwHandlerSet *set = g_hash_table_lookup (dispatcher->sets, bus);
+
+  for (guint i = 0; set != NULL && i < batch->events->len; i++)
+    {
+      const GPtrArray *matches =
+        match (set, g_ptr_array_index (batch->events, i), NULL, G_MAXUINT64);
+
+      for (guint k = 0; k < matches->len; k++)
+        {
+          HwHandlerInfo info = hw_handler_get_info (g_ptr_array_index (matches, k));
+
+          if (!info.is_required || !hw_handler_state_is_absent (info.state))
+            continue;
+          set_absent_error (error, info.name);
+          return FALSE;
+        }
+    }
+  return TRUE;
+}
+
+/* Reports, due events and rows of an inbox are tried again if their handler has left meanwhile. */
+static GError *
+create_denial (const HwBatch *batch, const char *reason)
+{
+  gboolean is_retried = batch->has_reports || batch->ends_record != NULL;
+  GError *error = NULL;
+
+  for (guint i = 0; is_retried && i < batch->judges->len && error == NULL; i++)
+    if (g_array_index (batch->judges, HwJudge, i).is_absent)
+      set_absent_error (&error, g_array_index (batch->judges, HwJudge, i).name);
+  return error != NULL ? error : g_error_new_literal (HW_ERROR, HW_ERROR_DENIED, reason);
+}
+
+static gboolean
+has_expected (const HwHandlerSet *set, const GPtrArray *matches)
+{
+  for (guint i = 0; set->n_expected > 0 && i < matches->len; i++)
+    if (hw_handler_get_info (g_ptr_array_index (matches, i)).state == HW_HANDLER_EXPECTED)
+      return TRUE;
+  return FALSE;
+}
+
+void
+hw_pending_resume (HwHandlerSet *set, HwInstant now)
+{
+  /* Publishes leave the list as they are decided, but stay in their lines until they are settled.
+   */
+  g_autoptr (GList) waiting = g_list_copy (set->undecided.head);
+
+  for (GList *at = waiting; at != NULL; at = at->next)
+    run_lines (at->data, now);
+}
+
 /* --- Deciding ------------------------------------------------------------------------------- */
 
 /* Blames the event at @index. @error: (transfer full). */
@@ -477,7 +552,7 @@ on_decided (HwEvent *event, const char *reason, HwInstant now, gpointer data)
   entry->chain = NULL;
   if (reason != NULL)
     {
-      fail_for (self, index, g_error_new_literal (HW_ERROR, HW_ERROR_DENIED, reason), now);
+      fail_for (self, index, create_denial (self->batch, reason), now);
       return;
     }
   if (event != NULL && !take_new_data (entry, index, event, now))
@@ -499,6 +574,8 @@ decide (Entry *self, HwInstant now)
         g_ptr_array_index (pending->batch->events, g_array_index (self->indexes, guint, self->at));
       GPtrArray *matches = match (set, event, pending->exemption, pending->number);
 
+      if (has_expected (set, matches))
+        return FALSE;
       self->chain = hw_chain_pre (set->dispatcher, matches, event, now, pending->batch,
                                   pending->overlap, on_decided, self);
       if (self->chain != NULL)
@@ -620,8 +697,7 @@ hw_pending_submit (
   if (self->exemption != NULL)
     self->overlap = (HwOverlap){ dispatcher->last_request, now.monotonic_us };
   if (check_room (self, &error))
-    for (guint i = 0; i < self->entries->len; i++)
-      line_run (((Entry *) g_ptr_array_index (self->entries, i))->line, now);
+    run_lines (self, now);
   else
     fail (self, error, now);
   hw_dispatcher_settle (dispatcher, now);

@@ -59,8 +59,16 @@ gboolean hw_pending_has_room (HwDispatcher *dispatcher,
                               HwBus *bus,
                               const HwBatch *batch);
 
+/* See hw_engine_check_handlers(). */
+gboolean hw_pending_check_required (HwDispatcher *dispatcher,
+                                    HwBus *bus,
+                                    const HwBatch *batch,
+                                    GError **error);
+
 /* --- Inside engine/handlers ------------------------------------------------------------------ */
 
+/* A handler is no longer EXPECTED. */
+void hw_pending_resume (HwHandlerSet *set, HwInstant now);
 /* All publishes that wait fail with CLOSED. */
 void hw_pending_close_bus (HwHandlerSet *set, HwInstant now);
 /* Tells the publishers of batches that have failed, and publishes decided ones while @budget, in

@@ -67,6 +67,7 @@ enum
   HW_HANDLER_TIMER_TRY,
   HW_HANDLER_TIMER_PROBE,
   HW_HANDLER_TIMER_RECHECK,
+  HW_HANDLER_TIMER_EXPECTED,
 };
 
 /* Whether the owner of a handler may manage its bus, under one generation of the rules. */
@@ -88,6 +89,7 @@ struct _HwHandler
   HwFilter *filter;         /* owned: its patterns */
   char *name;               /* owned GRefString */
   gboolean is_named;
+  gboolean is_required;
   guint priority;
   HwPhase phase;
   HwOnError on_error;
@@ -124,7 +126,7 @@ struct _HwHandler
   HwMisses misses;
   gboolean has_abandoned;   /* a call, at any time */
   gint64 answered_us;       /* of its last answer; G_MININT64: never */
-  HwTimer try;              /* suspended: until `may_try` */
+  HwTimer try;              /* suspended: until `may_try`; expected: until it is gone */
   gboolean may_try;         /* suspended: it may have one call */
   HwEvent *passed;          /* owned, nullable: suspended: the last event that passed without it */
   gint64 suspended_told_us; /* when the log was last told of a suspension; 0: never */
@@ -327,6 +329,12 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwUpstream, hw_upstream_unref)
 
 /* --- handler.c ------------------------------------------------------------------------------- */
 
+/* Whether a handler with @options takes the place of @self (decision 97). */
+gboolean hw_handler_is_replaced_by (const HwHandler *self, const HwHandlerOptions *options);
+/* Whether @self has to stay as GONE if its connection leaves now. */
+gboolean hw_handler_must_stay (const HwHandler *self);
+/* Precondition: it is not suspended. @why: for the journal. */
+void hw_handler_set_gone (HwHandler *self, const char *why);
 void hw_handler_stop_matching (HwHandler *self);
 void hw_handler_tell_state (const HwHandler *self, const char *what);
 HwCallRoom hw_handler_get_room (const HwHandler *self, const HwPrincipal *principal, gsize size);

@@ -215,7 +215,8 @@ hw_steps_for_each (HwHandler *self, void (*func) (HwStep *, HwInstant), HwInstan
 static void
 expire (HwStep *self, HwInstant now)
 {
-  hw_timers_set (&self->chain->dispatcher->timers, &self->timer, now.monotonic_us);
+  if (self->state != HW_STEP_DONE)
+    hw_timers_set (&self->chain->dispatcher->timers, &self->timer, now.monotonic_us);
 }
 
 void

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Publishes scheduled events when they are due, in their order. Many are in progress at once, so
  * that they share commits. When one is refused for a temporary reason, all later ones are recalled,
- * because they would overtake it. A full queue and the rate limit of a recurring event hold back
- * only one principal, which must not be able to starve the others. A lack of room for a value holds
- * back only its topic, because a later event may be the removal that makes room.
+ * because they would overtake it. A full queue, an absent required handler and the rate limit of a
+ * recurring event hold back only one principal, which must not be able to starve the others. A lack
+ * of room for a value holds back only its topic, because a later event may be the removal that
+ * makes room.
  *
  * A recurring event stays one item with one record, which the commit of each occurrence rewrites
  * with the next time. It can be removed while an occurrence is in progress. That occurrence is then
@@ -321,6 +322,11 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   standing = caller.standing;
   hw_batch_add (batch, hw_event_new_restamped (entry->event, now,
                                                entry->calendar != NULL ? entry->at_ms : 0));
+  if (!self->host->check_handlers (self->engine, self->bus, batch, NULL))
+    {
+      hold_back (self, item->queue, RETRY_US);
+      return;
+    }
   wait_us = self->host->get_wait_us (self->engine, &caller, self->bus, batch);
   if (wait_us > 0)
     {

@@ -31,6 +31,7 @@ typedef struct
   gboolean (*charge) (
     HwEngine *engine, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
   gboolean (*has_pre) (HwEngine *engine, HwBus *bus);
+  gboolean (*check_handlers) (HwEngine *engine, HwBus *bus, const HwBatch *batch, GError **error);
   void (*publish) (
     HwEngine *engine, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now);
 } HwScheduleHost;

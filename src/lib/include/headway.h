@@ -546,6 +546,7 @@ gboolean headway_handler_get_registered (HeadwayHandler *self);
 gboolean headway_handler_get_wait_for_bus (HeadwayHandler *self);
 gboolean headway_handler_get_awaited (HeadwayHandler *self);
 gboolean headway_handler_get_strict (HeadwayHandler *self);
+gboolean headway_handler_get_required (HeadwayHandler *self);
 
 /* --- HeadwayTopic --------------------------------------------------------------------------- */
 

@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/required.h"
+
+#include "base/error.h"
+
+#include <string.h>
+
+/* The owner, the patterns, the priority and the timeout in milliseconds. */
+#define RECORD_TYPE "(" HW_SAVED_CALLER_TYPE "asuu)"
+#define RECORD_KEY  "headway-record"
+
+/* A registration outlives its connection, and its patterns are in an index too. */
+#define HANDLER_BYTES       2048
+#define BYTES_PER_TEXT_BYTE 16
+
+/* A record that the store has been given. A GRcBox, which a commit in progress holds too. */
+typedef struct
+{
+  GVariant *record; /* owned */
+  HwLog *log;       /* owned */
+  guint32 account;
+  gboolean is_on_disk;
+} Stored;
+
+typedef struct
+{
+  Stored *stored;   /* owned */
+  HwStoreDone done; /* nullable */
+  gpointer user_data;
+} Commit;
+
+/* The name of a bus has no slash. */
+static char *
+create_key (HwBus *bus, const char *name)
+{
+  return g_strconcat (bus->log->name, "/", name, NULL);
+}
+
+static GVariant *
+create_record (const HwCaller *caller, const HwHandlerOptions *options)
+{
+  GVariant *patterns = g_variant_new_strv (options->patterns, options->patterns != NULL ? -1 : 0);
+
+  return g_variant_ref_sink (g_variant_new ("(@" HW_SAVED_CALLER_TYPE "@asuu)",
+                                            hw_caller_save (caller), patterns, options->priority,
+                                            options->timeout_ms));
+}
+
+static HwCost
+measure (GVariant *record)
+{
+  g_autofree char *text = g_variant_print (record, TRUE);
+  gsize length = strlen (text);
+
+  return (HwCost){ .memory = (gint64) (HANDLER_BYTES + BYTES_PER_TEXT_BYTE * length),
+                   .bus_disk = hw_measure_records (1, length) };
+}
+
+static void
+stored_drop (gpointer data)
+{
+  Stored *self = data;
+
+  hw_usage_refund (&self->log->usage, self->account, measure (self->record));
+  g_clear_pointer (&self->record, g_variant_unref);
+  g_clear_pointer (&self->log, hw_log_unref);
+  g_rc_box_release (self);
+}
+
+/* Returns: (transfer none). */
+static Stored *
+ensure_stored (HwEngine *engine, const char *key, HwHandler *handler)
+{
+  GVariant *record = g_object_get_data (G_OBJECT (handler), RECORD_KEY);
+  HwHandlerInfo info = hw_handler_get_info (handler);
+  Stored *self = g_hash_table_lookup (engine->required, key);
+
+  if (self != NULL && g_variant_equal (self->record, record))
+    return self;
+  self = g_rc_box_new (Stored);
+  *self = (Stored){ g_variant_ref (record), hw_log_ref (info.bus->log), info.account };
+  hw_usage_charge (&self->log->usage, self->account, measure (record));
+  g_hash_table_insert (engine->required, g_strdup (key), self);
+  return self;
+}
+
+/* --- Registering ---------------------------------------------------------------------------- */
+
+static gboolean
+check_options (const HwHandlerOptions *options, GError **error)
+{
+  if (options->is_named && options->phase == HW_PHASE_PRE && options->on_error == HW_ON_ERROR_DENY)
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                       "a required handler needs a name, the phase pre and on-error=deny");
+  return FALSE;
+}
+
+static gboolean
+check_bus (HwBus *bus, GError **error)
+{
+  const char *name = bus->log->name;
+
+  if (((HwBusEntry *) bus->hooks.data)->state < HW_BUS_ENTRY_OPEN)
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                 "a required handler needs a durable or cluster bus, and there is no bus \"%s\"; "
+                 "run: headway create %s --storage=durable",
+                 name, name);
+  else if (!hw_log_is_durable (bus->log))
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                 "a required handler needs a durable or cluster bus, and \"%s\" is in memory; run: "
+                 "headway set %s --storage=durable",
+                 name, name);
+  else
+    return TRUE;
+  return FALSE;
+}
+
+gboolean
+hw_required_check (HwEngine *engine,
+                   const HwCaller *caller,
+                   HwBus *bus,
+                   const HwHandlerOptions *options,
+                   GError **error)
+{
+  g_autoptr (GVariant) record = create_record (caller, options);
+  g_autofree char *key = create_key (bus, options->name);
+  const Stored *former = g_hash_table_lookup (engine->required, key);
+  guint32 account = hw_caller_get_account (caller);
+  HwCost growth = measure (record);
+
+  if (former != NULL && former->account == account)
+    growth = hw_cost_subtract (growth, measure (former->record));
+  /* A guard that could not return would deny its events for ever, so neither a full budget nor a
+   * move of its bus into memory prevents that. */
+  return check_options (options, error) && (former != NULL || check_bus (bus, error)) &&
+         (growth.memory <= 0 ||
+          hw_usage_check (&bus->log->usage, account, growth,
+                          former != NULL ? HW_PRIORITY_BACKLOG : HW_PRIORITY_NORMAL, error));
+}
+
+void
+hw_required_add (HwHandler *handler, const HwCaller *caller, const HwHandlerOptions *options)
+{
+  g_object_set_data_full (G_OBJECT (handler), RECORD_KEY, create_record (caller, options),
+                          (GDestroyNotify) g_variant_unref);
+}
+
+/* --- Storing -------------------------------------------------------------------------------- */
+
+/* Returns: (transfer none) (nullable). */
+static HwHandler *
+find_latest (HwEngine *engine, HwBus *bus, const char *name)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (engine->dispatcher, bus);
+
+  for (guint i = handlers != NULL ? handlers->len : 0; i > 0; i--)
+    {
+      HwHandlerInfo info = hw_handler_get_info (handlers->pdata[i - 1]);
+
+      if (info.is_required && info.state != HW_HANDLER_ENDED && g_str_equal (info.name, name))
+        return handlers->pdata[i - 1];
+    }
+  return NULL;
+}
+
+static void
+on_committed (const GError *error, gpointer user_data)
+{
+  g_autofree Commit *commit = user_data;
+
+  commit->stored->is_on_disk |= error == NULL;
+  g_rc_box_release (commit->stored);
+  if (commit->done != NULL)
+    commit->done (error, commit->user_data);
+}
+
+void
+hw_required_commit (HwEngine *engine, HwHandler *handler, HwStoreDone done, gpointer user_data)
+{
+  HwHandlerInfo info = hw_handler_get_info (handler);
+  g_autofree char *key = create_key (info.bus, info.name);
+  HwHandler *latest = find_latest (engine, info.bus, info.name);
+  Stored *stored = latest != NULL ? ensure_stored (engine, key, latest) : NULL;
+
+  /* A stop ends all handlers. The next start deletes the records of buses that closed meanwhile. */
+  if (engine->is_shut_down || (stored != NULL && stored->is_on_disk))
+    {
+      if (done != NULL)
+        done (NULL, user_data);
+    }
+  else if (stored != NULL)
+    {
+      const Commit commit = { g_rc_box_acquire (stored), done, user_data };
+
+      engine->save_handler (key, stored->record, on_committed, g_memdup2 (&commit, sizeof commit),
+                            engine->save_data);
+    }
+  else
+    {
+      g_hash_table_remove (engine->required, key);
+      engine->save_handler (key, NULL, done, user_data, engine->save_data);
+    }
+}
+
+static void
+on_handler_ended (HwEngine *engine, HwHandler *handler)
+{
+  if (hw_handler_get_info (handler).is_required)
+    hw_required_commit (engine, handler, NULL, NULL);
+}
+
+/* --- Restoring ------------------------------------------------------------------------------ */
+
+/* Returns: (transfer full) (nullable). */
+static HwHandler *
+expect (
+  HwEngine *engine, HwBus *bus, const char *name, GVariant *record, HwInstant now, GError **error)
+{
+  static const HwHandlerTransport no_transport = { NULL };
+  HwHandlerOptions options = { .name = name,
+                               .is_named = TRUE,
+                               .phase = HW_PHASE_PRE,
+                               .on_error = HW_ON_ERROR_DENY,
+                               .is_required = TRUE };
+  g_autoptr (GVariant) owner = g_variant_get_child_value (record, 0);
+  g_autoptr (HwPrincipal) program = hw_saved_caller_dup_principal (owner, engine->principals);
+  g_autofree const char **patterns = NULL;
+  HwCaller caller = { .principal = program };
+  HwHandler *handler = NULL;
+  const char *names;
+
+  g_variant_get (record, "((ub&s&s)^a&suu)", &caller.uid, &caller.may_all, &names, NULL, &patterns,
+                 &options.priority, &options.timeout_ms);
+  options.patterns = patterns;
+  if (!engine->schedule_host->restore_standing (engine, names, &caller, error))
+    return NULL;
+  hw_handler_options_set_owner (&options, &caller);
+  if (hw_rights_check (&engine->rights, &caller, HW_RIGHT_DECIDE, bus->log->name, bus->log->creator,
+                       error))
+    handler = hw_handler_new (engine->dispatcher, bus, &options, &no_transport, NULL, now, error);
+  if (handler != NULL)
+    {
+      hw_holders_add (engine->holders, handler, &caller);
+      hw_required_add (handler, &caller, &options);
+      hw_bus_use (bus, now);
+      hw_handler_expect (handler, now);
+    }
+  g_clear_pointer (&caller.standing, hw_standing_unref);
+  return handler;
+}
+
+void
+hw_required_restore (HwEngine *engine, const char *key, GVariant *record, HwInstant now)
+{
+  g_auto (GStrv) names = g_strsplit (key, "/", 2);
+  g_autoptr (HwHandler) handler = NULL;
+  g_autoptr (GError) error = NULL;
+  const HwBusEntry *entry;
+
+  if (g_strv_length (names) != 2 || !g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE)))
+    {
+      g_warning ("the record of the required handler %s cannot be parsed and is ignored", key);
+      return;
+    }
+  entry = g_hash_table_lookup (engine->entries, names[0]);
+  if (entry != NULL)
+    handler = expect (engine, entry->bus, names[1], record, now, &error);
+  if (handler != NULL)
+    {
+      ensure_stored (engine, key, handler)->is_on_disk = TRUE;
+      return;
+    }
+  g_message ("handler %s is no longer required on bus \"%s\": %s", names[1], names[0],
+             error != NULL ? error->message : "the bus does not exist");
+  engine->save_handler (key, NULL, NULL, NULL, engine->save_data);
+}
+
+void
+hw_required_init (HwEngine *engine)
+{
+  engine->required = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, stored_drop);
+  g_signal_connect_swapped (engine->dispatcher, "handler-ended", G_CALLBACK (on_handler_ended),
+                            engine);
+}
+
+void
+hw_required_clear (HwEngine *engine)
+{
+  g_signal_handlers_disconnect_by_data (engine->dispatcher, engine);
+  g_clear_pointer (&engine->required, g_hash_table_unref);
+}
