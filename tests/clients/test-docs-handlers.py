@@ -150,7 +150,7 @@ class Handlers(harness.Case):
 
     def test_every_program_is_run(self):
         self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['required-handler', 'shell-handler'])
-        self.assertEqual(read_page().count('\n```') // 2, 2)
+        self.assertEqual(read_page().count('\n```') // 2, 3)
 
 
 if __name__ == '__main__':

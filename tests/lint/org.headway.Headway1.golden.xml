@@ -348,6 +348,7 @@
   </interface>
   <interface name="org.headway.Headway1.HandlerRegistration">
     <method name="Unregister"/>
+    <signal name="Skipped"/>
     <signal name="Lost">
       <arg name="count" type="t"/>
     </signal>
