@@ -31,6 +31,8 @@ done
 
 scripts/install-packages.sh clients || echo "check-long: the tests with third-party clients cannot run" >&2
 scripts/install-npm.sh || echo "check-long: the npm packages are missing, so the tests that need them cannot run" >&2
+# A result of the short form must not stand for the full one.
+unset HEADWAY_RESULTS
 export WERROR=true HEADWAY_REQUIRE_TOOLS=1
 
 run_part()

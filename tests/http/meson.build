@@ -36,12 +36,13 @@ foreach name, timeout : {
   'publish': 240,
   'connection': 240,
   'cable': 60,
+  'strangers': 60,
 }
   test('http/' + name + '-protocol',
     python,
     args: [files('test-' + name + '.py')],
     depends: [http_test_server],
-    suite: 'integration',
+    suite: name in ['cable', 'strangers'] ? extended_integration : 'integration',
     protocol: 'tap',
     timeout: timeout,
     env: http_protocol_env,
@@ -90,7 +91,7 @@ foreach name : ['admin', 'docs', 'groups', 'https', 'log', 'refusals', 'timed']
     env: test_env,
     depends: [daemon_files, command_files],
     protocol: 'tap',
-    suite: name == 'refusals' ? slow_integration : 'integration',
+    suite: {'https': extended_integration, 'refusals': slow_integration}.get(name, 'integration'),
     timeout: 120,
   )
 endforeach

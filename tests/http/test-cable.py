@@ -8,6 +8,7 @@ import struct
 import subprocess
 import sys
 import time
+import unittest
 
 from http_case import Server, main, test
 from timing import limit
@@ -47,8 +48,7 @@ def pull_the_cable():
 def a_pulled_cable_frees_the_place():
     done = subprocess.run([sys.executable, __file__, "--in-a-network"], capture_output=True, text=True, check=False)
     if done.returncode == 77:
-        print("# no network namespaces here", flush=True)
-        return
+        raise unittest.SkipTest("no network namespace can be created")
     assert done.returncode == 0, done.stderr
 
 

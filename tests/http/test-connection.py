@@ -239,31 +239,6 @@ def the_unix_socket_and_what_stood_in_its_place():
 
 
 @test
-def other_users_by_unix_socket():
-    if os.getuid() != 0:
-        return
-    for args, status in (((), 403), (("--system",), 403), (("--system", "--rule=uid:65534 subscribe b", "--rule=uid:65534 manage mine"), 200)):
-        with Server(*args) as server:
-            os.chmod(server.folder.name, 0o755)
-            os.chmod(server.socket_path, 0o666)
-            script = ("import os,socket,sys; os.setuid(65534); s=socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]);"
-                      "s.sendall(b'%s /session/%s HTTP/1.1\\r\\nHost: x\\r\\nConnection: close\\r\\n\\r\\n' % (sys.argv[2].encode(), sys.argv[3].encode()));"
-                      "print(s.recv(4096).decode().split()[1])")
-
-            def ask(method, bus):
-                out = subprocess.run([sys.executable, "-c", script, server.socket_path, method, bus], capture_output=True, timeout=PATIENCE)
-                assert out.returncode == 0, out
-                return int(out.stdout)
-            server.create("b")
-            assert ask("GET", "b") == status
-            if status == 200:
-                # It may close what is its own, and nothing else.
-                assert ask("DELETE", "b") == 403
-                assert ask("PUT", "mine") == 201
-                assert ask("DELETE", "mine") == 204
-
-
-@test
 def the_stop_drains_and_ends():
     with Server("--drain-window-ms", "3600000") as server:
         server.create("b")

@@ -6,7 +6,6 @@ import http.client
 import json
 import pathlib
 import re
-import shutil
 import signal
 import socket
 import ssl
@@ -69,17 +68,19 @@ class HttpsTest(HttpsCase):
         )
         self.assertEqual(self.shell(f"{curl}/bus/b/events?follow=0 | grep -c xxx"), "5000")
         self.assertEqual(self.shell(f"{curl}/backup -o copy; head -c 6 copy"), "SQLite")
-        if shutil.which("node"):
-            (self.folder / "read.mjs").write_text(
-                f"""
-                const headers = {json.dumps(self.headers)}
-                await fetch('{self.url}/bus/b/topics/t', {{method: 'POST', headers, body: 'from node'}})
-                console.log(await (await fetch('{self.url}/bus/b/events?last=1&follow=0', {{headers}})).text())"""
-            )
-            self.assertIn(
-                '"data":"from node"',
-                self.shell(f"NODE_EXTRA_CA_CERTS={self.keys}/fullchain.pem node read.mjs"),
-            )
+
+    @needs("node")
+    def test_node(self):
+        (self.folder / "read.mjs").write_text(
+            f"""
+            const headers = {json.dumps(self.headers)}
+            await fetch('{self.url}/bus/b/topics/t', {{method: 'POST', headers, body: 'from node'}})
+            console.log(await (await fetch('{self.url}/bus/b/events?last=1&follow=0', {{headers}})).text())"""
+        )
+        self.assertIn(
+            '"data":"from node"',
+            self.shell(f"NODE_EXTRA_CA_CERTS={self.keys}/fullchain.pem node read.mjs"),
+        )
 
     def test_the_names_of_the_certificate_are_valid_hosts(self):
         for headers, status in (

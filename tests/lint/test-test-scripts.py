@@ -364,6 +364,12 @@ class Running(Project):
             self.assertRegex(done.stdout, summary)
             self.write(self.script_of(name), PASSING)
 
+    def test_ci_stops_if_its_first_step_cannot_begin(self):
+        self.write("scripts/install-packages.sh", '#!/bin/sh\n[ "$*" != "build check" ]\n')
+        done = self.call("bash", ".ci/run")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertNotIn("passed", done.stdout)
+
     def test_the_long_check_goes_on_after_a_failed_part(self):
         self.write(self.script_of("http/log-long"), SECOND_FAILS)
         done = self.call("scripts/check-long.sh", "daemon", "cluster")
