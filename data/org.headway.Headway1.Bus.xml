@@ -47,7 +47,7 @@
         - ``time-zone`` (s), since 0.5: the IANA name of the time zone of ``cron``; default ``UTC``
         - ``priority`` (i), since 0.5: from -9 to 9; default 0. In a consumer group, the job with the higher one starts first. Unless it is 0, it appears as ``jobPriority`` in the metadata
         - ``replace`` (b): for a scheduled event, treat ``key`` as its name, and replace the waiting event that has this name
-        - ``request`` (t), since 0.6: the number from the context of a call to a ``pre`` handler of this connection. If that call is still open, the event skips the ``pre`` handlers of the connection; otherwise the option has no effect
+        - ``request`` (t), since 0.6: the number from the context of a call to a ``pre`` handler of this connection. If that call is still open, the event skips the ``pre`` handlers of the connection. Otherwise its only effect is that a required handler which has not registered since the start denies the event at once, because that handler may be waiting for this publish
         - ``independent`` (b), since 0.6: the handlers of this connection can take calls while this publish waits; see ``exempt`` in RegisterHandler(). Default false
 
         @outcome has the following keys. Ignore unknown keys.

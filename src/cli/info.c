@@ -21,7 +21,7 @@ hw_cli_describe_handler_state (const char *state)
   if (g_str_equal (state, "suspended"))
     return _ ("suspended, not responding");
   if (g_str_equal (state, "expected"))
-    return _ ("required, its events wait for it");
+    return _ ("expected, its events wait for it");
   if (g_str_equal (state, "gone"))
     return _ ("gone, its events are denied");
   return g_str_equal (state, "ready") ? "" : state;
@@ -98,6 +98,8 @@ describe_handlers (GVariant *handlers, GString *text)
       g_string_append_c (text, '\n');
       g_string_append_printf (text, _ ("handler      %s of %s, phase %s"), name,
                               *program != '\0' ? program : "system", phase);
+      if (g_variant_lookup (handler, "required", "b", NULL))
+        g_string_append (text, _ (", required"));
       if (*problem != '\0')
         g_string_append_printf (text, ": %s", problem);
       if (principals != NULL)

@@ -57,6 +57,12 @@ hw_advice_warn_skipped (HwLink *link, const char *bus)
 }
 
 void
+hw_advice_warn_handler_ended (HwLink *link, const char *bus, const GError *error)
+{
+  advise (link, _ ("the handler on bus \"%s\" gets no events: %s"), bus, error->message);
+}
+
+void
 hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer)
 {
   HwLink *link = hw_pump_get_link (call->pump);

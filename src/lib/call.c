@@ -187,9 +187,9 @@ add_option (GVariant *parameters, const char *key, GVariant *value)
 static GVariant *
 get_parameters (HwCall *self)
 {
-  if (self->handler_request != 0)
+  if (self->handler_request != 0 || self->blocks_required)
     return add_option (self->dbus.parameters, "request",
-                       g_variant_new_uint64 (self->handler_request));
+                       g_variant_new_uint64 (MAX (self->handler_request, HW_CLOSED_REQUEST)));
   if (self->is_publish && !self->is_dependent &&
       hw_guards_want_mark (hw_pump_get_link (self->pump), self->bus))
     return add_option (self->dbus.parameters, "independent", g_variant_new_boolean (TRUE));

@@ -34,11 +34,12 @@ struct _HwCall
   GCancellable *gate;      /* owned, nullable: the call is not sent before this is cancelled */
 
   /* Of a publish, for the `pre` handlers of its own connection; see guards.h. */
-  guint64 handler_request; /* not 0: the request that it names */
-  gboolean may_be_guarded; /* one of them may be called for it */
-  gboolean is_dependent;   /* it is never marked as independent */
-  char *topic;             /* owned, nullable: of its first event, if it may be guarded */
-  char *principal;         /* likewise */
+  guint64 handler_request;  /* not 0: the request that it names */
+  gboolean may_be_guarded;  /* one of them may be called for it */
+  gboolean is_dependent;    /* it is never marked as independent */
+  gboolean blocks_required; /* see HwGuardRelation */
+  char *topic;              /* owned, nullable: of its first event, if it may be guarded */
+  char *principal;          /* likewise */
 
   /* A prelude is a call that runs first, and whose failure does not count. */
   HwCall *prelude;                        /* owned, nullable */

@@ -20,6 +20,7 @@ struct _HwGuard
   char **patterns; /* borrowed, nullable */
   int generation;
   gboolean is_strict;
+  gboolean is_required;
   gboolean is_supported;   /* atomic */
   gboolean is_in_callback; /* only for `thread` */
   GSList *open;            /* GDBusMethodInvocation (weak), under the lock */
@@ -51,6 +52,7 @@ hw_guard_new (GDBusConnection *connection,
               const char *bus,
               char **patterns,
               gboolean is_strict,
+              gboolean is_required,
               HwWaiveFunc waive,
               gpointer handler)
 {
@@ -64,6 +66,7 @@ hw_guard_new (GDBusConnection *connection,
   self->patterns = patterns;
   self->generation = hw_process_get_generation ();
   self->is_strict = is_strict;
+  self->is_required = is_required;
   self->waive = waive;
   self->handler = handler;
   g_atomic_pointer_set (&guards, g_slist_prepend (guards, self));
@@ -188,13 +191,15 @@ hw_guards_relate (HwLink *link, gboolean is_blocking)
       HwGuard *guard = at->data;
       gboolean is_home = g_atomic_pointer_get (&guard->thread) == g_thread_self ();
       gboolean is_in_callback = is_home && guard->is_in_callback;
+      /* Python blocks by running an asynchronous call in a context of its own. */
+      gboolean blocks = is_blocking || guard->context != get_context ();
 
       if (!is_of (guard, link) ||
           (!is_home && g_queue_find (&guard->workers, g_thread_self ()) == NULL))
         continue;
-      /* Python blocks by running an asynchronous call in a context of its own. */
-      if (!is_blocking && !is_in_callback && guard->context == get_context ())
+      if (!blocks && !is_in_callback)
         continue;
+      relation.blocks_required |= guard->is_required && is_in_callback && blocks;
       relation.is_dependent |= !guard->is_strict;
       relation.delays_request |= guard->open != NULL;
       relation.is_in_callback |= is_in_callback;
@@ -334,11 +339,15 @@ void
 hw_guards_mark_line (
   HwLink *link, const char *bus, const HeadwayEvent *draft, gboolean is_blocking, GString *lines)
 {
+  HwGuardRelation relation;
+
   if (G_LIKELY (g_atomic_pointer_get (&guards) == NULL) || hw_link_is_http (link))
     return;
-  if (draft->request != 0)
+  relation = hw_guards_relate (link, is_blocking);
+  if (draft->request != 0 || relation.blocks_required)
     g_string_append_printf (g_string_truncate (lines, lines->len - 1),
-                            ",\"request\":%" G_GUINT64_FORMAT "}", draft->request);
-  else if (hw_guards_want_mark (link, bus) && !hw_guards_relate (link, is_blocking).is_dependent)
+                            ",\"request\":%" G_GUINT64_FORMAT "}",
+                            MAX (draft->request, HW_CLOSED_REQUEST));
+  else if (hw_guards_want_mark (link, bus) && !relation.is_dependent)
     hw_guards_mark_independent (lines);
 }

@@ -26,6 +26,7 @@ HwGuard *hw_guard_new (GDBusConnection *connection,
                        const char *bus,
                        char **patterns,
                        gboolean is_strict,
+                       gboolean is_required,
                        HwWaiveFunc waive,
                        gpointer handler);
 void hw_guard_free (HwGuard *self);
@@ -53,11 +54,16 @@ gboolean hw_guards_is_request_for (GDBusMethodInvocation *invocation,
 /* How a call that the current thread makes now relates to the handlers of its connection. */
 typedef struct
 {
-  gboolean is_dependent;   /* a handler that is not strict may wait for it */
-  gboolean delays_request; /* any handler may, and that one has an open request */
-  gboolean is_in_callback; /* of the signal `request` */
-  gboolean cannot_waive;   /* one of them is strict, or runs in another thread */
+  gboolean is_dependent;    /* a handler that is not strict may wait for it */
+  gboolean delays_request;  /* any handler may, and that one has an open request */
+  gboolean is_in_callback;  /* of the signal `request` */
+  gboolean cannot_waive;    /* one of them is strict, or runs in another thread */
+  gboolean blocks_required; /* it blocks the callback of a required one */
 } HwGuardRelation;
+
+/* No open request has this number. A publish that names it does not wait for the return of a
+ * required handler. */
+#define HW_CLOSED_REQUEST 1
 
 HwGuardRelation hw_guards_relate (HwLink *link, gboolean is_blocking);
 /* Whether the application has an open request for the publish with @key. @is_nested: only if that

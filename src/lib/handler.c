@@ -823,6 +823,8 @@ take_failure (HeadwayHandler *self)
 
   if (!hw_failure_is_transient (failure))
     {
+      if (!g_signal_has_handler_pending (self, signals[SIGNAL_CLOSED], 0, TRUE))
+        hw_advice_warn_handler_ended (hw_link_of (self->client), self->bus, failure);
       finish (self, g_steal_pointer (&failure));
       return;
     }
@@ -951,7 +953,7 @@ headway_handler_start (HeadwayHandler *self)
     return;
   if (self->phase == HEADWAY_PHASE_PRE)
     self->guard = hw_guard_new (self->remote.connection, self->bus, self->patterns, self->strict,
-                                waive_requests, self);
+                                self->required, waive_requests, self);
   export_object (self);
   hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesRemoved", NULL,
                     "sender='" HW_DBUS_NAME "',member='InterfacesRemoved'", on_object_gone, self);

@@ -308,6 +308,7 @@ take_lane (HwLanes *self, HwCall *call, gboolean is_async)
   forget_inherited (self);
   is_shared = must_share (self, waiter);
   call->is_dependent = relation.is_dependent;
+  call->blocks_required = call->may_be_guarded && relation.blocks_required;
   is_bypass = must_bypass (self, thread, call, relation);
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     {

@@ -72,6 +72,7 @@ class Required(Case):
         guard = self.guard("--required --timeout=300ms")
         self.stop(guard)
         self.assertIn("without --required", guard.err[-1])
+        self.assertIn(", required: gone", self.run_headway("info", "b")[0])
         self.assert_gone()
         for _ in range(2):
             self.restart_daemon()

@@ -273,6 +273,32 @@ class Guards(Case):
             self.assertEqual(lines, ["True"])
             self.assertIn("handler_gone", self.run_headway("pub", "b", "t", "1", status=1)[1])
 
+    def test_a_refused_handler_is_reported_if_nobody_listens(self):
+        program = self.script(
+            """
+            Headway.Handler(client=client, bus='b', required=True).start()
+            GLib.MainLoop().run()"""
+        )
+        program.wait_error("gets no events: a required handler needs a name")
+
+    def test_a_required_handler_does_not_wait_for_itself_after_a_restart(self):
+        self.run_headway("create", "b", "--storage=durable")
+        text = """
+            def audit(request):
+                print('asked'), input()
+                print(block(event('log', request=request)), block(event('log')))
+                actions.clear(), request.accept()
+            actions['audit'] = audit
+            guard(name='g', required=True), print('ready'), GLib.MainLoop().run()"""
+        program = self.script(HOST + textwrap.dedent(text))
+        program.wait_lines(1)
+        self.start("pub", "b", "t.a", '"audit"')
+        program.wait_lines(2)
+        self.restart_daemon()
+        self.proceed(program)
+        self.assertEqual(program.wait_lines(3)[2], "handler_gone handler_gone")
+        self.assertIn("checked", self.run_headway("pub", "b", "t.a", "1", status=1)[1])
+
     @needs("gjs")
     def test_gjs(self):
         program = self.gjs(

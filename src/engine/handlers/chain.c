@@ -525,7 +525,7 @@ count_verdict (HwStep *self, HwVerdict verdict, const char *reason, HwInstant no
   /* hw_handler_tell_state() has told of the others. */
   if ((verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT) ||
       hw_suspension_applies (handler, self->chain->event->principal) ||
-      handler->state == HW_HANDLER_GONE)
+      hw_handler_state_is_absent (handler->state))
     return;
   tell_failure (self, verdict, reason, now);
   hw_step_add_security (self, HW_SECURITY_HANDLER_FAILED, now);
@@ -536,7 +536,7 @@ reason_for (const HwStep *self, HwVerdict verdict)
 {
   if (verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT)
     return "denied by a handler";
-  if (self->handler->state == HW_HANDLER_GONE)
+  if (hw_handler_state_is_absent (self->handler->state))
     return "handler_gone";
   if (hw_suspension_applies (self->handler, self->chain->event->principal))
     return "handler_suspended";

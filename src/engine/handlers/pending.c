@@ -491,6 +491,13 @@ has_expected (const HwHandlerSet *set, const GPtrArray *matches)
   return FALSE;
 }
 
+static gboolean
+names_closed_request (const HwPending *self)
+{
+  return self->batch->request != 0 &&
+         (self->exemption == NULL || !hw_exemption_is_named (self->exemption));
+}
+
 void
 hw_pending_resume (HwHandlerSet *set, HwInstant now)
 {
@@ -574,7 +581,9 @@ decide (Entry *self, HwInstant now)
         g_ptr_array_index (pending->batch->events, g_array_index (self->indexes, guint, self->at));
       GPtrArray *matches = match (set, event, pending->exemption, pending->number);
 
-      if (has_expected (set, matches))
+      /* A publish for a request of the last run may be what keeps the handler from returning, so
+       * its chain denies it at once. */
+      if (has_expected (set, matches) && !names_closed_request (pending))
         return FALSE;
       self->chain = hw_chain_pre (set->dispatcher, matches, event, now, pending->batch,
                                   pending->overlap, on_decided, self);

@@ -23,7 +23,7 @@ gboolean
 hw_suspension_passes (const HwStep *self)
 {
   return self->chain->phase == HW_PHASE_PRE && !self->chain->is_copy &&
-         (self->handler->state == HW_HANDLER_GONE ||
+         (hw_handler_state_is_absent (self->handler->state) ||
           hw_suspension_applies (self->handler, self->chain->event->principal));
 }
 
