@@ -195,7 +195,8 @@ add_owed (HwCallee *self, gint n, gint64 bytes)
   self->owed_bytes += (guint64) bytes;
 }
 
-/* An account may use half of what the others leave, however many connections it opens. */
+/* An account may use half of what the others leave, however many connections it opens. That holds
+ * for the calls that the message bus allows, and for those that the dispatcher has in flight. */
 static gboolean
 fits_message_bus (const HwCallee *self, gsize bytes)
 {
@@ -212,7 +213,7 @@ fits_message_bus (const HwCallee *self, gsize bytes)
       owed += other->account == self->account ? other->owed : 0;
       owed_bytes += other->account == self->account ? other->owed_bytes : 0;
     }
-  return owed < HW_CALLEES_OWED_MAX &&
+  return owed < HW_CALLEES_OWED_MAX && owed - self->callees->overdue < HW_CALLS_MAX &&
          (bytes <= SMALL_CALL_BYTES || owed_bytes + bytes <= ALL_OWED_BYTES_MAX);
 }
 

@@ -197,9 +197,8 @@ def unread_descriptors_of_one_user_hold_up_no_other(server, bus):
     publish_through_a_socket(bus.of(client_of(server, 1)))
 
 
-@on_both
-def unanswered_handler_calls_of_one_user_hold_up_no_other(server, bus):
-    stalled = [raw_of(server, 1) for _ in range(40)]
+def stall_handlers(server, bus, user, timeout_ms):
+    stalled = [raw_of(server, user) for _ in range(40)]
     for raw in stalled:
         raw.call(
             NAME,
@@ -209,16 +208,13 @@ def unanswered_handler_calls_of_one_user_hold_up_no_other(server, bus):
             "(asoa{sv})",
             ["flood"],
             "/h",
-            variants({"timeout-ms": 20}),
+            variants({"timeout-ms": timeout_ms}),
         )
     bus.publish_many([("flood", "1", {"principal": f"p{number}"}) for number in range(32)])
-    wait_until(
-        lambda: all(
-            entry["dropped"] > 0 or entry["state"] == "suspended"
-            for entry in bus.call("ListHandlers")[0]
-        )
-    )
+    return stalled
 
+
+def expect_a_guard_to_work(server, bus, stalled):
     def deny(connection, sender, path, interface, method, arguments, invocation):
         invocation.return_value(GLib.Variant("(ssa{sv})", ("deny", "asked", {})))
 
@@ -230,6 +226,24 @@ def unanswered_handler_calls_of_one_user_hold_up_no_other(server, bus):
     expect("Denied", bus.publish, "checked", says="asked")
     for raw in stalled:
         raw.leave()
+
+
+@on_both
+def unanswered_handler_calls_of_one_user_hold_up_no_other(server, bus):
+    stalled = stall_handlers(server, bus, 1, 20)
+    wait_until(
+        lambda: all(
+            entry["dropped"] > 0 or entry["state"] == "suspended"
+            for entry in bus.call("ListHandlers")[0]
+        )
+    )
+    expect_a_guard_to_work(server, bus, stalled)
+
+
+@on_both
+def slow_handlers_of_several_users_leave_calls_to_the_others(server, bus):
+    stalled = [raw for user in (1, 2, 3) for raw in stall_handlers(server, bus, user, 60000)]
+    expect_a_guard_to_work(server, bus, stalled)
 
 
 @on("dbus-broker")
