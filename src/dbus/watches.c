@@ -54,7 +54,8 @@ typedef struct
   guint64 complete; /* the cursor when it last had every change */
   guint64 denied;   /* the last change that the rules of `generation` have hidden; 0: none */
   guint generation;
-  guint64 purged; /* `n_gone` when it last dropped its subjects that are gone */
+  guint64 purged;       /* `n_gone` when it last dropped its subjects that are gone */
+  gboolean has_awaited; /* it may watch paths that have no object yet */
   GList link;
 } Watcher;
 
@@ -246,8 +247,14 @@ drop_watch_if_gone (gpointer key, gpointer bytes, gpointer watcher)
 {
   const Subject *subject = key;
 
-  return subject->is_gone && subject->serial <= ((Watcher *) watcher)->cursor &&
-         drop_watch (key, bytes, watcher);
+  return subject->is_gone && !subject->is_awaited &&
+         subject->serial <= ((Watcher *) watcher)->cursor && drop_watch (key, bytes, watcher);
+}
+
+static gboolean
+drop_watch_if_awaited (gpointer subject, gpointer bytes, gpointer watcher)
+{
+  return ((Subject *) subject)->is_awaited && drop_watch (subject, bytes, watcher);
 }
 
 static void
@@ -299,25 +306,47 @@ check_room (Watcher *watcher, gsize bytes, GError **error)
   return hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
 
+static void
+displace_awaited (Watcher *watcher, gsize bytes)
+{
+  g_autoptr (GError) error = NULL;
+  guint n;
+
+  if (!watcher->has_awaited || check_room (watcher, bytes, &error))
+    return;
+  watcher->has_awaited = FALSE;
+  n = g_hash_table_foreach_remove (watcher->subjects, drop_watch_if_awaited, watcher);
+  g_prefix_error (&error,
+                  "connection %s gets no PropertiesChanged for %u objects that do not exist yet: ",
+                  watcher->peer->name, n);
+  if (n > 0)
+    hw_dbus_peer_report (watcher->peer, error);
+}
+
 static gboolean
-make_room (Watcher *watcher, gsize bytes, GError **error)
+make_room (Watcher *watcher, gsize bytes, gboolean exists, GError **error)
 {
   if (!check_room (watcher, bytes, NULL) && watcher->purged != watcher->watches->n_gone)
     {
       watcher->purged = watcher->watches->n_gone;
       g_hash_table_foreach_remove (watcher->subjects, drop_watch_if_gone, watcher);
     }
+  if (exists)
+    displace_awaited (watcher, bytes);
   return check_room (watcher, bytes, error);
 }
 
-/* Returns: (nullable): the subject at @path, or NULL if @peer has no room to watch it. */
+/* @properties: NULL if there is no object yet. Returns: (nullable): the subject at @path, or NULL
+ * if @peer has no room to watch it. */
 static Subject *
 watch (HwDBusWatches *self,
        HwDBusPeer *peer,
        const char *path,
        const HwDBusInterface *interface,
-       gsize properties_bytes)
+       GVariant *properties)
 {
+  gsize properties_bytes =
+    properties != NULL ? g_variant_get_size (properties) : interface->properties_bytes_max;
   gsize bytes = WATCH_BYTES + strlen (path) + properties_bytes;
   Subject *subject = g_hash_table_lookup (self->by_path, path);
   Watcher *watcher = ensure_watcher (self, peer);
@@ -327,7 +356,7 @@ watch (HwDBusWatches *self,
   /* An existing watch is never refused, and one that was charged an estimate gets the rest back. */
   if (charged > 0)
     bytes = MIN (bytes, charged);
-  else if (make_room (watcher, bytes, &error))
+  else if (make_room (watcher, bytes, properties != NULL, &error))
     {
       subject = ensure_subject (self, path, interface);
       subject->n_watches++;
@@ -339,6 +368,7 @@ watch (HwDBusWatches *self,
       hw_dbus_peer_report (peer, error);
       return NULL;
     }
+  watcher->has_awaited |= properties == NULL;
   add_bytes (watcher, (gssize) bytes - (gssize) charged);
   g_hash_table_insert (watcher->subjects, subject, GSIZE_TO_POINTER (bytes));
   return subject;
@@ -456,7 +486,7 @@ hw_dbus_watches_add (HwDBusWatches *self,
   if (self == NULL || peer->has_left || object->interface->may_watch == NULL)
     return;
   hw_dbus_watches_track (self, object, properties);
-  watch (self, peer, object->path, object->interface, g_variant_get_size (properties));
+  watch (self, peer, object->path, object->interface, properties);
 }
 
 void
@@ -474,11 +504,10 @@ hw_dbus_watches_await (HwDBusWatches *self,
   g_variant_get_child (call->arguments, 0, "&s", &name);
   if (*name != '\0' && !g_str_equal (name, interface->info->name))
     return;
-  subject = watch (self, call->peer, path, interface, interface->properties_bytes_max);
+  subject = watch (self, call->peer, path, interface, NULL);
   if (subject == NULL)
     return;
   subject->is_gone = subject->is_awaited = TRUE;
-  self->n_gone++;
 }
 
 void

@@ -203,10 +203,19 @@ class LimitTest(SessionCase):
         get_all(watcher.client, self.bus)
         for number in range(850):
             self.assertRaises(Refused, get_all, watcher.client, f"{self.bus}/group/g{number}")
-        create_group(self.root, "g0")
-        last = create_group(self.root, "g849")
+        self.assertGreater(self.count_security_events(), 0)
+        create_group(self.root, "g849")
+        first = create_group(self.root, "g0")
         self.http("PATCH", "/bus/b", {"ringSize": 5})
-        self.assert_becomes(lambda: set(watcher.changes()), {self.bus, last})
+        self.assert_becomes(lambda: set(watcher.changes()), {self.bus, first})
+
+        # Objects that exist displace the others, which is reported once.
+        before, topics = self.count_security_events(), [f"{number:0250}" for number in range(64)]
+        for name in "large", "last":
+            get_all(watcher.client, last := create_group(self.root, name, topics=topics))
+        self.assertEqual(self.count_security_events(), before + 1)
+        create_group(self.root, "last", paused=True)
+        wait_until(lambda: last in watcher.changes(), "the pause")
 
     @long
     def test_a_connection_has_16_mib_of_watches(self):
