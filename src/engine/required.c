@@ -118,6 +118,29 @@ check_bus (HwBus *bus, GError **error)
   return FALSE;
 }
 
+/* Handlers of one name stand in for each other, which would leave the topics of one unguarded. */
+static gboolean
+check_namesakes (HwEngine *engine, HwBus *bus, const HwHandlerOptions *options, GError **error)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (engine->dispatcher, bus);
+  const char *const all[] = { NULL };
+
+  for (guint i = 0; handlers != NULL && i < handlers->len; i++)
+    {
+      HwHandlerInfo info = hw_handler_get_info (handlers->pdata[i]);
+
+      if (!info.is_required || info.state > HW_HANDLER_SUSPENDED ||
+          !g_str_equal (info.name, options->name))
+        continue;
+      if (!g_strv_equal (info.patterns, options->patterns != NULL ? options->patterns : all))
+        return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
+                          "the required handler \"%s\" is running with other patterns; stop it "
+                          "first, or choose another name",
+                          info.name);
+    }
+  return TRUE;
+}
+
 gboolean
 hw_required_check (HwEngine *engine,
                    const HwCaller *caller,
@@ -133,9 +156,11 @@ hw_required_check (HwEngine *engine,
 
   if (former != NULL && former->account == account)
     growth = hw_cost_subtract (growth, measure (former->record));
+  if (!check_options (options, error) || !check_namesakes (engine, bus, options, error))
+    return FALSE;
   /* A guard that could not return would deny its events for ever, so neither a full budget nor a
    * move of its bus into memory prevents that. */
-  return check_options (options, error) && (former != NULL || check_bus (bus, error)) &&
+  return (former != NULL || check_bus (bus, error)) &&
          (growth.memory <= 0 ||
           hw_usage_check (&bus->log->usage, account, growth,
                           former != NULL ? HW_PRIORITY_BACKLOG : HW_PRIORITY_NORMAL, error));
@@ -200,7 +225,9 @@ hw_required_commit (HwEngine *engine, HwHandler *handler, HwStoreDone done, gpoi
     }
   else
     {
-      g_hash_table_remove (engine->required, key);
+      if (g_hash_table_remove (engine->required, key))
+        g_message ("handler %s is no longer required on bus \"%s\"", info.name,
+                   info.bus->log->name);
       engine->save_handler (key, NULL, done, user_data, engine->save_data);
     }
 }

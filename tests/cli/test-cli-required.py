@@ -104,6 +104,14 @@ class Required(Case):
         self.restart_daemon(signal.SIGKILL)
         self.assertEqual(self.handlers(), ["expected"])
 
+    def test_a_namesake_with_other_patterns_does_not_stand_in_for_it(self):
+        guard, namesake = self.guard(), ("handle", "b", "u.*", *GUARD[3:])
+        refusal = self.run_headway(*namesake, "--required", "--", "true", status=1)[1]
+        self.assertIn("other patterns", refusal)
+        self.start(*namesake, "--", "true").wait_error("registered")
+        self.stop(guard)
+        self.assert_gone()
+
     def test_due_events_and_reports_wait_until_it_returns(self):
         self.stop(self.guard("--required --timeout=1ms"))
         self.run_headway("create", "q", "--queue")

@@ -156,6 +156,27 @@ test_a_guard_that_is_merely_slow_goes_on_checking (void)
     }
 }
 
+static void
+test_a_guard_with_a_backlog_goes_on_checking (void)
+{
+  for (guint ms = 100; ms <= 1500; ms += 100)
+    {
+      g_auto (TestDispatch) f;
+      TestHandler *guard = set_up (&f, HW_EXEMPT_DEPENDENT);
+
+      for (guint i = 0; i < 200; i++)
+        {
+          g_autofree char *principal = g_strdup_printf ("p%u", i);
+
+          if (i * ms >= 3000)
+            test_continue (guard);
+          test_dispatch_pub_from (&f, i % 5 == 4 ? &own : &foreign, principal, "t", "1");
+          pass (&f, ms);
+          g_assert_cmpint (hw_handler_get_info (guard->handler).exempt, ==, HW_EXEMPT_DEPENDENT);
+        }
+    }
+}
+
 int
 main (int argc, char **argv)
 {
@@ -174,5 +195,7 @@ main (int argc, char **argv)
                    test_two_prompt_answers_in_a_row_exempt_the_connection);
   g_test_add_func ("/deadlocks/a-guard-that-is-merely-slow-goes-on-checking",
                    test_a_guard_that_is_merely_slow_goes_on_checking);
+  g_test_add_func ("/deadlocks/a-guard-with-a-backlog-goes-on-checking",
+                   test_a_guard_with_a_backlog_goes_on_checking);
   return g_test_run ();
 }

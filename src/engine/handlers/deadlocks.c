@@ -90,6 +90,17 @@ leave_call_open (HwStep *step)
   step->state = HW_STEP_QUEUED;
 }
 
+/* A busy handler answers its oldest request next in any case, and a slow one may be about to answer
+ * when a publish arrives. An answer means something only after a long silence and a long wait. */
+static gboolean
+was_stuck (const HwStep *step, const HwHandlerCall *request, HwInstant now)
+{
+  gint64 timeout_us = request->handler->timeout_us;
+
+  return request->handler->answered_us <= now.monotonic_us - timeout_us * 2 / 5 &&
+         step->chain->overlap.since_us <= now.monotonic_us - timeout_us / 4;
+}
+
 gboolean
 hw_deadlocks_break (HwStep *step, HwInstant now)
 {
@@ -105,7 +116,8 @@ hw_deadlocks_break (HwStep *step, HwInstant now)
   if (request->skipped == NULL)
     {
       request->skipped = g_ptr_array_new_with_free_func (g_object_unref);
-      request->skipped_us = now.monotonic_us;
+      request->prompt_until_us =
+        was_stuck (step, request, now) ? now.monotonic_us + get_prompt_us (request) : 0;
     }
   if (!g_ptr_array_find (request->skipped, step->handler, NULL))
     g_ptr_array_add (request->skipped, g_object_ref (step->handler));
@@ -118,8 +130,7 @@ hw_deadlocks_break (HwStep *step, HwInstant now)
 void
 hw_deadlocks_note_answer (const HwHandlerCall *request, HwInstant now)
 {
-  gboolean is_prompt =
-    request->step != NULL && now.monotonic_us - request->skipped_us <= get_prompt_us (request);
+  gboolean is_prompt = request->step != NULL && now.monotonic_us <= request->prompt_until_us;
 
   for (guint i = 0; i < request->skipped->len; i++)
     {

@@ -281,8 +281,8 @@ struct _HwHandlerCall
   HwExempt exempt;
   GList link; /* in HwDispatcher.requests */
   GPtrArray
-    *skipped;        /* owned, nullable: HwHandler (owned) that were skipped because of this call */
-  gint64 skipped_us; /* of the first skip */
+    *skipped; /* owned, nullable: HwHandler (owned) that were skipped because of this call */
+  gint64 prompt_until_us; /* an answer up to then shows that it has waited for the first skip */
 };
 
 /**

@@ -38,8 +38,10 @@ has_running_successor (const HwHandler *self)
       if (other == self || other->state > HW_HANDLER_SUSPENDED || other->phase != HW_PHASE_PRE ||
           !other->is_named)
         continue;
-      if ((other->is_required || other->number > self->number) &&
-          strcmp (other->name, self->name) == 0)
+      if (strcmp (other->name, self->name) != 0)
+        continue;
+      if (other->is_required || (other->number > self->number &&
+                                 g_strv_equal (other->filter->patterns, self->filter->patterns)))
         return TRUE;
     }
   return FALSE;
