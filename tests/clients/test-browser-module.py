@@ -165,6 +165,7 @@ class ModuleTest(SiteCase):
         self.read(url="/wrong")
         self.assert_ends(404)
 
+    @long(also_small=True)
     def test_it_resumes_after_each_error_of_a_proxy(self):
         self.read("", url=f"{PATH}?last=1")
         topics = ["first"]
@@ -204,7 +205,6 @@ class ModuleTest(SiteCase):
         self.assert_gets("first", "second")
         self.wait_readers("news", 1)
 
-    @long(also_small=True)
     def test_it_reports_lost_events_and_a_missing_beginning(self):
         self.shell("headway set news --ring-size=2")
         self.read()
