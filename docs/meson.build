@@ -5,7 +5,22 @@ install_data(
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
   'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md', 'without-libheadway.md',
+  'backups.md', 'live-page.md', 'proxies.md', 'troubleshooting.md',
   install_dir: docdir,
+)
+install_data(
+  'reference/access.md',
+  'reference/bridge.md',
+  'reference/celery.md',
+  'reference/cluster.md',
+  'reference/events.md',
+  'reference/handlers.md',
+  'reference/jobs.md',
+  'reference/monitoring.md',
+  'reference/older-releases.md',
+  'reference/scheduling.md',
+  'reference/storage.md',
+  install_dir: docdir / 'reference',
 )
 install_data(
   'images/jobs-dark.png', 'images/jobs-detail.png', 'images/jobs-light.png', 'images/jobs-scheduled.png',

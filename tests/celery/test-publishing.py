@@ -314,7 +314,7 @@ class Publishing(Case):
             # The name is free once the old bus has stored its last event.
             while refusal(lambda: headway.Client().publish('celery', 'celery.shop.note', 1)):
                 time.sleep(0.01)
-            # The longest time between two looks at the group, as docs/limits.md gives it.
+            # The longest time between two looks at the group, as docs/reference/celery.md gives it.
             time.sleep(5)
             note.delay(1)"""
         )

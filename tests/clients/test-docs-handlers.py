@@ -130,7 +130,7 @@ class Handlers(harness.Case):
         with self.assertRaises(harness.Refused) as refused:
             daemon.publish('news', 'weather.wind', {'knots': 1})
         self.assertIn('handler_gone', str(refused.exception))
-        command = re.search(r'^    (gdbus call .*?[^\\])$', read_page('limits.md'), re.MULTILINE | re.DOTALL).group(1)
+        command = re.search(r'^    (gdbus call .*?[^\\])$', read_page('reference/handlers.md'), re.MULTILINE | re.DOTALL).group(1)
         info = subprocess.check_output([os.environ['HEADWAY'], 'info', 'news', '--json'], env=daemon.environment)
         command = command.replace('NUMBER', str(json.loads(info)['handlers'][0]['number']))
         subprocess.run(['sh', '-c', command], env=daemon.environment, stdout=subprocess.DEVNULL, check=True)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The first page of docs/web.md in Chromium, on good days and bad ones, directly and behind the proxies of that document."""
+"""The first page of docs/web.md in Chromium, on good days and bad ones, directly and behind the proxies of docs/proxies.md."""
 import json
 import os
 import pathlib
@@ -273,7 +273,7 @@ class ProxyTest(WebCase):
     def setUp(self):
         super().setUp()
         self.port = harness.free_port()
-        self.changes = {'/run/headway': f'{self.folder}/headway', 'TOKEN': self.shell(example('sh', 'create visitors', {' --system': ''}))}
+        self.changes = {'/run/headway': f'{self.folder}/headway', 'TOKEN': self.shell(example('sh', 'create visitors', {' --system': ''}, 'proxies.md'))}
         self.shell('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -keyout events.key -out events.crt')
 
     def assert_serves_both_pages(self):
@@ -286,7 +286,8 @@ class ProxyTest(WebCase):
         self.assertEqual(self.page.run('Promise.all(["/bus/news", "/metrics"].map(async path => (await fetch(path)).status))'), [200, 403])
 
     def test_behind_nginx(self):
-        server = example('nginx', 'listen', changes={**self.changes, '443': f'127.0.0.1:{self.port}', '/etc/ssl': self.folder, '/var/log/nginx': self.folder})
+        server = example('nginx', 'listen', changes={**self.changes, '443': f'127.0.0.1:{self.port}', '/etc/ssl': self.folder, '/var/log/nginx': self.folder},
+                         page='proxies.md')
         self.serve_nginx(self.port, server)
         self.assert_serves_both_pages()
         with open(f'{self.folder}/error.log', encoding='utf-8') as log:
@@ -294,7 +295,7 @@ class ProxyTest(WebCase):
 
     def serve_caddy(self, directive=''):
         site = f'{{\nadmin off\nauto_https off\n}}\nhttps://localhost:{self.port} {{\nbind 127.0.0.1\ntls events.crt events.key\n{directive}'
-        self.write('Caddyfile', example('caddyfile', changes={**self.changes, 'events.example.org {': site}))
+        self.write('Caddyfile', example('caddyfile', changes={**self.changes, 'events.example.org {': site}, page='proxies.md'))
         return self.serve(self.port, 'caddy', 'run')
 
     def test_a_compressing_caddy_holds_back_neither_a_replay_nor_new_events(self):

@@ -29,7 +29,7 @@ class DocsTest(Case):
         cls.commands.append(moving)
         cls.single, cls.settings = re.findall(r"^\[headway\]\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
         cls.create_database = single
-        *cls.publishing, abandon, restored = re.findall(r"^```sql\n(.*?)^```$", page + read_text(f"{SOURCE}/docs/limits.md"),
+        *cls.publishing, abandon, restored = re.findall(r"^```sql\n(.*?)^```$", page + read_text(f"{SOURCE}/docs/reference/cluster.md"),
                                                         re.MULTILINE | re.DOTALL)
         cls.statements = [abandon, restored]
         for name, commands in ("first", first), ("second", second):

@@ -1180,7 +1180,7 @@ class LoadBalancerTest(ClusterCase):
         machines, port, secret = self.start_machines("manage,publish,subscribe celery*")
         (steps,) = re.findall(
             r"```sh\n(headway create celery .*?)```",
-            read_text(HERE / "../../docs/limits.md"),
+            read_text(HERE / "../../docs/reference/celery.md"),
             re.DOTALL,
         )
         for machine in machines:

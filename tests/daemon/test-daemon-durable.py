@@ -185,13 +185,13 @@ class DurableTest(DurableCase):
 
     @needs("sqlite3", "/etc/machine-id")
     def test_the_commands_of_the_document_work(self) -> None:
-        """Runs docs/idempotency.md, values.md and durable.md, except that the test stops and starts headwayd."""
+        """Runs docs/idempotency.md, values.md, durable.md and the first part of backups.md, except that the test stops and starts headwayd."""
         state = ".local/state/headway/" + read_text("/etc/machine-id").strip()
         daemon = self.run_daemon(state=state)
         environment = {**os.environ, "HOME": self.folder, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address,
                        "PATH": os.path.dirname(os.environ["HEADWAY"]) + ":" + os.environ["PATH"]}
         pages = "".join(read_text(os.path.join(os.path.dirname(__file__), "../../docs", name))
-                        for name in ("idempotency.md", "values.md", "durable.md"))
+                        for name in ("idempotency.md", "values.md", "durable.md", "backups.md")).partition("## The system instance")[0]
         commands = "".join(re.findall(r"^```sh\n(.*?)^```$", pages, re.MULTILINE | re.DOTALL))
         output = ""
         for part in re.split(r"^systemctl --user (mask|unmask|start) .*headwayd\n", commands, flags=re.MULTILINE):

@@ -3,7 +3,7 @@
 
 #include "engine/fairness/route.h"
 
-/* A route as naive lists, written from docs/limits.md and not from the source: it
+/* A route as naive lists, written from docs/reference/events.md and not from the source: it
  * scans, copies and sorts, and it turns the ring by hand. Principals are numbers. */
 
 typedef struct

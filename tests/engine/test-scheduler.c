@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* The deficit round robin by itself, and the bound of docs/limits.md:
+/* The deficit round robin by itself, and the bound of docs/reference/events.md:
  *
  *   An event is sent at the latest in visit v = ceil (S / Q) of its queue, where S is the cost of
  * what its own principal has waiting up to it, itself included, and Q is the quantum. Between two

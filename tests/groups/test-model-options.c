@@ -7,8 +7,8 @@
 #include "engine/engine.h"
 
 /* Drives one group with random steps, for every combination of its options. The model predicts the
- * state of each job from docs/limits.md and docs/jobs.md alone, with the times at which a worker
- * gets its answers. The quota is short, but always enough for the jobs that are unfinished.
+ * state of each job from docs/reference/jobs.md and docs/jobs.md alone, with the times at which a
+ * worker gets its answers. The quota is short, but always enough for the jobs that are unfinished.
  * test-model.c has the steps whose outcome cannot be predicted, such as lost commits. */
 
 #define N_STEPS     120
@@ -17,7 +17,8 @@
 #define MEMORY_MAX  ((guint64) 4 * 1024 * 1024)
 #define N_CUSTOMERS 5
 
-/* docs/limits.md: how long a timeout waits for a worker that extends its lease after a restart. */
+/* docs/reference/jobs.md: how long a timeout waits for a worker that extends its lease after a
+ * restart. */
 #define SETTLE_MS 2000
 
 /* In a group by topic, the start after this many that have passed a job ignores priorities. */

@@ -3,7 +3,7 @@
 """Postponed jobs in a real headwayd. test-model.c has their rules, and tests/packages their
 workers.
 
-With HEADWAY_LONG in the environment, a queue holds as many as docs/limits.md promises.
+With HEADWAY_LONG in the environment, a queue holds as many as docs/reference/jobs.md promises.
 """
 import os
 import pathlib

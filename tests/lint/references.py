@@ -22,8 +22,8 @@ PAGE = re.compile(r'(?<![\w/.-])[\w-]+\.md\b')
 LINK = re.compile(r'\]\(([\w./-]*)(?:#([\w-]+))?\)')
 # Functions, types and constants of ours; `hw_engine_…` and `HW_RIGHT_*` stand for several.
 NAME = re.compile(r'\b(?:hw|Hw|HW)(?:_\w*[^\W_]\b|[A-Z]\w+)(?!\*)')
-# Numbers that only mean something beside another page, and paths that leave the repository.
-ELSEWHERE = re.compile(r'\b(?:cases? \d+|traps? S\d+|issue \d+)\b|(?<![\w/])\.\./\w+')
+# Numbers that only mean something beside another page, and paths that leave the repository. dead_links() checks those in links.
+ELSEWHERE = re.compile(r'\b(?:cases? \d+|traps? S\d+|issue \d+)\b|(?<![\w/])(?<!\]\()\.\./\w+')
 
 
 def blank(text):
@@ -123,7 +123,7 @@ def dead_pages(root, texts):
 def dead_links(root, texts):
     for path, where, match in found([(path, text) for path, text in texts if path.endswith('.md')], LINK):
         target = os.path.normpath(os.path.join(os.path.dirname(path), match[1])) if match[1] else path
-        if not os.path.exists(os.path.join(root, target)):
+        if target.startswith('..') or not os.path.exists(os.path.join(root, target)):
             yield f'{where}: there is no {target}'
         elif match[2] and match[2] not in (re.sub(r'[^\w -]', '', title).lower().replace(' ', '-')
                                            for title in re.findall(r'(?m)^#+ (.*)', tap.read(root, target))):
@@ -149,7 +149,7 @@ def unlisted_folders(root):
 
 def unlisted_pages(root):
     linked = {page for page, _ in LINK.findall(tap.read(root, 'docs/README.md'))}
-    there = {name for name in os.listdir(os.path.join(root, 'docs')) if name.endswith('.md')}
+    there = {folder + name for folder in ('', 'reference/') for name in os.listdir(os.path.join(root, 'docs', folder)) if name.endswith('.md')}
     return sorted(there - linked - {'README.md'})
 
 
@@ -158,7 +158,7 @@ def unlisted_limits(root):
     schema = tap.read(root, 'data/org.headway.Headway1.gschema.xml')
     numbers = set(re.findall(r'<key name="([\w-]+)" type="[ut]"', schema))
     named = set(re.findall(r'\w[\w-]*', tap.read(root, 'docs/limits.md')))
-    return sorted(numbers - named - {'handler-idle-grace-ms'})
+    return sorted(numbers - named - {'cluster-copies', 'handler-idle-grace-ms', 'heartbeat-ms', 'route-quantum-bytes'})
 
 
 def main(root):

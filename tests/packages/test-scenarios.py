@@ -746,7 +746,7 @@ class Scenarios(rig.Case):
         driver = self.drive(retry_ms=500)
         driver.error(self.stop_without_daemon(driver))
 
-    # 7. Stopping. This section and the next are the rules for all workers in docs/limits.md.
+    # 7. Stopping. This section and the next are the rules for all workers in docs/reference/jobs.md.
 
     def start_job(self, data, **options):
         self.queue(data, attempts=1)

@@ -110,8 +110,9 @@ class Packages(unittest.TestCase):
 
     def test_3_the_links_between_the_pages_of_the_manual_work(self):
         manual = self.root / "usr/share/doc/headway"
-        links = {link for page in manual.glob("*.md") for link in re.findall(r"\]\(([\w-]+\.md)[#)]", page.read_text())}
-        self.assertIn("bridge.md", links)
+        links = {os.path.relpath(page.parent / link, manual) for page in manual.rglob("*.md")
+                 for link in re.findall(r"\]\(((?:\.\./|reference/)?[\w-]+\.md)[#)]", page.read_text())}
+        self.assertIn("reference/bridge.md", links)
         self.assertEqual({link for link in links | {"NEWS.md"} if not (manual / link).exists()}, set())
 
     def test_4_tab_completes_commands(self):

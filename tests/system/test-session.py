@@ -296,7 +296,7 @@ class SessionTest(container.Case):
         )
 
     def test_9_the_steps_to_restore_keep_clients_from_starting_the_daemon(self):
-        with open(os.path.join(SOURCE, "docs", "durable.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs", "backups.md"), encoding="utf-8") as file:
             stop, rest = re.search(r"(?ms)^(systemctl --user .*?\n)(.*?)^```", file.read()).groups()
         self.user(
             "headway create orders --storage=durable; headway pub orders sold 1; headway backup orders.db; headway pub orders sold 2"

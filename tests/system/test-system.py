@@ -153,7 +153,10 @@ class SystemTest(container.Case):
 
     def test_9_the_commands_of_the_manual_work(self) -> None:
         with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
-            blocks = re.findall(r"^```sh\n(.*?)^```", file.read(), re.MULTILINE | re.DOTALL)[1:]
+            pages = file.read()
+        with open(os.path.join(SOURCE, "docs", "backups.md"), encoding="utf-8") as file:
+            pages += file.read().partition("## The system instance")[2]
+        blocks = re.findall(r"^```sh\n(.*?)^```", pages, re.MULTILINE | re.DOTALL)[1:]
         self.assertGreater(len(blocks), 4)
         for block in blocks:
             with self.subTest(block):
@@ -162,7 +165,7 @@ class SystemTest(container.Case):
         self.assertEqual(self.machine.run("stat --format=%a /var/backups/headway-*"), "600\n600\n")
 
     def test_9_the_restore_of_an_archive_brings_back_its_events_in_a_new_epoch(self) -> None:
-        with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs", "backups.md"), encoding="utf-8") as file:
             stop, pack, start = re.search(r"^(systemctl mask .*\n)(\(umask .*\n.*\n)(.*\n.*\n)```", file.read(), re.MULTILINE).groups()
         self.restart()
         self.machine.run("headway --system create packed --queue && headway --system pub packed t 1")
@@ -174,7 +177,7 @@ class SystemTest(container.Case):
         self.assertNotEqual(json.loads(self.machine.run("headway --system info packed --json"))["epoch"], epoch)
 
     def test_9_the_restore_of_the_manual_needs_its_backup_before_it_deletes(self) -> None:
-        with open(os.path.join(SOURCE, "docs", "administration.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs", "backups.md"), encoding="utf-8") as file:
             restore, = re.findall(r"^backup=.*?\n(.*?)^```", file.read(), re.MULTILINE | re.DOTALL)
         self.restart()
         self.machine.run("headway --system create saved --queue && headway --system pub saved t 1 && headway --system backup /root/one.db")

@@ -21,8 +21,8 @@ typedef struct
  *
  * The order in which queues of principals are served: deficit round robin that continues from call
  * to call (decision 27). A queue keeps its turn until its deficit ends it, whichever way its reader
- * reads. `docs/limits.md` derives from this how long an event waits at most. All zeros is empty.
- * Plain, embedded in the owner of the queues.
+ * reads. `docs/reference/events.md` derives from this how long an event waits at most. All zeros is
+ * empty. Plain, embedded in the owner of the queues.
  */
 typedef struct
 {
