@@ -197,6 +197,8 @@ test_check_patterns_of_other_brokers_name_the_right_one (void)
     { "a.**.b", "\"a.*\"" },           { "#", "omit the pattern" },
     { ">", "omit the pattern" },       { "**", "omit the pattern" },
     { "*.b*", "\"*.b.*\"" },           { "*b", "omit the pattern" },
+    { "sensors/*", "dots divide" },    { "a.b/c*/d", "dots divide" },
+    { "a/b.#", "\"a/b.*\"" },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (cases); i++)

@@ -300,6 +300,16 @@ find_foreign_wildcard (const char *text, gsize length)
     }
 }
 
+/* Whether the segment at @offset has a slash before that byte. */
+static gboolean
+is_after_slash (const char *text, gsize offset)
+{
+  while (offset > 0 && text[offset - 1] != '.')
+    if (text[--offset] == '/')
+      return TRUE;
+  return FALSE;
+}
+
 static gboolean
 wildcard_check (const char *text, gsize length, GError **error)
 {
@@ -313,6 +323,10 @@ wildcard_check (const char *text, gsize length, GError **error)
   if (good == 0)
     return refuse (error, HW_ERROR_INVALID_PATTERN, "pattern", text, length,
                    "matches nothing; omit the pattern to match every topic");
+  if (is_after_slash (text, good))
+    return refuse (error, HW_ERROR_INVALID_PATTERN, "pattern", text, length,
+                   "matches nothing, because dots divide a topic, not slashes; "
+                   "publish to a topic such as a.b, and match it with a.*");
 
   meant = g_strdup_printf ("%.*s.*", (int) (text[good - 1] == '.' ? good - 1 : good), text);
   shown = quote (meant, strlen (meant));
