@@ -64,13 +64,32 @@ build_security_message (const HwSecurityReport *report)
                           *origin != '\0' ? ", the first" : "", origin);
 }
 
+static char *
+build_loss_message (const HwSecurityReport *report)
+{
+  const char *events = report->lost == 1 ? "event" : "events";
+  g_autofree char *bus =
+    report->bus != NULL ? g_strdup_printf ("bus \"%s\"", report->bus) : g_strdup ("a bus");
+  g_autofree char *reason =
+    report->detail != NULL ? g_strdup_printf (" (%s)", report->detail) : g_strdup ("");
+
+  if (!report->is_summary)
+    return g_strdup_printf ("a %s of %s lost %" G_GUINT64_FORMAT " %s%s", report->reader, bus,
+                            report->lost, events, reason);
+  return g_strdup_printf ("subscribers or handlers lost %" G_GUINT64_FORMAT
+                          " more %s within %" G_GINT64_FORMAT " ms, the first on %s%s",
+                          report->lost, events, report->interval_us / 1000, bus, reason);
+}
+
 static void
 write_security (const HwSecurityReport *report)
 {
   g_autofree char *count = g_strdup_printf ("%" G_GUINT64_FORMAT, report->count);
   g_autofree char *uid =
     report->uid < HW_ACCOUNT_OF_NAMES ? g_strdup_printf ("%u", report->uid) : NULL;
-  g_autofree char *message = build_security_message (report);
+  g_autofree char *message = report->kind == HW_SECURITY_EVENTS_LOST
+                               ? build_loss_message (report)
+                               : build_security_message (report);
   Fields fields = { .n = 0 };
 
   add_field (&fields, "MESSAGE", message);

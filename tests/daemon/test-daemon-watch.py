@@ -63,6 +63,22 @@ class WatchTest(Case):
         self.assertIn('on bus "b"', daemon.errors())
         self.assert_clean(daemon)
 
+    def test_losses_are_told_with_their_number_and_reason(self) -> None:
+        daemon = self.run_daemon()
+        client = self.client()
+        client.create("slow")
+        options = {"mode": GLib.Variant("s", "routed"), "budget-bytes": GLib.Variant("t", 100)}
+        client.bus("slow", "Subscribe", "(asa{sv})", [], options)
+        client.publish_many("slow", 19, "1")
+        client.publish_many("slow", 20, '"' + "x" * 50 + '"')
+        lost = sum(n for key, n in client.metrics().items() if key[0] == "headway_route_drops_total")
+        self.assert_clean(daemon)
+        log = daemon.errors()
+        self.assertRegex(log, r'a subscriber of bus "slow" lost \d+ events? \(budget\)\n')
+        self.assertRegex(log, r'more events within \d+ ms, the first on bus "slow" \(budget\)\n')
+        self.assertEqual(sum(map(int, re.findall(r" lost (\d+) ", log))), lost)
+        self.assertNotIn("security:", log)
+
     def test_a_summary_of_strangers_names_nobody(self) -> None:
         daemon = self.run_daemon("--http-address=127.0.0.1:0")
         for _ in range(5):

@@ -168,6 +168,23 @@ static const HwGapReason gap_reasons[HW_N_DISPATCH_DROPS] = {
   [HW_DISPATCH_DROP_UNREGISTERED] = HW_GAP_FULL,
 };
 
+static void
+report_loss (HwStep *self, HwGapReason reason, HwInstant now)
+{
+  const HwSecurityReport loss = {
+    .kind = HW_SECURITY_EVENTS_LOST,
+    .count = 1,
+    .uid = self->handler->uid,
+    .principal = self->chain->event->principal->name,
+    .bus = self->handler->bus->log->name,
+    .detail = hw_gap_reason_names[reason],
+    .lost = 1,
+    .reader = "handler",
+  };
+
+  hw_security_monitor_add_event (self->chain->dispatcher->security, &loss, now);
+}
+
 /* The next call tells the handler that it has lost the event. */
 static void
 lose_step (HwStep *self, HwDispatchDropReason reason, HwInstant now)
@@ -178,7 +195,7 @@ lose_step (HwStep *self, HwDispatchDropReason reason, HwInstant now)
     return;
   self->handler->dropped++;
   hw_metrics_add (self->chain->dispatcher->metrics, HW_METRIC_DISPATCH_DROPS + (guint) reason, 1);
-  hw_step_add_security (self, HW_SECURITY_EVENTS_LOST, now);
+  report_loss (self, gap_reasons[reason], now);
   if (self->queue != NULL)
     hw_handler_queue_add_loss (self->queue, gap_reasons[reason], self->chain->event);
 }

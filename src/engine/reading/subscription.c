@@ -621,8 +621,20 @@ hw_subscription_lose (
   self->dropped += n;
   self->loss = (HwLoss){ now.real_us, reason };
   if (self->security != NULL)
-    hw_security_monitor_add (self->security, HW_SECURITY_EVENTS_LOST, self->uid,
-                             event != NULL ? event->principal->name : NULL, self->log->name, now);
+    {
+      const HwSecurityReport loss = {
+        .kind = HW_SECURITY_EVENTS_LOST,
+        .count = 1,
+        .uid = self->uid,
+        .principal = event != NULL ? event->principal->name : NULL,
+        .bus = self->log->name,
+        .detail = hw_gap_reason_names[reason],
+        .lost = n,
+        .reader = "subscriber",
+      };
+
+      hw_security_monitor_add_event (self->security, &loss, now);
+    }
 }
 
 static HwState

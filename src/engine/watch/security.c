@@ -27,6 +27,7 @@ typedef struct
   gint64 told_us;     /* time of the last report */
   gint64 last_us;     /* time of the last event */
   guint64 waiting;    /* for the next summary */
+  guint64 lost;       /* the sum over the events that wait */
   guint32 uid;        /* of the first event that waits */
   char *principal;    /* owned, nullable: of the same event */
   char *bus;          /* owned, nullable: of the same event */
@@ -82,11 +83,13 @@ tell_waiting (HwSecurityMonitor *self, Slot *slot)
     .principal = slot->principal,
     .bus = slot->bus,
     .detail = slot->detail,
+    .lost = slot->lost,
   };
 
   slot->told_us = self->now_us;
   slot->interval_us = MIN (2 * slot->interval_us, INTERVAL_MAX_US);
   slot->waiting = 0;
+  slot->lost = 0;
   tell_report (self, &report);
   g_clear_pointer (&slot->principal, g_free);
   g_clear_pointer (&slot->bus, g_free);
@@ -146,6 +149,39 @@ find_slot (HwSecurityMonitor *self, HwSecurityKind kind, const char *principal)
 }
 
 void
+hw_security_monitor_add_event (HwSecurityMonitor *self,
+                               const HwSecurityReport *event,
+                               HwInstant now)
+{
+  HwSecurityKind kind = event->kind;
+  Slot *slot;
+
+  g_return_if_fail ((guint) kind < HW_N_SECURITY_KINDS);
+
+  slot = find_slot (self, kind, event->principal);
+  slot->kind = kind;
+  self->now_us = MAX (self->now_us, now.monotonic_us);
+  hw_metrics_add (self->metrics, HW_METRIC_SECURITY_EVENTS + (guint) kind, 1);
+  settle (self, slot);
+  slot->last_us = self->now_us;
+  if (slot->interval_us == 0)
+    {
+      slot->interval_us = INTERVAL_MIN_US;
+      slot->told_us = self->now_us;
+      tell_report (self, event);
+      return;
+    }
+  slot->lost += event->lost;
+  /* Only the first event of a summary costs copies of names. */
+  if (slot->waiting++ > 0)
+    return;
+  slot->uid = event->uid;
+  slot->principal = g_strdup (event->principal);
+  slot->bus = g_strdup (event->bus);
+  slot->detail = g_strdup (event->detail);
+}
+
+void
 hw_security_monitor_add_limit (HwSecurityMonitor *self,
                                HwSecurityKind kind,
                                guint32 uid,
@@ -154,32 +190,11 @@ hw_security_monitor_add_limit (HwSecurityMonitor *self,
                                const char *detail,
                                HwInstant now)
 {
-  Slot *slot;
+  const HwSecurityReport event = {
+    .kind = kind, .count = 1, .uid = uid, .principal = principal, .bus = bus, .detail = detail
+  };
 
-  g_return_if_fail ((guint) kind < HW_N_SECURITY_KINDS);
-
-  slot = find_slot (self, kind, principal);
-  slot->kind = kind;
-  self->now_us = MAX (self->now_us, now.monotonic_us);
-  hw_metrics_add (self->metrics, HW_METRIC_SECURITY_EVENTS + (guint) kind, 1);
-  settle (self, slot);
-  slot->last_us = self->now_us;
-  if (slot->interval_us == 0)
-    {
-      const HwSecurityReport report = { kind, 1, FALSE, 0, uid, principal, bus, detail };
-
-      slot->interval_us = INTERVAL_MIN_US;
-      slot->told_us = self->now_us;
-      tell_report (self, &report);
-      return;
-    }
-  /* Only the first event of a summary costs copies of names. */
-  if (slot->waiting++ > 0)
-    return;
-  slot->uid = uid;
-  slot->principal = g_strdup (principal);
-  slot->bus = g_strdup (bus);
-  slot->detail = g_strdup (detail);
+  hw_security_monitor_add_event (self, &event, now);
 }
 
 void

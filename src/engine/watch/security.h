@@ -16,7 +16,10 @@ G_BEGIN_DECLS
  * @uid: G_MAXUINT32 where it is not known; of a summary, that of the first event
  * @principal: (nullable): of the same event as @uid
  * @bus: (nullable): of the same event as @uid
- * @detail: (nullable): of the same event: the limit or header behind the refusal, and its setting
+ * @detail: (nullable): of the same event: the limit or header behind the refusal, and its setting,
+ *   or the reason of a loss
+ * @lost: of a loss: the published events that were lost in all of @count
+ * @reader: (nullable): of a loss that is no summary: "subscriber" or "handler"
  *
  * The journal gets one line for each report. Names have passed their checks, and any other text
  * of a peer is escaped and bounded.
@@ -31,6 +34,8 @@ typedef struct
   const char *principal;
   const char *bus;
   const char *detail;
+  guint64 lost;
+  const char *reader;
 } HwSecurityReport;
 
 typedef void (*HwSecurityFunc) (const HwSecurityReport *report, gpointer user_data);
@@ -70,6 +75,11 @@ void hw_security_monitor_add_limit (HwSecurityMonitor *self,
                                     const char *principal,
                                     const char *bus,
                                     const char *detail,
+                                    HwInstant now);
+
+/* The general form. @event: describes one occurrence, so its `count` is 1. */
+void hw_security_monitor_add_event (HwSecurityMonitor *self,
+                                    const HwSecurityReport *event,
                                     HwInstant now);
 
 /* Reports @error if it says that a limit was reached. @principal: (nullable). */
