@@ -63,16 +63,36 @@ has_port (char **uris, const char *address)
 }
 
 static gboolean
+has_host (char **uris, const char *host)
+{
+  g_autofree char *part = g_strdup_printf ("://%s:", host);
+
+  for (guint i = 0; uris[i] != NULL; i++)
+    if (g_str_has_prefix (uris[i], "http") && strstr (uris[i], part) != NULL)
+      return TRUE;
+  return FALSE;
+}
+
+static gboolean
 check_address (const char *address, char **uris, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
-  g_autoptr (HwHttpListener) listener = hw_http_listener_new_tcp (address, &refusal);
+  g_autofree char *missing = NULL;
+  g_autoptr (HwHttpListener) listener = hw_http_listener_new_tcp (address, &missing, &refusal);
+  gboolean is_in_use = g_error_matches (refusal, G_IO_ERROR, G_IO_ERROR_ADDRESS_IN_USE);
 
+  /* A mistyped address must not end an instance that works. */
+  if (missing != NULL && !(uris != NULL ? has_host (uris, missing) : is_in_use))
+    {
+      g_set_error (error, G_IO_ERROR, G_IO_ERROR_FAILED,
+                   _ ("cannot listen on %s: this machine does not have the address %s"), address,
+                   missing);
+      return FALSE;
+    }
   if (listener != NULL)
     return TRUE;
   /* The running instance frees its ports when it stops. */
-  if (g_error_matches (refusal, G_IO_ERROR, G_IO_ERROR_ADDRESS_IN_USE) &&
-      (uris == NULL || has_port (uris, address)))
+  if (is_in_use && (uris == NULL || has_port (uris, address)))
     return TRUE;
   g_propagate_error (error, g_steal_pointer (&refusal));
   return FALSE;

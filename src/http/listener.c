@@ -274,30 +274,49 @@ hw_http_listener_check_distinct (char **addresses, GError **error)
   return TRUE;
 }
 
+/* DHCP or a VPN can bring an address after the start, but never one for loopback. */
+static int
+bind_tcp (int fd, GSocketAddress *address, char **missing)
+{
+  GInetAddress *host = g_inet_socket_address_get_address (G_INET_SOCKET_ADDRESS (address));
+  gboolean is_loopback = g_inet_address_get_is_loopback (host);
+  socklen_t length = (socklen_t) g_socket_address_get_native_size (address);
+  g_autofree char *text = g_inet_address_to_string (host);
+  Address native;
+
+  g_socket_address_to_native (address, &native, sizeof native, NULL);
+  if (bind (fd, &native.any, length) == 0)
+    return 0;
+  if (errno != EADDRNOTAVAIL || is_loopback)
+    return -1;
+  *missing = g_strdup_printf (native.any.sa_family == AF_INET6 ? "[%s]" : "%s", text);
+  /* This option applies to IPv6 too. */
+  set_option (fd, IPPROTO_IP, IP_FREEBIND, 1);
+  return bind (fd, &native.any, length);
+}
+
 HwHttpListener *
-hw_http_listener_new_tcp (const char *address, GError **error)
+hw_http_listener_new_tcp (const char *address, char **missing, GError **error)
 {
   g_autoptr (HwHttpListener) self = NULL;
   g_autoptr (GSocketAddress) parsed = parse_address (address, error);
-  Address native;
-  gssize length;
+  int family;
 
   if (parsed == NULL)
     return NULL;
 
   self = g_object_new (HW_TYPE_HTTP_LISTENER, NULL);
-  length = g_socket_address_get_native_size (parsed);
-  g_socket_address_to_native (parsed, &native, sizeof native, NULL);
-  self->fd = socket (native.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  family = (int) g_socket_address_get_family (parsed);
+  self->fd = socket (family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (self->fd < 0)
     return fail (error, errno, address);
 
   set_option (self->fd, SOL_SOCKET, SO_REUSEADDR, 1);
   /* "[::]:80" leaves "0.0.0.0:80" to others. */
-  if (native.any.sa_family == AF_INET6)
+  if (family == AF_INET6)
     set_option (self->fd, IPPROTO_IPV6, IPV6_V6ONLY, 1);
   set_tcp_options (self->fd);
-  if (bind (self->fd, &native.any, (socklen_t) length) < 0 || listen (self->fd, BACKLOG) < 0)
+  if (bind_tcp (self->fd, parsed, missing) < 0 || listen (self->fd, BACKLOG) < 0)
     return fail (error, errno, address);
   read_kind (self, g_str_has_prefix (address, HW_HTTP_TLS));
   return g_steal_pointer (&self);

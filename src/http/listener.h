@@ -39,7 +39,9 @@ typedef void (*HwHttpAccepted) (HwHttpListener *listener, int fd, guint32 uid, g
 /* The functions below return (transfer full) (nullable): NULL with an error of G_IO_ERROR, such as
  * ADDRESS_IN_USE. */
 HwHttpListener *hw_http_listener_new_unix (const char *path, mode_t mode, GError **error);
-HwHttpListener *hw_http_listener_new_tcp (const char *address, GError **error);
+/* @missing: (out): if the machine lacks the address, is set to its host as a URI has it, also on
+ * failure. The listener then serves the address as soon as it appears. */
+HwHttpListener *hw_http_listener_new_tcp (const char *address, char **missing, GError **error);
 /* @fd: (transfer full): also on failure. */
 HwHttpListener *hw_http_listener_new_fd (int fd, GError **error);
 

@@ -432,13 +432,20 @@ hw_http_server_listen_unix (HwHttpServer *self, const char *path, GError **error
 gboolean
 hw_http_server_listen_tcp (HwHttpServer *self, const char *address, GError **error)
 {
+  g_autofree char *missing = NULL;
+
   if (g_str_has_prefix (address, HW_HTTP_TLS) && self->context->settings.tls == NULL)
     {
       g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_ARGUMENT,
                    "%s requires the settings tls-certificate and tls-key", address);
       return FALSE;
     }
-  return start_listener (self, hw_http_listener_new_tcp (address, error), error);
+  if (!start_listener (self, hw_http_listener_new_tcp (address, &missing, error), error))
+    return FALSE;
+  if (missing != NULL)
+    g_warning ("this machine does not have the address %s; %s will be served once it does", missing,
+               address);
+  return TRUE;
 }
 
 gboolean
