@@ -24,6 +24,9 @@ LINK = re.compile(r'\]\(([\w./-]*)(?:#([\w-]+))?\)')
 NAME = re.compile(r'\b(?:hw|Hw|HW)(?:_\w*[^\W_]\b|[A-Z]\w+)(?!\*)')
 # Numbers that only mean something beside another page, and paths that leave the repository. dead_links() checks those in links.
 ELSEWHERE = re.compile(r'\b(?:cases? \d+|traps? S\d+|issue \d+)\b|(?<![\w/])(?<!\]\()\.\./\w+')
+# `0.4` and `0.4.0`, but neither a quantity such as `0.4 s` nor a part of an address.
+RELEASE = re.compile(r'(?<![\w.=-])(\d+\.\d+)(?:\.\d+)?(?!\w|\.\d| (?:[mµ]?s\b|%|of a core))')
+PAGES_ON_UPGRADING = ('docs/upgrading.md', 'docs/reference/older-releases.md')
 
 
 def blank(text):
@@ -161,6 +164,16 @@ def unlisted_limits(root):
     return sorted(numbers - named - {'cluster-copies', 'handler-idle-grace-ms', 'heartbeat-ms', 'route-quantum-bytes'})
 
 
+def old_releases(root, texts):
+    """Code blocks and measured figures have other numbers, so they are left out."""
+    old = re.findall(r'(?m)^## (\d+\.\d+)', tap.read(root, 'NEWS.md'))[1:]
+    manual = [(path, re.sub(r'(?s)```.*?```|<!-- bench:.*?<!-- end -->', lambda match: blank(match[0]), text)) for path, text in texts
+              if re.fullmatch(r'(README|SECURITY|docs/.*|src/clients/\w+/README)\.(md|rst)', path) and path not in PAGES_ON_UPGRADING]
+    for _, where, match in found(manual, RELEASE):
+        if match[1] in old:
+            yield f'{where}: move what concerns {match[0]} to docs/reference/older-releases.md'
+
+
 def main(root):
     out = tap.Tap()
     texts = list(pages(root))
@@ -169,6 +182,7 @@ def main(root):
     out.check('docs/architecture.md has each folder of C sources', unlisted_folders(root))
     out.check('docs/README.md has each page', unlisted_pages(root))
     out.check('docs/limits.md has each setting that is a limit', unlisted_limits(root))
+    out.check('only NEWS.md and the pages on upgrading name an old release', old_releases(root, texts))
     out.check('each file that is named is there', dead_paths(root, texts))
     out.check('each page that is named is there', dead_pages(root, texts))
     out.check('each link leads to a page and a section', dead_links(root, texts))
