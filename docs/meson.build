@@ -18,6 +18,7 @@ install_data(
   'reference/jobs.md',
   'reference/monitoring.md',
   'reference/older-releases.md',
+  'reference/packages.md',
   'reference/scheduling.md',
   'reference/storage.md',
   install_dir: docdir / 'reference',

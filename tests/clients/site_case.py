@@ -55,6 +55,7 @@ class SiteCase(BrowserCase):
         return server
 
     def serve_nginx(self, port, server):
+        self.write("headway-away.conf", example("nginx", "location @away", page="proxies.md"))
         kinds = "client_body", "proxy", "fastcgi", "uwsgi", "scgi"
         folders = "".join(f"{kind}_temp_path temp;" for kind in kinds)
         self.write(

@@ -27,6 +27,10 @@ READERS = (
 
 
 class WebCase(SiteCase):
+    def setUp(self):
+        super().setUp()
+        self.write('follow.js', example('js', 'function follow'))
+
     def open_first_page(self, changes=None, part='topic = type'):
         port = harness.free_port()
         self.write('page.html', example('html', part))
@@ -226,7 +230,7 @@ class SiteTest(WebCase):
 
         ticket = back_end("say(1, 'ann', 'hello', 'a'); say(1, 'ann', 'hello', 'a'); say(2, 'bob', 'secret', 'a'); print(ticket_for([1, 3]))")
         self.headwayd.restart(signal.SIGKILL)
-        self.write('index.html', f'<body><script>const ticket = "{ticket}"\n{example("js", "last=50")}</script>')
+        self.write('index.html', f'<body><script src="follow.js"></script><script>const ticket = "{ticket}"\n{example("js", "last=50")}</script>')
         self.open(f'http://localhost:{site}/')
         self.page.wait_text('body', 'hello')
         back_end("say(2, 'bob', 'secret', 'b'); say(3, 'cy', '<b>hi', 'a')")

@@ -1152,6 +1152,8 @@ class LoadBalancerTest(ClusterCase):
         upstream = re.search(
             r"```nginx\n(.*?)```", read_text(HERE / "../../docs/cluster.md"), re.DOTALL
         )[1]
+        away = re.search(r"(?s)```nginx\n(.*?)```", read_text(HERE / "../../docs/proxies.md"))[1]
+        upstream = upstream.replace("include headway-away.conf;", away)
         for machine in machines * 2:  # each is a backup too
             upstream = re.sub(
                 r"192\.0\.2\.\d+:8080", "%s:%d" % machine.daemon.tcp_address(), upstream, count=1
