@@ -217,6 +217,16 @@ class SiteTest(WebCase):
         self.headwayd.arguments += [f'--config={self.folder}/site.conf']
         self.headwayd.restart()
 
+    def test_the_first_page_works_without_headway_open(self):
+        site, daemon = harness.free_port(), harness.free_port()
+        self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\n')
+        server = example('python', 'http.server', {'8000': site}).splitlines()
+        server[1:3] = example('python', '--system', {"'--system', ": '', '8787': daemon, '8000': site}).splitlines()
+        self.write('page.html', example('html', 'topic = type'))
+        self.serve(site, sys.executable, '-c', '\n'.join(server))
+        self.open(f'http://localhost:{site}')
+        self.publish('shown')
+
     def test_each_user_of_the_chat_sees_only_their_conversations_once(self):
         site, daemon, application = (harness.free_port() for _ in range(3))
         changes = {'8787': daemon, '8000': application, 'https://chat.example.org': f'http://localhost:{site}'}

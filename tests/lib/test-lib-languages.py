@@ -69,6 +69,23 @@ class Programs(Case):
     def wait_for_metric(self, name):
         self.wait(lambda: re.search(rf"(?m)^headway_{name}\S* 1$", self.run_headway("metrics")[0]))
 
+    def test_extension_js(self):
+        """In place of GNOME Shell, this disables the extension after its first notification."""
+        shell = """
+            const Main = {notify(...words) { print(...words); extension.disable(); }};
+            const extension = new Weather();
+            extension.enable();
+            const kept = extension.subscription;
+            new imports.gi.GLib.MainLoop(null, false).run();
+        """
+        path = pathlib.Path(FOLDER.name, "extension.js")
+        path.write_text(re.sub(r"import \* as Main .*", "", PROGRAMS[path.name]) + shell)
+        program = self.launch("gjs", "-m", path)
+        self.wait_for_metric("subscri")
+        self.wind()
+        self.wait(lambda: "news" in (info := self.run_headway("info", "news", "--json")[0]) and '"subscribers":0' in info)
+        self.expect(program, WIND)
+
     def test_read_py(self):
         program = self.launch(*build("read.py"))
         self.wait_for_metric("subscri")
