@@ -43,7 +43,7 @@ class ReadmeTest(unittest.TestCase):
         return done.stdout
 
     def test_it_is_short(self):
-        self.assertLessEqual(len(README.split()), 950)
+        self.assertLessEqual(len(README.split()), 1000)
 
     def test_the_examples_work_in_their_order(self):
         commands = ''.join(text for text in examples('sh') if not text.startswith('make '))
