@@ -430,13 +430,28 @@ def summary(results: Results, figures: list[Figure], before: str) -> str:
     )
 
 
+# The headings of the summary, by the first workload under each.
+HEADINGS = {
+    "NDJSON to 100 SSE subscribers, 256 in flight": "Publishing and subscribing",
+    "Durable bus, 1 publisher socket waiting for each sync": "Storage, streamed answers and history",
+    "Jobs, 4 workers in C, one at a time": "Jobs",
+    "Celery on Headway, tasks through a prefork worker": "Celery and commands",
+    "Cluster bus, 1 publisher waiting for each commit": "Clusters",
+}
+
+
 def with_machines(body: list[list[str]]) -> str:
-    """The table of @body, after a list of the machines that its last column describes."""
+    """The tables of @body, after a list of the machines that their last column describes."""
     letters = dict(zip(dict.fromkeys(cells[-1] for cells in body), string.ascii_uppercase))
     legend = "".join(f"- Machine {letter} has {text}.\n" for text, letter in letters.items())
-    return f"{legend}\n" + table(
-        ["workload", "Headway", "compared with", "ratio", "machine"],
-        [[*cells[:-1], letters[cells[-1]]] for cells in body],
+    sections: dict[str, list[list[str]]] = {}
+    heading = ""
+    for cells in body:
+        heading = HEADINGS.get(cells[0], heading)
+        sections.setdefault(heading, []).append([*cells[:-1], letters[cells[-1]]])
+    columns = ["workload", "Headway", "compared with", "ratio", "machine"]
+    return f"{legend}\n" + "\n\n".join(
+        f"### {heading}\n\n{table(columns, lines)}" for heading, lines in sections.items()
     )
 
 
