@@ -28,6 +28,20 @@ groups:
         annotations:
           summary: A bus on {{ $labels.instance }} is too small to keep its events for its keep-seconds. The journal names it.
 
+      # The first counter grows when a connected subscriber loses events or overflows its buffer. The
+      # others also cover one that resumes too late, under /bus/ and under /session/.
+      - alert: HeadwayEventsLost
+        expr: |
+          sum without (kind, subscriber, reason) (
+            increase(headway_security_events_total{kind="events_lost"}[15m])
+            or increase(headway_gaps_delivered_total[15m])
+            or increase(headway_resyncs_total[15m])
+          ) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A subscriber or handler on {{ $labels.instance }} has missed events.
+
       - alert: HeadwayInboxGrowing
         expr: deriv(headway_inbox_rows{state="waiting"}[10m]) > 0 and min_over_time(headway_inbox_rows{state="waiting"}[10m]) > 100
         for: 15m

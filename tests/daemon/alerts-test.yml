@@ -136,6 +136,29 @@ tests:
             exp_annotations: {summary: A bus on small is too small to keep its events for its keep-seconds. The journal names it.}
       - {eval_time: 70m, alertname: HeadwayDroppedEarly}
 
+  - name: one alert for each headwayd whose subscribers miss events, but none for old losses or refusals
+    interval: 1m
+    input_series:
+      - {series: 'headway_security_events_total{instance="slow",kind="events_lost"}', values: 0x5 9x30}
+      - {series: 'headway_gaps_delivered_total{instance="slow",subscriber="a"}', values: 0x36}
+      - {series: 'headway_gaps_delivered_total{instance="gaps",subscriber="a"}', values: 0x5 1x30}
+      - {series: 'headway_gaps_delivered_total{instance="gaps",subscriber="b"}', values: 0x5 1x30}
+      - {series: 'headway_resyncs_total{instance="late",reason="ring_evicted"}', values: 0x5 1x30}
+      - {series: 'headway_security_events_total{instance="well",kind="events_lost"}', values: 7x5 0x30}
+      - {series: 'headway_security_events_total{instance="well",kind="rate_limited"}', values: 0+1x36}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HeadwayEventsLost}
+      - eval_time: 7m
+        alertname: HeadwayEventsLost
+        exp_alerts:
+          - exp_labels: {instance: slow, severity: warning}
+            exp_annotations: {summary: A subscriber or handler on slow has missed events.}
+          - exp_labels: {instance: gaps, severity: warning}
+            exp_annotations: {summary: A subscriber or handler on gaps has missed events.}
+          - exp_labels: {instance: late, severity: warning}
+            exp_annotations: {summary: A subscriber or handler on late has missed events.}
+      - {eval_time: 25m, alertname: HeadwayEventsLost}
+
   - name: a clock that is an hour behind, and one that is nearly right
     interval: 1m
     input_series:

@@ -123,6 +123,42 @@ class MetricsTest(JobsCase):
             )
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def losses(self):
+        """The sum of the series that the alert about lost events watches."""
+        rule = RULES.read_text().partition("alert: HeadwayEventsLost")[2].partition("labels:")[0]
+        series = tuple(re.findall(r"increase\((.*?)\[", rule))
+        lines = self.scrape().splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith(series))
+
+    def test_the_alert_sees_the_losses_of_every_kind_of_subscriber(self):
+        self.begin()
+        client = self.client()
+        kinds = "", "fair=1", "mode=routed", "mode=broadcast", "maxQueued=16"
+        readers = [("bus", kind) for kind in kinds] + [("session", ""), ("session", "fair=1")]
+        for number, (root, query) in enumerate(readers):
+            with self.subTest(root=root, query=query):
+                bus = f"news{number}"
+                self.call("PUT", bus, {"ringSize": 4})
+                before = self.losses()
+                stream = self.stream(self.daemon, bus, root=root, query=f"?{query}")
+                client.publish(bus)
+                self.assertEqual(self.losses(), before)
+                client.publish_many(bus, 100, f'"{"x" * 40000}"')
+                self.call("DELETE", bus)
+                stream.read_to_end()
+                self.assertGreater(self.losses(), before)
+
+    def test_the_alert_sees_a_late_resume_but_no_replay_from_the_oldest_event(self):
+        self.begin()
+        self.call("PUT", "news", {"ringSize": 4})
+        self.client().publish_many("news", 10)
+        for root, position, is_loss in ("bus", 0, False), ("bus", 1, True), ("session", 1, True):
+            with self.subTest(root=root, position=position):
+                before = self.losses()
+                header = f"Last-Event-ID: {position}"
+                self.stream(self.daemon, "news", header, root=root).read_frames(4)
+                self.assertEqual(self.losses() > before, is_loss)
+
     def test_top_says_which_jobs_have_no_worker_and_which_groups_are_paused(self):
         def top():
             environment = {
