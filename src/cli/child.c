@@ -378,6 +378,13 @@ hw_cli_child_send_sigint (HwCliChild *self)
 }
 
 void
+hw_cli_child_terminate (HwCliChild *self)
+{
+  terminate_session (self);
+  poll_after (self, SESSION_POLL_MS);
+}
+
+void
 hw_cli_child_kill (HwCliChild *self)
 {
   hw_cli_session_signal (&self->session, SIGKILL);
@@ -398,10 +405,7 @@ on_timeout (gpointer user_data)
 static gboolean
 on_cancelled (GCancellable *cancellable, gpointer user_data)
 {
-  HwCliChild *self = user_data;
-
-  terminate_session (self);
-  poll_after (self, SESSION_POLL_MS);
+  hw_cli_child_terminate (user_data);
   return G_SOURCE_REMOVE;
 }
 

@@ -76,6 +76,8 @@ gboolean hw_cli_child_has_exited (HwCliChild *self);
 /* Sends SIGINT to the session of the command. What is left of it gets SIGTERM after 10 s, and
  * SIGKILL after another 10 s. Call this at most once. */
 void hw_cli_child_send_sigint (HwCliChild *self);
+/* Sends SIGTERM to the session of the command, and SIGKILL to what is left of it after 10 s. */
+void hw_cli_child_terminate (HwCliChild *self);
 /* Kills the session of the command. The callback follows from the main loop. */
 void hw_cli_child_kill (HwCliChild *self);
 

@@ -2,6 +2,7 @@
 # The command headway: one file a command. It talks to the daemon through libheadway.
 subdir('bridge')
 subdir('run')
+cli_args = ['-DHW_CLI_DOCDIR="@0@"'.format(prefix / datadir / 'doc' / 'headway')]
 cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'access.c',
     'backup.c',
@@ -26,6 +27,7 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'job-view.c',
     'jobs.c',
     'log.c',
+    'login-environment.c',
     'metrics.c',
     'open.c',
     'output.c',
@@ -48,6 +50,7 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'work-setup.c',
     'work.c',
   ),
+  c_args: cli_args,
   c_pch: '../pch/pch-gio.h',
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
@@ -60,6 +63,7 @@ cli_dep = declare_dependency(
   dependencies: [base_dep, lib_dep, json_dep],
 )
 headway_exe = executable('headway', 'main.c',
+  c_args: cli_args,
   implicit_include_directories: false,
   dependencies: cli_dep,
   install: true,

@@ -136,6 +136,19 @@ dup_stop_notice (const HwCliWorkOptions *options)
                           options->words[0], options->words[1]);
 }
 
+/* The account of a service usually has no service manager of its own. */
+static int
+fail_with_alternative (const GError *error)
+{
+  int status = hw_cli_fail (error);
+
+  hw_cli_say (
+    _ (
+      "--install makes a user unit; for a system unit, see \"A worker as a system service\" in %s"),
+    HW_CLI_DOCDIR "/server.md");
+  return status;
+}
+
 static int
 install (HwCli *cli, const HwCliWorkOptions *options, const char *name, const char *text)
 {
@@ -145,11 +158,14 @@ install (HwCli *cli, const HwCliWorkOptions *options, const char *name, const ch
   g_autoptr (GError) error = NULL;
 
   hw_cli_explain_patterns (options->words + 2);
-  if (!hw_cli_unit_check_manager (&error) ||
-      !hw_cli_group_prepare_bus (client, options->words[0], options->words[1],
+  if (!hw_cli_unit_check_manager (&error))
+    return fail_with_alternative (error);
+  if (!hw_cli_group_prepare_bus (client, options->words[0], options->words[1],
                                  options->group_options, &error) ||
-      !create_group (client, options, &error) || !hw_cli_unit_install (name, text, notice, &error))
+      !create_group (client, options, &error))
     return hw_cli_fail (error);
+  if (!hw_cli_unit_install (name, text, notice, &error))
+    return cli->use_system ? fail_with_alternative (error) : hw_cli_fail (error);
   hw_cli_say (_ ("the worker is running, and starts at each login; to read its log, run: "
                  "journalctl --user-unit=%s"),
               quoted);

@@ -17,6 +17,8 @@ typedef struct
   char *postpone_text;     /* owned, nullable */
   guint64 postpone_status; /* 0: none */
   guint64 timeout_ms;
+  char *stop_timeout_text; /* owned, nullable */
+  guint64 stop_timeout_ms;
   guint64 parallel;
   gboolean until_empty;
   gboolean json;

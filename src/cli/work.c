@@ -10,6 +10,7 @@
 #include "cli/companions.h"
 #include "cli/dbus.h"
 #include "cli/group.h"
+#include "cli/login-environment.h"
 #include "cli/output.h"
 #include "cli/printer.h"
 #include "cli/reconnect.h"
@@ -27,8 +28,8 @@
  * more. */
 #define ABANDONED_MIN 4
 
-/* How long the last results may wait for a headwayd that is away, normally and after the second
- * signal. headwayd delivers those jobs again. */
+/* How long the last results may wait for a headwayd that is away, normally and once the jobs
+ * have been told to stop. headwayd delivers those jobs again. */
 #define FLUSH_MS        30000
 #define FLUSH_KILLED_MS 2000
 /* After this long, the user is told what the exit waits for. */
@@ -42,7 +43,8 @@
 #define START_SECONDS  60
 #define START_PAUSE_US (250 * G_TIME_SPAN_MILLISECOND)
 
-/* At a logout, systemd kills the user's service manager with all its units after 120 s. */
+/* At a logout, systemd kills the user's service manager with all its units after 120 s. That
+ * leaves time for SIGTERM, for SIGKILL 10 s later, and for returning the jobs. */
 #define LOGOUT_SECONDS 90
 
 typedef struct
@@ -54,15 +56,18 @@ typedef struct
   GCancellable *give_up;           /* cancelled when the last results cannot wait any longer */
   GArray *abandoned;               /* HwCliSession, which SIGKILL has not ended */
   guint postpone_ms;               /* the last retry delay that is known */
+  HwCliLoginEnvironment *login;    /* borrowed, nullable, outlives self */
   guint n_postponing;
   guint n_signals;
   guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
   guint logout_source;
+  guint stop_source;
   guint notice_source;
   guint outage_source;
   gboolean is_empty; /* --until-empty has ended it */
   gboolean is_taking;
+  gboolean is_cut_short; /* the worker no longer waits for its jobs to finish */
   gboolean is_flushing;
   gboolean was_open;
   gboolean is_waiting; /* the user has been told that the connection is lost */
@@ -109,7 +114,7 @@ was_interrupted (const HwCliChildResult *result, gpointer user_data)
 {
   Work *self = user_data;
 
-  if (self->n_signals == 1 && result->signal == SIGKILL)
+  if (!self->is_cut_short && result->signal == SIGKILL)
     return FALSE;
   if (self->n_signals > 0)
     return result->status != EX_DATAERR && !result->is_late;
@@ -356,6 +361,8 @@ start_job (Work *self, HeadwayJob *job, GError **error)
                                        : g_strdupv (self->options->command);
   if (command == NULL)
     return TRUE;
+  if (self->login != NULL)
+    environment = hw_cli_login_environment_apply (self->login, environment);
   child =
     hw_cli_child_start (&(HwCliChildOptions){ command, environment, input,
                                               (guint) self->options->timeout_ms,
@@ -512,14 +519,48 @@ give_up_after (Work *self, guint ms)
   self->give_up_source = g_timeout_add_once (ms, on_give_up, self);
 }
 
-static gboolean on_signal (gpointer user_data);
+/* A job that is ended here keeps its attempt, which it would lose if systemd killed it. */
+static void
+cut_short (Work *self, void (*end_child) (HwCliChild *))
+{
+  GHashTableIter iter;
+  gpointer child;
 
-/* A job that is killed here keeps its attempt, which it would lose if systemd killed it. */
+  self->is_cut_short = TRUE;
+  if (g_hash_table_size (self->running) > 0)
+    self->status = HW_CLI_EXIT_FAILED;
+  g_hash_table_iter_init (&iter, self->running);
+  while (g_hash_table_iter_next (&iter, &child, NULL))
+    end_child (child);
+  if (self->is_flushing)
+    give_up_after (self, FLUSH_KILLED_MS);
+}
+
+static void
+terminate_jobs (Work *self)
+{
+  if (self->is_cut_short)
+    return;
+  if (g_hash_table_size (self->running) > 0)
+    hw_cli_say (
+      _ ("the running jobs have not finished in time; sending SIGTERM, and SIGKILL after 10 s"));
+  cut_short (self, hw_cli_child_terminate);
+}
+
+static void
+on_stop_timeout (gpointer user_data)
+{
+  Work *self = user_data;
+
+  self->stop_source = 0;
+  terminate_jobs (self);
+}
+
 static gboolean
 on_stop_overdue (gpointer user_data)
 {
   if (hw_cli_unit_is_manager_stopping ())
-    on_signal (user_data);
+    terminate_jobs (user_data);
   return G_SOURCE_CONTINUE;
 }
 
@@ -528,8 +569,6 @@ on_signal (gpointer user_data)
 {
   Work *self = user_data;
   guint n_running = g_hash_table_size (self->running);
-  GHashTableIter iter;
-  gpointer child;
 
   g_cancellable_cancel (self->stop);
   if (++self->n_signals == 1 && n_running > 0)
@@ -540,15 +579,11 @@ on_signal (gpointer user_data)
                 n_running);
   if (self->n_signals == 1 && self->options->is_unit)
     self->logout_source = g_timeout_add_seconds (LOGOUT_SECONDS, on_stop_overdue, self);
-  if (self->n_signals != 2)
-    return G_SOURCE_CONTINUE;
-  if (n_running > 0)
-    self->status = HW_CLI_EXIT_FAILED;
-  g_hash_table_iter_init (&iter, self->running);
-  while (g_hash_table_iter_next (&iter, &child, NULL))
-    hw_cli_child_kill (child);
-  if (self->is_flushing)
-    give_up_after (self, FLUSH_KILLED_MS);
+  if (self->n_signals == 1 && self->options->stop_timeout_text != NULL)
+    self->stop_source =
+      g_timeout_add_once ((guint) self->options->stop_timeout_ms, on_stop_timeout, self);
+  if (self->n_signals == 2)
+    cut_short (self, hw_cli_child_kill);
   return G_SOURCE_CONTINUE;
 }
 
@@ -598,7 +633,7 @@ run_loop (Work *self)
   while (self->is_taking || g_hash_table_size (self->running) > 0)
     g_main_context_iteration (NULL, TRUE);
   self->is_flushing = TRUE;
-  give_up_after (self, self->n_signals < 2 ? FLUSH_MS : FLUSH_KILLED_MS);
+  give_up_after (self, self->is_cut_short ? FLUSH_KILLED_MS : FLUSH_MS);
   self->notice_source = g_timeout_add_once (FLUSH_SLOW_MS, on_flush_slow, self);
   while (self->n_postponing > 0)
     g_main_context_iteration (NULL, TRUE);
@@ -607,6 +642,7 @@ run_loop (Work *self)
     g_main_context_iteration (NULL, TRUE);
   g_clear_handle_id (&self->give_up_source, g_source_remove);
   g_clear_handle_id (&self->logout_source, g_source_remove);
+  g_clear_handle_id (&self->stop_source, g_source_remove);
   g_clear_handle_id (&self->notice_source, g_source_remove);
   g_clear_handle_id (&self->outage_source, g_source_remove);
   g_source_remove (signals);
@@ -633,7 +669,7 @@ say_failed (HwCli *cli, const HwCliWorkOptions *options)
 }
 
 static int
-work (HwCli *cli, const HwCliWorkOptions *options)
+work (HwCli *cli, const HwCliWorkOptions *options, HwCliLoginEnvironment *login)
 {
   g_auto (GStrv) types = hw_cli_split_lists (options->group.types);
   g_autoptr (HeadwayWorker) worker =
@@ -652,7 +688,9 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   g_autoptr (GCancellable) give_up = g_cancellable_new ();
   g_autoptr (GArray) abandoned = g_array_new (FALSE, FALSE, sizeof (HwCliSession));
   g_autoptr (GError) error = NULL;
-  Work self = { options, worker, running, stop, give_up, abandoned, HW_GROUP_RETRY_MS_DEFAULT };
+  Work self = {
+    options, worker, running, stop, give_up, abandoned, HW_GROUP_RETRY_MS_DEFAULT, login
+  };
 
   if (!hw_cli_group_prepare_bus (hw_cli_get_client (cli), options->words[0], options->words[1],
                                  options->group_options, &error))
@@ -722,14 +760,17 @@ run (HwCli *cli, gpointer user_data)
 {
   const HwCliWorkOptions *options = user_data;
   g_autoptr (GError) error = NULL;
+  g_autoptr (HwCliLoginEnvironment) login = NULL;
 
   cli->retry_ms = FLUSH_MS;
   if (options->install || options->uninstall || options->print_unit)
     return hw_cli_work_manage_unit (cli, options);
+  if (options->is_unit)
+    login = hw_cli_login_environment_new ();
   if (!options->until_empty && !await_daemon (cli, options->words[0], &error))
     return hw_cli_fail (error);
   if (!options->is_unit || hw_cli_work_check_group (hw_cli_get_client (cli), options, &error))
-    return work (cli, options);
+    return work (cli, options, login);
   return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP)
            ? report_deletion (options)
            : hw_cli_fail (error);
@@ -767,6 +808,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
                               &options->parallel, error) &&
          hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
                                &options->timeout_ms, error) &&
+         hw_cli_parse_seconds ("stop-timeout", options->stop_timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
+                               &options->stop_timeout_ms, error) &&
          hw_cli_parse_number ("postpone-status", options->postpone_text, HW_UNIT_COUNT, 1, 255,
                               &options->postpone_status, error) &&
          check_unit_options (cli, options, error) &&
@@ -814,6 +857,9 @@ hw_cli_work (HwCli *cli, char **argv)
       N_ ("Run up to NUMBER jobs at a time (default: 1)"), N_ ("NUMBER") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
       N_ ("Kill the command after DURATION (default: no limit)"), N_ ("DURATION") },
+    { "stop-timeout", 0, 0, G_OPTION_ARG_STRING, &options.stop_timeout_text,
+      N_ ("When the worker is stopped, send SIGTERM to jobs that still run after DURATION"),
+      N_ ("DURATION") },
     { "until-empty", 0, 0, G_OPTION_ARG_NONE, &options.until_empty,
       N_ ("Exit when no job is waiting, running or retrying") },
     { NULL },

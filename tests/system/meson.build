@@ -33,6 +33,24 @@ test('desktop', python,
   timeout: 600,
 )
 
+test('permanent-worker', python,
+  args: files('test-permanent-worker.py'),
+  env: test_env,
+  depends: [daemon_files, command_files],
+  suite: slow_extended_integration,
+  protocol: 'tap',
+  timeout: 300,
+)
+
+test('permanent-worker-long', python,
+  args: files('test-permanent-worker.py'),
+  env: long_env,
+  depends: [daemon_files, command_files],
+  suite: 'long',
+  protocol: 'tap',
+  timeout: 300,
+)
+
 # Alone, because building the packages takes every processor.
 test('packages', python, args: files('test-packages.py'), env: support_env, suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
 test('image', python, args: files('test-image.py'), env: support_env, suite: 'long', protocol: 'tap', timeout: 1800, kwargs: alone)
