@@ -296,13 +296,34 @@ hw_cli_split_options (const GOptionEntry *entries, char **argv, char ***rest)
 }
 
 static gboolean
+check_word_count (const HwCliSyntax *syntax, char **words, GError **error)
+{
+  guint n_words = g_strv_length (words);
+  g_auto (GStrv) parameters = g_strsplit (syntax->parameters, " ", -1);
+  g_autofree char *usage =
+    g_strdup_printf (_ ("usage: headway %s [OPTION...] %s"), syntax->command, syntax->parameters);
+
+  if (n_words > syntax->words_max && syntax->words_max == syntax->words_min + HW_PATTERNS_MAX)
+    return hw_cli_refuse (error, _ ("%u patterns were given; the limit is %d"),
+                          n_words - syntax->words_min, HW_PATTERNS_MAX);
+  if (n_words > syntax->words_max)
+    return hw_cli_refuse (error, _ ("unexpected argument \"%s\"; %s"), words[syntax->words_max],
+                          usage);
+  if (n_words >= syntax->words_min)
+    return TRUE;
+  /* The other words of a synopsis are verbs or optional. */
+  if (n_words < g_strv_length (parameters) && g_ascii_isupper (*parameters[n_words]))
+    return hw_cli_refuse (error, _ ("%s is missing; %s"), parameters[n_words], usage);
+  return hw_cli_refuse (error, "%s", usage);
+}
+
+static gboolean
 check_words (const HwCliSyntax *syntax, char **words, GError **error)
 {
   guint n_words = g_strv_length (words);
 
-  if (n_words < syntax->words_min || n_words > syntax->words_max)
-    return hw_cli_refuse (error, _ ("usage: headway %s [OPTION...] %s"), syntax->command,
-                          syntax->parameters);
+  if (!check_word_count (syntax, words, error))
+    return FALSE;
   for (guint i = 0; i < n_words; i++)
     {
       const char *end;

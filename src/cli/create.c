@@ -116,6 +116,23 @@ warn_if_unchecked (HwCli *cli, const char *name)
 }
 
 static int
+fail (const Options *options, GVariant *wanted, const GError *error)
+{
+  int status = hw_cli_fail (error);
+
+  if (options->is_change || options->if_missing ||
+      !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS))
+    return status;
+  if (options->is_queue)
+    hw_cli_say (_ ("use --if-missing to make it a queue"));
+  else if (g_variant_n_children (wanted) > 0)
+    hw_cli_say (_ ("use --if-missing to apply the options to it"));
+  else
+    hw_cli_say (_ ("use --if-missing to accept a bus that exists"));
+  return status;
+}
+
+static int
 send_options (HwCli *cli, const Options *options, const char *name)
 {
   g_autoptr (GError) error = NULL;
@@ -129,7 +146,7 @@ send_options (HwCli *cli, const Options *options, const char *name)
       return HW_CLI_EXIT_USAGE;
     }
   if (!apply (cli, options, name, wanted, &error))
-    return hw_cli_fail (error);
+    return fail (options, wanted, error);
   if (!options->is_change)
     warn_if_unchecked (cli, name);
   return options->json ? hw_cli_bus_info_show (cli, name, TRUE) : HW_CLI_EXIT_OK;

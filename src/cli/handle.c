@@ -327,11 +327,22 @@ check_required (const Options *options, GError **error)
   return FALSE;
 }
 
+/* Every other --timeout is in seconds. A number that is too large for that is taken as intended. */
+static void
+warn_if_unit_is_missing (const char *text)
+{
+  if (text != NULL && g_ascii_string_to_unsigned (text, 10, 1, TIMEOUT_MS_MAX / 1000, NULL, NULL))
+    hw_cli_say (
+      _ ("--timeout=%s is in milliseconds; write %ss for seconds, or %sms to avoid this warning"),
+      text, text, text);
+}
+
 static gboolean
 check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   Options *options = user_data;
 
+  warn_if_unit_is_missing (options->timeout_text);
   return hw_cli_parse_number ("priority", options->priority_text, HW_UNIT_COUNT, 0, G_MAXUINT32,
                               &options->priority, error) &&
          hw_cli_parse_number ("timeout", options->timeout_text, HW_UNIT_MILLISECONDS, 1,

@@ -20,6 +20,13 @@ typedef struct
 static int show_help (HwCli *cli, char **argv);
 
 static const Command commands[] = {
+  { "pub", N_ ("Publish events"), hw_cli_pub, N_ ("Commands for events:") },
+  { "sub", N_ ("Print events as they are published"), hw_cli_sub },
+  { "log", N_ ("Print stored events"), hw_cli_log },
+  { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
+  { "scheduled", N_ ("List or cancel scheduled events"), hw_cli_scheduled },
+  { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
+  { "bridge", N_ ("Publish desktop events and D-Bus services"), hw_cli_bridge },
   { "run", N_ ("Queue a command, or run one for each line of input"), hw_cli_queue_command,
     N_ ("Commands for jobs:") },
   { "output", N_ ("Print the output of a queued command"), hw_cli_print_output },
@@ -29,13 +36,6 @@ static const Command commands[] = {
   { "retry", N_ ("Run failed jobs again"), hw_cli_retry },
   { "work", N_ ("Run a command for each job of a queue"), hw_cli_work },
   { "group", N_ ("List, create, set, pause, resume or delete consumer groups"), hw_cli_group },
-  { "pub", N_ ("Publish events"), hw_cli_pub, N_ ("Commands for events:") },
-  { "sub", N_ ("Print events as they are published"), hw_cli_sub },
-  { "log", N_ ("Print stored events"), hw_cli_log },
-  { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
-  { "scheduled", N_ ("List or cancel scheduled events"), hw_cli_scheduled },
-  { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
-  { "bridge", N_ ("Publish desktop events and D-Bus services"), hw_cli_bridge },
   { "open", N_ ("Open the live page in a browser"), hw_cli_open, N_ ("Commands for monitoring:") },
   { "top", N_ ("Monitor buses, publishers and subscribers"), hw_cli_top },
   { "metrics", N_ ("Print metrics in Prometheus format"), hw_cli_metrics },
@@ -67,9 +67,10 @@ static char *
 introduce (void)
 {
   static const char *const examples[][2] = {
+    { "headway pub news door '\"open\"'", N_ ("Publish an event on the bus news") },
+    { "headway sub news --last=10", N_ ("Print its last events, and then each new one") },
     { "headway run -- sleep 10", N_ ("Run a command in the background") },
     { "headway jobs", N_ ("See what is running or has failed") },
-    { "headway pub news door '\"open\"'", N_ ("Publish an event on the bus news") },
   };
   GString *text = g_string_new (
     _ ("A bus is a named stream of events, and a queue is a bus that keeps each event\n"
@@ -94,6 +95,10 @@ describe_commands (void)
     }
   g_string_append_c (text, '\n');
   g_string_append (text, _ ("\"headway COMMAND --help\" shows the options of a command."));
+  g_string_append_c (text, '\n');
+  g_string_append_printf (text,
+                          _ ("\"man headway\" is the reference, and the manual begins at\n%s"),
+                          HW_CLI_DOCDIR "/README.md");
   return g_string_free (text, FALSE);
 }
 

@@ -32,6 +32,25 @@ class Hints(Case):
         self.assertIn('"track" is read as the bus', warnings("b", "--allow=publish track jobs"))
         self.assertEqual(warnings("c", "publish", "work", "--allow=publish jobs work.*"), "")
 
+    def test_a_bus_that_exists(self):
+        self.run_headway("create", "news")
+        for options, hint in ([], "accept"), (["--ring-size=9"], "apply"), (["--queue"], "make"):
+            err = self.run_headway("create", "news", *options, status=1)[1]
+            self.assertIn(f"use --if-missing to {hint}", err)
+            self.run_headway("create", "news", *options, "--if-missing")
+
+    def test_too_many_patterns_for_a_group(self):
+        patterns = [f"t{number}" for number in range(65)]
+        self.run_headway("create", "b")
+        err = self.run_headway("group", "create", "b", "g", *patterns, status=1)[1]
+        self.assertRegex(err, "65.*64|64.*65")
+
+    def test_a_timeout_of_a_handler_that_looks_like_seconds(self):
+        for value, warns in ("10", True), ("60", True), ("61", False), ("10ms", False):
+            handler = self.start("handle", "b", f"--timeout={value}", "--", "true")
+            handler.wait_error("registered")
+            self.assertEqual(f"write {value}s for seconds" in handler.err[0], warns)
+
     def test_times(self):
         self.assertEqual(self.schedule("--at=6pm").time(), datetime.time(18))
         self.assertEqual(self.schedule("--at=tomorrow 9am").time(), datetime.time(9))

@@ -221,7 +221,9 @@ class Jobs(TableCase):
         introduction, examples = self.headway("--help").decode().split("\n\n")[1:3]
         self.assertRegex(introduction, r"(?s)^A bus is [^.]*a queue is [^.]*\.$")
         lines = [re.split("  +", line.strip())[0] for line in examples.splitlines()[1:]]
-        self.assertEqual(len(lines), 3)
+        self.assertEqual(len(lines), 4)
+        self.assertEqual([line.split()[1] for line in lines[:2]], ["pub", "sub"])
+        lines[1] += " --count=1"
         subprocess.run(
             ["sh", "-ec", "\n".join([*lines, "headway cancel run --all"])],
             env=self.env,
