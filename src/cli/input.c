@@ -12,6 +12,52 @@
 
 #include <glib/gi18n.h>
 
+/* --- Carriage returns ----------------------------------------------------------------------- */
+
+gsize
+hw_cli_input_split_at_cr (HwCliLinePlace *place, char *piece, gsize length)
+{
+  gsize n_kept = 0;
+
+  for (gsize i = 0; i < length; i++)
+    if (piece[i] == '\n')
+      {
+        if (*place != HW_CLI_AFTER_CR)
+          piece[n_kept++] = '\n';
+        *place = HW_CLI_AT_LINE_START;
+      }
+    else if (piece[i] != '\r')
+      {
+        piece[n_kept++] = piece[i];
+        *place = HW_CLI_IN_LINE;
+      }
+    else if (*place == HW_CLI_IN_LINE)
+      {
+        piece[n_kept++] = '\n';
+        *place = HW_CLI_AFTER_CR;
+      }
+  return n_kept;
+}
+
+/* A NUL follows the CR in UTF-16, which gets an error of its own. */
+static gboolean
+leaves_cr_bare (char next)
+{
+  return next != '\n' && next != '\0';
+}
+
+gboolean
+hw_cli_input_has_bare_cr (HwCliLinePlace *place, const char *piece, gsize length)
+{
+  const char *last = piece + length - 1;
+  gboolean is_found = *place == HW_CLI_AFTER_CR && leaves_cr_bare (*piece);
+
+  *place = *last == '\r' ? HW_CLI_AFTER_CR : HW_CLI_IN_LINE;
+  while (!is_found && (piece = memchr (piece, '\r', (gsize) (last - piece))) != NULL)
+    is_found = leaves_cr_bare (*++piece);
+  return is_found;
+}
+
 /* --- Errors --------------------------------------------------------------------------------- */
 
 static gboolean

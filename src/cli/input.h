@@ -7,7 +7,21 @@
 
 G_BEGIN_DECLS
 
-/* JSON as `headway pub` gets it from people and other programs. */
+/* Text and JSON as `headway pub` gets them from people and other programs. */
+
+/* Where the last piece of the input has ended. */
+typedef enum
+{
+  HW_CLI_AT_LINE_START,
+  HW_CLI_IN_LINE,
+  HW_CLI_AFTER_CR,
+} HwCliLinePlace;
+
+/* Turns each CR that ends some text into an LF, without waiting for the next byte. CRLF stays one
+ * line end, and a CR at the start of a line is dropped. Returns: the new length of @piece. */
+gsize hw_cli_input_split_at_cr (HwCliLinePlace *place, char *piece, gsize length);
+/* Whether @piece shows that a CR is not part of a CRLF. @length: at least 1. */
+gboolean hw_cli_input_has_bare_cr (HwCliLinePlace *place, const char *piece, gsize length);
 
 /**
  * hw_cli_input_check_json:

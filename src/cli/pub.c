@@ -50,7 +50,9 @@ typedef struct
   gboolean is_string;
   gboolean lines;
   gboolean uses_nul; /* implies `lines` */
+  gboolean splits_cr;
   gboolean json_lines;
+  gboolean skips_invalid;
   gboolean ndjson;
   char *retry_text; /* owned, nullable */
   guint64 retry_s;
@@ -187,6 +189,10 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   if (ways > 1)
     return hw_cli_refuse (
       error, _ ("only one of --string, --lines, --null, --json-lines and --ndjson can be given"));
+  if (options->splits_cr && (!options->lines || options->uses_nul))
+    return hw_cli_refuse (error, _ ("--split-cr requires --lines, and cannot be used with --null"));
+  if (options->skips_invalid && !options->json_lines)
+    return hw_cli_refuse (error, _ ("--skip-invalid requires --json-lines"));
   if (by_line && n_words > 2 && !g_str_equal (options->words[2], "-"))
     return hw_cli_refuse (error,
                           _ ("DATA cannot be given, because lines are read from standard input"));
@@ -230,6 +236,15 @@ skip_bom (HwJsonSlice *text, GError **error)
     return TRUE;
   g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, "InvalidData: %s", cause->message);
   return FALSE;
+}
+
+static gboolean
+is_blank (HwJsonSlice line)
+{
+  for (gsize i = 0; i < line.length; i++)
+    if (!g_ascii_isspace (line.text[i]))
+      return FALSE;
+  return TRUE;
 }
 
 static void
@@ -347,6 +362,13 @@ publish_one (HwCli *cli, const PubOptions *options)
     data.length = hw_text_trim_line_end (data.text, data.length);
   if (options->is_string)
     say_repaired (hw_json_slice_append_string (json, data.text, data.length));
+  else if (is_input && is_blank (data))
+    {
+      hw_cli_say (_ ("\"%s\" is the topic, and DATA is missing; give it as the next argument or on "
+                     "standard input, or write null for an event without data"),
+                  options->words[1]);
+      return HW_CLI_EXIT_USAGE;
+    }
   else if (hw_cli_input_check_json (data, 1, FALSE, &error))
     g_string_append_len (json, data.text, (gssize) data.length);
   else
@@ -382,11 +404,14 @@ typedef struct
   HwLineBuffer input;
   HwCli *cli;       /* borrowed, outlives self */
   GVariant *groups; /* owned, nullable: see hw_cli_warn_if_unmatched() */
+  HwCliLinePlace place;
+  gboolean has_bare_cr;
   guint n_repaired;
   gboolean has_skipped;
-  guint64 refused;  /* the first event that the daemon has refused; 0: none */
-  GError *error;    /* owned, nullable: why not all lines are published */
-  gboolean is_over; /* the input has ended */
+  guint64 n_rejected; /* events before `refused` that were sent, and then skipped as invalid */
+  guint64 refused;    /* the first event that the daemon has refused; 0: none */
+  GError *error;      /* owned, nullable: why not all lines are published */
+  gboolean is_over;   /* the input has ended */
 } Lines;
 
 #define LINE_OF(self, event) ((self)->numbers[(event) % LINES_UNANSWERED])
@@ -414,6 +439,24 @@ create_line_error (guint64 line, const GError *error)
   return g_error_new (error->domain, error->code, _ ("line %s: %s"), HW_CLI_NUMBER (line), text);
 }
 
+/* With --skip-invalid, reports an error that lies in the line itself. Returns: whether it did. */
+static gboolean
+skip_invalid (Lines *self, guint64 line, const GError *error)
+{
+  g_autofree char *text = NULL;
+
+  if (!self->options->skips_invalid)
+    return FALSE;
+  if (error->domain != HW_CLI_ERROR &&
+      !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_INVALID_DATA) &&
+      !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_TOO_LARGE))
+    return FALSE;
+  text = hw_cli_describe_error (error);
+  hw_cli_say (_ ("line %s was skipped: %s"), HW_CLI_NUMBER (line), text);
+  self->has_skipped = TRUE;
+  return TRUE;
+}
+
 /* Replaces an error of the input, which belongs to a later line. */
 static void
 on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Lines *self)
@@ -424,6 +467,11 @@ on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Li
 
   if (self->refused > 0)
     return;
+  if (skip_invalid (self, LINE_OF (self, number), error))
+    {
+      self->n_rejected++;
+      return;
+    }
   self->refused = number;
   g_clear_error (&self->error);
   refusal = create_line_error (LINE_OF (self, number), error);
@@ -479,20 +527,12 @@ on_published (HeadwayPublisher *publisher, guint64 number, guint64 id, GArray *i
     g_array_append_val (ids, id);
 }
 
-static gboolean
-is_blank (HwJsonSlice line)
-{
-  for (gsize i = 0; i < line.length; i++)
-    if (!g_ascii_isspace (line.text[i]))
-      return FALSE;
-  return TRUE;
-}
-
 /* The line in which the current event starts. */
 static guint64
 get_first_line (Lines *self)
 {
-  return self->options->lines ? self->input.line : self->joiner.first_line;
+  return self->options->lines || self->options->skips_invalid ? self->input.line
+                                                              : self->joiner.first_line;
 }
 
 /* Finding the zone can take long or warn, so it waits for the first line that needs one. */
@@ -508,17 +548,40 @@ complete_zone (Lines *self, HeadwayEvent *event)
   headway_event_set_time_zone (self->event, zone);
 }
 
+/* A pipe may never end, so the first repair is reported at once. */
+static void
+encode_text (Lines *self, HwJsonSlice line)
+{
+  guint n_repaired =
+    hw_json_slice_append_string (g_string_truncate (self->json, 0), line.text, line.length);
+
+  if (n_repaired > 0 && self->n_repaired == 0)
+    hw_cli_say (_ ("line %s is not valid UTF-8; such bytes are replaced with U+FFFD, so convert "
+                   "the input with iconv"),
+                HW_CLI_NUMBER (self->input.line));
+  self->n_repaired += n_repaired;
+}
+
+/* If lines were joined with --skip-invalid, a truncated one would take the next ones with it. */
+static gboolean
+add_json (Lines *self, HwJsonSlice line, GError **error)
+{
+  if (!self->options->skips_invalid)
+    return hw_cli_json_joiner_add (&self->joiner, line, self->input.line, error);
+  g_string_append_len (g_string_truncate (self->json, 0), line.text, (gssize) line.length);
+  return hw_cli_input_check_json (line, self->input.line, FALSE, error);
+}
+
 static gboolean
 send_line (Lines *self, HwJsonSlice line, GError **error)
 {
   g_autoptr (HeadwayEvent) event = NULL;
 
   if (self->options->lines)
-    self->n_repaired +=
-      hw_json_slice_append_string (g_string_truncate (self->json, 0), line.text, line.length);
+    encode_text (self, line);
   else if (self->joiner.n_lines == 0 && is_blank (line))
     return TRUE;
-  else if (!hw_cli_json_joiner_add (&self->joiner, line, self->input.line, error))
+  else if (!add_json (self, line, error))
     return FALSE;
   if (self->joiner.n_lines > 0 ||
       (self->options->ndjson && hw_cli_input_skip_notice (self->json->str)))
@@ -540,13 +603,20 @@ send_line (Lines *self, HwJsonSlice line, GError **error)
                                        error);
 }
 
-/* The first line alone may be too short to be recognized as UTF-16. */
+/* The first line alone may be too short to be recognized as UTF-16. But with --skip-invalid, a NUL
+ * in one line must not count against the others. */
 static gboolean
 skip_bom_of_line (Lines *self, HwJsonSlice *line)
 {
   HwJsonSlice start = { line->text, (gsize) (self->input.bytes + self->input.end - line->text) };
+  gboolean looks_ahead = self->input.line == 1 && !self->options->skips_invalid;
+  g_autoptr (GError) error = NULL;
 
-  return (self->input.line > 1 || skip_bom (&start, &self->error)) && skip_bom (line, &self->error);
+  if ((!looks_ahead || skip_bom (&start, &error)) && skip_bom (line, &error))
+    return TRUE;
+  if (!skip_invalid (self, self->input.line, error))
+    self->error = g_steal_pointer (&error);
+  return FALSE;
 }
 
 static gboolean
@@ -585,6 +655,17 @@ create_input_error (Lines *self, const GError *error)
 }
 
 static void
+refuse_long_line (Lines *self)
+{
+  g_autoptr (GError) error =
+               g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                            _ ("TooLarge: the line is longer than %d bytes"), HW_LINE_MAX);
+
+  if (!skip_invalid (self, self->input.line, error))
+    self->error = create_line_error (self->input.line, error);
+}
+
+static void
 send_lines (Lines *self)
 {
   g_autoptr (GError) error = NULL;
@@ -596,15 +677,15 @@ send_lines (Lines *self)
     {
       if (kind == HW_LINE_TOO_LONG)
         {
-          self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                                     _ ("line %s: TooLarge: the line is longer than %d bytes"),
-                                     HW_CLI_NUMBER (self->input.line), HW_LINE_MAX);
-          return;
+          refuse_long_line (self);
+          continue;
         }
       if (self->options->uses_nul ? !check_item (self, line) : !trim_line (self, &line))
         continue;
-      if (!send_line (self, line, &error) && self->error == NULL)
+      if (!send_line (self, line, &error) && self->error == NULL &&
+          !skip_invalid (self, self->input.line, error))
         self->error = create_input_error (self, error);
+      g_clear_error (&error);
     }
   if (self->is_over && !is_interrupted && self->error == NULL &&
       !hw_cli_json_joiner_finish (&self->joiner, &error))
@@ -617,12 +698,29 @@ has_half_line (Lines *self)
   return self->input.start < self->input.end;
 }
 
+/* Progress reports have no LF, so this cannot wait for a line. Returns: the new length of @piece.
+ */
+static gsize
+handle_cr (Lines *self, char *piece, gsize length)
+{
+  if (self->options->splits_cr)
+    return hw_cli_input_split_at_cr (&self->place, piece, length);
+  if (!self->options->lines || self->options->uses_nul || self->has_bare_cr)
+    return length;
+  self->has_bare_cr = hw_cli_input_has_bare_cr (&self->place, piece, length);
+  if (self->has_bare_cr)
+    hw_cli_say (_ ("the input has a carriage return without a newline, which does not end a line; "
+                   "add --split-cr to publish each progress report as it comes"));
+  return length;
+}
+
 static gboolean
 on_input (int fd, GIOCondition condition, gpointer user_data)
 {
   Lines *self = user_data;
   gsize room;
-  ssize_t size = read (fd, hw_line_buffer_reserve (&self->input, PIECE_BYTES, &room), PIECE_BYTES);
+  char *piece = hw_line_buffer_reserve (&self->input, PIECE_BYTES, &room);
+  ssize_t size = read (fd, piece, PIECE_BYTES);
 
   if (size < 0 && errno != EINTR && errno != EAGAIN && self->error == NULL)
     self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
@@ -632,7 +730,7 @@ on_input (int fd, GIOCondition condition, gpointer user_data)
     g_usleep (SIGNAL_WAIT_US);
   if (self->is_over && !is_interrupted)
     hw_line_buffer_end (&self->input);
-  hw_line_buffer_commit (&self->input, (gsize) MAX (size, 0));
+  hw_line_buffer_commit (&self->input, size > 0 ? handle_cr (self, piece, (gsize) size) : 0);
   send_lines (self);
   return G_SOURCE_CONTINUE;
 }
@@ -642,7 +740,8 @@ static int
 report (Lines *self)
 {
   guint64 n_published = headway_publisher_get_n_published (self->publisher);
-  guint n_behind = self->refused > 0 ? (guint) (n_published + 1 - self->refused) : 0;
+  guint n_behind =
+    self->refused > 0 ? (guint) (n_published + self->n_rejected + 1 - self->refused) : 0;
   g_autofree char *summary =
     g_strdup_printf ("%s-%s %s", HW_CLI_NUMBER (headway_publisher_get_first_id (self->publisher)),
                      HW_CLI_NUMBER (headway_publisher_get_last_id (self->publisher)),
@@ -656,7 +755,8 @@ report (Lines *self)
     hw_cli_say (_ ("line %s is incomplete and was not published"),
                 HW_CLI_NUMBER (self->input.line + 1 - self->joiner.n_lines));
   if (self->options->json_lines && self->joiner.n_lines == 1 && status == HW_CLI_EXIT_USAGE)
-    hw_cli_say (_ ("use --lines to publish each line as a string"));
+    hw_cli_say (
+      _ ("use --lines to publish each line as a string, or --skip-invalid to skip such lines"));
   if (self->options->ndjson && status == HW_CLI_EXIT_USAGE &&
       self->json->str[strspn (self->json->str, " \t")] == '[')
     hw_cli_say (_ ("to publish the elements of an array, pipe it through: jq -c '.[]'"));
@@ -720,7 +820,7 @@ publish_lines (HwCli *cli, const PubOptions *options)
         return hw_cli_fail (error);
     }
   publisher = g_object_new (HEADWAY_TYPE_PUBLISHER, "client", hw_cli_get_client (cli), "bus",
-                            options->words[0], "stop-on-error", TRUE, NULL);
+                            options->words[0], "stop-on-error", !options->skips_invalid, NULL);
   if (!options->wait)
     return read_lines (cli, options, publisher);
   g_signal_connect (publisher, "published", G_CALLBACK (on_published), ids);
@@ -853,10 +953,14 @@ hw_cli_pub (HwCli *cli, char **argv)
       N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
     { "lines", 0, 0, G_OPTION_ARG_NONE, &options.lines,
       N_ ("Publish each line of standard input as a string"), NULL },
+    { "split-cr", 0, 0, G_OPTION_ARG_NONE, &options.splits_cr,
+      N_ ("With --lines, also end a line at a carriage return, as in progress output"), NULL },
     { "null", 0, 0, G_OPTION_ARG_NONE, &options.uses_nul,
       N_ ("Publish each NUL-separated item of standard input as a string"), NULL },
     { "json-lines", 0, 0, G_OPTION_ARG_NONE, &options.json_lines,
       N_ ("Publish each line of standard input as JSON data"), NULL },
+    { "skip-invalid", 0, 0, G_OPTION_ARG_NONE, &options.skips_invalid,
+      N_ ("With --json-lines, report and skip a line that is invalid or too large"), NULL },
     { "ndjson", 0, 0, G_OPTION_ARG_NONE, &options.ndjson,
       N_ ("Read one whole event per line, as printed by --json"), NULL },
     { "retry", 0, 0, G_OPTION_ARG_STRING, &options.retry_text,

@@ -123,8 +123,23 @@ class Arguments(unittest.TestCase):
         self.check(2, "pub", "b", "t", "hello world", says="--string")
         self.check(2, "pub", "b", "t", "hello world", says="expected a value at line 1, column 1")
         self.check(2, "pub", "b", "t", '1,"topic":"x"', says="column 2")
-        self.check(2, "pub", "b", "t", stdin=b"", says="found the end of the text")
+        self.check(2, "pub", "b", "t", stdin=b"", says='"t" is the topic, and DATA is missing')
         self.check(2, "pub", "b", "t", stdin=b"\"a\xff\"", says="valid UTF-8 at line 1, column 3")
+
+    def test_the_help_begins_with_events_and_names_the_manual(self):
+        text = self.check(0, "--help").stdout.decode()
+        self.assertRegex(text, "(?s)for events:.*for jobs:.*man headway.*/doc/headway/README.md")
+
+    def test_a_wrong_number_of_arguments_is_explained(self):
+        patterns = [f"t{number}" for number in range(65)]
+        for words in "sub b", "log b", "get b", "handle b", "work b g":
+            self.check(2, *words.split(), *patterns, says="65 patterns were given; the limit is 64")
+        self.check(2, "work", "b", "--", "true", says="GROUP is missing; usage: headway work")
+        self.check(2, "pub", "b", "t", "hello", "world", says='unexpected argument "world"; usage')
+
+    def test_options_of_one_kind_of_input(self):
+        self.check(2, "pub", "b", "t", "--split-cr", "--null", says="requires --lines")
+        self.check(2, "pub", "b", "t", "--skip-invalid", "--lines", says="requires --json-lines")
 
     def test_no_message_bus(self):
         for arguments in (["buses"], ["info", "b"], ["sub", "b"], ["pub", "b", "t", "1"], ["metrics"], ["top"], ["top", "--once"], ["token"]):

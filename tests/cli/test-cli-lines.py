@@ -25,6 +25,49 @@ class Lines:
         self.assertEqual(events, ["one", "", '"\\', "bad \ufffd", "last"])
         self.assertEqual(self.run_headway("pub", "demo", "log", "--lines", stdin="")[0], "0-0 0\n")
 
+    def feed(self, program, piece):
+        program.process.stdin.buffer.write(piece)
+        program.process.stdin.flush()
+
+    def test_warnings_come_once_and_before_the_end_of_the_input(self):
+        program = self.start("pub", "demo", "t", "--lines")
+        self.feed(program, b"a\r\n\xff\n\xff\n1%\r")
+        program.wait_error("line 2 is not valid UTF-8")
+        self.feed(program, b"2%")
+        program.wait_error("--split-cr")
+        self.feed(program, b"\r3%\n")
+        program.process.stdin.close()
+        self.assertEqual((program.wait_exit(), len(program.err)), (0, 3))
+        self.assertEqual(self.data("demo", 4)[3], "1%\r2%\r3%")
+        self.assertEqual(self.run_headway("pub", "demo", "t", "--lines", stdin="a\r\n")[1], "")
+        self.assertIn("--split-cr", self.run_headway("pub", "demo", "t", "--lines", stdin="a\rb")[1])
+
+    def test_split_cr_publishes_each_report_at_once(self):
+        self.run_headway("create", "demo")
+        program = self.start("pub", "demo", "t", "--lines", "--split-cr")
+        self.feed(program, b"\r1%\r\r2%\r")
+        self.assertEqual(self.data("demo", 2), ["1%", "2%"])
+        self.feed(program, b"\n\r\na\n\nb")
+        program.process.stdin.close()
+        self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["1-6 6"], []))
+        self.assertEqual(self.data("demo", 6)[2:], ["", "a", "", "b"])
+
+    def test_skip_invalid_goes_on_after_each_kind_of_bad_line(self):
+        command = "pub", "demo", "t", "--json-lines", "--skip-invalid"
+        bad = [b'{"a":', b"text", b'"\xff"', b"1\0", *(b'"%s"' % (b"x" * (n << 20)) for n in (2, 17))]
+        text = b"".join(b"%s\n%d\n" % (line, number) for number, line in enumerate(bad))
+        out, err = self.run_headway(*command, stdin=text + b"\n[", status=1)
+        skipped = sorted(map(int, re.findall(r"line (\d+) was skipped", err)))
+        self.assertEqual((out, skipped, err.count("\n")), ("1-6 6\n", [1, 3, 5, 7, 9, 11, 14], 7), err)
+        self.assertEqual(self.data("demo", 6), list(range(6)))
+        self.assertEqual(self.run_headway(*command, stdin="1\n"), ("7-7 1\n", ""))
+
+    def test_skip_invalid_stops_at_other_errors(self):
+        program = self.start("pub", "demo", "a..b", "--json-lines", "--skip-invalid")
+        self.feed(program, b"1\n")
+        self.assertEqual(program.wait_exit(), 1)
+        self.assertNotIn("skipped", "".join(program.err))
+
     def test_standard_files_that_are_closed(self):
         """They are not taken by what the program opens itself."""
         def run(closed, *arguments):

@@ -268,6 +268,9 @@ class Recipes(RecipeCase):
             "an event",
         )
         self.assertEqual(set(lines.splitlines()), {'disk "a" is full'})
+        trace = "frame " * 1000 + "end"
+        log(3, trace)
+        harness.wait_for(lambda: trace in self.run_shell(reader), "the long message")
 
     def assert_scheduled(self, bus, seconds):
         (event,) = map(json.loads, self.run_shell(f"headway scheduled {bus} --json").splitlines())
