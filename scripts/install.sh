@@ -52,6 +52,24 @@ register_library()
         echo "install: for Python and GJS, add ${typelib%/*} to GI_TYPELIB_PATH, and ${typelib%/*/*} to LD_LIBRARY_PATH"
 }
 
+# The policy for the system bus names the user "headway", and the bus warns at each boot while that is missing.
+create_user()
+{
+    [[ $EUID -eq 0 && ($place == /usr || $place == /usr/local) ]] || return 0
+    getent passwd headway > /dev/null || systemd-sysusers - < "$(dirname "$0")/../data/systemd/headway.sysusers.conf" ||
+        echo 'install: create the system user "headway", which the policy for the system bus names'
+}
+
+# dbus-broker does not notice a folder of services that was created after the login.
+print_next_step()
+{
+    cat << 'END'
+install: to start headwayd on demand, run this as your own user:
+    busctl --user call org.freedesktop.DBus / org.freedesktop.DBus ReloadConfig
+    systemctl --user enable --now headwayd.socket
+END
+}
+
 install_files()
 {
     local log=$build/meson-logs/install-log.txt status=0
@@ -64,8 +82,10 @@ install_files()
         touch "$record"
         grep --no-filename '^/' "$log" "$record" | LC_ALL=C sort --unique --reverse --output="$record" || status=1
     fi
-    [[ $status -ne 0 || -n ${DESTDIR:-} ]] || register_library "$log"
-    return "$status"
+    [[ $status -eq 0 && -z ${DESTDIR:-} ]] || return "$status"
+    register_library "$log"
+    create_user
+    print_next_step
 }
 
 uninstall_files()

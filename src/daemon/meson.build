@@ -39,3 +39,6 @@ headwayd_exe = executable('headwayd', 'main.c',
   install: true,
   install_dir: libexecdir,
 )
+if bindir != libexecdir
+  install_symlink('headwayd', pointing_to: libexecdir / 'headwayd', install_dir: bindir)
+endif

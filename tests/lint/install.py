@@ -69,6 +69,8 @@ def destdir(out, source, build, prefix, docs):
         out.check('DESTDIR has the promised files', differences(wanted, below(folder, prefix)))
         programs = [os.path.join(folder, prefix[1:], name) for name in ('bin/headway', 'libexec/headwayd')]
         out.check('the programs can be run', [path for path in programs if not os.access(path, os.X_OK)])
+        target = os.readlink(f'{folder}{prefix}/bin/headwayd')
+        out.check('bin/headwayd leads to the daemon', [] if target == f'{prefix}/libexec/headwayd' else [target])
         uninstall(out, source, build, folder, prefix)
 
 
