@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <glib-unix.h>
 #include <glib/gi18n-lib.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #define RECEIVE_WAIT_MS 20000
@@ -47,7 +48,10 @@ fail_call (Feed *self, GError *error)
 {
   if (hw_failure_is (error, HEADWAY_ERROR_CLOSED) ||
       hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS))
-    g_clear_error (&error);
+    {
+      self->feed.is_retired = TRUE;
+      g_clear_error (&error);
+    }
   hw_feed_end (&self->feed, error);
 }
 
@@ -322,6 +326,25 @@ choose_way (Feed *self, GError **error)
   return self->feed.read != NULL;
 }
 
+/* A headwayd that stops gives up its name first. From then on, the system bus denies calls to its
+ * unique name, and logs each of them. */
+static void
+send_close (Feed *self)
+{
+  struct pollfd stream = { .fd = self->fd, .events = POLLRDHUP };
+
+  if (self->feed.is_retired || poll (&stream, 1, 0) > 0)
+    return;
+  /* The open socket shows that no successor serves yet, so the well-known name is safe. */
+  if (self->fd >= 0)
+    {
+      g_free (self->remote.daemon);
+      self->remote.daemon = g_strdup (HW_DBUS_NAME);
+      self->remote.may_start = FALSE;
+    }
+  call (self, "Close", NULL, NULL);
+}
+
 /* Closes the subscription at headwayd too, because it counts against the limits of the bus. */
 static void
 close_feed (HwFeed *feed)
@@ -331,7 +354,7 @@ close_feed (HwFeed *feed)
   if (!feed->is_open)
     hw_remote_await_object (&self->remote, &self->is_calling);
   if (feed->is_open)
-    call (self, "Close", NULL, NULL);
+    send_close (self);
   hw_remote_close (&self->remote);
   hw_source_clear (&self->read_source);
   hw_line_buffer_clear (&self->input);

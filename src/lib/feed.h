@@ -57,10 +57,11 @@ struct _HwFeed
   guint64 last_id;                /* of the bus */
   char epoch[HW_EPOCH_SHORT + 1]; /* "": unknown */
 
-  GQueue events;    /* HeadwayEvent (owned): events and notices that have arrived */
-  gboolean is_over; /* no more will arrive */
-  GError *error;    /* owned, nullable: why */
-  gint64 retry_ms;  /* how long the server wants the next feed to wait; 0: it has not said */
+  GQueue events;       /* HeadwayEvent (owned): events and notices that have arrived */
+  gboolean is_over;    /* no more will arrive */
+  gboolean is_retired; /* headwayd has ended the subscription, and all of it is read */
+  GError *error;       /* owned, nullable: why */
+  gint64 retry_ms;     /* how long the server wants the next feed to wait; 0: it has not said */
 };
 
 /* Both subscribe behind @cursor. @pump and @options outlive the feed. @may_start: whether the

@@ -913,6 +913,7 @@ heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
     {
       self->is_evicted = has_type (notice, "client_evicted") || g_strcmp0 (reason, "dead") == 0;
       self->is_complete |= g_strcmp0 (reason, "bus") == 0 || g_strcmp0 (reason, "end") == 0;
+      self->feed->is_retired = g_strcmp0 (reason, "stop") == 0;
       hw_feed_end (self->feed, NULL);
     }
   else if (has_type (notice, "position"))
