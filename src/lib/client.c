@@ -45,6 +45,9 @@ install_properties (GObjectClass *object_class)
      *
      * The address of headwayd: `session` (or `NULL`), `system`, a D-Bus address,
      * `http://HOST:PORT`, `https://HOST:PORT` or `http+unix:/PATH`.
+     *
+     * If neither `DBUS_SESSION_BUS_ADDRESS` nor `XDG_RUNTIME_DIR` is set, as under cron, and GLib
+     * finds no session bus, the client tries `/run/user/UID/bus`.
      */
     { "uri", G_TYPE_STRING, offsetof (HeadwayClient, link.uri), HW_CONSTRUCT },
     /**

@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/json-slice.h"
 #include "base/names.h"
+#include "lib/flatpak.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -211,6 +212,26 @@ get_start_advice (void)
   return g_intern_string (advice);
 }
 
+/* The error of a message bus does not say which one it is. */
+static GError *
+create_unknown_name (void)
+{
+  const char *for_session = hw_flatpak_find_missing_permission (G_BUS_TYPE_SESSION);
+  const char *for_system = hw_flatpak_find_missing_permission (G_BUS_TYPE_SYSTEM);
+
+  if (for_session == NULL && for_system == NULL)
+    return hw_failure_new_not_running ();
+  if (for_session != NULL && for_system != NULL)
+    return g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
+                        _ ("this Flatpak lacks the permission %s, or %s for the system instance"),
+                        for_session, for_system);
+  return g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
+                      _ ("headwayd is not running on this message bus; on the %s bus, this Flatpak "
+                         "would also need the permission %s"),
+                      for_session != NULL ? "session" : "system",
+                      for_session != NULL ? for_session : for_system);
+}
+
 /**
  * headway_error_from_dbus:
  * @error: the error of a call on [property@Headway.Client:connection]
@@ -257,7 +278,7 @@ headway_error_from_dbus (const GError *error, const char *bus)
     }
   if (is_dbus (error, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
       is_dbus (error, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
-    return hw_failure_new_not_running ();
+    return create_unknown_name ();
   /* A missing object has the same error name, so only the message shows the difference. */
   if (is_dbus (error, G_DBUS_ERROR_UNKNOWN_METHOD) &&
       g_str_has_prefix (plain->message, "No such method"))

@@ -7,9 +7,11 @@
 #include "base/text.h"
 #include "lib/activation.h"
 #include "lib/error.h"
+#include "lib/flatpak.h"
 #include "lib/process.h"
 
 #include <glib/gi18n-lib.h>
+#include <unistd.h>
 
 #define BOM "\xef\xbb\xbf"
 
@@ -37,10 +39,16 @@ hw_link_check (HwLink *self, GError **error)
   return FALSE;
 }
 
+static gboolean
+is_session (const char *uri)
+{
+  return uri == NULL || g_str_equal (uri, "session");
+}
+
 static char *
 dup_address (const char *uri, GCancellable *cancellable, GError **error)
 {
-  if (uri == NULL || g_str_equal (uri, "session"))
+  if (is_session (uri))
     return g_dbus_address_get_for_bus_sync (G_BUS_TYPE_SESSION, cancellable, error);
   if (g_str_equal (uri, "system"))
     return g_dbus_address_get_for_bus_sync (G_BUS_TYPE_SYSTEM, cancellable, error);
@@ -88,6 +96,46 @@ open_connection (HwLink *self, const char *uri, GCancellable *cancellable, GErro
   g_set_object (&self->connection, connection);
   self->context = g_steal_pointer (&context);
   return TRUE;
+}
+
+static gboolean
+is_set (const char *variable)
+{
+  const char *value = g_getenv (variable);
+
+  return value != NULL && *value != '\0';
+}
+
+/* cron starts a program without the variables of the user's session. */
+static gboolean
+open_first (HwLink *self, GCancellable *cancellable, GError **error)
+{
+  g_autofree char *fallback = g_strdup_printf ("unix:path=/run/user/%u/bus", (guint) geteuid ());
+  g_autoptr (GError) failure = NULL;
+
+  if (!is_session (self->uri) || is_set ("XDG_RUNTIME_DIR") || is_set ("DBUS_SESSION_BUS_ADDRESS"))
+    return open_connection (self, self->uri, cancellable, error);
+  if (open_connection (self, self->uri, cancellable, &failure) ||
+      open_connection (self, fallback, cancellable, error))
+    return TRUE;
+  g_prefix_error (error, "%s; %s: ", failure->message, fallback);
+  return FALSE;
+}
+
+/* A Flatpak without any permission for the system bus has no socket for it. */
+static void
+explain_failure (HwLink *self, const GError *failure, GError **error)
+{
+  const char *permission = g_strcmp0 (self->uri, "system") == 0
+                             ? hw_flatpak_find_missing_permission (G_BUS_TYPE_SYSTEM)
+                             : NULL;
+
+  if (permission != NULL)
+    g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
+                 _ ("this Flatpak lacks the permission %s"), permission);
+  else
+    g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
+                 _ ("cannot connect to the message bus: %s"), failure->message);
 }
 
 /* Returns: (nullable): NULL unless the link reconnects. */
@@ -155,7 +203,7 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
   if (self->connection != NULL && g_dbus_connection_is_closed (self->connection) &&
       !replace_connection (self, cancellable, error))
     return NULL;
-  if (self->connection != NULL || open_connection (self, self->uri, cancellable, &failure))
+  if (self->connection != NULL || open_first (self, cancellable, &failure))
     {
       if (!self->was_used && g_strcmp0 (self->uri, "system") != 0)
         hw_activation_prepare (self->connection);
@@ -163,8 +211,7 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
       return g_object_ref (self->connection);
     }
   if (!g_cancellable_set_error_if_cancelled (cancellable, error))
-    g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
-                 _ ("cannot connect to the message bus: %s"), failure->message);
+    explain_failure (self, failure, error);
   return NULL;
 }
 

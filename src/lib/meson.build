@@ -9,6 +9,7 @@ lib_public_sources = files(
   'client.c',
   'enums.c',
   'error.c',
+  'flatpak.c',
   'event.c',
   'handler.c',
   'job.c',

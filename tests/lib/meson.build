@@ -43,7 +43,7 @@ test('lib-valgrind', find_program('env'),
 )
 
 if has_bindings
-  foreach name : ['bus-limits', 'doubt', 'guards', 'history', 'jobs', 'languages', 'programs', 'properties', 'proxies', 'releases', 'stopping', 'timed', 'transports', 'values', 'workers']
+  foreach name : ['bus-limits', 'doubt', 'guards', 'history', 'jobs', 'languages', 'policies', 'programs', 'properties', 'proxies', 'releases', 'stopping', 'timed', 'transports', 'values', 'workers']
     test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
   endforeach
   test('lib-guards-long', python, args: files('test-lib-guards.py'), env: long_env, suite: 'long', kwargs: lib_test)

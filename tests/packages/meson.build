@@ -35,3 +35,14 @@ test('packages-dependencies', python,
   suite: 'clients',
   timeout: 400,
 )
+
+if has_bindings
+  test('packages-cron', python,
+    args: files('test-cron.py'),
+    env: package_env,
+    depends: [daemon_files, lib_bindings],
+    protocol: 'tap',
+    suite: 'clients',
+    timeout: 400,
+  )
+endif

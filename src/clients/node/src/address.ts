@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import { HeadwayError } from './errors.js';
 
-const UNIX_SCHEME = 'http+unix:';
+export const UNIX_SCHEME = 'http+unix:';
 /** Node.js cuts a longer path short, and would connect to whatever has that name. */
 const SOCKET_PATH_BYTES_MAX = 107;
 
@@ -28,6 +28,13 @@ function defaultAddress(): string {
     UNIX_SCHEME +
       join(XDG_RUNTIME_DIR || XDG_CACHE_HOME || join(homedir(), '.cache'), 'headway/http.sock')
   );
+}
+
+/** The socket to try next if the environment does not tell where headwayd is, as under cron. */
+export function fallbackSocket(): string | undefined {
+  const { HEADWAY_ADDRESS, XDG_RUNTIME_DIR } = process.env;
+  if (HEADWAY_ADDRESS || XDG_RUNTIME_DIR || !process.geteuid) return undefined;
+  return `/run/user/${process.geteuid()}/headway/http.sock`;
 }
 
 export function parseAddress(text = defaultAddress()): Address {

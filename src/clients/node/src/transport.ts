@@ -5,11 +5,19 @@
 import http from 'node:http';
 import https from 'node:https';
 
-import { type Address, parseAddress, parseToken, readAuthorities } from './address.js';
+import {
+  type Address,
+  fallbackSocket,
+  parseAddress,
+  parseToken,
+  readAuthorities,
+  UNIX_SCHEME,
+} from './address.js';
 import { Endpoint, onAbort, SILENCE_MS } from './browser.js';
 import { HeadwayError } from './errors.js';
 import type { Codec } from './json.js';
 import { pollEvents } from './retry.js';
+import { createSearchingAgent } from './searching-agent.js';
 import type { Connection, Head, Source } from './stream-types.js';
 import type { ClientOptions, Data } from './types.js';
 
@@ -167,7 +175,8 @@ export class Exchange implements Poll, Connection {
 }
 
 export class Transport {
-  readonly address: Address;
+  /** A default address can change until the first connection. */
+  address: Address;
   readonly codec: Codec;
   /** Those of every request, as names and values in turn. */
   readonly headers: string[];
@@ -195,9 +204,13 @@ export class Transport {
       maxFreeSockets: POOL_SIZE,
     };
     const ca = (this.authorities = caFile === undefined ? undefined : readAuthorities(caFile));
-    this.#agent = this.address.isTls
-      ? new https.Agent({ ...options, ca })
-      : new http.Agent(options);
+    const { isTls, target } = this.address;
+    const fallback = address === undefined ? fallbackSocket() : undefined;
+    if (fallback !== undefined && 'socketPath' in target)
+      this.#agent = createSearchingAgent(options, [target.socketPath, fallback], (path) => {
+        this.address = parseAddress(UNIX_SCHEME + path);
+      });
+    else this.#agent = isTls ? new https.Agent({ ...options, ca }) : new http.Agent(options);
   }
 
   /** The caller must close the exchange. */

@@ -5,10 +5,12 @@ environment.
 from __future__ import annotations
 
 import contextlib
+import errno
 import ipaddress
 import mmap
 import os
 import re
+import socket
 import ssl
 import urllib.parse
 import urllib.request
@@ -29,6 +31,25 @@ def default_address() -> str:
     return os.environ.get("HEADWAY_ADDRESS") or UNIX_SCHEME + os.path.abspath(
         os.path.join(folder, "headway/http.sock")
     )
+
+
+def _list_sockets() -> list[str]:
+    """Where to look if the environment does not tell, as under cron. Otherwise empty."""
+    is_told = os.environ.get("HEADWAY_ADDRESS") or os.environ.get("XDG_RUNTIME_DIR")
+    if is_told or os.name != "posix":
+        return []
+    first = default_address().removeprefix(UNIX_SCHEME)
+    return [first, f"/run/user/{os.geteuid()}/headway/http.sock"]
+
+
+def _is_listening(path: str) -> bool:
+    """Never blocks. EAGAIN means that the backlog of the listener is full."""
+    try:
+        with socket.socket(socket.AF_UNIX) as probe:
+            probe.setblocking(False)
+            return probe.connect_ex(path) in (0, errno.EAGAIN)
+    except OSError:
+        return False
 
 
 def _is_exempt(host: str, no_proxy: str) -> bool:
@@ -104,7 +125,7 @@ def _is_from_headwayd(answer: Answer) -> bool:
 class Endpoint:
     """Where headwayd is and how to authenticate to it.
 
-    Only `reached` changes, and only once, so threads can share it.
+    Only `reached` and the choice of a socket change, and only once, so threads can share it.
     """
 
     def __init__(
@@ -149,6 +170,20 @@ class Endpoint:
             self.headers["Authorization"] = f"Bearer {token}"
         # One byte, which is 1 once headwayd has answered. It can be memory that processes share.
         self.reached: bytearray | mmap.mmap = bytearray(1)
+        self.sockets = _list_sockets() if address is None else []
+        # Likewise: the position in `sockets` of the first to be connected, counted from 1.
+        self.chosen: bytearray | mmap.mmap = bytearray(1)
+
+    def locate(self) -> None:
+        """Updates `address` and `socket_path` before a connection is made.
+
+        A choice is final, because the other socket would lead to other buses.
+        """
+        for position, path in enumerate(self.sockets, 1):
+            if not self.chosen[0] and _is_listening(path):
+                self.chosen[0] = self.chosen[0] or position
+            if self.chosen[0] == position:
+                self.address, self.socket_path = UNIX_SCHEME + path, path
 
     def check(self, answer: Answer) -> Answer:
         """Raises an Error unless the answer is a success."""
@@ -178,6 +213,8 @@ class Endpoint:
                 f"cannot trust {self.address}: {text}; for a private authority, pass ca_file or set SSL_CERT_FILE",
                 "untrusted",
             )
+        if self.sockets and not self.chosen[0]:
+            text += f"; nothing answers at {self.sockets[-1]} either"
         error = Error(
             f'{"no answer from" if was_sent else "cannot connect to"} headwayd at {self.address}: {text}',
             "unavailable",

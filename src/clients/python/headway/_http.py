@@ -159,6 +159,7 @@ class DirectConnection(Connection):
 
     def _connect(self, request: Request) -> socket.socket:
         endpoint, timeout = self.endpoint, max(min(request.time_left(), CONNECT_TIMEOUT), 0.001)
+        endpoint.locate()
         if endpoint.socket_path:
             self.socket = socket.socket(socket.AF_UNIX)
             self.socket.settimeout(timeout)

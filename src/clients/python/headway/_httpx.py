@@ -106,13 +106,21 @@ class AsyncConnection:
 
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
-        self.transport = httpx.AsyncHTTPTransport(**_options(endpoint))
+        self._create_transport()
+
+    def _create_transport(self) -> None:
+        self.socket_path = self.endpoint.socket_path
+        self.transport = httpx.AsyncHTTPTransport(**_options(self.endpoint))
 
     async def close(self) -> None:
         await self.transport.aclose()
 
     @contextlib.asynccontextmanager
     async def _respond(self, request: Request) -> AsyncIterator[httpx.Response]:
+        self.endpoint.locate()
+        if self.socket_path != self.endpoint.socket_path:
+            await self.close()
+            self._create_transport()
         with _translating(self.endpoint):
             try:
                 response = await self.transport.handle_async_request(_build(self.endpoint, request))

@@ -15,7 +15,7 @@ import subprocess
 import sys
 import threading
 import time
-from typing import Any
+from typing import Any, Callable
 
 from ._endpoint import Endpoint
 from ._group import EXTEND_MAX, Group
@@ -36,10 +36,11 @@ serve(int(sys.argv[1]))"""
 class Keeper:
     """The side of the parent.
 
-    `settings` are the arguments of an Endpoint, which do not belong on a command line.
+    `settings` returns the arguments of an Endpoint, which do not belong on a command line. Its
+    address is final only after the first connection.
     """
 
-    def __init__(self, settings: tuple[str, str, str | None]) -> None:
+    def __init__(self, settings: Callable[[], tuple[str, str, str | None]]) -> None:
         self.settings = settings
         self.lock = threading.Lock()
         self.receipts: dict[Group, set[str]] = collections.defaultdict(set)
@@ -92,7 +93,7 @@ class Keeper:
             raise
         finally:
             os.close(reader)
-        self._write(self.settings)
+        self._write(self.settings())
         for group, receipts in self.receipts.items():
             self._write([group.path, group.identity, "add", list(receipts)])
 

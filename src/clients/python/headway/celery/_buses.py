@@ -93,7 +93,7 @@ def _plan_history(keep_seconds: int, *mebibytes: int) -> _Plan:
 
 
 @functools.lru_cache(maxsize=256)
-def _share_reached(_address: str) -> mmap.mmap:
+def _share_byte(_purpose: str, _address: str) -> mmap.mmap:
     """All parts of an application count as one client, and so do the processes of a pool, which
     Celery forks before it connects.
     """
@@ -109,9 +109,10 @@ class Buses:
     def __init__(self, address: str | None, token: str, ca_file: str | None, name: str) -> None:
         """Uses the headwayd at `address`, or the user's own if that is None."""
         self.endpoint, self.is_users = Endpoint(address, token, ca_file), address is None
-        self.endpoint.reached = _share_reached(self.endpoint.address)
+        self.endpoint.reached = _share_byte("reached", self.endpoint.address)
+        self.endpoint.chosen = _share_byte("chosen", self.endpoint.address)
         self.pool = Pool(self.endpoint)
-        self.settings = self.endpoint.address, token, ca_file
+        self.settings = lambda: (self.endpoint.address, token, ca_file)
         self.tasks, self.control, self.results, self.chords, self.revoked = (
             check_name("bus", f"{name}{suffix}")
             for suffix in ("", ".control", ".results", ".chords", ".revoked")
