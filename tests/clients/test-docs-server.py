@@ -47,7 +47,7 @@ class ServerTest(SiteCase):
             "8787": self.port,
             "8000": self.site,
             "/usr/local/share/headway": ROOT / "data/prometheus",
-            "/usr/local/libexec/headwayd": os.environ["HEADWAYD"],
+            "headwayd --no-dbus": os.environ["HEADWAYD"] + " --no-dbus",
         }
         return re.sub("|".join(changes), lambda match: str(changes[match[0]]), text)
 

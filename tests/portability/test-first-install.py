@@ -51,7 +51,7 @@ class FirstInstall(unittest.TestCase):
 
     def test_the_manual_has_the_printed_step(self):
         reload, enable = self.install()
-        for page in ["docs/installing.md"]:
+        for page in "README.md", "docs/installing.md":
             self.assertIn(reload, (SOURCE / page).read_text(), page)
             self.assertIn(enable, (SOURCE / page).read_text(), page)
 

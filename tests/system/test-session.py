@@ -286,7 +286,7 @@ class SessionTest(container.Case):
 
         with open(os.path.join(SOURCE, "docs", "server.md"), encoding="utf-8") as file:
             start, stop = re.search(
-                r"(?ms)^(/usr/local/libexec/headwayd .*?)$.*?`(systemctl --user stop .*?)`",
+                r"(?ms)^(headwayd --no-dbus .*?)$.*?`(systemctl --user stop .*?)`",
                 file.read(),
             ).groups()
         self.user(f"{stop}; systemd-run --user --unit=by-hand {start.replace(' --no-dbus', '')}")
