@@ -46,7 +46,11 @@ call (Feed *self, const char *method, GVariant *parameters, GAsyncReadyCallback 
 static void
 fail_call (Feed *self, GError *error)
 {
-  if (hw_failure_is (error, HEADWAY_ERROR_CLOSED) ||
+  /* The system bus denies calls to a headwayd that has given up its name in order to stop. */
+  gboolean is_stopping =
+    self->feed.is_open && g_strcmp0 (headway_error_get_name (error), "AccessDenied") == 0;
+
+  if (is_stopping || hw_failure_is (error, HEADWAY_ERROR_CLOSED) ||
       hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS))
     {
       self->feed.is_retired = TRUE;

@@ -3,6 +3,7 @@
 """libheadway under the policy of the system bus, and under that of a Flatpak."""
 
 import os
+import signal
 import sys
 
 from lib_case import PYTHON, Case, main
@@ -54,6 +55,19 @@ class SystemBus(Case):
         self.restart_daemon()
         self.wait(lambda: self.subscribers("news") == len(readers))
         self.assertEqual(self.closes(monitor), [])
+
+    @needs("root")
+    def test_a_reader_that_is_behind_at_a_stop_resumes(self):
+        self.configure("drain-window-ms=60000\n")
+        readers = [self.read(f"--via={via}") for via in ("signals", "receive")]
+        for reader in readers:
+            reader.process.send_signal(signal.SIGSTOP)
+        self.run_headway("pub", "news", "t", "--lines", stdin="x\n" * 3000)
+        self.daemon.terminate()
+        self.wait(lambda: "not running" in self.run_headway("buses", status=None)[1])
+        for reader in readers:
+            reader.process.send_signal(signal.SIGCONT)
+            reader.wait_error("reconnect")
 
     @needs("root")
     def test_a_stream_is_closed_at_the_name_that_the_policy_allows(self):
