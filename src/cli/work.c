@@ -602,7 +602,10 @@ on_flushed (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autoptr (GError) error = NULL;
 
   self->is_flushing = FALSE;
-  if (headway_worker_flush_finish (self->worker, result, &error) || self->status != HW_CLI_EXIT_OK)
+  if (headway_worker_flush_finish (self->worker, result, &error))
+    return;
+  /* An earlier error explains this one, but ending the jobs does not. */
+  if (self->status != HW_CLI_EXIT_OK && !self->is_cut_short)
     return;
   if (!g_cancellable_is_cancelled (self->give_up))
     fail (self, error);

@@ -246,6 +246,16 @@ class Work(Case):
             (1, "headway: headwayd did not receive the last results, so those jobs may run again"),
         )
 
+    def test_a_stop_timeout_reports_results_that_headwayd_has_not_received(self):
+        self.publish(1)
+        worker = self.hold("--stop-timeout=0")
+        worker.wait_lines(1)
+        self.daemon.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        worker.process.terminate()
+        self.assertEqual(worker.wait_exit(), 1)
+        self.assertIn("did not receive the last results", worker.err[-1])
+
     def test_restart_repeats_nothing(self):
         self.publish(2)
         worker = self.hold("--until-empty")
