@@ -12,6 +12,8 @@
 #define SYSTEMD         "org.freedesktop.systemd1"
 #define MANAGER_PATH    "/org/freedesktop/systemd1"
 #define CALL_TIMEOUT_MS 5000
+/* Asking blocks the worker, so a manager that hangs is left alone for this long. */
+#define PAUSE_US (30 * G_TIME_SPAN_SECOND)
 
 static const char *const names[] = { "DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "SSH_AUTH_SOCK" };
 
@@ -22,6 +24,7 @@ struct _HwCliLoginEnvironment
   char **unset;                /* owned: UnsetEnvironment=; NULL until the unit has been read */
   gboolean follows[G_N_ELEMENTS (names)];
   gboolean has_warned;
+  gint64 pause_end_us;
 };
 
 /* --- The unit -------------------------------------------------------------------------------- */
@@ -120,13 +123,22 @@ ensure_connection (HwCliLoginEnvironment *self, GError **error)
     G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT | G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION;
   g_autofree char *folder = NULL;
   g_autofree char *address = NULL;
+  g_autoptr (GIOStream) stream = NULL;
+  GSocket *socket;
 
   if (self->connection != NULL && !g_dbus_connection_is_closed (self->connection))
     return TRUE;
   g_clear_object (&self->connection);
   folder = g_dbus_address_escape_value (g_get_user_runtime_dir ());
   address = g_strdup_printf ("unix:path=%s/bus", folder);
-  self->connection = g_dbus_connection_new_for_address_sync (address, flags, NULL, NULL, error);
+  stream = g_dbus_address_get_stream_sync (address, NULL, NULL, error);
+  if (stream == NULL)
+    return FALSE;
+  /* GDBus has no time limit for the authentication. */
+  socket = g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream));
+  g_socket_set_timeout (socket, CALL_TIMEOUT_MS / 1000);
+  self->connection = g_dbus_connection_new_sync (stream, NULL, flags, NULL, NULL, error);
+  g_socket_set_timeout (socket, 0);
   return self->connection != NULL;
 }
 
@@ -197,8 +209,8 @@ hw_cli_login_environment_free (HwCliLoginEnvironment *self)
   g_free (self);
 }
 
-char **
-hw_cli_login_environment_apply (HwCliLoginEnvironment *self, char **environment)
+static void
+refresh_or_warn (HwCliLoginEnvironment *self)
 {
   g_autoptr (GError) error = NULL;
 
@@ -207,6 +219,15 @@ hw_cli_login_environment_apply (HwCliLoginEnvironment *self, char **environment)
                    "previous ones: %s"),
                 error->message);
   self->has_warned = error != NULL;
+  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT))
+    self->pause_end_us = g_get_monotonic_time () + PAUSE_US;
+}
+
+char **
+hw_cli_login_environment_apply (HwCliLoginEnvironment *self, char **environment)
+{
+  if (g_get_monotonic_time () >= self->pause_end_us)
+    refresh_or_warn (self);
   for (gsize i = 0; i < G_N_ELEMENTS (names); i++)
     {
       const char *value = g_environ_getenv (self->current, names[i]);

@@ -4,6 +4,7 @@
 
 import json
 import re
+import socket
 import time
 
 from headwayd import wait_until
@@ -72,6 +73,17 @@ class Login(WorkerCase):
         self.assertEqual(self.seen(), "a none file b a")
         self.log_in("c")
         self.assertEqual(self.seen(), "a none file none a")
+
+    def test_a_message_bus_that_hangs_does_not_hold_up_every_job(self):
+        silent = self.enterContext(socket.socket(socket.AF_UNIX))
+        silent.bind(f"{self.home}/bus")
+        silent.listen()
+        said = self.sh(
+            "seq 20 | headway pub jobs a --lines; http=unix:$XDG_RUNTIME_DIR/headway/http.sock; "
+            "MANAGERPID=1 XDG_RUNTIME_DIR=$HOME timeout -k 1 40 "
+            "headway --http=$http work jobs all --unit --until-empty -- echo finished 2>&1"
+        )
+        self.assertEqual((said.count("cannot ask systemd"), said.count("finished")), (1, 20))
 
     def change_login_under(self, command):
         self.log_in("a")
