@@ -23,6 +23,10 @@ install_data(
   'reference/storage.md',
   install_dir: docdir / 'reference',
 )
+install_data('../src/clients/node/README.md', '../src/clients/python/README.md',
+  rename: ['node.md', 'python.md'],
+  install_dir: docdir / 'reference',
+)
 install_data(
   'images/jobs-dark.png', 'images/jobs-detail.png', 'images/jobs-light.png', 'images/jobs-scheduled.png',
   'images/d-feet.png', 'images/page-dark.png', 'images/page-light.png', 'images/page-narrow.png',

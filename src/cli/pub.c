@@ -756,7 +756,8 @@ report (Lines *self)
                 HW_CLI_NUMBER (self->input.line + 1 - self->joiner.n_lines));
   if (self->options->json_lines && self->joiner.n_lines == 1 && status == HW_CLI_EXIT_USAGE)
     hw_cli_say (
-      _ ("use --lines to publish each line as a string, or --skip-invalid to skip such lines"));
+      _ ("use --lines to publish each line as a string, or --skip-invalid to skip such lines "
+         "if no value spans several, as with jq -c"));
   if (self->options->ndjson && status == HW_CLI_EXIT_USAGE &&
       self->json->str[strspn (self->json->str, " \t")] == '[')
     hw_cli_say (_ ("to publish the elements of an array, pipe it through: jq -c '.[]'"));

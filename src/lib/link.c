@@ -118,7 +118,9 @@ open_first (HwLink *self, GCancellable *cancellable, GError **error)
   if (open_connection (self, self->uri, cancellable, &failure) ||
       open_connection (self, fallback, cancellable, error))
     return TRUE;
-  g_prefix_error (error, "%s; %s: ", failure->message, fallback);
+  g_prefix_error (
+    error, _ ("there is no login session; to keep one, run \"loginctl enable-linger\" (%s); %s: "),
+    failure->message, fallback);
   return FALSE;
 }
 

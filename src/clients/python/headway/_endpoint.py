@@ -215,6 +215,7 @@ class Endpoint:
             )
         if self.sockets and not self.chosen[0]:
             text += f"; nothing answers at {self.sockets[-1]} either"
+            text += '; to keep it running while you are logged out, run "loginctl enable-linger"'
         error = Error(
             f'{"no answer from" if was_sent else "cannot connect to"} headwayd at {self.address}: {text}',
             "unavailable",
