@@ -100,7 +100,7 @@
 
         Sends each event, starting with those that are waiting, to the owner as a #org.headway.Headway1.Subscription::Event signal. At most @window signals and 256 KiB can be unacknowledged, and always at least one signal. Further events wait in the subscription, within the limits of its mode.
 
-        When the subscription ends, its remaining events are still sent as the window allows. The last one is ``closed`` or, with ``max-queued``, ``client_evicted`` or ``session_closed``. The object is removed when the last signal is acknowledged, or 60 s after the end.
+        When the subscription ends, its remaining events are still sent as the window allows. The last one is ``closed`` or, with ``max-queued``, ``client_evicted`` or ``session_closed``. The object is removed when the last signal is acknowledged, or 60 s after the end. If events are still waiting then, they are dropped, and ``closed`` with the reason ``dead`` is sent even if the window is full.
 
         Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and has no events left), ``InvalidOption`` (@window), ``Unavailable`` (headwayd is stopping).
     -->

@@ -36,6 +36,9 @@ typedef struct
   guint64 n_bytes; /* printed in all */
   guint64 n_printed;
   gboolean was_open;
+  gboolean was_live;
+  gboolean is_idle;        /* all events that were taken from the subscription are written */
+  char *saved;             /* owned, nullable: the position that this run has saved last */
   gboolean is_waiting;     /* the user has been told that the connection is lost */
   gboolean is_replay_read; /* the output buffer has no replayed events after those in it */
   gboolean is_replay_written;
@@ -118,6 +121,7 @@ on_state (Reader *self)
   if (self->is_waiting)
     hw_cli_say (_ ("resumed after event %s"), HW_CLI_NUMBER (get_last_id (self)));
   self->was_open = TRUE;
+  self->was_live |= state == HEADWAY_STATE_LIVE;
   self->is_waiting = FALSE;
 }
 
@@ -179,9 +183,27 @@ save_position (gpointer user_data)
     position = g_steal_pointer (&self->candidate.position);
   if (self->candidate.position == NULL)
     move_mark (&self->candidate, &self->written);
-  if (position != NULL && !hw_cli_cursor_file_save (self->options->cursor_file, position, &error))
+  if (position == NULL || g_strcmp0 (position, self->saved) == 0)
+    return G_SOURCE_CONTINUE;
+  if (!hw_cli_cursor_file_save (self->options->cursor_file, position, &error))
     self->status = hw_cli_fail (error);
+  g_free (self->saved);
+  self->saved = g_steal_pointer (&position);
   return G_SOURCE_CONTINUE;
+}
+
+/* The position also moves while nothing is printed. The first one is saved at once, because a run
+ * without it would start anew. */
+static void
+on_position (Reader *self)
+{
+  if (!self->is_idle || self->status >= 0 || self->options->cursor_file == NULL ||
+      !self->options->follow)
+    return;
+  note_printed (self);
+  note_written (self);
+  if (self->saved == NULL || strchr (self->saved, '@') == NULL)
+    save_position (self);
 }
 
 static void
@@ -204,6 +226,7 @@ save_last_position (Reader *self)
       self->status = HW_CLI_EXIT_FAILED;
     }
   forget_marks (self);
+  g_clear_pointer (&self->saved, g_free);
 }
 
 /* --- Printing ------------------------------------------------------------------------------- */
@@ -226,7 +249,8 @@ print_notice (Reader *self, HeadwayEvent *notice)
 
   /* The gap of an old crash or restore stays in the log. It hides nothing that is stored, so it
    * matters only to a reader that continues from a position. */
-  if (is_loss && (g_strcmp0 (reason, "restart") != 0 || has_position (self->options)))
+  if (is_loss &&
+      (g_strcmp0 (reason, "restart") != 0 || has_position (self->options) || self->was_live))
     self->has_lost = TRUE;
   self->is_replay_read = self->is_replay_read || g_str_equal (type, "replay_complete");
   if (self->options->is_log && g_str_equal (type, "replay_complete") &&
@@ -283,6 +307,8 @@ on_written (int error_number, gpointer user_data)
   else
     {
       note_written (self);
+      self->is_idle = TRUE;
+      on_position (self);
       headway_subscription_next_async (self->subscription, NULL, on_next, self);
     }
 }
@@ -292,8 +318,10 @@ on_next (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   Reader *self = user_data;
   g_autoptr (GError) error = NULL;
-  HeadwayEvent *event = headway_subscription_next_finish (self->subscription, result, &error);
+  HeadwayEvent *event;
 
+  self->is_idle = FALSE;
+  event = headway_subscription_next_finish (self->subscription, result, &error);
   if (error != NULL)
     {
       quit (self, hw_cli_fail (error));
@@ -365,7 +393,7 @@ int
 hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options)
 {
   g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
-  Reader self = { options, subscription, output, options->format, .status = -1 };
+  Reader self = { options, subscription, output, options->format, .is_idle = TRUE, .status = -1 };
 
   self.format.colour = hw_cli_output_has_colour (output);
   self.format.is_terminal = isatty (STDOUT_FILENO);
@@ -377,6 +405,7 @@ hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options)
   g_signal_connect_swapped (subscription, "waiting", G_CALLBACK (on_waiting), &self);
   g_signal_connect_swapped (subscription, "notify::state", G_CALLBACK (on_state), &self);
   g_signal_connect_swapped (subscription, "notify::awaited", G_CALLBACK (on_awaited), &self);
+  g_signal_connect_swapped (subscription, "notify::position", G_CALLBACK (on_position), &self);
   headway_subscription_next_async (subscription, NULL, on_next, &self);
   while (self.status < 0)
     g_main_context_iteration (NULL, TRUE);

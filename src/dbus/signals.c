@@ -185,6 +185,21 @@ hw_dbus_signals_put (HwDBusSignals *self, HwEvent *event, guint64 resume_id)
 }
 
 void
+hw_dbus_signals_give_up (HwDBusSignals *self)
+{
+  HwSubscription *subscription = self->subscription;
+  HwDelivery closed;
+
+  if (self->window == 0 || hw_subscription_is_finished (subscription))
+    return;
+  hw_subscription_revoke (subscription, HW_CLOSED_DEAD);
+  if (hw_subscription_take (subscription, hw_clock_now (), 1, G_MAXSIZE, G_MAXUINT64, &closed) == 0)
+    return;
+  send (self, closed.event, closed.resume_id);
+  hw_event_unref (closed.event);
+}
+
+void
 hw_dbus_signals_wake (HwDBusSignals *self)
 {
   if (self->turn == 0 && self->window > 0)

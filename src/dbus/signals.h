@@ -44,4 +44,8 @@ gboolean hw_dbus_signals_acknowledge (HwDBusSignals *self, guint64 sequence, GEr
 gboolean hw_dbus_signals_put (HwDBusSignals *self, HwEvent *event, guint64 resume_id);
 void hw_dbus_signals_wake (HwDBusSignals *self);
 
+/* Drops what the reader has not taken, and sends `closed` even if the window is full. Its reason is
+ * `dead`, so that the reader subscribes again for the rest. The caller then frees @self. */
+void hw_dbus_signals_give_up (HwDBusSignals *self);
+
 G_END_DECLS

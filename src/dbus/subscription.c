@@ -105,6 +105,7 @@ on_linger (gpointer user_data)
 {
   Reading *self = user_data;
 
+  hw_dbus_signals_give_up (self->signals);
   self->linger = 0;
   retire (self);
   return G_SOURCE_REMOVE;

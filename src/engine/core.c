@@ -32,3 +32,26 @@ hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument)
 {
   g_signal_emit (self, signals[signal], 0, argument);
 }
+
+char *
+hw_engine_dup_next_position (HwEngine *self, const char *name)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+  g_autoptr (HwBus) bus = NULL;
+
+  if (self->store == NULL || (entry != NULL && entry->state == HW_BUS_ENTRY_OPEN))
+    return NULL;
+  if (entry != NULL)
+    bus = g_object_ref (entry->bus);
+  else
+    {
+      /* The store gives it the epoch and the origin that a waiting reader would get. */
+      bus = hw_bus_new (name, "", hw_store_get_mark (self->store, name), &self->limits.bus,
+                        self->principals);
+      hw_engine_emit (self, HW_ENGINE_BUS_AWAITED, bus);
+    }
+  if (hw_log_get_position (bus->log, bus->log->last_id) == 0)
+    return NULL;
+  return g_strdup_printf ("%" G_GUINT64_FORMAT "@%.*s", bus->log->last_id, HW_EPOCH_SHORT,
+                          bus->log->epoch);
+}

@@ -60,7 +60,8 @@ struct _HwEngine
   HwSecurityMonitor *security; /* owned: for refusals that no verb can see, such as a wrong token */
   HwDispatcher *dispatcher;    /* owned */
   HwRights rights;
-  HwBudget *budget; /* owned */
+  HwLineage lineage; /* the stores set it */
+  HwBudget *budget;  /* owned */
   HwMemory memory;
   HwTasks tasks; /* call hw_engine_run() at its deadline */
   /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
@@ -147,5 +148,9 @@ typedef enum
 void hw_engine_add_signals (HwEngineClass *klass);
 /* @argument: (nullable): ignored by signals that have none. */
 void hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument);
+
+/* Returns: (transfer full) (nullable): the position at which the next bus of @name will begin; NULL
+ * if that is 0, or if the bus exists. */
+char *hw_engine_dup_next_position (HwEngine *self, const char *name);
 
 G_END_DECLS

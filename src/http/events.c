@@ -19,6 +19,9 @@
 /* When a reader that was refused may come back. A random time in between spreads many of them. */
 #define RETRY_LEAST_MS 5000
 #define RETRY_MOST_MS  30000
+/* A machine that has yet to join a cluster bus is usually ready within seconds. */
+#define JOIN_LEAST_MS 1000
+#define JOIN_MOST_MS  2000
 
 /* --- The stream ----------------------------------------------------------------------------- */
 
@@ -124,7 +127,9 @@ answer_closed (HwHttpRequest *request, HwClosedReason reason, const char *messag
 {
   const HwNotice notice = { .kind = HW_NOTICE_CLOSED, .closed = reason, .message = message };
   g_autoptr (HwFrame) frame = build_notice (request, &notice, 0, "");
-  int retry_ms = g_random_int_range (RETRY_LEAST_MS, RETRY_MOST_MS + 1);
+  gboolean is_joining = reason == HW_CLOSED_STOP && message != NULL;
+  int retry_ms = is_joining ? g_random_int_range (JOIN_LEAST_MS, JOIN_MOST_MS + 1)
+                            : g_random_int_range (RETRY_LEAST_MS, RETRY_MOST_MS + 1);
   g_autofree char *retry_s = g_strdup_printf ("%d", (retry_ms + 999) / 1000);
   GString *body = g_string_new (NULL);
 

@@ -98,8 +98,8 @@ add_notice (Page *self, const HwDelivery *delivery)
   gsize length;
   const char *data = hw_event_get_data (delivery->event, &length);
 
-  if (delivery->resume_id > 0)
-    self->next_id = delivery->resume_id != HW_RESUME_FROM_START ? delivery->resume_id : 0;
+  if (delivery->resume_id > 0 || delivery->is_at_start)
+    self->next_id = delivery->resume_id;
   if (g_str_equal (type, "gap"))
     g_string_append_len (begin_element (self->gaps), data, (gssize) length);
   else if (g_str_equal (type, "replay_complete"))

@@ -791,13 +791,27 @@ hw_http_request_answer_text (
   hw_http_request_answer (self, status, json);
 }
 
+/* Only `GET /bus/NAME` tells where the next bus will begin. Returns: (transfer full) (nullable). */
+static char *
+dup_next_position (HwHttpRequest *self)
+{
+  if (!self->dialect->tells_position || !hw_http_request_is_get (self) ||
+      g_strv_length (self->segments) != 2 ||
+      !hw_bus_name_check (self->bus_name->str, self->bus_name->len, NULL))
+    return NULL;
+  return hw_engine_dup_next_position (self->context->engine, self->bus_name->str);
+}
+
 void
 hw_http_request_answer_no_bus (HwHttpRequest *self)
 {
   GString *json = hw_error_json_begin_text ("session_not_found", "no such bus");
+  g_autofree char *position = dup_next_position (self);
 
   g_string_append (json, ",\"sessionId\":");
   hw_json_append_string (json, self->bus_name->str, self->bus_name->len);
+  if (position != NULL)
+    g_string_append_printf (json, ",\"position\":\"%s\"", position);
   g_string_append_c (json, '}');
   hw_http_request_answer (self, 404, json);
 }

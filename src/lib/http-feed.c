@@ -82,6 +82,24 @@ on_frame (const HwSseFrame *frame, gpointer user_data)
                      hw_received_from_envelope ((HwJsonSlice){ frame->data, frame->length }));
 }
 
+/* With the reason `stop`, only the message of the notice explains the refusal. */
+static void
+end_refused (Feed *self)
+{
+  const char *notice = strchr (self->refusal->str, '{');
+  g_autofree char *message = NULL;
+  HwJsonSlice data, text;
+
+  if (notice != NULL && strstr (notice, "\"reason\":\"stop\"") != NULL &&
+      hw_json_slice_get_member (hw_json_slice_of (notice), "data", &data) &&
+      hw_json_slice_get_member (data, "message", &text))
+    message = hw_json_slice_dup_string (text);
+  if (message != NULL)
+    end_for_now (self, message);
+  else
+    end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));
+}
+
 static void
 take_refusal (Feed *self, const char *bytes, gsize size)
 {
@@ -95,7 +113,7 @@ take_refusal (Feed *self, const char *bytes, gsize size)
     hw_feed_end (&self->feed, g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_CLOSED,
                                                    _ ("the bus is closed")));
   else
-    end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));
+    end_refused (self);
 }
 
 /* @size: 0 at the end of the stream. Returns: whether the stream continues. */

@@ -901,6 +901,15 @@ heed_truncation (HeadwaySubscription *self, HeadwayEvent *notice)
     g_object_notify (G_OBJECT (self), "truncated");
 }
 
+static void
+heed_position (HeadwaySubscription *self, HeadwayEvent *notice)
+{
+  /* Over HTTP, only this notice has the epoch of a bus that does not exist yet. */
+  if (self->state == HEADWAY_STATE_LIVE && *self->cursor.epoch == '\0')
+    hw_read_cursor_move (&self->cursor, self->cursor.id, self->feed->epoch);
+  heed_truncation (self, notice);
+}
+
 /* Signals of D-Bus have no end of their own, so the last word ends the feed. If a right has ended,
  * the next feed gets the refusal, unless the application has a new token by then. */
 static void
@@ -917,7 +926,7 @@ heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
       hw_feed_end (self->feed, NULL);
     }
   else if (has_type (notice, "position"))
-    heed_truncation (self, notice);
+    heed_position (self, notice);
   else if (has_type (notice, "replay_complete"))
     {
       self->is_late = FALSE;

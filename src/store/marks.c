@@ -12,9 +12,11 @@
 #define BY_MARK_KEY "%020" G_GUINT64_FORMAT "%s"
 
 static void
-add_closed (HwMarks *self, const char *name, guint64 mark)
+add_closed (HwMarks *self, const char *name, const char *record)
 {
-  hw_records_put_number (self->closed, "", name, mark);
+  guint64 mark = g_ascii_strtoull (record, NULL, 10);
+
+  hw_records_put (self->closed, g_strdup (record), "%s", name);
   hw_records_put (self->by_mark, g_strdup (name), BY_MARK_KEY, mark, name);
 }
 
@@ -25,7 +27,7 @@ hw_marks_init (HwMarks *self, HwRecords *records, HwRecords *changes)
                      hw_records_new (), hw_records_get_number (records, "floor"),
                      hw_records_new (), hw_records_get_number (records, HIDES_LOSS) != 0 };
   for (HwRecordIter at = { records, "closed/" }; hw_record_iter_next (&at);)
-    add_closed (self, at.name, g_ascii_strtoull (at.text, NULL, 10));
+    add_closed (self, at.name, at.text);
   hw_records_put_number (changes, "", "floor", self->floor);
 }
 
@@ -43,6 +45,15 @@ hw_marks_get (HwMarks *self, const char *name)
   HwRecords *marks = g_tree_lookup (self->open, name) != NULL ? self->open : self->closed;
 
   return g_tree_lookup (marks, name) != NULL ? hw_records_get_number (marks, name) : self->floor;
+}
+
+const char *
+hw_marks_get_closed_epoch (HwMarks *self, const char *name)
+{
+  const char *record = g_tree_lookup (self->closed, name);
+  const char *space = record != NULL ? strchr (record, ' ') : NULL;
+
+  return space != NULL ? space + 1 : NULL;
 }
 
 gboolean
@@ -106,6 +117,8 @@ set_hides_loss (HwMarks *self, gboolean hides_loss)
 void
 hw_marks_close (HwMarks *self, const HwLog *log)
 {
+  char *record;
+
   g_tree_remove (self->open, log->name);
   hw_records_put (self->changes, NULL, "bus/%s", log->name);
   /* The floor covers a bus that has used no id, such as one whose creation has failed. */
@@ -117,8 +130,13 @@ hw_marks_close (HwMarks *self, const HwLog *log)
       fold_lowest_into_floor (self);
       set_hides_loss (self, FALSE);
     }
-  add_closed (self, log->name, log->last_id);
-  hw_records_put_number (self->changes, "closed/", log->name, log->last_id);
+  if (log->last_id > log->start_id)
+    record =
+      g_strdup_printf ("%" G_GUINT64_FORMAT " %.*s", log->last_id, HW_EPOCH_SHORT, log->epoch);
+  else
+    record = g_strdup_printf ("%" G_GUINT64_FORMAT, log->last_id);
+  add_closed (self, log->name, record);
+  hw_records_put (self->changes, record, "closed/%s", log->name);
 }
 
 void

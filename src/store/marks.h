@@ -15,7 +15,7 @@ typedef struct
 {
   HwRecords *changes; /* borrowed: the next transaction writes them */
   HwRecords *open;    /* owned: name → mark */
-  HwRecords *closed;  /* owned: name → mark */
+  HwRecords *closed;  /* owned: name → mark, and the epoch that ended there if it is known */
   guint64 floor;      /* the mark of all other names */
   HwRecords *by_mark; /* owned: the names of `closed`, under keys that sort by mark */
   /* Damage has raised the floor, so any name may be that of a lost bus. This is forgotten as the
@@ -28,13 +28,15 @@ void hw_marks_init (HwMarks *self, HwRecords *records, HwRecords *changes);
 void hw_marks_clear (HwMarks *self);
 
 guint64 hw_marks_get (HwMarks *self, const char *name);
+/* Returns: (nullable): the short epoch of the closed bus of that name. */
+const char *hw_marks_get_closed_epoch (HwMarks *self, const char *name);
 /* Whether an earlier bus of that name is known, or may have been lost. */
 gboolean hw_marks_remembers (HwMarks *self, const char *name);
 /* Notes a restored bus whose record stays as it is. */
 void hw_marks_restore (HwMarks *self, const HwLog *log);
 /* Saves the record of an open bus. @number: see HwBusRecord. */
 void hw_marks_put (HwMarks *self, const HwLog *log, guint64 number, guint64 mark);
-/* Keeps only the last id of a bus. */
+/* Keeps only the last id and the epoch of a bus. */
 void hw_marks_close (HwMarks *self, const HwLog *log);
 /* Some marks are lost. Raises the floor to the time in microseconds, which no id has reached. */
 void hw_marks_raise (HwMarks *self);

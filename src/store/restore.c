@@ -12,6 +12,8 @@
  * publish, which spares the start and the stop a record for each finished session. */
 #define RESERVING_MAX 1024
 
+#define IDENTITY_RECORD "identity"
+
 /* Finds out whether the records know all ids that earlier runs have used. */
 static gboolean
 judge_records (HwStateStore *self, GError **error)
@@ -84,12 +86,14 @@ hw_state_store_open (const char *path, gint64 wait_us, GError **error)
 static HwLog *
 restore_log (HwEngine *engine, const char *name, const HwBusRecord *record, gboolean is_whole)
 {
-  HwBus *bus = hw_engine_restore (engine, name, is_whole ? record->epoch : NULL, record->mark,
+  g_autofree char *new_epoch = is_whole ? NULL : hw_lineage_new_epoch (&engine->lineage, NULL);
+  HwBus *bus = hw_engine_restore (engine, name, is_whole ? record->epoch : new_epoch, record->mark,
                                   record->mark, &record->options, record->creator, hw_clock_now ());
 
   if (is_whole)
     bus->log->start_id = record->start_id;
   bus->log->origin_id = record->origin_id;
+  bus->log->lineage = &engine->lineage;
   return bus->log;
 }
 
@@ -274,8 +278,24 @@ on_collect_metrics (HwEngine *engine, HwStateStore *self)
 static void
 on_bus_awaited (HwEngine *engine, HwBus *bus, HwStateStore *self)
 {
+  const char *closed_epoch = hw_marks_get_closed_epoch (&self->marks, bus->log->name);
+  g_autofree char *epoch = hw_lineage_new_epoch (&engine->lineage, closed_epoch);
+
+  g_strlcpy (bus->log->epoch, epoch, sizeof bus->log->epoch);
+  bus->log->lineage = &engine->lineage;
   if (!hw_marks_remembers (&self->marks, bus->log->name))
     bus->log->origin_id = bus->log->last_id;
+}
+
+static void
+restore_identity (HwStateStore *self, HwEngine *engine)
+{
+  const char *stored = g_tree_lookup (self->loaded, IDENTITY_RECORD);
+  g_autofree char *identity = stored != NULL ? g_strdup (stored) : g_uuid_string_random ();
+
+  hw_lineage_set_folder (&engine->lineage, identity);
+  if (stored == NULL)
+    hw_records_put (self->changes, g_steal_pointer (&identity), IDENTITY_RECORD);
 }
 
 gboolean
@@ -288,6 +308,7 @@ hw_state_store_start (HwStateStore *self,
 
   if (rings == NULL)
     return FALSE;
+  restore_identity (self, engine);
   index_attached_records (self);
   for (HwRecordIter at = { self->loaded, "bus/" }; hw_record_iter_next (&at);)
     if (!restore_bus (self, engine, &at, rings, error))

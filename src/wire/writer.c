@@ -439,7 +439,10 @@ pull_portion (HwStreamWriter *self, HwInstant now)
   G_STATIC_ASSERT (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
   for (guint i = 0; i < n; i++)
     {
-      HwFrame *frame = get_frame (self, deliveries[i].event, deliveries[i].resume_id);
+      /* Position 0 only serves to tell the epoch, which NDJSON does not have. */
+      gboolean tells_start = deliveries[i].is_at_start && self->format != HW_STREAM_FORMAT_NDJSON;
+      HwFrame *frame = get_frame (self, deliveries[i].event,
+                                  tells_start ? HW_RESUME_FROM_START : deliveries[i].resume_id);
 
       self->has_last |= frame->is_last;
       hw_stream_outbox_append (&self->outbox, frame);
@@ -512,6 +515,8 @@ hw_stream_writer_turn (HwStreamWriter *self, HwInstant now)
 void
 hw_stream_writer_beat (HwStreamWriter *self)
 {
+  if (self->state == HW_WRITER_OPEN && !self->is_blocked)
+    hw_subscription_refresh_position (self->subscription);
   if (self->state >= HW_WRITER_OVER || self->format == HW_STREAM_FORMAT_NDJSON)
     return;
   self->owes_heartbeat = self->is_blocked || !has_room (self);

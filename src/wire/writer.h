@@ -158,7 +158,7 @@ void hw_stream_writer_turn (HwStreamWriter *self, HwInstant now);
 /* @events: from epoll_wait() */
 void hw_stream_writer_handle (HwStreamWriter *self, guint32 events, HwInstant now);
 
-/* Sends a heartbeat behind the frames that wait. */
+/* Sends a heartbeat behind the frames that wait, and the position if it has moved. */
 void hw_stream_writer_beat (HwStreamWriter *self);
 /* Ends the stream because its reader took nothing for @idle_ms. */
 void hw_stream_writer_evict_idle (HwStreamWriter *self, gint64 idle_ms, gint64 timeout_ms);

@@ -252,11 +252,16 @@ class Readers(ClientCase):
 
     def judge_early_crash(self, name):
         daemon = self.prepare(name)
-        reader = self.run_program(daemon, name)
-        reader.wait_error('^replay_complete ')
+        if name.endswith('-fetch'):
+            script = EXAMPLES / f'{name}.sh'
+            reader = harness.Program(self, ['sh', '-x', str(script)], daemon.environment)
+            # A waiting Fetch is invisible, but the trace shows when the script has the epoch.
+            reader.wait_error(r'^\+ epoch=.')
+        else:
+            reader = self.run_program(daemon, name)
+            reader.wait_error('^replay_complete ')
         daemon.restart(signal.SIGKILL)
-        # An HTTP stream of an empty bus has no position to resume from.
-        reader.wait_error('"truncated":true' if name == 'c-sse' else '^gap ')
+        reader.wait_error(r"^gap |'gap'")
 
     def test_the_examples_in_c_refuse_a_wrong_position(self):
         daemon = self.daemon()
@@ -284,7 +289,7 @@ def reader_tests():
         setattr(Readers, f'test_{word}_waits_for_the_first_headwayd', lambda self, name=name: self.judge_late_daemon(name))
         if not name.endswith('-fetch'):
             setattr(Readers, f'test_{word}_reports_the_gap_of_a_crash', lambda self, name=name: self.judge_crash(name))
-        if name in ('c-sse', 'node-receive'):
+        if name in ('c-sse', 'node-receive', 'gdbus-fetch', 'busctl-fetch'):
             setattr(Readers, f'test_{word}_reports_a_crash_before_its_first_event', lambda self, name=name: self.judge_early_crash(name))
         if name != 'node-receive':
             setattr(Readers, f'test_{word}_goes_on_with_what_is_left', lambda self, name=name: self.judge_loss(name))

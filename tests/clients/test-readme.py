@@ -77,7 +77,7 @@ class ReadmeTest(unittest.TestCase):
             text = re.search(r'^(?:    .*\n)+', file.read(), re.MULTILINE)[0]
         lines = self.read_until(['sh', '-c'], text, 'build.done')
         self.assertRegex(lines[0], r'^{"id":1}retry: 3000$')
-        self.assertRegex(lines[1], r'^id: 1@[0-9a-f]{8}$')
+        self.assertRegex(lines[1], r'^id: 1@\w{8}$')
         self.assertRegex(lines[2], r'^data: {"id":1,.*"data":{"seconds":812},"topic":"build.done"')
 
     def test_the_shell_ends_well_after_its_headwayd_was_killed(self):

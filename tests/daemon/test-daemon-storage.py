@@ -368,7 +368,7 @@ class RetentionTest(StorageCase):
         self.assert_clean(self.daemon)
         with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
             self.assertEqual(file.execute("SELECT count (*) FROM commits").fetchone(), (0,))
-            self.assertEqual([name for name, in file.execute("SELECT name FROM records")], ["closed/b", "floor", "head/serial"])
+            self.assertEqual([name for name, in file.execute("SELECT name FROM records")], ["closed/b", "floor", "head/serial", "identity"])
 
 
 @long(also_small=True)

@@ -327,7 +327,7 @@ def an_ended_one_that_nobody_acknowledges_goes(server, name):
         return pending.error is not None
     wait_until(is_gone)
     same(seen[-1].name, UNKNOWN)
-    reader.exactly(1)
+    reader.exactly(2)
 
 
 @suite.test
@@ -367,6 +367,19 @@ def signals_of_an_ended_one_may_begin_late(server, name):
     full.stop()
     same(short(full.subscription.receive()), [over('bus')])
     expect('Closed', full.subscription.receive)
+
+
+@suite.test
+def closed_passes_a_window_that_stays_full(server, name):
+    client = server.client()
+    bus = client.bus(name)
+    reader = Reader(bus.subscribe(), 1)
+    for _ in range(3):
+        bus.publish()
+    client.test('CloseBus', '(s)', name)
+    reader.exactly(2)
+    same(short(reader.events), [1, over('dead')])
+    same(reader.events[1][6]['resume-id'], 1)
 
 
 @suite.test

@@ -66,7 +66,7 @@ def frames_of(data):
     assert data.startswith(RETRY) and data.endswith(b'\n\n'), (data[:100], data[-100:])
     frames = []
     for text in data[len(RETRY):].split(b'\n\n')[:-1]:
-        match = re.fullmatch(rb'(?:id: ([0-9]+)@[0-9a-f]{8}\n)?data: (.*)', text)
+        match = re.fullmatch(rb'(?:id: ([0-9]+)@\w{8}\n)?data: (.*)', text)
         assert match, text
         frames.append(match.groups())
     return frames

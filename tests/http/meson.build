@@ -85,7 +85,7 @@ foreach name : ['connection', 'heartbeat']
 endforeach
 
 # These run against a real headwayd.
-foreach name : ['admin', 'docs', 'groups', 'https', 'log', 'refusals', 'timed']
+foreach name : ['admin', 'docs', 'groups', 'https', 'log', 'positions', 'refusals', 'timed']
   test('http/' + name, python,
     args: files('test-' + name + '.py'),
     env: test_env,

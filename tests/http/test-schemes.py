@@ -144,7 +144,7 @@ def exchange(uri, data):
     with peer, peer.makefile("rb") as reader:
         data += request("GET /bus/b/log?last=1", "Connection: close")
         peer.sendall(data.replace(b"SCHEME", scheme.encode()).replace(b"PORT", port.encode()))
-        text = re.sub(rb'Date: .*\n|"serverTimestamp":\d+|@[0-9a-f]{8}', b"", reader.read())
+        text = re.sub(rb'Date: .*\n|"serverTimestamp":\d+|@\w{8}', b"", reader.read())
     text = re.sub(rb"https?://localhost:\d+", b"", text)
     return re.sub(
         rb"(?m)(^[\w-]+: .*\n)+", lambda fields: b"".join(sorted(fields[0].splitlines(True))), text

@@ -216,7 +216,7 @@ VARYING = [
     (r".*/blocked", lambda cause: cause.replace("no-worker", "")),
     (
         r".*/(epoch|position)",
-        lambda text: text and re.sub(r"[0-9a-f-]{36}$|(?<=@)[0-9a-f]{8}$", "EPOCH", text),
+        lambda text: text and re.sub(r"\w{8}-[\w-]{27}$|(?<=@)\w{8}$", "EPOCH", text),
     ),
     (
         r".*/meta",

@@ -46,6 +46,18 @@ class Notices(unittest.TestCase):
             subscription.feed(message("10@a") + notice)
             self.assertEqual(subscription.request().headers["Last-Event-ID"], expected, notice)
 
+    def test_a_value_that_is_not_repeated_after_a_gap_is_taken_back(self):
+        def value(number, topic):
+            envelope = {"id": number, "type": "message", "topic": topic, "data": 0, "retain": True}
+            return f"id: {number}@a\ndata: {json.dumps(envelope)}\n\n".encode()
+
+        subscription = Subscription("b", {"values": True})
+        subscription.feed(value(1, "kept") + value(2, "gone"))
+        # The second one follows a cut connection.
+        subscription.feed(2 * (message(None, "gap", valuesReset=True) + value(1, "kept")))
+        events = subscription.feed(message("9@a", "position", valuesComplete=True))
+        self.assertEqual([(e.topic, e.data, e.retain) for e in events], [("gone", None, True)])
+
     def test_an_early_truncation_marks_one_event_and_is_no_position(self):
         subscription = Subscription("b", {})
         subscription.feed(message(None, "position", truncated=True))
@@ -95,6 +107,15 @@ class Reading:
         empty = self.call(self.client.history, self.bus, "other")
         self.assertEqual((history.truncated, empty.truncated, empty), (True, True, []))
         self.assertEqual(len(dataclasses.astuple(history[0])), 10)
+
+    def test_the_position_of_a_closed_bus_is_the_beginning_of_the_next(self):
+        self.direct.publish(self.bus, "old", 1)
+        self.daemon.call("DELETE", f"/bus/{self.bus}")
+        wait_for(lambda: self.direct.position(self.bus) != "0", "the end of the bus")
+        after = self.call(self.client.position, self.bus)
+        self.direct.publish(self.bus, "new", 2)
+        event = self.next(self.subscribe(after=after))
+        self.assertEqual((event.data, event.truncated, event.lost), (2, False, 0))
 
     def test_a_position_separates_an_answer_from_lost_ones(self):
         self.assertEqual(self.call(self.client.position, self.bus), "0")

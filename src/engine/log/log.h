@@ -9,6 +9,7 @@
 #include "engine/event/event.h"
 #include "engine/log/early-drops.h"
 #include "engine/log/keys.h"
+#include "engine/log/lineage.h"
 #include "engine/log/values.h"
 
 G_BEGIN_DECLS
@@ -131,6 +132,8 @@ struct _HwLog
   gboolean has_other_options; /* than those with which this machine has joined it */
   GArray *led_groups;         /* owned, nullable: HwGroupInfo without names, from the leader */
   const char *conflict; /* static, nullable: see the property Conflict; a local bus has it too */
+
+  const HwLineage *lineage; /* borrowed from the engine; NULL without a state folder */
 
   HwUsage usage;
   GQueue commits; /* see hw_log_commit() */

@@ -219,7 +219,7 @@ take_replay_complete (HwCatchUp *self, HwTake *take)
   if (take->cost >= take->max_cost || !hw_take_fits_notice (take))
     return FALSE;
   hw_replay_complete (&self->replay, is_filtered (take->subscription), &notice);
-  hw_take_add_notice (take, &notice, hw_log_get_position (self->replay.log, self->replay.end_id));
+  hw_take_add_position (take, &notice, hw_log_get_position (self->replay.log, self->replay.end_id));
   self->has_replay = FALSE;
   return TRUE;
 }

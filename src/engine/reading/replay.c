@@ -14,6 +14,31 @@ hw_replay_find_end (const HwLog *log, const HwCursor *cursor)
   return log->last_id;
 }
 
+/* Whether a reader at the id @after of another @epoch can go on from there. */
+static gboolean
+continues_epoch (const HwLog *log, const char *epoch, guint64 after)
+{
+  guint64 first = hw_log_get_first_id (log);
+
+  if (log->lineage != NULL &&
+      hw_lineage_is_foreign (log->lineage, epoch, log->epoch, hw_log_is_in_cluster (log)))
+    return FALSE;
+  /* Ids never go back, so a reader with the last id of an earlier epoch has all of that epoch. */
+  if (after == log->start_id)
+    return TRUE;
+  /* A log that has kept events of the earlier epoch tells of the restart behind them. */
+  return first > 0 && MAX (first, after) < log->start_id;
+}
+
+/* A reader that has all events of an earlier epoch also has its values (decision 232). */
+static gboolean
+may_have_stale_values (const HwLog *log, const HwCursor *cursor)
+{
+  return cursor->wants_values && cursor->last_event_id == log->start_id &&
+         hw_log_get_position (log, cursor->last_event_id) > 0 &&
+         !hw_lineage_is_after_close (cursor->epoch, log->epoch);
+}
+
 /* The opening gap, first match wins (decision 53). */
 static void
 find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
@@ -35,12 +60,18 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
       self->is_truncated = earliest > after + 1;
       return;
     }
-  /* Ids never go back, so a reader with the last id of an earlier epoch has all of that epoch. */
-  if (!is_session && after == self->log->start_id)
-    is_mismatch = FALSE;
-  /* A log that has kept events of the earlier epoch tells of the restart behind them. */
-  if (!is_session && first > 0 && MAX (first, after) < self->log->start_id)
-    is_mismatch = FALSE;
+  if (is_mismatch && !is_session && continues_epoch (self->log, cursor->epoch, after))
+    {
+      if (may_have_stale_values (self->log, cursor))
+        {
+          /* A gap that reaches back into the earlier epoch tells of a restart. */
+          self->has_opening = TRUE;
+          self->opening = (HwReplayGap){ .cause = HW_REPLAY_GAP_UNKNOWN_POSITION };
+          self->first_lost_id = after;
+          return;
+        }
+      is_mismatch = FALSE;
+    }
   if (is_mismatch || after >= next_bus_id)
     reason = HW_REPLAY_GAP_UNKNOWN_POSITION;
   else if (first == 0 && after < next_bus_id - 1)

@@ -35,8 +35,9 @@ struct _HwSink
 /* hw_subscription_take() hands an event over in this form. */
 typedef struct
 {
-  HwEvent *event;    /* owned */
-  guint64 resume_id; /* 0: none, as for all synthetic events under `/session/` */
+  HwEvent *event;       /* owned */
+  guint64 resume_id;    /* 0: none, as for all synthetic events under `/session/` */
+  gboolean is_at_start; /* a notice whose `resume_id` of 0 is a position after all */
 } HwDelivery;
 
 G_END_DECLS

@@ -288,6 +288,22 @@ hw_take_add_notice (HwTake *self, const HwNotice *notice, guint64 resume_id)
                          resume_id);
 }
 
+/* Makes the resume id of the last notice count even if it is 0. */
+static void
+confirm_position (HwTake *self)
+{
+  HwDelivery *delivery = &self->deliveries[self->n - 1];
+
+  delivery->is_at_start = delivery->resume_id == 0 && !self->subscription->is_session;
+}
+
+void
+hw_take_add_position (HwTake *self, const HwNotice *notice, guint64 resume_id)
+{
+  hw_take_add_notice (self, notice, resume_id);
+  confirm_position (self);
+}
+
 /* Returns: why @log lacks event @id. */
 static HwGapReason
 explain_loss (const HwLog *log, guint64 id)
@@ -302,7 +318,11 @@ hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id)
 {
   HwSubscription *subscription = self->subscription;
   HwGap told = *gap;
+  guint64 told_id;
+  gboolean starts_over = gap->reason == HW_GAP_UNKNOWN_POSITION;
 
+  if (starts_over && !subscription->is_session)
+    subscription->last_delivered_id = 0;
   if (told.reason == HW_GAP_RING &&
       (told.last_id == subscription->log->start_id ||
        (told.last_id < subscription->log->start_id &&
@@ -321,13 +341,17 @@ hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id)
    */
   hw_take_add_synthetic (self, hw_gap_to_event (&told, subscription->log->system, self->now),
                          told.resets_values ? 0 : resume_id);
+  if (starts_over && !told.resets_values)
+    confirm_position (self);
   if (!told.resets_values)
     return;
+  told_id = subscription->last_delivered_id;
   subscription->last_delivered_id = resume_id;
   /* A route may have delivered any later event before the gap. */
-  hw_value_reset_begin (subscription, subscription->mode == HW_MODE_ROUTED
-                                        ? subscription->log->last_id
-                                        : gap->last_id);
+  hw_value_reset_begin (subscription,
+                        subscription->mode == HW_MODE_ROUTED ? subscription->log->last_id
+                                                             : gap->last_id,
+                        told_id);
   self->max_events = self->n;
 }
 
@@ -388,8 +412,18 @@ is_idle (HwSubscription *self)
 static gboolean
 is_position_due (HwSubscription *self)
 {
-  return self->last_delivered_id < self->log->old_id && !self->is_session && !self->is_ended &&
-         !self->is_history_only;
+  return self->last_delivered_id < MAX (self->log->old_id, self->due_id) && !self->is_session &&
+         !self->is_ended && !self->is_history_only;
+}
+
+void
+hw_subscription_refresh_position (HwSubscription *self)
+{
+  if (self->is_resetting || !is_idle (self))
+    return;
+  self->due_id = hw_log_get_position (self->log, self->log->last_id);
+  if (is_position_due (self))
+    hw_subscription_wake (self);
 }
 
 /* A reader that comes from another machine of a cluster can be ahead of the log. */

@@ -107,6 +107,8 @@ typedef struct
   guint64 after_id;    /* the last value that was examined */
   guint64 last_id;     /* values up to this id are sent again */
   guint64 complete_id; /* the reset is complete at this position; 0: not known yet */
+  guint64 told_id;     /* the position before the gap */
+  guint64 gap_id;      /* the position behind it */
 } HwValueReset;
 
 /**
@@ -141,6 +143,7 @@ struct _HwSubscription
 
   guint64 joined_id;   /* last id of the bus when it began, or an earlier one that its reader has */
   guint64 end_id;      /* the position of `closed`, 0 for none; G_MAXUINT64 until it ends */
+  guint64 due_id;      /* a reader whose position is below this is told a newer one */
   gboolean is_evicted; /* why it ended */
   guint64 dropped;     /* events lost so far */
   HwLoss loss;
@@ -222,6 +225,8 @@ gboolean hw_subscription_is_ready (HwSubscription *self);
 gboolean hw_subscription_has_events (HwSubscription *self);
 /* Whether it has ended and everything was read. */
 gboolean hw_subscription_is_finished (HwSubscription *self);
+/* Sends `position` if the bus has moved on and nothing waits for the reader. */
+void hw_subscription_refresh_position (HwSubscription *self);
 
 /* Only one reader at a time: HW_ERROR_BUSY for a second one. Something may wait already: the sink
  * must look. */
@@ -294,6 +299,8 @@ gboolean hw_take_fits (const HwTake *self, const HwEvent *event);
 void hw_take_add (HwTake *self, HwEvent *event, guint64 resume_id, gboolean is_replayed);
 /* @resume_id: where the reader is now (decision 80); 0: no word of it. */
 void hw_take_add_notice (HwTake *self, const HwNotice *notice, guint64 resume_id);
+/* The same for a notice that always has a position, even if that is 0. */
+void hw_take_add_position (HwTake *self, const HwNotice *notice, guint64 resume_id);
 /* Adds a synthetic @event, (transfer full). */
 void hw_take_add_synthetic (HwTake *self, HwEvent *event, guint64 resume_id);
 /* Whether a synthetic event of @size fits. */

@@ -4,10 +4,12 @@
 #include "engine/reading/value-reset.h"
 
 void
-hw_value_reset_begin (HwSubscription *subscription, guint64 last_id)
+hw_value_reset_begin (HwSubscription *subscription, guint64 last_id, guint64 told_id)
 {
   subscription->is_resetting = TRUE;
-  subscription->reset = (HwValueReset){ .last_id = last_id };
+  subscription->reset = (HwValueReset){ .last_id = last_id,
+                                        .told_id = told_id,
+                                        .gap_id = subscription->last_delivered_id };
 }
 
 static void
@@ -15,10 +17,18 @@ add_value (HwTake *take, HwEvent *value)
 {
   HwSubscription *subscription = take->subscription;
   guint64 position = subscription->last_delivered_id;
+  const HwValueReset *self = &subscription->reset;
+  guint64 resume_id = value->id;
 
-  /* The resume id of a routed subscription never goes back. Any other subscriber that resumes from
-   * an old value runs into the gap again, and so gets the remaining values. */
-  hw_take_add (take, value, subscription->mode == HW_MODE_ROUTED ? position : value->id, TRUE);
+  /* A subscriber that resumes from an old value runs into the gap again, and so gets the remaining
+   * values. The resume id of a routed subscription never goes back, though. */
+  if (subscription->mode == HW_MODE_ROUTED)
+    {
+      guint64 told_id = position == self->gap_id ? self->told_id : position;
+
+      resume_id = MIN (MAX (value->id, told_id), position);
+    }
+  hw_take_add (take, value, resume_id, TRUE);
   subscription->last_delivered_id = position;
 }
 
@@ -67,7 +77,7 @@ hw_value_reset_take (HwTake *take, gboolean is_idle)
     return TRUE;
   if (!hw_take_fits_notice (take))
     return FALSE;
-  hw_take_add_notice (take, &complete, subscription->last_delivered_id);
+  hw_take_add_position (take, &complete, subscription->last_delivered_id);
   subscription->is_resetting = FALSE;
   return TRUE;
 }

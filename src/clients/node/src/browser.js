@@ -296,6 +296,15 @@ function isBefore(position, other) {
 }
 
 /**
+ * What tells an event from all others. In a fair stream, several events have the same position.
+ * @param {Data} event
+ * @param {string} [position]
+ */
+function identify({ seq, _meta }, position) {
+  return seq === undefined ? position : `${seq} ${_meta?.serverTimestamp}`;
+}
+
+/**
  * The connection is read only when the application asks for an event, so the events of a slow
  * reader wait in headwayd.
  */
@@ -317,14 +326,14 @@ export class Subscription {
   #busExisted = false;
   #hasDelivered = false;
   /**
-   * With `values`: the position of each topic's value, to tell which ones were changed or removed
+   * With `values`: the identity of each topic's value, to tell which ones were changed or removed
    * during a gap.
    * @type {Map<string, string | undefined>}
    */
   #values = new Map();
   /**
    * While headwayd repeats the values after a gap: the topics that it has not named yet, and the
-   * positions delivered since.
+   * events delivered since.
    * @type {{ unconfirmed: Set<string>, delivered: Set<string | undefined> } | undefined}
    */
   #reset;
@@ -531,12 +540,14 @@ export class Subscription {
    * @param {Event} event
    * @param {string} [position]
    */
-  #isRepeated({ id, topic, retain }, position) {
+  #isRepeated(event, position) {
     if (this.#reset === undefined) return false;
+    const { id = 0, topic, retain } = event;
+    const identity = identify(event, position);
     const { unconfirmed, delivered } = this.#reset;
     if (retain) unconfirmed.delete(topic);
-    const isRepeated = delivered.has(position) || this.#values.get(topic) === position;
-    delivered.add(position);
+    const isRepeated = delivered.has(identity) || this.#values.get(topic) === identity;
+    delivered.add(identity);
     this.#countedId = Math.max(this.#countedId, id);
     return isRepeated;
   }
@@ -549,7 +560,7 @@ export class Subscription {
   #deliver(event, position) {
     if (this.#options.tracksValues && event.retain) {
       if (event.data === null) this.#values.delete(event.topic);
-      else this.#values.set(event.topic, position);
+      else this.#values.set(event.topic, identify(event, position));
     }
     this.#advance(position);
     const received = Object.assign(event, {

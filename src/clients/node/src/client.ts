@@ -209,7 +209,7 @@ export class Client {
     });
   }
 
-  /** The `after` that selects all events from now on: `ID@EPOCH`, or `0` for a missing bus. */
+  /** The `after` that selects all events from now on: `ID@EPOCH`, or `0` for an unused name. */
   async position(bus: string, options: Abortable = {}): Promise<string> {
     const { signal, ...rest } = checkOptions(options, arguments);
     refuseUnknown(rest);
@@ -217,8 +217,8 @@ export class Client {
       const { lastEventId, epoch } = await this.#json<BusInfo>('GET', busPath(bus), { signal });
       return `${lastEventId}@${epoch.slice(0, EPOCH_CHARACTERS)}`;
     } catch (error) {
-      if (hasCode(error, 'session_not_found', 'closed')) return '0';
-      throw error;
+      if (!hasCode(error, 'session_not_found', 'closed')) throw error;
+      return String((error as HeadwayError).details.position ?? 0);
     }
   }
 

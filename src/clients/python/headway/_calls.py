@@ -362,15 +362,15 @@ def to_position(bus: Json) -> str:
 
 
 def position(bus: str) -> Call[str]:
-    """Returns the `after` that selects all events from now on: ID@EPOCH, or "0" for a missing
-    bus.
+    """Returns the `after` that selects all events from now on: ID@EPOCH, or "0" for a bus that
+    has never existed.
     """
     try:
         return to_position((yield from fetch("GET", bus_path(bus))))
     except Error as error:
         if not is_closed(error):
             raise
-        return "0"
+        return str(error.details.get("position", "0"))
 
 
 def create_ticket(

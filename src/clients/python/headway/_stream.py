@@ -4,6 +4,7 @@ and in order.
 """
 from __future__ import annotations
 
+import time
 from typing import Mapping
 
 from ._protocol import Backoff, Request, bus_path, is_temporary, parse_retry_after, with_query
@@ -50,6 +51,8 @@ class Subscription:
         # stays before the gap until the values are complete, so that a new stream repeats them.
         self.delivered: set[str | None] | None = None
         self.counted_id = 0  # meanwhile, the events up to this one are delivered or counted as lost
+        self.values: dict[str, str] = {}  # with `values`: the type of each topic that has one
+        self.unconfirmed: set[str] = set()  # those that headwayd has not repeated since a gap
         self.is_over = False
         self.backoff = Backoff()
         self.retry_after: float | None = None
@@ -89,8 +92,7 @@ class Subscription:
             if b"data" in fields:
                 envelope = decode(fields[b"data"])
                 position = self._choose_position(envelope, position)
-                if event := self._accept(envelope, position):
-                    events.append(event)
+                events += self._accept(envelope, position)
             if self.delivered is None:
                 self.position = position
         if events and self.is_truncated and not self.has_begun:
@@ -109,30 +111,49 @@ class Subscription:
             log.warning('bus "%s" no longer had the beginning of the replay', self.bus)
         self.is_truncated = True
 
-    def _accept(self, envelope: Json, position: str | None) -> Event | None:
+    def _accept(self, envelope: Json, position: str | None) -> list[Event]:
         kind, data = envelope["type"], envelope.get("data") or {}
         if "id" not in envelope and kind == "closed":
             self.is_over |= envelope["data"].get("reason") in ("bus", "end")
             if "message" in envelope["data"]:
                 log.warning("%s; trying again", envelope["data"]["message"])
-            return None
+            return []
         self.backoff = Backoff()
         if "id" in envelope:
+            if envelope.get("retain") and self.parameters.get("values"):
+                self._note_value(envelope)
             if self.delivered is not None:
                 if position in self.delivered:
-                    return None
+                    return []
                 self.delivered.add(position)
                 self.counted_id, position = max(self.counted_id, envelope["id"]), self.position
             lost, self.lost = self.lost, 0
             self.is_over = kind == "session_closed"
-            return to_event(envelope, lost, position)
+            return [to_event(envelope, lost, position)]
         if data.get("truncated"):
             self._note_truncation()
         if kind == "gap":
             self._note_gap(data)
         elif kind == "position" and data.get("valuesComplete"):
             self.delivered = None
-        return None
+            return [self._take_back(topic) for topic in sorted(self.unconfirmed)]
+        return []
+
+    def _note_value(self, envelope: Json) -> None:
+        topic = envelope.get("topic", envelope["type"])
+        self.unconfirmed.discard(topic)
+        if envelope.get("data") is None:
+            self.values.pop(topic, None)
+        else:
+            self.values[topic] = envelope["type"]
+
+    def _take_back(self, topic: str) -> Event:
+        """Returns the removal of a value that has vanished during a gap."""
+        self.unconfirmed.remove(topic)
+        removal = {"id": 0, "type": self.values.pop(topic), "topic": topic, "retain": True}
+        removal["_meta"] = {"serverTimestamp": int(time.time() * 1000)}
+        lost, self.lost = self.lost, 0
+        return to_event(removal, lost, self.position)
 
     def _note_gap(self, gap: Json) -> None:
         count, last_id = gap.get("count") or 0, gap.get("lastId", 0)
@@ -142,8 +163,9 @@ class Subscription:
         if count > 0 or not is_repeated:
             self.lost = add_loss(self.bus, self.lost, {**gap, "count": count})
             self.counted_id = last_id if count else 0
-        if gap.get("valuesReset") and self.delivered is None:
-            self.delivered = set()
+        if gap.get("valuesReset"):
+            self.unconfirmed = set(self.values)
+            self.delivered = self.delivered or set()
 
     def pause_after(self, error: Error | None) -> float:
         """Returns the seconds until the next connection, or raises `error` if there is none."""

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/log/lineage.h"
+
+#include <string.h>
+
+/* A tag begins with one of these, which tells it from a UUID and from NO_CLUSTER. */
+#define NOT_HEX    "ghijklmnopqrstuvwxyzGHIJKLMNOPQRSTUVWXYZ"
+#define ALPHABET   NOT_HEX "0123456789abcdefABCDEF"
+#define NO_CLUSTER "00"
+
+#define TAGS_LENGTH (HW_LINEAGE_FOLDER_LENGTH + HW_LINEAGE_CLUSTER_LENGTH)
+#define UUID_LENGTH 36
+
+/* Precedes the short epoch of a closed bus at the end of an epoch. */
+#define CLOSED_MARK '_'
+
+static void
+write_tag (char *tag, gsize length, const char *identity)
+{
+  g_autofree char *digest = g_compute_checksum_for_string (G_CHECKSUM_SHA256, identity, -1);
+  guint hash = g_str_hash (digest);
+
+  for (gsize i = 0; i < length; i++)
+    {
+      guint base = i == 0 ? sizeof NOT_HEX - 1 : sizeof ALPHABET - 1;
+
+      tag[i] = ALPHABET[hash % base];
+      hash /= base;
+    }
+}
+
+void
+hw_lineage_set_folder (HwLineage *self, const char *identity)
+{
+  write_tag (self->folder, HW_LINEAGE_FOLDER_LENGTH, identity);
+}
+
+void
+hw_lineage_set_cluster (HwLineage *self, const char *identity)
+{
+  write_tag (self->cluster, HW_LINEAGE_CLUSTER_LENGTH, identity);
+}
+
+char *
+hw_lineage_new_epoch (const HwLineage *self, const char *closed_epoch)
+{
+  char *epoch = g_uuid_string_random ();
+  char *tail = epoch + UUID_LENGTH - HW_EPOCH_SHORT;
+
+  memcpy (epoch, self->folder, HW_LINEAGE_FOLDER_LENGTH);
+  memcpy (epoch + HW_LINEAGE_FOLDER_LENGTH, *self->cluster != '\0' ? self->cluster : NO_CLUSTER,
+          HW_LINEAGE_CLUSTER_LENGTH);
+  for (gsize i = TAGS_LENGTH; i < HW_EPOCH_SHORT; i++)
+    epoch[i] = ALPHABET[g_random_int_range (0, sizeof ALPHABET - 1)];
+  if (hw_epoch_is_valid (closed_epoch))
+    {
+      tail[-1] = CLOSED_MARK;
+      g_strlcpy (tail, closed_epoch, HW_EPOCH_SHORT + 1);
+    }
+  return epoch;
+}
+
+gboolean
+hw_lineage_is_foreign (const HwLineage *self,
+                       const char *epoch,
+                       const char *bus_epoch,
+                       gboolean is_in_cluster)
+{
+  const char *cluster;
+
+  /* Releases up to 0.6 and the database of a cluster make epochs without tags. */
+  if (strlen (epoch) < HW_EPOCH_SHORT || g_ascii_isxdigit (*epoch))
+    return FALSE;
+  if (is_in_cluster && *self->cluster == '\0')
+    return FALSE;
+  cluster = epoch + HW_LINEAGE_FOLDER_LENGTH;
+  if (is_in_cluster && !g_str_has_prefix (cluster, NO_CLUSTER))
+    return !g_str_has_prefix (cluster, self->cluster);
+  return !g_str_has_prefix (epoch, self->folder) &&
+         strncmp (epoch, bus_epoch, HW_LINEAGE_FOLDER_LENGTH) != 0;
+}
+
+gboolean
+hw_lineage_is_after_close (const char *epoch, const char *bus_epoch)
+{
+  const char *mark = strchr (bus_epoch, CLOSED_MARK);
+
+  return mark != NULL && !g_str_has_prefix (epoch, mark + 1);
+}

@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The positions of readers that have received little or nothing, and what a restart makes of them."""
+
+import contextlib
+import itertools
+import json
+import shutil
+import signal
+
+from daemon_case import DaemonCase, main, wait_for
+from headwayd import UnixConnection
+
+
+class PositionCase(DaemonCase):
+    settings = "heartbeat-ms=1000\n"
+
+    def follow(self, query="", position=None):
+        """Yields each envelope with the position that an EventSource has after it."""
+        with contextlib.closing(UnixConnection(self.environment["S"])) as connection:
+            headers = {"Last-Event-ID": position} if position else {}
+            connection.request("GET", f"/bus/b/events?{query}", headers=headers)
+            # The limit ends a stream that only has heartbeats.
+            for line in itertools.islice(connection.getresponse(), 100):
+                if line.startswith(b"id: "):
+                    position = line[4:].decode().strip()
+                elif line.startswith(b"data: "):
+                    yield json.loads(line[6:]), position
+
+    def replay(self, query="", position=None):
+        """Returns the data of the events and the reasons of the gaps, and the last position."""
+        seen = []
+        for event, position in self.follow(query, position):
+            if event["type"] == "replay_complete":
+                break
+            if event["type"] != "position":
+                seen.append(event["data"]["reason"] if event["type"] == "gap" else event["data"])
+        return seen, position
+
+    def restart_without(self, *folders):
+        self.headwayd.end()
+        for folder in folders:
+            shutil.rmtree(self.folder / folder)
+        self.headwayd.start()
+
+    def close_bus(self):
+        self.shell("headway close b")
+        wait_for(lambda: "position" in self.ask("GET", "/bus/b", status=404), "the end of the bus")
+
+
+class StartTest(PositionCase):
+    def test_every_start_on_a_missing_bus_resumes_after_a_restart(self):
+        queries = "last=1", "values=1", "since=1h", "after=0", "last=1&fair=1"
+        positions = {query: self.replay(query)[1] for query in queries}
+        self.headwayd.restart()
+        self.publish(1, 2, 3)
+        for query, position in positions.items():
+            self.assertRegex(position, r"^0@\w{8}$")
+            self.assertEqual(self.replay(query, position)[0], [1, 2, 3], query)
+
+    def test_a_crash_before_the_first_event_is_a_gap(self):
+        _, position = self.replay("after=0")
+        self.publish(1)
+        self.headwayd.restart(signal.SIGKILL)
+        self.assertEqual(self.replay("", position)[0], ["restart"])
+
+    def test_another_state_folder_is_one_gap(self):
+        _, position = self.replay("after=0")
+        self.restart_without("state", "headway")
+        seen, position = self.replay("", position)
+        self.assertEqual(seen, ["unknown_position"])
+        self.assertEqual(self.replay("", position)[0], [])
+
+    def test_position_0_of_an_earlier_release_is_no_gap(self):
+        self.publish(1)
+        self.assertEqual(self.replay("", "0@c0ffee12")[0], [1])
+
+    def test_a_page_of_an_empty_bus_replaces_an_unknown_position(self):
+        self.shell("headway create b")
+        self.assertRegex(self.ask("GET", "/bus/b/log?after=5@c0ffee12")["next"], "^0@")
+
+    def test_a_closed_bus_tells_where_the_next_begins(self):
+        self.assertNotIn("position", self.ask("GET", "/bus/b", status=404))
+        self.publish(1)
+        self.close_bus()
+        position = self.ask("GET", "/bus/b", status=404)["position"]
+        self.publish(2)
+        self.assertEqual(self.replay("", position)[0], [2])
+
+
+class ValuesTest(PositionCase):
+    def test_a_reboot_is_a_gap_only_for_a_reader_of_values(self):
+        self.publish(1, retain=True)
+        _, position = self.replay("values=1")
+        self.restart_without("headway")
+        self.headwayd.restart()
+        self.assertEqual(self.replay("", position)[0], [])
+        seen, position = self.replay("values=1", position)
+        self.assertEqual(seen, ["restart"])
+        self.assertEqual(self.replay("values=1", position)[0], [])
+
+    def test_only_a_reader_of_a_closed_bus_has_its_values(self):
+        self.publish(1, retain=True)
+        epoch = self.ask("GET", "/bus/b")["epoch"]
+        self.close_bus()
+        _, waiting = self.replay("values=1")
+        self.headwayd.restart()
+        self.assertEqual(self.replay("values=1", waiting)[0], [])
+        self.assertEqual(self.replay("values=1", f"2@{epoch}")[0], ["restart"])
+
+    def test_a_fair_position_does_not_pass_the_values_after_a_gap(self):
+        self.shell("headway create b --ring-size=16")
+        _, start = self.replay("values=1")
+        for topic in "first", "second":
+            self.publish(topic, topic=topic, retain=True)
+        self.publish(*range(20))
+        stream = self.follow("values=1&fair=1", start)
+        position = next(position for event, position in stream if event["data"] == "first")
+        self.assertIn("second", self.replay("values=1&fair=1", position)[0])
+
+
+class QuietTest(PositionCase):
+    def test_a_heartbeat_brings_the_position(self):
+        stream = self.follow("topic=other")
+        next(stream)
+        self.publish(1, 2)
+        event, position = next(stream)
+        self.assertEqual((event["type"], position[:2]), ("position", "2@"))
+
+    def wait_for_cursors(self, prefix):
+        paths = self.folder / "dbus", self.folder / "http"
+        wait_for(
+            lambda: all(path.exists() and path.read_text().startswith(prefix) for path in paths),
+            f"the position {prefix}",
+        )
+
+    def test_a_follower_saves_its_position_without_printing(self):
+        command = "exec headway log b other --follow -n 0 --cursor-file"
+        self.start(f"{command}=dbus")
+        self.start(f"export HEADWAY_ADDRESS=http+unix:$S; {command}=http")
+        self.wait_for_cursors("0@")
+        self.publish(1, 2)
+        self.wait_for_cursors("2@")
+
+
+if __name__ == "__main__":
+    main()
