@@ -505,6 +505,15 @@ ask_change (HwMember *self, const char *state)
 }
 
 static HwQuery *
+ask_find (HwMember *self)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_FIND_BUSES, NULL);
+
+  hw_query_add (query, self->log->name);
+  return query;
+}
+
+static HwQuery *
 ask_follow (HwMember *self)
 {
   HwQuery *query = hw_query_new (HW_QUERY_FOLLOW, self->log);
@@ -732,8 +741,9 @@ choose_query (HwMember *self)
     {
     case HW_MEMBER_CREATING:
       if (!hw_log_is_in_cluster (self->log))
-        return hw_query_new (HW_QUERY_LOOK, NULL);
-      return ask_enter (self, "create", &self->log->options, self->last_id);
+        return ask_find (self);
+      return ask_enter (self, self->only_joins ? "join" : "create", &self->log->options,
+                        self->last_id);
     case HW_MEMBER_FOLLOWING:
     case HW_MEMBER_ANNOUNCING:
       return ask_while_following (self);
@@ -1063,13 +1073,24 @@ take_extension (HwMember *self, const PGresult *result)
 
 /* Joins the bus if the cluster has it, and otherwise leaves it to the local store. */
 static void
-take_bus_list (HwMember *self, const PGresult *result)
+take_lookup (HwMember *self, const PGresult *result)
 {
-  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
-    if (g_str_equal (at.text, self->log->name))
-      self->log->options.storage = HW_STORAGE_CLUSTER;
-  if (!hw_log_is_in_cluster (self->log))
+  if (hw_answer_has (result, "open"))
+    self->log->options.storage = HW_STORAGE_CLUSTER;
+  else
     stay_local (self);
+}
+
+/* The bus was closed after its lookup. It is created anew only if a client waits for that too. */
+static void
+give_up_joining (HwMember *self)
+{
+  const HwBusEntry *entry = self->log->bus->hooks.data;
+  g_autoptr (GError) error = hw_error_new_closed (self->log->name);
+
+  self->only_joins = FALSE;
+  if (entry->waiters->len == 1)
+    hw_member_interrupt (self, error);
 }
 
 void
@@ -1082,10 +1103,12 @@ hw_member_take_answer (HwMember *self, const PGresult *result, const GError *ref
     return;
   if (self->step == HW_MEMBER_DISCARDING)
     self->step = HW_MEMBER_GONE;
-  else if (self->asked == HW_QUERY_LOOK)
-    take_bus_list (self, result);
+  else if (self->asked == HW_QUERY_FIND_BUSES)
+    take_lookup (self, result);
   else if (self->asked == HW_QUERY_EXTEND)
     take_extension (self, result);
+  else if (refusal == NULL && self->step == HW_MEMBER_CREATING && !hw_answer_has (result, "bus"))
+    give_up_joining (self);
   else if (refusal != NULL || !take_result (self, result, &error))
     {
       const GError *cause = refusal != NULL ? refusal : error;

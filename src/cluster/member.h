@@ -103,6 +103,7 @@ typedef struct
   gsize unpublished;   /* weight of other machines' events that still wait in the bus */
   gboolean is_behind;  /* the database has news */
   gboolean must_enter; /* after a break, or a change of storage */
+  gboolean only_joins; /* a lookup has found the bus, and must not create it if it is gone */
   gboolean must_jump;  /* to the end of the log, because the rows up to there cannot be followed */
 
   /* See hw_member_refresh(). */

@@ -54,7 +54,7 @@ run_script (HwSession *session, gboolean may_change, guint revision, GError **er
   if (done != NULL)
     return TRUE;
   if (revision == 0 && !may_change)
-    return hw_cluster_fail (error, "the database has no schema headway", NULL);
+    return HW_REFUSE (error, HW_ERROR_NO_SUCH_BUS, "the database has no schema headway");
   if (revision == 0 || g_error_matches (cause, HW_ERROR, HW_ERROR_UNAVAILABLE))
     {
       g_propagate_error (error, g_steal_pointer (&cause));

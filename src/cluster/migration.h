@@ -9,7 +9,7 @@ G_BEGIN_DECLS
 
 /* Creates the schema `headway`, or brings it up to date, in one transaction. A schema that is
  * foreign, or too new for this version, is refused and left as it is. Without @may_change, it only
- * finds the revision. Blocks. */
+ * finds the revision, and fails with NO_SUCH_BUS if there is no schema. Blocks. */
 gboolean hw_migration_run (HwSession *session, gboolean may_change, GError **error);
 
 G_END_DECLS

@@ -41,14 +41,6 @@
 /* While expired rows are left, the next batch of them is deleted after this pause. */
 #define SWEEP_US (200 * G_TIME_SPAN_MILLISECOND)
 
-/* A look for the buses that clients have missed comes this long after the first request. If a
- * request waits, it comes sooner, after this multiple of the time that the last look took. */
-#define SEEK_US     (250 * G_TIME_SPAN_MILLISECOND)
-#define SEEK_FACTOR 10
-
-/* While subscribers wait for a bus, the cluster looks for it at this interval. */
-#define AWAIT_US G_USEC_PER_SEC
-
 /* Members save their last ids at this interval. */
 #define SAVE_US G_USEC_PER_SEC
 
@@ -88,7 +80,6 @@ struct _HwCluster
   gint64 lost_us;          /* when the last connection or attempt failed */
   gint64 backoff_us;
   gint64 next_look_us;
-  gint64 look_pause_us;
   gint64 begun_us; /* of the first query in `pending` */
   gint64 next_read_us;
   gint64 next_save_us;
@@ -239,6 +230,24 @@ ask_members (HwCluster *self, HwMember **asker)
   return query == NULL && self->must_ask_all ? ask_some (self, TRUE, asker) : query;
 }
 
+/* A look writes, so a machine that is connected only for lookups does without it. */
+static gint64
+get_look_us (const HwCluster *self)
+{
+  return self->machine.members.length > 0 || self->must_check ? self->next_look_us : G_MAXINT64;
+}
+
+/* When a query is due that no event announces. Later ones are left to the next tick. */
+static gint64
+get_due_us (const HwCluster *self)
+{
+  gint64 due_us = MIN (get_look_us (self), hw_lookups_get_due_us (&self->lookups));
+
+  if (self->machine.session != NULL)
+    due_us = MIN (due_us, self->coordinator.mailbox.next_look_us);
+  return MIN (due_us, g_get_monotonic_time () + LOOK_US);
+}
+
 /* Mail, reads and members take turns, so that far replays hold up no publisher.
  * @asker: (out) (transfer full): set if the query is a member's. */
 static HwQuery *
@@ -248,12 +257,13 @@ choose_query (HwCluster *self, HwMember **asker)
 
   if (query != NULL)
     return query;
-  if (g_get_monotonic_time () >= self->next_look_us)
+  if (g_get_monotonic_time () >= get_look_us (self))
     {
       self->next_look_us = g_get_monotonic_time () + LOOK_US;
-      hw_lookups_begin_list (&self->lookups);
       return hw_query_new (HW_QUERY_LOOK, NULL);
     }
+  if (g_get_monotonic_time () >= hw_lookups_get_due_us (&self->lookups))
+    return hw_lookups_ask (&self->lookups);
   if (!self->has_exchanged)
     query = hw_mailbox_ask (&self->coordinator.mailbox);
   if (query == NULL && !self->has_read)
@@ -295,10 +305,8 @@ send_next (HwCluster *self)
                          query->kind == HW_QUERY_SEARCH;
       hw_link_send (self->link, query);
     }
-  else if (self->n_pending == 0 && self->machine.session != NULL)
-    wake_at (self, MIN (self->coordinator.mailbox.next_look_us, self->next_look_us));
   else if (self->n_pending == 0 && hw_link_is_connected (self->link))
-    wake_at (self, self->next_look_us);
+    wake_at (self, get_due_us (self));
 }
 
 static void
@@ -424,7 +432,7 @@ check_local_bus (HwCluster *self, const char *name, gboolean is_split)
   return is_split;
 }
 
-/* Any reader can cause a look, so this must not visit all local buses. */
+/* Each new local bus causes a look, so this must not visit all local buses. */
 static void
 check_local_buses (HwCluster *self, const PGresult *result)
 {
@@ -450,7 +458,6 @@ take_look (HwCluster *self, const PGresult *result)
   HwAnswer schema = { result, "leads" };
 
   check_local_buses (self, result);
-  hw_lookups_take_list (&self->lookups, result, self->machine.by_name);
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     {
       const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
@@ -465,8 +472,6 @@ take_look (HwCluster *self, const PGresult *result)
                          MAX (schema.id, HW_SCHEMA_REVISION_JOBS) > self->machine.revision;
   if (hw_answer_has (result, "more"))
     self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SWEEP_US);
-  if (hw_lookups_is_awaited (&self->lookups, NULL))
-    self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + AWAIT_US);
 }
 
 static void
@@ -476,15 +481,14 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
   g_autoptr (HwMember) asker = self->pending[0].member;
   HwQueryKind kind = self->pending[0].kind;
   gint64 now_us = g_get_monotonic_time ();
+  gint64 took_us = now_us - self->begun_us;
 
   self->pending[0] = self->pending[1];
   self->pending[--self->n_pending].member = NULL;
-  if (self->machine.trouble != NULL && asker != NULL)
+  if (self->machine.trouble != NULL && (asker != NULL || self->machine.members.length == 0))
     set_trouble (self, NULL);
   if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
     hw_turns_expect (&self->machine.turns, self->begun_us, now_us, GATHER_MIN_US);
-  if (kind == HW_QUERY_LOOK)
-    self->look_pause_us = MIN (SEEK_FACTOR * (now_us - self->begun_us), SEEK_US);
   self->begun_us = now_us;
   if (asker != NULL)
     hw_coordinator_take_answer (&self->coordinator, asker, kind, result, refusal);
@@ -496,6 +500,8 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
     hw_coordinator_take_exchange (&self->coordinator, result);
   else if (kind == HW_QUERY_LOOK)
     take_look (self, result);
+  else if (kind == HW_QUERY_FIND_BUSES)
+    hw_lookups_take_answer (&self->lookups, result, self->machine.by_name, took_us);
   else
     hw_heartbeat_take_answer (&self->coordinator.heartbeat, kind, result);
   hw_heartbeat_note_contact (&self->coordinator.heartbeat);
@@ -508,9 +514,8 @@ on_connected (gpointer data)
   HwCluster *self = data;
 
   self->must_ask_all = TRUE;
-  /* A look may have been lost with the last connection. */
-  if (hw_lookups_is_pending (&self->lookups))
-    self->next_look_us = 0;
+  /* A lookup may have been lost with the last connection. */
+  self->lookups.next_query_us = 0;
   self->machine.revision = hw_link_get_revision (self->link);
   self->machine.is_outdated = self->machine.revision < HW_SCHEMA_REVISION_JOBS;
   wake (self);
@@ -533,6 +538,8 @@ on_lost (gpointer data, const GError *cause)
     self->next_read_us = g_get_monotonic_time () + REREAD_US;
   self->lost_us = g_get_monotonic_time ();
   self->backoff_us = CLAMP (2 * self->backoff_us, BACKOFF_MIN_US, BACKOFF_IDLE_US);
+  if (g_error_matches (cause, HW_ERROR, HW_ERROR_NO_SUCH_BUS))
+    hw_lookups_deny_all (&self->lookups);
   forget_queries (self);
   interrupt (self, cause->message);
 }
@@ -680,7 +687,7 @@ on_bus_added (HwCluster *self, HwBus *bus)
   hw_lookups_release (&self->lookups, bus->log->name);
   if (bus->log->conflict != NULL || hw_log_is_in_cluster (bus->log))
     g_hash_table_add (self->suspects, g_strdup (bus->log->name));
-  if (self->check_id == 0 || hw_log_is_in_cluster (bus->log))
+  if (self->check_id == 0 || hw_log_is_in_cluster (bus->log) || bus->log->store == NULL)
     return;
   self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + SWEEP_US);
   on_check (self);
@@ -909,8 +916,6 @@ store_seek (HwStore *store, const char *name, const HwLookupWait *wait)
   hw_lookups_add (&self->lookups, name);
   is_waiting =
     wait != NULL && self->machine.trouble == NULL && hw_lookups_wait (&self->lookups, name, wait);
-  self->next_look_us = MIN (self->next_look_us,
-                            g_get_monotonic_time () + (is_waiting ? self->look_pause_us : SEEK_US));
   activate (self);
   return is_waiting;
 }

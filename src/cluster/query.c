@@ -48,6 +48,14 @@ static const struct
   HAS_STANDBY_NAMES                                                                                \
   " AND NOT EXISTS (SELECT FROM pg_get_replication_slots () WHERE slot_type = 'logical')"
 
+/* With the purpose `join`, there is no answer unless the bus is open, because the function would
+ * create it. The condition takes the locks of the function, in the same order. */
+static const char enter[] =
+  "SELECT * FROM headway.enter ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) WHERE (SELECT CASE"
+  " WHEN $7 <> 'join' THEN true"
+  " WHEN pg_advisory_xact_lock (hashtext ('headway'), hashtext ($1)) IS NOT NULL"
+  " THEN EXISTS (SELECT FROM headway.bus WHERE name = $1 AND state = 'open' FOR UPDATE) END)";
+
 /* The row of the bus tells whether missing events have fallen to retention. */
 static const char read_rows[] =
   "SELECT * FROM headway.read (headway.find ($1, $2), $3, $4, $5) UNION ALL"
@@ -81,6 +89,14 @@ static const char find_keys[] =
   " split_part (k.name, ' ', 1), k.id, k.time, k.contents, split_part (k.name, ' ', 2), w.value)) a"
   " WHERE k.expires > now ()";
 
+/* $1: names, separated by blanks. Each bus of such a name gives a row of the kind `open`, `moving`
+ * or `closed`, with the microseconds since its last change as data. This suits every revision. */
+static const char find_buses[] =
+  "SELECT CASE WHEN state IN ('open', 'closed') THEN state ELSE 'moving' END, last, start, name,"
+  " convert_to ((extract (epoch FROM clock_timestamp () - coalesce (nullif (touched, 'infinity'),"
+  " 'epoch')) * 1000000)::bigint::text, 'UTF8'), NULL FROM unnest (string_to_array ($1, ' ')) w,"
+  " LATERAL (SELECT * FROM headway.bus WHERE name = w OFFSET 0) b";
+
 /* Adds a row with the microseconds since 1970. */
 #define AND_CLOCK                                                                                  \
   " UNION ALL SELECT 'clock', (extract (epoch FROM clock_timestamp ()) * 1000000)::bigint, 0,"     \
@@ -96,7 +112,7 @@ static const struct
   const char *name;
   const char *sql;
 } calls[HW_N_QUERIES] = {
-  [HW_QUERY_ENTER] = CALL ("enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11"),
+  [HW_QUERY_ENTER] = { "enter", enter },
   [HW_QUERY_FOLLOW] = CALL ("follow", "$1, $2, $3, $4"),
   [HW_QUERY_APPEND] =
     CALL ("append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14"),
@@ -104,6 +120,7 @@ static const struct
   [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
   [HW_QUERY_READ] = { "read", read_rows },
   [HW_QUERY_LOOK] = CALL ("look", ""),
+  [HW_QUERY_FIND_BUSES] = { "find_buses", find_buses },
   [HW_QUERY_BEGIN_SESSION] = { "begin_session",
                                "SELECT * FROM headway.begin_session ($1, $2, $3)" AND_CLOCK },
   [HW_QUERY_BEAT] = { "beat", "SELECT * FROM headway.beat ($1)" AND_CLOCK },

@@ -16,7 +16,8 @@ typedef enum
   HW_QUERY_EXTEND, /* a short way for the most common append (decision 118) */
   HW_QUERY_CHANGE,
   HW_QUERY_READ,
-  HW_QUERY_LOOK,
+  HW_QUERY_LOOK, /* lists all buses, and applies their retention */
+  HW_QUERY_FIND_BUSES,
 
   /* An outdated schema lacks these. */
   HW_QUERY_BEGIN_SESSION,

@@ -3,6 +3,7 @@
 
 #include "dbus/promise.h"
 
+#include "base/clock.h"
 #include "base/names.h"
 
 #include <string.h>
@@ -22,8 +23,50 @@ hw_dbus_promise_give (HwDBusPromise *self, HwDBusPeer *peer, char *path)
   g_queue_push_tail_link (&peer->promises, &self->link);
 }
 
-void
-hw_dbus_promise_end (HwDBusPromise *self)
+/* Returns: (transfer full) (nullable): the options of Subscribe() or Fetch(). */
+static GVariant *
+find_reading_options (const HwDBusCall *call)
+{
+  const char *member = g_dbus_message_get_member (call->message);
+
+  if (g_str_equal (member, "Subscribe") &&
+      g_str_equal (g_dbus_message_get_signature (call->message), "asa{sv}"))
+    return g_variant_get_child_value (call->arguments, 1);
+  if (g_str_equal (member, "Fetch") &&
+      g_str_equal (g_dbus_message_get_signature (call->message), "tua{sv}"))
+    return g_variant_get_child_value (call->arguments, 2);
+  return NULL;
+}
+
+/* Returns: (transfer full) (nullable): the epoch of the position that @call resumes from. */
+static char *
+dup_epoch (const HwDBusCall *call)
+{
+  g_autoptr (GVariant) options = find_reading_options (call);
+  char *epoch = NULL;
+
+  if (options != NULL)
+    g_variant_lookup (options, "epoch", "s", &epoch);
+  return epoch;
+}
+
+/* Returns: FALSE once @call is refused. */
+static gboolean
+admit (HwDBusCall *call, const HwLookup *lookup)
+{
+  g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
+  g_autofree char *epoch = dup_epoch (call);
+  GError *error = NULL;
+
+  if (name == NULL || hw_engine_admit_reader (call->door->engine, &call->peer->caller, name, epoch,
+                                              lookup, hw_clock_now (), &error))
+    return TRUE;
+  hw_dbus_call_fail (call, error);
+  return FALSE;
+}
+
+static void
+end (HwDBusPromise *self, const HwLookup *lookup)
 {
   g_queue_unlink (&self->peer->promises, &self->link);
   while (!g_queue_is_empty (&self->held))
@@ -31,10 +74,17 @@ hw_dbus_promise_end (HwDBusPromise *self)
       g_autofree Held *held = g_queue_pop_head (&self->held);
 
       hw_dbus_charge_release (&held->charge);
-      hw_dbus_call_handle (held->call);
+      if (admit (held->call, lookup))
+        hw_dbus_call_handle (held->call);
     }
   g_free (self->path);
   hw_dbus_peer_unref (self->peer);
+}
+
+void
+hw_dbus_promise_end (HwDBusPromise *self)
+{
+  end (self, &(HwLookup){ HW_LOOKUP_UNANSWERED });
 }
 
 static gboolean
@@ -77,11 +127,11 @@ hw_dbus_promise_hold (HwDBusCall *call)
 }
 
 static void
-on_looked_up (gpointer data)
+on_looked_up (const HwLookup *lookup, gpointer data)
 {
   g_autofree HwDBusPromise *promise = data;
 
-  hw_dbus_promise_end (promise);
+  end (promise, lookup);
 }
 
 static gboolean
@@ -103,16 +153,17 @@ hw_dbus_promise_hold_for_lookup (HwDBusCall *call)
   HwEngine *engine = call->door->engine;
   g_autofree HwDBusPromise *promise = NULL;
   g_autofree char *name = NULL;
+  g_autofree char *epoch = dup_epoch (call);
 
-  if (engine->limits.bus.storage != HW_STORAGE_CLUSTER ||
+  if ((engine->limits.bus.storage != HW_STORAGE_CLUSTER && epoch == NULL) ||
       !is_reader (g_dbus_message_get_member (call->message)))
     return FALSE;
   name = hw_dbus_path_find_bus (path);
   promise = g_new (HwDBusPromise, 1);
-  if (name == NULL ||
-      !hw_engine_wait_for_lookup (engine, name,
-                                  &(HwLookupWait){ &call->peer->caller, on_looked_up, promise }))
-    return FALSE;
+  if (name == NULL || !hw_engine_wait_for_lookup (engine, name,
+                                                  &(HwLookupWait){ &call->peer->caller, epoch,
+                                                                   on_looked_up, promise }))
+    return !admit (call, &(HwLookup){ HW_LOOKUP_UNANSWERED });
   hw_dbus_promise_give (g_steal_pointer (&promise), call->peer, g_strdup (path));
   return hw_dbus_promise_hold (call);
 }

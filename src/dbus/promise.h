@@ -27,8 +27,8 @@ void hw_dbus_promise_end (HwDBusPromise *self);
 
 /* Lets @call wait if its peer has a promise for its path. FALSE: nothing to wait for. */
 gboolean hw_dbus_promise_hold (HwDBusCall *call);
-/* Lets @call wait if it reads a bus that this machine has yet to look up in the cluster. FALSE:
- * nothing to wait for. */
+/* Lets @call wait if it reads a bus that this machine has yet to look up in the cluster, or
+ * refuses it if it needs the lookup and cannot wait. FALSE: the caller handles it now. */
 gboolean hw_dbus_promise_hold_for_lookup (HwDBusCall *call);
 
 G_END_DECLS

@@ -115,8 +115,10 @@ typedef struct
   HwEngine *engine; /* borrowed: owns the entry */
   HwBus *bus;       /* owned */
   HwBusEntryState state;
-  gint64 since_us; /* of the state */
-  GArray *waiters; /* calls that wait until the bus is open, or an old one has drained */
+  gint64 since_us;   /* of the state */
+  GArray *waiters;   /* calls that wait until the bus is open, or an old one has drained */
+  gint64 awaited_us; /* when the wait for the bus began */
+  guint64 closed_id; /* the last id of a cluster bus of this name that was closed before that */
   HwTally tally;
   HwExpiries *expiries; /* owned, nullable */
   HwSchedule *schedule; /* owned, nullable */

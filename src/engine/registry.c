@@ -4,6 +4,7 @@
 #include "engine/registry.h"
 
 #include "base/error.h"
+#include "base/position.h"
 #include "engine/activity.h"
 #include "engine/event/topic.h"
 #include "engine/timed/timed.h"
@@ -169,6 +170,7 @@ add_entry (HwEngine *self, HwBus *bus)
   hw_timed_init (entry);
   set_state (entry, HW_BUS_ENTRY_AWAITED);
   self->n_awaited++;
+  entry->awaited_us = self->now_us;
   entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
   g_rc_box_release (bus->log->pieces);
   bus->log->pieces = g_rc_box_acquire (self->pieces);
@@ -199,11 +201,37 @@ check_not_reserved (const char *name, GError **error)
 }
 
 static gboolean
+may_be_in_cluster (HwEngine *self, const char *name)
+{
+  return self->store != NULL && HW_STORE_GET_IFACE (self->store)->seek != NULL &&
+         hw_store_check (self->store, &(HwBusOptions){ .storage = HW_STORAGE_CLUSTER }, NULL) &&
+         !is_reserved (name) && hw_bus_name_check (name, strlen (name), NULL);
+}
+
+static gboolean
 may_seek (HwEngine *self, const char *name)
 {
-  return self->limits.bus.storage == HW_STORAGE_CLUSTER && self->store != NULL &&
-         !self->is_shut_down && HW_STORE_GET_IFACE (self->store)->seek != NULL &&
-         !is_reserved (name) && hw_bus_name_check (name, strlen (name), NULL);
+  return self->limits.bus.storage == HW_STORAGE_CLUSTER && !self->is_shut_down &&
+         may_be_in_cluster (self, name);
+}
+
+/* Whether only the cluster can tell what a position of @epoch, (nullable), means. */
+static gboolean
+is_foreign_position (HwEngine *self, const char *name, const char *epoch)
+{
+  const HwBusEntry *entry;
+  const HwLog *log;
+
+  if (!hw_epoch_is_valid (epoch) || !may_be_in_cluster (self, name))
+    return FALSE;
+  entry = g_hash_table_lookup (self->entries, name);
+  if (entry == NULL)
+    return TRUE;
+  log = entry->bus->log;
+  if (entry->state >= HW_BUS_ENTRY_OPEN || hw_epoch_equal (log->epoch, epoch))
+    return FALSE;
+  return entry->state == HW_BUS_ENTRY_AWAITED || hw_log_is_in_cluster (log) ||
+         log->options.may_join;
 }
 
 void
@@ -218,7 +246,9 @@ hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait 
 {
   const HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
 
-  return (entry == NULL || entry->state < HW_BUS_ENTRY_OPEN) && may_seek (self, name) &&
+  if (self->is_shut_down || (entry != NULL && entry->state >= HW_BUS_ENTRY_OPEN))
+    return FALSE;
+  return (may_seek (self, name) || is_foreign_position (self, name, wait->epoch)) &&
          hw_engine_may_use (self, wait->caller, name) &&
          HW_STORE_GET_IFACE (self->store)->seek (self->store, name, wait);
 }
@@ -369,6 +399,51 @@ hw_engine_await (
       on_bus_work (entry->bus, entry);
     }
   return entry->bus;
+}
+
+/* The next bus @name counts on from @closed_id, also on a machine that never had the last one. */
+static void
+await_successor (HwEngine *self, const char *name, guint64 closed_id, HwInstant now)
+{
+  HwBusEntry *entry = await (self, name, now);
+  HwLog *log = entry->bus->log;
+
+  entry->closed_id = closed_id;
+  hw_bus_skip (entry->bus, closed_id);
+  log->start_id = log->last_id;
+  log->origin_id = 0;
+  /* hw_engine_run() removes it again if nobody subscribes. */
+  on_bus_work (entry->bus, entry);
+}
+
+gboolean
+hw_engine_admit_reader (HwEngine *self,
+                        const HwCaller *caller,
+                        const char *name,
+                        const char *epoch,
+                        const HwLookup *lookup,
+                        HwInstant now,
+                        GError **error)
+{
+  if (lookup->outcome == HW_LOOKUP_MISSING)
+    {
+      if (lookup->closed_id > 0 && !self->is_shut_down &&
+          !g_hash_table_contains (self->entries, name))
+        await_successor (self, name, lookup->closed_id, now);
+      return TRUE;
+    }
+  /* A caller without any right gets its usual refusal. */
+  if (!is_foreign_position (self, name, epoch) || !hw_engine_may_use (self, caller, name))
+    return TRUE;
+  if (lookup->outcome == HW_LOOKUP_FOUND)
+    return HW_REFUSE (error, HW_ERROR_UNAVAILABLE,
+                      "this machine has not joined the cluster bus \"%s\" yet; to join it, create "
+                      "it here with --storage=cluster",
+                      name);
+  return HW_REFUSE (error, HW_ERROR_UNAVAILABLE,
+                    "this machine has no bus \"%s\", and cannot resume from a position until the "
+                    "database in the setting cluster says whether it has one",
+                    name);
 }
 
 /* Returns: (transfer full): the calls that wait for @entry. */
@@ -625,6 +700,27 @@ hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error)
   log->is_reserving = FALSE;
   if (entry != NULL && entry->state == HW_BUS_ENTRY_OPENING)
     refuse_waiters (entry, error->code, error->message);
+}
+
+void
+hw_engine_note_missing (HwEngine *self, const char *name, const HwLookup *lookup, HwInstant now)
+{
+  HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+  HwBus *bus;
+
+  if (entry == NULL || entry->state != HW_BUS_ENTRY_AWAITED ||
+      lookup->closed_id <= entry->closed_id)
+    return;
+  entry->closed_id = lookup->closed_id;
+  bus = entry->bus;
+  if (lookup->closed_us < entry->awaited_us || bus->subscriptions->len == 0)
+    return;
+  /* The bus is open only for its last event, which no store has to keep. */
+  self->now_us = now.monotonic_us;
+  bus->log->options.storage = HW_STORAGE_MEMORY;
+  on_bus_granted (entry);
+  hw_bus_skip (bus, MAX (lookup->closed_id - 1, bus->log->last_id + lookup->n_events));
+  hw_bus_start_closing (bus, now);
 }
 
 static gboolean

@@ -17,8 +17,19 @@ HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *nam
 void hw_engine_seek (HwEngine *self, const char *name);
 /* The same for a request that reads @name, which may exist. Returns: TRUE if `done` of @wait will
  * be called, in a later turn and within two seconds, once the bus is open or known to be missing.
- * FALSE if there is nothing to wait for, or too many requests wait already. */
+ * FALSE if there is nothing to wait for, or too many requests wait already. A request with
+ * the position of another epoch waits whatever the setting `storage` is. */
 gboolean hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait);
+/* Call this in the turn that serves such a request, whether it has waited or not. @epoch:
+ * (nullable): as in HwLookupWait. Returns: FALSE with UNAVAILABLE if the position may belong to a
+ * cluster bus that this machine has not joined (decision 236). */
+gboolean hw_engine_admit_reader (HwEngine *self,
+                                 const HwCaller *caller,
+                                 const char *name,
+                                 const char *epoch,
+                                 const HwLookup *lookup,
+                                 HwInstant now,
+                                 GError **error);
 
 /**
  * hw_engine_await:
@@ -109,6 +120,12 @@ void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant
 void hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason);
 /* The store cannot keep the new bus of @log. Its makers get @error. */
 void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
+/* The cluster has no bus @name. If it has had one while subscribers were waiting here, they get a
+ * gap for its events, and then its end (decision 238). */
+void hw_engine_note_missing (HwEngine *self,
+                             const char *name,
+                             const HwLookup *lookup,
+                             HwInstant now);
 /* Says why the store cannot reserve ids at present; publishers hear it after 5 s. @reason:
  * (nullable): copied. */
 void hw_engine_set_ids_trouble (HwEngine *self, const char *reason);

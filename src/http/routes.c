@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/fields-json.h"
 #include "base/names.h"
+#include "base/position.h"
 #include "engine/event/topic.h"
 #include "engine/log/log.h"
 #include "engine/requests.h"
@@ -452,19 +453,53 @@ dispatch_bus (HwHttpRequest *request, guint n_segments)
     handle_list (request);
 }
 
+/* Returns: (nullable): the epoch of the position that a reader under `/bus/` resumes from. */
+static const char *
+find_epoch (HwHttpRequest *request)
+{
+  const char *position = NULL;
+  const char *epoch = NULL;
+
+  if (!request->dialect->tells_position || g_strv_length (request->segments) != 3)
+    return NULL;
+  if (g_str_equal (request->segments[2], "events"))
+    position = hw_http_request_get_header (request, "Last-Event-ID");
+  else if (!g_str_equal (request->segments[2], "log"))
+    return NULL;
+  if ((position == NULL || *position == '\0') && hw_http_query_count (request->query, "after") > 0)
+    position = hw_http_query_get (request->query, "after", 0);
+  return hw_position_parse (position, &(guint64){ 0 }, &epoch) ? epoch : NULL;
+}
+
 static void
-on_looked_up (gpointer data)
+dispatch_after_lookup (HwHttpRequest *request, guint n_segments, const HwLookup *lookup)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (hw_engine_admit_reader (request->context->engine, &request->caller, request->bus_name->str,
+                              find_epoch (request), lookup, hw_clock_now (), &error))
+    dispatch_bus (request, n_segments);
+  else if (!hw_http_events_tell_closed (request, HW_CLOSED_STOP, error->message))
+    hw_http_request_answer_error (request, error);
+}
+
+static void
+on_looked_up (const HwLookup *lookup, gpointer data)
 {
   g_autoptr (HwHttpRequest) request = data;
 
+  if (hw_http_request_is_open (request))
+    *(HwLookup *) request->data = *lookup;
   hw_http_request_release (request);
 }
 
 static void
 resume_bus (HwHttpRequest *request)
 {
+  g_autofree HwLookup *lookup = g_steal_pointer (&request->data);
+
   hw_http_request_read (request, NULL);
-  dispatch_bus (request, g_strv_length (request->segments));
+  dispatch_after_lookup (request, g_strv_length (request->segments), lookup);
   if (hw_http_request_is_open (request))
     hw_http_request_end_body (request);
 }
@@ -475,12 +510,13 @@ static gboolean
 wait_for_lookup (HwHttpRequest *request)
 {
   static const HwHttpRequestClass klass = { .body = resume_bus };
-  const HwLookupWait wait = { &request->caller, on_looked_up, request };
+  const HwLookupWait wait = { &request->caller, find_epoch (request), on_looked_up, request };
 
-  if (!request->is_body_complete || !hw_http_request_is_get (request) ||
+  if (!request->is_body_complete ||
       !hw_engine_wait_for_lookup (request->context->engine, request->bus_name->str, &wait))
     return FALSE;
   request->is_body_complete = FALSE;
+  hw_http_request_set_data (request, g_new0 (HwLookup, 1), g_free);
   hw_http_request_read (hw_http_request_ref (request), &klass);
   hw_http_request_hold (request);
   return TRUE;
@@ -494,8 +530,10 @@ route_bus (HwHttpRequest *request, guint n_segments)
   /* The entrance has decoded the whole path, so that this cannot fail. */
   if (name != NULL)
     request->bus_name = hw_http_unescape (name, strlen (name), FALSE);
-  if (name == NULL || !wait_for_lookup (request))
+  if (name == NULL || !hw_http_request_is_get (request))
     dispatch_bus (request, n_segments);
+  else if (!wait_for_lookup (request))
+    dispatch_after_lookup (request, n_segments, &(HwLookup){ HW_LOOKUP_UNANSWERED });
 }
 
 void

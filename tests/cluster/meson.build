@@ -2,7 +2,7 @@
 # These tests have a suite of their own, because they need a PostgreSQL server.
 # What takes minutes is left to the suite `long`.
 cluster_tests = ['cluster', 'cluster-handlers', 'cluster-inbox', 'cluster-jobs', 'cluster-joining', 'cluster-timed',
-  'cluster-lookups', 'cluster-queries', 'cluster-upgrade', 'cluster-when']
+  'cluster-lookups', 'cluster-positions', 'cluster-queries', 'cluster-upgrade', 'cluster-when']
 if get_option('b_sanitize') == 'none'
   cluster_tests += ['cluster-clocks', 'cluster-docs', 'cluster-failover', 'cluster-guarantees', 'cluster-setups']
 else
@@ -20,7 +20,7 @@ foreach name : cluster_tests
 endforeach
 
 foreach name : ['failover', 'faults', 'guarantees', 'inbox', 'jobs', 'setups', 'suites', 'upgrade',
-  'lookups', 'queries', 'when']
+  'lookups', 'positions', 'queries', 'when']
   test('cluster-' + name + '-long', python,
     args: files('test-cluster-' + name + '.py'),
     env: long_package_env,

@@ -30,11 +30,30 @@ typedef void (*HwStoreSearchDone) (GPtrArray *events, guint64 searched_id, gpoin
 /* @error: (nullable). */
 typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
 
+typedef enum
+{
+  HW_LOOKUP_UNANSWERED,
+  HW_LOOKUP_MISSING,
+  HW_LOOKUP_FOUND,
+} HwLookupOutcome;
+
+/* What the cluster has said about the name of a bus. */
+typedef struct
+{
+  HwLookupOutcome outcome;
+  guint64 closed_id; /* the last id of the latest closed bus of that name; 0: there is none */
+  guint64 n_events;  /* of that bus, without the one that has closed it */
+  gint64 closed_us;
+} HwLookup;
+
+typedef void (*HwLookupDone) (const HwLookup *lookup, gpointer user_data);
+
 /* A request that wants to wait for the lookup of a bus. */
 typedef struct
 {
   const HwCaller *caller; /* borrowed for the call */
-  GDestroyNotify done;
+  const char *epoch;      /* likewise, nullable: of the position that the request resumes from */
+  HwLookupDone done;
   gpointer user_data;
 } HwLookupWait;
 

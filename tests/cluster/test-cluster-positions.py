@@ -1,0 +1,244 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Readers of a cluster bus on a machine that has not joined it."""
+import contextlib
+import itertools
+import json
+import os
+import re
+import signal
+import subprocess
+
+from cluster_harness import (
+    PROGRAMS,
+    Client,
+    ClusterCase,
+    Machine,
+    main,
+    read_text,
+    tell,
+    wait_until,
+)
+from daemon_harness import Refused
+from gi.repository import GLib
+from releases import build_release, running_release
+from support import long, needs
+
+FOREIGN = "1@1a2b3c4d"
+
+
+class PositionCase(ClusterCase):
+    def joining_machine(self, name):
+        return Machine(self, name, f"cluster='{self.servers.address()}'\nstorage='cluster'\n")
+
+    @contextlib.contextmanager
+    def transaction(self, statement):
+        command = [f"{PROGRAMS}/psql", "-XqAt", self.servers.first.address()]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as psql:
+            psql.stdin.write(f"BEGIN; {statement}; SELECT 1;\n".encode())
+            psql.stdin.flush()
+            psql.stdout.readline()
+            yield
+            psql.stdin.write(b"COMMIT;\n")
+
+    def fill(self, machine):
+        """Publishes three events, and returns the position behind the first."""
+        machine.join().post({"data": 1}, {"data": 2}, {"data": 3})
+        return "1@" + machine.call("GET")["epoch"][:8]
+
+    def close(self, machine):
+        machine.shell("headway close jobs")
+        wait_until(lambda: "open" not in self.sql("SELECT state FROM headway.bus"), "the end")
+
+
+class ResumptionTest(PositionCase):
+    def assert_stream_refused(self, machine, cause, query, headers):
+        with contextlib.closing(machine.daemon.http()) as connection:
+            connection.request("GET", "/bus/jobs/events" + query, headers=headers)
+            answer = connection.getresponse()
+            # An EventSource comes back only after this status, and keeps its position without `id`.
+            self.assertEqual(answer.status, 200)
+            self.assertIn("Retry-After", answer.headers)
+            lines = answer.read().decode().strip().splitlines()
+        fields = dict(line.split(": ", 1) for line in lines)
+        self.assertEqual(set(fields), {"retry", "data"})
+        self.assertEqual(json.loads(fields["data"])["data"]["reason"], "stop")
+        self.assertIn(cause, fields["data"])
+
+    def assert_refused(self, machine, position, cause):
+        self.assert_stream_refused(machine, cause, f"?after={position}", {})
+        self.assert_stream_refused(machine, cause, "?values=1", {"Last-Event-ID": position})
+        self.assertIn(cause, machine.call("GET", f"/log?after={position}", status=503)["error"])
+        client = Client(machine.message_bus.address)
+        self.addCleanup(client.connection.close, None, None)
+        epoch = {"epoch": GLib.Variant("s", position[2:])}
+        for call in (
+            ("Subscribe", "(asa{sv})", [], {"last-event-id": GLib.Variant("t", 1), **epoch}),
+            ("Fetch", "(tua{sv})", 1, 9, epoch),
+        ):
+            with self.assertRaisesRegex(Refused, f"Unavailable.*{cause}"):
+                client.bus("jobs", *call)
+
+    def assert_others_are_served(self, machine):
+        self.assertEqual(machine.replay(), [])
+        machine.call("GET", "/log?after=1", status=404)
+        self.assertEqual(
+            machine.request("GET", "/session/jobs/events", Last_Event_ID=FOREIGN)[0], 404
+        )
+        machine.request("PUT", "/bus/local", {"storage": "memory"})
+        self.assertEqual(machine.request("GET", f"/bus/local/log?after={FOREIGN}")[0], 200)
+
+    def test_a_position_waits_for_the_join(self):
+        position, b = self.fill(self.machine("a")), self.machine("b")
+        self.assert_refused(b, position, "has not joined")
+        self.assert_others_are_served(b)
+        self.assertEqual(b.join().replay(f"?after={position}"), [2, 3])
+
+    def test_a_position_waits_for_the_database(self):
+        b = self.machine("b", self.servers.address("missing"))
+        self.assert_refused(b, FOREIGN, "setting cluster")
+        self.assert_others_are_served(b)
+
+    def test_a_silent_database_denies_nothing(self):
+        position, b = self.fill(self.machine("a")), self.joining_machine("b")
+        with self.transaction("LOCK headway.bus"):
+            self.assert_stream_refused(b, "setting cluster", f"?after={position}", {})
+        wait_until(lambda: b.ask("GET", f"/log?after={position}")[0] != 503, "the join")
+        self.assertEqual(b.replay(f"?after={position}"), [2, 3])
+
+    def test_a_name_that_the_database_denies_is_a_gap(self):
+        b = self.machine("b")
+        for has_schema in False, True:
+            if has_schema:
+                b.request("PUT", "/bus/other", {"storage": "cluster"})
+            self.assertEqual(b.replay(f"?after={FOREIGN}"), ["unknown_position"])
+            b.call("GET", f"/log?after={FOREIGN}", status=404)
+
+    def test_a_bus_that_was_closed_between_two_connections_is_a_gap(self):
+        a, b = self.machine("a"), self.machine("b")
+        position = self.fill(a)
+        self.close(a)
+        self.assertEqual(b.replay(f"?after=0{position[1:]}"), ["restart"])
+
+    def assert_command_fails_over(self, program, a):
+        b, balancer = self.machine("b"), f"{self.folder}/balancer"
+        os.symlink(a.daemon.socket, balancer)
+        command = [program, f"--http=unix:{balancer}", "sub", "jobs", "--data", "--count=3"]
+        command.append(f"--after={self.fill(a)}")
+        with open(f"{b.folder}/output", "w", encoding="utf-8") as output:
+            reader = subprocess.Popen(
+                command,
+                env={**b.environment, "G_MESSAGES_DEBUG": "all"},
+                stdout=output,
+                stderr=output,
+            )
+        self.addCleanup(self.enterContext(reader).kill)
+        wait_until(lambda: "3" in read_text(output.name).splitlines(), "the replay")
+        os.unlink(balancer)
+        os.symlink(b.daemon.socket, balancer)
+        a.stop()
+        wait_until(lambda: read_text(output.name).count("trying again") > 1, "the refusal")
+        b.join().post({"data": 4})
+        self.assertEqual(reader.wait(60), 0)
+        lines = read_text(output.name).splitlines()
+        self.assertEqual(list(filter(str.isdigit, lines)), ["2", "3", "4"])
+
+    def test_the_command_resumes_after_the_join(self):
+        self.assert_command_fails_over("headway", self.machine("a"))
+
+    @long
+    @needs("release:0.6.0")
+    def test_an_older_command_resumes_from_an_older_machine(self):
+        with running_release("0.6.0"):
+            old = self.machine("a")
+        self.assert_command_fails_over(build_release("0.6.0") / "build/src/cli/headway", old)
+
+
+class WaitingTest(PositionCase):
+    def wait_on(self, machine, query):
+        frames = machine.follow(query)
+        next(frames)
+        return (frame for frame in frames if frame["type"] not in ("position", "replay_complete"))
+
+    def wait_until_drained(self, machine):
+        def is_accepted():
+            with contextlib.closing(self.stream(machine.daemon, "jobs", root="bus")) as stream:
+                return "Retry-After" not in stream.header
+
+        wait_until(is_accepted, "the removal of the closed bus")
+
+    @contextlib.contextmanager
+    def frozen(self, machine):
+        machine.daemon.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            machine.daemon.process.send_signal(signal.SIGCONT)
+
+    def test_a_lookup_writes_nothing(self):
+        b = self.joining_machine("b")
+        a = self.machine("a").join(keepSeconds=9999)
+        a.post({})
+        a.stop()
+        for has_bus in False, True:
+            if has_bus:
+                b.request("PUT", "/bus/other", {})
+            versions = set()
+            for n in range(5):
+                self.assertEqual(b.request("GET", f"/bus/new{n}")[0], 404)
+                versions.add(self.sql("SELECT xmin FROM headway.bus WHERE name = 'jobs'"))
+            # A machine with a bus applies retention every 30 s.
+            self.assertLessEqual(len(versions), 1 + has_bus)
+
+    def test_a_reader_is_told_of_a_bus_that_came_and_went(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        for last_id in 4, 8:
+            queries = "", "?after=0", "?values=1", "?topic=t"
+            readers = {query: self.wait_on(b, query) for query in queries}
+            with self.frozen(b):
+                self.fill(a)
+                self.close(a)
+            for query, frames in readers.items():
+                told = {frame["type"]: frame for frame in itertools.islice(frames, 3)}
+                self.assertEqual(list(told), ["gap", "session_closed", "closed"], query)
+                self.assertEqual(told["gap"]["data"]["count"], 3, query)
+                self.assertEqual(told["session_closed"]["id"], last_id, query)
+            self.wait_until_drained(b)
+
+    def test_a_reader_with_a_buffer_is_told_when_it_reconnects(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        for mode in "fair=1", "mode=routed", "maxQueued=16":
+            stream = self.stream(b.daemon, "jobs", root="bus", query=f"?{mode}")
+            with self.frozen(b):
+                self.fill(a)
+                self.close(a)
+            while stream.read():
+                pass
+            self.wait_until_drained(b)
+            position = re.findall("^id: (.*)", stream.body.decode(), re.MULTILINE)[-1]
+            self.assertIn(b.replay(f"?after={position}"), (["restart"], ["unknown_position"]))
+
+    def test_a_bus_that_was_closed_earlier_is_no_loss(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        self.fill(a)
+        self.close(a)
+        frames = self.wait_on(b, "")
+        # A machine that returns late touches the row of the closed bus.
+        self.sql("UPDATE headway.bus SET touched = now()")
+        b.call("GET", status=404)
+        b.post({})
+        self.assertEqual(tell(frames, 1), [5])
+
+    def test_a_join_does_not_create_a_bus_that_has_just_been_closed(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        self.fill(a)
+        a.stop()
+        with self.transaction("UPDATE headway.bus SET state = 'closed'"):
+            b.call("GET", status=404)
+        b.call("GET", status=404)
+        self.assertEqual(self.sql("SELECT state FROM headway.bus"), "closed")
+        b.post({})
+
+
+if __name__ == "__main__":
+    main()
