@@ -252,6 +252,17 @@ ask_timeline (HwSession *session)
   return text != NULL ? g_ascii_strtoull (text, NULL, 16) : 0;
 }
 
+/* Returns: (transfer full) (nullable): NULL if the server does not tell it. */
+static char *
+ask_identity (HwSession *session)
+{
+  return hw_session_ask (session,
+                         "SELECT concat_ws (' ', system_identifier, oid,"
+                         " to_regnamespace ('headway')::oid) FROM pg_control_system (), pg_database"
+                         " WHERE datname = current_database ()",
+                         NULL);
+}
+
 static gboolean
 set_up (HwSession *session, const HwClusterSettings *settings, GError **error)
 {
@@ -263,6 +274,7 @@ set_up (HwSession *session, const HwClusterSettings *settings, GError **error)
       (!settings->is_heartbeat && !run_checked (session, "LISTEN headway", error)))
     return FALSE;
   session->timeline = ask_timeline (session);
+  session->identity = ask_identity (session);
   return (hw_query_prepare (session) && run_checked (session, "SET lock_timeout = 0", NULL) &&
           PQsetnonblocking (connection, TRUE) == 0 && PQenterPipelineMode (connection)) ||
          hw_cluster_fail (error, "check the setting cluster", PQerrorMessage (connection));

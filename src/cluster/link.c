@@ -28,6 +28,7 @@ struct _HwLink
   int pid; /* of the server process */
   gboolean is_flushing;
   guint revision;                         /* of the schema of the last connection */
+  char *identity;                         /* owned, nullable: see HwSession */
   guint n_queries;                        /* without an answer */
   HwQueryKind kinds[HW_LINK_QUERIES_MAX]; /* of these queries */
   guint n_parts;                          /* of the first query, which have got their results */
@@ -58,6 +59,7 @@ hw_link_close (HwLink *self)
   g_clear_pointer (&self->result, PQclear);
   g_clear_pointer (&self->connection, PQfinish);
   g_clear_error (&self->fault);
+  g_clear_pointer (&self->identity, g_free);
   self->is_flushing = FALSE;
   self->n_parts = 0;
   self->n_queries = 0;
@@ -81,6 +83,12 @@ guint
 hw_link_get_revision (const HwLink *self)
 {
   return self->revision;
+}
+
+const char *
+hw_link_get_identity (const HwLink *self)
+{
+  return self->identity;
 }
 
 gint64
@@ -280,6 +288,7 @@ on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
     g_warning ("the schema headway is out of date; " HW_MIGRATION_ADVICE);
   self->revision = session->revision;
   self->connection = g_steal_pointer (&session->connection);
+  self->identity = g_steal_pointer (&session->identity);
   self->pid = session->pid;
   PQsetNoticeReceiver (self->connection, on_warning, self);
   self->source = g_source_new (&funcs, sizeof (GSource));

@@ -225,13 +225,14 @@ read_lookups (const PGresult *result)
   for (HwAnswer at = { result, "closed" }; hw_answer_next (&at);)
     {
       const HwLookup *other = g_hash_table_lookup (lookups, at.text);
-      const HwLookup closed = {
+      HwLookup closed = {
         .outcome = HW_LOOKUP_MISSING,
         .closed_id = at.id,
         .n_events = at.id > at.number ? at.id - at.number - 1 : 0,
         .closed_us = g_get_monotonic_time () - g_ascii_strtoll (at.data, NULL, 10),
       };
 
+      g_strlcpy (closed.closed_epoch, at.facts, sizeof closed.closed_epoch);
       if (other == NULL || other->closed_id < closed.closed_id)
         g_hash_table_insert (lookups, (gpointer) at.text, g_memdup2 (&closed, sizeof closed));
     }

@@ -516,6 +516,8 @@ on_connected (gpointer data)
   self->must_ask_all = TRUE;
   /* A lookup may have been lost with the last connection. */
   self->lookups.next_query_us = 0;
+  if (hw_link_get_identity (self->link) != NULL)
+    hw_lineage_set_cluster (&self->machine.engine->lineage, hw_link_get_identity (self->link));
   self->machine.revision = hw_link_get_revision (self->link);
   self->machine.is_outdated = self->machine.revision < HW_SCHEMA_REVISION_JOBS;
   wake (self);

@@ -90,11 +90,13 @@ static const char find_keys[] =
   " WHERE k.expires > now ()";
 
 /* $1: names, separated by blanks. Each bus of such a name gives a row of the kind `open`, `moving`
- * or `closed`, with the microseconds since its last change as data. This suits every revision. */
+ * or `closed`, with the microseconds since its last change as data and its epoch as facts. This
+ * suits every revision. */
 static const char find_buses[] =
   "SELECT CASE WHEN state IN ('open', 'closed') THEN state ELSE 'moving' END, last, start, name,"
   " convert_to ((extract (epoch FROM clock_timestamp () - coalesce (nullif (touched, 'infinity'),"
-  " 'epoch')) * 1000000)::bigint::text, 'UTF8'), NULL FROM unnest (string_to_array ($1, ' ')) w,"
+  " 'epoch')) * 1000000)::bigint::text, 'UTF8'), convert_to (epochs[1], 'UTF8')"
+  " FROM unnest (string_to_array ($1, ' ')) w,"
   " LATERAL (SELECT * FROM headway.bus WHERE name = w OFFSET 0) b";
 
 /* Adds a row with the microseconds since 1970. */

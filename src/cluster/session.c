@@ -13,6 +13,7 @@ void
 hw_session_free (HwSession *self)
 {
   g_clear_pointer (&self->connection, PQfinish);
+  g_free (self->identity);
   g_free (self);
 }
 

@@ -20,6 +20,7 @@ typedef struct
   int pid;            /* of the server process; libpq knows only the one that a pooler makes up */
   guint64 timeline;   /* grows with each promotion; 0: unknown */
   guint revision;     /* of the schema; below HW_SCHEMA_REVISION if it could not be migrated */
+  char *identity;     /* owned, nullable: of the cluster, the same on its standbys */
 } HwSession;
 
 void hw_session_free (HwSession *self);

@@ -401,16 +401,17 @@ hw_engine_await (
   return entry->bus;
 }
 
-/* The next bus @name counts on from @closed_id, also on a machine that never had the last one. */
+/* The next bus @name counts on from the closed one, also on a machine that never had that. */
 static void
-await_successor (HwEngine *self, const char *name, guint64 closed_id, HwInstant now)
+await_successor (HwEngine *self, const char *name, const HwLookup *lookup, HwInstant now)
 {
   HwBusEntry *entry = await (self, name, now);
   HwLog *log = entry->bus->log;
+  g_autofree char *epoch = hw_lineage_new_epoch (&self->lineage, lookup->closed_epoch);
 
-  entry->closed_id = closed_id;
-  hw_bus_skip (entry->bus, closed_id);
-  log->start_id = log->last_id;
+  entry->closed_id = lookup->closed_id;
+  if (lookup->closed_id >= log->last_id)
+    hw_bus_set_epoch (entry->bus, epoch, lookup->closed_id);
   log->origin_id = 0;
   /* hw_engine_run() removes it again if nobody subscribes. */
   on_bus_work (entry->bus, entry);
@@ -429,7 +430,7 @@ hw_engine_admit_reader (HwEngine *self,
     {
       if (lookup->closed_id > 0 && !self->is_shut_down &&
           !g_hash_table_contains (self->entries, name))
-        await_successor (self, name, lookup->closed_id, now);
+        await_successor (self, name, lookup, now);
       return TRUE;
     }
   /* A caller without any right gets its usual refusal. */

@@ -27,6 +27,12 @@ from support import long, needs
 FOREIGN = "1@1a2b3c4d"
 
 
+def read_last_position(stream):
+    while stream.read():
+        pass
+    return re.findall("^id: (.*)", stream.body.decode(), re.MULTILINE)[-1]
+
+
 class PositionCase(ClusterCase):
     def joining_machine(self, name):
         return Machine(self, name, f"cluster='{self.servers.address()}'\nstorage='cluster'\n")
@@ -120,6 +126,19 @@ class ResumptionTest(PositionCase):
         self.close(a)
         self.assertEqual(b.replay(f"?after=0{position[1:]}"), ["restart"])
 
+    def test_position_0_is_valid_in_the_whole_cluster_and_in_no_other(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        a.request("PUT", "/bus/other", {"storage": "cluster"})
+        stream = self.stream(b.daemon, "jobs", root="bus")
+        self.fill(a)
+        position = read_last_position(stream)
+        for machine in a, b:
+            self.assertEqual(machine.replay(f"?after={position}"), [1, 2, 3])
+        self.sql("CREATE DATABASE other")
+        stranger = self.machine("c", self.servers.address("other"))
+        self.fill(stranger)
+        self.assertEqual(stranger.replay(f"?after={position}"), ["unknown_position", 1, 2, 3])
+
     def assert_command_fails_over(self, program, a):
         b, balancer = self.machine("b"), f"{self.folder}/balancer"
         os.symlink(a.daemon.socket, balancer)
@@ -212,10 +231,8 @@ class WaitingTest(PositionCase):
             with self.frozen(b):
                 self.fill(a)
                 self.close(a)
-            while stream.read():
-                pass
+            position = read_last_position(stream)
             self.wait_until_drained(b)
-            position = re.findall("^id: (.*)", stream.body.decode(), re.MULTILINE)[-1]
             self.assertIn(b.replay(f"?after={position}"), (["restart"], ["unknown_position"]))
 
     def test_a_bus_that_was_closed_earlier_is_no_loss(self):

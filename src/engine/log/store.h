@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/position.h"
 #include "engine/caller.h"
 #include "engine/log/log.h"
 
@@ -44,6 +45,7 @@ typedef struct
   guint64 closed_id; /* the last id of the latest closed bus of that name; 0: there is none */
   guint64 n_events;  /* of that bus, without the one that has closed it */
   gint64 closed_us;
+  char closed_epoch[HW_EPOCH_SHORT + 1];
 } HwLookup;
 
 typedef void (*HwLookupDone) (const HwLookup *lookup, gpointer user_data);
