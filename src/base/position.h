@@ -21,4 +21,15 @@ gboolean hw_epoch_is_valid (const char *text);
 /* Whether @text is @epoch, or the beginning that stands in positions. */
 gboolean hw_epoch_equal (const char *epoch, const char *text);
 
+/* The values with which a stream begins have old ids. A position among them also needs the id after
+ * which the other events begin, and has it behind its short epoch (decision 233). */
+#define HW_EPOCH_START_MARK '_'
+
+/* @text: (out): room for HW_EPOCH_MAX + 1 bytes. */
+void hw_epoch_add_start (char *text, const char *epoch, guint64 start_id);
+/* @text: (nullable). Returns: the id that hw_epoch_add_start() has added, or 0. */
+guint64 hw_epoch_get_start (const char *text);
+/* Releases up to 0.6 and the database of a cluster make plain UUIDs (decision 231). */
+gboolean hw_epoch_is_tagged (const char *epoch);
+
 G_END_DECLS

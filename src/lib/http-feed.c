@@ -77,7 +77,7 @@ on_frame (const HwSseFrame *frame, gpointer user_data)
   guint64 id;
 
   if (*feed->epoch == '\0' && hw_position_parse (frame->id, &id, &epoch) && epoch != NULL)
-    g_strlcpy (feed->epoch, epoch, sizeof feed->epoch);
+    g_strlcpy (feed->epoch, epoch, HW_EPOCH_SHORT + 1);
   g_queue_push_tail (&feed->events,
                      hw_received_from_envelope ((HwJsonSlice){ frame->data, frame->length }));
 }

@@ -65,10 +65,11 @@ struct _HeadwaySubscription
   GError *error;          /* owned, nullable: why the subscription is closed */
 
   HwReadCursor cursor;
-  HwValueTracker *values; /* owned; NULL without the property `values` */
-  gint64 lost;            /* since the last event */
-  gint64 begun_us;        /* since 1970 */
-  gboolean is_late;       /* headwayd was away at `begun_us`: older events are skipped */
+  char start_epoch[HW_EPOCH_MAX + 1]; /* for a reconnect among the initial values; "": none */
+  HwValueTracker *values;             /* owned; NULL without the property `values` */
+  gint64 lost;                        /* since the last event */
+  gint64 begun_us;                    /* since 1970 */
+  gboolean is_late; /* headwayd was away at `begun_us`: older events are skipped */
 
   HwFeed *feed;          /* owned; NULL between two feeds */
   gboolean is_evicted;   /* from this feed */
@@ -786,12 +787,18 @@ headway_subscription_close (HeadwaySubscription *self)
 static void
 open_feed (HeadwaySubscription *self)
 {
+  HwReadCursor from;
+
   self->is_evicted = self->has_progress = self->is_paused = FALSE;
   hw_read_cursor_rewind (&self->cursor);
+  from = self->cursor;
+  if (from.id < hw_epoch_get_start (self->start_epoch) &&
+      strncmp (from.epoch, self->start_epoch, HW_EPOCH_SHORT) == 0)
+    g_strlcpy (from.epoch, self->start_epoch, sizeof from.epoch);
   if (hw_link_is_http (hw_link_of (self->client)))
-    self->feed = hw_http_feed_new (self->pump, &self->options, &self->cursor);
+    self->feed = hw_http_feed_new (self->pump, &self->options, &from);
   else
-    self->feed = hw_dbus_feed_new (self->pump, &self->options, &self->cursor, self->may_start);
+    self->feed = hw_dbus_feed_new (self->pump, &self->options, &from, self->may_start);
 }
 
 static gboolean
@@ -801,6 +808,15 @@ starts_in_history (HeadwaySubscription *self)
 
   return self->cursor.is_set || options->values || options->last > 0 || options->since_us > 0 ||
          !hw_feed_options_follow (options);
+}
+
+static gboolean
+starts_with_values_only (HeadwaySubscription *self)
+{
+  const HwFeedOptions *options = &self->options;
+
+  return options->values && !self->cursor.is_set && options->last == 0 && options->since_us == 0 &&
+         options->max_queued == 0 && hw_feed_options_follow (options);
 }
 
 static void
@@ -815,6 +831,9 @@ accept_feed (HeadwaySubscription *self)
   self->was_open = TRUE;
   self->may_start = FALSE;
   self->may_miss_close = FALSE;
+  /* A headwayd that does not tag its epochs would take this for an unknown one. */
+  if (starts_with_values_only (self) && hw_epoch_is_tagged (self->feed->epoch))
+    hw_epoch_add_start (self->start_epoch, self->feed->epoch, self->feed->last_id);
   if (!is_replaying)
     {
       hw_read_cursor_move (&self->cursor, self->feed->last_id, self->feed->epoch);

@@ -81,8 +81,12 @@ write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch
       to = write_bytes (to, first, (gsize) (digits + sizeof digits - first));
       if (epoch != NULL)
         {
+          gsize length = strnlen (epoch, HW_EPOCH_SHORT);
+
+          if (G_UNLIKELY (epoch[length] == HW_EPOCH_START_MARK))
+            length = strlen (epoch);
           *to++ = '@';
-          to = write_bytes (to, epoch, strnlen (epoch, HW_EPOCH_SHORT));
+          to = write_bytes (to, epoch, length);
         }
       *to++ = '\n';
     }

@@ -133,6 +133,34 @@ get_frame (HwStreamWriter *self, HwEvent *event, guint64 resume_id)
   return hw_frame_cache_get (cache, event, resume_id, self->epoch);
 }
 
+/* The position of an initial value is of this reader alone. (transfer full) */
+static HwFrame *
+build_value_frame (HwStreamWriter *self, HwEvent *value, guint64 start_id)
+{
+  g_autoptr (HwFrame) shared = NULL;
+  char epoch[HW_EPOCH_MAX + 1];
+
+  hw_epoch_add_start (epoch, self->epoch, start_id);
+  if (!self->is_routed)
+    return hw_frame_new (value, value->id, epoch);
+  shared =
+    hw_frame_cache_get (hw_stream_writer_get_frames (self)->cache, value, value->id, self->epoch);
+  return hw_frame_new_headed (shared, value, value->id, epoch);
+}
+
+/* (transfer full) */
+static HwFrame *
+get_delivery_frame (HwStreamWriter *self, const HwDelivery *delivery)
+{
+  gboolean tells_epoch = self->epoch != NULL && self->format != HW_STREAM_FORMAT_NDJSON;
+
+  if (delivery->start_id > 0 && tells_epoch)
+    return build_value_frame (self, delivery->event, delivery->start_id);
+  if (delivery->is_at_start && tells_epoch)
+    return get_frame (self, delivery->event, HW_RESUME_FROM_START);
+  return get_frame (self, delivery->event, delivery->resume_id);
+}
+
 /* --- Writing -------------------------------------------------------------------------------- */
 
 static void
@@ -439,10 +467,7 @@ pull_portion (HwStreamWriter *self, HwInstant now)
   G_STATIC_ASSERT (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
   for (guint i = 0; i < n; i++)
     {
-      /* Position 0 only serves to tell the epoch, which NDJSON does not have. */
-      gboolean tells_start = deliveries[i].is_at_start && self->format != HW_STREAM_FORMAT_NDJSON;
-      HwFrame *frame = get_frame (self, deliveries[i].event,
-                                  tells_start ? HW_RESUME_FROM_START : deliveries[i].resume_id);
+      HwFrame *frame = get_delivery_frame (self, &deliveries[i]);
 
       self->has_last |= frame->is_last;
       hw_stream_outbox_append (&self->outbox, frame);

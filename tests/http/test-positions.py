@@ -33,7 +33,9 @@ class PositionCase(DaemonCase):
             if event["type"] == "replay_complete":
                 break
             if event["type"] != "position":
-                seen.append(event["data"]["reason"] if event["type"] == "gap" else event["data"])
+                seen.append(
+                    event["data"]["reason"] if event["type"] == "gap" else event["data"]
+                )
         return seen, position
 
     def restart_without(self, *folders):
@@ -44,7 +46,10 @@ class PositionCase(DaemonCase):
 
     def close_bus(self):
         self.shell("headway close b")
-        wait_for(lambda: "position" in self.ask("GET", "/bus/b", status=404), "the end of the bus")
+        wait_for(
+            lambda: "position" in self.ask("GET", "/bus/b", status=404),
+            "the end of the bus",
+        )
 
 
 class StartTest(PositionCase):
@@ -107,6 +112,19 @@ class ValuesTest(PositionCase):
         self.assertEqual(self.replay("values=1", waiting)[0], [])
         self.assertEqual(self.replay("values=1", f"2@{epoch}")[0], ["restart"])
 
+    def test_a_cut_among_the_initial_values_replays_no_history(self):
+        self.shell("headway create b --ring-size=16")
+        for topic in "first", "second":
+            self.publish(topic, topic=topic, retain=True)
+        self.publish(*range(20))
+        positions = {
+            query: next(self.follow(query))[1]
+            for query in ("values=1", "values=1&fair=1")
+        }
+        self.publish("new")
+        for query, position in positions.items():
+            self.assertEqual(self.replay(query, position)[0], ["second", "new"], query)
+
     def test_a_fair_position_does_not_pass_the_values_after_a_gap(self):
         self.shell("headway create b --ring-size=16")
         _, start = self.replay("values=1")
@@ -114,7 +132,9 @@ class ValuesTest(PositionCase):
             self.publish(topic, topic=topic, retain=True)
         self.publish(*range(20))
         stream = self.follow("values=1&fair=1", start)
-        position = next(position for event, position in stream if event["data"] == "first")
+        position = next(
+            position for event, position in stream if event["data"] == "first"
+        )
         self.assertIn("second", self.replay("values=1&fair=1", position)[0])
 
 
@@ -129,7 +149,9 @@ class QuietTest(PositionCase):
     def wait_for_cursors(self, prefix):
         paths = self.folder / "dbus", self.folder / "http"
         wait_for(
-            lambda: all(path.exists() and path.read_text().startswith(prefix) for path in paths),
+            lambda: all(
+                path.exists() and path.read_text().startswith(prefix) for path in paths
+            ),
             f"the position {prefix}",
         )
 

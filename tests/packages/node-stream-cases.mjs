@@ -77,6 +77,13 @@ export async function anAnswerAfterAPositionIsWhole(bus) {
   assert.deepEqual([events.truncated, events[0].data, events[0].lost], [false, 'new', 0]);
 }
 
+export async function aClosedBusHasThePositionOfTheNext(bus) {
+  const { proxy } = await setUp(bus);
+  const body = { error: 'no such bus', code: 'session_not_found', position: '7@c0ffee12' };
+  proxy.faults.push(answer(404, JSON.stringify(body)));
+  assert.equal(await proxy.client.position(bus), body.position);
+}
+
 export async function noNoticeMovesThePositionBack(bus) {
   const { proxy, readers } = await setUp(bus);
   const stale = ['position', 'replay_complete', 'gap', 'closed'].map((type) =>

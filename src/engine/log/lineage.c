@@ -70,8 +70,7 @@ hw_lineage_is_foreign (const HwLineage *self,
 {
   const char *cluster;
 
-  /* Releases up to 0.6 and the database of a cluster make epochs without tags. */
-  if (strlen (epoch) < HW_EPOCH_SHORT || g_ascii_isxdigit (*epoch))
+  if (!hw_epoch_is_tagged (epoch))
     return FALSE;
   if (is_in_cluster && *self->cluster == '\0')
     return FALSE;

@@ -124,6 +124,14 @@ add_gap (HwCatchUp *self, HwTake *take, const HwReplayGap *missing)
                                         : gap.last_id);
 }
 
+static void
+add_event (HwCatchUp *self, HwTake *take, HwEvent *event)
+{
+  hw_take_add (take, event, event->id, TRUE);
+  if (event->id < self->replay.values_until && take->subscription->wants_values)
+    take->deliveries[take->n - 1].start_id = self->replay.values_until;
+}
+
 /* Returns: whether the replay knows where it starts and ends. */
 static gboolean
 find_span (HwCatchUp *self)
@@ -176,7 +184,7 @@ take_replay (HwCatchUp *self, HwTake *take)
           looks--;
         }
       else if (step == HW_REPLAY_EVENT && hw_take_fits (take, event))
-        hw_take_add (take, event, event->id, TRUE);
+        add_event (self, take, event);
       else if (step == HW_REPLAY_GAP && hw_take_fits_notice (take))
         add_gap (self, take, &gap);
       else

@@ -91,13 +91,18 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
 void
 hw_replay_init (HwReplay *self, const HwCursor *cursor, HwLogReader *reader, gboolean is_session)
 {
+  HwCursor of_events = *cursor;
+
+  /* A machine that is behind the start lacks some values, which will come as events. */
+  if (cursor->wants_values && cursor->start_id <= reader->log->last_id)
+    of_events.last_event_id = MAX (cursor->last_event_id, cursor->start_id);
   *self = (HwReplay){
     .log = reader->log,
     .reader = reader,
     .until = hw_replay_find_end (reader->log, cursor),
     .last_sent_id = cursor->last_event_id,
   };
-  find_opening (self, cursor, is_session);
+  find_opening (self, &of_events, is_session);
   self->end_id = self->until;
   self->wants_values = cursor->wants_values;
   /* After a gap the subscription sends all values again, except to clients of `/session/`. */

@@ -14,6 +14,7 @@ typedef struct
   const char *epoch;     /* (nullable): borrowed */
   gboolean is_silent;    /* the replay ends without `replay_complete` */
   gboolean wants_values; /* the values that the replay would not bring come first */
+  guint64 start_id;      /* with `wants_values`: up to this id, nothing but values is wanted */
 } HwCursor;
 
 typedef enum

@@ -373,9 +373,23 @@ finish_scope (HwSubscribeRequest *self, HwPrincipalTable *principals, GError **e
   return scope->principal != NULL;
 }
 
+static void
+finish_cursor (HwSubscribeRequest *self)
+{
+  HwCursor *cursor = &self->options.cursor;
+  GVariant *epoch;
+
+  cursor->start_id = self->options.is_session ? 0 : hw_epoch_get_start (cursor->epoch);
+  if (cursor->start_id == 0)
+    return;
+  epoch = g_variant_new_take_string (g_strndup (cursor->epoch, HW_EPOCH_SHORT));
+  cursor->epoch = g_variant_get_string (keep (self, epoch), NULL);
+}
+
 gboolean
 hw_subscribe_request_finish (HwSubscribeRequest *self, HwPrincipalTable *principals, GError **error)
 {
+  finish_cursor (self);
   self->options.filter = hw_filter_new (self->patterns, self->types, error);
   return self->options.filter != NULL && finish_mode (self, error) && finish_range (self, error) &&
          finish_scope (self, principals, error);

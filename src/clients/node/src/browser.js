@@ -296,12 +296,13 @@ function isBefore(position, other) {
 }
 
 /**
- * What tells an event from all others. In a fair stream, several events have the same position.
+ * What tells an event from all others. In a fair stream, several events have the same position,
+ * and that of an initial value ends with the id at which the stream began.
  * @param {Data} event
  * @param {string} [position]
  */
 function identify({ seq, _meta }, position) {
-  return seq === undefined ? position : `${seq} ${_meta?.serverTimestamp}`;
+  return seq === undefined ? position?.replace(/_\d+$/, '') : `${seq} ${_meta?.serverTimestamp}`;
 }
 
 /**
