@@ -19,15 +19,17 @@ static gboolean
 continues_epoch (const HwLog *log, const char *epoch, guint64 after)
 {
   guint64 first = hw_log_get_first_id (log);
+  /* A log that has kept events of the earlier epoch tells of the restart behind them. */
+  gboolean tells_later = first > 0 && MAX (first, after) < log->start_id;
 
+  /* A database that was restored from a dump looks like another cluster. */
+  if (tells_later && hw_log_is_in_cluster (log))
+    return TRUE;
   if (log->lineage != NULL &&
       hw_lineage_is_foreign (log->lineage, epoch, log->epoch, hw_log_is_in_cluster (log)))
     return FALSE;
   /* Ids never go back, so a reader with the last id of an earlier epoch has all of that epoch. */
-  if (after == log->start_id)
-    return TRUE;
-  /* A log that has kept events of the earlier epoch tells of the restart behind them. */
-  return first > 0 && MAX (first, after) < log->start_id;
+  return after == log->start_id || tells_later;
 }
 
 /* A reader that has all events of an earlier epoch also has its values (decision 232). */
