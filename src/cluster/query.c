@@ -49,9 +49,15 @@ static const struct
   " AND NOT EXISTS (SELECT FROM pg_get_replication_slots () WHERE slot_type = 'logical')"
 
 /* With the purpose `join`, there is no answer unless the bus is open, because the function would
- * create it. The condition takes the locks of the function, in the same order. */
+ * create it. The condition takes the locks of the function, in the same order.
+ *
+ * The epoch of a new bus ends with that of the closed one, as in hw_lineage_new_epoch(), even if
+ * this machine never had that. */
 static const char enter[] =
-  "SELECT * FROM headway.enter ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) WHERE (SELECT CASE"
+  "SELECT * FROM headway.enter ($1, coalesce ((SELECT left ($2, -9) || '_'"
+  " || (array_agg (left (epochs[1], 8) ORDER BY last DESC))[1] FROM headway.bus"
+  " WHERE $7 = 'create' AND name = $1 AND state = 'closed' AND last > start AND last >= $9), $2),"
+  " $3, $4, $5, $6, $7, $8, $9, $10, $11) WHERE (SELECT CASE"
   " WHEN $7 <> 'join' THEN true"
   " WHEN pg_advisory_xact_lock (hashtext ('headway'), hashtext ($1)) IS NOT NULL"
   " THEN EXISTS (SELECT FROM headway.bus WHERE name = $1 AND state = 'open' FOR UPDATE) END)";

@@ -54,7 +54,8 @@ class PositionCase(ClusterCase):
 
     def close(self, machine):
         machine.shell("headway close jobs")
-        wait_until(lambda: "open" not in self.sql("SELECT state FROM headway.bus"), "the end")
+        states = "SELECT state FROM headway.bus WHERE name = 'jobs'"
+        wait_until(lambda: "open" not in self.sql(states), "the end")
 
 
 class ResumptionTest(PositionCase):
@@ -245,6 +246,16 @@ class WaitingTest(PositionCase):
         b.call("GET", status=404)
         b.post({})
         self.assertEqual(tell(frames, 1), [5])
+
+    def test_only_a_reader_of_the_closed_bus_has_values_to_give_back(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        a.request("PUT", "/bus/other", {"storage": "cluster"})
+        old = "4" + self.fill(a)[1:]
+        self.close(a)
+        stream = self.stream(b.daemon, "jobs", root="bus", query="?values=1")
+        self.fill(self.machine("c"))
+        self.assertEqual(b.replay(f"?values=1&after={read_last_position(stream)}"), [5, 6, 7])
+        self.assertEqual(b.replay(f"?values=1&after={old}"), ["restart", 5, 6, 7])
 
     def test_a_join_does_not_create_a_bus_that_has_just_been_closed(self):
         a, b = self.machine("a"), self.joining_machine("b")
