@@ -33,9 +33,7 @@ class PositionCase(DaemonCase):
             if event["type"] == "replay_complete":
                 break
             if event["type"] != "position":
-                seen.append(
-                    event["data"]["reason"] if event["type"] == "gap" else event["data"]
-                )
+                seen.append(event["data"]["reason"] if event["type"] == "gap" else event["data"])
         return seen, position
 
     def restart_without(self, *folders):
@@ -118,8 +116,7 @@ class ValuesTest(PositionCase):
             self.publish(topic, topic=topic, retain=True)
         self.publish(*range(20))
         positions = {
-            query: next(self.follow(query))[1]
-            for query in ("values=1", "values=1&fair=1")
+            query: next(self.follow(query))[1] for query in ("values=1", "values=1&fair=1")
         }
         self.publish("new")
         for query, position in positions.items():
@@ -132,9 +129,7 @@ class ValuesTest(PositionCase):
             self.publish(topic, topic=topic, retain=True)
         self.publish(*range(20))
         stream = self.follow("values=1&fair=1", start)
-        position = next(
-            position for event, position in stream if event["data"] == "first"
-        )
+        position = next(position for event, position in stream if event["data"] == "first")
         self.assertIn("second", self.replay("values=1&fair=1", position)[0])
 
 
@@ -149,9 +144,7 @@ class QuietTest(PositionCase):
     def wait_for_cursors(self, prefix):
         paths = self.folder / "dbus", self.folder / "http"
         wait_for(
-            lambda: all(
-                path.exists() and path.read_text().startswith(prefix) for path in paths
-            ),
+            lambda: all(path.exists() and path.read_text().startswith(prefix) for path in paths),
             f"the position {prefix}",
         )
 
