@@ -46,12 +46,12 @@ hw_lineage_set_cluster (HwLineage *self, const char *identity)
 char *
 hw_lineage_new_epoch (const HwLineage *self, const char *closed_epoch)
 {
+  const char *cluster = *self->cluster != '\0' ? self->cluster : NO_CLUSTER;
   char *epoch = g_uuid_string_random ();
   char *tail = epoch + UUID_LENGTH - HW_EPOCH_SHORT;
 
   memcpy (epoch, self->folder, HW_LINEAGE_FOLDER_LENGTH);
-  memcpy (epoch + HW_LINEAGE_FOLDER_LENGTH, *self->cluster != '\0' ? self->cluster : NO_CLUSTER,
-          HW_LINEAGE_CLUSTER_LENGTH);
+  memcpy (epoch + HW_LINEAGE_FOLDER_LENGTH, cluster, HW_LINEAGE_CLUSTER_LENGTH);
   for (gsize i = TAGS_LENGTH; i < HW_EPOCH_SHORT; i++)
     epoch[i] = ALPHABET[g_random_int_range (0, sizeof ALPHABET - 1)];
   if (hw_epoch_is_valid (closed_epoch))
@@ -68,9 +68,13 @@ hw_lineage_is_foreign (const HwLineage *self,
                        const char *bus_epoch,
                        gboolean is_in_cluster)
 {
+  const char *mark = strchr (bus_epoch, CLOSED_MARK);
   const char *cluster;
 
   if (!hw_epoch_is_tagged (epoch))
+    return FALSE;
+  /* The closed bus may have got its epoch before its machine had reached the cluster. */
+  if (mark != NULL && g_str_has_prefix (epoch, mark + 1))
     return FALSE;
   if (is_in_cluster && *self->cluster == '\0')
     return FALSE;
