@@ -71,7 +71,7 @@ engine_lib = static_library('headway-engine', files(
     'log/early-drops.c',
     'log/keys.c',
     'log/lineage.c',
-  'log/log.c',
+    'log/log.c',
     'log/postings.c',
     'log/reader.c',
     'log/values.c',
