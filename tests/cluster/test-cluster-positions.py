@@ -249,7 +249,6 @@ class WaitingTest(PositionCase):
 
     def test_only_a_reader_of_the_closed_bus_has_values_to_give_back(self):
         a, b = self.machine("a"), self.joining_machine("b")
-        a.request("PUT", "/bus/other", {"storage": "cluster"})
         old = "4" + self.fill(a)[1:]
         self.close(a)
         stream = self.stream(b.daemon, "jobs", root="bus", query="?values=1")
