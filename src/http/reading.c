@@ -60,6 +60,7 @@ hw_http_reading_parse (HwHttpRequest *request,
   if (call == HW_READ_EVENTS)
     options->max_queued = dialect->max_queued;
   options->is_session = options->max_queued > 0;
+  options->tells_position = dialect->tells_position;
   options->announces_truncation = call == HW_READ_EVENTS && dialect->tells_position;
   options->format_gap = hw_resync_format_gap;
   for (const char **name = names; *name != NULL; name++)

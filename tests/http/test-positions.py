@@ -60,6 +60,13 @@ class StartTest(PositionCase):
             self.assertRegex(position, r"^0@\w{8}$")
             self.assertEqual(self.replay(query, position)[0], [1, 2, 3], query)
 
+    def test_a_reader_with_a_buffer_has_a_position_after_an_empty_replay(self):
+        self.shell("headway create b")
+        for query in "maxQueued=16&last=1", "maxQueued=16&last=0", "maxQueued=16&values=1":
+            _, position = self.replay(query)
+            self.publish(1, 2, 3)
+            self.assertEqual(self.replay(query, position)[0], [1, 2, 3], query)
+
     def test_a_crash_before_the_first_event_is_a_gap(self):
         _, position = self.replay("after=0")
         self.publish(1)

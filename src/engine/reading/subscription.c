@@ -117,6 +117,7 @@ hw_subscription_setup (HwSubscription *self,
   self->is_fair = options->is_fair;
   self->is_session =
     options->is_session || (options->mode == HW_MODE_STREAM && options->max_queued > 0);
+  self->tells_position = options->tells_position || !self->is_session;
   self->owner = g_strdup (options->owner != NULL ? options->owner : "");
   self->uid = options->uid;
   self->program = options->program != NULL ? hw_principal_ref (options->program) : NULL;
@@ -288,20 +289,23 @@ hw_take_add_notice (HwTake *self, const HwNotice *notice, guint64 resume_id)
                          resume_id);
 }
 
-/* Makes the resume id of the last notice count even if it is 0. */
+/* Makes @resume_id the position of the last notice, even if it is 0. */
 static void
-confirm_position (HwTake *self)
+confirm_position (HwTake *self, guint64 resume_id)
 {
   HwDelivery *delivery = &self->deliveries[self->n - 1];
 
-  delivery->is_at_start = delivery->resume_id == 0 && !self->subscription->is_session;
+  if (!self->subscription->tells_position)
+    return;
+  delivery->resume_id = resume_id;
+  delivery->is_at_start = resume_id == 0;
 }
 
 void
 hw_take_add_position (HwTake *self, const HwNotice *notice, guint64 resume_id)
 {
   hw_take_add_notice (self, notice, resume_id);
-  confirm_position (self);
+  confirm_position (self, resume_id);
 }
 
 /* Returns: why @log lacks event @id. */
@@ -342,7 +346,7 @@ hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id)
   hw_take_add_synthetic (self, hw_gap_to_event (&told, subscription->log->system, self->now),
                          told.resets_values ? 0 : resume_id);
   if (starts_over && !told.resets_values)
-    confirm_position (self);
+    confirm_position (self, resume_id);
   if (!told.resets_values)
     return;
   told_id = subscription->last_delivered_id;

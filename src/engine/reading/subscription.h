@@ -38,6 +38,7 @@ typedef struct
   guint max_queued;        /* `stream`: bound of a queue, at most HW_MAX_QUEUED_MAX events; 0: none,
                               the reader is a position in the log */
   gboolean wants_snapshot; /* `session_snapshot` behind the replay (decision 39) */
+  gboolean tells_position; /* `replay_complete` has one even with `max_queued` */
   gboolean announces_truncation; /* a truncated replay begins with a notice */
   HwGate *gate;                  /* nullable: always open (decision 24) */
   HwScope scope;                 /* whose events; `routed` */
@@ -160,6 +161,7 @@ struct _HwSubscription
   /* Each offer touches the members from here on. */
   guint is_ended : 1;           /* the bus offers nothing any more */
   guint is_fair : 1;            /* its reader gets at most HW_FAIR_AHEAD events ahead */
+  guint tells_position : 1;     /* see HwSubscribeOptions */
   guint is_session : 1;         /* see HwSubscribeOptions */
   guint is_history_only : 1;    /* gets nothing after its catch-up */
   guint wants_values : 1;       /* gets all values again after a gap */
