@@ -285,6 +285,9 @@ on_bus_awaited (HwEngine *engine, HwBus *bus, HwStateStore *self)
   bus->log->lineage = &engine->lineage;
   if (!hw_marks_remembers (&self->marks, bus->log->name))
     bus->log->origin_id = bus->log->last_id;
+  /* Nothing else tells a reader that has only waited from one that has the old values. */
+  else if (closed_epoch == NULL && bus->log->last_id > 0)
+    hw_lineage_pin_epoch (bus->log->epoch, bus->log->name, bus->log->last_id);
 }
 
 static void

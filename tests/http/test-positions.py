@@ -117,6 +117,17 @@ class ValuesTest(PositionCase):
         self.assertEqual(self.replay("values=1", waiting)[0], [])
         self.assertEqual(self.replay("values=1", f"2@{epoch}")[0], ["restart"])
 
+    def test_a_bus_that_expired_after_a_reboot_is_only_one_gap(self):
+        self.publish(1, retain=True)
+        _, position = self.replay("values=1")
+        self.restart_without("headway")
+        self.ask("PATCH", "/bus/b", {"expireSeconds": 1})
+        wait_for(lambda: self.ask("GET", "/bus") == [], "the expiry")
+        seen, position = self.replay("values=1", position)
+        self.assertEqual(seen, ["restart"])
+        self.headwayd.restart()
+        self.assertEqual(self.replay("values=1", position)[0], [])
+
     def test_a_cut_among_the_initial_values_replays_no_history(self):
         self.shell("headway create b --ring-size=16")
         for topic in "first", "second":

@@ -62,6 +62,14 @@ hw_lineage_new_epoch (const HwLineage *self, const char *closed_epoch)
   return epoch;
 }
 
+void
+hw_lineage_pin_epoch (char *epoch, const char *name, guint64 last_id)
+{
+  g_autofree char *identity = g_strdup_printf ("%s %" G_GUINT64_FORMAT, name, last_id);
+
+  write_tag (epoch + TAGS_LENGTH, HW_EPOCH_SHORT - TAGS_LENGTH, identity);
+}
+
 gboolean
 hw_lineage_is_foreign (const HwLineage *self,
                        const char *epoch,
