@@ -401,11 +401,10 @@ hw_engine_await (
   return entry->bus;
 }
 
-/* The next bus @name counts on from the closed one, also on a machine that never had that. */
+/* The bus of @entry counts on from the closed one, also on a machine that never had that. */
 static void
-await_successor (HwEngine *self, const char *name, const HwLookup *lookup, HwInstant now)
+await_successor (HwEngine *self, HwBusEntry *entry, const HwLookup *lookup)
 {
-  HwBusEntry *entry = await (self, name, now);
   HwLog *log = entry->bus->log;
   g_autofree char *epoch = hw_lineage_new_epoch (&self->lineage, lookup->closed_epoch);
 
@@ -428,9 +427,17 @@ hw_engine_admit_reader (HwEngine *self,
 {
   if (lookup->outcome == HW_LOOKUP_MISSING)
     {
-      if (lookup->closed_id > 0 && !self->is_shut_down &&
-          !g_hash_table_contains (self->entries, name))
-        await_successor (self, name, lookup, now);
+      HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+
+      if (lookup->closed_id == 0 || self->is_shut_down)
+        return TRUE;
+      if (entry == NULL)
+        await_successor (self, await (self, name, now), lookup);
+      /* Others may have begun to wait while the database was silent. */
+      else if (entry->state == HW_BUS_ENTRY_AWAITED &&
+               lookup->closed_id > entry->bus->log->last_id && may_seek (self, name) &&
+               is_foreign_position (self, name, epoch))
+        await_successor (self, entry, lookup);
       return TRUE;
     }
   /* A caller without any right gets its usual refusal. */

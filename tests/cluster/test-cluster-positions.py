@@ -236,6 +236,19 @@ class WaitingTest(PositionCase):
             self.wait_until_drained(b)
             self.assertIn(b.replay(f"?after={position}"), (["restart"], ["unknown_position"]))
 
+    def test_another_waiting_reader_does_not_hide_a_closed_bus(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        position = read_last_position(self.stream(b.daemon, "jobs", root="bus", query="?follow=0"))
+        b.stop()
+        self.fill(a)
+        self.close(a)
+        b.start()
+        b.request("GET", "/bus/other")
+        with self.transaction("LOCK headway.bus"):
+            self.stream(b.daemon, "jobs", root="bus")
+        wait_until(lambda: b.ask("GET", f"/log?after={position}")[0] != 503, "the lookup")
+        self.assertEqual(b.replay(f"?after={position}"), ["restart"])
+
     def test_a_bus_that_was_closed_earlier_is_no_loss(self):
         a, b = self.machine("a"), self.joining_machine("b")
         self.fill(a)
