@@ -15,8 +15,8 @@ COMMAND = "src/cli/headway"
 AFFECTED = [
     ("src/cli/", {"cli"}, COMMAND),
     ("src/lib/", {"lib", "cli", "groups", "packages", "clients", "portability"}, COMMAND),
-    ("src/clients/", {"packages", "celery", "clients", "cluster", "bench"}, None),
-    ("src/cluster/", {"cluster", "daemon"}, None),
+    ("src/clients/", {"packages", "celery", "clients", "cluster", "ledger", "bench"}, None),
+    ("src/cluster/", {"cluster", "daemon", "ledger"}, None),
     ("scripts/testing/", {"lint"}, None),
     ("data/page/", {"clients", "daemon"}, None),
     ("docs/examples/", {"clients", "lib"}, None),

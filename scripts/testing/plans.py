@@ -12,6 +12,7 @@ LONG_AREAS = {
     "cluster": {"cluster"},
     "clients": {"bench", "cli", "clients", "lib", "packages"},
     "celery": {"celery"},
+    "ledger": {"ledger"},
     "system": {"portability", "system"},
     "platforms": {"platforms"},
 }
@@ -76,6 +77,7 @@ PARTS: dict[str, Callable[[], list[Program]]] = {
     "cluster": lambda: long_tests("cluster"),
     "clients": lambda: long_tests("clients"),
     "celery": lambda: long_tests("celery"),
+    "ledger": lambda: long_tests("ledger"),
     "system": lambda: long_tests("system"),
     "sanitized-daemon": lambda: sanitized_tests(of_clients=False),
     "sanitized-clients": lambda: sanitized_tests(of_clients=True),

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What can happen to headwayd or its buses between two connections of a client."""
+import dataclasses
+import shutil
+from collections.abc import Callable
+
+from world import Machine
+
+STORAGES = ("memory", "durable", "cluster")
+MOVES = {"memory": "durable", "durable": "memory", "cluster": "local"}
+
+
+def nothing(world):
+    pass
+
+
+@dataclasses.dataclass
+class Disruption:
+    happen: Callable = nothing
+    prepare: Callable = nothing  # before the clients start
+    storages: tuple = STORAGES
+    blinds: tuple = ()  # the storages for which headwayd cannot know afterwards what was lost
+    cuts: bool = True
+    ends_streams: bool = False
+
+
+def restart(world, *lost_folders):
+    world.machine.stop()
+    for folder in lost_folders:
+        shutil.rmtree(folder)
+    world.machine.start()
+
+
+def crash(world):
+    world.machine.kill()
+    world.machine.start()
+
+
+def recreate(world):
+    for bus in world.buses:
+        bus.close()
+    for bus in world.buses:
+        bus.create()
+
+
+def move(world):
+    for bus in world.buses:
+        bus.create()
+        bus.storage = MOVES[bus.storage]
+        bus.call("PATCH", body={"storage": bus.storage})
+
+
+def back_up(world):
+    if world.storage == "cluster":
+        # The first bus creates the schema. A database can be copied only while nobody uses it.
+        world.machine.call("PUT", "/bus/first", {})
+        world.machine.stop()
+        world.backup = world.create_database(template=world.database)
+        world.machine.start()
+        return
+    with world.machine.request("GET", "/backup") as response:
+        assert response.status == 200
+        world.backup = response.read()
+
+
+def restore(world):
+    world.machine.stop()
+    if world.storage == "cluster":
+        world.database = world.backup
+        world.setup.postgresql.sql("SELECT headway.restored()", world.database)
+    else:
+        for name in ("headway.db", "headway.db-wal", "lock"):
+            (world.machine.state / name).unlink(missing_ok=True)
+        (world.machine.state / "headway.db").write_bytes(world.backup)
+    world.machine.start()
+
+
+def flood(world):
+    for bus in world.buses:
+        bus.flood()
+
+
+def fail_over(world):
+    world.machine.kill()
+    world.machine = Machine(world, "two")
+    world.machine.start()
+
+
+DISRUPTIONS = {
+    "none": Disruption(cuts=False),
+    "cut": Disruption(),
+    "restart": Disruption(restart),
+    "kill": Disruption(crash, blinds=("memory",)),
+    "reboot": Disruption(lambda world: restart(world, world.machine.runtime)),
+    "new-state": Disruption(
+        lambda world: restart(world, world.machine.runtime, world.machine.state),
+        blinds=("memory", "durable"),
+    ),
+    "recreate": Disruption(recreate, blinds=STORAGES, ends_streams=True),
+    "move": Disruption(move),
+    "backup": Disruption(restore, prepare=back_up, blinds=STORAGES),
+    "flood": Disruption(flood),
+    "failover": Disruption(fail_over, storages=("cluster",)),
+}

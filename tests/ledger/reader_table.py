@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The dimensions of the test of readers. A new value is one entry here or in disruptions.py."""
+import collections
+import math
+
+from book import Bus
+from crossing import Table
+from disruptions import DISRUPTIONS, STORAGES
+from reader_clients import Command, CursorFile, NodeDriver, PythonDriver
+
+LAST = 3
+
+# @lacks are the starts and options that a client does not have. A client that @repeats passes on
+# what a resumed fair stream sends twice.
+Client = collections.namedtuple(
+    "Client", "runner flavor transport lacks repeats", defaults=("http", (), False)
+)
+CLIENTS = {
+    "command-dbus": Client(Command, "sub", "dbus"),
+    "command-http": Client(Command, "sub"),
+    "library-dbus": Client(PythonDriver, "library", "dbus"),
+    "library-http": Client(PythonDriver, "library"),
+    "cursor-file": Client(CursorFile, "log", "dbus", lacks=("values", "fair")),
+    "python": Client(PythonDriver, "blocking", lacks=("fair",)),
+    "asyncio": Client(PythonDriver, "asyncio", lacks=("fair",)),
+    "node": Client(NodeDriver, "node", lacks=("fair",)),
+    "browser": Client(NodeDriver, "browser", repeats=True),
+    "eventsource": Client(NodeDriver, "eventsource", repeats=True),
+}
+
+# parameters(bus) are those of the HTTP API, with `since` in milliseconds. replay(bus, snapshot)
+# has the numbers of the earlier events that they ask for, of which the last @limit matching count.
+Start = collections.namedtuple("Start", "parameters replay limit", defaults=(0,))
+STARTS = {
+    "live": Start(lambda bus: {}, lambda bus, now: ()),
+    "zero": Start(lambda bus: {"after": "0"}, lambda bus, now: now.stored),
+    "position": Start(
+        lambda bus: {"after": bus.position}, lambda bus, now: range(bus.bookmarked, now.length)
+    ),
+    "last": Start(lambda bus: {"last": LAST}, lambda bus, now: now.stored, LAST),
+    "since": Start(
+        lambda bus: {"since": bus.time_ms}, lambda bus, now: now.stored - set(range(bus.bookmarked))
+    ),
+    "values": Start(lambda bus: {"values": True}, lambda bus, now: now.values),
+}
+
+Option = collections.namedtuple("Option", "parameters matches", defaults=(lambda entry: True,))
+OPTIONS = {
+    "none": Option({}),
+    "pattern": Option({"topic": "in.*"}, lambda entry: entry.topic.startswith("in.")),
+    "fair": Option({"fair": True}),
+}
+
+HISTORY = [Bus.publish_round, Bus.bookmark, Bus.publish_round]
+BUSES = {
+    "missing": [Bus.bookmark],
+    "closed": [*HISTORY, Bus.close],
+    "empty": [Bus.create, Bus.bookmark],
+    "filled": HISTORY,
+    "overflowed": [*HISTORY, Bus.overflow],
+}
+
+# The number of events that a reader gets before the disruption.
+TIMES = {"first": 0, "replay": 1, "later": math.inf}
+
+PUBLISHES = {"before": {"before"}, "after": {"after"}, "both": {"before", "after"}}
+
+
+def has_replay(cell):
+    return cell.start != "live" and cell.bus in ("filled", "overflowed")
+
+
+TABLE = Table(
+    {
+        "client": CLIENTS,
+        "start": STARTS,
+        "option": OPTIONS,
+        "bus": BUSES,
+        "storage": STORAGES,
+        "disruption": DISRUPTIONS,
+        "time": TIMES,
+        "publishes": PUBLISHES,
+    },
+    impossible={
+        "there is no replay": lambda cell: cell.time == "replay" and not has_replay(cell),
+        "the client has no such start": lambda cell: cell.start in CLIENTS[cell.client].lacks,
+        "the client has no such option": lambda cell: cell.option in CLIENTS[cell.client].lacks,
+        "it cannot happen to this storage": lambda cell: (
+            cell.storage not in DISRUPTIONS[cell.disruption].storages
+        ),
+    },
+)
