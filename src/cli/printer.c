@@ -196,7 +196,7 @@ describe_reason (const char *reason)
     { "lagged", N_ ("this subscriber was too slow") },
     { "ring", N_ ("the bus no longer keeps them") },
     { "full", N_ ("the buffer was full") },
-    { "restart", N_ ("headwayd restarted or the bus was recreated") },
+    { "restart", N_ ("headwayd restarted or the bus was closed or has expired") },
     { "retention", N_ ("keep-bytes or keep-seconds was exceeded") },
     { "damaged", N_ ("the stored events are damaged") },
   };
@@ -219,7 +219,13 @@ hw_cli_printer_describe_gap (const char *data)
   gulong number = (gulong) MIN (n_lost, G_MAXULONG);
 
   if (g_str_equal (word, "unknown_position"))
-    return g_strdup (_ ("unknown position; replaying from the oldest stored event"));
+    return g_strdup (
+      _ ("unknown position; replaying from the oldest stored event, and events may be missing"));
+  /* A reader of values gets this gap even if it has all events. */
+  if (g_str_equal (word, "restart") && is_true (data, "valuesReset"))
+    return g_strdup_printf (
+      _ ("the values start over, and any unread events before %s are lost (%s)"),
+      HW_CLI_NUMBER (hw_json_text_get_uint64 (data, "lastId") + 1), reason);
   /* A crash skips ids, so their number says nothing about events. */
   if (g_str_equal (word, "restart"))
     return g_strdup_printf (_ ("events after %s may be missing; continuing with %s (%s)"),

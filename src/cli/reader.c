@@ -252,10 +252,10 @@ print_notice (Reader *self, HeadwayEvent *notice)
   if (is_loss &&
       (g_strcmp0 (reason, "restart") != 0 || has_position (self->options) || self->was_live))
     self->has_lost = TRUE;
-  self->is_replay_read = self->is_replay_read || g_str_equal (type, "replay_complete");
-  if (self->options->is_log && g_str_equal (type, "replay_complete") &&
+  if (self->options->is_log && !self->is_replay_read && g_str_equal (type, "replay_complete") &&
       headway_subscription_get_truncated (self->subscription))
     hw_cli_say (_ ("the bus no longer stores its older events"));
+  self->is_replay_read = self->is_replay_read || g_str_equal (type, "replay_complete");
   if (self->options->is_log && !is_loss)
     return;
   if (self->format.json && !self->options->is_log)

@@ -118,9 +118,13 @@ test_notices (void)
                  "2 events lost between 3 and 7 (new)");
   assert_notice ("gap", "{\"reason\":\"restart\",\"firstId\":3,\"lastId\":7}",
                  "events after 2 may be missing; continuing with 8 (restart: headwayd restarted or "
-                 "the bus was recreated)");
+                 "the bus was closed or has expired)");
+  assert_notice ("gap", "{\"reason\":\"restart\",\"firstId\":2,\"lastId\":2,\"valuesReset\":true}",
+                 "the values start over, and any unread events before 3 are lost (restart: "
+                 "headwayd restarted or the bus was closed or has expired)");
   assert_notice ("gap", "{\"reason\":\"unknown_position\"}",
-                 "unknown position; replaying from the oldest stored event");
+                 "unknown position; replaying from the oldest stored event, and events may be "
+                 "missing");
   assert_notice ("gap", "{\"reason\":\"x\",\"count\":1,\"firstId\":2,\"lastId\":2}",
                  "1 event lost at id 2 (x)");
   assert_notice ("gap", "not json", "events may be missing between 0 and 0 (?)");
