@@ -135,25 +135,14 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
   return self;
 }
 
-HwFrame *
-hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch)
+/* @head ends with the id in the envelope, which begins at @line_offset. */
+static HwFrame *
+frame_new_sharing (HwFrame *shared, const char *head, gsize head_length, gsize line_offset)
 {
-  char head[HEAD_MAX];
-  char *to = write_head (head, event, resume_id, epoch);
-  gsize line_offset = (gsize) (to - head);
   gsize rest_length = shared->length - shared->rest_offset - strlen (CHUNK_TAIL);
-  gsize head_length;
-  HwFrame *self;
-  gsize offset;
+  HwFrame *self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + head_length);
+  gsize offset = write_chunk_head (self->bytes, head_length + rest_length);
 
-  *to++ = '{';
-  if (resume_id > 0)
-    to += g_snprintf (to, ID_MAX, "\"id\":%" G_GUINT64_FORMAT ",", resume_id);
-  to += g_snprintf (to, ID_MAX, "\"seq\":%" G_GUINT64_FORMAT, event->id);
-  head_length = (gsize) (to - head);
-
-  self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + head_length);
-  offset = write_chunk_head (self->bytes, head_length + rest_length);
   memcpy (self->bytes + offset, head, head_length);
   self->ref = 1;
   self->is_last = shared->is_last;
@@ -164,6 +153,31 @@ hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, c
   self->rest = hw_frame_ref (shared);
   self->rest_offset = shared->rest_offset;
   return self;
+}
+
+HwFrame *
+hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch)
+{
+  char head[HEAD_MAX];
+  char *to = write_head (head, event, resume_id, epoch);
+  gsize line_offset = (gsize) (to - head);
+
+  *to++ = '{';
+  if (resume_id > 0)
+    to += g_snprintf (to, ID_MAX, "\"id\":%" G_GUINT64_FORMAT ",", resume_id);
+  to += g_snprintf (to, ID_MAX, "\"seq\":%" G_GUINT64_FORMAT, event->id);
+  return frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
+}
+
+HwFrame *
+hw_frame_new_with_epoch (HwFrame *shared, const HwEvent *event, const char *epoch)
+{
+  char head[HEAD_MAX];
+  char *to = write_head (head, event, event->id, epoch);
+  gsize line_offset = (gsize) (to - head);
+
+  to += g_snprintf (to, ID_MAX, "{\"id\":%" G_GUINT64_FORMAT, event->id);
+  return frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
 }
 
 HwFrame *

@@ -78,6 +78,8 @@ HwFrame *hw_frame_new_headed (HwFrame *shared,
                               const HwEvent *event,
                               guint64 resume_id,
                               const char *epoch);
+/* Like @shared, the frame of @event, but with @epoch in its position. The data is not copied. */
+HwFrame *hw_frame_new_with_epoch (HwFrame *shared, const HwEvent *event, const char *epoch);
 /* A chunk without an event: `retry:` and the heartbeat. */
 HwFrame *hw_frame_new_text (const char *text, gsize length);
 /* Bytes without a chunk: the header block, and the final chunk itself. */

@@ -137,14 +137,13 @@ get_frame (HwStreamWriter *self, HwEvent *event, guint64 resume_id)
 static HwFrame *
 build_value_frame (HwStreamWriter *self, HwEvent *value, guint64 start_id)
 {
-  g_autoptr (HwFrame) shared = NULL;
+  g_autoptr (HwFrame) shared = hw_frame_cache_get (hw_stream_writer_get_frames (self)->cache, value,
+                                                   value->id, self->epoch);
   char epoch[HW_EPOCH_MAX + 1];
 
   hw_epoch_add_start (epoch, self->epoch, start_id);
   if (!self->is_routed)
-    return hw_frame_new (value, value->id, epoch);
-  shared =
-    hw_frame_cache_get (hw_stream_writer_get_frames (self)->cache, value, value->id, self->epoch);
+    return hw_frame_new_with_epoch (shared, value, epoch);
   return hw_frame_new_headed (shared, value, value->id, epoch);
 }
 

@@ -4,11 +4,12 @@
 import contextlib
 import itertools
 import json
+import re
 import shutil
 import signal
 
 from daemon_case import DaemonCase, main, wait_for
-from headwayd import UnixConnection
+from headwayd import UnixConnection, read_text
 
 
 class PositionCase(DaemonCase):
@@ -139,6 +140,25 @@ class ValuesTest(PositionCase):
         self.publish("new")
         for query, position in positions.items():
             self.assertEqual(self.replay(query, position)[0], ["second", "new"], query)
+
+    def test_stalled_readers_share_the_data_of_an_initial_value(self):
+        def measure_memory():
+            status = read_text(f"/proc/{self.headwayd.process.pid}/status")
+            return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) * 1024
+
+        value, n_readers = "x" * 900_000, 100
+        self.publish(value, retain=True)
+        self.publish(1, topic="other")
+        self.assertEqual(self.replay("values=1")[0], [value])
+        before = measure_memory()
+        for _ in range(n_readers):
+            connection = UnixConnection(self.environment["S"])
+            self.addCleanup(connection.close)
+            connection.request("GET", "/bus/b/events?values=1")
+            answer = connection.getresponse()
+            self.addCleanup(answer.close)
+            self.assertIn(b"xxxx", answer.read(1000))
+        self.assertLess(measure_memory() - before, n_readers * len(value) / 2)
 
     def test_a_fair_position_does_not_pass_the_values_after_a_gap(self):
         self.shell("headway create b --ring-size=16")
