@@ -17,7 +17,7 @@
 #define SEEK_US     (250 * G_TIME_SPAN_MILLISECOND)
 #define SEEK_FACTOR 10
 
-/* Buses that subscribers wait for are looked up at this interval, so many in one query. */
+/* The interval at which awaited buses are looked up, and the maximum number of names per query. */
 #define POLL_US    G_USEC_PER_SEC
 #define POLL_NAMES 1024
 

@@ -7,7 +7,7 @@
 
 G_BEGIN_DECLS
 
-/* The held calls of a peer may have so many bytes, and so may its pending publishes. Each call
+/* The size limit for the held calls of a peer, and separately for its pending publishes. Each call
  * beyond the first HW_DBUS_BACKLOG_CALLS also counts for the memory that an empty one takes. */
 #define HW_DBUS_BACKLOG_BYTES    (32 * 1024 * 1024)
 #define HW_DBUS_BACKLOG_CALLS    1024
