@@ -179,6 +179,14 @@ class QuietTest(PositionCase):
         event, position = next(stream)
         self.assertEqual((event["type"], position[:2]), ("position", "2@"))
 
+    def test_a_reader_with_a_buffer_gets_each_position_once(self):
+        stream = self.follow("topic=other&maxQueued=16")
+        next(stream)
+        for number in 1, 2:
+            self.publish(number)
+            event, position = next(stream)
+            self.assertEqual((event["type"], position[:2]), ("position", f"{number}@"))
+
     def wait_for_cursors(self, prefix):
         paths = self.folder / "dbus", self.folder / "http"
         wait_for(

@@ -416,8 +416,10 @@ is_idle (HwSubscription *self)
 static gboolean
 is_position_due (HwSubscription *self)
 {
-  return self->last_delivered_id < MAX (self->log->old_id, self->due_id) && !self->is_session &&
-         !self->is_ended && !self->is_history_only;
+  guint64 due_id = self->is_session ? self->due_id : MAX (self->log->old_id, self->due_id);
+
+  return self->last_delivered_id < due_id && self->tells_position && !self->is_ended &&
+         !self->is_history_only;
 }
 
 void
@@ -444,7 +446,10 @@ take_last_words (HwSubscription *self, HwTake *take)
   guint64 last_id = MIN (self->end_id, get_last_offered_id (self));
 
   if (is_position_due (self) && hw_take_fits_notice (take))
-    hw_take_add_notice (take, &position, last_id);
+    {
+      hw_take_add_position (take, &position, last_id);
+      self->last_delivered_id = last_id;
+    }
   if (self->has_closing && hw_take_fits_notice (take))
     {
       hw_take_add_notice (take, &self->closing, hw_log_get_position (self->log, last_id));

@@ -38,7 +38,7 @@ typedef struct
   guint max_queued;        /* `stream`: bound of a queue, at most HW_MAX_QUEUED_MAX events; 0: none,
                               the reader is a position in the log */
   gboolean wants_snapshot; /* `session_snapshot` behind the replay (decision 39) */
-  gboolean tells_position; /* `replay_complete` has one even with `max_queued` */
+  gboolean tells_position; /* after a replay and at heartbeats, even with `max_queued` */
   gboolean announces_truncation; /* a truncated replay begins with a notice */
   HwGate *gate;                  /* nullable: always open (decision 24) */
   HwScope scope;                 /* whose events; `routed` */
