@@ -72,7 +72,11 @@ class Waking(Case):
         wait_for(lambda: self.events("celery.chords", "chord.*.part.*"), "a part")
         self.assertEqual(self.sleepers(), before)
         self.touch("c")
-        wait_for(lambda: self.sleepers() not in ([], before), "the sleep for another member")
+        # The woken message stays listed for a moment, with the same key and an earlier time.
+        wait_for(
+            lambda: any(item["key"] != before[0]["key"] for item in self.sleepers()),
+            "the sleep for another member",
+        )
         self.touch("b")
         self.await_runs(4)
         self.await_quiet()
