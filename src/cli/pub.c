@@ -82,15 +82,13 @@ static volatile sig_atomic_t is_interrupted;
 static gboolean
 check_retry (HwCli *cli, PubOptions *options, gboolean by_line, GError **error)
 {
-  options->retry_s = RETRY_SECONDS;
+  options->retry_s = by_line && cli->http_url == NULL ? RETRY_SECONDS : 0;
   if (options->retry_text == NULL)
     return TRUE;
-  if (by_line && cli->http_url == NULL)
+  if (by_line)
     return hw_cli_parse_number ("retry", options->retry_text, HW_UNIT_SECONDS, 0, RETRY_SECONDS_MAX,
                                 &options->retry_s, error);
-  return hw_cli_refuse (
-    error,
-    _ ("--retry requires --lines, --json-lines or --ndjson, and cannot be used with --http"));
+  return hw_cli_refuse (error, _ ("--retry requires --lines, --json-lines or --ndjson"));
 }
 
 static gboolean
@@ -457,6 +455,14 @@ skip_invalid (Lines *self, guint64 line, const GError *error)
   return TRUE;
 }
 
+static void
+suggest_retry (GError *error)
+{
+  g_autofree char *cause = error->message;
+
+  error->message = g_strdup_printf (_ ("%s; to wait for headwayd, use --retry=DURATION"), cause);
+}
+
 /* Replaces an error of the input, which belongs to a later line. */
 static void
 on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Lines *self)
@@ -486,6 +492,9 @@ on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Li
                                error->message, retry_s, HW_CLI_NUMBER (LINE_OF (self, number)));
   else
     self->error = g_steal_pointer (&refusal);
+  if (retry_s == 0 && self->options->retry_text == NULL &&
+      (error->code == HEADWAY_ERROR_IN_DOUBT || error->code == HEADWAY_ERROR_UNAVAILABLE))
+    suggest_retry (self->error);
 }
 
 static void
@@ -880,7 +889,7 @@ run (HwCli *cli, gpointer user_data)
   int status;
 
   /* It counts when the client is made. */
-  cli->retry_ms = by_line && cli->http_url == NULL ? (guint) options->retry_s * 1000 : 0;
+  cli->retry_ms = (guint) options->retry_s * 1000;
   if (options->wait && !hw_cli_ensure_queue (hw_cli_get_client (cli), bus, &error))
     return hw_cli_fail (error);
   is_volatile = is_scheduled (options) && ensure_durable_bus (cli, bus);
@@ -965,7 +974,8 @@ hw_cli_pub (HwCli *cli, char **argv)
     { "ndjson", 0, 0, G_OPTION_ARG_NONE, &options.ndjson,
       N_ ("Read one whole event per line, as printed by --json"), NULL },
     { "retry", 0, 0, G_OPTION_ARG_STRING, &options.retry_text,
-      N_ ("When publishing lines, wait this long for headwayd to come back (default: 30s)"),
+      N_ ("When publishing lines, wait this long for headwayd to come back (default: 30s, or 0 "
+          "with --http)"),
       N_ ("DURATION") },
     { NULL }
   };

@@ -123,7 +123,11 @@ fail (HwCall *self, GError *error)
   if (!may_pass || (self->reports_full && hw_failure_is_bus_full (error) && !self->is_in_doubt))
     hw_retry_reset (&self->retry);
   else if (self->is_publish && hw_retry_schedule (&self->retry, error))
-    return;
+    {
+      if (self->retrying != NULL)
+        self->retrying (error, self->user_data);
+      return;
+    }
   if (self->is_in_doubt && (may_pass || hw_failure_is (error, HEADWAY_ERROR_FAILED) ||
                             hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
     self->error =

@@ -93,7 +93,10 @@ struct _HwCall
   GVariant *result; /* owned, nullable */
   GError *error;    /* owned, nullable; a call that has one before its start sends nothing */
 
-  HwRetry retry; /* of a publish or a wait */
+  HwRetry retry;        /* of a publish or a wait */
+  gboolean is_in_doubt; /* an attempt that has failed may have published the events */
+  /* (nullable): runs whenever a publish has failed and will be repeated. */
+  void (*retrying) (const GError *reason, gpointer user_data);
 
   /* The members below are private to call.c. */
   HwPump *pump; /* borrowed until the call stops */
@@ -104,7 +107,6 @@ struct _HwCall
   GCancellable *cancellable; /* owned, nullable: the HTTP request */
   GSource *timer;            /* owned, nullable */
   gboolean has_made_bus;
-  gboolean is_in_doubt;
   gboolean may_be_stored; /* of the last failure, see HwFailure */
 };
 

@@ -42,6 +42,23 @@ is_about_one_event (const GError *error)
          g_strcmp0 (headway_error_get_name (error), "HTTP 401") != 0;
 }
 
+static void
+report_waiting (Outlet *self, const GError *reason)
+{
+  if (self->is_waiting)
+    return;
+  self->is_waiting = TRUE;
+  self->outlet.waiting (self->outlet.publisher, reason);
+}
+
+/* A rate limit only slows the publisher down, so it is not reported. */
+static void
+on_retrying (const GError *reason, gpointer user_data)
+{
+  if (hw_failure_is (reason, HEADWAY_ERROR_UNAVAILABLE))
+    report_waiting (user_data, reason);
+}
+
 /* A smaller batch fits sooner, and may fit at once. */
 static void
 wait_for_room (Outlet *self, const GError *error)
@@ -53,12 +70,9 @@ wait_for_room (Outlet *self, const GError *error)
   if (n_sent > 1)
     return;
   hw_retry_schedule (&self->retry, error);
-  if (!self->is_waiting && g_get_monotonic_time () - self->retry.failed_us >=
-                             HW_FULL_NOTICE_MS * G_TIME_SPAN_MILLISECOND)
-    {
-      self->is_waiting = TRUE;
-      self->outlet.waiting (self->outlet.publisher, error);
-    }
+  if (g_get_monotonic_time () - self->retry.failed_us >=
+      HW_FULL_NOTICE_MS * G_TIME_SPAN_MILLISECOND)
+    report_waiting (self, error);
 }
 
 static void
@@ -70,8 +84,9 @@ on_answered (HwCall *call, gpointer user_data)
 
   if (call->error == NULL)
     {
+      /* The key of the batch may have expired, or have been lost with a bus in memory. */
       if (self->is_waiting)
-        outlet->resumed (outlet->publisher, 0);
+        outlet->resumed (outlet->publisher, call->is_in_doubt ? n_sent : 0);
       self->is_waiting = FALSE;
       hw_retry_reset (&self->retry);
       for (guint i = 0; i < n_sent; i++)
@@ -82,7 +97,10 @@ on_answered (HwCall *call, gpointer user_data)
   else if (hw_failure_is_bus_full (call->error))
     wait_for_room (self, call->error);
   else if (!is_about_one_event (call->error) || (n_sent == 1 && outlet->stop_on_error))
-    hw_outlet_give_up (outlet, call->error);
+    {
+      self->is_waiting = FALSE;
+      hw_outlet_give_up (outlet, call->error);
+    }
   else if (n_sent == 1)
     hw_outlet_answer (outlet, 0, call->error);
   else
@@ -129,6 +147,7 @@ push (HwOutlet *outlet)
     taken += strcspn (lines + taken, "\n") + 1;
   self->call = create_call (self, lines, taken, n);
   self->call->reports_full = TRUE;
+  self->call->retrying = on_retrying;
   if (self->transients != NULL)
     hw_transients_prepare (self->transients, self->call);
   hw_line_window_add_sent (outlet->window, taken);

@@ -113,7 +113,6 @@ class Arguments(unittest.TestCase):
 
     def test_retry(self):
         self.check(2, "pub", "b", "t", "1", "--retry=1", says="--retry requires --lines")
-        self.check(2, "--http=unix:/x", "pub", "b", "t", "--lines", "--retry=1", says="cannot be used with --http")
         for seconds in ("-1", "86401", "x", ""):
             self.check(2, "pub", "b", "t", "--lines", f"--retry={seconds}", says="from 0 to 1d")
         for seconds in ("0", "86400"):

@@ -339,6 +339,47 @@ class DbusLines(Lines, Case):
 class HttpLines(Lines, Case):
     http = True
 
+    def interrupt_pipe(self, *options, number=signal.SIGTERM):
+        """Returns a writer that gets its second line while headwayd is away."""
+        self.run_headway("create", "demo", "--storage=durable")
+        writer = self.start("pub", "demo", "n", "--json-lines", *options)
+        self.feed(writer, b"1\n")
+        self.wait(lambda: self.run_headway("log", "demo")[0])
+        self.stop_daemon(number)
+        self.feed(writer, b"2\n")
+        return writer
+
+    def check_resumes(self, writer):
+        writer.wait_error("waiting to resume at line [12]$")
+        self.feed(writer, b"3\n")
+        writer.process.stdin.close()
+        self.start_daemon()
+        self.assertEqual(writer.wait_exit(), 0, writer.err)
+        writer.wait_error("resuming at line [12]")
+        self.assertEqual(self.run_headway("log", "demo", "--data")[0], "1\n2\n3\n")
+
+    def test_retry_outlasts_a_restart(self):
+        self.check_resumes(self.interrupt_pipe("--retry=5m"))
+
+    def test_retry_outlasts_a_crash(self):
+        self.check_resumes(self.interrupt_pipe("--retry=5m", number=signal.SIGKILL))
+
+    def test_retry_waits_for_the_first_line_too(self):
+        self.stop_daemon()
+        writer = self.start("pub", "demo", "n", "--json-lines", "--retry=5m")
+        self.feed(writer, b"1\n2\n")
+        self.check_resumes(writer)
+
+    def test_retry_runs_out(self):
+        writer = self.interrupt_pipe("--retry=1")
+        self.assertEqual(writer.wait_exit(), 1)
+        writer.wait_error("gave up after 1 s: line [12] and later lines may be missing$")
+
+    def test_the_error_without_retry_names_it(self):
+        writer = self.interrupt_pipe()
+        self.assertEqual(writer.wait_exit(), 1)
+        writer.wait_error("line [12] and later lines may be missing; .*--retry=")
+
 
 if __name__ == "__main__":
     main()
