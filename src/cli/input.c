@@ -257,29 +257,92 @@ set_copied_from (HeadwayEvent *event, const char *principal)
   headway_event_set_meta (event, g_string_append_c (meta, '}')->str);
 }
 
+/* The data of each notice has one of these members, with this value unless it is NULL. */
+static const struct
+{
+  const char *type;
+  const char *member; /* NULL: the data is an empty object */
+  const char *value;
+} notice_forms[] = {
+  { "client_evicted", "lastDeliveredId" },
+  { "closed", "reason", "\"access\"" },
+  { "closed", "reason", "\"bus\"" },
+  { "closed", "reason", "\"dead\"" },
+  { "closed", "reason", "\"end\"" },
+  { "closed", "reason", "\"expired\"" },
+  { "closed", "reason", "\"limit\"" },
+  { "closed", "reason", "\"stop\"" },
+  { "gap", "firstId" },
+  { "gap", "reason", "\"unknown_position\"" },
+  { "position", NULL },
+  { "position", "truncated" },
+  { "position", "valuesComplete" },
+  { "replay_complete", "replayedCount" },
+  { "session_closed", "reason", "\"closed\"" },
+  { "slow_client_warning", "maxQueued" },
+  { "state_resync_required", "earliestAvailableId" },
+  { "stream_error", "error" },
+};
+
+static gboolean
+has_form (HwJsonSlice data, const char *member, const char *expected)
+{
+  HwJsonSlice value;
+
+  if (member == NULL)
+    return hw_json_slice_is (data, "{}");
+  return hw_json_slice_get_member (data, member, &value) &&
+         (expected == NULL || hw_json_slice_is (value, expected));
+}
+
+/* Whether headwayd has put its timestamp on @envelope, and no id. Only the final event of a bus has
+ * both. */
+static gboolean
+has_notice_stamp (HwJsonSlice envelope, const char *type)
+{
+  HwJsonSlice meta, value;
+
+  if (hw_json_slice_get_member (envelope, "id", &value) && !g_str_equal (type, "session_closed"))
+    return FALSE;
+  return hw_json_slice_get_member (envelope, "_meta", &meta) &&
+         hw_json_slice_get_member (meta, "serverTimestamp", &value);
+}
+
+/* The type proves nothing, because users call their own events "position" or "closed" too. A filter
+ * in the pipe may have removed `_meta`, so a notice without a topic is also known by its data. */
+static gboolean
+is_notice (HwJsonSlice envelope, const char *type)
+{
+  HwJsonSlice data, topic;
+
+  for (gsize i = 0; i < G_N_ELEMENTS (notice_forms); i++)
+    {
+      if (!g_str_equal (type, notice_forms[i].type))
+        continue;
+      if (has_notice_stamp (envelope, type))
+        return TRUE;
+      if (hw_json_slice_get_member (envelope, "topic", &topic) && !hw_json_slice_is (topic, "null"))
+        return FALSE;
+      if (hw_json_slice_get_member (envelope, "data", &data) &&
+          has_form (data, notice_forms[i].member, notice_forms[i].value))
+        return TRUE;
+    }
+  return FALSE;
+}
+
 gboolean
 hw_cli_input_skip_notice (const char *json)
 {
-  static const char *const types[] = { "gap",
-                                       "replay_complete",
-                                       "position",
-                                       "closed",
-                                       "session_closed",
-                                       "client_evicted",
-                                       "slow_client_warning",
-                                       "state_resync_required",
-                                       "stream_error",
-                                       NULL };
   g_autofree char *type = NULL;
   g_autofree char *data = NULL;
   g_autofree char *text = NULL;
   HwJsonSlice value;
 
-  /* Only envelopes from headwayd have a version. */
+  /* Every envelope from headwayd has a version, and most other lines have none. */
   if (strstr (json, "\"v\"") == NULL || hw_json_text_get_uint64 (json, "v") == 0)
     return FALSE;
   type = hw_json_text_dup_string (json, "type");
-  if (type == NULL || !g_strv_contains (types, type))
+  if (type == NULL || !is_notice (hw_json_slice_of (json), type))
     return FALSE;
   if (g_str_equal (type, "gap") &&
       hw_json_slice_get_member (hw_json_slice_of (json), "data", &value))

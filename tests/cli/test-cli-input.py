@@ -167,6 +167,37 @@ class Input(Case):
         )
         self.assertEqual(self.data(), [3])
 
+    def test_notices_are_skipped_after_a_filter_has_changed_them(self):
+        self.run_headway("create", "a", "--ring-size=1")
+        self.run_headway("pub", "a", "t", "--json-lines", stdin="1\n2\n3\n")
+        reader = self.subscribe("a", "--after=1", "--json")
+        self.run_headway("close", "a")
+        self.assertEqual(reader.wait_exit(), 0)
+        events = [json.loads(line) for line in reader.wait_lines(4)]
+        moved = [{**event, "topic": "copy"} for event in events]
+        bare = [{name: event[name] for name in ("v", "type", "data")} for event in events]
+        bare.append({"v": 1, "type": "position", "data": {}})
+        bare.append({"v": 1, "type": "closed", "data": {"reason": "stop"}})
+        self.run_headway("pub", "b", "--ndjson", stdin="\n".join(map(json.dumps, moved + bare)))
+        self.assertEqual(self.data(), [3, 3])
+
+    def test_an_event_of_a_user_is_never_taken_for_a_notice(self):
+        for event in (
+            {"type": "position", "topic": "van.7", "data": {}},
+            {"type": "position", "data": {"km": 12}},
+            {"type": "position", "data": []},
+            {"type": "position", "data": 1, "id": 7, "_meta": {"serverTimestamp": 1}},
+            {"type": "closed", "data": {"reason": "lunch"}},
+            {"type": "closed", "topic": "shop", "data": {"reason": "stop"}},
+            {"type": "gap", "data": {"reason": "wear"}},
+            {"type": "session_closed", "data": {"user": "alice"}},
+            {"type": "stream_error", "data": "no camera"},
+        ):
+            with self.subTest(event):
+                line = json.dumps({"v": 1, **event})
+                err = self.run_headway("pub", "b", "--ndjson", stdin=line, status=1)[1]
+                self.assertRegex(err, "line 1: .* is reserved")
+
     def test_expiry(self):
         self.run_headway("create", "e", "--storage=durable", "--expire-seconds=1h")
         self.assertIn("after 3600 s without use", self.run_headway("info", "e")[0])
