@@ -199,6 +199,25 @@ def succeed_early(self, is_rejected=False):
     return "returned"
 
 
+def list_children(task_id):
+    """Celery leaves the children of an unfinished task as tuples."""
+    return [app.AsyncResult(child[0][0]) for child in app.AsyncResult(task_id).children]
+
+
+@app.task(bind=True)
+def mailing(self, steps, states_per_step=1, marks_children=False):
+    """Gains children in `steps`. Returns whether its states have listed exactly those."""
+    children, is_whole = self.request.children, True
+    for number, count in enumerate(steps):
+        children.extend(app.AsyncResult(os.urandom(16).hex()) for _ in range(count))
+        task_id = children[-1].id if marks_children else self.request.id
+        for _ in range(states_per_step):
+            self.update_state(task_id, "PROGRESS", number)
+        if number % 5 == 4:
+            is_whole &= list_children(task_id) == children
+    return is_whole
+
+
 def report_progress(task_id, count, text, children=()):
     """Stores the states of a task with the argument `text`."""
     echo.push_request(id=task_id, args=[text], kwargs={})

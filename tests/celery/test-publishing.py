@@ -601,6 +601,47 @@ class Progress(Case):
         self.assertLess(len(str(shared)), 500)
         self.assertEqual((len(final["args"][0]), "pieces" in final), (10_000, False))
 
+    def check_mailing(self, options=""):
+        """A whole list of children in each state would take more than 600 kB."""
+        script = f"show(mailing.s([500] + [3] * 29, {options}).apply().get())"
+        self.assertIs(self.client(script), True)
+        events = self.events("celery.results", "task.*") + self.events("celery.results", "piece.*")
+        self.assertLess(sum(len(str(event["data"])) for event in events), 130_000)
+
+    def test_states_do_not_repeat_a_growing_list_of_children(self):
+        self.check_mailing()
+
+    def test_children_grow_with_pickle_and_several_states_for_each(self):
+        self.configure({"result_serializer": "pickle", "accept_content": ["pickle"]})
+        self.check_mailing("states_per_step=2")
+
+    def test_states_that_a_task_stores_for_others_share_its_children(self):
+        self.check_mailing("marks_children=True")
+
+    def test_children_that_change_in_other_ways_and_the_final_state(self):
+        seen = self.client(
+            """
+            tasks = [app.AsyncResult(noise(32)) for _ in range(400)]
+            for start, end in (0, 200), (0, 201), (0, 250), (0, 251), (0, 230), (1, 300), (1, 400):
+                report_progress('a', 1, '', tasks[start:end])
+                meta = app.backend.get_task_meta('a')
+                show(list_children('a') == tasks[start:end], 'headway_' in str(meta))
+            app.backend.mark_as_done('a', 1, celery.app.task.Context(_children=tasks))"""
+        )
+        self.assertEqual(seen, [[True, False]] * 7)
+        self.assertEqual(len(self.events("celery.results", "task.a")[-1]["data"]["children"]), 400)
+
+    def test_an_earlier_state_has_only_its_own_children(self):
+        seen = self.client(
+            """
+            tasks, payloads = [app.AsyncResult(noise(32)) for _ in range(400)], []
+            for count in range(300, 400, 20):
+                report_progress('a', 1, '', tasks[:count])
+                payloads.append(app.backend.get('task.a'))
+            show(*(len(app.backend.decode_result(each)['children']) for each in payloads))"""
+        )
+        self.assertEqual(seen, list(range(300, 400, 20)))
+
     def test_pieces_are_renewed_and_a_task_that_fills_the_bus_gets_one_warning(self):
         seen = self.client(
             """

@@ -183,6 +183,13 @@ class Deploy(Case):
             self.assertEqual(self.client(script, **self.old), [2, has_arguments, 7])
             self.assertEqual(self.client(script), [2, 1, 7])
 
+    def test_an_older_reader_sees_the_first_children_of_a_growing_list(self):
+        self.client("mailing.apply([[300, 1, 20, 1]], task_id='a')")
+        script = "result = app.AsyncResult('a'); show(result.info, len(result.children))"
+        count = 301 if self.serializers_with_pieces else 0
+        self.assertEqual(self.client(script, **self.old), [3, count])
+        self.assertEqual(self.client(script), [3, 322])
+
     def test_an_older_headwayd(self):
         build = releases.build_release(self.release) / "build"
         self.daemon.end()

@@ -29,7 +29,15 @@ from ._interim import InterimStates
 from ._names import UNLOCK_TASK, to_segment
 from ._options import warn_of_backend_settings
 from ._outages import reporting
-from ._states import INNER_PIECES, PROVISIONAL, SENT_AFTER, ResultTooLarge, States, Watch
+from ._states import (
+    INNER_PIECES,
+    LATER_CHILDREN,
+    PROVISIONAL,
+    SENT_AFTER,
+    ResultTooLarge,
+    States,
+    Watch,
+)
 from ._urls import find_broker_options
 from ._waking import find_waker, request_wake
 
@@ -140,7 +148,8 @@ class Backend(KeyValueStoreBackend):
         super().__init__(*arguments, **options)
         # By group id: the function that starts a chord whose header is a generator.
         self.unsized_chords: dict[str, Callable[[], None]] = {}
-        self.interim: dict[str, InterimStates] = {}  # by key, the least recently used first
+        # By the key of a task and whether the states are its own, the least recently used first.
+        self.interim: dict[tuple[str, bool], InterimStates] = {}
         self.waiting_slots = threading.Semaphore(WAITING_MAX)
         self.app.GroupResult.supports_native_join = property(_can_join_natively)
         if self.app.finalized and UNLOCK_TASK in self.app.tasks:
@@ -192,14 +201,28 @@ class Backend(KeyValueStoreBackend):
             value = self.encode({**self.states.load(value), **mark})
         return value
 
+    def _find_interim(self, key: str) -> InterimStates:
+        """Returns the writer for a state of `key` that is not final.
+
+        Celery lists the children of the running task even in the states that it stores for other
+        tasks, so all of those share one writer.
+        """
+        request = _find_own_request()
+        author = self.get_key_for_task(request.id) if getattr(request, "children", None) else key
+        slot = author, author == key
+        interim = self.interim.pop(slot, None) or InterimStates(self.states, author)
+        self.interim[slot] = interim
+        if len(self.interim) > INTERIM_MAX:
+            self.interim.pop(next(iter(self.interim.copy())), None)
+        return interim
+
     def set(self, key: str, value: str | bytes) -> None:
-        kind, interim = _kind.get(), self.interim.pop(key, None)
-        if kind is _Kind.INTERIM:
-            interim = self.interim[key] = interim or InterimStates(self.states, key)
-            if len(self.interim) > INTERIM_MAX:
-                self.interim.pop(next(iter(self.interim.copy())), None)
-            interim.write(self._mark_retry(key, value))
-        elif kind is _Kind.PROVISIONAL:
+        if (kind := _kind.get()) is _Kind.INTERIM:
+            self._find_interim(key).write(key, self._mark_retry(key, value))
+            return
+        self.interim.pop((key, True), None)
+        self.interim.pop((key, False), None)
+        if kind is _Kind.PROVISIONAL:
             self.states.write(key, self.encode({**self.states.load(value), PROVISIONAL: True}))
         else:
             self.states.write(key, value)
@@ -209,6 +232,9 @@ class Backend(KeyValueStoreBackend):
         meta.pop(SENT_AFTER, None)
         if INNER_PIECES in meta:
             meta.update(self.states.read_inner_pieces(meta.pop(INNER_PIECES)))
+        # Celery reads a state before it stores the next one, but needs only its status then.
+        if (later := meta.pop(LATER_CHILDREN, None)) and _kind.get() is not _Kind.INTERIM:
+            meta["children"] = self.states.join_children(meta["children"], later)
         return super().meta_from_decoded(meta)
 
     def _find_raw_state(self, task_id: str) -> Json:

@@ -3,13 +3,15 @@
 
 Redis overwrites a state, whereas here each one takes new room, and Celery repeats the arguments and
 the children of a task in all of them. Large members that stay the same therefore go into pieces,
-to which later states refer.
+to which later states refer. Children that come after those are added to a series, a few at a time,
+and only the last few are in the state itself.
 """
 from __future__ import annotations
 
 import dataclasses
 import hashlib
 import math
+import threading
 import time
 from typing import Any
 
@@ -18,10 +20,11 @@ from .._types import Error, Json, encode, log
 from ._buses import RETRY_FOR
 from ._health import count_room, to_resize
 from ._messages import to_bytes
-from ._states import BOOKKEEPING, INNER_PIECES, States
-from ._values import to_data, write_pieces
+from ._states import BOOKKEEPING, INNER_PIECES, LATER_CHILDREN, States
+from ._values import extend_series, to_data, write_pieces
 
 BULK_BYTES_MIN = 4 << 10  # a smaller member stays in its state
+LAST_CHILDREN_BYTES_MAX = 512  # in a state whose other children are stored apart
 CHECK_BYTES = 16 << 10  # of states, before the size of the bus is looked up
 WARNING_SHARE = 16  # a task gets a warning if its states take more than this part of the bus
 
@@ -29,9 +32,11 @@ WARNING_SHARE = 16  # a task gets a warning if its states take more than this pa
 @dataclasses.dataclass(frozen=True)
 class _Pieces:
     reference: Json
-    digests: dict[str, bytes]  # of the members that they hold
+    names: frozenset[str]  # of the members that they hold
     bus: Json  # its description just before they were written
     written_at: float
+    n_children: int  # in the pieces and the series together
+    series: Json | None = None  # of later children
 
     def will_last(self, bus: Json) -> bool:
         """Returns False well before `bus` drops the pieces, so that a new state stays whole."""
@@ -44,59 +49,92 @@ class _Pieces:
         return not is_filling or 2 * own_id >= first_id + bus["lastEventId"]
 
 
+def _digest_children(children: list[Any]) -> bytes:
+    """Avoids the serializer, because pickle can encode equal lists in different ways."""
+    return hashlib.sha256(ascii(children).encode()).digest()
+
+
 class InterimStates:
-    """Writes the states of one task that are not final."""
+    """Writes the states that one task stores and that are not final."""
 
     def __init__(self, states: States, topic: str) -> None:
         self.states, self.backend, self.topic = states, states.backend, topic
         self.digests: dict[str, bytes] = {}  # of the large members of the previous state
+        self.n_children = 0  # of the previous state
         self.pieces: _Pieces | None = None
-        self.repeated_bytes = 0  # outside the pieces, since those were written
+        self.pieces_end = 0  # `n_bytes` when they had been written
+        self.lock = threading.RLock()  # the threads of a task can share a backend
         self.n_bytes = 0
         self.checks_at: float = CHECK_BYTES
 
     def _tally(self, data: Any) -> None:
         self.n_bytes += len(encode(data))
 
-    def _find_unchanged(self, meta: Json) -> dict[str, int]:
-        """Returns the size of each large member that the previous state had too."""
+    def _find_repeated(self, meta: Json) -> dict[str, int]:
+        """Returns the size of each large member that the previous state had too.
+
+        The children also count if more have been appended.
+        """
         previous, self.digests, sizes = self.digests, {}, {}
         for name in filter(meta.get, BOOKKEEPING):
-            if len(encoded := to_bytes(self.backend.encode([meta[name]]))) >= BULK_BYTES_MIN:
-                self.digests[name] = hashlib.sha256(encoded).digest()
-                if self.digests[name] == previous.get(name):
-                    sizes[name] = len(encoded)
+            if len(encoded := to_bytes(self.backend.encode([meta[name]]))) < BULK_BYTES_MIN:
+                continue
+            if name == "children":
+                repeated = _digest_children(meta[name][: self.n_children])
+                self.digests[name], self.n_children = _digest_children(meta[name]), len(meta[name])
+            else:
+                repeated = self.digests[name] = hashlib.sha256(encoded).digest()
+            if repeated == previous.get(name):
+                sizes[name] = len(encoded)
         return sizes
 
-    def _update_pieces(self, meta: Json) -> None:
-        buses, sizes = self.states.buses, self._find_unchanged(meta)
-        old, self.pieces = self.pieces, None
+    def _is_worth_renewing(self, pieces: _Pieces, sizes: dict[str, int]) -> bool:
+        """Returns whether to write the pieces again, with what they lack.
+
+        That waits until the states since then have taken as much room, which keeps the total
+        linear. It also keeps the series short, which versions up to 0.6 do not read.
+        """
+        has_grown = pieces.series is not None or pieces.n_children < self.n_children
+        is_partial = pieces.names != sizes.keys() or ("children" in sizes and has_grown)
+        return is_partial and self.n_bytes - self.pieces_end >= sum(sizes.values())
+
+    def _add_children(self, pieces: _Pieces, children: list[Any]) -> _Pieces:
+        payload = self.backend.encode(children[pieces.n_children :])
+        if len(payload) <= LAST_CHILDREN_BYTES_MAX:
+            return pieces
+        buses = self.states.buses
+        series = extend_series(buses, buses.results, pieces.series, payload, self._tally)
+        return dataclasses.replace(pieces, n_children=len(children), series=series)
+
+    def _choose_pieces(self, old: _Pieces | None, meta: Json) -> _Pieces | None:
+        buses, sizes = self.states.buses, self._find_repeated(meta)
         if not sizes or (bus := buses.find(bus_path(buses.results), RETRY_FOR)) is None:
-            return
-        if old is not None and old.digests.items() <= self.digests.items() and old.will_last(bus):
-            # Adding a member means writing the others again, so that waits until it has paid off.
-            self.repeated_bytes += sum(sizes[name] for name in sizes.keys() - old.digests.keys())
-            if self.repeated_bytes < sum(sizes.values()):
-                self.pieces = old
-                return
+            return None
+        if old is not None and old.names <= sizes.keys() and old.will_last(bus):
+            if not self._is_worth_renewing(old, sizes):
+                return self._add_children(old, meta["children"]) if "children" in old.names else old
         bulk = self.backend.encode({name: meta[name] for name in sizes})
         reference = write_pieces(buses, buses.results, bulk, self._tally)
-        digests = {name: self.digests[name] for name in sizes}
-        self.pieces, self.repeated_bytes = _Pieces(reference, digests, bus, time.time()), 0
+        self.pieces_end = self.n_bytes
+        return _Pieces(reference, frozenset(sizes), bus, time.time(), self.n_children)
 
-    def _write_without_bulk(self, meta: Json) -> bool:
+    def _write_without_bulk(self, topic: str, meta: Json) -> bool:
         """Returns False if the state has to be written in the ordinary way."""
-        self._update_pieces(meta)
-        if self.pieces is None:
+        old, self.pieces = self.pieces, None  # an error can leave half a payload in the series
+        pieces = self.pieces = self._choose_pieces(old, meta)
+        if pieces is None:
             return False
-        backend, reference = self.backend, self.pieces.reference
-        rest = {**meta, **{name: {} if name == "kwargs" else [] for name in self.pieces.digests}}
+        backend, reference = self.backend, pieces.reference
+        rest = {**meta, **{name: {} if name == "kwargs" else [] for name in pieces.names}}
+        last = meta["children"][pieces.n_children :] if "children" in pieces.names else []
+        if pieces.series or last:
+            rest[LATER_CHILDREN] = {"series": pieces.series, "last": last}
         if isinstance(data := to_data(backend.encode(rest), backend.content_type), dict):
             data["pieces"] = reference
         else:
             data = to_data(backend.encode({**rest, INNER_PIECES: reference}), backend.content_type)
         try:
-            self.states.publish(self.topic, data)
+            self.states.publish(topic, data)
         except Error as error:
             if error.status != 413:
                 raise
@@ -119,8 +157,10 @@ class InterimStates:
                 to_resize(buses, bus, max(2 * count_room(bus) >> 20, 1)),
             )
 
-    def write(self, payload: str | bytes) -> None:
-        if len(payload) < BULK_BYTES_MIN or not self._write_without_bulk(self.states.load(payload)):
-            self.states.write(self.topic, payload, self._tally)
+    def write(self, topic: str, payload: str | bytes) -> None:
+        is_small = len(payload) < BULK_BYTES_MIN
+        with self.lock:
+            if is_small or not self._write_without_bulk(topic, self.states.load(payload)):
+                self.states.write(topic, payload, self._tally)
         if self.n_bytes > self.checks_at:
             self._check_share()

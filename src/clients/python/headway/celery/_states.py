@@ -23,7 +23,15 @@ from .._types import Error, Json, encode, log, warn_once
 from ._buses import RETRY_FOR, Buses, in_batches
 from ._health import describe_loss
 from ._messages import to_bytes
-from ._values import Tally, read_pieces, to_compressed, to_data, to_payload, write_pieces
+from ._values import (
+    Tally,
+    read_pieces,
+    read_series,
+    to_compressed,
+    to_data,
+    to_payload,
+    write_pieces,
+)
 
 # The members that Celery itself adds to a state. They go into pieces if the state is too large.
 BOOKKEEPING = "children", "args", "kwargs"
@@ -31,6 +39,7 @@ BOOKKEEPING = "children", "args", "kwargs"
 # JSON only as a plain string.
 PROVISIONAL = "headway_provisional"  # marks a final state that does not prove the end of its task
 INNER_PIECES = "headway_pieces"
+LATER_CHILDREN = "headway_children"  # those that a task has gained since its pieces were written
 SENT_AFTER = "headway_sent_after"  # in a RETRY: the last event id before the next attempt was sent
 PROVISIONAL_MAX = 256  # states that find_outcome() skips; each worker stores one for a revocation
 LATE_RETRIES_MAX = 8  # after one outcome
@@ -143,6 +152,16 @@ class States:
     def read_inner_pieces(self, reference: Json) -> Json:
         pieces = read_pieces(self.buses, self.bus, reference)
         return {} if pieces is None else dict(self.backend.decode(pieces))
+
+    def join_children(self, first: list[Any], later: Json) -> list[Any]:
+        """Returns all children of a state, or none if the bus has dropped some of them."""
+        if not first:
+            return []
+        payloads = read_series(self.buses, self.bus, later["series"]) if later["series"] else []
+        if payloads is None:
+            return []
+        middle = [child for payload in payloads for child in self.backend.decode(payload)]
+        return [*first, *middle, *later["last"]]
 
     def load(self, payload: str | bytes) -> Json:
         """Decodes what this process has serialized, even if it does not accept that format."""

@@ -3,7 +3,7 @@
 
 JSON stays an object, and any other format becomes a base64 string. What is too large for that is
 {"zlib": BASE64}. Celery's own lists of tasks can have any size, so they go into further events on
-the topic piece.KEY.
+the topic piece.KEY. Such a topic holds either one payload, or a series of them that can grow.
 """
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import base64
 import json
 import os
 import zlib
-from typing import Any, Callable
+from typing import Any, Callable, Iterable, Iterator
 
 from .._types import Json
 from ._buses import Buses
@@ -41,28 +41,63 @@ def to_payload(data: Any) -> str | bytes:
     )
 
 
+def _create_topic() -> str:
+    return f"piece.{os.urandom(16).hex()}"
+
+
+def _split(buses: Buses, payload: str | bytes) -> list[list[Any]]:
+    """Compresses `payload`, and returns the offset and the text of each piece."""
+    size = min(buses.find_size_limit() // 2, PIECE_BYTES_MAX)
+    whole = zlib.compress(to_bytes(payload))
+    return [[start, to_base64(whole[start : start + size])] for start in range(0, len(whole), size)]
+
+
+def _join(texts: Iterable[str]) -> bytes:
+    return zlib.decompress(b"".join(map(base64.b64decode, texts)))
+
+
+def _read_data(buses: Buses, bus: str, topic: str) -> Iterator[Any]:
+    return (event["data"] for page in buses.read_pages(bus, [topic]) for event in page["events"])
+
+
 def write_pieces(buses: Buses, bus: str, payload: str | bytes, tally: Tally | None = None) -> Json:
     """Publishes `payload` in compressed pieces, and returns the reference for read_pieces()."""
-    size = min(buses.find_size_limit() // 2, PIECE_BYTES_MAX)
-    whole, topic = zlib.compress(to_bytes(payload)), f"piece.{os.urandom(16).hex()}"
-    starts = range(0, len(whole), size)
-    for start in starts:
-        data = [start, to_base64(whole[start : start + size])]
+    topic, pieces = _create_topic(), _split(buses, payload)
+    for data in pieces:
         buses.publish(bus, topic, data)
         if tally is not None:
             tally(data)
-    return {"topic": topic, "count": len(starts)}
+    return {"topic": topic, "count": len(pieces)}
 
 
 def read_pieces(buses: Buses, bus: str, reference: Json) -> bytes | None:
     """Returns the payload from write_pieces(), or None if the bus has dropped a piece."""
-    pieces = dict(
-        event["data"]
-        for page in buses.read_pages(bus, [reference["topic"]])
-        for event in page["events"]
-    )
-    return (
-        zlib.decompress(b"".join(map(base64.b64decode, pieces.values())))
-        if len(pieces) == reference["count"]
-        else None
-    )
+    pieces = dict(_read_data(buses, bus, reference["topic"]))
+    return _join(pieces.values()) if len(pieces) == reference["count"] else None
+
+
+def extend_series(
+    buses: Buses, bus: str, series: Json | None, payload: str | bytes, tally: Tally
+) -> Json:
+    """Adds `payload` to a series or begins one, and returns the reference for read_series()."""
+    topic, count = (series["topic"], series["count"]) if series else (_create_topic(), 0)
+    for piece in _split(buses, payload):
+        data = [count, piece]
+        buses.publish(bus, topic, data)
+        tally(data)
+        count += 1
+    return {"topic": topic, "count": count}
+
+
+def read_series(buses: Buses, bus: str, series: Json) -> list[bytes] | None:
+    """Returns the payloads up to that reference, or None if the bus has dropped a piece."""
+    pieces = dict(_read_data(buses, bus, series["topic"]))
+    payloads: list[list[str]] = []
+    for number in range(series["count"]):
+        if number not in pieces:
+            return None
+        start, text = pieces[number]
+        if start == 0:
+            payloads.append([])
+        payloads[-1].append(text)
+    return [_join(texts) for texts in payloads]
