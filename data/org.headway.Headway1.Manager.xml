@@ -46,7 +46,7 @@
         - ``keep-bytes`` (t): the total size of the events that a ``durable`` bus keeps on disk, 1 MiB to 1 TiB; default 33554432. The default is only an upper bound, but a value that you give is reserved. All buses together can reserve three quarters of the setting ``store-max-bytes``. Not for ``memory`` buses, which are limited by their ring
         - ``keep-seconds`` (t): subscribers get no events older than this, on any storage; retained values do not expire. The default, 0, means no limit
         - ``when-full`` (s): with ``drop`` (the default), a full bus deletes its oldest events. With ``refuse``, which a bus in memory cannot have, it never deletes an unfinished job and refuses publishes instead
-        - ``expire-seconds`` (t): since 0.6, closes the bus, with its events and values, once it has had no publish, subscriber, handler, consumer group or scheduled event while headwayd ran for this long. With the default, 0, a durable bus never expires, and a bus in memory follows the setting ``bus-expire-seconds``. A ``cluster`` bus refuses other values with ``NotSupported``
+        - ``expire-seconds`` (t): since 0.6, closes the bus, with its events and values, once it has had no publish, new snapshot, subscriber, connected publisher, handler, consumer group, reporting group, scheduled event or expiring value while headwayd ran for this long. An implicit creation restores the options of an expired durable bus while its name is remembered. With the default, 0, a durable bus never expires, and a bus in memory follows the setting ``bus-expire-seconds``. A ``cluster`` bus refuses other values with ``NotSupported``
 
         If an earlier bus had the same name, the new one continues its ids under a new epoch. While subscribers are still reading the last events of a closed bus of that name, the call waits for up to ``drain-window-ms`` plus one second.
 
@@ -65,7 +65,7 @@
         @bus: The object path of the bus, as for CreateBus().
         @since: 0.1
 
-        Looks up a bus. If it does not exist, it is created with the default options, unless the setting ``auto-create-buses`` is off.
+        Looks up a bus. If it does not exist, it is created with the default options, or with those of an expired durable bus of that name, unless the setting ``auto-create-buses`` is off.
 
         Errors: ``InvalidName``, ``NoSuchBus`` (only if ``auto-create-buses`` is off), ``QuotaExceeded``, ``NotAuthorized``, ``Closed`` (also only then, while subscribers are still reading a closed bus of that name), ``Unavailable``.
     -->

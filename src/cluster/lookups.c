@@ -263,9 +263,10 @@ join (HwLookups *self, const char *name, GHashTable *members)
 {
   const HwCaller owner = { getuid (), self->engine->principals->system, .may_all = TRUE };
 
-  if (has_member (members, name))
+  if (has_member (members, name) || !hw_admission_may_create (self->engine, &owner, name))
     return;
-  hw_engine_ensure (self->engine, &owner, name, hw_clock_now (), on_joined, NULL);
+  /* Unlike hw_engine_ensure(), this cannot bring back a local bus that has expired. */
+  hw_engine_create (self->engine, &owner, name, NULL, hw_clock_now (), on_joined, NULL);
   if (has_member (members, name))
     ((HwMember *) g_hash_table_lookup (members, name))->only_joins = TRUE;
 }

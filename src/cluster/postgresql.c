@@ -741,6 +741,12 @@ store_get_mark (HwStore *store, const char *name)
   return hw_store_get_mark (get_local (store), name);
 }
 
+static HwBusOptions *
+store_dup_expired_options (HwStore *store, const char *name)
+{
+  return hw_store_dup_expired_options (get_local (store), name);
+}
+
 static void
 store_reserve (HwStore *store, HwLog *log, guint64 up_to)
 {
@@ -927,6 +933,7 @@ store_iface_init (HwStoreInterface *iface)
 {
   iface->check = store_check;
   iface->get_mark = store_get_mark;
+  iface->dup_expired_options = store_dup_expired_options;
   iface->reserve = store_reserve;
   iface->append = store_append;
   iface->read = store_read;

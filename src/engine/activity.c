@@ -4,6 +4,7 @@
 #include "engine/activity.h"
 
 #include "base/links.h"
+#include "engine/expired.h"
 #include "engine/timed/timed.h"
 
 /* After a change of the settings, one tick sets the alarms of this many buses anew. */
@@ -21,6 +22,80 @@ hw_activity_has_handlers (const HwBusEntry *entry)
   return handlers != NULL && handlers->len > 0;
 }
 
+/* hw_engine_review_rights() must find transient values. Keeping a bus with very many values awake
+ * costs less than examining them all in each tick. */
+static gboolean
+may_have_transient_value (const HwBusEntry *entry)
+{
+  guint64 id = 0;
+
+  if (hw_expiries_count (entry->expiries) == 0)
+    return FALSE;
+  for (guint i = 0; i < EXAMINED_VALUES_MAX; i++)
+    {
+      const HwEvent *value = hw_values_next (entry->bus->log->values, id);
+
+      if (value == NULL || hw_event_is_transient (value))
+        return value != NULL;
+      id = value->id;
+    }
+  return TRUE;
+}
+
+static guint
+count_publishers (const HwActivity *self, const char *name)
+{
+  return self->publishers != NULL ? GPOINTER_TO_UINT (g_hash_table_lookup (self->publishers, name))
+                                  : 0;
+}
+
+static void
+change_publishers (HwEngine *engine, const char *name, int change)
+{
+  HwActivity *self = &engine->activity;
+  const HwBusEntry *entry = g_hash_table_lookup (engine->entries, name);
+  guint count = count_publishers (self, name) + change;
+
+  if (self->publishers == NULL)
+    self->publishers = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  if (count > 0)
+    g_hash_table_insert (self->publishers, g_strdup (name), GUINT_TO_POINTER (count));
+  else
+    g_hash_table_remove (self->publishers, name);
+  if (g_hash_table_size (self->publishers) == 0)
+    g_clear_pointer (&self->publishers, g_hash_table_unref);
+  if (entry == NULL || engine->is_shut_down)
+    return;
+  /* It may be gone again before the next tick. */
+  hw_bus_use (entry->bus,
+              (HwInstant){ .monotonic_us = MAX (engine->now_us, entry->bus->last_used_us) });
+}
+
+gboolean
+hw_activity_add_publisher (HwEngine *engine, const HwCaller *caller, const char *name)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (engine->entries, name);
+  gboolean exists = entry != NULL && entry->state != HW_BUS_ENTRY_AWAITED;
+
+  if (!hw_rights_check (&engine->rights, caller, HW_RIGHT_PUBLISH, name,
+                        exists ? entry->bus->log->creator : HW_UID_NOBODY, NULL))
+    return FALSE;
+  change_publishers (engine, name, 1);
+  return TRUE;
+}
+
+void
+hw_activity_remove_publisher (HwEngine *engine, const char *name)
+{
+  change_publishers (engine, name, -1);
+}
+
+static gboolean
+gets_reports (const HwBusEntry *entry)
+{
+  return entry->reported_until > entry->engine->activity.round;
+}
+
 static gboolean
 is_in_use (const HwBusEntry *entry)
 {
@@ -30,7 +105,9 @@ is_in_use (const HwBusEntry *entry)
   hw_bus_get_groups (bus, &n_groups);
   return bus->n_subscribers > 0 || n_groups > 0 || hw_timed_has_events (entry) ||
          bus->change != NULL || bus->pending.length > 0 || bus->n_unstored > 0 ||
-         hw_activity_has_handlers (entry);
+         hw_activity_has_handlers (entry) || gets_reports (entry) ||
+         count_publishers (&entry->engine->activity, bus->log->name) > 0 ||
+         may_have_transient_value (entry);
 }
 
 void
@@ -52,7 +129,9 @@ get_expiry_us (const HwBusEntry *entry)
 
   if (seconds == 0 && log->options.storage == HW_STORAGE_MEMORY)
     seconds = entry->engine->limits.bus_expire_seconds;
-  if (seconds == 0 || has_jobs || hw_log_is_in_cluster (log))
+  /* The removal of a value with a time to live is a publish, so its bus can rest until then. */
+  if (seconds == 0 || has_jobs || hw_log_is_in_cluster (log) ||
+      hw_expiries_count (entry->expiries) > 0)
     return G_MAXINT64;
   return entry->bus->last_used_us + (gint64) seconds * G_USEC_PER_SEC;
 }
@@ -61,6 +140,49 @@ static gint64
 get_retention_us (const HwBusEntry *entry)
 {
   return hw_log_get_next_expiry_us (entry->bus->log, entry->engine->limits.key_seconds);
+}
+
+/* Anybody can name a bus in `report-to`, which alone must not keep the data of others. */
+static gboolean
+may_report (HwEngine *engine, GVariant *reporter, const HwLog *target)
+{
+  HwCaller caller = { 0 };
+  const char *names;
+  gboolean is_allowed;
+
+  g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
+  is_allowed = engine->schedule_host->restore_standing (engine, names, &caller, NULL) &&
+               hw_rights_check (&engine->rights, &caller, HW_RIGHT_PUBLISH, target->name,
+                                target->creator, NULL);
+  g_clear_pointer (&caller.standing, hw_standing_unref);
+  return is_allowed;
+}
+
+/* Keeps the buses that the groups of @source report to in use for this round. */
+static void
+note_report_targets (const HwBusEntry *source)
+{
+  HwEngine *engine = source->engine;
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (source->bus, &n);
+
+  /* Its reports go only to cluster buses. */
+  if (hw_log_is_in_cluster (source->bus->log))
+    return;
+  while (n-- > 0)
+    {
+      GVariant *reporter = hw_group_get_reporter (groups[n]);
+      HwBusEntry *target;
+
+      if (reporter == NULL)
+        continue;
+      target = g_hash_table_lookup (engine->entries, hw_group_get_options (groups[n])->report_to);
+      if (target == NULL || gets_reports (target) || get_expiry_us (target) == G_MAXINT64 ||
+          !may_report (engine, reporter, target->bus->log))
+        continue;
+      target->reported_until = engine->activity.round + 1;
+      hw_bus_wake (target->bus);
+    }
 }
 
 /* --- Resting and waking ---------------------------------------------------------------------- */
@@ -131,33 +253,13 @@ note_settings (HwEngine *engine)
   self->key_seconds = engine->limits.key_seconds;
 }
 
-/* hw_engine_review_rights() must find transient values. Keeping a bus with very many values awake
- * costs less than examining them all in each tick. */
-static gboolean
-may_have_transient_value (const HwBusEntry *entry)
-{
-  guint64 id = 0;
-
-  if (hw_expiries_count (entry->expiries) == 0)
-    return FALSE;
-  for (guint i = 0; i < EXAMINED_VALUES_MAX; i++)
-    {
-      const HwEvent *value = hw_values_next (entry->bus->log->values, id);
-
-      if (value == NULL || hw_event_is_transient (value))
-        return value != NULL;
-      id = value->id;
-    }
-  return TRUE;
-}
-
 void
 hw_activity_rest (HwBusEntry *entry, HwInstant now)
 {
   HwBus *bus = entry->bus;
 
   if (bus->is_closing || bus->subscriptions->len > 0 || bus->groups != NULL ||
-      hw_log_is_in_cluster (bus->log) || is_in_use (entry) || may_have_transient_value (entry))
+      hw_log_is_in_cluster (bus->log) || is_in_use (entry))
     return;
   note_settings (entry->engine);
   hw_activity_remove (entry);
@@ -180,10 +282,7 @@ hw_activity_review (HwBusEntry *entry, HwInstant now)
     return;
   /* A bus whose end cannot be stored would be back after the next start. */
   if (now.monotonic_us >= get_expiry_us (entry) && bus->log->store_state == HW_STORE_OK)
-    {
-      g_info ("closing bus \"%s\", which has been unused for too long", bus->log->name);
-      hw_bus_close (bus);
-    }
+    hw_expired_close (entry->engine, bus);
   else if (now.monotonic_us - bus->last_used_us >= HW_RECENT_US &&
            now.real_us < get_retention_us (entry))
     hw_activity_rest (entry, now);
@@ -218,6 +317,10 @@ hw_activity_tick (HwEngine *engine, HwInstant now)
        i++)
     set_alarms (entry);
   hw_tasks_run (&self->alarms, now);
+  /* This precedes all visits, because a target may come before its source. */
+  self->round++;
+  for (GList *at = self->awake.head; at != NULL; at = at->next)
+    note_report_targets (at->data);
   self->n_unvisited = self->awake.length;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The state that the files at the top of the engine share. They call each other in one direction:
- * engine.c, registry.c, activity.c, admission.c, timed/timed.c, and then this file. */
+ * engine.c, registry.c, activity.c, expired.c, admission.c, timed/timed.c, and then this file. */
 #pragma once
 
 #include "base/names.h"
@@ -32,7 +32,17 @@ typedef struct
   HwTasks alarms;           /* wake the resting ones */
   guint bus_expire_seconds; /* the settings that the alarms follow */
   guint key_seconds;
+  guint64 round;          /* counts the ticks */
+  GHashTable *publishers; /* owned, nullable: bus name → how many are connected */
 } HwActivity;
+
+/* What expired.c has yet to tell the journal about one kind of incident. */
+typedef struct
+{
+  guint count;
+  char *latest;   /* owned, nullable: names its bus */
+  gint64 next_us; /* no line is written earlier, except at a stop */
+} HwExpirySummary;
 
 /**
  * HwEngine:
@@ -88,6 +98,8 @@ struct _HwEngine
   GTree *by_name;         /* owned: the same, borrowed and sorted */
   HwLedger *creators;     /* owned: the number of buses for each `creator` of a log */
   HwActivity activity;
+  HwExpirySummary expired;
+  HwExpirySummary unrestored;
   gint64 drain_window_us; /* of the present tick */
   char *reported;         /* owned, nullable: the round of `stats` goes on behind this name */
   HwTask reporting;
@@ -127,6 +139,7 @@ typedef struct
   GList link;             /* in a list of HwActivity */
   HwTask expiry_alarm;    /* of the bus */
   HwTask retention_alarm; /* of its oldest event or key */
+  guint64 reported_until; /* a group reports to it in the rounds of HwActivity before this one */
 } HwBusEntry;
 
 /* The buses that exist, without those that are only awaited. */

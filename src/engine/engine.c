@@ -442,7 +442,7 @@ hw_engine_set_snapshot (HwEngine *self,
       refuse (self, caller, bus, refusal, now, error);
       return FALSE;
     }
-  hw_bus_wake (bus);
+  hw_bus_use (bus, now);
   hw_registry_spend_memory (self, length, now);
   return TRUE;
 }

@@ -7,6 +7,7 @@ engine_lib = static_library('headway-engine', files(
     'bus-groups.c',
     'core.c',
     'engine.c',
+    'expired.c',
     'event/batch.c',
     'event/event.c',
     'event/notice.c',

@@ -7,6 +7,7 @@
 #include "base/position.h"
 #include "engine/activity.h"
 #include "engine/event/topic.h"
+#include "engine/expired.h"
 #include "engine/timed/timed.h"
 
 #include <string.h>
@@ -29,6 +30,7 @@ typedef struct
   gboolean may_make;
   gboolean must_be_new; /* hw_engine_create() */
   gboolean may_all;
+  gboolean restores; /* `options` are those of an expired bus */
 } Waiter;
 
 /* --- Memory ----------------------------------------------------------------------------------- */
@@ -364,6 +366,23 @@ check_create (HwEngine *self, const char *name, const Waiter *waiter, GError **e
          hw_admission_check_new_bus (self, &waiter->options, waiter->uid, waiter->may_all, error);
 }
 
+/* Gives @waiter the default options if only those of the expired bus are refused. */
+static gboolean
+admit_creator (HwEngine *self, const char *name, Waiter *waiter, HwInstant now, GError **error)
+{
+  g_autoptr (GError) refusal = NULL;
+
+  if (!waiter->restores)
+    return check_create (self, name, waiter, error);
+  if (check_create (self, name, waiter, &refusal))
+    return TRUE;
+  waiter->options = self->limits.bus;
+  if (!check_create (self, name, waiter, error))
+    return FALSE;
+  hw_expired_note_refusal (self, name, refusal, now);
+  return TRUE;
+}
+
 /* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
 static HwBusEntry *
 await (HwEngine *self, const char *name, HwInstant now)
@@ -473,6 +492,7 @@ on_bus_granted (HwBusEntry *entry)
                                            "bus \"%s\" already exists", bus->log->name);
 
   set_state (entry, HW_BUS_ENTRY_OPEN);
+  g_clear_pointer (&bus->log->expired_options, g_free);
   hw_bus_open (bus, entry->engine->tasks.now);
   hw_engine_emit (entry->engine, HW_ENGINE_BUS_ADDED, bus);
   for (guint i = 0; i < waiters->len; i++)
@@ -513,6 +533,9 @@ create (HwBusEntry *entry, HwInstant now, const Waiter *waiter)
 
   self->now_us = now.monotonic_us;
   log->options = waiter->options;
+  /* A creation that fails gives them back to the store. */
+  g_free (log->expired_options);
+  log->expired_options = hw_store_dup_expired_options (self->store, log->name);
   hw_log_set_creator (log, waiter->uid);
   set_state (entry, HW_BUS_ENTRY_OPENING);
   entry->bus->last_used_us = now.monotonic_us;
@@ -538,7 +561,7 @@ must_wait (const HwBusEntry *entry, gboolean may_create)
 
 /* Answers @waiter now, or once the first ids of a new bus are safe. */
 static void
-open_bus (HwEngine *self, const char *name, HwInstant now, const Waiter *waiter)
+open_bus (HwEngine *self, const char *name, HwInstant now, Waiter *waiter)
 {
   HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
   g_autoptr (GError) error = NULL;
@@ -551,7 +574,7 @@ open_bus (HwEngine *self, const char *name, HwInstant now, const Waiter *waiter)
     }
   if ((entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED) && waiter->may_make)
     {
-      if (check_create (self, name, waiter, &error))
+      if (admit_creator (self, name, waiter, now, &error))
         {
           create (entry != NULL ? entry : await (self, name, now), now, waiter);
           return;
@@ -579,15 +602,14 @@ hw_engine_create (HwEngine *self,
                   HwBusReady ready,
                   gpointer user_data)
 {
-  const Waiter waiter = {
-    ready,
-    user_data,
-    hw_admission_choose_creator (self, caller, name),
-    hw_admission_complete_options (self, NULL, options != NULL ? options : &self->limits.bus),
-    TRUE,
-    TRUE,
-    caller->may_all
-  };
+  Waiter waiter = { ready,
+                    user_data,
+                    hw_admission_choose_creator (self, caller, name),
+                    hw_admission_complete_options (self, NULL,
+                                                   options != NULL ? options : &self->limits.bus),
+                    TRUE,
+                    TRUE,
+                    caller->may_all };
   g_autoptr (GError) error = NULL;
 
   if (check_opener (self, caller, name, HW_RIGHT_CREATE, now, &error) &&
@@ -606,19 +628,23 @@ hw_engine_ensure (HwEngine *self,
                   HwBusReady ready,
                   gpointer user_data)
 {
-  const Waiter waiter = { ready,
-                          user_data,
-                          hw_admission_choose_creator (self, caller, name),
-                          self->limits.bus,
-                          hw_admission_may_create (self, caller, name),
-                          FALSE,
-                          caller->may_all };
+  Waiter waiter = { ready,
+                    user_data,
+                    hw_admission_choose_creator (self, caller, name),
+                    self->limits.bus,
+                    hw_admission_may_create (self, caller, name),
+                    FALSE,
+                    caller->may_all };
   g_autoptr (GError) error = NULL;
 
-  if (check_opener (self, caller, name, HW_RIGHT_USE, now, &error))
-    open_bus (self, name, now, &waiter);
-  else
-    answer (&waiter, NULL, error);
+  if (!check_opener (self, caller, name, HW_RIGHT_USE, now, &error))
+    {
+      answer (&waiter, NULL, error);
+      return;
+    }
+  if (waiter.may_make)
+    waiter.restores = hw_expired_choose_options (self, caller, name, now, &waiter.options);
+  open_bus (self, name, now, &waiter);
 }
 
 HwBus *
@@ -877,6 +903,7 @@ hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
   hw_activity_tick (self, now);
   if (tick_some (self, now))
     hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
+  hw_expired_log (self, now.monotonic_us);
 }
 
 gboolean
@@ -950,6 +977,7 @@ hw_engine_shut_down (HwEngine *self)
   if (!self->is_shut_down)
     note_last_uses (self);
   self->is_shut_down = TRUE;
+  hw_expired_log (self, self->now_us);
   stop_stats (self);
   /* These have nobody to tell, and nothing to drain. */
   for (GList *at = self->activity.resting.head; at != NULL; at = at->next)

@@ -68,7 +68,8 @@ void hw_engine_create (HwEngine *self,
                        gpointer user_data);
 
 /* Finds the bus of that name; creates it with default options where auto-create-buses is on and the
- * caller may publish there, else NO_SUCH_BUS. Other errors as hw_engine_create(). */
+ * caller may publish there, else NO_SUCH_BUS. A durable bus that has expired gets its former
+ * options instead, within the limits of @caller. Other errors as hw_engine_create(). */
 void hw_engine_ensure (HwEngine *self,
                        const HwCaller *caller,
                        const char *name,

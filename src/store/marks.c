@@ -11,12 +11,21 @@
 #define HIDES_LOSS  "floor-hides-loss"
 #define BY_MARK_KEY "%020" G_GUINT64_FORMAT "%s"
 
+/* These follow the options of an expired bus. A blank one has used no id. */
+#define UNRESERVED_WORD " unreserved=1"
+#define BLANK_WORD      " blank=1"
+
+/* @record: `MARK[ EPOCH][;OPTIONS]`. Older versions read only the mark, and delete the options with
+ * it when they use the name. */
 static void
 add_closed (HwMarks *self, const char *name, const char *record)
 {
   guint64 mark = g_ascii_strtoull (record, NULL, 10);
+  gsize length = strcspn (record, ";");
 
-  hw_records_put (self->closed, g_strdup (record), "%s", name);
+  hw_records_put (self->closed, g_strndup (record, length), "%s", name);
+  if (record[length] != '\0')
+    hw_records_put (self->expired, g_strdup (record + length + 1), "%s", name);
   hw_records_put (self->by_mark, g_strdup (name), BY_MARK_KEY, mark, name);
 }
 
@@ -26,6 +35,7 @@ hw_marks_init (HwMarks *self, HwRecords *records, HwRecords *changes)
   *self = (HwMarks){ changes,           hw_records_new (),
                      hw_records_new (), hw_records_get_number (records, "floor"),
                      hw_records_new (), hw_records_get_number (records, HIDES_LOSS) != 0 };
+  self->expired = hw_records_new ();
   for (HwRecordIter at = { records, "closed/" }; hw_record_iter_next (&at);)
     add_closed (self, at.name, at.text);
   hw_records_put_number (changes, "", "floor", self->floor);
@@ -36,6 +46,7 @@ hw_marks_clear (HwMarks *self)
 {
   g_clear_pointer (&self->open, g_tree_unref);
   g_clear_pointer (&self->closed, g_tree_unref);
+  g_clear_pointer (&self->expired, g_tree_unref);
   g_clear_pointer (&self->by_mark, g_tree_unref);
 }
 
@@ -56,10 +67,31 @@ hw_marks_get_closed_epoch (HwMarks *self, const char *name)
   return space != NULL ? space + 1 : NULL;
 }
 
+static gboolean
+has_word (HwMarks *self, const char *name, const char *word)
+{
+  const char *text = g_tree_lookup (self->expired, name);
+
+  return text != NULL && strstr (text, word) != NULL;
+}
+
+HwBusOptions *
+hw_marks_dup_expired_options (HwMarks *self, const char *name)
+{
+  const char *text = g_tree_lookup (self->expired, name);
+  HwBusOptions options;
+
+  if (text == NULL || !hw_bus_options_from_text (&options, text))
+    return NULL;
+  options.is_unreserved = has_word (self, name, UNRESERVED_WORD);
+  return g_memdup2 (&options, sizeof options);
+}
+
 gboolean
 hw_marks_remembers (HwMarks *self, const char *name)
 {
-  return self->hides_loss || g_tree_lookup (self->closed, name) != NULL ||
+  return self->hides_loss ||
+         (g_tree_lookup (self->closed, name) != NULL && !has_word (self, name, BLANK_WORD)) ||
          g_tree_lookup (self->open, name) != NULL;
 }
 
@@ -73,6 +105,7 @@ remove_closed (HwMarks *self, const char *name)
   key = g_strdup_printf (BY_MARK_KEY, hw_records_get_number (self->closed, name), name);
   g_tree_remove (self->by_mark, key);
   hw_records_put (self->changes, NULL, "closed/%s", name);
+  g_tree_remove (self->expired, name);
   g_tree_remove (self->closed, name);
 }
 
@@ -114,15 +147,37 @@ set_hides_loss (HwMarks *self, gboolean hides_loss)
   self->hides_loss = hides_loss;
 }
 
+/* Returns: (transfer full): see add_closed(). */
+static char *
+make_closed_record (const HwLog *log, gboolean is_blank)
+{
+  GString *record = g_string_new (NULL);
+
+  g_string_printf (record, "%" G_GUINT64_FORMAT, log->last_id);
+  if (log->last_id > log->start_id)
+    g_string_append_printf (record, " %.*s", HW_EPOCH_SHORT, log->epoch);
+  if (log->expired_options != NULL)
+    {
+      g_autofree char *words = hw_bus_options_to_text (log->expired_options);
+
+      g_string_append_printf (record, ";%s%s%s", words,
+                              log->expired_options->is_unreserved ? UNRESERVED_WORD : "",
+                              is_blank ? BLANK_WORD : "");
+    }
+  return g_string_free (record, FALSE);
+}
+
 void
 hw_marks_close (HwMarks *self, const HwLog *log)
 {
+  gboolean is_blank =
+    log->origin_id > 0 && log->last_id == log->origin_id && log->last_id <= self->floor;
   char *record;
 
   g_tree_remove (self->open, log->name);
   hw_records_put (self->changes, NULL, "bus/%s", log->name);
   /* The floor covers a bus that has used no id, such as one whose creation has failed. */
-  if (log->origin_id > 0 && log->last_id == log->origin_id && log->last_id <= self->floor)
+  if (is_blank && log->expired_options == NULL)
     return;
   remove_closed (self, log->name);
   if (g_tree_nnodes (self->closed) >= CLOSED_MAX)
@@ -130,11 +185,7 @@ hw_marks_close (HwMarks *self, const HwLog *log)
       fold_lowest_into_floor (self);
       set_hides_loss (self, FALSE);
     }
-  if (log->last_id > log->start_id)
-    record =
-      g_strdup_printf ("%" G_GUINT64_FORMAT " %.*s", log->last_id, HW_EPOCH_SHORT, log->epoch);
-  else
-    record = g_strdup_printf ("%" G_GUINT64_FORMAT, log->last_id);
+  record = make_closed_record (log, is_blank);
   add_closed (self, log->name, record);
   hw_records_put (self->changes, record, "closed/%s", log->name);
 }

@@ -21,6 +21,7 @@ typedef struct
   /* Damage has raised the floor, so any name may be that of a lost bus. This is forgotten as the
    * name of a closed bus is, when later ones have displaced it. */
   gboolean hides_loss;
+  HwRecords *expired; /* owned: name in `closed` → options, if it was durable and has expired */
 } HwMarks;
 
 /* @records: of the last run. */
@@ -30,13 +31,15 @@ void hw_marks_clear (HwMarks *self);
 guint64 hw_marks_get (HwMarks *self, const char *name);
 /* Returns: (nullable): the short epoch of the closed bus of that name. */
 const char *hw_marks_get_closed_epoch (HwMarks *self, const char *name);
+/* As HwStoreInterface.dup_expired_options(). */
+HwBusOptions *hw_marks_dup_expired_options (HwMarks *self, const char *name);
 /* Whether an earlier bus of that name is known, or may have been lost. */
 gboolean hw_marks_remembers (HwMarks *self, const char *name);
 /* Notes a restored bus whose record stays as it is. */
 void hw_marks_restore (HwMarks *self, const HwLog *log);
 /* Saves the record of an open bus. @number: see HwBusRecord. */
 void hw_marks_put (HwMarks *self, const HwLog *log, guint64 number, guint64 mark);
-/* Keeps only the last id and the epoch of a bus. */
+/* Keeps only the last id, the epoch and any `expired_options` of a bus. */
 void hw_marks_close (HwMarks *self, const HwLog *log);
 /* Some marks are lost. Raises the floor to the time in microseconds, which no id has reached. */
 void hw_marks_raise (HwMarks *self);

@@ -30,6 +30,12 @@ store_get_mark (HwStore *store, const char *name)
   return hw_marks_get (&HW_STATE_STORE (store)->marks, name);
 }
 
+static HwBusOptions *
+store_dup_expired_options (HwStore *store, const char *name)
+{
+  return hw_marks_dup_expired_options (&HW_STATE_STORE (store)->marks, name);
+}
+
 static void
 store_reserve (HwStore *store, HwLog *log, guint64 up_to)
 {
@@ -320,6 +326,7 @@ store_iface_init (HwStoreInterface *iface)
 {
   iface->check = store_check;
   iface->get_mark = store_get_mark;
+  iface->dup_expired_options = store_dup_expired_options;
   iface->reserve = store_reserve;
   iface->append = store_append;
   iface->read = hw_read_scheduler_add;

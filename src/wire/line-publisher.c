@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/text.h"
+#include "engine/activity.h"
 #include "engine/limits/rates.h"
 
 /* A flight is a group of lines that are published together. take_flight() cuts and decodes some
@@ -84,7 +85,8 @@ struct _HwLinePublisher
   guint held_events;   /* events of those lines */
   gint64 due_us;       /* when `held` tries again */
 
-  gboolean has_bus; /* the bus was open once */
+  gboolean has_bus;   /* the bus was open once */
+  gboolean keeps_bus; /* from expiring */
   gboolean is_opening;
   gboolean is_running;
   gboolean is_input_over; /* no byte follows */
@@ -409,6 +411,10 @@ bus_ready (HwBus *bus, const GError *error, gpointer user_data)
     {
       g_set_weak_pointer (&self->bus, bus);
       self->has_bus = TRUE;
+      /* The caller may have gained the permission by creating the bus. */
+      if (!self->keeps_bus)
+        self->keeps_bus =
+          hw_activity_add_publisher (self->engine, self->maker.caller, self->bus_name);
       self->due_us = 0;
       wake (self);
     }
@@ -745,6 +751,7 @@ hw_line_publisher_new (const HwLinePublisherOptions *options,
   g_set_weak_pointer (&self->bus, options->bus);
   self->has_bus = options->bus != NULL;
   self->bus_name = g_strdup (self->has_bus ? options->bus->log->name : options->bus_name);
+  self->keeps_bus = hw_activity_add_publisher (self->engine, options->caller, self->bus_name);
   self->principal = options->principal != NULL ? hw_principal_ref (options->principal) : NULL;
   self->client = g_strdup (options->client);
   self->origin = options->origin;
@@ -772,6 +779,8 @@ hw_line_publisher_free (HwLinePublisher *self)
   g_clear_pointer (&self->held_batch, hw_batch_free);
   g_clear_pointer (&self->presence, hw_presence_end);
   g_clear_weak_pointer (&self->bus);
+  if (self->keeps_bus)
+    hw_activity_remove_publisher (self->engine, self->bus_name);
   g_clear_object (&self->engine);
   if (held != NULL)
     end_pending (held);

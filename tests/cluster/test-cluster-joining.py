@@ -34,6 +34,20 @@ class JoiningTest(ClusterCase):
                 {storage(machine, bus) for bus in "one two three four five six".split()}, {expected}
             )
 
+    def test_an_expired_local_bus_returns_unless_the_cluster_has_its_name(self):
+        a, b = self.preferring("a"), self.preferring("b")
+        for bus in "own", "read", "written":
+            a.request("PUT", f"/bus/{bus}", {"storage": "local", "expireSeconds": 1})
+        wait_until(lambda: a.request("GET", "/bus")[1] == [], "the expiry")
+        b.shell("headway pub read t 1; headway pub written t 1")
+        self.assertEqual(a.shell("headway pub written t 2"), "2\n")
+        self.assertNotIn("expireSeconds", a.request("GET", "/bus/written")[1])
+        wait_until(lambda: a.request("GET", "/bus/read")[0] == 200, "the lookup")
+        self.assertEqual(storage(a, "read"), "cluster")
+        value = {"topic": "t", "data": 1, "retain": True, "ttlMs": 3600000}
+        a.request("POST", "/bus/own/events", value)
+        self.assertEqual(storage(a, "own"), "durable")
+
     def test_a_durable_bus_is_local_while_the_database_is_away(self):
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))

@@ -6,14 +6,18 @@ import contextlib
 import os
 import pathlib
 import re
+import socket
 from concurrent.futures import ThreadPoolExecutor
 
-from daemon_harness import MANAGER, ROOT, Case, ask, diagnose, main, summary, wait_until
+from daemon_harness import BUS, MANAGER, NAME, ROOT, Case, ask, diagnose, main, path_of_bus
+from daemon_harness import summary, wait_until
+from gi.repository import GLib
 from id_floor import set_floor
 from support import long
 
 DAY = 86400
 EXPIRING = {"storage": "durable", "expireSeconds": 7 * DAY}
+EVENT = {"topic": "a", "data": 1}
 
 
 class SessionsCase(Case):
@@ -47,6 +51,28 @@ class SessionsCase(Case):
 
     def names(self):
         return [bus["name"] for bus in self.do("GET", "/bus")]
+
+    def make_token(self, name, rights="publish,subscribe,manage s*"):
+        order = {"name": name, "rights": rights, "expires": "90d"}
+        return {"Authorization": "Bearer " + self.do("POST", "/tokens", order)["token"]}
+
+    def rest(self, seconds=DAY):
+        """Lets time pass, and waits until headwayd has noticed."""
+        self.do("PUT", "/bus/alarm", {"expireSeconds": seconds})
+        os.truncate(self.shift, self.shift.stat().st_size + seconds)
+        self.await_end("alarm")
+
+    def open_lines(self, bus, **headers):
+        """Begins a request with a body of lines, and waits until headwayd reads that."""
+        peer = self.enterContext(socket.socket(socket.AF_UNIX))
+        peer.connect(self.daemon.socket)
+        more = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+        peer.sendall(
+            f"POST /bus/{bus}/events HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n{more}"
+            "Content-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n".encode()
+        )
+        self.assertIn(b" 100 ", peer.recv(4096))
+        return peer
 
 
 class ExpiryTest(SessionsCase):
@@ -116,6 +142,166 @@ class ExpiryTest(SessionsCase):
             self.assertIn("expire-seconds", str(refusal))
 
 
+class UseTest(SessionsCase):
+    def create(self, *uses):
+        buses = [f"{use}-{storage}" for use in uses for storage in ("durable", "memory")]
+        for bus in buses:
+            self.do("PUT", f"/bus/{bus}", EXPIRING if bus.endswith("durable") else {})
+        return buses
+
+    def open_publisher(self, client, bus):
+        arguments = GLib.Variant("(sa{sv})", ("ndjson", {}))
+        _, fds = client.connection.call_with_unix_fd_list_sync(
+            NAME, path_of_bus(bus), BUS, "OpenPublisher", arguments, None, 0, -1, None, None
+        )
+        return self.enterContext(socket.socket(fileno=fds.steal_fds()[0]))
+
+    def await_all_gone(self):
+        wait_until(lambda: self.rest(8 * DAY) or not self.names(), "the end of all buses")
+
+    def test_publishers_and_transient_values_keep_a_bus_until_they_leave(self):
+        def connect():
+            client = self.client()
+            flags = {key: GLib.Variant("b", True) for key in ("retain", "transient")}
+            for bus in buses[4:]:
+                client.bus(bus, "Publish", "(ssa{sv})", "a", "1", flags)
+            peers = [self.open_publisher(client, bus) for bus in buses[:2]]
+            return client, peers + [self.open_lines(bus) for bus in buses[2:4]]
+
+        self.begin()
+        buses = self.create("dbus", "http", "value")
+        self.do("PUT", "/bus/foreign", EXPIRING)
+        self.open_lines("foreign", **self.make_token("reader", "subscribe foreign"))
+        self.rest()
+        connect()
+        self.rest(8 * DAY)
+        self.assertEqual(self.names(), buses)
+        self.assert_clean(self.daemon)
+        self.begin()
+        self.rest(6 * DAY)
+        self.assertEqual(self.names(), buses)
+        client, peers = connect()
+        for peer in peers:
+            peer.close()
+        client.leave()
+        self.await_all_gone()
+
+    def test_a_value_keeps_its_bus_for_its_time_to_live(self):
+        self.begin()
+        buses = self.create("value")
+        for bus in buses:
+            self.do("POST", f"/bus/{bus}/events", EVENT | {"retain": True, "ttlMs": 20000 * DAY})
+        self.rest(8 * DAY)
+        self.assert_clean(self.daemon)
+        self.begin()
+        self.rest(8 * DAY)
+        self.assertEqual(self.names(), buses)
+        self.await_all_gone()
+
+    def test_a_group_keeps_the_bus_that_it_may_report_to(self):
+        self.begin()
+        token = self.make_token("owner", "publish,work,manage s*")
+        self.do("PUT", "/bus/source", {"storage": "durable"})
+        buses = self.create("foreign", "sink")
+        self.rest()
+        for bus in buses:
+            self.do("PUT", f"/bus/source/groups/{bus}", {"reportTo": bus}, **token)
+        self.rest(8 * DAY)
+        self.daemon.close()
+        self.begin()
+        self.rest(8 * DAY)
+        self.assertEqual(self.names(), [*buses[2:], "source"])
+        self.do("DELETE", "/bus/source")
+        self.rest(6 * DAY)
+        self.assertEqual(self.names(), buses[2:])
+        self.await_all_gone()
+
+    def test_setting_a_snapshot_is_a_use(self):
+        self.begin()
+        buses = self.create("snapshot")
+        self.rest(6 * DAY)
+        self.client().bus(buses[0], "SetSnapshot", "(s)", "{}")
+        self.do("PUT", f"/bus/{buses[1]}/snapshot", {})
+        self.rest(6 * DAY)
+        self.assertEqual(self.names(), buses)
+
+
+class ReturnTest(SessionsCase):
+    def expire(self, *buses, **options):
+        for bus in buses:
+            self.do("PUT", f"/bus/{bus}", EXPIRING | options)
+        self.rest(8 * DAY)
+        self.assertEqual(self.names(), [])
+
+    def publish(self, bus, **token):
+        """Returns the storage that the event has reached."""
+        self.do("POST", f"/bus/{bus}/events", EVENT, **token)
+        return self.do("GET", f"/bus/{bus}").get("storage", "memory")
+
+    def test_every_implicit_creation_restores_the_options(self):
+        buses = "batch", "event", "get", "lines", "text"
+        options = EXPIRING | {"ringSize": 7, "keepBytes": 2 << 20, "keepSeconds": 30 * DAY}
+        line = b'{"topic":"a","data":1}\n'
+        self.begin()
+        self.expire(*buses, **options)
+        for last_id, stop in enumerate((self.assert_clean, lambda daemon: daemon.close()), 1):
+            stop(self.daemon)
+            self.begin()
+            client = self.client()
+            client.subscribe("event")
+            self.do("POST", "/bus/event/events", EVENT)
+            self.do("POST", "/session/batch/events", [EVENT])
+            client.manager("GetBus", "(s)", "get")
+            client.publish("get")
+            client.manager("Publish", "(sss)", "text", "a", "1")
+            peer = self.open_lines("lines")
+            peer.sendall(b"%x\r\n%s\r\n0\r\n\r\n" % (len(line), line))
+            self.assertIn(b" 200 ", peer.recv(4096))
+            self.daemon.close()
+            self.begin()
+            for bus in buses:
+                found = self.do("GET", f"/bus/{bus}")
+                self.assertEqual(found, found | options | {"firstEventId": last_id})
+            self.expire()
+            # This commit follows those of the expiry.
+            self.do("PUT", "/bus/sync", EXPIRING)
+
+    def test_creating_and_closing_by_hand_restore_nothing(self):
+        self.begin()
+        self.expire("closed", "created")
+        self.do("PUT", "/bus/created", {})
+        self.assertEqual((self.publish("closed"), self.publish("created")), ("durable", "memory"))
+        self.do("DELETE", "/bus/closed")
+        self.expire()
+        self.assertEqual((self.publish("closed"), self.publish("created")), ("memory", "memory"))
+
+    def test_the_caller_is_checked_and_charged_and_the_journal_told(self):
+        self.begin(f"--set=store-max-bytes={80 << 20}")
+        first, second = (self.make_token(name, "publish s*") for name in ("first", "second"))
+        self.do("PUT", "/bus/s-ring", EXPIRING | {"ringSize": 1000000})
+        self.do("PUT", "/bus/s-unreserved", EXPIRING)
+        self.expire("s1", "s2", "s3", keepBytes=20 << 20)
+        self.assertEqual(self.publish("s1", **first), "durable")
+        self.assertEqual(self.publish("s-unreserved", **first), "durable")
+        self.assertEqual(self.publish("s2", **first), "memory")
+        self.assertEqual(self.publish("s3", **second), "durable")
+        self.assertEqual(self.publish("s-ring", **second), "memory")
+        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s2".*keep-bytes')
+        self.assertNotIn("ring-size is", self.daemon.errors())
+        self.assert_clean(self.daemon)
+        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s-ring".*ring-size is')
+        self.assertRegex(self.daemon.errors(), 'deleted 5 expired durable buses, most recently "s')
+
+    def test_a_bus_that_expired_without_events_claims_no_loss(self):
+        self.begin()
+        self.assert_clean(self.daemon)
+        set_floor(self.state, 50)
+        self.begin()
+        self.expire("new")
+        self.assertEqual(self.publish("new"), "durable")
+        self.assertNotIn("truncated", self.do("GET", "/bus/new/log?after=0"))
+
+
 class RoomTest(SessionsCase):
     def test_jobs_and_values_outlast_old_sessions(self):
         limits = "--set=memory-max-bytes=1M", "--set=restart-keep-bytes=500K"
@@ -137,15 +323,6 @@ class RoomTest(SessionsCase):
 
 
 class RestingTest(SessionsCase):
-    def make_token(self, name):
-        order = {"name": name, "rights": "publish,subscribe,manage s*", "expires": "90d"}
-        return {"Authorization": "Bearer " + self.do("POST", "/tokens", order)["token"]}
-
-    def rest(self):
-        self.do("PUT", "/bus/alarm", {"expireSeconds": DAY})
-        self.pass_days(1)
-        self.await_end("alarm")
-
     def test_reservations_of_resting_buses_count(self):
         def reserve(method, bus, mib, **token):
             options = {"storage": "durable", "keepBytes": mib << 20}

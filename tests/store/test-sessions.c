@@ -427,6 +427,35 @@ test_lost_bus_is_not_taken_for_new (Fixture *f)
   g_assert_cmpuint (publish (f, "new", 1)->log->origin_id, >, 0);
 }
 
+static void
+ensure (Fixture *f, const char *name)
+{
+  hw_engine_ensure (f->life.table, &f->caller, name, get_now (f), NULL, NULL);
+}
+
+static void
+test_expired_options_last_as_long_as_the_name (Fixture *f)
+{
+  f->options.storage = HW_STORAGE_DURABLE;
+  f->options.expire_seconds = DAY_SECONDS;
+  publish (f, "draining", 1);
+  publish (f, "failed", 1);
+  publish (f, "forgotten", 1);
+  f->shift_us += 2 * G_TIME_SPAN_DAY;
+  hw_engine_tick (f->life.table, get_now (f), 0);
+  ensure (f, "draining");
+  run (f);
+  ensure (f, "failed");
+  hw_engine_ids_refused (f->life.table, wrap (f, "failed").bus->log, "the disk is full");
+  ensure (f, "failed");
+  close_many (f, 50);
+  ensure (f, "forgotten");
+  await_store (f);
+  g_assert_cmpuint (publish (f, "draining", 0)->log->options.storage, ==, HW_STORAGE_DURABLE);
+  g_assert_cmpuint (publish (f, "failed", 0)->log->options.storage, ==, HW_STORAGE_DURABLE);
+  g_assert_cmpuint (publish (f, "forgotten", 0)->log->options.storage, ==, HW_STORAGE_MEMORY);
+}
+
 /* --- Idle buses ------------------------------------------------------------------------------ */
 
 static void
@@ -528,6 +557,8 @@ main (int argc, char **argv)
   add ("/sessions/changes-reach-a-resting-bus", test_changes_reach_a_resting_bus);
   add ("/sessions/new-bus-claims-no-loss", test_new_bus_claims_no_loss);
   add ("/sessions/lost-bus-is-not-taken-for-new", test_lost_bus_is_not_taken_for_new);
+  add ("/sessions/expired-options-last-as-long-as-the-name",
+       test_expired_options_last_as_long_as_the_name);
   add ("/sessions/idle-buses-rest-and-expire-in-slices", test_idle_buses_rest_and_expire_in_slices);
   add ("/sessions/statistics-and-sweeps-come-in-slices", test_statistics_and_sweeps_come_in_slices);
   add ("/sessions/events-of-a-resting-bus-expire", test_events_of_a_resting_bus_expire);

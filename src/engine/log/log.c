@@ -48,6 +48,14 @@ hw_store_check (HwStore *self, const HwBusOptions *options, GError **error)
          HW_STORE_GET_IFACE (self)->check (self, options, error);
 }
 
+HwBusOptions *
+hw_store_dup_expired_options (HwStore *self, const char *name)
+{
+  if (self == NULL || HW_STORE_GET_IFACE (self)->dup_expired_options == NULL)
+    return NULL;
+  return HW_STORE_GET_IFACE (self)->dup_expired_options (self, name);
+}
+
 guint64
 hw_store_get_mark (HwStore *self, const char *name)
 {
@@ -426,6 +434,7 @@ hw_log_unref (HwLog *self)
   g_clear_pointer (&self->led_groups, g_array_unref);
   g_clear_pointer (&self->backlogs, g_variant_unref);
   g_free (self->name);
+  g_free (self->expired_options);
   g_free (self);
 }
 

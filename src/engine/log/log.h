@@ -99,6 +99,8 @@ struct _HwLog
   guint64 age_bytes;         /* size of the events since the newest */
   gboolean is_shared;        /* other machines append too, and may be ahead of this one */
   gboolean lacks_values;     /* the store has not brought them yet */
+  /* Owned, nullable: of the expired durable bus that this is, or is about to replace. */
+  HwBusOptions *expired_options;
   HwStoreState store_state;
   guint64 stored_bytes; /* size of the events in the store */
   gint64 stored_us;     /* when the oldest of them was published */

@@ -70,6 +70,8 @@ typedef enum
  * HwStoreInterface:
  * @check: (nullable): FALSE with NOT_SUPPORTED if the store cannot keep a bus with @options
  * @get_mark: returns the last id that an earlier bus of that name may have used
+ * @dup_expired_options: (nullable): returns the `expired_options` of the last log of that name,
+ *   (nullable), for as long as it remembers the name and no other bus has taken it
  * @reserve: makes ids up to @up_to safe to use, off the main loop. The store answers later with
  *   hw_engine_ids_granted() or hw_engine_ids_refused(), never from within this call
  * @append: writes @batch, (transfer full), of a durable bus, all or nothing. The store answers
@@ -102,6 +104,7 @@ struct _HwStoreInterface
   GTypeInterface parent;
   gboolean (*check) (HwStore *self, const HwBusOptions *options, GError **error);
   guint64 (*get_mark) (HwStore *self, const char *name);
+  HwBusOptions *(*dup_expired_options) (HwStore *self, const char *name);
   void (*reserve) (HwStore *self, HwLog *log, guint64 up_to);
   gboolean (*append) (HwStore *self, HwLog *log, HwBatch *batch, GError **error);
   guint (*read) (HwStore *self,
@@ -130,6 +133,8 @@ struct _HwStoreInterface
 
 /* @self: (nullable). */
 gboolean hw_store_check (HwStore *self, const HwBusOptions *options, GError **error);
+/* @self: (nullable). */
+HwBusOptions *hw_store_dup_expired_options (HwStore *self, const char *name);
 guint64 hw_store_get_mark (HwStore *self, const char *name);
 gboolean hw_store_append (HwStore *self, HwLog *log, HwBatch *batch, GError **error);
 guint hw_store_read (HwStore *self,
