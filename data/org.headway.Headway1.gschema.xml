@@ -23,7 +23,7 @@
       <range min="0"/>
       <default>604800</default>
       <summary>Expiry time of an unused bus</summary>
-      <description>A memory bus is closed after this time without a publish, a subscriber, a handler, a consumer group or a scheduled event. Only its last event id is kept. Only the time in which headwayd runs counts. The bus option expire-seconds takes precedence. 0 disables expiry. Takes effect immediately.</description>
+      <description>A memory bus is closed after this time without a use, such as a publish, a subscriber, a connected publisher or a consumer group. Only its last event id is kept. Only the time in which headwayd runs counts. The bus option expire-seconds takes precedence. 0 disables expiry. Takes effect immediately.</description>
     </key>
 
     <key name="ring-size" type="u">
