@@ -35,6 +35,23 @@ export async function sendsKeepTheirOrderWithinTwiceTheBuffer(bus) {
   await assert.rejects(publisher.pipe('t', []), { code: 'closed' });
 }
 
+export async function aFailureThatNobodyAwaitsIsReported(bus) {
+  const errors = [];
+  const fail = async (onError) => {
+    const [publisher, start] = [client.publisher(bus, { onError }), performance.now()];
+    warnings.length = 0;
+    for (const number of range(5)) await publisher.send('*', number);
+    await publisher.pipe('t', [1]);
+    assert.ok(warnings.length <= 1 + (performance.now() - start) / 9000);
+    await assert.rejects(publisher.flush(), { status: 400 });
+    return warnings.join();
+  };
+  assert.match(await fail(), /1 events .* have failed/);
+  assert.deepEqual([await fail((error) => errors.push(error)), errors.length], ['', 5]);
+  assert.match(await fail(() => Promise.reject(new Error('oops'))), /have failed.*oops/);
+  assert.throws(() => client.publisher(bus, { onError: 1 }), { code: 'invalid_option' });
+}
+
 export async function aPipeRefusesBytesAndTheOptionOfPython(bus) {
   const publisher = client.publisher(bus);
   await assert.rejects(publisher.pipe('t', new PassThrough().end('line')), /setEncoding/);
@@ -262,7 +279,8 @@ export async function unsentEventsCauseAWarningAtExit(bus) {
     return String(spawnSync(process.execPath, ['--no-warnings', '--eval', start + code]).stderr);
   };
   assert.match(run(`publisher.send('t', 1); process.exit()`), /unsent at exit: 1;/);
-  assert.match(run(`publisher.send('*', 2)`), /no flush\(\) followed/);
+  assert.match(run(`publisher.send('*', 2)`), /1 events .* have failed/);
+  assert.match(run(`for (const n of [1, 2, 3]) publisher.send('*', n)`), /1 events.*\n.*2 events/);
   assert.equal(run(`publisher.send('t', 3)`), '');
   assert.deepEqual(await stored(bus), [3]);
 }

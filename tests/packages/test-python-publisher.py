@@ -110,6 +110,26 @@ class Blocking(flavors.Case):
         self.assertTrue(self.stored() == values)
         return [len(batch.body) for batch in self.batches()[2:]]
 
+    def fail_unawaited(self, on_error=None):
+        """Returns the warnings."""
+        self.publisher = self.client.publisher(self.bus, on_error=on_error)
+        with unittest.mock.patch.multiple(
+            "headway._losses", WARNING_INTERVAL=HOUR, log=unittest.mock.DEFAULT
+        ) as mocks:
+            self.call(self.send_all, [("*", number) for number in range(5)])
+            self.call(self.publisher.pipe, "t", [1])
+            self.assertEqual(self.refusal(self.publisher.flush).status, 400)
+        return [call.args for call in mocks["log"].warning.call_args_list if self.bus in call.args]
+
+    def test_a_failure_that_nobody_awaits_is_reported(self):
+        errors = []
+        self.assertEqual(len(self.fail_unawaited()), 1)
+        self.assertEqual(self.fail_unawaited(errors.append), [])
+        self.assertEqual([error.status for error in errors], [400] * 5)
+        self.assertIn("on_error has raised SystemExit", str(self.fail_unawaited(sys.exit)))
+        for wrong in 1, asyncio.sleep:
+            self.assertRaises(TypeError, self.client.publisher, self.bus, on_error=wrong)
+
     def test_the_buffer_and_a_batch_are_bounded_in_events(self):
         self.assertEqual(max(self.fill(list(range(8200)), 8191)), 4096)
 
@@ -397,7 +417,7 @@ class Programs(flavors.Case):
         return program.err
 
     def test_unsent_events_cause_a_warning_at_exit(self):
-        self.proxy.spoil("/bus/(one|two)/", "silence", 2)
+        self.proxy.spoil("/bus/(one|two)/", "silence", 3)
         errors = self.run_script(
             """
             headway.Client().publisher("one").send("t")
@@ -409,6 +429,47 @@ class Programs(flavors.Case):
         self.assertEqual(len(errors), 3, errors)
         for text in '"one" are unsent', '"two" are unsent', "have failed":
             self.assertIn(text, "".join(errors))
+
+    def test_a_normal_exit_sends_what_is_left(self):
+        self.proxy.spoil("/events", (503, {}, ""), 4)
+        errors = self.run_script(
+            """
+            import multiprocessing, threading
+            headway._exit.EXIT_SECONDS = 3600
+            publisher, kept = headway.Client().publisher(bus), headway.AsyncClient().publisher(bus)
+            late = lambda: threading.Timer(0.1, publisher.send, ["thread"]).start()
+            for target in late, lambda: publisher.send("child"):
+                multiprocessing.get_context("fork").Process(target=target).start()
+            asyncio.run(kept.send("kept"))
+            asyncio.run(headway.AsyncClient().publisher(bus).send("dropped"))
+            publisher.send("parent")"""
+        )
+        topics = sorted(event.topic for event in self.direct.history(self.bus))
+        self.assertEqual((errors, topics), ([], ["child", "dropped", "kept", "parent", "thread"]))
+
+    def test_an_exit_handler_can_send_although_no_thread_can_start(self):
+        script = f"""
+            import _thread, atexit
+            def refuse(*_): raise RuntimeError("can't create new thread at interpreter shutdown")
+            atexit.register(lambda: publisher.send("t"))
+            import headway
+            headway._exit.EXIT_SECONDS = 3600
+            publisher, _thread.start_new_thread = headway.Client().publisher({self.bus!r}), refuse"""
+        program = self.launch([sys.executable, "-c", textwrap.dedent(script)])
+        self.assertEqual((program.wait_exit(), program.err), (0, []))
+        self.assertEqual(len(self.direct.history(self.bus)), 1)
+
+    def test_on_error_cannot_deadlock_its_publisher(self):
+        errors = self.run_script(
+            """
+            def on_error(error):
+                publisher.send("t")
+                publisher.flush()
+            publisher = headway.Client().publisher(bus, on_error=on_error)
+            publisher.send("*")
+            publisher.pipe("t", [1])"""
+        )
+        self.assertIn("cannot wait for their own publisher", "".join(errors))
 
     def test_a_child_process_sends_only_its_own_events(self):
         self.proxy.spoil("parent", (503, {}, ""))

@@ -51,6 +51,7 @@ import type {
   Limit,
   NewEvent,
   Publisher,
+  PublisherOptions,
   PublishOptions,
   Query,
   ReceivedEvent,
@@ -198,15 +199,15 @@ export class Client {
   }
 
   /** Returns a publisher for many small events, such as the tokens of answers. */
-  publisher(bus: string): Publisher {
-    refuseUnknown(checkOptions(arguments[1], arguments));
-    return new BatchingPublisher({
+  publisher(bus: string, options: PublisherOptions = {}): Publisher {
+    const to = {
       transport: this.#transport,
       bus,
       path: `${busPath(bus)}/events`,
       retryMs: this.#retryMs,
       warn: this.#warn,
-    });
+    };
+    return new BatchingPublisher(to, checkOptions(options, arguments));
   }
 
   /** The `after` that selects all events from now on: `ID@EPOCH`, or `0` for an unused name. */

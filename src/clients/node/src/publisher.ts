@@ -4,10 +4,11 @@
 import { Batch, type Destination } from './batch.js';
 import { checkData, TIMING } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError, refuseUnknown } from './errors.js';
+import { Losses, warnOfAllLosses } from './losses.js';
 import { Pipe } from './pipe.js';
 import { pollEvents, TIMER_MAX_MS } from './retry.js';
 import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
-import type { EventOptions, PipeOptions, Publisher } from './types.js';
+import type { EventOptions, PipeOptions, Publisher, PublisherOptions } from './types.js';
 
 /**
  * Between the starts of two batches that no call waits for. Each batch costs a sync and a key, and
@@ -23,9 +24,14 @@ interface Flush {
   finish?: () => void;
 }
 
-/** One for each publisher that would have something to report if the process exited now. */
+/** One for each publisher that would leave events unsent if the process exited now. */
 const exitChecks = new Set<() => void>();
 let isExitWatched = false;
+
+function warnAtExit(): void {
+  for (const check of exitChecks) check();
+  warnOfAllLosses();
+}
 
 function checkEventOptions(options: EventOptions): EventOptions {
   for (const [name, value] of Object.entries(options)) {
@@ -40,6 +46,7 @@ function checkEventOptions(options: EventOptions): EventOptions {
 
 export class BatchingPublisher implements Publisher {
   readonly #to: Destination;
+  readonly #losses: Losses;
   readonly #buffer = new SendBuffer();
   readonly #pipes = new Set<Pipe>();
   readonly #flushes = new Set<Flush>();
@@ -52,9 +59,13 @@ export class BatchingPublisher implements Publisher {
   #isDraining = false;
   #isClosed = false;
 
-  constructor(to: Destination) {
+  constructor(to: Destination, { onError, ...rest }: PublisherOptions) {
+    refuseUnknown(rest);
+    if (onError !== undefined && typeof onError !== 'function')
+      throw new HeadwayError('invalid_option', 'onError must be a function');
+    this.#losses = new Losses(to, onError);
     this.#to = to;
-    if (!isExitWatched) process.on('exit', () => exitChecks.forEach((check) => check()));
+    if (!isExitWatched) process.on('exit', warnAtExit);
     isExitWatched = true;
   }
 
@@ -92,9 +103,9 @@ export class BatchingPublisher implements Publisher {
     this.#hurry();
     const flush = Object.assign(this.#nextFlush, { serial: this.#serial });
     this.#nextFlush = { serial: Infinity };
+    this.#losses.forget();
     if (this.#buffer.oldest !== undefined)
       await new Promise<void>((finish) => this.#flushes.add(Object.assign(flush, { finish })));
-    this.#updateExitCheck();
     if (flush.error !== undefined) throw flush.error;
   }
 
@@ -190,6 +201,7 @@ export class BatchingPublisher implements Publisher {
         continue;
       }
       const waiting = [...this.#flushes].filter((flush) => flush.serial >= serial);
+      this.#losses.add(error, waiting.length > 0);
       for (const flush of waiting.length > 0 ? waiting : [this.#nextFlush]) {
         if (flush.error === undefined || error.inDoubt) flush.error = error;
       }
@@ -197,18 +209,14 @@ export class BatchingPublisher implements Publisher {
   }
 
   #updateExitCheck(): void {
-    if (this.#isDraining || this.#pipes.size > 0 || this.#nextFlush.error !== undefined)
-      exitChecks.add(this.#warnOfUnsent);
+    if (this.#isDraining || this.#pipes.size > 0) exitChecks.add(this.#warnOfUnsent);
     else exitChecks.delete(this.#warnOfUnsent);
   }
 
   readonly #warnOfUnsent = (): void => {
     const { bus, warn } = this.#to;
-    const { error } = this.#nextFlush;
     const count = this.#buffer.countWanted() + [...this.#pipes].filter(({ held }) => held).length;
     if (count > 0)
       warn(`events for bus "${bus}" are unsent at exit: ${count}; await close() of the publisher`);
-    if (error !== undefined)
-      warn(`events for bus "${bus}" have failed, and no flush() followed: ${error.message}`, error);
   };
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // The options and results of the client. Members have the names of the HTTP API, where
 // docs/http-api.md describes them. Times are in milliseconds since 1970.
+import type { HeadwayError } from './errors.js';
 
 /**
  * The type of data for which the caller has named none. As with `JSON.parse()`, it is not checked.
@@ -106,6 +107,11 @@ export interface PublishOptions extends EventOptions, KeyOptions {}
 export interface PipeOptions extends EventOptions, Abortable {
   /** Send the first string at once, and then join the strings of this time, up to 64 KiB. */
   joinMs?: number;
+}
+
+export interface PublisherOptions {
+  /** Gets the error of each failed event of `send()`, in place of a warning. */
+  onError?: (error: HeadwayError) => unknown;
 }
 
 /** Publishes events to one bus in batches, each once and in order. */

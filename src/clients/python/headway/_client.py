@@ -24,8 +24,9 @@ from typing import (
 from . import _calls
 from ._arguments import Moment, Names, refuse_timing, selection
 from ._endpoint import Endpoint
+from ._losses import OnError
 from ._outbox import Outbox
-from ._pool import AsyncPool, Pool
+from ._pool import AsyncPool, Pool, send_once
 from ._protocol import Call, carry_out, carry_out_async, with_retries
 from ._publishers import AsyncPublisher, Publisher
 from ._runners import Tasks, Threads
@@ -166,9 +167,12 @@ class Client:
     wait_until_empty = _blocking(_calls.wait_until_empty)
     request = _blocking(_calls.request)
 
-    def publisher(self, bus: str) -> Publisher:
-        """Returns a publisher for many small events, such as the tokens of an answer."""
-        outbox = Outbox(bus, self._settings.retry_for, self._settings.timeout)
+    def publisher(self, bus: str, *, on_error: OnError | None = None) -> Publisher:
+        """Returns a publisher for many small events, such as the tokens of an answer.
+
+        `on_error` gets the error of each failed event of send(), in place of a warning.
+        """
+        outbox = Outbox(bus, self._settings.retry_for, self._settings.timeout, on_error)
         return Publisher(ThreadSender(outbox, self._pool.send))
 
     def subscribe(
@@ -282,10 +286,11 @@ class AsyncClient:
     wait_until_empty = _awaitable(_calls.wait_until_empty)
     request = _awaitable(_calls.request)
 
-    def publisher(self, bus: str) -> AsyncPublisher:
+    def publisher(self, bus: str, *, on_error: OnError | None = None) -> AsyncPublisher:
         """Like Client.publisher(), for `async with`."""
-        outbox = Outbox(bus, self._settings.retry_for, self._settings.timeout)
-        return AsyncPublisher(TaskSender(outbox, self._pool.send))
+        outbox = Outbox(bus, self._settings.retry_for, self._settings.timeout, on_error)
+        send_blocking = functools.partial(send_once, self._settings.endpoint)
+        return AsyncPublisher(TaskSender(outbox, self._pool.send, send_blocking))
 
     def subscribe(
         self,

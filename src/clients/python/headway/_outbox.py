@@ -16,6 +16,7 @@ import time
 from typing import Any, Callable
 
 from ._calls import to_envelope
+from ._losses import Losses, OnError
 from ._protocol import ATTEMPT_MIN, Answer, Backoff, Request, bus_path, is_temporary
 from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
 
@@ -184,13 +185,19 @@ class Batch:
 class Outbox:
     """The unpublished events of one publisher in one process. Its owner does the locking."""
 
-    def __init__(self, bus: str, retry_for: float, timeout: float) -> None:
+    def __init__(
+        self, bus: str, retry_for: float, timeout: float, on_error: OnError | None
+    ) -> None:
         self.bus, self.path = bus, f"{bus_path(bus)}/events"
         self.retry_for, self.timeout = retry_for, timeout
+        self.losses = Losses(bus, on_error)
         self.is_closed = False
         self.clear()
 
     def clear(self) -> None:
+        self.pid = os.getpid()
+        self.losses.clear()
+        self.warned_end = 0  # the events before this number were reported as unsent
         self.entries: collections.deque[Entry] = collections.deque()
         self.n_events = self.n_bytes = 0  # of all that were ever added
         self.holders: dict[Pipe, None] = {}  # the pipes that hold strings, as an ordered set
@@ -285,6 +292,7 @@ class Outbox:
     def raise_failure(self) -> None:
         error, count = self.failure, self.n_failed
         self.failure, self.n_failed = None, 0
+        self.losses.for_warning.clear()
         if error is None:
             return
         if count > 1:
@@ -292,16 +300,15 @@ class Outbox:
         raise error
 
     def warn_of_losses(self) -> None:
-        if count := sum(map(Entry.is_wanted, self.entries.copy())) + len(self.holders):
+        unsent = [entry for entry in self.entries.copy() if entry.number >= self.warned_end]
+        self.warned_end = self.n_events
+        if count := sum(map(Entry.is_wanted, unsent)) + len(self.holders):
             log.warning(
                 '%d events for bus "%s" are unsent; call flush() or close() of the publisher',
                 count,
                 self.bus,
             )
-        if self.failure is not None:
-            log.warning(
-                '%d events for bus "%s" have failed: %s', self.n_failed, self.bus, self.failure
-            )
+        self.losses.warn()
 
     # For the sender
 
@@ -369,8 +376,11 @@ class Outbox:
         pause, failed = self.batch.reject(error)
         if self.batch.is_key_in_doubt:
             error.in_doubt, error.args = True, (f"{error}; the events may have been published",)
+        n_failed = self.n_failed
         for entry in filter(Entry.is_wanted, failed):
             self._fail(entry.pipe, error)
+        if self.n_failed > n_failed:
+            self.losses.add(error, self.n_failed - n_failed)
         self._remove_settled(self.batch)
         return pause
 

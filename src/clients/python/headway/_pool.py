@@ -13,6 +13,7 @@ lock, which fork() could leave locked: each operation on a list is atomic.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import math
 import os
 import queue
@@ -44,6 +45,11 @@ def connect(endpoint: Endpoint) -> Connection:
     from ._httpx import ProxiedConnection
 
     return ProxiedConnection(endpoint)
+
+
+def send_once(endpoint: Endpoint, request: Request) -> Answer:
+    with contextlib.closing(connect(endpoint)) as connection:
+        return connection.send(request)
 
 
 def new_queue() -> _Queue:

@@ -9,7 +9,7 @@ import time
 from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterator, Sized
 
 from ._outbox import Entry, Pipe, encode_event
-from ._senders import TaskSender, ThreadSender
+from ._senders import TaskSender, ThreadSender, exit_hook
 from ._types import Duration, Error, job_cancellation, log, warn_once
 
 ITEMS_PER_TURN = 64  # after which a pipe lets other tasks run, even if its iterable never waits
@@ -103,8 +103,9 @@ class Publisher:
             self.close()
 
     def send(self, topic: str, data: Any = None, **options: Any) -> None:
-        """Adds an event, and waits only for room in the buffer. flush() reports a failure.
+        """Adds an event, and waits only for room in the buffer.
 
+        A failure is logged or passed to `on_error`, and the next flush() raises it.
         `options` are the keywords of publish(), except `key`.
         """
         text = encode_event(topic, data, options)
@@ -112,12 +113,13 @@ class Publisher:
             entry = self._outbox.add(topic, text)
             with _withdrawing_if_interrupted(entry):
                 self._sender.wait_for(lambda: self._outbox.has_room(entry))
+        exit_hook.repeat_if_past()
 
     def flush(self) -> None:
         """Waits for all that was sent, and raises the first failure of send() since the last
         flush.
         """
-        with self._sender.lock:
+        with self._sender.lock, self._outbox.losses.awaited():
             last = self._outbox.release_all()
             self._sender.wait_for(lambda: self._outbox.is_settled(last))
             self._outbox.raise_failure()
@@ -200,8 +202,9 @@ class AsyncPublisher:
         """Like Publisher.flush()."""
         self._sender.enter_loop()
         last = self._outbox.release_all()
-        await self._sender.wait_for(lambda: self._outbox.is_settled(last))
-        self._outbox.raise_failure()
+        with self._outbox.losses.awaited():
+            await self._sender.wait_for(lambda: self._outbox.is_settled(last))
+            self._outbox.raise_failure()
 
     async def close(self) -> None:
         """Like Publisher.close()."""

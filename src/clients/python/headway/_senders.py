@@ -5,7 +5,9 @@ Either runs only while there is work, so a publisher that nobody closes can be c
 """
 from __future__ import annotations
 
+import _thread
 import asyncio
+import contextlib
 import contextvars
 import os
 import threading
@@ -13,56 +15,130 @@ import time
 import weakref
 from typing import Awaitable, Callable
 
+from ._exit import ExitHook
 from ._outbox import Outbox
 from ._protocol import Answer, Request
 
 LINGER = 1  # seconds for which an idle thread waits for further events
+EXIT_POLL = 0.005  # seconds
+
+Send = Callable[[Request], Answer]
 
 _senders: weakref.WeakSet[ThreadSender | TaskSender] = weakref.WeakSet()
 
 
-def _register(sender: ThreadSender | TaskSender) -> None:
-    _senders.add(sender)
-    weakref.finalize(sender, sender.outbox.warn_of_losses)  # which also runs at exit
+def _reset_if_inherited(sender: ThreadSender | TaskSender) -> None:
+    """Callers check this too, because a server that is written in C can fork without the hooks."""
+    if sender.outbox.pid != os.getpid():
+        sender.reset()
+        sender.outbox.clear()
+        exit_hook.cover_children()
 
 
 def _leave_events_to_parent() -> None:
-    for sender in _senders:
-        sender.outbox.clear()
-        sender.reset()
+    for sender in list(_senders):
+        _reset_if_inherited(sender)
+
+
+def _finish(deadline: float) -> None:
+    _leave_events_to_parent()
+    senders = [sender.for_exit() for sender in list(_senders)]
+    try:
+        while time.monotonic() < deadline:
+            if all([sender.proceed_at_exit(deadline) for sender in senders]):
+                break
+            time.sleep(EXIT_POLL)
+    finally:
+        for sender in senders:
+            sender.outbox.warn_of_losses()
+
+
+def _adopt(outbox: Outbox, send: Send) -> None:
+    """A thread sends what a publisher of asyncio leaves behind when it is collected."""
+    if outbox.pid == os.getpid() and not outbox.is_idle():
+        sender = ThreadSender(outbox, send)
+        with sender.lock:
+            sender.wait_for(lambda: True)
+
+
+def _warn_finally(outbox: Outbox) -> None:
+    if outbox.pid == os.getpid():
+        outbox.losses.warn()
+
+
+def _register(sender: ThreadSender | TaskSender) -> None:
+    _senders.add(sender)
+    exit_hook.cover_children()
+    weakref.finalize(sender, _warn_finally, sender.outbox).atexit = False
 
 
 os.register_at_fork(after_in_child=_leave_events_to_parent)
+exit_hook = ExitHook(_finish)
 
 
 class ThreadSender:
-    """Callers hold `lock` while they use the outbox or wait."""
+    """Callers hold `lock` while they use the outbox or wait.
 
-    def __init__(self, outbox: Outbox, send: Callable[[Request], Answer]) -> None:
+    A lock that was made before the patches of gevent does not exclude other greenlets. Its holder
+    must therefore not yield, which Thread.start() would do.
+    """
+
+    def __init__(self, outbox: Outbox, send: Send) -> None:
         self.outbox, self.send = outbox, send
         self.reset()
         _register(self)
 
     def reset(self) -> None:
-        self.lock = threading.RLock()
-        self.news, self.progress = threading.Condition(self.lock), threading.Condition(self.lock)
-        self.thread: threading.Thread | None = None
+        self._lock = threading.RLock()
+        self.news, self.progress = threading.Condition(self._lock), threading.Condition(self._lock)
+        self.thread: object | None = None  # the ticket of the thread that sends
+        self.reporter: int | None = None  # the id of that thread, while it calls the program
 
-    def wait_for(self, condition: Callable[[], bool]) -> None:
+    @property
+    def lock(self) -> threading.RLock:
+        _reset_if_inherited(self)
+        return self._lock
+
+    def _wake(self) -> None:
         if self.thread is None and not self.outbox.is_idle():
-            thread = threading.Thread(target=self._run, name="headway-publisher", daemon=True)
-            thread.start()
-            self.thread = thread
+            _thread.start_new_thread(self._run, (ticket := object(),))
+            self.thread = ticket
         elif self.outbox.has_news or self.outbox.is_closed:
             self.news.notify()
             self.outbox.has_news = False
+
+    def wait_for(self, condition: Callable[[], bool]) -> None:
+        try:
+            self._wake()
+        except RuntimeError:
+            # An exit handler may be unable to start a thread. Its events are left to exit_hook.
+            if threading.main_thread().is_alive() or not condition():
+                raise
+        if self.reporter == threading.get_ident() and not condition():
+            raise RuntimeError("on_error and log handlers cannot wait for their own publisher")
         self.progress.wait_for(condition)
 
-    def _await_request(self) -> Request | None:
+    def for_exit(self) -> ThreadSender:
+        return self
+
+    def proceed_at_exit(self, deadline: float) -> bool:
+        """Returns whether all is done. Python 3.12 starts no thread then, so this one may send."""
+        with self.lock:
+            self.outbox.release_all()
+            with contextlib.suppress(RuntimeError):
+                self._wake()
+            request = self.outbox.next_request() if self.thread is None else None
+            if request is None:
+                return self.outbox.is_idle() and self.reporter is None
+        request.deadline = min(request.deadline, deadline)
+        time.sleep(max(min(self._attempt(request), deadline - time.monotonic()), 0))
+        return False
+
+    def _await_request(self, ticket: object) -> Request | None:
         outbox, idle_until = self.outbox, time.monotonic() + LINGER
         with self.lock:
             # A thread whose start was interrupted by Ctrl-C is not the registered one.
-            while self.thread is threading.current_thread():
+            while self.thread is ticket:
                 request, now = outbox.next_request(), time.monotonic()
                 self.progress.notify_all()
                 if request is not None:
@@ -73,25 +149,49 @@ class ThreadSender:
                     self.news.wait(min(outbox.find_pause(), LINGER))
         return None
 
-    def _run(self) -> None:
-        while request := self._await_request():
-            try:
-                answer = self.send(request)
-                with self.lock:
-                    self.outbox.accept(answer)
-            except Exception as error:
-                with self.lock:
-                    pause = self.outbox.reject(error)
+    def _attempt(self, request: Request) -> float:
+        """Returns the seconds until the next one."""
+        try:
+            answer = self.send(request)
+            with self.lock:
+                self.outbox.accept(answer)
+            return 0
+        except Exception as error:
+            with self.lock:
+                pause = self.outbox.reject(error)
+                self.reporter = threading.get_ident()
+        self.outbox.losses.report()
+        self.reporter = None
+        return pause
+
+    def _run(self, ticket: object) -> None:
+        while request := self._await_request(ticket):
+            if pause := self._attempt(request):
                 time.sleep(pause)
 
 
 class TaskSender:
     """If its task is cancelled, as at the end of asyncio.run(), the next caller starts another."""
 
-    def __init__(self, outbox: Outbox, send: Callable[[Request], Awaitable[Answer]]) -> None:
-        self.outbox, self.send = outbox, send
+    def __init__(
+        self, outbox: Outbox, send: Callable[[Request], Awaitable[Answer]], send_blocking: Send
+    ) -> None:
+        self.outbox, self.send, self.send_blocking = outbox, send, send_blocking
         self.reset()
         _register(self)
+        self.adoption = weakref.finalize(self, _adopt, outbox, send_blocking)
+        self.adoption.atexit = False
+
+    def for_exit(self) -> ThreadSender | TaskSender:
+        """The event loop has ended, unless it has a thread of its own."""
+        if self.outbox.is_idle() or (self.loop is not None and self.loop.is_running()):
+            return self
+        self.adoption.detach()
+        _senders.discard(self)
+        return ThreadSender(self.outbox, self.send_blocking)
+
+    def proceed_at_exit(self, _deadline: float) -> bool:
+        return self.outbox.is_idle()
 
     def reset(self) -> None:
         self.loop: asyncio.AbstractEventLoop | None = None
@@ -101,6 +201,7 @@ class TaskSender:
 
     def enter_loop(self) -> None:
         """Callers do this before they use the outbox."""
+        _reset_if_inherited(self)
         if (loop := asyncio.get_running_loop()) is self.loop:
             return
         if self.loop is not None and not self.loop.is_closed():
@@ -140,7 +241,9 @@ class TaskSender:
             try:
                 self.outbox.accept(await self.send(request))
             except Exception as error:
-                await asyncio.sleep(self.outbox.reject(error))
+                pause = self.outbox.reject(error)
+                self.outbox.losses.report()
+                await asyncio.sleep(pause)
         self.task, self.outbox.has_news = None, False
         self._tell_progress()
         if not self.outbox.is_idle():

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+import type { Destination } from './batch.js';
+import type { HeadwayError } from './errors.js';
+import type { PublisherOptions } from './types.js';
+
+const WARNING_INTERVAL_MS = 10_000;
+
+/** Those that hold back a warning, which an exit must not swallow. */
+const pending = new Set<Losses>();
+
+export function warnOfAllLosses(): void {
+  for (const losses of pending) losses.warn();
+}
+
+/** Tells a program about the failed events of send(), even if it never calls flush(). */
+export class Losses {
+  readonly #to: Destination;
+  readonly #onError: PublisherOptions['onError'];
+  #count = 0;
+  #error?: HeadwayError;
+  #remark = '';
+  #isQuiet = false;
+
+  constructor(to: Destination, onError: PublisherOptions['onError']) {
+    this.#to = to;
+    this.#onError = onError;
+  }
+
+  /** Of one event. The program's code runs a moment later, when the whole batch is settled. */
+  add(error: HeadwayError, isAwaited: boolean): void {
+    if (this.#onError) {
+      Promise.resolve(error)
+        .then(this.#onError)
+        .catch((mishap: unknown) => this.#hold(error, `; onError has thrown ${String(mishap)}`));
+    } else if (!isAwaited) this.#hold(error);
+  }
+
+  #hold(error: HeadwayError, remark = ''): void {
+    this.#count++;
+    this.#error = error;
+    this.#remark = remark;
+    pending.add(this);
+    if (!this.#isQuiet) queueMicrotask(() => this.warn());
+    this.#isQuiet = true;
+  }
+
+  /** A flush is about to throw the error. */
+  forget(): void {
+    this.#count = 0;
+    pending.delete(this);
+  }
+
+  warn(): void {
+    const count = this.#count;
+    this.#isQuiet = count > 0;
+    if (count === 0) return;
+    this.forget();
+    setTimeout(() => this.warn(), WARNING_INTERVAL_MS).unref();
+    const { bus, warn } = this.#to;
+    const cause = `${this.#error?.message}${this.#remark}`;
+    warn(`${count} events for bus "${bus}" have failed: ${cause}`, this.#error);
+  }
+}
