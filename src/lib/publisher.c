@@ -20,6 +20,10 @@
 #define PIECE_BYTES   (32 * 1024)
 /* A program without a main loop waits at most this long for a single event to leave. */
 #define OPENING_US (250 * G_TIME_SPAN_MILLISECOND)
+/* Between two messages about refusals that nobody waits for. */
+#define REPORT_INTERVAL_US (10 * G_TIME_SPAN_SECOND)
+/* A refusal can arrive during send() itself. A flush that follows needs no message. */
+#define REPORT_DELAY_US (100 * G_TIME_SPAN_MILLISECOND)
 
 /**
  * HeadwayPublisher:
@@ -32,6 +36,9 @@
  * [property@Headway.Client:retry-ms] without progress, and 30 seconds in all. If events are then
  * unconfirmed, or were refused without the program being told, the library logs a warning. Call
  * [method@Headway.Publisher.flush] to get the error instead.
+ *
+ * A refusal that no flush waits for is logged within a second, and further ones every 10 seconds
+ * with their number. A handler of [signal@Headway.Publisher::refused] replaces these messages.
  *
  * The publisher survives a restart of headwayd that takes less than
  * [property@Headway.Client:retry-ms]. After a crash, unconfirmed events are sent again; give them a
@@ -61,7 +68,10 @@ struct _HeadwayPublisher
   GQueue waiters;       /* Waiter (owned), in the order of their calls */
   GQueue flushes;       /* Waiter (owned): flushes whose events are all in the window */
   GQueue news;          /* News (owned) */
-  guint64 n_unreported; /* refusals that neither a signal handler nor a call has seen */
+  guint64 n_unreported; /* refusals that no signal handler, call or log has seen */
+  GError *last_refusal; /* owned, nullable */
+  gint64 quiet_until_us;
+  guint n_blocking_flushes;
 
   gboolean is_impatient; /* the application has cancelled a wait since its last event */
   gboolean is_driven;    /* by a main loop of the application */
@@ -331,7 +341,10 @@ on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error
         add_news (self, (News){ SIGNAL_PUBLISHED, number, .id = id });
       return;
     }
-  self->n_unreported++;
+  if (self->n_unreported++ == 0)
+    self->quiet_until_us = MAX (self->quiet_until_us, g_get_monotonic_time () + REPORT_DELAY_US);
+  g_clear_error (&self->last_refusal);
+  self->last_refusal = g_error_copy (error);
   keep_refusal (self, number, error);
   add_news (self, (News){ SIGNAL_REFUSED, number, g_error_copy (error) });
 }
@@ -369,6 +382,35 @@ tell_news (HeadwayPublisher *self)
       else
         g_signal_emit (self, signals[news->signal], 0, news->number, news->error);
     }
+}
+
+static void
+log_losses (HeadwayPublisher *self, GLogLevelFlags level, guint64 count, const char *cause)
+{
+  g_log (G_LOG_DOMAIN, level,
+         _ ("%u of the events sent to bus \"%s\" were not confirmed: %s; call flush() to "
+            "handle this error"),
+         (guint) count, self->bus, cause);
+}
+
+static gboolean
+has_unheard_refusals (HeadwayPublisher *self)
+{
+  return self->n_unreported > 0 && self->n_blocking_flushes == 0 && self->flushes.length == 0 &&
+         !g_signal_has_handler_pending (self, signals[SIGNAL_REFUSED], 0, FALSE);
+}
+
+/* Not as a warning, which can be fatal: the program may be about to flush and handle the error. */
+static void
+report_refusals (HeadwayPublisher *self)
+{
+  guint64 count = self->n_unreported;
+
+  if (!has_unheard_refusals (self) || g_get_monotonic_time () < self->quiet_until_us)
+    return;
+  self->n_unreported = 0;
+  self->quiet_until_us = g_get_monotonic_time () + REPORT_INTERVAL_US;
+  log_losses (self, G_LOG_LEVEL_MESSAGE, count, self->last_refusal->message);
 }
 
 /* --- Progress ------------------------------------------------------------------------------- */
@@ -496,11 +538,13 @@ flush_in_background (gpointer data)
   HeadwayPublisher *self = data;
   gboolean has_progress;
 
+  report_refusals (self);
   if (is_idle (self) || !hw_link_check (hw_link_of (self->client), NULL))
-    return HW_FLUSH_DONE;
+    return has_unheard_refusals (self) ? HW_FLUSH_WATCHING : HW_FLUSH_DONE;
   has_progress = hw_pump_poll (self->pump) || self->n_unpushed > 0;
   self->outlet->push (self->outlet);
   self->n_unpushed = 0;
+  report_refusals (self);
   /* The poll may have consumed a wakeup that was meant for the main loop. */
   if (self->is_driven)
     hw_pump_wake (self->pump);
@@ -538,17 +582,15 @@ warn_of_losses (HeadwayPublisher *self)
 {
   guint64 n_lost = self->n_unreported + hw_line_window_get_n_lines (self->window);
   g_autoptr (GError) closed = NULL;
-  const GError *cause = self->n_unreported > 0 ? self->error : NULL;
+  const GError *cause = self->n_unreported > 0 ? self->last_refusal : NULL;
 
   if (cause == NULL && !hw_link_check (hw_link_of (self->client), &closed))
     cause = closed;
   for (GList *at = self->waiters.head; at != NULL; at = at->next)
     n_lost += ((Waiter *) at->data)->line != NULL ? 1 : 0;
   if (n_lost > 0)
-    g_warning (_ ("%u of the events sent to bus \"%s\" were not confirmed: %s; call flush() to "
-                  "handle this error"),
-               (guint) n_lost, self->bus,
-               cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
+    log_losses (self, G_LOG_LEVEL_WARNING, n_lost,
+                cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
 }
 
 static void
@@ -574,6 +616,7 @@ flush_at_exit (gpointer data, gint64 start_us)
     }
   while (self->waiters.length > 0 && is_empty (self));
   warn_of_losses (self);
+  self->n_unreported = 0;
   hw_pump_unlock (self->pump);
 }
 
@@ -626,7 +669,7 @@ unlock (HeadwayPublisher *self)
 {
   if (G_UNLIKELY (self->flusher == NULL) && self->n_sent > 0)
     self->flusher = hw_flusher_new (self->pump, flush_in_background, self);
-  if (self->flusher != NULL && !is_idle (self))
+  if (self->flusher != NULL && (!is_idle (self) || self->n_unreported > 0))
     hw_flusher_arm (self->flusher, !is_empty (self));
   hw_pump_unlock (self->pump);
 }
@@ -655,6 +698,7 @@ proceed (HeadwayPublisher *self)
   if (closed != NULL)
     release (self);
   tell_news (self);
+  report_refusals (self);
   return have_left || is_empty (self);
 }
 
@@ -877,8 +921,10 @@ headway_publisher_flush (HeadwayPublisher *self, GCancellable *cancellable, GErr
   g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), FALSE);
 
   lock (self);
+  self->n_blocking_flushes++;
   if (wait_until (self, is_empty, cancellable, &failure))
     failure = take_refusal (self);
+  self->n_blocking_flushes--;
   unlock (self);
   if (failure == NULL)
     return TRUE;
@@ -1091,6 +1137,7 @@ headway_publisher_finalize (GObject *object)
   hw_line_window_free (self->window);
   g_queue_clear_full (&self->news, free_news);
   g_clear_error (&self->error);
+  g_clear_error (&self->last_refusal);
   g_free (self->bus);
   g_object_unref (self->client);
   G_OBJECT_CLASS (headway_publisher_parent_class)->finalize (object);

@@ -42,6 +42,10 @@ class Case(cli_case.Case):
         """It must succeed without a word on standard error, except for advice that matches this pattern."""
         status = program.wait_exit(calls)
         complaints = [line for line in program.err if advice is None or not re.search(f"Advice.*({advice})", line)]
+        # On a busy machine, a refusal can be logged before the flush that raises it.
+        complaints = [
+            line for line in complaints if not ("-Message: " in line and "call flush()" in line)
+        ]
         self.assertEqual((status, complaints), (0, []), f"\n{program.out}\n{program.err}")
         return program.out
 

@@ -528,15 +528,20 @@ def _send(self: Any, topic: str, data: Any, cancellable: Any = None, **keywords:
 def _init_publisher(self: Any, *arguments: Any, **keywords: Any) -> None:
     """A process of multiprocessing ends with os._exit(), which skips the library's own final flush."""
     def flush(reference: Callable[[], Any]) -> None:
-        if (publisher := reference()) is not None:
+        if (publisher := reference()) is not None and publisher.get_n_sent() > 0:
             publisher.flush()
+
+    def flush_at_end(publisher: Any) -> None:
+        util.Finalize(publisher, flush, (weakref.ref(publisher),), exitpriority=0)
+
+    # It is undocumented. If it is gone, an ImportError is better than lost events.
+    from multiprocessing import parent_process, util
 
     _init(self, *arguments, **keywords)
     _this_thread.publishers.add(self)
-    if 'multiprocessing' in sys.modules and sys.modules['multiprocessing'].parent_process() is not None:
-        # It is undocumented. If it is gone, an ImportError is better than lost events.
-        from multiprocessing.util import Finalize
-        Finalize(self, flush, (weakref.ref(self),), exitpriority=0)
+    util.register_after_fork(self, flush_at_end)
+    if parent_process() is not None:
+        flush_at_end(self)
 
 
 def _send_async(self: Any, topic: str, data: Any, *arguments: Any, **keywords: Any) -> Any:
