@@ -26,9 +26,9 @@ def numbers_of(events):
 
 
 class Bus:
-    def __init__(self, world, name):
+    def __init__(self, world, name, ring_size=RING_SIZE):
         self.world, self.name, self.storage = world, name, world.storage
-        self.entries = []
+        self.ring_size, self.entries = ring_size, []
         self.rounds = self.ballast_id = self.bookmarked = 0
         self.position = self.time_ms = None
         world.buses.append(self)
@@ -37,7 +37,7 @@ class Bus:
         return self.world.machine.call(method, f"/bus/{self.name}{path}", body)
 
     def create(self):
-        options = {"storage": self.storage, "ringSize": RING_SIZE}
+        options = {"storage": self.storage, "ringSize": self.ring_size}
         return self.call("GET") or self.call("PUT", body=options)
 
     def close(self):
@@ -72,7 +72,7 @@ class Bus:
 
     def flood(self):
         some = [Entry("in.flood", "ann"), Entry("out.flood", "ann"), Entry("out.flood", "bob")]
-        self.publish(*some * (RING_SIZE // len(some) + 1))
+        self.publish(*some * (self.ring_size // len(some) + 1))
 
     def overflow(self):
         """Makes the bus drop all its present events, whatever its storage."""

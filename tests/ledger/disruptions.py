@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What can happen to headwayd or its buses between two connections of a client."""
 import dataclasses
+import json
 import shutil
 from collections.abc import Callable
 
+from book import KEEP_BYTES
 from world import Machine
 
 STORAGES = ("memory", "durable", "cluster")
@@ -18,6 +20,7 @@ def nothing(world):
 class Disruption:
     happen: Callable = nothing
     prepare: Callable = nothing  # before the clients start
+    relieve: Callable = nothing  # for the publishers that would wait for ever
     storages: tuple = STORAGES
     blinds: tuple = ()  # the storages for which headwayd cannot know afterwards what was lost
     cuts: bool = True
@@ -86,6 +89,39 @@ def fail_over(world):
     world.machine.start()
 
 
+def create_token(world):
+    token = {"name": "feed", "rights": "publish *"}
+    world.token = world.machine.call("POST", "/tokens", token)["token"]
+
+
+def make_queues(world):
+    world.retry_ms = 200
+    for bus in world.buses:
+        bus.call("PATCH", body={"whenFull": "refuse", "keepBytes": KEEP_BYTES})
+        bus.call("PUT", "/groups/idle", {})
+
+
+def fill_queues(world):
+    for bus in world.buses:
+        size = KEEP_BYTES // 8
+        while size > 0:
+            event = {"topic": "ballast", "data": "x" * size}
+            with world.machine.request("POST", f"/bus/{bus.name}/events", event) as response:
+                if response.status >= 300:
+                    assert json.load(response)["code"] == "bus_full"
+                    size //= 2
+
+
+def enlarge_queues(world):
+    for bus in world.buses:
+        bus.call("PATCH", body={"keepBytes": 8 * KEEP_BYTES})
+
+
+def limit_rate(world):
+    world.settings["principal-events-per-second"] = world.n_clients
+    restart(world)
+
+
 DISRUPTIONS = {
     "none": Disruption(cuts=False),
     "cut": Disruption(),
@@ -101,4 +137,15 @@ DISRUPTIONS = {
     "backup": Disruption(restore, prepare=back_up, blinds=STORAGES),
     "flood": Disruption(flood),
     "failover": Disruption(fail_over, storages=("cluster",)),
+}
+
+# These concern only publishers.
+REFUSALS = {
+    "revoked": Disruption(
+        lambda world: world.machine.call("DELETE", "/tokens/feed"), create_token, cuts=False
+    ),
+    "full": Disruption(
+        fill_queues, make_queues, enlarge_queues, storages=("durable", "cluster"), cuts=False
+    ),
+    "rate": Disruption(limit_rate),
 }

@@ -36,16 +36,29 @@ def send(connection, data):
 class Link:
     """The two connections of one client. Subclasses pass on what the server says."""
 
+    is_frozen = False
+
     def __init__(self, gate, client, server):
         self.gate, self.client, self.server = gate, client, server
         self.waiting = b""
         gate.links.add(self)
-        gate.loop.watch(client, self.on_client)
-        gate.loop.watch(server, self.on_server)
+        self.watch()
+
+    def watch(self):
+        self.is_frozen = False
+        self.gate.loop.watch(self.client, self.on_client)
+        self.gate.loop.watch(self.server, self.on_server)
+
+    def freeze(self):
+        self.is_frozen = True
+        self.gate.loop.unwatch(self.client)
+        self.gate.loop.unwatch(self.server)
 
     def on_client(self):
         if data := receive(self.client):
             self.request(data)
+            if self.gate.trigger and self.gate.trigger in data:
+                self.freeze()
         else:
             self.close()
 
@@ -154,7 +167,12 @@ class MessageBusLink(Link):
 
 
 class Gate:
-    """Each stream stalls after @allowance events, until open() is called."""
+    """Each stream stalls after @allowance events, until open() is called.
+
+    After a request that contains `trigger`, nothing passes on its connection until thaw().
+    """
+
+    trigger = None
 
     def __init__(self, world, name, allowance):
         self.world, self.loop = world, world.loop
@@ -196,6 +214,12 @@ class Gate:
         """New requests wait, and the present streams go on."""
         self.is_open = False
         self.loop.unwatch(self.http)
+
+    def thaw(self):
+        self.trigger = None
+        for link in self.links:
+            if link.is_frozen:
+                link.watch()
 
     def cut(self):
         for link in [link for link in self.links if isinstance(link, Stream)]:

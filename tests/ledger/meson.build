@@ -17,11 +17,13 @@ test('ledger-command', python,
 
 # Python cannot load a library that was built with a sanitizer.
 if has_bindings and has_cluster and get_option('b_sanitize') == 'none'
-  script = {
-    'args': files('test-ledger-readers.py'),
-    'depends': [daemon_files, command_files, lib_bindings],
-    'protocol': 'tap',
-  }
-  test('ledger-readers', python, env: test_env, suite: slow_extended_integration, timeout: 1200, kwargs: script)
-  test('ledger-readers-long', python, env: long_env, suite: 'long', timeout: 7200, kwargs: script)
+  foreach name : ['ledger-readers', 'ledger-publishers']
+    script = {
+      'args': files('test-' + name + '.py'),
+      'depends': [daemon_files, command_files, lib_bindings],
+      'protocol': 'tap',
+    }
+    test(name, python, env: test_env, suite: slow_extended_integration, timeout: 1200, kwargs: script)
+    test(name + '-long', python, env: long_env, suite: 'long', timeout: 7200, kwargs: script)
+  endforeach
 endif

@@ -11,6 +11,7 @@ import sys
 
 import crossing
 import trials
+from publisher_trial import PublisherTrial
 from reader_trial import ReaderTrial
 
 
@@ -18,6 +19,7 @@ def make_parser():
     parser = argparse.ArgumentParser(description=__doc__)
     add, path = parser.add_argument, lambda text: pathlib.Path(os.path.abspath(text))
     add("only", nargs="*", metavar="DIMENSION=VALUE,...", help="or the name of one cell")
+    add("--publishers", action="store_true", help="judge publishers instead of readers")
     add("--build", type=path, default="build", help="the build folder, within its source tree")
     add("--clients", type=path, metavar="BUILD", help="take the clients from this one instead")
     add("--headwayd", type=path, metavar="BUILD", help="take headwayd from this one instead")
@@ -41,8 +43,9 @@ def select(table, words):
 def main():
     parser = make_parser()
     options = parser.parse_args()
+    kind = PublisherTrial if options.publishers else ReaderTrial
     try:
-        cells = select(ReaderTrial.table, options.only)
+        cells = select(kind.table, options.only)
         earlier = options.compare and json.loads(options.compare.read_text())
     except (ValueError, OSError) as error:
         parser.error(str(error))
@@ -54,7 +57,7 @@ def main():
         parser.error(f"{options.compare} lacks some of these cells; select the same in both runs")
     daemon, clients = options.headwayd or options.build, options.clients or options.build
     setup = trials.Setup(daemon, clients, clients.parent, options.patience)
-    verdicts = trials.run(ReaderTrial, setup, cells, options.jobs)
+    verdicts = trials.run(kind, setup, cells, options.jobs)
     if options.output:
         options.output.write_text(json.dumps(verdicts, indent=1, sort_keys=True))
     print(trials.summary(verdicts))

@@ -4,6 +4,7 @@ import dataclasses
 import unittest
 
 import crossing
+import publisher_judge
 import trials
 from book import Entry, Snapshot
 from reader_judge import Facts, judge
@@ -95,6 +96,35 @@ class Selection(unittest.TestCase):
         right, wrong = ("right", ""), ("silent", "")
         earlier, now = {"a": right, "b": wrong, "c": wrong}, {"a": wrong, "b": wrong, "c": right}
         self.assertEqual(trials.worse(now, earlier), {"a": wrong})
+
+
+class Publishers(unittest.TestCase):
+    def verdict(self, log, *record, **options):
+        return publisher_judge.judge(publisher_judge.Facts(4, [[0], log], **options), record)[0]
+
+    def test_each_item_of_a_report_is_needed(self):
+        for record in (
+            [("refused", 2), ("doubt", 3)],
+            [("count", 1), ("count", 1)],
+            [("count", 1), ("failed", 3)],
+        ):
+            self.assertEqual(self.verdict([1], *record), "right")
+            self.assertEqual(self.verdict([], *record), "silent loss")
+            self.assertEqual(self.verdict([1], *record, may_fail=False), "needless failure")
+            for item in record:
+                self.assertEqual(self.verdict([1], item), "silent loss")
+
+    def test_what_a_program_is_told_must_be_true(self):
+        for success in ("confirmed", 3), ("flushed",):
+            self.assertEqual(self.verdict([1, 2, 3], success), "right")
+            self.assertEqual(self.verdict([1, 2], ("count", 1), success), "false success")
+        self.assertEqual(self.verdict([1, 2, 3], ("doubt", 0)), "right")
+        self.assertEqual(self.verdict([1, 2, 3], ("refused", 0)), "false refusal")
+
+    def test_events_come_once_and_in_order(self):
+        self.assertEqual(self.verdict([1, 2, 1, 2, 3]), "duplicate")
+        self.assertEqual(self.verdict([1, 2, 1, 2, 3], may_repeat=True), "right")
+        self.assertEqual(self.verdict([1, 3, 2], may_repeat=True), "disorder")
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ class Machine:
 
     def start(self):
         world = self.world
-        settings = {"keep-bytes": KEEP_BYTES, "event-max-bytes": 2 * KEEP_BYTES}
+        settings = {"keep-bytes": KEEP_BYTES, "event-max-bytes": 2 * KEEP_BYTES, **world.settings}
         if world.storage == "cluster":
             settings["cluster"] = world.setup.postgresql.address(world.database)
             settings.update({"cluster-copies": 1, "cluster-node": self.name, "storage": "cluster"})
@@ -37,6 +37,7 @@ class Machine:
             f"--state-dir={self.state}",
             f"--runtime-dir={self.runtime}",
             *(f"--set={name}={value}" for name, value in settings.items()),
+            *world.flags,
         ]
         env = {"GSETTINGS_SCHEMA_DIR": f"{world.setup.daemon_build}/data"}
         with open(world.log, "a") as log:
@@ -102,7 +103,8 @@ class World:
         cleanups.callback(self.message_bus.stop)
         if storage == "cluster":
             self.database = self.create_database()
-        self.buses = []
+        self.buses, self.settings, self.flags = [], {}, []
+        self.token, self.retry_ms, self.n_clients = None, 300_000, 0  # of the publishers
         self.machine = Machine(self, "one")
         self.machine.start()
 
@@ -111,6 +113,17 @@ class World:
         sql(f"CREATE DATABASE {name} TEMPLATE {template}")
         self.cleanups.callback(sql, f"DROP DATABASE {name} WITH (FORCE)")
         return name
+
+    def declare_token(self):
+        """Only such a token is the same principal on all machines, with the same keys."""
+        command = [f"{self.setup.daemon_build}/src/cli/headway", "token", "generate", "shared"]
+        output = subprocess.run(command, check=True, capture_output=True, text=True).stdout
+        self.token, _, declaration = output.partition("\n")
+        path = self.folder / "headwayd.conf"
+        path.write_text(f"{declaration}[access]\nshared = token:shared publish *\n")
+        self.flags.append(f"--config={path}")
+        self.machine.stop()
+        self.machine.start()
 
     def spawn(self, command, env, **options):
         process = subprocess.Popen(command, env={**self.env, **env}, **options)

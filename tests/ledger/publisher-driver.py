@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""publisher-driver.py ORDERS OVERRIDES: publishes with libheadway and the Python package.
+
+Each order gets a process, which is forked before it has a client, because imports cost the most.
+"""
+import asyncio
+import contextlib
+import gc
+import importlib
+import itertools
+import json
+import multiprocessing
+import os
+import select
+import sys
+
+import gi.overrides
+import headway
+
+gi.overrides.__path__.insert(0, sys.argv[2])
+gi.require_version("Headway", "1")
+from gi.repository import GLib, Headway  # noqa: E402 (the version has to be chosen first)
+
+ERRORS = (headway.Error, GLib.Error)
+
+
+def report(*item):
+    os.write(1, f"{json.dumps(item)}\n".encode())
+
+
+def read_line():
+    """Has no buffer that a child could inherit, and lets other greenlets run."""
+    select.select([0], [], [])
+    with open(0, "rb", buffering=0, closefd=False) as file:
+        return file.readline().decode().strip()
+
+
+def is_in_doubt(error):
+    if isinstance(error, headway.Error):
+        return error.in_doubt
+    reasons = ("reason=cluster_away", "reason=io_error")
+    return error.code == Headway.Error.IN_DOUBT or error.message.endswith(reasons)
+
+
+@contextlib.contextmanager
+def reporting_event(line, confirms):
+    number = int(line.removeprefix("event-"))
+    try:
+        yield
+    except ERRORS as error:
+        os.write(1, f"{error}\n".encode())
+        report("doubt" if is_in_doubt(error) else "refused", number)
+    else:
+        if confirms:
+            report("confirmed", number)
+
+
+@contextlib.contextmanager
+def reporting_flush(is_last):
+    try:
+        yield
+    except ERRORS:
+        report("failed", 0)
+    else:
+        if is_last:
+            report("flushed")
+
+
+class Blocking:
+    encode = staticmethod(str)
+
+    def __init__(self, method, address, bus, topic, retry_ms):
+        self.method, self.bus, self.topic = method, bus, topic
+        self.connect(address, retry_ms)
+
+    def connect(self, address, retry_ms):
+        self.client = headway.Client(address, retry_for=retry_ms / 1000)
+        self.publisher = self.client.publisher(self.bus)
+
+    def publish(self, line):
+        return self.client.publish(self.bus, self.topic, self.encode(line))
+
+    def send(self, line):
+        return self.publisher.send(self.topic, self.encode(line))
+
+    def pipe(self, line):
+        return self.publisher.pipe(self.topic, [line])
+
+    def feed(self, lines, flushes=False, is_last=True):
+        for line in lines:
+            with reporting_event(line, confirms=self.method in ("publish", "pipe")):
+                getattr(self, self.method)(line)
+        if flushes:
+            with reporting_flush(is_last):
+                self.publisher.flush()
+
+
+class Asyncio(Blocking):
+    def connect(self, address, retry_ms):
+        self.client = headway.AsyncClient(address, retry_for=retry_ms / 1000)
+        self.publisher = self.client.publisher(self.bus)
+
+    def feed(self, lines, flushes=False, is_last=True):
+        async def run():
+            while line := await asyncio.to_thread(next, lines, None):
+                with reporting_event(line, confirms=self.method != "send"):
+                    await getattr(self, self.method)(line)
+            if flushes:
+                with reporting_flush(is_last):
+                    await self.publisher.flush()
+
+        asyncio.run(run())
+
+
+class Library(Blocking):
+    encode = staticmethod(json.dumps)
+
+    def connect(self, address, retry_ms):
+        token = os.environ.get("HEADWAY_TOKEN") if address.startswith("http") else None
+        self.client = Headway.Client(uri=address, token=token, retry_ms=retry_ms)
+        self.publisher = Headway.Publisher(client=self.client, bus=self.bus)
+
+    def publish_async(self, line):
+        """Runs the main loop until there is more input."""
+
+        def on_done(client, result):
+            with reporting_event(line, confirms=True):
+                client.publish_events_finish(result)
+
+        self.client.publish_async(self.bus, self.topic, self.encode(line), None, on_done)
+        loop = GLib.MainLoop()
+        GLib.io_add_watch(0, GLib.PRIORITY_LOW, GLib.IO_IN | GLib.IO_HUP, lambda *_: loop.quit())
+        loop.run()
+
+
+FLAVORS = {"library": Library, "blocking": Blocking, "asyncio": Asyncio}
+
+
+def live(flavor, method, life, *target):
+    program, lines = FLAVORS[flavor](method, *target), iter(read_line, "")
+    if life in ("flush", "exit", "service"):
+        program.feed(lines, flushes=life == "flush")
+        return program
+    program.feed(itertools.islice(lines, 1), flushes=True, is_last=False)
+    if life == "multiprocessing":
+        child = multiprocessing.get_context("fork").Process(target=program.feed, args=[lines])
+        child.start()
+        child.join()
+    elif os.fork() != 0:
+        os.wait()
+    else:
+        if life == "gevent":  # as in a worker of `gunicorn --preload -k gevent`
+            importlib.import_module("gevent.monkey").patch_all(ssl=False)
+        program.feed(lines)
+    return program
+
+
+def main():
+    orders = json.loads(sys.argv[1])
+    if any(order[0] == "asyncio" for _, order in orders):
+        headway.AsyncClient()  # for its imports
+    gc.freeze()
+    for descriptor, order in orders:
+        if os.fork() == 0:
+            for standard in range(3):
+                os.dup2(descriptor, standard)
+            for inherited, _ in orders:
+                os.close(inherited)
+            return live(*order)
+    for descriptor, _ in orders:
+        os.close(descriptor)
+    for _ in orders:
+        os.wait()
+    return None
+
+
+if __name__ == "__main__":
+    kept_until_exit = main()

@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Each event that a program hands over is published, or the program is told."""
+import crossing
+from cluster import servers
+from ledger_case import SEED, LedgerCase
+from publisher_table import TABLE
+from publisher_trial import PublisherTrial
+from support import long, needs
+from unittest_tap import main
+
+MODULES = "module:gi", "module:httpx", "module:gevent"
+
+
+@needs("dbus-daemon", *MODULES, "npm packages", f"{servers.PROGRAMS}/initdb")
+class Publishers(LedgerCase):
+    def test_no_publisher_of_a_sample_with_every_pair_is_wrong(self):
+        self.assert_right(PublisherTrial, crossing.sample(TABLE.cells(), 0, SEED))
+
+    @long
+    def test_no_publisher_is_wrong(self):
+        self.assert_right(PublisherTrial, TABLE.cells())
+
+
+if __name__ == "__main__":
+    main()
