@@ -6,6 +6,7 @@
 #include "base/names.h"
 #include "cli/bridge/desktop.h"
 #include "cli/bridge/generic.h"
+#include "cli/dbus.h"
 
 #include <glib-unix.h>
 #include <glib/gi18n.h>
@@ -129,6 +130,19 @@ watch_desktop (
     self->error = g_steal_pointer (&session_error);
 }
 
+/* GetBus gives an expired bus its options back, which an explicit creation would discard. */
+static void
+restore_bus (HwCli *cli, const char *name)
+{
+  GVariant *reply;
+
+  if (cli->http_url != NULL || !g_utf8_validate (name, -1, NULL))
+    return;
+  reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                            g_variant_new ("(s)", name), "(o)", NULL);
+  g_clear_pointer (&reply, g_variant_unref);
+}
+
 /* @words: BUS [NAME [PATH…]]. */
 static int
 run (HwCli *cli, char **words, GBusType from, const char *prefix)
@@ -145,6 +159,7 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   GDBusConnection *connection;
   int status;
 
+  restore_bus (cli, words[0]);
   /* Otherwise an invalid name would go unnoticed until there is something to publish. */
   headway_client_create_bus_async (hw_cli_get_client (cli), words[0], NULL, NULL, on_created,
                                    &self);
