@@ -17,6 +17,9 @@
 /* How often a blocked thread looks for the requests that it has to waive. */
 #define WAIVE_MS 1
 
+/* Between two messages about failed publishes without a callback. */
+#define REPORT_INTERVAL_S 10
+
 typedef struct
 {
   HwPump *pump;           /* owned; guards `jobs` */
@@ -216,6 +219,7 @@ forget_inherited (HwLanes *self)
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     hw_pump_detach (((Lane *) at->data)->pump);
   g_clear_slist (&self->lanes, NULL);
+  self->n_unheard = 0;
 }
 
 static gboolean
@@ -368,6 +372,63 @@ hw_lanes_tidy (HwLanes *self)
     }
 }
 
+/* --- Publishes without a callback ------------------------------------------------------------ */
+
+/* The log handler runs without the lock, because it may publish. */
+static void
+log_unheard (HwLanes *self)
+{
+  g_autoptr (GError) cause = NULL;
+  guint count;
+
+  g_mutex_lock (&self->lock);
+  count = self->n_unheard;
+  cause = g_steal_pointer (&self->unheard_cause);
+  self->n_unheard = 0;
+  self->quiet_until_us = g_get_monotonic_time () + REPORT_INTERVAL_S * G_TIME_SPAN_SECOND;
+  g_mutex_unlock (&self->lock);
+  if (count > 0)
+    g_message (_ ("%u of the asynchronous publishes have failed: %s; wait for their results to "
+                  "handle this error"),
+               count, cause->message);
+}
+
+static gboolean
+on_report_due (gpointer task)
+{
+  log_unheard (g_task_get_task_data (task));
+  return G_SOURCE_REMOVE;
+}
+
+static void
+on_unheard (GObject *client, GAsyncResult *result, gpointer user_data)
+{
+  HwLanes *self = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) answer = g_task_propagate_pointer (G_TASK (result), &error);
+  gint64 pause_us;
+  gboolean is_first;
+
+  if (answer != NULL || g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+    return;
+  g_mutex_lock (&self->lock);
+  is_first = self->n_unheard++ == 0;
+  g_clear_error (&self->unheard_cause);
+  self->unheard_cause = g_steal_pointer (&error);
+  pause_us = self->quiet_until_us - g_get_monotonic_time ();
+  g_mutex_unlock (&self->lock);
+  if (pause_us <= 0)
+    log_unheard (self);
+  else if (is_first)
+    {
+      g_autoptr (GSource) timer = g_timeout_source_new ((guint) (pause_us / 1000));
+
+      /* The task keeps the client alive until then. */
+      g_task_set_task_data (G_TASK (result), self, NULL);
+      g_task_attach_source (G_TASK (result), timer, on_report_due);
+    }
+}
+
 /* --- Exit ----------------------------------------------------------------------------------- */
 
 static guint
@@ -427,11 +488,14 @@ finish_at_exit (gpointer data, gint64 start_us)
       finish_publishes (lane, start_us);
       hw_pump_unlock (lane->pump);
     }
+  g_clear_pointer (&locker, g_mutex_locker_free);
+  log_unheard (self);
 }
 
 void
 hw_lanes_clear (HwLanes *self)
 {
+  log_unheard (self);
   hw_process_remove_exit_hook (self);
   g_mutex_clear (&self->lock);
 }
@@ -469,7 +533,10 @@ hw_lanes_run_async (HwLanes *self,
   if (call->is_publish)
     hw_process_add_exit_hook (finish_at_exit, self);
   job->call = call;
-  job->task = g_task_new (self->client, cancellable, callback, user_data);
+  if (call->is_publish && callback == NULL)
+    job->task = g_task_new (self->client, cancellable, on_unheard, self);
+  else
+    job->task = g_task_new (self->client, cancellable, callback, user_data);
   g_task_set_task_data (job->task, job, g_free);
   /* A cancel that comes after the answer does not hide the id. */
   g_task_set_check_cancellable (job->task, FALSE);

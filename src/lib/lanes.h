@@ -19,6 +19,11 @@ typedef struct
   HwPumpFunc tidy; /* calls hw_lanes_tidy() for the client */
   GMutex lock;
   GSList *lanes; /* owned */
+
+  /* Failed publishes without a callback that have not been logged yet. */
+  guint n_unheard;
+  GError *unheard_cause; /* owned, nullable */
+  gint64 quiet_until_us;
 } HwLanes;
 
 /* @call: (transfer full). Returns: (transfer full): its result. */

@@ -1170,7 +1170,7 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
    * @number: the number of the first unconfirmed event
    * @reason: the reason for waiting
    *
-   * Emitted when events have to wait, because headwayd has left the message bus or because the bus
+   * Emitted when events have to wait, because headwayd cannot be reached or because the bus
    * has been full for a second. In the second case the error is `HEADWAY_ERROR_QUOTA_EXCEEDED`.
    */
   signals[SIGNAL_WAITING] =

@@ -121,13 +121,18 @@ class Library(Blocking):
         self.publisher = Headway.Publisher(client=self.client, bus=self.bus)
 
     def publish_async(self, line):
-        """Runs the main loop until there is more input."""
-
         def on_done(client, result):
             with reporting_event(line, confirms=True):
                 client.publish_events_finish(result)
 
         self.client.publish_async(self.bus, self.topic, self.encode(line), None, on_done)
+        self.await_input()
+
+    def publish_unheard(self, line):
+        self.client.publish_async(self.bus, self.topic, self.encode(line))
+        self.await_input()
+
+    def await_input(self):
         loop = GLib.MainLoop()
         GLib.io_add_watch(0, GLib.PRIORITY_LOW, GLib.IO_IN | GLib.IO_HUP, lambda *_: loop.quit())
         loop.run()

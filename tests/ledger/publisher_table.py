@@ -49,6 +49,7 @@ WAYS = {
     **over_both("retry", run_pipes, "--lines --retry=5m", ("flush", "service"), **STREAM),
     **over_both("library-publish", run_python, "library publish", ("flush", "fork")),
     **over_both("library-async", run_python, "library publish_async", ("exit", "service")),
+    **over_both("library-unheard", run_python, "library publish_unheard", ("exit", "service")),
     **over_both("library-send", run_python, "library send", FORKED, **STREAM),
     "python-publish": Way(run_python, "blocking publish", ("flush", "fork", "gevent")),
     "python-send": Way(run_python, "blocking send", tuple(LIVES)),
