@@ -138,22 +138,47 @@ hw_admission_check_batch (
   return TRUE;
 }
 
-/* Programs of different machines may have the same name, unlike declared tokens. Returns: (transfer
- * full). */
-static HwPrincipal *
-qualify (HwEngine *self, const char *bus, HwPrincipal *own)
+/* Programs of different machines may have the same name, unlike declared tokens. */
+static gboolean
+needs_suffix (HwEngine *self, const HwCaller *caller)
 {
-  const HwBusEntry *entry = g_hash_table_lookup (self->entries, bus);
-  char name[HW_PRINCIPAL_MAX + 1];
-  gsize length;
+  return *self->limits.node != '\0' && caller->principal != NULL &&
+         caller->principal != self->principals->system &&
+         (caller->standing == NULL || !caller->standing->is_declared);
+}
 
-  if (entry == NULL || !entry->bus->log->is_shared || own == self->principals->system)
-    return hw_principal_ref (own);
-  length = strnlen (own->name, HW_PRINCIPAL_MAX - strlen (self->limits.node) - 1);
+/* Returns: (transfer full). */
+static HwPrincipal *
+qualify (HwEngine *self, const HwPrincipal *own)
+{
+  char name[HW_PRINCIPAL_MAX + 1];
+  gsize length = strnlen (own->name, HW_PRINCIPAL_MAX - strlen (self->limits.node) - 1);
+
   memcpy (name, own->name, length);
   name[length] = '@';
   g_strlcpy (name + length + 1, self->limits.node, sizeof name - length - 1);
   return hw_principal_table_intern (self->principals, name, NULL);
+}
+
+static gboolean
+is_shared (HwEngine *self, const char *bus)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, bus);
+
+  return entry != NULL && entry->bus->log->is_shared;
+}
+
+HwPrincipal *
+hw_admission_dup_alias (HwEngine *self, const HwCaller *caller, const HwBatch *batch)
+{
+  g_autoptr (HwPrincipal) qualified = NULL;
+
+  if (batch->is_due || !needs_suffix (self, caller))
+    return NULL;
+  qualified = qualify (self, caller->principal);
+  if (hw_batch_get_principal (batch) == caller->principal)
+    return g_steal_pointer (&qualified);
+  return hw_batch_get_principal (batch) == qualified ? hw_principal_ref (caller->principal) : NULL;
 }
 
 HwPrincipal *
@@ -169,10 +194,8 @@ hw_engine_choose_principal (HwEngine *self,
   g_autoptr (HwPrincipal) principal = NULL;
 
   if (!is_named || g_strcmp0 (name, own->name) == 0)
-    return *self->limits.node != '\0' &&
-               (caller->standing == NULL || !caller->standing->is_declared)
-             ? qualify (self, bus, own)
-             : hw_principal_ref (own);
+    return needs_suffix (self, caller) && is_shared (self, bus) ? qualify (self, own)
+                                                                : hw_principal_ref (own);
 
   if (name == NULL || *name == '\0')
     principal = hw_principal_ref (system);

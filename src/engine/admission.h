@@ -77,6 +77,10 @@ gboolean hw_admission_record (HwEngine *self,
 gboolean hw_admission_check_batch (
   HwEngine *self, const HwCaller *caller, const char *bus, const HwBatch *batch, GError **error);
 
+/* A move of a bus into or out of the cluster renames the principal that is derived from a caller.
+ * Returns: (transfer full) (nullable): the other name, if @batch has such a principal. */
+HwPrincipal *hw_admission_dup_alias (HwEngine *self, const HwCaller *caller, const HwBatch *batch);
+
 /* Checks the @patterns of a subscriber. @narrowed: (out) (transfer none) (nullable): if it asks for
  * everything but may read only some topics, the patterns to use instead. */
 gboolean hw_admission_narrow (HwEngine *self,

@@ -56,6 +56,15 @@ check_batch (HwEngine *self,
   return TRUE;
 }
 
+static gboolean
+claim_key (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now, GError **error)
+{
+  g_autoptr (HwPrincipal) alias = hw_admission_dup_alias (self, caller, batch);
+
+  return hw_keys_claim (bus->log->keys, batch, alias, self->limits.key_seconds, now, error);
+}
+
 static void
 submit (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
@@ -65,8 +74,7 @@ submit (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwIn
   batch->account = hw_caller_get_account (caller);
   if (G_UNLIKELY (batch->restores))
     batch->is_wanted = hw_timed_is_restore_wanted;
-  if (batch->key != NULL &&
-      !hw_keys_claim (bus->log->keys, batch, self->limits.key_seconds, now, &error))
+  if (batch->key != NULL && !claim_key (self, caller, bus, batch, now, &error))
     {
       if (error != NULL)
         refuse_batch (self, caller, bus, batch, error, now);

@@ -332,6 +332,15 @@ class MovingTest(ClusterCase):
             a.post({})
         self.assertEqual(a.replay(), [1, 2, 3, 4])
 
+    def test_a_key_counts_although_a_move_renames_its_principal(self) -> None:
+        a = self.machine("a")
+        a.call("PUT", "", {"storage": "durable"}, 201)
+        for storage in ("cluster", "durable"):
+            first = a.post({"key": storage})["lastId"]
+            a.call("PATCH", "", {"storage": storage})
+            self.assertEqual(a.post({"key": storage})["lastId"], first)
+            self.assertEqual(a.post({"key": storage, "principal": "other"})["lastId"], first + 1)
+
     def test_a_bus_waits_for_a_machine_that_died_in_a_move(self) -> None:
         a, b = self.pair()
         frames = b.follow()

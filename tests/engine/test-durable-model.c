@@ -125,7 +125,7 @@ publish (Model *self, guint key, const char *data)
   for (guint i = 0; i <= key % 3; i++)
     hw_batch_add (batch, test_event (self->t.principals->system, data));
   self->n_open++;
-  if (hw_keys_claim (self->t.bus->log->keys, batch, 600, self->t.now, NULL))
+  if (hw_keys_claim (self->t.bus->log->keys, batch, NULL, 600, self->t.now, NULL))
     hw_bus_publish (self->t.bus, batch, self->t.now);
 }
 

@@ -67,7 +67,7 @@ claim (Fixture *self, const char *key, const char *principal, const char *data, 
   HwBatch *batch = make (self, key, principal, data, result);
   g_autoptr (GError) error = NULL;
 
-  if (hw_keys_claim (self->keys, batch, SECONDS, self->now, &error))
+  if (hw_keys_claim (self->keys, batch, NULL, SECONDS, self->now, &error))
     return batch;
   if (error != NULL)
     hw_batch_finish (batch, error);

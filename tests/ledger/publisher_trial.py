@@ -73,7 +73,7 @@ class PublisherTrial:
         self.loop.count_down(remaining)
 
     def begin(self):
-        if self.world.storage == "cluster":
+        if self.disruption is OBSTACLES["failover"]:
             self.world.declare_token()
         self.bus.create()
         self.disruption.prepare(self.world)

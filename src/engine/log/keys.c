@@ -322,9 +322,10 @@ hw_key_is_same_body (const HwEvent *first, const HwEvent *second)
          is_encoded (first) == is_encoded (second);
 }
 
-/* Returns: a hash of all that the publisher has said. */
+/* Returns: a hash of all that the publisher has said. @alias: (nullable): counts in place of
+ * the principal of @batch. */
 static guint64
-hash_contents (const HwBatch *batch)
+hash_contents (const HwBatch *batch, const HwPrincipal *alias)
 {
   g_autoptr (GChecksum) checksum = g_checksum_new (G_CHECKSUM_SHA256);
   guint8 digest[32];
@@ -346,7 +347,10 @@ hash_contents (const HwBatch *batch)
       add_text (checksum, hw_event_get_topic (event));
       add_text (checksum, hw_event_get_type (event));
       add_text (checksum, hw_event_get_client (event));
-      add_text (checksum, event->principal->name);
+      if (alias != NULL && event->principal == hw_batch_get_principal (batch))
+        add_text (checksum, alias->name);
+      else
+        add_text (checksum, event->principal->name);
       g_checksum_update (checksum, (const guchar *) data, (gssize) data_length);
       add_meta (checksum, event);
       add_text (checksum, hw_event_is_retained (event) ? "retained" : NULL);
@@ -408,6 +412,18 @@ find_valid_key (HwKeys *self, const HwBatch *batch, guint seconds, HwInstant now
   return NULL;
 }
 
+/* Returns: (transfer none) (nullable): the key under which @alias has published the same events. */
+static Key *
+find_key_of_alias (
+  HwKeys *self, const HwBatch *batch, HwPrincipal *alias, guint seconds, HwInstant now)
+{
+  Key *key = alias != NULL ? find_key (self, alias, batch->key) : NULL;
+
+  if (key == NULL || is_expired (key, seconds, now))
+    return NULL;
+  return key->contents == hash_contents (batch, alias) ? key : NULL;
+}
+
 static gboolean
 refuse_reuse (const HwBatch *batch, guint seconds, GError **error)
 {
@@ -427,7 +443,7 @@ hw_keys_check_scheduled (HwKeys *self, HwBatch *batch, guint seconds, HwInstant 
   if (key == NULL || key->first_id == 0 ||
       is_expired (key, seconds, (HwInstant){ .real_us = batch->at_ms * 1000 }))
     return TRUE;
-  if (key->contents != hash_contents (batch))
+  if (key->contents != hash_contents (batch, NULL))
     return refuse_reuse (batch, seconds, error);
   batch->is_repetition = TRUE;
   batch->at_ms = key->real_us / 1000;
@@ -435,15 +451,20 @@ hw_keys_check_scheduled (HwKeys *self, HwBatch *batch, guint seconds, HwInstant 
 }
 
 gboolean
-hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error)
+hw_keys_claim (
+  HwKeys *self, HwBatch *batch, HwPrincipal *alias, guint seconds, HwInstant now, GError **error)
 {
   HwPrincipal *principal = hw_batch_get_principal (batch);
-  guint64 contents = hash_contents (batch);
+  guint64 contents = hash_contents (batch, NULL);
   Key *key;
 
   /* Removing two for each claim brings the number of expired keys down. */
   hw_keys_expire (self, 2, seconds, now);
   key = find_valid_key (self, batch, seconds, now);
+  if (key != NULL && key->contents != contents)
+    return batch->is_due || refuse_reuse (batch, seconds, error);
+  if (key == NULL)
+    key = find_key_of_alias (self, batch, alias, seconds, now);
   if (key == NULL)
     {
       if (batch->prepaid == NULL && !check_budget (self, batch, error))
@@ -453,8 +474,6 @@ hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GErro
       batch->settled = on_settled;
       return TRUE;
     }
-  if (key->contents != contents)
-    return batch->is_due || refuse_reuse (batch, seconds, error);
   if (key->first_id > 0)
     answer_repetition (batch, key->first_id, NULL);
   else if (key->repetitions.length < REPETITIONS_MAX)

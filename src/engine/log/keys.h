@@ -33,6 +33,7 @@ gboolean hw_key_is_same_body (const HwEvent *first, const HwEvent *second);
 /**
  * hw_keys_claim:
  * @batch: has a key
+ * @alias: (nullable): another name of its principal, whose publishes it may repeat
  * @seconds: so long a key is remembered
  *
  * Returns: TRUE: @batch is to be published. FALSE without @error: it is a repetition, (transfer
@@ -40,7 +41,8 @@ gboolean hw_key_is_same_body (const HwEvent *first, const HwEvent *second);
  * for other events. FALSE with UNAVAILABLE: too many repetitions wait already. FALSE with
  * QUOTA_EXCEEDED. A due event was accepted earlier, so it goes without a key that is taken.
  */
-gboolean hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error);
+gboolean hw_keys_claim (
+  HwKeys *self, HwBatch *batch, HwPrincipal *alias, guint seconds, HwInstant now, GError **error);
 
 /* Lets @batch, which has claimed its key, go on without it. */
 void hw_keys_release (HwBatch *batch);
