@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What `headway bridge` says when it cannot publish what was asked for."""
 
+import json
 import os
 import queue
 import sys
@@ -84,6 +85,21 @@ class Messages(Case):
         )
         self.assertEqual(len(self.run_headway("log", "b", "media.p", "--data")[0].splitlines()), 1)
         self.assertEqual(self.stop(first) + self.stop(other), [])
+
+    def test_expired_durable_bus_gets_its_options_back(self):
+        def is_listed():
+            return '"session"' in self.run_headway("buses", "--json")[0]
+
+        self.run_headway("create", "session", "--storage=durable", "--expire-seconds=1")
+        self.wait(lambda: not is_listed())
+        self.serve({"/one": THING})
+        self.start("bridge", "session", NAME)
+        # The value keeps the bus, which cannot expire again before it is examined.
+        self.wait(
+            lambda: self.run_headway("get", "session", "S.one.Thing", "--data", status=None)[0]
+        )
+        bus = json.loads(self.run_headway("info", "session", "--json")[0])
+        self.assertEqual((bus["storage"], bus.get("expireSeconds")), ("durable", 1))
 
     def test_service_without_objects(self):
         self.serve({})

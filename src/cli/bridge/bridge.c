@@ -136,7 +136,7 @@ restore_bus (HwCli *cli, const char *name)
 {
   GVariant *reply;
 
-  if (cli->http_url != NULL || !g_utf8_validate (name, -1, NULL))
+  if (!g_utf8_validate (name, -1, NULL))
     return;
   reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "GetBus",
                             g_variant_new ("(s)", name), "(o)", NULL);
