@@ -12,6 +12,7 @@ const publisher = client.publisher(bus);
 const report = (...item) => console.log(JSON.stringify(item));
 const methods = {
   publish: (line) => client.publish(bus, topic, line),
+  publishMany: (line) => client.publishMany(bus, [{ topic, data: line }]),
   send: (line) => publisher.send(topic, line),
   pipe: (line) => publisher.pipe(topic, [line]),
 };

@@ -80,6 +80,9 @@ class Blocking:
     def publish(self, line):
         return self.client.publish(self.bus, self.topic, self.encode(line))
 
+    def publish_many(self, line):
+        return self.client.publish_many(self.bus, [(self.topic, line)])
+
     def send(self, line):
         return self.publisher.send(self.topic, self.encode(line))
 
@@ -88,7 +91,7 @@ class Blocking:
 
     def feed(self, lines, flushes=False, is_last=True):
         for line in lines:
-            with reporting_event(line, confirms=self.method in ("publish", "pipe")):
+            with reporting_event(line, confirms=self.method in ("publish", "publish_many", "pipe")):
                 getattr(self, self.method)(line)
         if flushes:
             with reporting_flush(is_last):
@@ -130,6 +133,14 @@ class Library(Blocking):
 
     def publish_unheard(self, line):
         self.client.publish_async(self.bus, self.topic, self.encode(line))
+        self.await_input()
+
+    def send_async(self, line):
+        def on_done(publisher, result):
+            with reporting_event(line, confirms=False):
+                publisher.send_event_finish(result)
+
+        self.publisher.send_async(self.topic, self.encode(line), None, on_done)
         self.await_input()
 
     def await_input(self):

@@ -33,7 +33,8 @@ class Program:
         self.loop.watch(self.ours, self.on_readable)
 
     def hand_over(self, end):
-        send(self.ours, b"".join(b"event-%d\n" % number for number in range(self.handed, end)))
+        line = self.way.line % b"event-%d" + b"\n"
+        send(self.ours, b"".join(line % number for number in range(self.handed, end)))
         self.handed = end
 
     def end_input(self):

@@ -33,6 +33,7 @@ class Way:
     outlasts: tuple = ("none", "flood", "cut", "restart")  # without losing an event
     repeats: bool = False  # unconfirmed events, after it has lost its connection
     awaits_room: bool = False  # without a limit
+    line: bytes = b"%s"  # the form of an event in its input
 
 
 def over_both(name, *arguments, **options):
@@ -47,16 +48,22 @@ WAYS = {
     **over_both("command", run_commands, "--string", outlasts=("none",)),
     **over_both("lines", run_pipes, "--lines", ("flush", "service"), outlasts=("none",), **STREAM),
     **over_both("retry", run_pipes, "--lines --retry=5m", ("flush", "service"), **STREAM),
+    **over_both("json-lines", run_pipes, "--json-lines --retry=5m", line=b'"%s"', **STREAM),
+    **over_both("ndjson", run_pipes, "--ndjson --retry=5m", line=b'{"data":"%s"}', **STREAM),
     **over_both("library-publish", run_python, "library publish", ("flush", "fork")),
     **over_both("library-async", run_python, "library publish_async", ("exit", "service")),
     **over_both("library-unheard", run_python, "library publish_unheard", ("exit", "service")),
     **over_both("library-send", run_python, "library send", FORKED, **STREAM),
+    **over_both("library-send-async", run_python, "library send_async", UNFORKED, **STREAM),
+    "python-many": Way(run_python, "blocking publish_many"),
     "python-publish": Way(run_python, "blocking publish", ("flush", "fork", "gevent")),
     "python-send": Way(run_python, "blocking send", tuple(LIVES)),
     "python-pipe": Way(run_python, "blocking pipe", ("flush", "fork", "gevent")),
+    "asyncio-many": Way(run_python, "asyncio publish_many"),
     "asyncio-publish": Way(run_python, "asyncio publish", ("flush", "fork")),
     "asyncio-send": Way(run_python, "asyncio send", FORKED),
     "asyncio-pipe": Way(run_python, "asyncio pipe", ("flush", "fork")),
+    "node-many": Way(run_node, "publishMany"),
     "node-publish": Way(run_node, "publish"),
     "node-send": Way(run_node, "send", UNFORKED),
     "node-pipe": Way(run_node, "pipe"),
