@@ -15,7 +15,7 @@ import sys
 from gate import receive, send
 
 HERE = pathlib.Path(__file__).resolve().parent
-COUNT = re.compile(r"(\d+) (?:of the|events for bus)|unsent at exit: (\d+)")
+COUNT = re.compile(r"(\d+) (?:of the|events? for bus)|unsent at exit: (\d+)")
 COMMANDS = """while read -r line; do
   if "$@" "$line"; then kind=confirmed; else kind=doubt; fi
   echo "[\\"$kind\\", ${line#event-}]"

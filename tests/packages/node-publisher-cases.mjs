@@ -46,9 +46,9 @@ export async function aFailureThatNobodyAwaitsIsReported(bus) {
     await assert.rejects(publisher.flush(), { status: 400 });
     return warnings.join();
   };
-  assert.match(await fail(), /1 events .* have failed/);
+  assert.match(await fail(), /1 event .* has failed/);
   assert.deepEqual([await fail((error) => errors.push(error)), errors.length], ['', 5]);
-  assert.match(await fail(() => Promise.reject(new Error('oops'))), /have failed.*oops/);
+  assert.match(await fail(() => Promise.reject(new Error('oops'))), /failed.*oops/);
   assert.throws(() => client.publisher(bus, { onError: 1 }), { code: 'invalid_option' });
 }
 
@@ -279,7 +279,7 @@ export async function unsentEventsCauseAWarningAtExit(bus) {
     return String(spawnSync(process.execPath, ['--no-warnings', '--eval', start + code]).stderr);
   };
   assert.match(run(`publisher.send('t', 1); process.exit()`), /unsent at exit: 1;/);
-  assert.match(run(`publisher.send('*', 2)`), /1 events .* have failed/);
+  assert.match(run(`publisher.send('*', 2)`), /1 event .* has failed/);
   assert.match(run(`for (const n of [1, 2, 3]) publisher.send('*', n)`), /1 events.*\n.*2 events/);
   assert.equal(run(`publisher.send('t', 3)`), '');
   assert.deepEqual(await stored(bus), [3]);

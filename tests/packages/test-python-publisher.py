@@ -427,7 +427,7 @@ class Programs(flavors.Case):
             publisher.pipe("t", [1])"""
         )
         self.assertEqual(len(errors), 3, errors)
-        for text in '"one" are unsent', '"two" are unsent', "have failed":
+        for text in '"one" are unsent', '"two" are unsent', "has failed":
             self.assertIn(text, "".join(errors))
 
     def test_a_normal_exit_sends_what_is_left(self):
@@ -446,6 +446,26 @@ class Programs(flavors.Case):
         )
         topics = sorted(event.topic for event in self.direct.history(self.bus))
         self.assertEqual((errors, topics), ([], ["child", "dropped", "kept", "parent", "thread"]))
+
+    def run_pool(self, seconds):
+        return self.run_script(
+            f"""
+            import multiprocessing
+            headway._exit.EXIT_SECONDS = {seconds}
+            publisher = headway.Client().publisher(bus)
+            def work(number):
+                publisher.send("t", number)
+            with multiprocessing.get_context("fork").Pool(1) as pool:
+                pool.map(work, range(50))"""
+        )
+
+    def test_the_end_of_a_pool_loses_nothing(self):
+        self.assertEqual(self.run_pool(3600), [])
+        self.assertEqual([event.data for event in self.direct.history(self.bus)], [*range(50)])
+
+    def test_a_worker_of_a_pool_says_when_it_stops_waiting(self):
+        self.proxy.spoil("/events", "silence")
+        self.assertEqual("".join(self.run_pool(0.1)).count("at the end of each task"), 1)
 
     def test_an_exit_handler_can_send_although_no_thread_can_start(self):
         script = f"""

@@ -58,6 +58,7 @@ export class Losses {
     setTimeout(() => this.warn(), WARNING_INTERVAL_MS).unref();
     const { bus, warn } = this.#to;
     const cause = `${this.#error?.message}${this.#remark}`;
-    warn(`${count} events for bus "${bus}" have failed: ${cause}`, this.#error);
+    const [noun, verb] = count === 1 ? ['event', 'has'] : ['events', 'have'];
+    warn(`${count} ${noun} for bus "${bus}" ${verb} failed: ${cause}`, this.#error);
   }
 }

@@ -17,6 +17,18 @@ def _other_threads() -> list[threading.Thread]:
     return [t for t in threading.enumerate() if t.is_alive() and not t.daemon and t not in own]
 
 
+def find_patience() -> float:
+    """Returns the seconds of an exit if the process has to spend them in advance, or else 0.
+
+    A daemonic child of multiprocessing, such as a worker of a pool, is ended with SIGTERM. A handler
+    for that signal would keep its parent from terminating a child that is stuck in C.
+    """
+    module = sys.modules.get("multiprocessing")
+    if module is None or module.parent_process() is None:
+        return 0
+    return EXIT_SECONDS if module.current_process().daemon else 0
+
+
 class ExitHook:
     """`finish` gets the time, by time.monotonic(), at which it has to return."""
 

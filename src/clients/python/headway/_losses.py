@@ -89,4 +89,5 @@ class Losses:
                 total += count
         if total:
             self.quiet_until = time.monotonic() + WARNING_INTERVAL
-            log.warning('%d events for bus "%s" have failed: %s', total, self.bus, error)
+            noun, verb = ("event", "has") if total == 1 else ("events", "have")
+            log.warning('%d %s for bus "%s" %s failed: %s', total, noun, self.bus, verb, error)

@@ -197,6 +197,7 @@ class Outbox:
     def clear(self) -> None:
         self.pid = os.getpid()
         self.losses.clear()
+        self.obstacle: str | None = None  # why the latest attempt has failed
         self.warned_end = 0  # the events before this number were reported as unsent
         self.entries: collections.deque[Entry] = collections.deque()
         self.n_events = self.n_bytes = 0  # of all that were ever added
@@ -304,9 +305,11 @@ class Outbox:
         self.warned_end = self.n_events
         if count := sum(map(Entry.is_wanted, unsent)) + len(self.holders):
             log.warning(
-                '%d events for bus "%s" are unsent; call flush() or close() of the publisher',
-                count,
+                'events for bus "%s" are unsent at exit: %d (%s); '
+                "to wait for them, call flush() or close() of the publisher",
                 self.bus,
+                count,
+                self.obstacle or "headwayd has not answered in time",
             )
         self.losses.warn()
 
@@ -363,6 +366,7 @@ class Outbox:
         assert self.batch is not None
         _check_confirmation(answer)
         self.batch.accept()
+        self.obstacle = None
         self._remove_settled(self.batch)
 
     def reject(self, cause: Exception) -> float:
@@ -374,6 +378,7 @@ class Outbox:
             error = Error(f"cannot publish: {cause!r}", "unavailable")
             error.in_doubt = True
         pause, failed = self.batch.reject(error)
+        self.obstacle = None if failed else str(error)
         if self.batch.is_key_in_doubt:
             error.in_doubt, error.args = True, (f"{error}; the events may have been published",)
         n_failed = self.n_failed

@@ -96,6 +96,7 @@ class Publisher:
         self._sender, self._outbox = sender, sender.outbox
 
     def __enter__(self) -> Publisher:
+        self._sender.patience = 0
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
@@ -113,6 +114,13 @@ class Publisher:
             entry = self._outbox.add(topic, text)
             with _withdrawing_if_interrupted(entry):
                 self._sender.wait_for(lambda: self._outbox.has_room(entry))
+            is_safe = self._sender.confirm(entry)
+        if not is_safe:
+            log.warning(
+                'the last events for bus "%s" will be lost if this process is terminated, as at '
+                "the end of a pool; call flush() of the publisher at the end of each task",
+                self._outbox.bus,
+            )
         exit_hook.repeat_if_past()
 
     def flush(self) -> None:
@@ -120,6 +128,7 @@ class Publisher:
         flush.
         """
         with self._sender.lock, self._outbox.losses.awaited():
+            self._sender.patience = 0
             last = self._outbox.release_all()
             self._sender.wait_for(lambda: self._outbox.is_settled(last))
             self._outbox.raise_failure()

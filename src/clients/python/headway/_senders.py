@@ -15,8 +15,8 @@ import time
 import weakref
 from typing import Awaitable, Callable
 
-from ._exit import ExitHook
-from ._outbox import Outbox
+from ._exit import ExitHook, find_patience
+from ._outbox import Entry, Outbox
 from ._protocol import Answer, Request
 
 LINGER = 1  # seconds for which an idle thread waits for further events
@@ -93,6 +93,7 @@ class ThreadSender:
         self.news, self.progress = threading.Condition(self._lock), threading.Condition(self._lock)
         self.thread: object | None = None  # the ticket of the thread that sends
         self.reporter: int | None = None  # the id of that thread, while it calls the program
+        self.patience: float | None = None  # the seconds that confirm() has left
 
     @property
     def lock(self) -> threading.RLock:
@@ -117,6 +118,21 @@ class ThreadSender:
         if self.reporter == threading.get_ident() and not condition():
             raise RuntimeError("on_error and log handlers cannot wait for their own publisher")
         self.progress.wait_for(condition)
+
+    def confirm(self, entry: Entry) -> bool:
+        """Waits for `entry` in a process without a normal exit. Returns False when that ends."""
+        if self.patience is None:
+            self.patience = find_patience()
+        if self.patience <= 0 or self.thread is None or self.reporter is not None:
+            return True
+        began = time.monotonic()
+        self.outbox.hurry()
+        self._wake()
+        self.progress.wait_for(lambda: self.outbox.is_settled(entry), self.patience)
+        if self.patience <= 0:  # another thread has flushed, or has used it up
+            return True
+        self.patience -= time.monotonic() - began
+        return self.patience > 0
 
     def for_exit(self) -> ThreadSender:
         return self
