@@ -8,7 +8,8 @@
 
 #include "access/identity.h"
 
-#include "base/limits.h"
+#include "access/proc.h"
+#include "access/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +20,6 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -29,83 +29,10 @@
 #define SO_PEERPIDFD 77
 #endif
 
-/* Bytes that are read of one file. */
-#define FILE_MAX (64 * 1024)
-
-/* Fields of /proc/PID/stat behind the name of the program, counted from 0. */
-#define STAT_PARENT 1
-#define STAT_START  19
-
 /* Fields of /proc/PID/mountinfo. */
 #define MOUNT_DEVICE 2
 #define MOUNT_ROOT   3
 #define MOUNT_POINT  4
-
-/* Parents that are looked at to find the program behind `headway`. */
-#define ANCESTORS_MAX 8
-
-/* Bytes that the name of a program keeps in a principal. */
-#define NAME_BYTES G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._:@-"
-
-/* --- Files ---------------------------------------------------------------------------------- */
-
-/* Returns: (transfer full) (nullable): at most FILE_MAX bytes of a regular file; NULL with errno.
- */
-static GString *
-read_file (int directory, const char *name)
-{
-  g_autoptr (GString) text = NULL;
-  struct stat status;
-  gssize n = 1;
-  int fd = openat (directory, name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
-
-  if (fd < 0)
-    return NULL;
-  if (fstat (fd, &status) < 0 || !S_ISREG (status.st_mode))
-    {
-      close (fd);
-      errno = EINVAL;
-      return NULL;
-    }
-  text = g_string_sized_new (1024);
-  while (n > 0 && text->len < FILE_MAX)
-    {
-      char bytes[4096];
-
-      n = read (fd, bytes, MIN (sizeof bytes, FILE_MAX - text->len));
-      g_string_append_len (text, bytes, MAX (n, 0));
-    }
-  close (fd);
-  return g_steal_pointer (&text);
-}
-
-/* The machine may hide the processes of other users. Other errors, such as too many open files, say
- * nothing about a process. */
-static gboolean
-is_hidden (int error)
-{
-  return error == ENOENT || error == EACCES || error == EPERM;
-}
-
-/* Returns: (transfer full) (nullable): the fields of /proc/PID/stat from STAT_… on. */
-static char **
-read_stat (int directory)
-{
-  g_autoptr (GString) stat = read_file (directory, "stat");
-  /* The name of the program stands in brackets, and may have some itself. */
-  const char *end = stat != NULL ? strrchr (stat->str, ')') : NULL;
-
-  return end != NULL && end[1] == ' ' ? g_strsplit (end + 2, " ", -1) : NULL;
-}
-
-/* Returns: (transfer full): with other bytes than a principal may have as `_`. */
-static char *
-make_name (const char *kind, const char *name)
-{
-  g_autofree char *whole = g_strconcat (kind, name, NULL);
-
-  return g_strcanon (g_strndup (whole, HW_PRINCIPAL_MAX), NAME_BYTES, '_');
-}
 
 /* --- Sandboxes and units -------------------------------------------------------------------- */
 
@@ -122,7 +49,7 @@ static Flatpak
 look_for_flatpak (int directory, char **name)
 {
   int root = openat (directory, "root", O_PATH | O_DIRECTORY | O_CLOEXEC);
-  g_autoptr (GString) text = root >= 0 ? read_file (root, ".flatpak-info") : NULL;
+  g_autoptr (GString) text = root >= 0 ? hw_proc_read_file (root, ".flatpak-info") : NULL;
   int error = text == NULL ? errno : 0;
   g_autoptr (GKeyFile) file = g_key_file_new ();
   g_autofree char *id = NULL;
@@ -132,51 +59,21 @@ look_for_flatpak (int directory, char **name)
   if (text == NULL && root >= 0 && error == ENOENT)
     return FLATPAK_NO;
   if (text == NULL)
-    return is_hidden (error) ? FLATPAK_HIDDEN : FLATPAK_YES;
+    return hw_proc_is_hidden (error) ? FLATPAK_HIDDEN : FLATPAK_YES;
   if (g_key_file_load_from_data (file, text->str, text->len, G_KEY_FILE_NONE, NULL))
     id =
       g_key_file_get_string (file,
                              g_key_file_has_group (file, "Application") ? "Application" : "Runtime",
                              "name", NULL);
-  *name = id != NULL && *id != '\0' ? make_name ("app:", id) : NULL;
+  *name = id != NULL && *id != '\0' ? hw_proc_make_name ("app:", id) : NULL;
   return FLATPAK_YES;
-}
-
-/* Returns: (transfer full) (nullable): the path of the process in the tree of systemd; NULL if it
- * cannot be read although nothing hides it. */
-static char *
-read_cgroup (int directory)
-{
-  g_autoptr (GString) text = read_file (directory, "cgroup");
-  g_auto (GStrv) lines = NULL;
-  const char *found = "";
-
-  if (text == NULL)
-    return is_hidden (errno) ? g_strdup ("") : NULL;
-  lines = g_strsplit (text->str, "\n", -1);
-  for (guint i = 0; lines[i] != NULL; i++)
-    {
-      const char *controllers = strchr (lines[i], ':');
-
-      if (controllers != NULL && g_str_has_prefix (controllers, ":name=systemd:"))
-        return g_strdup (controllers + strlen (":name=systemd:"));
-      if (g_str_has_prefix (lines[i], "0::"))
-        found = lines[i] + strlen ("0::");
-    }
-  return g_strdup (found);
-}
-
-static gboolean
-is_unit (const char *step)
-{
-  return g_str_has_suffix (step, ".service") || g_str_has_suffix (step, ".scope");
 }
 
 /* Returns: (transfer full) (nullable): the device and directory that a process has at `/`. */
 static char *
 read_root_mount (int directory, const char *name)
 {
-  g_autoptr (GString) text = read_file (directory, name);
+  g_autoptr (GString) text = hw_proc_read_file (directory, name);
   g_auto (GStrv) lines = g_strsplit (text != NULL ? text->str : "", "\n", -1);
   char *found = NULL;
 
@@ -201,9 +98,9 @@ is_classic_snap (int directory)
 {
   g_autofree char *root = read_root_mount (directory, "mountinfo");
   g_autofree char *own_root = read_root_mount (AT_FDCWD, "/proc/self/mountinfo");
-  g_autoptr (GString) label = read_file (directory, "attr/current");
+  g_autoptr (GString) label = hw_proc_read_file (directory, "attr/current");
 
-  if (label == NULL ? !is_hidden (errno) : strstr (label->str, "(enforce)") != NULL)
+  if (label == NULL ? !hw_proc_is_hidden (errno) : strstr (label->str, "(enforce)") != NULL)
     return FALSE;
   return root != NULL && g_strcmp0 (root, own_root) == 0;
 }
@@ -213,7 +110,7 @@ is_classic_snap (int directory)
 static char *
 read_unit (int directory, gboolean is_session, gboolean *is_snap)
 {
-  g_autofree char *path = read_cgroup (directory);
+  g_autofree char *path = hw_proc_read_cgroup (directory);
   g_auto (GStrv) steps = g_strsplit (path != NULL ? path : "", "/", -1);
   const char *unit = NULL;
   gboolean is_users = FALSE;
@@ -225,243 +122,25 @@ read_unit (int directory, gboolean is_session, gboolean *is_snap)
       gboolean is_system_unit = !is_users && unit == NULL;
 
       /* Rules know the system services of any snap by its name. */
-      if (is_unit (steps[i]) && g_str_has_prefix (steps[i], "snap.") &&
+      if (hw_proc_is_unit (steps[i]) && g_str_has_prefix (steps[i], "snap.") &&
           (is_system_unit || !is_classic_snap (directory)))
         {
           steps[i][strlen ("snap.") + strcspn (steps[i] + strlen ("snap."), ".")] = '\0';
           *is_snap = TRUE;
-          return is_session || is_system_unit ? make_name ("app:", steps[i]) : NULL;
+          return is_session || is_system_unit ? hw_proc_make_name ("app:", steps[i]) : NULL;
         }
       is_users |= g_str_has_prefix (steps[i], "user-") && g_str_has_suffix (steps[i], ".slice");
-      if (unit == NULL && is_unit (steps[i]))
+      if (unit == NULL && hw_proc_is_unit (steps[i]))
         unit = steps[i];
     }
-  return unit != NULL && !is_users ? make_name ("unit:", unit) : NULL;
-}
-
-/* --- Programs ------------------------------------------------------------------------------- */
-
-/**
- * Interpreter:
- * @name: of its file, without a version
- * @valued: letters of options that have a value
- * @code: letters of options whose value is the program text
- * @module: the letter of the option whose value is a module; 0: none
- * @words: (nullable): long options whose value is the next argument
- */
-typedef struct
-{
-  const char *name;
-  const char *valued;
-  const char *code;
-  char module;
-  const char *const *words;
-} Interpreter;
-
-static const char *const java_words[] = { "-cp",         "-classpath",    "--class-path",
-                                          "-p",          "--module-path", "--add-modules",
-                                          "--add-opens", "--add-exports", NULL };
-static const char *const node_words[] = { "--require", "--import", "--loader", "--conditions",
-                                          NULL };
-static const char *const shell_words[] = { "--rcfile", "--init-file", NULL };
-
-static const Interpreter interpreters[] = {
-  { "python", "WXQ", "c", 'm', NULL },   { "pypy", "WXQ", "c", 'm', NULL },
-  { "perl", "I", "eE", 0, NULL },        { "ruby", "IrCE", "e", 0, NULL },
-  { "node", "rC", "ep", 0, node_words }, { "nodejs", "rC", "ep", 0, node_words },
-  { "bash", "oO", "c", 0, shell_words }, { "dash", "o", "c", 0, NULL },
-  { "sh", "o", "c", 0, NULL },           { "zsh", "o", "c", 0, NULL },
-  { "ksh", "o", "c", 0, NULL },          { "fish", "Cdo", "c", 0, NULL },
-  { "php", "cdz", "r", 0, NULL },        { "lua", "l", "e", 0, NULL },
-  { "gjs", "IC", "c", 0, NULL },         { "gjs-console", "IC", "c", 0, NULL },
-  { "guile", "Ll", "c", 0, NULL },       { "tclsh", "", "", 0, NULL },
-  { "java", "", "", 0, java_words },     { "mono", "", "", 0, NULL },
-};
-
-static const Interpreter *
-find_interpreter (const char *program)
-{
-  for (guint i = 0; i < G_N_ELEMENTS (interpreters); i++)
-    {
-      gsize length = strlen (interpreters[i].name);
-
-      if (strncmp (program, interpreters[i].name, length) == 0 &&
-          program[length + strspn (program + length, "0123456789.")] == '\0')
-        return &interpreters[i];
-    }
-  return NULL;
-}
-
-/* Reads options in one argument, such as `-um`. Returns: (nullable): the letter that ends them,
- * because the rest is its value. */
-static const char *
-find_valued (const Interpreter *self, const char *argument)
-{
-  for (const char *letter = argument + 1; *letter != '\0'; letter++)
-    if (strchr (self->valued, *letter) != NULL || strchr (self->code, *letter) != NULL ||
-        *letter == self->module)
-      return letter;
-  return NULL;
-}
-
-/* Returns: (nullable): the script or module that an interpreter runs; "" if its program text is
- * an argument, and NULL if it reads its standard input. */
-static const char *
-find_script (const Interpreter *self, const char *const *arguments)
-{
-  for (; *arguments != NULL; arguments++)
-    {
-      const char *argument = *arguments;
-      gboolean is_word = self->words != NULL && g_strv_contains (self->words, argument);
-      const char *letter = NULL;
-
-      if (g_str_equal (argument, "--"))
-        return arguments[1];
-      if (*argument != '-')
-        return argument;
-      if (argument[1] == '\0')
-        return NULL;
-      if (g_str_equal (argument, "--eval") || g_str_equal (argument, "--print") ||
-          g_str_equal (argument, "--command"))
-        return "";
-      if (!is_word && argument[1] != '-')
-        letter = find_valued (self, argument);
-      if (letter != NULL && strchr (self->code, *letter) != NULL)
-        return "";
-      if (letter != NULL && *letter == self->module)
-        return letter[1] != '\0' ? letter + 1 : arguments[1];
-      if ((is_word || (letter != NULL && letter[1] == '\0')) && *++arguments == NULL)
-        return NULL;
-    }
-  return NULL;
-}
-
-/* Returns: (transfer full): the strings that a file separates by NUL. */
-static char **
-read_arguments (int directory)
-{
-  g_autoptr (GString) text = read_file (directory, "cmdline");
-  g_autoptr (GStrvBuilder) arguments = g_strv_builder_new ();
-
-  for (gsize at = 0; text != NULL && at < text->len; at += strlen (text->str + at) + 1)
-    g_strv_builder_add (arguments, text->str + at);
-  return g_strv_builder_end (arguments);
-}
-
-/* Returns: (transfer full) (nullable). @is_shell: (out): it is an interpreter that runs no file,
- * such as a shell at a prompt. */
-static char *
-read_program (int directory, gboolean *is_shell)
-{
-  g_auto (GStrv) arguments = read_arguments (directory);
-  char path[PATH_MAX];
-  gssize length = readlinkat (directory, "exe", path, sizeof path - 1);
-  g_autofree char *program = NULL;
-  const Interpreter *interpreter;
-  const char *script = NULL;
-
-  path[MAX (length, 0)] = '\0';
-  /* An upgrade replaces the file of a program that runs. */
-  if (g_str_has_suffix (path, " (deleted)"))
-    path[length - (gssize) strlen (" (deleted)")] = '\0';
-  /* Only arguments are open to everybody. A login shell has a `-` in front. */
-  if (length <= 0 && arguments[0] != NULL)
-    g_strlcpy (path, arguments[0] + (*arguments[0] == '-'), sizeof path);
-  if (*path == '\0')
-    return NULL;
-
-  program = g_path_get_basename (path);
-  interpreter = find_interpreter (program);
-  if (interpreter != NULL && arguments[0] != NULL)
-    script = find_script (interpreter, (const char *const *) arguments + 1);
-  *is_shell = interpreter != NULL && (script == NULL || *script == '\0');
-  if (interpreter != NULL && !*is_shell)
-    {
-      g_free (program);
-      program = g_path_get_basename (script);
-    }
-  return make_name ("prog:", program);
-}
-
-/* Whether a process only runs the command that it was given. Its first argument counts, because
- * BusyBox and uutils have one file for all their commands. */
-static gboolean
-is_wrapper (int directory)
-{
-  static const char *const wrappers[] = {
-    "chrt",   "doas", "env",  "find",    "flock", "ionice",  "nice",  "nohup", "runuser", "setsid",
-    "stdbuf", "su",   "sudo", "taskset", "time",  "timeout", "watch", "xargs", NULL,
-  };
-  g_auto (GStrv) arguments = read_arguments (directory);
-  g_autofree char *name = g_path_get_basename (arguments[0] != NULL ? arguments[0] : "");
-
-  return g_strv_contains (wrappers, name);
-}
-
-/* Returns: the directory of the parent of a process, or -1. */
-static int
-open_parent (int directory)
-{
-  g_auto (GStrv) stat = read_stat (directory);
-  g_autofree char *path = NULL;
-
-  if (stat == NULL || g_strv_length (stat) <= STAT_PARENT)
-    return -1;
-  path = g_strconcat ("../", stat[STAT_PARENT], NULL);
-  return openat (directory, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-}
-
-/* Whether a process is the `sh -c` through which a wrapper runs its command, as `flock -c` does. */
-static gboolean
-is_shell_of_wrapper (int directory)
-{
-  g_auto (GStrv) arguments = read_arguments (directory);
-  g_autofree char *name = g_path_get_basename (arguments[0] != NULL ? arguments[0] : "");
-  /* A login shell has a `-` in front. */
-  const Interpreter *interpreter = find_interpreter (name + (*name == '-'));
-  gboolean is_wrapped;
-  int parent;
-
-  if (interpreter == NULL ||
-      g_strcmp0 (find_script (interpreter, (const char *const *) arguments + 1), "") != 0)
-    return FALSE;
-  parent = open_parent (directory);
-  if (parent < 0)
-    return FALSE;
-  is_wrapped = is_wrapper (parent);
-  close (parent);
-  return is_wrapped;
-}
-
-/* The command `headway` speaks for the program that runs it, or else all who use it would be one
- * principal. At a prompt it speaks for itself. Returns: (transfer full) (nullable). */
-static char *
-read_speaker (int directory)
-{
-  gboolean is_shell;
-  g_autofree char *name = read_program (directory, &is_shell);
-  g_autofree char *parent = NULL;
-  int fd = g_strcmp0 (name, "prog:headway") == 0 ? open_parent (directory) : -1;
-
-  for (guint i = 1; i < ANCESTORS_MAX && fd >= 0 && (is_wrapper (fd) || is_shell_of_wrapper (fd));
-       i++)
-    {
-      int wrapper = fd;
-
-      fd = open_parent (wrapper);
-      close (wrapper);
-    }
-  if (fd < 0)
-    return g_steal_pointer (&name);
-  parent = read_program (fd, &is_shell);
-  close (fd);
-  return g_steal_pointer ((parent != NULL && !is_shell ? &parent : &name));
+  return unit != NULL && !is_users ? hw_proc_make_name ("unit:", unit) : NULL;
 }
 
 /* --- One process ---------------------------------------------------------------------------- */
 
 static char *
-read_name (int directory, const HwProcess *process, gboolean is_session, const char *own_unit)
+read_name (
+  int directory, const HwProcess *process, gboolean is_session, const char *own_unit, char **file)
 {
   g_autofree char *name = NULL;
   gboolean is_snap;
@@ -477,7 +156,7 @@ read_name (int directory, const HwProcess *process, gboolean is_session, const c
     return g_steal_pointer (&name);
   g_clear_pointer (&name, g_free);
   if (is_session)
-    name = read_speaker (directory);
+    name = hw_program_read_name (directory, file);
   return name != NULL ? g_steal_pointer (&name) : g_strdup_printf ("uid:%u", process->uid);
 }
 
@@ -506,7 +185,7 @@ add_user (GPtrArray *names, guint32 uid)
 static void
 add_groups (GPtrArray *names, int directory)
 {
-  g_autoptr (GString) status = read_file (directory, "status");
+  g_autoptr (GString) status = hw_proc_read_file (directory, "status");
   g_autofree char *own = find_status (status, "\nGid:\t");
   g_autofree char *others = find_status (status, "\nGroups:\t");
   g_autofree char *line = NULL;
@@ -558,16 +237,19 @@ char **
 hw_identity_read (const char *directory,
                   const HwProcess *process,
                   gboolean is_session,
-                  const char *own_unit)
+                  const char *own_unit,
+                  char **file)
 {
   int fd = open (directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
   char **names;
 
+  *file = NULL;
   if (fd < 0)
-    return is_hidden (errno)
+    return hw_proc_is_hidden (errno)
              ? list_names (g_strdup_printf ("uid:%u", process->uid), -1, process->uid, is_session)
              : NULL;
-  names = list_names (read_name (fd, process, is_session, own_unit), fd, process->uid, is_session);
+  names =
+    list_names (read_name (fd, process, is_session, own_unit, file), fd, process->uid, is_session);
   close (fd);
   return names;
 }
@@ -606,8 +288,8 @@ static gboolean
 is_same (const char *directory, const HwProcess *process)
 {
   int fd = open (directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
-  g_auto (GStrv) stat = fd >= 0 ? read_stat (fd) : NULL;
-  g_autoptr (GString) status = stat != NULL ? read_file (fd, "status") : NULL;
+  g_auto (GStrv) stat = fd >= 0 ? hw_proc_read_stat (fd) : NULL;
+  g_autoptr (GString) status = stat != NULL ? hw_proc_read_file (fd, "status") : NULL;
   int error = errno;
   char *uids = status != NULL ? strstr (status->str, "\nUid:") : NULL;
   g_autofree char *uid = g_strdup_printf ("%u", process->uid);
@@ -617,12 +299,12 @@ is_same (const char *directory, const HwProcess *process)
   if (fd >= 0)
     close (fd);
   if (status == NULL)
-    return is_hidden (error);
-  if (uids == NULL || g_strv_length (stat) <= STAT_START)
+    return hw_proc_is_hidden (error);
+  if (uids == NULL || g_strv_length (stat) <= HW_PROC_STAT_START)
     return TRUE;
   *strchrnul (uids + 1, '\n') = '\0';
   users = g_strsplit (uids, "\t", -1);
-  ticks = g_ascii_strtoull (stat[STAT_START], NULL, 10);
+  ticks = g_ascii_strtoull (stat[HW_PROC_STAT_START], NULL, 10);
   return g_strv_contains ((const char *const *) users, uid) &&
          ticks * G_USEC_PER_SEC / (guint64) sysconf (_SC_CLK_TCK) <= (guint64) process->seen_us;
 }
@@ -644,6 +326,7 @@ typedef struct
   gboolean is_session;
   HwIdentityFound found;
   gpointer user_data;
+  char *file; /* owned, nullable */
 } Search;
 
 static void
@@ -653,6 +336,7 @@ search_free (gpointer data)
 
   if (self->process.fd >= 0)
     close (self->process.fd);
+  g_free (self->file);
   g_free (self);
 }
 
@@ -690,7 +374,7 @@ name_gone (const HwProcess *process, gboolean is_session)
 
 /* Returns: (transfer full) (nullable). */
 static char **
-look (HwProcess *process, gboolean is_session)
+look (HwProcess *process, gboolean is_session, char **file)
 {
   g_autofree char *directory = g_strdup_printf ("/proc/%d", process->pid);
   g_autofree char *own_unit = NULL;
@@ -713,9 +397,12 @@ look (HwProcess *process, gboolean is_session)
   own_unit = self >= 0 ? read_unit (self, is_session, &is_snap) : NULL;
   if (self >= 0)
     close (self);
-  names = hw_identity_read (directory, process, is_session, own_unit);
+  names = hw_identity_read (directory, process, is_session, own_unit, file);
   /* As long as the process lives, its number is not given again. */
-  return has_ended (process) ? name_gone (process, is_session) : g_steal_pointer (&names);
+  if (!has_ended (process))
+    return g_steal_pointer (&names);
+  g_clear_pointer (file, g_free);
+  return name_gone (process, is_session);
 }
 
 static void
@@ -723,7 +410,7 @@ run (GTask *task, gpointer source, gpointer data, GCancellable *cancellable)
 {
   Search *self = data;
 
-  g_task_return_pointer (task, look (&self->process, self->is_session),
+  g_task_return_pointer (task, look (&self->process, self->is_session, &self->file),
                          (GDestroyNotify) g_strfreev);
 }
 
@@ -734,6 +421,8 @@ on_done (GObject *source, GAsyncResult *result, gpointer user_data)
   char **names = g_task_propagate_pointer (G_TASK (result), NULL);
   g_autoptr (HwStanding) standing = names != NULL ? hw_standing_new (names) : NULL;
 
+  if (standing != NULL)
+    standing->file = g_steal_pointer (&self->file);
   self->found (standing, self->user_data);
 }
 

@@ -50,6 +50,7 @@ HwStanding *hw_identity_of_ended (guint32 uid, gboolean is_session);
  * hw_identity_read:
  * @directory: of the process, such as `/proc/42`
  * @own_unit: (nullable): the unit of headwayd itself, whose programs get `prog:` names
+ * @file: (out) (transfer full) (nullable): see hw_program_read_name()
  *
  * Reads the names of a process, the principal first. A sandboxed one has no other name. May block,
  * so only worker threads call it.
@@ -59,6 +60,7 @@ HwStanding *hw_identity_of_ended (guint32 uid, gboolean is_session);
 char **hw_identity_read (const char *directory,
                          const HwProcess *process,
                          gboolean is_session,
-                         const char *own_unit);
+                         const char *own_unit,
+                         char **file);
 
 G_END_DECLS

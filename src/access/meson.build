@@ -6,6 +6,8 @@ access_lib = static_library('headway-access', files(
     'explain.c',
     'identity.c',
     'origin.c',
+    'proc.c',
+    'program.c',
     'rules.c',
     'secret.c',
     'tokens.c',

@@ -85,6 +85,7 @@ typedef struct _HwStanding
   gboolean is_declared; /* a token that a file of rules declares; it has no issuer */
   HwValidity validity;
   char *owner; /* owned; NULL unless hw_caller_import() has made it, with fixed `reaches` */
+  char *file;  /* owned, nullable: what its `prog:` name comes from, until HwNameClashes takes it */
 
   /* For rights.c alone. */
   char *bus; /* owned, nullable */

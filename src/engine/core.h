@@ -15,6 +15,7 @@
 #include "engine/stats.h"
 #include "engine/timed/expiry.h"
 #include "engine/timed/schedule.h"
+#include "engine/watch/name-clashes.h"
 #include "engine/watch/security.h"
 
 G_BEGIN_DECLS
@@ -88,6 +89,7 @@ struct _HwEngine
   HwLedger *sockets;      /* owned: descriptors that headwayd has open for its clients */
 
   /* For the files of this folder. */
+  HwNameClashes name_clashes;
   HwStore *store;         /* owned, nullable */
   HwHolders *holders;     /* owned */
   GHashTable *required;   /* owned: see required.c */

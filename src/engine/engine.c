@@ -96,12 +96,23 @@ hw_engine_schedule (
     hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
 }
 
+/* A publisher cannot name a `prog:` principal other than its own. */
+static void
+note_program (HwEngine *self, HwStanding *standing, const HwBatch *batch)
+{
+  if (batch->events->len > 0 && g_str_has_prefix (hw_batch_get_principal (batch)->name, "prog:"))
+    hw_name_clashes_add (&self->name_clashes, standing->names[0],
+                         g_steal_pointer (&standing->file));
+}
+
 void
 hw_engine_publish (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
   GError *error = NULL;
 
+  if (G_UNLIKELY (caller->standing != NULL && caller->standing->file != NULL))
+    note_program (self, caller->standing, batch);
   if (!check_batch (self, caller, bus, batch, now, &error))
     refuse_batch (self, caller, bus, batch, error, now);
   /* A closed bus answers by itself, and charges nothing. */
@@ -593,6 +604,7 @@ hw_engine_finalize (GObject *object)
   hw_holders_unref (self->holders);
   hw_ledger_unref (self->sockets);
   hw_metrics_unref (self->metrics);
+  hw_name_clashes_clear (&self->name_clashes);
   hw_principal_table_unref (self->principals);
   G_OBJECT_CLASS (hw_engine_parent_class)->finalize (object);
 }

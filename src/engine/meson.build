@@ -108,6 +108,7 @@ engine_lib = static_library('headway-engine', files(
     'timed/timetable.c',
   'timed/zones.c',
     'watch/metrics.c',
+    'watch/name-clashes.c',
     'watch/security.c',
   ),
   c_pch: '../pch/pch-gobject.h',

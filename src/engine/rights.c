@@ -75,6 +75,7 @@ hw_standing_unref (HwStanding *self)
   hw_grant_clear (&self->grant);
   g_strfreev (self->names);
   g_free (self->owner);
+  g_free (self->file);
   g_free (self);
 }
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/access.
-foreach name : ['codes', 'identity', 'rules']
+foreach name : ['codes', 'identity', 'name-clashes', 'rules']
   test('access-' + name,
     executable('test-access-' + name, 'test-' + name + '.c', dependencies: access_dep),
     protocol: 'tap',

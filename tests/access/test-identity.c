@@ -47,7 +47,7 @@ tear_down (Fixture *self, gconstpointer data)
 {
   static const char *const names[] = {
     "root/.flatpak-info", "root",         "cgroup", "cmdline", "exe", "stat", "status",
-    "mountinfo",          "attr/current", "attr",   ""
+    "mountinfo",          "attr/current", "attr",   "environ", "cwd", ""
   };
 
   for (guint i = 0; i < G_N_ELEMENTS (names); i++)
@@ -62,7 +62,9 @@ tear_down (Fixture *self, gconstpointer data)
 static void
 assert_name (Fixture *self, const HwProcess *process, gboolean is_session, const char *want)
 {
-  g_auto (GStrv) names = hw_identity_read (self->path, process, is_session, "unit:own.service");
+  g_autofree char *file = NULL;
+  g_auto (GStrv) names =
+            hw_identity_read (self->path, process, is_session, "unit:own.service", &file);
 
   g_assert_cmpstr (names != NULL ? names[0] : NULL, ==, want);
 }
@@ -71,7 +73,9 @@ assert_name (Fixture *self, const HwProcess *process, gboolean is_session, const
 static void
 assert_names (Fixture *self, const HwProcess *process, gboolean is_session, const char *want)
 {
-  g_auto (GStrv) names = hw_identity_read (self->path, process, is_session, "unit:own.service");
+  g_autofree char *file = NULL;
+  g_auto (GStrv) names =
+            hw_identity_read (self->path, process, is_session, "unit:own.service", &file);
   g_autofree char *line = g_strjoinv (" ", names);
 
   g_assert_cmpstr (line, ==, want);
@@ -152,6 +156,109 @@ test_command (Fixture *self, gconstpointer data)
   assert_program (self, "/usr/bin/headway", "headway pub a b", "prog:make");
   caller.path = g_steal_pointer (&process);
   tear_down (&caller, NULL);
+}
+
+/* @ancestors: their commands, from the parent upward, separated by `|`. */
+static void
+assert_command_below (Fixture *self, const char *ancestors, const char *want)
+{
+  g_auto (GStrv) commands = g_strsplit (ancestors, "|", -1);
+  guint n = g_strv_length (commands);
+  g_autofree Fixture *parents = g_new (Fixture, n);
+
+  for (guint i = 0; i < n; i++)
+    {
+      gssize length = (gssize) strlen (commands[i]) + 1;
+      g_autofree char *stat = NULL;
+
+      set_up (&parents[i], NULL);
+      put (&parents[i], "cmdline", g_strdelimit (commands[i], " ", '\0'), length);
+      stat = g_strdup_printf ("8 (a) S %s 8", strrchr (parents[i].path, '/') + 1);
+      put (i == 0 ? self : &parents[i - 1], "stat", stat, -1);
+    }
+  assert_program (self, "/usr/bin/headway", "headway pub a b", want);
+  for (guint i = 0; i < n; i++)
+    tear_down (&parents[i], NULL);
+}
+
+static void
+test_shells (Fixture *self, gconstpointer data)
+{
+  static const char *const cases[][2] = {
+    { "sh -c -- x|python3 a.py", "prog:a.py" },
+    { "/bin/bash +x -euo pipefail -c x|make", "prog:make" },
+    { "-bash --rcfile a -lc x|su|ash -c x|busybox sh -c x|make", "prog:make" },
+    { "fish --command=x|tcsh -fc x|ksh93 -c x|make", "prog:make" },
+    { "sh -c x|env|sh -c x|env|sh -c x|env|sh -c x|env|sh -c x|env|make", "prog:make" },
+    { "sh a.sh -c x|make", "prog:a.sh" },
+    { "bash --norc|xterm", "prog:headway" },
+    { "sh -c x|-bash|systemd --user", "prog:headway" },
+    { "sh -c x", "prog:headway" },
+    { "sh -o|make", "prog:headway" },
+    { "python3 -c x|make", "prog:headway" },
+    { "python3 -c x|timeout 1|make", "prog:make" },
+  };
+
+  for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
+    assert_command_below (self, cases[i][0], cases[i][1]);
+}
+
+static void
+test_user_units (Fixture *self, gconstpointer data)
+{
+  put (self, "cgroup", "0::/user.slice/user-7.slice/user@7.service/a.slice/b@1.service/c\n", -1);
+  assert_command_below (self, "/lib/systemd/systemd --user", "prog:b@1.service");
+  assert_command_below (self, "sh -c x|flock|systemd --deserialize 9 --user", "prog:b@1.service");
+  assert_command_below (self, "sh a.sh|systemd --user", "prog:a.sh");
+  assert_command_below (self, "systemd --system", "prog:systemd");
+  assert_name (self, &somebody, FALSE, "uid:7");
+  put (self, "cgroup", "0::/user.slice/user-7.slice/user@7.service/_cpu.service\n", -1);
+  assert_command_below (self, "systemd --user", "prog:cpu.service");
+  put (self, "cgroup", "0::/\n", -1);
+  assert_command_below (self, "systemd --user", "prog:systemd");
+}
+
+static void
+test_folder (Fixture *self, gconstpointer data)
+{
+  g_autofree char *link = g_build_filename (self->path, "cwd", NULL);
+
+  g_assert_no_errno (symlink ("/nonexistent/shop/src", link));
+  assert_program (self, "/usr/bin/node", "node .", "prog:src");
+  assert_program (self, "/usr/bin/node", "node ./", "prog:src");
+  assert_program (self, "/usr/bin/node", "node ..", "prog:shop");
+  assert_program (self, "/usr/bin/node", "node /a/b/.", "prog:b");
+  assert_program (self, "/usr/bin/node", "node ./index.js", "prog:index.js");
+}
+
+/* @entries: separated by `|`. */
+static void
+put_environment (Fixture *self, const char *entries)
+{
+  g_autofree char *bytes = g_strdelimit (g_strdup (entries), "|", '\0');
+
+  put (self, "environ", bytes, (gssize) strlen (entries) + 1);
+}
+
+static void
+test_variable (Fixture *self, gconstpointer data)
+{
+  g_autofree char *large = g_strnfill (100000, 'x');
+  g_autofree char *late = g_strconcat ("A=", large, "|HEADWAY_PROGRAM=", large, NULL);
+  g_autofree char *cut = g_strdup_printf ("prog:%.123s", large);
+
+  put (self, "cmdline", "p", 2);
+  put_environment (self, "MY_HEADWAY_PROGRAM=a|HEADWAY_PROGRAMS=b|HEADWAY_PROGRAM=");
+  assert_name (self, &somebody, TRUE, "prog:p");
+  put_environment (self, late);
+  assert_name (self, &somebody, TRUE, cut);
+  put_environment (self, "HEADWAY_PROGRAM=my job\n\xff|A=1");
+  assert_names (self, &somebody, TRUE, "prog:my_job__ uid:7");
+  assert_name (self, &somebody, FALSE, "uid:7");
+  put (self, "cgroup", "0::/system.slice/a.service\n", -1);
+  assert_name (self, &somebody, TRUE, "unit:a.service");
+  put (self, "root/.flatpak-info", "[Application]\nname=org.example.Player\n", -1);
+  assert_names (self, &somebody, TRUE, "app:org.example.Player");
 }
 
 static void
@@ -430,6 +537,13 @@ main (int argc, char **argv)
   g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
   g_test_add ("/identity/program-or-its-script", Fixture, NULL, set_up, test_programs, tear_down);
   g_test_add ("/identity/headway-speaks-for-who-runs-it", Fixture, NULL, set_up, test_command,
+              tear_down);
+  g_test_add ("/identity/headway-looks-through-shells", Fixture, NULL, set_up, test_shells,
+              tear_down);
+  g_test_add ("/identity/headway-in-a-user-unit", Fixture, NULL, set_up, test_user_units,
+              tear_down);
+  g_test_add ("/identity/folder-as-script", Fixture, NULL, set_up, test_folder, tear_down);
+  g_test_add ("/identity/variable-replaces-only-prog", Fixture, NULL, set_up, test_variable,
               tear_down);
   g_test_add ("/identity/classic-snap-is-no-sandbox", Fixture, NULL, set_up, test_classic_snap,
               tear_down);

@@ -17,12 +17,13 @@ process_fixture_read (const char *name, const guint8 *data, gsize size, gboolean
   g_autofree char *directory = g_mkdtemp (g_strdup ("/dev/shm/headway-fuzz-XXXXXX"));
   g_autofree char *root = g_build_filename (directory, "root", NULL);
   g_autofree char *path = g_build_filename (directory, name, NULL);
+  g_autofree char *file = NULL;
   char **names;
 
   g_assert_no_errno (g_mkdir (root, 0700));
   g_assert_true (g_file_set_contents_full (path, (const char *) data, (gssize) size,
                                            G_FILE_SET_CONTENTS_NONE, 0600, NULL));
-  names = hw_identity_read (directory, &process, is_session, NULL);
+  names = hw_identity_read (directory, &process, is_session, NULL, &file);
   g_assert_true (names == NULL || hw_principal_check (names[0], strlen (names[0]), NULL));
   g_remove (path);
   g_remove (root);

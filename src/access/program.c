@@ -1,0 +1,396 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "access/program.h"
+
+#include "access/proc.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Parents that are looked at to find the program behind `headway`. */
+#define ANCESTORS_MAX 32
+
+/* --- Interpreters ---------------------------------------------------------------------------- */
+
+/**
+ * Interpreter:
+ * @name: of its file, without a version
+ * @valued: letters of options that have a value
+ * @code: letters of options whose value is the program text
+ * @module: the letter of the option whose value is a module; 0: none
+ * @words: (nullable): long options whose value is the next argument
+ */
+typedef struct
+{
+  const char *name;
+  const char *valued;
+  const char *code;
+  char module;
+  const char *const *words;
+} Interpreter;
+
+static const char *const java_words[] = { "-cp",         "-classpath",    "--class-path",
+                                          "-p",          "--module-path", "--add-modules",
+                                          "--add-opens", "--add-exports", NULL };
+static const char *const node_words[] = { "--require", "--import", "--loader", "--conditions",
+                                          NULL };
+static const char *const shell_words[] = { "--rcfile", "--init-file", NULL };
+
+static const Interpreter interpreters[] = {
+  { "python", "WXQ", "c", 'm', NULL },   { "pypy", "WXQ", "c", 'm', NULL },
+  { "perl", "I", "eE", 0, NULL },        { "ruby", "IrCE", "e", 0, NULL },
+  { "node", "rC", "ep", 0, node_words }, { "nodejs", "rC", "ep", 0, node_words },
+  { "bash", "oO", "c", 0, shell_words }, { "dash", "o", "c", 0, NULL },
+  { "sh", "o", "c", 0, NULL },           { "zsh", "o", "c", 0, NULL },
+  { "ksh", "o", "c", 0, NULL },          { "fish", "Cdo", "c", 0, NULL },
+  { "php", "cdz", "r", 0, NULL },        { "lua", "l", "e", 0, NULL },
+  { "gjs", "IC", "c", 0, NULL },         { "gjs-console", "IC", "c", 0, NULL },
+  { "guile", "Ll", "c", 0, NULL },       { "tclsh", "", "", 0, NULL },
+  { "java", "", "", 0, java_words },     { "mono", "", "", 0, NULL },
+};
+
+/* Whether @program is @name, with or without a version. */
+static gboolean
+is_version_of (const char *program, const char *name)
+{
+  gsize length = strlen (name);
+
+  return strncmp (program, name, length) == 0 &&
+         program[length + strspn (program + length, "0123456789.")] == '\0';
+}
+
+static const Interpreter *
+find_interpreter (const char *program)
+{
+  for (guint i = 0; i < G_N_ELEMENTS (interpreters); i++)
+    if (is_version_of (program, interpreters[i].name))
+      return &interpreters[i];
+  return NULL;
+}
+
+/* Reads options in one argument, such as `-um`. Returns: (nullable): the letter that ends them,
+ * because the rest is its value. */
+static const char *
+find_valued (const Interpreter *self, const char *argument)
+{
+  for (const char *letter = argument + 1; *letter != '\0'; letter++)
+    if (strchr (self->valued, *letter) != NULL || strchr (self->code, *letter) != NULL ||
+        *letter == self->module)
+      return letter;
+  return NULL;
+}
+
+/* Returns: (nullable): the script or module that an interpreter runs; "" if its program text is
+ * an argument, and NULL if it reads its standard input. */
+static const char *
+find_script (const Interpreter *self, const char *const *arguments)
+{
+  for (; *arguments != NULL; arguments++)
+    {
+      const char *argument = *arguments;
+      gboolean is_word = self->words != NULL && g_strv_contains (self->words, argument);
+      const char *letter = NULL;
+
+      if (g_str_equal (argument, "--"))
+        return arguments[1];
+      if (*argument != '-')
+        return argument;
+      if (argument[1] == '\0')
+        return NULL;
+      if (g_str_equal (argument, "--eval") || g_str_equal (argument, "--print") ||
+          g_str_equal (argument, "--command"))
+        return "";
+      if (!is_word && argument[1] != '-')
+        letter = find_valued (self, argument);
+      if (letter != NULL && strchr (self->code, *letter) != NULL)
+        return "";
+      if (letter != NULL && *letter == self->module)
+        return letter[1] != '\0' ? letter + 1 : arguments[1];
+      if ((is_word || (letter != NULL && letter[1] == '\0')) && *++arguments == NULL)
+        return NULL;
+    }
+  return NULL;
+}
+
+/* --- One process ----------------------------------------------------------------------------- */
+
+/* Returns: (transfer full): the strings that a file separates by NUL. */
+static char **
+read_arguments (int directory)
+{
+  g_autoptr (GString) text = hw_proc_read_file (directory, "cmdline");
+  g_autoptr (GStrvBuilder) arguments = g_strv_builder_new ();
+
+  for (gsize at = 0; text != NULL && at < text->len; at += strlen (text->str + at) + 1)
+    g_strv_builder_add (arguments, text->str + at);
+  return g_strv_builder_end (arguments);
+}
+
+/* Returns: (transfer full): the name in a first @argument, (nullable). */
+static char *
+dup_command_name (const char *argument)
+{
+  /* A login shell has a `-` in front. */
+  return g_path_get_basename (argument != NULL ? argument + (*argument == '-') : "");
+}
+
+/* Returns: (transfer full) (nullable): the file that @script means in @folder, (nullable). */
+static char *
+resolve_script (const char *folder, const char *script)
+{
+  static const char *const endings[] = { "",          ".js",         ".py", "/package.json",
+                                         "/index.js", "/__main__.py" };
+  g_autofree char *stem = NULL;
+  char resolved[PATH_MAX];
+
+  if (folder == NULL || !g_path_is_absolute (folder))
+    return NULL;
+  stem = g_build_filename (g_path_is_absolute (script) ? "/" : folder, script, NULL);
+  /* Paths such as /dev/stdin would lead to the files of headwayd itself. */
+  if (g_str_has_prefix (stem, "/dev/std") || g_str_has_prefix (stem, "/dev/fd/") ||
+      g_str_has_prefix (stem, "/proc/"))
+    return NULL;
+  for (guint i = 0; i < G_N_ELEMENTS (endings); i++)
+    {
+      g_autofree char *path = g_strconcat (stem, endings[i], NULL);
+
+      if (g_file_test (path, G_FILE_TEST_IS_REGULAR))
+        return g_strdup (realpath (path, resolved));
+    }
+  return NULL;
+}
+
+typedef struct
+{
+  char *name;            /* owned; NULL: unknown */
+  char *file;            /* owned, nullable */
+  gboolean lacks_script; /* an interpreter that runs no file, such as a shell at a prompt */
+} Program;
+
+static void
+program_clear (Program *self)
+{
+  g_clear_pointer (&self->name, g_free);
+  g_clear_pointer (&self->file, g_free);
+}
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Program, program_clear)
+
+/* @script is relative to the folder where the process started, which Linux does not record. The
+ * process may have left it, and PWD is right only if a shell has set it, so both are tried. */
+static Program
+read_script (int directory, const char *script)
+{
+  g_autofree char *current = hw_proc_read_link (directory, "cwd");
+  g_autofree char *initial = hw_proc_read_variable (directory, "PWD");
+  g_autofree char *in_current = resolve_script (current, script);
+  g_autofree char *in_initial = resolve_script (initial, script);
+  gboolean has_moved = in_current == NULL && in_initial != NULL;
+  const char *folder = has_moved ? initial : current;
+  g_autofree char *path = NULL;
+  Program program = { 0 };
+
+  if (folder != NULL && g_path_is_absolute (folder))
+    path = g_canonicalize_filename (script, folder);
+  program.name = g_path_get_basename (path != NULL ? path : script);
+  if (has_moved)
+    program.file = g_steal_pointer (&in_initial);
+  else if (in_initial == NULL || g_strcmp0 (in_initial, in_current) == 0)
+    program.file = g_steal_pointer (&in_current);
+  return program;
+}
+
+static Program
+read_program (int directory)
+{
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *file = hw_proc_read_link (directory, "exe");
+  g_autofree char *name = NULL;
+  const Interpreter *interpreter;
+  const char *script = NULL;
+
+  /* Only arguments are open to everybody. */
+  if (file == NULL && (arguments[0] == NULL || *arguments[0] == '\0'))
+    return (Program){ 0 };
+  name = dup_command_name (file != NULL ? file : arguments[0]);
+  interpreter = find_interpreter (name);
+  if (interpreter != NULL && arguments[0] != NULL)
+    script = find_script (interpreter, (const char *const *) arguments + 1);
+  if (script != NULL && *script != '\0')
+    return read_script (directory, script);
+  return (Program){ g_steal_pointer (&name), g_steal_pointer (&file), interpreter != NULL };
+}
+
+/* --- The program behind the command ---------------------------------------------------------- */
+
+/* Whether a process only runs the command that it was given. Its first argument counts, because
+ * BusyBox and uutils have one file for all their commands. */
+static gboolean
+is_wrapper (int directory)
+{
+  static const char *const wrappers[] = {
+    "chrt",   "doas", "env",  "find",    "flock", "ionice",  "nice",  "nohup", "runuser", "setsid",
+    "stdbuf", "su",   "sudo", "taskset", "time",  "timeout", "watch", "xargs", NULL,
+  };
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *name = g_path_get_basename (arguments[0] != NULL ? arguments[0] : "");
+
+  return g_strv_contains (wrappers, name);
+}
+
+/* Returns: the directory of the parent of a process, or -1. */
+static int
+open_parent (int directory)
+{
+  g_auto (GStrv) stat = hw_proc_read_stat (directory);
+  g_autofree char *path = NULL;
+
+  if (stat == NULL || g_strv_length (stat) <= HW_PROC_STAT_PARENT)
+    return -1;
+  path = g_strconcat ("../", stat[HW_PROC_STAT_PARENT], NULL);
+  return openat (directory, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
+
+static gboolean
+is_shell (const char *argument)
+{
+  static const char *const shells[] = { "ash",  "bash",  "csh", "dash", "fish", "ksh",
+                                        "mksh", "rbash", "sh",  "tcsh", "yash", "zsh" };
+  g_autofree char *name = dup_command_name (argument);
+
+  for (guint i = 0; i < G_N_ELEMENTS (shells); i++)
+    if (is_version_of (name, shells[i]))
+      return TRUE;
+  return FALSE;
+}
+
+/* Whether a process is a shell with `-c`. Such a shell may replace itself with its last command, so
+ * all its commands have one name only if it does not count. */
+static gboolean
+is_command_shell (int directory)
+{
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *name = dup_command_name (arguments[0]);
+  char **rest = g_str_equal (name, "busybox") ? arguments + 1 : arguments;
+
+  if (*rest == NULL || !is_shell (*rest))
+    return FALSE;
+  for (rest++; *rest != NULL && (**rest == '-' || **rest == '+'); rest++)
+    {
+      gboolean is_long = g_str_has_prefix (*rest, "--");
+      gboolean has_value =
+        is_long ? g_strv_contains (shell_words, *rest) : strpbrk (*rest, "oO") != NULL;
+
+      if (is_long ? g_str_has_prefix (*rest, "--command") : strchr (*rest, 'c') != NULL)
+        return TRUE;
+      if (g_str_equal (*rest, "--"))
+        return FALSE;
+      if (has_value && rest[1] != NULL)
+        rest++;
+    }
+  return FALSE;
+}
+
+/* Whether a process runs program text for a wrapper, as in `xargs perl -e`. */
+static gboolean
+is_code_of_wrapper (int directory)
+{
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *name = dup_command_name (arguments[0]);
+  const Interpreter *interpreter = find_interpreter (name);
+  gboolean is_wrapped;
+  int parent;
+
+  if (interpreter == NULL ||
+      g_strcmp0 (find_script (interpreter, (const char *const *) arguments + 1), "") != 0)
+    return FALSE;
+  parent = open_parent (directory);
+  if (parent < 0)
+    return FALSE;
+  is_wrapped = is_wrapper (parent);
+  close (parent);
+  return is_wrapped;
+}
+
+/* Returns: the directory of the nearest ancestor that does more than pass a command on, or -1. */
+static int
+open_runner (int directory)
+{
+  int fd = open_parent (directory);
+
+  for (guint i = 1; i < ANCESTORS_MAX && fd >= 0; i++)
+    {
+      int child = fd;
+
+      if (!is_wrapper (fd) && !is_command_shell (fd) && !is_code_of_wrapper (fd))
+        break;
+      fd = open_parent (child);
+      close (child);
+    }
+  return fd;
+}
+
+static gboolean
+is_user_manager (int directory)
+{
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *name = dup_command_name (arguments[0]);
+
+  return g_str_equal (name, "systemd") &&
+         g_strv_contains ((const char *const *) arguments, "--user");
+}
+
+/* Returns: (transfer full) (nullable): the innermost unit of a process. */
+static char *
+read_user_unit (int directory)
+{
+  g_autofree char *path = hw_proc_read_cgroup (directory);
+  g_auto (GStrv) steps = g_strsplit (path != NULL ? path : "", "/", -1);
+  const char *unit = NULL;
+
+  /* systemd puts `_` before a name that could be a file of the kernel, such as `cpu.service`. */
+  for (guint i = 0; steps[i] != NULL; i++)
+    if (hw_proc_is_unit (steps[i]))
+      unit = steps[i] + (*steps[i] == '_');
+  return g_strdup (unit);
+}
+
+static Program
+read_runner (int directory)
+{
+  Program runner = { 0 };
+  int fd = open_runner (directory);
+
+  if (fd < 0)
+    return runner;
+  if (is_user_manager (fd))
+    runner.name = read_user_unit (directory);
+  if (runner.name == NULL)
+    runner = read_program (fd);
+  close (fd);
+  return runner;
+}
+
+char *
+hw_program_read_name (int directory, char **file)
+{
+  g_autofree char *chosen = hw_proc_read_variable (directory, "HEADWAY_PROGRAM");
+  g_auto (Program) own = { 0 };
+  g_auto (Program) runner = { 0 };
+  Program *program;
+
+  *file = NULL;
+  if (chosen != NULL)
+    return hw_proc_make_name ("prog:", chosen);
+  own = read_program (directory);
+  /* The command `headway` speaks for the program that runs it, or else all who use it would be one
+   * principal. At a prompt it speaks for itself. */
+  if (g_strcmp0 (own.name, "headway") == 0)
+    runner = read_runner (directory);
+  program = runner.name != NULL && !runner.lacks_script ? &runner : &own;
+  *file = g_steal_pointer (&program->file);
+  return program->name != NULL ? hw_proc_make_name ("prog:", program->name) : NULL;
+}
