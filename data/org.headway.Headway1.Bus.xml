@@ -776,6 +776,16 @@
     </property>
 
     <!--
+        RingEviction:
+        @since: 0.7
+
+        The ``ring-eviction`` option: ``fair`` or ``oldest``.
+    -->
+    <property name="RingEviction" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="true"/>
+    </property>
+
+    <!--
         MaxSubscribers:
         @since: 0.2
 
@@ -842,6 +852,16 @@
         The total size of the events in the ring. Changes are not signaled.
     -->
     <property name="RingBytes" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        ReserveBytes:
+        @since: 0.7
+
+        The total size of the events of quiet principals that are kept beside the ring. Changes are not signaled.
+    -->
+    <property name="ReserveBytes" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 

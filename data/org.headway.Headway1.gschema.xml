@@ -40,6 +40,16 @@
       <description>Total size of the events (JSON envelopes) that a bus keeps in memory. The newest event is always kept. Applies to new buses.</description>
     </key>
 
+    <key name="ring-eviction" type="s">
+      <choices>
+        <choice value="fair"/>
+        <choice value="oldest"/>
+      </choices>
+      <default>'fair'</default>
+      <summary>Events that a full bus keeps</summary>
+      <description>With “fair”, a bus in memory keeps the newest events of each principal through any flood, in a reserve of 1/16 of ring-max-bytes. With “oldest”, it drops the oldest events, whoever published them. Applies to new buses.</description>
+    </key>
+
     <key name="memory-max-bytes" type="t">
       <range min="1" max="9007199254740991"/>
       <default>536870912</default>

@@ -31,6 +31,8 @@ function __headway_values --argument-names option typed
             string join \n memory durable cluster
         case --via
             string join \n stream signals receive
+        case --ring-eviction
+            string join \n fair oldest
         case --when-full
             string join \n drop refuse
         case '--*-file'

@@ -56,6 +56,7 @@ typedef struct
   guint64 max_queued_bytes;    /* event size waiting in one `stream` subscription */
   guint channel_capacity;      /* events, window of `broadcast` */
   guint64 replay_budget_bytes; /* event size of one replay; 0: no budget */
+  guint ring_eviction;         /* HwEviction */
   guint storage;               /* HwStorage */
   guint64 keep_bytes;          /* event size on the disk */
   guint64 keep_seconds;        /* age of the oldest event; 0: no limit */

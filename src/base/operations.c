@@ -33,6 +33,8 @@ const HwField hw_bus_fields[] = {
   { "first-event-time", HW_FIELD_UINT64, AT (HwBusInfo, first_time_us),
     .json_name = "firstEventTime" },
   { "ring-bytes", HW_FIELD_UINT64, AT (HwBusInfo, ring_bytes), .json_name = "ringBytes" },
+  { "reserve-bytes", HW_FIELD_UINT64, AT (HwBusInfo, reserve_bytes), .json_name = "reserveBytes",
+    .flags = HW_FIELD_OPTIONAL },
   { "subscriber-count", HW_FIELD_UINT32, AT (HwBusInfo, n_subscribers),
     .json_name = "subscribers" },
   { "store-bytes", HW_FIELD_UINT64, AT (HwBusInfo, store_bytes), .json_name = "storeBytes",

@@ -38,6 +38,7 @@ typedef struct
   guint64 first_id;
   guint64 first_time_us;
   guint64 ring_bytes;
+  guint64 reserve_bytes;
   guint64 store_bytes;
   guint store_state; /* HwStoreState */
   guint n_subscribers;

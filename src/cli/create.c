@@ -23,6 +23,7 @@ static const char *const descriptions[] = {
   N_ ("How long to keep events, such as 7d (0: no limit)"),
   N_ ("What a full bus does: drop old events (default), or refuse new ones"),
   N_ ("Close the bus when it has been unused for this long, such as 30d"),
+  N_ ("Which events outlive a flood: fair keeps those of quiet publishers, oldest keeps none"),
 };
 #define N_BUS_OPTIONS G_N_ELEMENTS (descriptions)
 

@@ -178,17 +178,29 @@ describe_limits (GVariant *bus, GString *text)
   for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     {
       g_autoptr (GVariant) reported = g_variant_lookup_value (bus, spec->key, NULL);
-      guint64 limit = hw_cli_dbus_get_number (bus, spec->key);
+      guint64 limit;
       g_autofree char *value = NULL;
 
       if (reported == NULL || hw_bus_option_is_of_storage (spec) ||
-          g_str_equal (spec->key, "ring-size"))
+          g_str_equal (spec->key, "ring-size") || spec->words != NULL)
         continue;
+      limit = hw_cli_dbus_get_number (bus, spec->key);
       value = hw_unit_from_name (spec->key) == HW_UNIT_BYTES ? format_bytes (bus, spec->key)
                                                              : g_strdup (HW_CLI_NUMBER (limit));
       g_string_append_printf (text, _ ("limit        %s: %s\n"), spec->key,
                               limit > 0 ? value : _ ("unlimited"));
     }
+}
+
+static void
+describe_reserve (GVariant *bus, GString *text)
+{
+  g_autofree char *bytes = format_bytes (bus, "reserve-bytes");
+
+  if (hw_cli_dbus_has_text (bus, "ring-eviction", "oldest"))
+    g_string_append_printf (text, _ ("eviction     %s\n"), "oldest");
+  if (hw_cli_dbus_get_number (bus, "reserve-bytes") > 0)
+    g_string_append_printf (text, _ ("reserve      %s\n"), bytes);
 }
 
 #define NUMBER(key) HW_CLI_NUMBER (hw_cli_dbus_get_number (bus, key))
@@ -228,6 +240,7 @@ describe (GVariant *bus, GString *text)
     g_string_append_printf (text, _ ("when full    %s\n"), "refuse");
   g_string_append_printf (text, _ ("ring size    %s events\n"), NUMBER ("ring-size"));
   g_string_append_printf (text, _ ("ring holds   %s\n"), bytes);
+  describe_reserve (bus, text);
   describe_limits (bus, text);
   g_string_append_printf (text, _ ("subscribers  %s"), NUMBER ("subscriber-count"));
 }

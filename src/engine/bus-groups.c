@@ -102,7 +102,7 @@ hw_bus_needs_event (const HwBus *self, guint64 id)
 gboolean
 hw_bus_shed (HwBus *self)
 {
-  return hw_log_drop_oldest (self->log) || (self->groups != NULL && hw_groups_shed (self->groups));
+  return hw_log_shed (self->log) || (self->groups != NULL && hw_groups_shed (self->groups));
 }
 
 void

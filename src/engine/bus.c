@@ -582,6 +582,7 @@ shrink_ring (gpointer owner, HwInstant now)
 void
 hw_bus_apply_options (HwBus *self)
 {
+  hw_log_apply_options (self->log);
   hw_usage_configure (&self->log->usage, self->is_closed ? NULL : &self->log->options);
   configure_groups (self, &self->log->options);
 }
@@ -878,6 +879,8 @@ hw_bus_close (HwBus *self)
   if (self->is_closed)
     return;
   self->is_closed = TRUE;
+  if (!self->is_stopping)
+    hw_log_clear_reserve (self->log);
   if (self->groups != NULL && self->is_stopping)
     hw_groups_stop (self->groups);
   else if (self->groups != NULL)
@@ -943,6 +946,7 @@ hw_bus_describe (const HwBus *self)
     .first_id = hw_log_get_first_id (log),
     .first_time_us = (guint64) hw_log_get_first_time (log),
     .ring_bytes = log->ring.bytes,
+    .reserve_bytes = hw_reserve_get_stats (log->reserve).bytes,
     .store_bytes = log->stored_bytes,
     .store_state = log->store_state,
     .n_subscribers = self->n_subscribers,

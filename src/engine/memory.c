@@ -85,17 +85,21 @@ holdings_clear (Holdings *self)
   hw_ledger_unref (self->sums);
 }
 
+/* Of the ring and the reserve, as the next function. */
 static guint64
-measure_events (const HwRing *ring)
+measure_events (const HwLog *log)
 {
-  return ring->bytes + ring->length * (guint64) EVENT_EXTRA;
+  HwReserveStats reserve = hw_reserve_get_stats (log->reserve);
+
+  return log->ring.bytes + reserve.bytes +
+         (log->ring.length + reserve.length) * (guint64) EVENT_EXTRA;
 }
 
 static guint64
-measure_ring (const HwRing *ring)
+measure_tables (const HwLog *log)
 {
-  return measure_events (ring) + ring->capacity * (guint64) sizeof (HwEvent *) +
-         ring->segment_bytes;
+  return log->ring.capacity * (guint64) sizeof (HwEvent *) + log->ring.segment_bytes +
+         hw_reserve_get_stats (log->reserve).table_bytes + hw_losses_measure (log->losses);
 }
 
 static guint64
@@ -108,7 +112,7 @@ measure_held (const HwLog *log)
 static guint64
 measure_bus (const HwBus *bus)
 {
-  return measure_ring (&bus->log->ring) + measure_held (bus->log);
+  return measure_events (bus->log) + measure_tables (bus->log) + measure_held (bus->log);
 }
 
 void
@@ -142,7 +146,7 @@ update_counts (HwMemory *self, HwBusMemory *bus)
   set_count (self, bus, HW_COUNT_RING_LENGTH, log->ring.length);
   set_count (self, bus, HW_COUNT_RING_ENVELOPES, log->ring.bytes);
   set_count (self, bus, HW_COUNT_RING, measure_bus (bus->ring.bus));
-  set_count (self, bus, HW_COUNT_RING_EVENTS, measure_events (&log->ring) + measure_held (log));
+  set_count (self, bus, HW_COUNT_RING_EVENTS, measure_events (log) + measure_held (log));
   set_count (self, bus, HW_COUNT_VALUES, tables + events + log->snapshot_json.length);
   set_count (self, bus, HW_COUNT_VALUE_EVENTS, events);
 }

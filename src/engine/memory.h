@@ -12,7 +12,7 @@ typedef enum
 {
   HW_COUNT_RING_LENGTH,
   HW_COUNT_RING_ENVELOPES,
-  HW_COUNT_RING,         /* with its array, its index and the held events */
+  HW_COUNT_RING,         /* with its array, its index, the reserve and the held events */
   HW_COUNT_RING_EVENTS,  /* the part of that in HwEvent blocks */
   HW_COUNT_VALUES,       /* with the snapshot */
   HW_COUNT_VALUE_EVENTS, /* the part of that in HwEvent blocks */

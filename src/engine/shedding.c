@@ -10,6 +10,8 @@
  * holes then join to whole pages. */
 #define STEP_PART 64
 
+#define SLACK_PART 64
+
 /* Added to the age key of a ring in use, which puts it behind all unused ones. */
 #define IN_USE_KEY (G_MAXINT64 / 2)
 
@@ -20,6 +22,7 @@ typedef struct
   HwTimers by_age[2]; /* by is_tiny() */
   guint64 bytes;
   guint64 tiny_bytes;
+  guint64 tiny_max; /* see update_tiny_max() */
 } Account;
 
 static void
@@ -61,9 +64,9 @@ find_account (const HwShedding *self, guint32 account)
 }
 
 static gboolean
-is_tiny (const HwRingPlace *ring)
+is_tiny (const Account *account, const HwRingPlace *ring)
 {
-  return ring->bytes <= TINY_BYTES;
+  return ring->bytes <= account->tiny_max;
 }
 
 /* Whether emptying @ring could cost jobs, or the events that its subscribers are just reading. */
@@ -85,8 +88,8 @@ hw_shedding_remove (HwShedding *self, HwRingPlace *ring)
     return;
   account = find_account (self, ring->account);
   hw_timers_unset (&account->by_size, &ring->by_size);
-  hw_timers_unset (&account->by_age[is_tiny (ring)], &ring->by_age);
-  account->tiny_bytes -= is_tiny (ring) ? ring->bytes : 0;
+  hw_timers_unset (&account->by_age[is_tiny (account, ring)], &ring->by_age);
+  account->tiny_bytes -= is_tiny (account, ring) ? ring->bytes : 0;
   account->bytes -= ring->bytes;
   self->bytes -= ring->bytes;
   ring->bytes = 0;
@@ -102,7 +105,8 @@ hw_shedding_put (HwShedding *self, HwRingPlace *ring, gint64 now_us)
   Account *account;
 
   hw_shedding_remove (self, ring);
-  if (bus->log->ring.length == 0 && bus->log->held_bytes == 0)
+  if (bus->log->ring.length == 0 && bus->log->held_bytes == 0 &&
+      hw_reserve_next (bus->log->reserve, 0) == NULL)
     return;
   ring->bytes = self->measure (bus);
   ring->account = bus->log->usage.creator;
@@ -114,12 +118,12 @@ hw_shedding_put (HwShedding *self, HwRingPlace *ring, gint64 now_us)
       account = g_new0 (Account, 1);
       g_hash_table_insert (self->accounts, GUINT_TO_POINTER (ring->account), account);
     }
-  account->tiny_bytes += is_tiny (ring) ? ring->bytes : 0;
+  account->tiny_bytes += is_tiny (account, ring) ? ring->bytes : 0;
   account->bytes += ring->bytes;
   self->bytes += ring->bytes;
   hw_timers_set (&account->by_size, &ring->by_size, -(gint64) ring->bytes);
   if (!is_busy (ring))
-    hw_timers_set (&account->by_age[is_tiny (ring)], &ring->by_age,
+    hw_timers_set (&account->by_age[is_tiny (account, ring)], &ring->by_age,
                    is_in_use ? IN_USE_KEY + bus->last_event_us : bus->last_used_us);
 }
 
@@ -186,6 +190,33 @@ hw_shedding_find_heaviest (const HwShedding *self, guint32 *account)
 
 /* --- Taking ---------------------------------------------------------------------------------- */
 
+/* A ring is tiny up to `small_bytes`, which changes with the number of buses. A little slack spares
+ * sorting all rings again for each new bus. */
+static void
+update_tiny_max (const HwShedding *self, Account *account)
+{
+  guint64 wanted = MAX (self->small_bytes, TINY_BYTES);
+  guint64 slack = wanted > TINY_BYTES ? wanted / SLACK_PART : 0;
+  guint64 former = account->tiny_max;
+
+  if (former >= wanted && former <= wanted + 2 * slack)
+    return;
+  account->tiny_max = wanted + slack;
+  account->tiny_bytes = 0;
+  for (guint i = 0; i < account->by_size.heap->len; i++)
+    {
+      HwRingPlace *ring = ((HwTimer *) g_ptr_array_index (account->by_size.heap, i))->owner;
+      gboolean was_tiny = ring->bytes <= former;
+      gint64 age = ring->by_age.at_us;
+
+      account->tiny_bytes += is_tiny (account, ring) ? ring->bytes : 0;
+      if (was_tiny == is_tiny (account, ring) || !hw_timer_is_set (&ring->by_age))
+        continue;
+      hw_timers_unset (&account->by_age[was_tiny], &ring->by_age);
+      hw_timers_set (&account->by_age[!was_tiny], &ring->by_age, age);
+    }
+}
+
 /* Tiny rings go by their age too once they are more than a quarter of the account. Otherwise they
  * could pile up until no other ring had room. Returns: (nullable). */
 static HwRingPlace *
@@ -219,7 +250,9 @@ choose (const HwShedding *self, const Account *account, guint64 excess, guint64 
     }
   /* The end of a finished conversation is of no use without its beginning. A running one keeps
    * its end, unless that is about to become tiny, and would then outlast whole rings. */
-  *wanted = oldest->is_running && oldest->bytes > excess + 2 * TINY_BYTES ? excess : oldest->bytes;
+  *wanted = oldest->is_running && oldest->bytes > excess + account->tiny_max + TINY_BYTES
+              ? excess
+              : oldest->bytes;
   return oldest;
 }
 
@@ -227,8 +260,11 @@ HwRingPlace *
 hw_shedding_take (HwShedding *self, guint32 account, guint64 excess, gint64 now_us, guint64 *freed)
 {
   guint64 wanted;
-  HwRingPlace *ring = choose (self, find_account (self, account), excess, &wanted);
+  Account *payer = find_account (self, account);
+  HwRingPlace *ring;
 
+  update_tiny_max (self, payer);
+  ring = choose (self, payer, excess, &wanted);
   *freed = 0;
   while (*freed < wanted && hw_bus_shed (ring->bus))
     *freed = ring->bytes - MIN (ring->bytes, self->measure (ring->bus));

@@ -144,7 +144,7 @@ static const HwHttpDialect bus_dialect = {
 
 #define LIMITS                                                                                     \
   "ring-max-bytes", "max-subscribers", "max-queued-bytes", "channel-capacity",                     \
-    "replay-budget-bytes", "expire-seconds"
+    "replay-budget-bytes", "expire-seconds", "ring-eviction", "reserve-bytes"
 
 static const HwHttpDialect session_dialect = {
   .root = "session",

@@ -29,6 +29,7 @@ static const Expected expected_options[] = {
   { "keep-seconds", "keepSeconds", TRUE, 0, G_MAXUINT32, 0 },
   { "when-full", "whenFull", FALSE, 0, HW_WHEN_FULL_REFUSE, HW_WHEN_FULL_DROP },
   { "expire-seconds", "expireSeconds", TRUE, 0, G_MAXUINT32, 0 },
+  { "ring-eviction", "ringEviction", FALSE, 0, HW_EVICTION_FAIR, HW_EVICTION_FAIR },
 };
 
 static const HwField *

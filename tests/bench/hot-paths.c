@@ -93,6 +93,21 @@ publish (HotPaths *self, guint rounds)
   self->checksum += self->bus->log->last_id;
 }
 
+/* The ring is full of one principal's events, and those of a quiet one are in the reserve. */
+static void
+flood (HotPaths *self, guint rounds)
+{
+  if (self->bus->log->last_id == 0)
+    {
+      HwPublication publication = publication_of (self->burst[0]->principal);
+      g_autoptr (HwEvent) event = hw_event_new (&publication, HW_EVENT_CEILING, now, NULL);
+
+      hw_log_append (self->bus->log, event);
+    }
+  publish (self, rounds);
+  g_assert (hw_reserve_lookup (self->bus->log->reserve, 1) != NULL);
+}
+
 /* A round is one event in and one out; ids need not grow for that. */
 static void
 push_and_pop (HotPaths *self, guint rounds)
@@ -162,6 +177,7 @@ static const struct
   { "publish-to-0", 0, HW_MODE_STREAM, publish },
   { "publish-to-1", 1, HW_MODE_STREAM, publish },
   { "publish-to-100", 100, HW_MODE_STREAM, publish },
+  { "flood-on-full-ring", 0, HW_MODE_STREAM, flood },
   { "routed-push-and-pop", 1, HW_MODE_ROUTED, push_and_pop },
   { "envelope", 0, HW_MODE_STREAM, write_envelopes },
 };

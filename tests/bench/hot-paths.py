@@ -23,7 +23,7 @@ import tempfile
 
 ROUNDS = 2048
 SLACK = 0.05
-PATHS = ('publish-to-0', 'publish-to-1', 'publish-to-100', 'routed-push-and-pop', 'envelope')
+PATHS = ('publish-to-0', 'publish-to-1', 'publish-to-100', 'flood-on-full-ring', 'routed-push-and-pop', 'envelope')
 # The C library picks its string functions by the processor, which callgrind passes on: take the plain ones everywhere.
 FEATURES = ('AVX', 'AVX2', 'AVX512F', 'AVX512VL', 'AVX512BW', 'AVX_Fast_Unaligned_Load', 'BMI1', 'BMI2', 'ERMS', 'FSRM', 'LZCNT', 'MOVBE',
             'POPCNT', 'SSSE3', 'SSE4_1', 'SSE4_2', 'RTM', 'Fast_Unaligned_Copy', 'Fast_Copy_Backward', 'Prefer_No_VZEROUPPER')

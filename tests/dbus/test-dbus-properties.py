@@ -13,6 +13,7 @@ from daemon_harness import BUS, Case, GLib, main, path_of_bus
 
 CHANGES = {
     "RingSize": ("ring-size", "u", 5),
+    "RingEviction": ("ring-eviction", "s", "oldest"),
     "RingMaxBytes": ("ring-max-bytes", "t", 1000),
     "MaxSubscribers": ("max-subscribers", "u", 1),
     "MaxQueuedBytes": ("max-queued-bytes", "t", 7),

@@ -2,10 +2,12 @@
 """Reading history over HTTP: the pages of /log, long polling, and `last` and `since` on /events."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import json
 import signal
 import socket
+import sqlite3
 import threading
 import time
 
@@ -121,7 +123,7 @@ class PageTest(LogCase):
         self.publish(1, 2, 3)
         self.assertEqual(self.stream("/bus/b/events?after=0")[0]["id"], 1)
         self.publish(4, 5)
-        for query in ("after=0", "last=9", "after=0&fair=1", "after=0&topic=x", "after=0&values=1"):
+        for query in ("after=0", "last=9", "after=0&fair=1", "after=0&topic=t", "after=0&values=1"):
             first, *rest = self.stream(f"/bus/b/events?{query}")
             self.assertEqual((first["type"], first["data"]), ("position", {"truncated": True}))
             self.assertNotIn("resumeId", first)
@@ -268,6 +270,59 @@ class WaitTest(LogCase):
                 done.set()
             follower.result()
         self.assertEqual(seen, list(range(1500)))
+
+
+class ReserveTest(LogCase):
+    def bury(self, **options):
+        """Pushes event 1 of a quiet principal out of the ring, and 10 events of a flood."""
+        self.ask("PUT", "/bus/b", {"ringSize": 256, **options}, 201)
+        self.publish("low", topic="battery.level", principal="battery")
+        self.publish(*range(266), topic="build.log")
+
+    def assert_kept(self, is_kept):
+        page = self.page("topic=battery.*")
+        self.assertEqual(data_of(page["events"]), ["low"] * is_kept)
+        self.assertEqual("truncated" in page, not is_kept)
+        self.assertEqual("low" in data_of(self.stream("/bus/b/events?fair=1&last=999")), is_kept)
+        self.assertEqual(self.ask("GET", "/bus/b")["reserveBytes"] > 0, is_kept)
+
+    def test_a_quiet_event_outlives_a_flood_and_a_restart(self):
+        self.bury()
+        for _ in range(2):
+            self.assert_kept(True)
+            self.assertEqual(self.ask("GET", "/bus/b")["firstEventId"], 12)
+            self.assertTrue(self.page("topic=build.*")["truncated"])
+            self.headwayd.restart()
+        self.assertRegex(self.shell("headway info b"), r"\nreserve +[1-9]")
+
+    def test_oldest_reserves_nothing_but_claims_no_false_loss(self):
+        self.bury(ringEviction="oldest")
+        self.headwayd.restart()
+        self.assert_kept(False)
+        self.assertNotIn("truncated", self.page("topic=other"))
+        self.assertRegex(self.shell("headway info b"), "eviction +oldest")
+
+    def test_a_lowered_limit_fills_the_reserve_and_oldest_clears_it(self):
+        self.bury(ringSize=1000)
+        self.ask("PATCH", "/bus/b", {"ringSize": 256})
+        self.assert_kept(True)
+        self.shell("headway set b --ring-eviction=oldest")
+        self.assert_kept(False)
+
+    def test_a_move_clears_the_reserve(self):
+        self.bury()
+        for storage in ("durable", "memory"):
+            self.ask("PATCH", "/bus/b", {"storage": storage})
+            self.assert_kept(False)
+
+    def test_an_incomplete_saved_reserve_is_a_reported_loss(self):
+        self.bury()
+        self.headwayd.stop()
+        with contextlib.closing(sqlite3.connect(next(self.folder.rglob("rings.db")))) as saved:
+            for table in ("records", "spares"):
+                saved.executescript(f"DELETE FROM {table} WHERE name LIKE 'log/%/reserve/%'")
+        self.headwayd.start()
+        self.assert_kept(False)
 
 
 class SlowReaderTest(LogCase):

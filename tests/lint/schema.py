@@ -25,6 +25,7 @@ PROMISED = {
     'tls-key': ('s', "''"),
     'ticket-key-file': ('s', "''"),
     'cluster-node': ('s', "''"),
+    'ring-eviction': ('s', "'fair'"),
     'ring-size': ('u', '65536'), 'ring-max-bytes': ('t', '33554432'), 'max-subscribers': ('u', '16384'),
     'max-queued-bytes': ('t', '2097152'), 'channel-capacity': ('u', '1024'), 'replay-budget-bytes': ('t', '0'),
     'route-budget-bytes': ('t', '1048576'), 'route-quantum-bytes': ('u', '4096'),

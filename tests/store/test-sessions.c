@@ -258,6 +258,20 @@ test_tiny_rings_do_not_pile_up (Fixture *f)
   g_assert_cmpuint (find (f, "n0099")->log->ring.length, ==, 1);
 }
 
+/* The busy rings are small too while there are few buses. */
+static void
+test_small_rings_pay_last (Fixture *f)
+{
+  f->life.table->limits.memory_max_bytes = 4 * MIB;
+  publish (f, "Q", 2);
+  pass_days (f, 0.01);
+  for (char name[] = "a"; *name <= 't'; (*name)++)
+    publish (f, name, 2 * WHOLE);
+  assert_rings (f, "Qat", "W-W");
+  restart_keeping (f, 2 * MIB);
+  assert_rings (f, "Qht", "W-W");
+}
+
 /* --- Expiry ---------------------------------------------------------------------------------- */
 
 static void
@@ -548,6 +562,7 @@ main (int argc, char **argv)
   add ("/sessions/heaviest-account-pays", test_heaviest_account_pays);
   add ("/sessions/quiet-subscribers-make-room-too", test_quiet_subscribers_make_room_too);
   add ("/sessions/tiny-rings-do-not-pile-up", test_tiny_rings_do_not_pile_up);
+  add ("/sessions/small-rings-pay-last", test_small_rings_pay_last);
   add ("/sessions/restart-is-no-use", test_restart_is_no_use);
   add ("/sessions/crash-hastens-no-expiry", test_crash_hastens_no_expiry);
   add ("/sessions/missing-damaged-or-old-record-is-a-use",

@@ -309,15 +309,21 @@ settle (HwFairQueues *self, Queue *queue)
   remove_queue (self, queue);
 }
 
+static gboolean
+begins_with_loss (const HwBacklog *backlog, const HwFairLog *log)
+{
+  return backlog->length > 0 && backlog->first.id < log->first_id &&
+         !log->is_reserved (backlog->first.id, backlog->length, log->user_data);
+}
+
 /* Without this, the ids would grow without bound while the subscriber does not read. */
 static void
-trim (HwFairQueues *self, Queue *queue, guint64 first_id)
+trim (HwFairQueues *self, Queue *queue, const HwFairLog *log)
 {
   guint64 count = self->stats.count;
 
   for (Lane *lane = queue->lanes; lane < queue->lanes + N_LANES; lane++)
-    for (guint n = 0; n < TRIM_MAX && lane->backlog.length > 0 && lane->backlog.first.id < first_id;
-         n++)
+    for (guint n = 0; n < TRIM_MAX && begins_with_loss (&lane->backlog, log); n++)
       lose_first (self, queue, lane);
   if (self->stats.count != count)
     settle (self, queue);
@@ -350,7 +356,7 @@ hw_fair_queues_free (HwFairQueues *self)
 }
 
 void
-hw_fair_queues_push (HwFairQueues *self, HwEvent *event, guint64 first_id)
+hw_fair_queues_push (HwFairQueues *self, HwEvent *event, const HwFairLog *log)
 {
   Queue *queue = ensure_queue (self, event);
   GList *other;
@@ -362,8 +368,8 @@ hw_fair_queues_push (HwFairQueues *self, HwEvent *event, guint64 first_id)
   other = g_queue_pop_head_link (&self->sweep);
   g_queue_push_tail_link (&self->sweep, other);
   if (other->data != queue)
-    trim (self, other->data, first_id);
-  trim (self, queue, first_id);
+    trim (self, other->data, log);
+  trim (self, queue, log);
 }
 
 void

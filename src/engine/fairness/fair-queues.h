@@ -30,8 +30,17 @@ typedef struct
 HwFairQueues *hw_fair_queues_new (const HwRouteOptions *options, HwGapReason reason);
 void hw_fair_queues_free (HwFairQueues *self);
 
-/* Appends a live event. @first_id: the log has dropped everything below it. */
-void hw_fair_queues_push (HwFairQueues *self, HwEvent *event, guint64 first_id);
+/* The log has dropped everything below `first_id` that is not reserved. */
+typedef struct
+{
+  guint64 first_id;
+  /* @n_waiting: the length of the list of ids that begins with @id. */
+  gboolean (*is_reserved) (guint64 id, guint64 n_waiting, gconstpointer user_data);
+  gconstpointer user_data; /* borrowed */
+} HwFairLog;
+
+/* Appends a live event. */
+void hw_fair_queues_push (HwFairQueues *self, HwEvent *event, const HwFairLog *log);
 /* Appends only the id of @event. Precondition: hw_fair_queues_push() is never used on @self. */
 void hw_fair_queues_push_id (HwFairQueues *self, const HwEvent *event);
 

@@ -126,6 +126,8 @@ lookup (const HwLogCache *self, guint64 id)
 {
   HwEvent *event = hw_log_lookup (self->reader.log, id);
 
+  if (event == NULL && self->reader.accepts_holes)
+    event = hw_reserve_lookup (self->reader.log->reserve, id);
   if (event == NULL && self->reader.reads_held)
     event = g_tree_lookup (self->reader.log->held, &id);
   if (event == NULL && self->events != NULL)

@@ -21,6 +21,9 @@
 
 #define SEGMENT_IDS 1024
 
+/* A new reserve has to count the whole ring, so it is made before the ring outgrows this. */
+#define UNCOUNTED_MAX 4096
+
 /* The data of a store with the set of the logs that point to it. */
 #define LOGS_KEY "headway-logs"
 
@@ -215,6 +218,97 @@ hw_log_commit (HwLog *self, HwStoreDone done, gpointer user_data)
   hw_store_commit (self->store, self, commit != NULL ? on_committed : NULL, commit);
 }
 
+/* --- The reserve ----------------------------------------------------------------------------- */
+
+static void
+ensure_reserve (HwLog *self)
+{
+  if (self->losses == NULL)
+    self->losses = hw_losses_new (hw_log_get_ring_start (self) - 1);
+  if (self->reserve != NULL || !hw_reserve_is_wanted (&self->options))
+    return;
+  self->reserve = hw_reserve_new (&self->options, self->losses);
+  for (guint i = 0; i < self->ring.length; i++)
+    hw_reserve_count (self->reserve, hw_log_lookup (self, self->ring.first_id + i));
+}
+
+/* Reserves @event, or enters its loss. @may_begin: see hw_reserve_offer(). */
+static inline void
+retire (HwLog *self, HwEvent *event, gboolean may_begin)
+{
+  if (self->reserve == NULL && may_begin)
+    ensure_reserve (self);
+  if (self->reserve != NULL)
+    hw_reserve_offer (self->reserve, event, may_begin);
+  else if (self->losses != NULL)
+    hw_losses_add (self->losses, hw_event_get_topic (event), event->id);
+}
+
+/* Takes over @event from an earlier reserve, as if it were leaving the ring again. */
+static void
+reserve_again (HwLog *self, HwEvent *event)
+{
+  ensure_reserve (self);
+  if (self->reserve != NULL)
+    hw_reserve_count (self->reserve, event);
+  retire (self, event, TRUE);
+}
+
+void
+hw_log_clear_reserve (HwLog *self)
+{
+  g_clear_pointer (&self->reserve, hw_reserve_free);
+  g_clear_pointer (&self->losses, hw_losses_free);
+}
+
+/* Nothing sheds the tables of a bus that has no events. */
+static void
+clear_reserve_if_empty (HwLog *self)
+{
+  if (self->ring.length == 0 && hw_reserve_next (self->reserve, 0) == NULL)
+    hw_log_clear_reserve (self);
+}
+
+void
+hw_log_restore_reserve (HwLog *self, HwLosses *losses, GPtrArray *events)
+{
+  hw_log_clear_reserve (self);
+  self->losses = losses;
+  for (guint i = 0; i < events->len; i++)
+    reserve_again (self, g_ptr_array_index (events, i));
+}
+
+void
+hw_log_apply_options (HwLog *self)
+{
+  g_autoptr (HwReserve) former = NULL;
+  HwEvent *event;
+
+  if (self->options.storage != HW_STORAGE_MEMORY)
+    hw_log_clear_reserve (self);
+  if (self->reserve == NULL || hw_reserve_has_limits (self->reserve, &self->options))
+    return;
+  former = g_steal_pointer (&self->reserve);
+  for (guint64 id = 0; (event = hw_reserve_next (former, id)) != NULL; id = event->id + 1)
+    reserve_again (self, event);
+}
+
+/* Timestamps are only roughly in id order, so an expired event of the ring ends all before it. */
+static void
+expire_reserve (HwLog *self)
+{
+  const HwEvent *event;
+
+  while ((event = hw_reserve_next (self->reserve, 0)) != NULL &&
+         (event->id <= self->expired_id || hw_event_get_timestamp (event) <= self->expired_us))
+    {
+      self->expired_id = MAX (self->expired_id, event->id);
+      hw_reserve_drop_oldest (self->reserve);
+    }
+  hw_losses_add_all (self->losses, MIN (self->expired_id, hw_log_get_ring_start (self) - 1));
+  clear_reserve_if_empty (self);
+}
+
 /* --- The ring ------------------------------------------------------------------------------- */
 
 static gsize
@@ -261,14 +355,19 @@ ring_resize (HwRing *self, guint capacity)
   self->head = 0;
 }
 
-/* Removes the first event of the ring. On a memory bus that is the last copy, so the bus is told.
- */
+/* Removes the first event of the ring. On a memory bus that is the last copy for consumer groups,
+ * so the bus is told. @may_reserve: see `may_begin` of hw_reserve_offer(). */
 static inline void
-evict_first (HwLog *log)
+evict_first (HwLog *log, gboolean may_reserve)
 {
-  if (G_UNLIKELY (log->dropping != NULL) && log->bus != NULL &&
-      log->options.storage == HW_STORAGE_MEMORY)
-    log->dropping (log->bus, log->ring.events[log->ring.head]);
+  HwEvent *event = log->ring.events[log->ring.head];
+
+  if (log->options.storage == HW_STORAGE_MEMORY)
+    {
+      if (G_UNLIKELY (log->dropping != NULL) && log->bus != NULL)
+        log->dropping (log->bus, event);
+      retire (log, event, may_reserve);
+    }
   ring_drop_first (&log->ring);
 }
 
@@ -279,24 +378,30 @@ ring_append (HwLog *log, HwEvent *event)
   HwRing *self = &log->ring;
 
   while (self->length > 0 && self->length >= options->ring_size)
-    evict_first (log);
+    evict_first (log, TRUE);
   if (self->length == self->capacity)
     ring_resize (self, MAX (self->capacity * 2, CAPACITY_FIRST));
   if (self->length == 0)
     self->first_id = event->id;
 
+  if (log->reserve == NULL && self->length == UNCOUNTED_MAX && hw_reserve_is_wanted (options))
+    ensure_reserve (log);
+  if (log->reserve != NULL)
+    hw_reserve_count (log->reserve, event);
+
   self->events[(self->head + self->length) & (self->capacity - 1)] = hw_event_ref (event);
   self->length++;
   self->bytes += hw_event_get_size (event);
   while (self->bytes > options->ring_max_bytes && self->length > 1)
-    evict_first (log);
+    evict_first (log, TRUE);
 }
 
 static void
-ring_clear (HwRing *self)
+clear_events (HwLog *self)
 {
-  while (self->length > 0)
-    ring_drop_first (self);
+  hw_log_clear_reserve (self);
+  while (self->ring.length > 0)
+    ring_drop_first (&self->ring);
 }
 
 /* --- Held events ---------------------------------------------------------------------------- */
@@ -416,7 +521,7 @@ hw_log_unref (HwLog *self)
   if (--self->ref_count > 0)
     return;
   link_store (self, NULL);
-  ring_clear (&self->ring);
+  clear_events (self);
   g_free (self->ring.events);
   g_clear_pointer (&self->ring.segments, g_tree_unref);
   g_tree_unref (self->held);
@@ -485,25 +590,50 @@ hw_log_append (HwLog *self, HwEvent *event)
     hw_values_put (self->values, event, self->usage.creator);
 }
 
-gboolean
-hw_log_drop_oldest (HwLog *self)
+static gboolean
+shorten_ring (HwLog *self, gboolean may_reserve)
 {
   HwRing *ring = &self->ring;
 
   if (ring->length == 0)
     return FALSE;
-  evict_first (self);
+  /* Every reader wants session_closed, whatever its topic is. */
+  if (hw_event_ignores_filters (ring->events[ring->head]))
+    {
+      hw_log_clear_reserve (self);
+      may_reserve = FALSE;
+    }
+  evict_first (self, may_reserve);
   if (ring->capacity > CAPACITY_FIRST && ring->length < ring->capacity / 4)
     ring_resize (ring, ring->capacity / 2);
   return TRUE;
 }
 
+gboolean
+hw_log_drop_oldest (HwLog *self)
+{
+  return shorten_ring (self, TRUE);
+}
+
+gboolean
+hw_log_shed (HwLog *self)
+{
+  /* A small ring would only move into the reserve, which frees nothing. */
+  gboolean is_large = self->ring.bytes > self->options.ring_max_bytes / HW_RESERVE_PART;
+  gboolean has_shed = shorten_ring (self, is_large) ||
+                      (self->reserve != NULL && hw_reserve_drop_oldest (self->reserve));
+
+  clear_reserve_if_empty (self);
+  return has_shed;
+}
+
 void
 hw_log_seed (HwLog *self, HwEvent *event)
 {
+  hw_log_clear_reserve (self);
   hw_early_drops_skip (&self->early_drops);
   while (self->ring.length > 0)
-    evict_first (self);
+    evict_first (self, FALSE);
   hw_event_set_id (event, ++self->last_id);
   self->old_id = self->last_id;
 }
@@ -517,7 +647,7 @@ hw_log_fill (HwLog *self, GPtrArray *events)
 
   while (first > 0 && ((HwEvent *) g_ptr_array_index (events, first - 1))->id == id--)
     first--;
-  ring_clear (&self->ring);
+  clear_events (self);
   self->dropping = NULL;
   for (guint i = first; i < events->len; i++)
     ring_append (self, g_ptr_array_index (events, i));
@@ -528,7 +658,7 @@ void
 hw_log_jump (HwLog *self, guint64 last_id)
 {
   hw_early_drops_skip (&self->early_drops);
-  ring_clear (&self->ring);
+  clear_events (self);
   self->last_id = last_id;
   self->ages[0] = last_id + 1;
 }
@@ -542,7 +672,10 @@ hw_log_set_first (HwLog *self, guint64 first_id)
                           hw_log_get_first_time (self));
   self->first_id = MAX (self->first_id, first_id);
   while (self->ring.length > 0 && self->ring.first_id < self->first_id)
-    ring_drop_first (&self->ring);
+    {
+      hw_log_clear_reserve (self);
+      ring_drop_first (&self->ring);
+    }
 }
 
 void
@@ -565,8 +698,10 @@ hw_log_expire (HwLog *self, HwInstant now)
          hw_event_get_timestamp (ring->events[ring->head]) <= self->expired_us)
     {
       self->expired_id = ring->first_id;
-      evict_first (self);
+      evict_first (self, FALSE);
     }
+  if (keep_us > 0 && self->losses != NULL)
+    expire_reserve (self);
   if (self->first_id > 0)
     hw_log_set_first (self, self->expired_id + 1);
 }
@@ -577,7 +712,10 @@ hw_log_get_next_expiry_us (const HwLog *self, guint key_seconds)
   gint64 keep_us = (gint64) self->options.keep_seconds * G_USEC_PER_SEC;
   gint64 next_us = hw_keys_get_next_expiry_us (self->keys, key_seconds);
   const HwEvent *first = hw_log_lookup (self, self->ring.first_id);
+  const HwEvent *reserved = hw_reserve_next (self->reserve, 0);
 
+  if (keep_us > 0 && reserved != NULL)
+    next_us = MIN (next_us, hw_event_get_timestamp (reserved) + keep_us);
   if (keep_us > 0 && first != NULL)
     next_us = MIN (next_us, hw_event_get_timestamp (first) + keep_us);
   if (keep_us > 0 && self->stored_bytes > 0)

@@ -10,6 +10,7 @@
 #include "engine/log/early-drops.h"
 #include "engine/log/keys.h"
 #include "engine/log/lineage.h"
+#include "engine/log/reserve.h"
 #include "engine/log/values.h"
 
 G_BEGIN_DECLS
@@ -86,6 +87,10 @@ struct _HwLog
   HwPrincipal *system; /* owned: the system principal */
 
   HwRing ring;
+  /* Owned, nullable: a bus in memory makes these two when it first needs them. Without `losses`,
+   * there is no reserve, and every event before the ring counts as lost. */
+  HwLosses *losses;
+  HwReserve *reserve;
   guint64 last_id;  /* the last id that an event has */
   guint64 first_id; /* retention has removed all ids below; 0: the ring is all that there is */
   guint64 start_id; /* the last id when this epoch began */
@@ -155,7 +160,7 @@ struct _HwLog
 
   HwBus *bus; /* borrowed, nullable: gets what the store has accepted or refused */
   void (*stored) (HwBus *bus, HwBatch *batch, const GError *error);
-  /* Nullable: called just before an append, expiry, seed or hw_log_drop_oldest() removes @event
+  /* Nullable: called just before an append, expiry, seed, shedding or a limit removes @event
    * from the ring of a memory bus. */
   void (*dropping) (HwBus *bus, HwEvent *event);
 };
@@ -192,6 +197,13 @@ hw_log_is_led_here (const HwLog *self)
   return self->contact != NULL;
 }
 
+/* Returns: the first id of the ring, or the next id if it is empty. */
+static inline guint64
+hw_log_get_ring_start (const HwLog *self)
+{
+  return self->ring.length > 0 ? self->ring.first_id : self->last_id + 1;
+}
+
 /* Returns: the position to tell a reader that has come as far as @id. A bus that is only awaited
  * can get another origin while its reader reconnects, so the origin is told as 0. */
 static inline guint64
@@ -205,8 +217,16 @@ void hw_log_set_store (HwLog *self, HwStore *store, guint64 granted_id);
 
 /* Gives @event the next id and keeps it. */
 void hw_log_append (HwLog *self, HwEvent *event);
-/* Takes the oldest event out of the ring, for want of memory. FALSE: the ring is empty. */
+/* Takes the oldest event out of a ring that is over its limits. FALSE: the ring is empty. */
 gboolean hw_log_drop_oldest (HwLog *self);
+/* The same for want of memory, and then from the reserve. FALSE: both are empty. */
+gboolean hw_log_shed (HwLog *self);
+/* Adapts the reserve to changed `options`. */
+void hw_log_apply_options (HwLog *self);
+/* Counts every event before the ring as lost. */
+void hw_log_clear_reserve (HwLog *self);
+/* Brings back saved @losses, (transfer full), and the reserved @events of HwEvent, by id. */
+void hw_log_restore_reserve (HwLog *self, HwLosses *losses, GPtrArray *events);
 /* Gives @event the next id and empties the ring. A part of the history would hide that the rest is
  * missing (decision 38). */
 void hw_log_seed (HwLog *self, HwEvent *event);
@@ -228,7 +248,7 @@ void hw_log_jump (HwLog *self, guint64 last_id);
 void hw_log_set_first (HwLog *self, guint64 first_id);
 /* No store has events of this log any more. The log has to reserve its ids again. */
 void hw_log_set_unstored (HwLog *self);
-/* Drops the events of the ring that are older than keep-seconds. */
+/* Drops the events in memory that are older than keep-seconds. */
 void hw_log_expire (HwLog *self, HwInstant now);
 /* When the next event or key will be too old, in microseconds since 1970; G_MAXINT64: never. */
 gint64 hw_log_get_next_expiry_us (const HwLog *self, guint key_seconds);

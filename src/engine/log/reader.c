@@ -204,11 +204,46 @@ is_expired (const HwLogReader *self, const HwEvent *event)
          hw_event_get_timestamp (event) <= self->log->expired_us;
 }
 
+guint64
+hw_log_reader_skip_losses (const HwLogReader *self, guint64 id)
+{
+  guint64 first_id = hw_log_get_first_id (self->log);
+
+  if (first_id == 0)
+    first_id = self->log->last_id + 1;
+  if (id < first_id && hw_log_reader_reads_reserve (self))
+    first_id = hw_losses_get_floor (self->log->losses, self->patterns) + 1;
+  return MAX (id, first_id);
+}
+
+guint64
+hw_log_reader_find_start (const HwLogReader *self, guint64 id)
+{
+  guint64 whole_id = hw_log_reader_skip_losses (self, id);
+  const HwEvent *event =
+    self->accepts_holes && id < whole_id ? hw_reserve_next (self->log->reserve, id) : NULL;
+
+  return event != NULL ? MIN (event->id, whole_id) : whole_id;
+}
+
+guint64
+hw_log_reader_skip_hole (const HwLogReader *self, guint64 id)
+{
+  const HwEvent *event;
+
+  if (!hw_log_reader_reads_reserve (self) || id >= hw_log_get_ring_start (self->log))
+    return id;
+  event = hw_reserve_next (self->log->reserve, id);
+  return event != NULL ? event->id : hw_log_get_ring_start (self->log);
+}
+
 HwEvent *
 hw_log_reader_get (HwLogReader *self, guint64 id)
 {
   HwEvent *event = hw_log_lookup (self->log, id);
 
+  if (event == NULL && hw_log_reader_reads_reserve (self))
+    event = hw_reserve_lookup (self->log->reserve, id);
   if (event != NULL)
     {
       if (self->link.data != NULL || self->read != 0)
@@ -227,13 +262,6 @@ hw_log_reader_get (HwLogReader *self, guint64 id)
   return NULL;
 }
 
-/* Returns: the first id that the reader may ask for; 0: there is none. */
-static guint64
-get_oldest_id (const HwLogReader *self)
-{
-  return self->reads_held && self->log->first_id > 0 ? 1 : hw_log_get_first_id (self->log);
-}
-
 HwEvent *
 hw_log_reader_next (HwLogReader *self, guint64 *id)
 {
@@ -241,9 +269,10 @@ hw_log_reader_next (HwLogReader *self, guint64 *id)
 
   while (event == NULL && !self->is_waiting)
     {
-      guint64 first_id = get_oldest_id (self);
-
-      *id = MAX (*id, first_id > 0 ? first_id : self->log->last_id + 1);
+      if (self->reads_held && self->log->first_id > 0)
+        *id = MAX (*id, 1);
+      else
+        *id = hw_log_reader_skip_hole (self, hw_log_reader_find_start (self, *id));
       /* Ids that a new epoch has skipped never belonged to an event. */
       if (self->first_id > MAX (MAX (*id, self->log->first_id), self->log->start_id + 1))
         self->damaged_id = self->first_id - 1;

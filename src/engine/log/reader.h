@@ -29,6 +29,10 @@ typedef struct
   /* Set this after hw_log_reader_init() to ignore retention. The reader then gets every event that
    * the store still has (see `hold_id` of HwLog), and only `first_id` says which ones are gone. */
   gboolean reads_held;
+  /* Borrowed, nullable. Set this to read the reserve too, as far back as no event that matches
+   * these patterns is lost. With `accepts_holes`, the reader gets all of the reserve. */
+  const char *const *patterns;
+  gboolean accepts_holes;
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */
 } HwLogReader;
@@ -39,6 +43,20 @@ void hw_log_reader_init (HwLogReader *self,
                          void (*ready) (gpointer user_data),
                          gpointer user_data);
 void hw_log_reader_clear (HwLogReader *self);
+
+static inline gboolean
+hw_log_reader_reads_reserve (const HwLogReader *self)
+{
+  return self->patterns != NULL && self->log->losses != NULL && self->log->first_id == 0;
+}
+
+/* Returns: the first id from @id on after which this reader has lost nothing. That can rise with
+ * every change of the log. */
+guint64 hw_log_reader_skip_losses (const HwLogReader *self, guint64 id);
+/* Returns: the same, or an earlier reserved event for a reader that accepts holes. */
+guint64 hw_log_reader_find_start (const HwLogReader *self, guint64 id);
+/* Returns: the first id from @id on that is not in a hole before the ring. */
+guint64 hw_log_reader_skip_hole (const HwLogReader *self, guint64 id);
 
 /* Precondition: the log has event @id. Returns: (transfer none) (nullable): NULL until `ready`, or
  * if the event turns out to be beyond keep-seconds. */

@@ -97,6 +97,7 @@ add_gap (HwCatchUp *self, HwTake *take, const HwReplayGap *missing)
     [HW_REPLAY_GAP_BUDGET] = HW_GAP_BUDGET,
   };
   HwSubscription *subscription = take->subscription;
+  guint64 resume_id = missing->last_id;
   HwGap gap = {
     .reason = reasons[missing->cause],
     .place.id = missing->first_id,
@@ -116,18 +117,22 @@ add_gap (HwCatchUp *self, HwTake *take, const HwReplayGap *missing)
     gap.reason = HW_GAP_RESTART;
   else if (gap.reason != HW_GAP_UNKNOWN_POSITION)
     {
-      gap.count = gap.last_id + 1 - gap.place.id;
+      gap.count = gap.last_id + 1 - gap.place.id - missing->n_kept;
       gap.is_filtered = is_filtered (subscription);
     }
-  hw_take_add_gap (take, &gap,
-                   self->queues != NULL ? hw_fair_queues_get_resume_id (self->queues, gap.last_id)
-                                        : gap.last_id);
+  if (subscription->reader.accepts_holes)
+    resume_id = MIN (resume_id, self->replay.end_id);
+  if (self->queues != NULL)
+    resume_id = hw_fair_queues_get_resume_id (self->queues, resume_id);
+  hw_take_add_gap (take, &gap, resume_id);
 }
 
 static void
 add_event (HwCatchUp *self, HwTake *take, HwEvent *event)
 {
-  hw_take_add (take, event, event->id, TRUE);
+  /* The position must not pass a hole whose gap is still to come. */
+  hw_take_add (take, event, self->replay.is_overtaken ? self->replay.first_lost_id - 1 : event->id,
+               TRUE);
   if (event->id < self->replay.values_until && take->subscription->wants_values)
     take->deliveries[take->n - 1].start_id = self->replay.values_until;
 }

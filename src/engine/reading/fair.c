@@ -105,6 +105,18 @@ count (HwFair *self, HwEvent *event, HwInstant now)
   return (guint) all;
 }
 
+/* In a queue that principals share, lost ids could pile up behind a reserved one. So that is given
+ * up once more ids wait than the log has events. */
+static gboolean
+is_reserved (guint64 id, guint64 n_waiting, gconstpointer user_data)
+{
+  const HwSubscription *subscription = user_data;
+  const HwLog *log = subscription->log;
+
+  return subscription->reader.accepts_holes && hw_reserve_lookup (log->reserve, id) != NULL &&
+         n_waiting <= log->ring.length + hw_reserve_get_stats (log->reserve).length;
+}
+
 static HwOffer
 fair_offer (HwSubscription *subscription, HwEvent *event, HwInstant now)
 {
@@ -117,7 +129,9 @@ fair_offer (HwSubscription *subscription, HwEvent *event, HwInstant now)
     self->last = hw_event_ref (event);
   else
     {
-      hw_fair_queues_push (self->queues, event, hw_log_get_first_id (subscription->log));
+      hw_fair_queues_push (self->queues, event,
+                           &(HwFairLog){ hw_log_get_first_id (subscription->log), is_reserved,
+                                         subscription });
       offer.n_evicted = count (self, event, now);
     }
   hw_subscription_wake (subscription);

@@ -60,10 +60,8 @@ static guint64
 first_of_window (HwPosition *self)
 {
   const HwLog *log = self->parent_instance.log;
-  guint64 first_kept = hw_log_get_first_id (log);
+  guint64 first_kept = hw_log_reader_skip_losses (&self->parent_instance.reader, self->next_id);
 
-  if (first_kept == 0)
-    first_kept = log->last_id + 1;
   first_kept = MAX (first_kept, self->parent_instance.reader.first_id);
   return MAX (first_kept, log->last_id >= self->window ? log->last_id - self->window + 1 : 1);
 }
@@ -103,8 +101,11 @@ position_take (HwSubscription *subscription, HwTake *take)
     return;
   for (; !is_caught_up (self) && looks > 0; self->next_id++)
     {
-      HwEvent *event = hw_log_reader_get (&subscription->reader, self->next_id);
+      HwEvent *event;
 
+      /* The event `last_id` matches and is above the floor, so no hole reaches beyond it. */
+      self->next_id = hw_log_reader_skip_hole (&subscription->reader, self->next_id);
+      event = hw_log_reader_get (&subscription->reader, self->next_id);
       /* The event is still on the disk, and not yet in memory. */
       if (event == NULL)
         return;

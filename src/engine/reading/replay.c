@@ -41,13 +41,22 @@ may_have_stale_values (const HwLog *log, const HwCursor *cursor)
          !hw_lineage_is_after_close (cursor->epoch, log->epoch);
 }
 
+/* Returns: the first id from @id on at which the reader can go on. */
+static guint64
+find_start (const HwReplay *self, guint64 id)
+{
+  if (hw_log_get_first_id (self->log) == 0 && !hw_log_reader_reads_reserve (self->reader))
+    return self->until + 1;
+  return hw_log_reader_find_start (self->reader, id);
+}
+
 /* The opening gap, first match wins (decision 53). */
 static void
 find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
 {
   guint64 next_bus_id = self->until + 1;
   guint64 first = hw_log_get_first_id (self->log);
-  guint64 earliest = first > 0 ? first : next_bus_id;
+  guint64 earliest = find_start (self, 1);
   gboolean is_mismatch = cursor->epoch != NULL && !hw_epoch_equal (self->log->epoch, cursor->epoch);
   guint64 after = cursor->last_event_id > 0 ? cursor->last_event_id : self->log->origin_id;
   HwReplayGapCause reason;
@@ -59,7 +68,8 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
     {
       self->next_id = earliest;
       self->wants_all_kept = TRUE;
-      self->is_truncated = earliest > after + 1;
+      self->excused_id = hw_log_reader_skip_losses (self->reader, earliest) - 1;
+      self->is_truncated = self->excused_id > after;
       return;
     }
   if (is_mismatch && !is_session && continues_epoch (self->log, cursor->epoch, after))
@@ -76,12 +86,14 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
     }
   if (is_mismatch || after >= next_bus_id)
     reason = HW_REPLAY_GAP_UNKNOWN_POSITION;
-  else if (first == 0 && after < next_bus_id - 1)
-    reason = HW_REPLAY_GAP_EMPTY_LOG;
-  else if (first > after + 1)
-    reason = HW_REPLAY_GAP_DROPPED;
   else
-    return;
+    {
+      earliest = find_start (self, after + 1);
+      if (earliest == after + 1)
+        return;
+      self->first_lost_id = after + 1;
+      reason = first == 0 ? HW_REPLAY_GAP_EMPTY_LOG : HW_REPLAY_GAP_DROPPED;
+    }
 
   self->has_opening = TRUE;
   self->opening = (HwReplayGap){ .cause = reason,
@@ -116,13 +128,55 @@ hw_replay_init (HwReplay *self, const HwCursor *cursor, HwLogReader *reader, gbo
     self->values_after = cursor->last_event_id;
 }
 
+/* Whether the first event from @id on, and so every earlier one, is older than the range. */
+static gboolean
+predates_range (HwReplay *self, guint64 id)
+{
+  const HwEvent *event = hw_log_reader_next (self->reader, &id);
+
+  return event != NULL && hw_event_get_timestamp (event) < self->range.since_us;
+}
+
+/* A search sees neither holes nor what was lost while it ran. So the replay has to pass over the
+ * losses that may be in its range, up to @until. Returns: the corrected `is_covered` of @span. */
+static gboolean
+include_losses (HwReplay *self, const HwSpan *span, guint64 until)
+{
+  guint64 floor_id = hw_log_reader_skip_losses (self->reader, span->reach_id) - 1;
+
+  if (floor_id < span->reach_id)
+    return span->is_covered;
+  if (predates_range (self, floor_id + 1))
+    {
+      self->excused_id = floor_id;
+      return TRUE;
+    }
+  if (self->wants_all_kept)
+    {
+      self->excused_id = floor_id;
+      self->is_truncated = TRUE;
+      return FALSE;
+    }
+  if (self->range.before_id > 0)
+    until = MIN (until, self->range.before_id - 1);
+  self->skip_id = span->reach_id;
+  self->until = MAX (self->until, MIN (floor_id, until));
+  self->end_id = MAX (self->end_id, self->until);
+  return span->is_covered;
+}
+
 void
 hw_replay_narrow (HwReplay *self, const HwSpan *span)
 {
+  gboolean is_covered = span->is_covered;
+  guint64 until = self->until;
+
   self->skip_id = span->first_id;
   self->until = span->last_id;
   self->end_id = span->end_id;
-  if (!span->is_covered)
+  if (self->reader->patterns != NULL && self->log->first_id == 0)
+    is_covered = include_losses (self, span, until);
+  if (!is_covered)
     return;
   /* Nothing that the subscriber asked for is missing. */
   self->wants_all_kept = self->is_truncated = FALSE;
@@ -144,12 +198,69 @@ hw_replay_init_values (HwReplay *self, HwLogReader *reader, guint64 after, guint
 /* Returns: the first id, from @next_id on, that the log still has; the id behind @until if there
  * is none. */
 static guint64
-next_kept_id (const HwReplay *self, guint64 first)
+next_kept_id (const HwReplay *self)
 {
-  guint64 end = self->until + 1;
-  guint64 kept = first > 0 ? MAX (first, self->reader->first_id) : end;
+  guint64 kept = find_start (self, MAX (self->next_id, self->reader->first_id));
 
-  return MAX (self->next_id, MIN (kept, end));
+  return MAX (self->next_id, MIN (kept, self->until + 1));
+}
+
+/* Notes that the ids from @first_id up to the next one are lost. */
+static void
+note_loss (HwReplay *self, guint64 first_id)
+{
+  first_id = MAX (first_id, self->excused_id + 1);
+  if (first_id >= self->next_id)
+    return;
+  if (!self->is_overtaken)
+    {
+      self->first_lost_id = first_id;
+      self->n_lost = 0;
+    }
+  self->is_overtaken = TRUE;
+  self->last_lost_id = self->next_id - 1;
+  self->n_lost += self->next_id - first_id;
+}
+
+/* Moves on to an event that the log still has. FALSE: the replay has none left. */
+static gboolean
+skip_missing (HwReplay *self)
+{
+  guint64 id = self->next_id;
+
+  self->next_id = next_kept_id (self);
+  note_loss (self, id);
+  if (self->next_id > self->until)
+    return FALSE;
+  id = hw_log_reader_skip_hole (self->reader, self->next_id);
+  self->next_id = MIN (id, self->until + 1);
+  return id <= self->until;
+}
+
+/* Whether further losses follow the next event. */
+static gboolean
+is_among_holes (const HwReplay *self)
+{
+  return self->reader->accepts_holes && self->next_id <= self->until &&
+         hw_log_reader_skip_losses (self->reader, self->next_id) > self->next_id;
+}
+
+/* FALSE: the opening has become a part of the one gap for all holes. */
+static gboolean
+peek_opening (HwReplay *self, HwReplayGap *gap)
+{
+  /* The log may have dropped more events since, so the opening names the id that is next. */
+  self->next_id = next_kept_id (self);
+  if (self->opening.cause != HW_REPLAY_GAP_UNKNOWN_POSITION && is_among_holes (self))
+    {
+      self->has_opening = FALSE;
+      note_loss (self, self->first_lost_id);
+      return FALSE;
+    }
+  *gap = self->opening;
+  gap->first_id = self->first_lost_id;
+  gap->last_id = self->next_id - 1;
+  return TRUE;
 }
 
 static HwReplayStep
@@ -157,6 +268,11 @@ peek_overtaken (const HwReplay *self, HwReplayGap *gap)
 {
   *gap = (HwReplayGap){ HW_REPLAY_GAP_DROPPED, self->first_lost_id, self->next_id - 1,
                         self->last_sent_id };
+  if (self->reader->accepts_holes || hw_log_reader_reads_reserve (self->reader))
+    {
+      gap->last_id = self->last_lost_id;
+      gap->n_kept = gap->last_id + 1 - gap->first_id - self->n_lost;
+    }
   return HW_REPLAY_GAP;
 }
 
@@ -217,20 +333,12 @@ peek_value (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event)
 HwReplayStep
 hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event, HwReplayGap *gap)
 {
-  guint64 first = hw_log_get_first_id (self->log);
   HwReplayStep step;
 
   if (self->values_until > 0 && (step = peek_value (self, filter, looks, event)) != HW_REPLAY_DONE)
     return step;
-  if (self->has_opening)
-    {
-      /* The log may have dropped more events since, so the opening names the id that is next. */
-      self->next_id = next_kept_id (self, first);
-      *gap = self->opening;
-      gap->first_id = self->first_lost_id;
-      gap->last_id = self->next_id - 1;
-      return HW_REPLAY_GAP;
-    }
+  if (self->has_opening && peek_opening (self, gap))
+    return HW_REPLAY_GAP;
   /* Events that had expired before the reader came are no loss. */
   if (self->wants_all_kept && self->log->options.keep_seconds > 0 &&
       self->log->first_id > self->next_id)
@@ -239,19 +347,8 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       self->is_truncated = TRUE;
     }
   self->next_id = MAX (self->next_id, self->skip_id);
-  while (self->next_id <= self->until)
+  while (skip_missing (self))
     {
-      /* The log has dropped the next event, or a seed has emptied it. The reader hears of
-       * the loss just before its next event. */
-      if (self->next_id < next_kept_id (self, first))
-        {
-          if (!self->is_overtaken)
-            self->first_lost_id = self->next_id;
-          self->is_overtaken = TRUE;
-          self->next_id = next_kept_id (self, first);
-          if (self->next_id > self->until)
-            break;
-        }
       if (*looks == 0)
         return HW_REPLAY_LOOKED;
       if (self->keys != NULL &&
@@ -263,7 +360,8 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       self->wants_all_kept = FALSE;
       if (is_wanted (self, filter, *event) && is_in_range (self, *event))
         {
-          if (self->is_overtaken)
+          /* The reader hears of a loss just before its next event. */
+          if (self->is_overtaken && (!is_among_holes (self) || is_beyond_budget (self, *event)))
             return peek_overtaken (self, gap);
           if (is_beyond_budget (self, *event))
             return peek_over_budget (self, gap);

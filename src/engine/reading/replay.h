@@ -33,6 +33,7 @@ typedef struct
   guint64 last_id;
   guint64 last_sent_id; /* the last event before the gap, or else the cursor */
   gboolean is_other_epoch;
+  guint64 n_kept; /* ids in the range that are not lost, thanks to the reserve */
 } HwReplayGap;
 
 /* Returns: (transfer full): the synthetic event by which a protocol reports @gap, of at most
@@ -45,6 +46,7 @@ typedef HwEvent *(*HwGapFormat) (const HwReplayGap *gap, HwPrincipal *system, Hw
  * A replay is a position in a log, and copies no events (decision 22). The reader first
  * gets a gap if ids are missing. Then come the events up to @until that pass the filter. A
  * further gap stands wherever the log has dropped events since. `replay_complete` comes last.
+ * For a reader that accepts holes, one gap for all holes follows the reserved events between them.
  */
 typedef struct
 {
@@ -57,9 +59,12 @@ typedef struct
   guint64 last_replayed_id;
   guint64 budget; /* event size left to send; 0: no budget */
   guint64 spent;
-  HwScope scope;           /* ALL at first; its principal is borrowed */
-  gboolean is_overtaken;   /* the ring has dropped what it was to look at: not told yet */
-  guint64 first_lost_id;   /* of that */
+  HwScope scope;         /* ALL at first; its principal is borrowed */
+  gboolean is_overtaken; /* the ring has dropped what it was to look at: not told yet */
+  guint64 first_lost_id; /* of that, as the next two are */
+  guint64 last_lost_id;
+  guint64 n_lost;
+  guint64 excused_id;      /* losses up to this id need no gap */
   guint64 values_after;    /* the values behind this id come before all else, */
   guint64 values_until;    /* up to this id */
   gboolean wants_all_kept; /* cursor 0, and no event was looked at yet */

@@ -145,7 +145,7 @@ find_since (HwSearch *self)
     return TRUE;
   if (!bisect (self, self->range->since_us - DISORDER_US))
     return FALSE;
-  self->span.first_id = self->low;
+  self->span.first_id = self->span.reach_id = self->low;
   self->span.is_covered = self->low > self->oldest_id;
   return TRUE;
 }
@@ -231,7 +231,10 @@ find_last (HwSearch *self)
         close_window (self);
       looks--;
     }
-  self->span.is_covered = self->span.is_covered || self->missing == 0;
+  if (self->missing > 0)
+    return TRUE;
+  self->span.is_covered = TRUE;
+  self->span.reach_id = self->range->last > 0 ? self->span.first_id : G_MAXUINT64;
   return TRUE;
 }
 
@@ -257,7 +260,7 @@ hw_search_new (HwLogReader *reader,
     .filter = filter,
     .keys = keys,
     .scope = scope,
-    .span = { .first_id = first_id, .last_id = last_id, .end_id = last_id },
+    .span = { .first_id = first_id, .last_id = last_id, .end_id = last_id, .reach_id = first_id },
     .oldest_id = first_id,
     .matches = g_array_new (FALSE, FALSE, sizeof (guint64)),
   };

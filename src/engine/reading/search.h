@@ -35,6 +35,7 @@ typedef struct
   guint64 last_id;     /* nor any after this one */
   guint64 end_id;      /* the range ends here: the position for reading what follows it */
   gboolean is_covered; /* the range starts inside the log, so older events are not missed */
+  guint64 reach_id;    /* a lost event from this id on might have been wanted */
 } HwSpan;
 
 /**

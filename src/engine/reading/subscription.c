@@ -94,6 +94,19 @@ on_events_read (gpointer user_data)
   hw_subscription_wake (user_data);
 }
 
+/* The other readers stay within the ring. Retained values, for one, must not be followed by older
+ * events of their topics. */
+static void
+admit_to_reserve (HwSubscription *self)
+{
+  if (self->is_session || self->mode == HW_MODE_BROADCAST || self->wants_values)
+    return;
+  self->reader.patterns = self->filter->patterns;
+  self->reader.accepts_holes = self->is_fair;
+  if (self->cache != NULL)
+    self->cache->reader.accepts_holes = TRUE;
+}
+
 void
 hw_subscription_setup (HwSubscription *self,
                        const HwSubscriptionHost *host,
@@ -141,6 +154,7 @@ hw_subscription_setup (HwSubscription *self,
     self->last_delivered_id = self->joined_id;
   else if (options->cursor.is_set)
     self->last_delivered_id = options->cursor.last_event_id;
+  admit_to_reserve (self);
   self->opening = hw_catch_up_new (self, options, host->now);
   self->has_opening = self->opening != NULL;
 }

@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The reserve and the table of losses. Random histories are judged by a list of all that was
+ * published: what the log keeps, and what each kind of reader gets or is told. */
+#include "config.h"
+
+#include "../scale.h"
+#include "fixture-route.h"
+
+#include <string.h>
+
+#define RING       768
+#define UNIT       300
+#define RING_BYTES ((guint64) RING * UNIT)
+#define STEPS      30
+#define IDS_MAX    ((STEPS + 1) * RING)
+#define N_READERS  4
+
+typedef struct
+{
+  TestBus t;
+  HwLog *log;
+  GPtrArray *events; /* owned HwEvent: all, by id - 1 */
+  guint n_principals;
+  guint n_topics;
+} Model;
+
+static guint
+pick (guint64 n)
+{
+  return (guint) g_test_rand_int_range (0, (gint32) n);
+}
+
+static Model
+model_new (void)
+{
+  Model self = { TEST_BUS (.ring_size = RING, .ring_max_bytes = RING_BYTES) };
+
+  self.log = self.t.bus->log;
+  self.events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
+  return self;
+}
+
+static void
+model_clear (Model *self)
+{
+  g_ptr_array_unref (self->events);
+  test_bus_clear (&self->t);
+}
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Model, model_clear)
+
+/* Event N is published in second N. */
+static HwInstant
+get_time (guint64 id)
+{
+  return test_instant ((gint64) id * G_USEC_PER_SEC);
+}
+
+static void
+publish (Model *self, const char *principal, const char *topic, gsize cost)
+{
+  HwEvent *event = test_event_at (&self->t, principal, topic, cost, FALSE);
+
+  self->t.now = get_time (self->log->last_id + 1);
+  event->timestamp_us = self->t.now.real_us;
+  g_ptr_array_add (self->events, hw_event_ref (event));
+  test_publish (&self->t, event);
+}
+
+static void
+flood (Model *self, guint n, guint n_topics)
+{
+  for (guint i = 0; i < n; i++)
+    {
+      g_autofree char *topic = g_strdup_printf ("build.%u", i % n_topics);
+
+      publish (self, "flooder", topic, 60);
+    }
+}
+
+static gboolean
+is_kept (const Model *self, guint64 id)
+{
+  return hw_log_lookup (self->log, id) != NULL ||
+         hw_reserve_lookup (self->log->reserve, id) != NULL;
+}
+
+/* --- Readers --------------------------------------------------------------------------------- */
+
+typedef struct
+{
+  HwSubscribeOptions options;
+  HwSubscription *subscription; /* owned */
+  guint64 after;                /* it wants the events behind this id */
+  guint64 position;
+  guint64 truncated_id; /* the start of the ring when it was told `truncated` */
+  guint64 n_lost;
+  guint n_gaps;
+  guint n_events;
+  guint8 is_received[IDS_MAX];
+  guint8 is_in_gap[IDS_MAX];
+} Reader;
+
+static Reader *
+reader_new (const char *patterns, gboolean is_fair)
+{
+  Reader *self = g_new0 (Reader, 1);
+
+  hw_subscribe_options_init (&self->options);
+  self->options.filter = test_filter (patterns, NULL);
+  self->options.cursor = (HwCursor){ TRUE, 0, "epoch-a" };
+  self->options.route.budget_bytes = 500;
+  self->options.uses_log = is_fair;
+  if (is_fair)
+    hw_subscribe_options_be_fair (&self->options);
+  return self;
+}
+
+static void
+reader_free (Reader *self)
+{
+  hw_subscription_abort (self->subscription);
+  g_object_unref (self->subscription);
+  hw_filter_unref (self->options.filter);
+  g_free (self);
+}
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (Reader, reader_free)
+
+static gboolean
+wants (const Reader *self, const Model *model, guint64 id)
+{
+  const HwEvent *event = model->events->pdata[id - 1];
+
+  return id > self->after && event->timestamp_us >= self->options.range.since_us &&
+         hw_filter_matches (self->options.filter, event);
+}
+
+static void
+subscribe (Reader *self, Model *model)
+{
+  guint64 id = model->log->last_id;
+
+  self->position = self->after = self->options.cursor.last_event_id;
+  for (guint64 n = 0; n < self->options.range.last && id > self->after; id--)
+    n += wants (self, model, id);
+  if (self->options.range.has_last)
+    self->after = id;
+  self->subscription = test_subscribe (&model->t, &self->options);
+}
+
+static Reader *
+subscribe_at_random (Model *model)
+{
+  static const char *const patterns[] = { NULL, "quiet.*", "quiet.1", "*.2", "t3 build.7", "*" };
+  Reader *self = reader_new (patterns[pick (G_N_ELEMENTS (patterns))], pick (2) == 0);
+  HwSubscribeOptions *options = &self->options;
+
+  options->uses_log &= pick (4) > 0;
+  if (pick (3) == 0)
+    options->cursor.epoch = NULL;
+  else
+    options->cursor.last_event_id = pick (model->log->last_id + 1);
+  options->range.has_last = pick (4) == 0;
+  if (options->range.has_last)
+    options->range.last = pick (pick (2) == 0 ? 20 : 2 * RING);
+  if (pick (4) == 0)
+    options->range.since_us = get_time (pick (model->log->last_id + 1)).real_us;
+  subscribe (self, model);
+  return self;
+}
+
+static guint64
+get_number (HwEvent *event, const char *name)
+{
+  gsize length;
+  const char *data = hw_event_get_data (event, &length);
+  g_autofree char *text = test_member (data, length, name);
+
+  return g_ascii_strtoull (text, NULL, 10);
+}
+
+/* No position passes a loss that was not reported, nor an event that a fair reader could have. */
+static void
+check_position (Reader *self, const Model *model, guint64 position)
+{
+  g_assert_cmpuint (position, >=, self->position);
+  for (guint64 id = self->position + 1; id <= position; id++)
+    if (!self->is_received[id] && wants (self, model, id))
+      {
+        g_assert_true (self->is_in_gap[id] || id < self->truncated_id);
+        g_assert_false (self->options.uses_log && is_kept (model, id));
+      }
+  self->position = position;
+}
+
+static void
+receive (Reader *self, const Model *model, HwDelivery delivery)
+{
+  g_autoptr (HwEvent) event = delivery.event;
+
+  if (event->id > 0)
+    {
+      g_assert_false (self->is_received[event->id]);
+      g_assert_cmpuint (event->id, >, self->position);
+      self->is_received[event->id] = TRUE;
+      self->n_events++;
+    }
+  else if (g_str_equal (hw_event_get_type (event), "gap"))
+    {
+      guint64 first_id = get_number (event, "firstId");
+
+      memset (self->is_in_gap + first_id, TRUE, get_number (event, "lastId") + 1 - first_id);
+      self->n_lost += get_number (event, "count");
+      self->n_gaps++;
+    }
+  if (delivery.resume_id > 0)
+    check_position (self, model, delivery.resume_id);
+}
+
+static void
+take (Reader *self, Model *model, guint n_takes)
+{
+  for (; n_takes > 0 && hw_subscription_is_ready (self->subscription); n_takes--)
+    {
+      HwDelivery deliveries[8];
+      guint n = hw_subscription_take (self->subscription, model->t.now, 1 + pick (8), G_MAXSIZE,
+                                      G_MAXUINT64, deliveries);
+
+      if (self->subscription->is_truncated && self->truncated_id == 0)
+        self->truncated_id = hw_log_get_ring_start (model->log);
+      for (guint i = 0; i < n; i++)
+        receive (self, model, deliveries[i]);
+    }
+}
+
+static void
+take_all (Reader *self, Model *model)
+{
+  take (self, model, G_MAXUINT);
+  check_position (self, model, model->log->last_id);
+}
+
+/* --- Random histories ------------------------------------------------------------------------ */
+
+static void
+restart (HwLog *log)
+{
+  g_autoptr (GPtrArray) events = g_ptr_array_new ();
+  g_autofree char *text = hw_losses_to_text (log->losses);
+  HwEvent *event;
+
+  for (guint64 id = 0; (event = hw_reserve_next (log->reserve, id)) != NULL; id = event->id + 1)
+    g_ptr_array_add (events, event);
+  hw_log_restore_reserve (log, hw_losses_from_text (text, hw_log_get_ring_start (log) - 1), events);
+}
+
+static void
+disturb (Model *self)
+{
+  HwLog *log = self->log;
+
+  switch (pick (3))
+    {
+    case 0:
+      for (guint n = pick (2) == 0 ? pick (RING) : log->ring.length + pick (9); n > 0; n--)
+        hw_log_shed (log);
+      break;
+    case 1:
+      log->options.keep_seconds = 1 + pick (4 * (guint64) RING);
+      hw_log_expire (log, self->t.now);
+      g_assert_cmpint (hw_log_get_next_expiry_us (log, 1), >, self->t.now.real_us);
+      break;
+    default:
+      log->options.ring_size = 200 + pick (RING);
+      log->options.ring_max_bytes = RING_BYTES / (1 + pick (2));
+      log->options.ring_eviction = pick (5) > 0 ? HW_EVICTION_FAIR : HW_EVICTION_OLDEST;
+      hw_log_apply_options (log);
+      while (log->ring.length > log->options.ring_size ||
+             log->ring.bytes > log->options.ring_max_bytes)
+        hw_log_drop_oldest (log);
+    }
+}
+
+static void
+publish_quietly (Model *self)
+{
+  for (guint n = pick (self->n_principals); n > 0; n--)
+    {
+      guint number = pick (self->n_principals);
+      g_autofree char *principal = g_strdup_printf ("p%u", number);
+      g_autofree char *topic = g_strdup_printf ("%s%u", number % 4 == 3 ? "t" : "quiet.", number);
+
+      publish (self, principal, topic, pick (4) > 0 ? 60 : 400);
+    }
+}
+
+/* Each principal has its newest events without holes, and at least the weight @share of them. */
+static void
+check_retention (Model *self, guint64 share)
+{
+  g_autoptr (GHashTable) weights = g_hash_table_new (NULL, NULL);
+  g_autoptr (GHashTable) losers = g_hash_table_new (NULL, NULL);
+  HwReserveStats stats = hw_reserve_get_stats (self->log->reserve);
+
+  g_assert_cmpuint (stats.bytes, <=, self->log->options.ring_max_bytes / 16);
+  g_assert_cmpuint (stats.length, <=, self->log->options.ring_size / 16 + 1);
+  for (guint64 id = self->log->last_id; id > 0; id--)
+    {
+      const HwEvent *event = self->events->pdata[id - 1];
+      gsize weight = GPOINTER_TO_SIZE (g_hash_table_lookup (weights, event->principal)) +
+                     MAX (hw_event_get_size (event), UNIT);
+
+      g_hash_table_insert (weights, event->principal, GSIZE_TO_POINTER (weight));
+      if (is_kept (self, id))
+        g_assert_false (g_hash_table_contains (losers, event->principal));
+      else if (g_hash_table_add (losers, event->principal))
+        g_assert_cmpuint (weight, >, share);
+    }
+}
+
+static void
+run_step (Model *self, Reader **readers, gboolean is_disturbed)
+{
+  Reader **leaving = &readers[pick (N_READERS)];
+
+  if (pick (2) == 0)
+    take_all (*leaving, self);
+  reader_free (*leaving);
+  *leaving = subscribe_at_random (self);
+  for (guint i = 0; i < N_READERS; i++)
+    take (readers[i], self, pick (6));
+  if (pick (2) == 0)
+    flood (self, pick (RING), self->n_topics);
+  else if (is_disturbed && pick (3) == 0)
+    disturb (self);
+  else
+    publish_quietly (self);
+  if (self->log->losses != NULL && pick (8) == 0)
+    restart (self->log);
+}
+
+static void
+test_random_histories (void)
+{
+  for (guint round = 0; round < test_scale (100); round++)
+    {
+      g_auto (Model) m = model_new ();
+      gboolean is_disturbed = round % 2 == 1;
+      Reader *readers[N_READERS];
+
+      m.n_principals = 4 + pick (pick (3) > 0 ? 30 : 150);
+      m.n_topics = pick (2) == 0 ? 1 : 50;
+      for (guint i = 0; i < N_READERS; i++)
+        readers[i] = subscribe_at_random (&m);
+      for (guint step = 1; step <= STEPS; step++)
+        {
+          run_step (&m, readers, is_disturbed);
+          if (step % 6 == 0)
+            check_retention (&m, is_disturbed ? 0 : RING_BYTES / 16 / MAX (16, m.n_principals + 1));
+        }
+      for (guint i = 0; i < N_READERS; i++)
+        reader_free (readers[i]);
+    }
+}
+
+/* --- Examples -------------------------------------------------------------------------------- */
+
+/* The events 11 and 22 are reserved, and 118 others are lost. */
+static void
+bury_two (Model *self, guint n_topics)
+{
+  for (guint i = 0; i < 2; i++)
+    {
+      flood (self, 10, n_topics);
+      publish (self, "battery", "battery.low", 60);
+    }
+  flood (self, RING + 98, n_topics);
+}
+
+/* @reader: (transfer full). @expected: its events, gaps and lost events. */
+static void
+assert_gets (Model *model, Reader *reader, const char *expected)
+{
+  g_autoptr (Reader) self = reader;
+  g_autofree char *text = NULL;
+
+  if (self->subscription == NULL)
+    subscribe (self, model);
+  take_all (self, model);
+  text = g_strdup_printf ("%u %u %" G_GUINT64_FORMAT "%s", self->n_events, self->n_gaps,
+                          self->n_lost, self->truncated_id > 0 ? " truncated" : "");
+  g_assert_cmpstr (text, ==, expected);
+}
+
+static Reader *
+from_zero (const char *patterns, gboolean is_fair, HwRange range)
+{
+  Reader *self = reader_new (patterns, is_fair);
+
+  self->options.cursor.epoch = NULL;
+  self->options.range = range;
+  return self;
+}
+
+static void
+test_late_readers (void)
+{
+  g_auto (Model) m = model_new ();
+  Reader *broadcast = reader_new ("battery.*", FALSE);
+
+  bury_two (&m, 100);
+  assert_gets (&m, reader_new ("battery.*", FALSE), "2 0 0");
+  assert_gets (&m, reader_new ("battery.*", TRUE), "2 0 0");
+  assert_gets (&m, reader_new (NULL, FALSE), "768 1 120");
+  assert_gets (&m, reader_new (NULL, TRUE), "770 1 118");
+  assert_gets (&m, from_zero ("battery.*", FALSE, (HwRange){ 0 }), "2 0 0");
+  assert_gets (&m, from_zero ("battery.*", FALSE, (HwRange){ .has_last = TRUE, .last = 5 }),
+               "2 0 0");
+  assert_gets (&m, from_zero (NULL, TRUE, (HwRange){ 0 }), "770 0 0 truncated");
+  assert_gets (&m, from_zero (NULL, TRUE, (HwRange){ .has_last = TRUE, .last = 5 }), "5 0 0");
+  assert_gets (&m, from_zero (NULL, TRUE, (HwRange){ .since_us = get_time (15).real_us }),
+               "769 0 0 truncated");
+  broadcast->options.mode = HW_MODE_BROADCAST;
+  assert_gets (&m, broadcast, "0 1 120");
+  assert_from (&m.t, 1, NULL, "resync(ring_evicted,1,121) #121..#888 rc(768,888) open");
+}
+
+static void
+test_slow_readers (void)
+{
+  g_auto (Model) m = model_new ();
+  Reader *readers[] = { reader_new ("battery.*", FALSE), reader_new (NULL, TRUE) };
+
+  for (guint i = 0; i < G_N_ELEMENTS (readers); i++)
+    {
+      readers[i]->options.route.budget_bytes = 1;
+      subscribe (readers[i], &m);
+      take_all (readers[i], &m);
+    }
+  bury_two (&m, 1);
+  assert_gets (&m, readers[0], "2 0 0");
+  assert_gets (&m, readers[1], "770 1 118");
+}
+
+static void
+test_shedding_takes_the_reserve_last (void)
+{
+  g_auto (Model) m = model_new ();
+
+  bury_two (&m, 1);
+  for (guint i = 0; i < RING; i++)
+    hw_bus_shed (m.t.bus);
+  assert_gets (&m, reader_new ("battery.*", FALSE), "2 0 0");
+  hw_bus_shed (m.t.bus);
+  assert_gets (&m, reader_new ("battery.*", FALSE), "1 1 11");
+  hw_bus_shed (m.t.bus);
+  g_assert_false (hw_bus_shed (m.t.bus));
+  g_assert_null (m.log->losses);
+}
+
+static void
+test_seed_jump_and_close_clear_it (void)
+{
+  for (guint i = 0; i < 3; i++)
+    {
+      g_auto (Model) m = model_new ();
+
+      bury_two (&m, 1);
+      if (i == 0)
+        test_seed (&m.t, 1);
+      else if (i == 1)
+        hw_bus_skip (m.t.bus, 5000);
+      else
+        hw_bus_close (m.t.bus);
+      g_assert_null (m.log->reserve);
+      g_assert_null (m.log->losses);
+    }
+}
+
+static void
+test_new_names_take_bounded_memory (void)
+{
+  g_auto (TestBus) t = TEST_BUS (.ring_size = RING);
+  const HwLog *log = t.bus->log;
+
+  for (guint i = 0; i < 20 * RING; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("n%u.%u", i / 2, i);
+
+      test_publish (&t, test_event_at (&t, name, name, 60, FALSE));
+    }
+  g_assert_cmpuint (g_hash_table_size (t.principals->principals), ==, RING + RING / 16);
+  g_assert_cmpuint (hw_reserve_get_stats (log->reserve).table_bytes, <, 100 * (guint64) RING);
+  g_assert_cmpuint (hw_losses_measure (log->losses), <, 1024);
+}
+
+int
+main (int argc, char **argv)
+{
+  g_test_init (&argc, &argv, NULL);
+  g_test_add_func ("/reserve/random-histories", test_random_histories);
+  g_test_add_func ("/reserve/late-readers", test_late_readers);
+  g_test_add_func ("/reserve/slow-readers", test_slow_readers);
+  g_test_add_func ("/reserve/shedding-takes-the-reserve-last",
+                   test_shedding_takes_the_reserve_last);
+  g_test_add_func ("/reserve/seed-jump-and-close-clear-it", test_seed_jump_and_close_clear_it);
+  g_test_add_func ("/reserve/new-names-take-bounded-memory", test_new_names_take_bounded_memory);
+  return g_test_run ();
+}
