@@ -36,8 +36,7 @@ const HwField hw_bus_option_fields[] = {
   { "expire-seconds", HW_FIELD_UINT64, OFFSET (expire_seconds), 0, G_MAXUINT32,
     .json_name = "expireSeconds", .flags = HW_FIELD_OMIT_DEFAULT },
   { "ring-eviction", HW_FIELD_WORD, OFFSET (ring_eviction), 0, HW_EVICTION_FAIR,
-    .words = hw_eviction_names, .json_name = "ringEviction", .initial = HW_EVICTION_FAIR,
-    .flags = HW_FIELD_OPTIONAL },
+    .words = hw_eviction_names, .json_name = "ringEviction", .initial = HW_EVICTION_FAIR },
   { NULL },
 };
 /* clang-format on */

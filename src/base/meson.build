@@ -21,6 +21,7 @@ base_lib = static_library('headway-base', files(
     'timers.c',
     'timestamp.c',
     'units.c',
+    'weights.c',
     'zone.c',
   ),
   include_directories: [root_inc, src_inc],

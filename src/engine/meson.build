@@ -20,7 +20,6 @@ engine_lib = static_library('headway-engine', files(
     'fairness/loss-tally.c',
     'fairness/route.c',
     'fairness/scheduler.c',
-    'fairness/weights.c',
     'groups/capacity.c',
     'groups/changes.c',
     'groups/costs.c',

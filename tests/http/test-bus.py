@@ -245,6 +245,7 @@ def everything_else_exists_under_both():
         assert server.request("PUT", "/bus/b/snapshot", {"a": 1}).status == 204
         info = server.request("GET", "/bus/b").json
         limits = {name: info[name] for name in ("ringMaxBytes", "maxSubscribers", "maxQueuedBytes", "channelCapacity", "replayBudgetBytes")}
+        limits |= {"ringEviction": "fair", "reserveBytes": 0}
         assert info == server.info("b") | limits | {"keepBytes": 32 << 20, "firstEventTime": info["firstEventTime"]} and info["ringSize"] == 100
         for path in ("/bus", "/bus/"):
             assert server.request("GET", path).json == [info]

@@ -168,7 +168,9 @@ test_restore_brings_everything (void)
   TestLife life = test_life_new ();
   g_auto (TestAnswer) answer = { 0 };
   g_autofree char *epoch = NULL;
-  HwBusOptions options = { 11, 22222, 33, 44444, 55, 66666, HW_STORAGE_MEMORY, 32 << 20, 777 };
+  HwBusOptions options = {
+    11, 22222, 33, 44444, 55, 66666, HW_EVICTION_OLDEST, HW_STORAGE_MEMORY, 32 << 20, 777
+  };
   HwBus *bus;
 
   test_life_begin_create (&life, "a.b~c-d_e", &options, &answer);

@@ -214,7 +214,12 @@ hw_type_is_reserved (const char *type, gsize length)
   if (has_reserved_prefix (type, length))
     return TRUE;
 
-  for (gsize i = 0; length > 0 && i < G_N_ELEMENTS (reserved_types); i++)
+  if (length == 0)
+    return FALSE;
+
+/* Every publish asks. Unrolled, the loop compares with constants. */
+#pragma GCC unroll 32
+  for (gsize i = 0; i < G_N_ELEMENTS (reserved_types); i++)
     {
       if (*reserved_types[i] == *type && strlen (reserved_types[i]) == length &&
           memcmp (reserved_types[i], type, length) == 0)

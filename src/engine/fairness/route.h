@@ -2,10 +2,10 @@
 #pragma once
 
 #include "base/limits.h"
+#include "base/weights.h"
 #include "engine/fairness/gap.h"
 #include "engine/fairness/loss-tally.h"
 #include "engine/fairness/scheduler.h"
-#include "engine/fairness/weights.h"
 
 G_BEGIN_DECLS
 

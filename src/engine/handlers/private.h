@@ -6,7 +6,7 @@
  * dispatcher.c calls the files below, and each of those calls only the ones listed before it. */
 #pragma once
 
-#include "engine/fairness/weights.h"
+#include "base/weights.h"
 #include "engine/handlers/dispatcher.h"
 #include "engine/handlers/misses.h"
 

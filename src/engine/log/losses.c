@@ -19,7 +19,7 @@ struct _HwLosses
 {
   guint64 all_id;
   guint length;
-  guint recent; /* a search begins here, because topics come in runs */
+  guint recent; /* the entry to try first, because topics come in runs */
   gsize bytes;  /* of the entries */
   /* Owned. Sorted by name, so that the entries with a common prefix are neighbours. */
   Entry *entries[ENTRIES_MAX + 1];
@@ -143,12 +143,12 @@ make_room (HwLosses *self)
     hw_losses_add_all (self, oldest_id);
 }
 
-void
-hw_losses_add (HwLosses *self, const char *topic, guint64 id)
+G_GNUC_NO_INLINE static void
+search_and_add (HwLosses *self, const char *topic, guint64 id)
 {
   guint low = 0, high = self->length;
 
-  for (guint at = self->recent; low < high; at = (low + high) / 2)
+  for (guint at = high / 2; low < high; at = (low + high) / 2)
     {
       Entry *entry = self->entries[at];
       int order = strcmp (topic, entry->name);
@@ -168,6 +168,17 @@ hw_losses_add (HwLosses *self, const char *topic, guint64 id)
     insert_entry (self, low, topic, id);
   if (self->length > ENTRIES_MAX)
     make_room (self);
+}
+
+void
+hw_losses_add (HwLosses *self, const char *topic, guint64 id)
+{
+  Entry *entry = self->entries[self->recent];
+
+  if (self->length > 0 && id > entry->id && strcmp (topic, entry->name) == 0)
+    entry->id = id;
+  else
+    search_and_add (self, topic, id);
 }
 
 /* --- Asking ---------------------------------------------------------------------------------- */

@@ -4,7 +4,7 @@
 #include "engine/log/reserve.h"
 
 #include "base/trees.h"
-#include "engine/fairness/weights.h"
+#include "base/weights.h"
 
 /* Memory of a slot in a hash table, and of an event's nodes in the tree and its queue, roughly. */
 #define SLOT_BYTES  48
@@ -81,7 +81,7 @@ hw_reserve_has_limits (const HwReserve *self, const HwBusOptions *options)
 
 /* --- Publishers ------------------------------------------------------------------------------ */
 
-static void
+G_GNUC_NO_INLINE static void
 switch_publisher (HwReserve *self, HwPrincipal *principal)
 {
   self->recent = g_hash_table_lookup (self->publishers, principal);
@@ -186,8 +186,8 @@ hw_reserve_count (HwReserve *self, const HwEvent *event)
   ensure_publisher (self, event)->in_ring += weigh (self, event);
 }
 
-void
-hw_reserve_offer (HwReserve *self, HwEvent *event, gboolean may_begin)
+G_GNUC_NO_INLINE static void
+keep_or_lose (HwReserve *self, HwEvent *event, gboolean may_begin)
 {
   Publisher *publisher = ensure_publisher (self, event);
   guint64 in_ring = publisher->in_ring;
@@ -205,6 +205,22 @@ hw_reserve_offer (HwReserve *self, HwEvent *event, gboolean may_begin)
   /* While the sum is too large, some principal has more than an equal part. */
   while (self->weight > self->max_weight)
     drop_first (self, hw_weights_get_heaviest (&self->weights, divide_equally (self), NULL, FALSE));
+}
+
+void
+hw_reserve_offer (HwReserve *self, HwEvent *event, gboolean may_begin)
+{
+  Publisher *publisher = ensure_publisher (self, event);
+  guint64 rest = publisher->in_ring - weigh (self, event);
+
+  if (publisher->queue != NULL || rest <= self->max_weight / HW_RESERVE_PART)
+    {
+      keep_or_lose (self, event, may_begin);
+      return;
+    }
+  /* A flooder, which is above any share, takes this short way with every publish. */
+  publisher->in_ring = rest;
+  enter_loss (self, event);
 }
 
 gboolean

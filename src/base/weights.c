@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "engine/fairness/weights.h"
+#include "base/weights.h"
 
 #include "base/links.h"
 
