@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FILE_BYTES_MAX 4096
+#define FILE_BYTES_MAX (64L * HW_CLI_ID_RANGES_MAX)
 
 /* Renaming over a symbolic link would replace the link instead of its target. */
 static char *
@@ -101,15 +101,30 @@ hw_cli_cursor_lock_free (HwCliCursorLock *self)
   g_free (self);
 }
 
+static gboolean
+parse (const char *text, char **position, HwCliIdRanges *ahead)
+{
+  g_auto (GStrv) lines = g_strsplit (text, "\n", -1);
+  const char *epoch;
+  guint64 id;
+
+  if (!hw_position_parse (g_strstrip (lines[0]), &id, &epoch))
+    return FALSE;
+  for (char **line = lines + 1; *line != NULL; line++)
+    if (!hw_cli_id_ranges_parse_line (ahead, g_strstrip (*line)))
+      return FALSE;
+  *position = g_strdup (lines[0]);
+  return TRUE;
+}
+
 gboolean
-hw_cli_cursor_file_load (const char *path, char **position, GError **error)
+hw_cli_cursor_file_load (const char *path, char **position, HwCliIdRanges *ahead, GError **error)
 {
   g_autoptr (GError) cause = NULL;
   g_autofree char *contents = NULL;
   g_autofree char *stripped = NULL;
-  const char *text, *epoch;
+  const char *text;
   gsize length;
-  guint64 id;
 
   *position = NULL;
   if (!g_file_get_contents (path, &contents, &length, &cause))
@@ -121,17 +136,16 @@ hw_cli_cursor_file_load (const char *path, char **position, GError **error)
   stripped = g_strstrip (g_strdup (text));
   if (strlen (text) == length && *stripped == '\0')
     return TRUE;
-  if (strlen (text) != length || !hw_position_parse (stripped, &id, &epoch))
+  if (strlen (text) != length || !parse (stripped, position, ahead))
     return refuse (path, _ ("expected a position such as 17@1a2b3c4d"), error);
-  *position = g_steal_pointer (&stripped);
   return TRUE;
 }
 
 gboolean
-hw_cli_cursor_file_save (const char *path, const char *position, GError **error)
+hw_cli_cursor_file_save (const char *path, const char *text, GError **error)
 {
   g_autofree char *target = resolve (path);
-  g_autofree char *line = g_strconcat (position, "\n", NULL);
+  g_autofree char *line = g_strconcat (text, "\n", NULL);
   g_autoptr (GError) cause = NULL;
   struct stat output;
 

@@ -11,12 +11,14 @@
 
 /* A saved position replaces the other start options, which would skip events of later runs. */
 static gboolean
-load_cursor (HwCliReadOptions *options, GError **error)
+load_cursor (HwCliReadOptions *options, HwCliIdRanges *ahead, GError **error)
 {
   char *position = NULL;
 
-  if (options->cursor_file != NULL &&
-      !hw_cli_cursor_file_load (options->cursor_file, &position, error))
+  if (options->cursor_file == NULL)
+    return TRUE;
+  options->ahead = ahead;
+  if (!hw_cli_cursor_file_load (options->cursor_file, &position, ahead, error))
     return FALSE;
   if (position == NULL)
     return TRUE;
@@ -53,13 +55,14 @@ static int
 run (HwCli *cli, gpointer user_data)
 {
   HwCliReadOptions *options = user_data;
+  g_autoptr (HwCliIdRanges) ahead = hw_cli_id_ranges_new ();
   g_autoptr (HeadwaySubscription) subscription = NULL;
   g_autoptr (GError) error = NULL;
   g_autoptr (HwCliCursorLock) lock = options->cursor_file != NULL
                                        ? hw_cli_cursor_lock_new (options->cursor_file, &error)
                                        : NULL;
 
-  if (error != NULL || !load_cursor (options, &error))
+  if (error != NULL || !load_cursor (options, ahead, &error))
     return hw_cli_fail (error);
   if (options->last_text != NULL && options->last == 0 && !options->follow)
     return skip_to_end (cli, options);
@@ -110,6 +113,8 @@ hw_cli_log (HwCli *cli, char **argv)
     { "cursor-file", 0, 0, G_OPTION_ARG_FILENAME, &options.cursor_file,
       N_ ("Start after the position in FILE, and save the new position there"), N_ ("FILE") },
     { "follow", 'f', 0, G_OPTION_ARG_NONE, &options.follow, N_ ("Continue with live events") },
+    { "fair", 0, 0, G_OPTION_ARG_NONE, &options.is_fair,
+      N_ ("Serve publishers round-robin, so that a flood from one does not delay the others") },
     HW_CLI_FORMAT_ENTRIES (&options.format),
     { NULL },
   };

@@ -20,6 +20,7 @@ cli_lib = static_library('headway-cli', bridge_sources, run_sources, files(
     'group-options.c',
     'group.c',
     'handle.c',
+    'id-ranges.c',
     'info.c',
     'input.c',
     'job-list.c',

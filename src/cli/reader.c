@@ -6,6 +6,7 @@
 #include "cli/reader.h"
 
 #include "base/json-slice.h"
+#include "base/limits.h"
 #include "base/names.h"
 #include "base/position.h"
 #include "cli/cursor-file.h"
@@ -20,7 +21,7 @@
 /* A position that can be saved once the output up to it has been read. */
 typedef struct
 {
-  char *position; /* owned, nullable */
+  char *position; /* owned, nullable: as the cursor file has it */
   guint64 n_bytes;
 } Mark;
 
@@ -147,12 +148,26 @@ move_mark (Mark *to, Mark *from)
 static void
 note_printed (Reader *self)
 {
+  const char *position = headway_subscription_get_position (self->subscription);
+  GString *text;
+
   if (self->options->cursor_file == NULL)
     return;
   self->n_bytes += hw_cli_output_get_buffer (self->output)->len;
-  move_mark (&self->printed,
-             &(Mark){ g_strdup (headway_subscription_get_position (self->subscription)),
-                      self->n_bytes });
+  if (position == NULL)
+    return;
+  text = g_string_new (position);
+  hw_cli_id_ranges_forget_up_to (self->options->ahead, get_last_id (self));
+  hw_cli_id_ranges_print (self->options->ahead, text);
+  move_mark (&self->printed, &(Mark){ g_string_free (text, FALSE), self->n_bytes });
+}
+
+/* Returns: FALSE if an earlier run has printed @event. The subscription knows only this run. */
+static gboolean
+note_event (Reader *self, HeadwayEvent *event)
+{
+  return self->options->ahead == NULL ||
+         hw_cli_id_ranges_add (self->options->ahead, headway_event_get_id (event));
 }
 
 static void
@@ -247,6 +262,9 @@ print_notice (Reader *self, HeadwayEvent *notice)
   g_autofree char *text = NULL;
   gboolean is_loss = g_str_equal (type, "gap") || g_str_equal (type, "state_resync_required");
 
+  /* The ids that follow belong to other events. */
+  if (self->options->ahead != NULL && g_strcmp0 (reason, "unknown_position") == 0)
+    hw_cli_id_ranges_forget_up_to (self->options->ahead, HW_ID_MAX);
   /* The gap of an old crash or restore stays in the log. It hides nothing that is stored, so it
    * matters only to a reader that continues from a position. */
   if (is_loss &&
@@ -274,6 +292,8 @@ print (Reader *self, HeadwayEvent *event)
 {
   if (headway_event_get_id (event) == 0)
     print_notice (self, event);
+  else if (!note_event (self, event))
+    return;
   /* Without its type, the final event of a bus would look like published data. */
   else if (!self->format.data ||
            !g_str_equal (headway_event_get_event_type (event), "session_closed"))

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/cli.h"
+#include "cli/id-ranges.h"
 #include "cli/printer.h"
 
 G_BEGIN_DECLS
@@ -22,7 +23,9 @@ typedef struct
   guint64 count;
   guint64 timeout_ms;
   HwCliFormat format;
+  HwCliIdRanges *ahead; /* borrowed; NULL without `cursor_file` */
   gboolean follow;
+  gboolean is_fair;
   gboolean is_log; /* standard output has only events, and a gap changes the exit status */
 } HwCliReadOptions;
 
@@ -33,8 +36,8 @@ gboolean hw_cli_read_options_check (HwCliReadOptions *options, GError **error);
 #define HW_CLI_READ_PROPERTIES(cli, options)                                                       \
   "client", hw_cli_get_client (cli), "bus", (options)->words[0], "patterns", (options)->words + 1, \
     "types", (options)->types, "position", (options)->after, "last", (options)->last, "since",     \
-    (options)->since_us, "until", (options)->until_us, "follow", (options)->follow, "notices",     \
-    TRUE
+    (options)->since_us, "until", (options)->until_us, "follow", (options)->follow, "fair",        \
+    (options)->is_fair, "notices", TRUE
 
 /* Prints the events of @subscription until it ends. Returns the exit status. */
 int hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options);

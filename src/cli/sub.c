@@ -22,7 +22,6 @@ typedef struct
   char *timeout_text;
   guint64 max_queued; /* 0: not given */
   guint64 budget;     /* 0: not given */
-  gboolean is_fair;
   gboolean values;
 } Options;
 
@@ -33,10 +32,10 @@ run (HwCli *cli, gpointer user_data)
   const HwCliReadOptions *read = &options->read;
   g_autoptr (HeadwaySubscription) subscription =
                g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, read),
-                             "values", options->values, "fair", options->is_fair, "mode",
-                             options->mode, "scope", options->scope, "eviction", options->eviction,
-                             "max-queued", (guint) options->max_queued, "budget-bytes",
-                             options->budget, "via", options->via, NULL);
+                             "values", options->values, "mode", options->mode, "scope",
+                             options->scope, "eviction", options->eviction, "max-queued",
+                             (guint) options->max_queued, "budget-bytes", options->budget, "via",
+                             options->via, NULL);
 
   return hw_cli_read (subscription, read);
 }
@@ -74,7 +73,7 @@ apply_epoch (Options *options, GError **error)
 static gboolean
 check_fair (Options *options, GError **error)
 {
-  if (!options->is_fair)
+  if (!options->read.is_fair)
     return TRUE;
   if (options->mode == NULL)
     options->mode = g_strdup ("routed");
@@ -150,7 +149,7 @@ hw_cli_sub (HwCli *cli, char **argv)
       N_ ("Only events of this type; may be repeated"), N_ ("TYPE") },
     { "scope", 0, 0, G_OPTION_ARG_STRING, &options.scope,
       N_ ("Only events of this principal (empty: the system principal)"), N_ ("PRINCIPAL") },
-    { "fair", 0, 0, G_OPTION_ARG_NONE, &options.is_fair,
+    { "fair", 0, 0, G_OPTION_ARG_NONE, &options.read.is_fair,
       N_ ("Serve publishers round-robin, so that a flood from one does not delay the others"),
       NULL },
     { "mode", 0, 0, G_OPTION_ARG_STRING, &options.mode,

@@ -116,6 +116,9 @@ hw_read_cursor_pass (HwReadCursor *self, HeadwayEvent *event, const char *epoch)
   /* A new epoch counts only behind the gap that tells of it. `closed` may come before that gap. */
   if (event->resume_id > self->id)
     hw_read_cursor_move (self, event->resume_id, epoch);
+  /* An event that overtakes event 1 has no position. Without one, a reconnect would start anew. */
+  else if (event->id != 0 && self->id == 0 && *self->epoch == '\0')
+    hw_read_cursor_move (self, 0, epoch);
   return 0;
 }
 

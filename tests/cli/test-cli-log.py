@@ -4,6 +4,7 @@
 
 import json
 import os
+import pathlib
 import select
 import signal
 import subprocess
@@ -186,6 +187,28 @@ class Log(Case):
         self.publish([1])
         self.assertEqual(self.log(cursor, status=3), [1])
         self.assertEqual(self.log(cursor), [])
+
+    def test_fair(self):
+        cursor = f"--cursor-file={self.folder}/pos"
+        for number, principal in enumerate("abab", 1):
+            self.run_headway("pub", "b", "t", str(number), f"--principal={principal}")
+        self.assertEqual(self.log("--fair", "-n3"), [2, 4, 3])
+        self.assertEqual(self.log("--fair", "--since=1h", "--until=@4000000000"), [1, 3, 2, 4])
+        self.assertEqual(self.log("--fair", cursor), [1, 3, 2, 4])
+        self.assertEqual(self.log("--fair", cursor), [])
+
+    def test_cursor_file_with_events_ahead_of_its_position(self):
+        path = pathlib.Path(self.folder, "pos")
+        self.publish(range(1, 8))
+        for options in [], ["--fair"]:
+            path.write_text("1\n3-4\n6-6\n")
+            self.assertEqual(self.log(f"--cursor-file={path}", *options), [2, 5, 7])
+            self.assertRegex(path.read_text(), r"\A7@\w+\n\Z")
+        path.write_text("1@00000000\n3-4\n")
+        self.assertEqual(self.log(f"--cursor-file={path}", status=3), list(range(1, 8)))
+        for ranges in "3", "4-3", "3-4\n4-5", "3-x":
+            path.write_text(f"1\n{ranges}\n")
+            self.assertEqual(self.log(f"--cursor-file={path}", status=1), [])
 
     def test_cursor_file_that_cannot_be_used(self):
         self.publish([1])

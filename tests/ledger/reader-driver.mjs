@@ -39,8 +39,8 @@ const flavors = {
     );
   },
 
-  browser(report, address, bus, { after, ...parameters }) {
-    follow(report, subscribe(toUrl(address, bus, parameters), { after }));
+  browser(report, address, bus, { after, fair, ...parameters }) {
+    follow(report, subscribe(toUrl(address, bus, parameters), { after, fair }));
   },
 
   eventsource(report, ...order) {

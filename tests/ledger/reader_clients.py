@@ -182,7 +182,7 @@ class CursorFile(Command):
             reader.note("loss", reader.losses.pop(0)[1])
 
     def on_envelope(self, reader, envelope):
-        self.note_losses(reader, envelope["id"])
+        self.note_losses(reader, envelope.get("seq") or envelope["id"])
         super().on_envelope(reader, envelope)
 
     def on_exit(self, reader, status):

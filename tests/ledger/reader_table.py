@@ -10,7 +10,7 @@ from reader_clients import Command, CursorFile, NodeDriver, PythonDriver
 
 LAST = 3
 
-# @lacks are the starts and options that a client does not have. A client that @repeats passes on
+# @lacks are the starts that a client does not have. A client that @repeats passes on
 # what a resumed fair stream sends twice.
 Client = collections.namedtuple(
     "Client", "runner flavor transport lacks repeats", defaults=("http", (), False)
@@ -20,11 +20,11 @@ CLIENTS = {
     "command-http": Client(Command, "sub"),
     "library-dbus": Client(PythonDriver, "library", "dbus"),
     "library-http": Client(PythonDriver, "library"),
-    "cursor-file": Client(CursorFile, "log", "dbus", lacks=("values", "fair")),
-    "python": Client(PythonDriver, "blocking", lacks=("fair",)),
-    "asyncio": Client(PythonDriver, "asyncio", lacks=("fair",)),
-    "node": Client(NodeDriver, "node", lacks=("fair",)),
-    "browser": Client(NodeDriver, "browser", repeats=True),
+    "cursor-file": Client(CursorFile, "log", "dbus", lacks=("values",)),
+    "python": Client(PythonDriver, "blocking"),
+    "asyncio": Client(PythonDriver, "asyncio"),
+    "node": Client(NodeDriver, "node"),
+    "browser": Client(NodeDriver, "browser"),
     "eventsource": Client(NodeDriver, "eventsource", repeats=True),
 }
 
@@ -60,14 +60,19 @@ BUSES = {
     "overflowed": [*HISTORY, Bus.overflow],
 }
 
-# The number of events that a reader gets before the disruption.
-TIMES = {"first": 0, "replay": 1, "later": math.inf}
+# The number of events that a reader gets before the disruption. The third of a fair replay has
+# overtaken others, so headwayd sends it again.
+TIMES = {"first": 0, "replay": 1, "ahead": 3, "later": math.inf}
 
 PUBLISHES = {"before": {"before"}, "after": {"after"}, "both": {"before", "after"}}
 
 
 def has_replay(cell):
     return cell.start != "live" and cell.bus in ("filled", "overflowed")
+
+
+def has_turns(cell):
+    return has_replay(cell) and cell.start == "zero" and "fair" in OPTIONS[cell.option].parameters
 
 
 TABLE = Table(
@@ -84,7 +89,7 @@ TABLE = Table(
     impossible={
         "there is no replay": lambda cell: cell.time == "replay" and not has_replay(cell),
         "the client has no such start": lambda cell: cell.start in CLIENTS[cell.client].lacks,
-        "the client has no such option": lambda cell: cell.option in CLIENTS[cell.client].lacks,
+        "no event overtakes": lambda cell: cell.time == "ahead" and not has_turns(cell),
         "it cannot happen to this storage": lambda cell: (
             cell.storage not in DISRUPTIONS[cell.disruption].storages
         ),

@@ -45,7 +45,7 @@ export async function aMissingBeginningIsToldFirst(bus) {
     assert.deepEqual([first.truncated, first.lost, second.truncated], [true, 0, false]);
     await events.return();
   }
-  const [all, none] = [await client.history(bus), await client.history(bus, { topics: ['u'] })];
+  const [all, none] = [await client.history(bus), await client.history(bus, { types: ['u'] })];
   assert.deepEqual([all.truncated, all[0].truncated, none.truncated, none], [true, true, true, []]);
   assert.equal((await client.history(bus, { last: 2 })).truncated, false);
   assert.equal((await client.history(bus, { last: 4, limit: 1 })).truncated, true);
@@ -264,4 +264,34 @@ export async function theBrowserModuleStandsAloneAndChecksItsArguments(bus) {
   ];
   for (const call of [[], ['ftp://localhost'], ...mistakes.map((options) => [url, options])])
     await assert.rejects(async () => alone.subscribe(...call).next(), { code: 'invalid_option' });
+}
+
+export async function aFairEventHasItsOwnIdAndAPositionThatSkipsNothing(bus) {
+  const { readers } = await setUp(bus);
+  await client.publish(bus, 'large', 'x'.repeat(20_000), { principal: 'noisy' });
+  await client.publish(bus, 'small', 1, { principal: 'quiet' });
+  const end = await client.position(bus);
+  for (const read of readers) {
+    const events = read({ after: 0, fair: true });
+    const [first, second] = [await take(events), await take(events)];
+    assert.deepEqual([first.id, first.position], [2, end.replace('2@', '0@')]);
+    assert.deepEqual([second.id, second.position], [1, end]);
+    await events.return();
+    assert.throws(() => read({ fair: 'false' }), /fair must be true or false/);
+  }
+}
+
+export async function aResumedFairStreamRepeatsNothingUntilItsIdsStartAgain(bus) {
+  const { proxy, readers, url } = await setUp(bus);
+  const turn = (id, seq) => `id: ${id}@e\ndata: {"id":${id},"seq":${seq},"type":"t"}\n\n`;
+  const restart = notice('0@e', 'gap', { reason: 'unknown_position' });
+  for (const read of [...readers, () => subscribe(`${url}?fair=1`)]) {
+    proxy.faults.push(
+      stream(turn(1, 1), turn(1, 9), turn(1, 5)),
+      stream(turn(2, 2), turn(2, 5), turn(3, 3), turn(3, 9)),
+      stream(restart, turn(1, 9), notice('9@e', 'closed', { reason: 'bus' })),
+    );
+    const events = await Readable.from(read({ fair: true })).toArray();
+    assert.equal(events.map(({ seq }) => seq).join(), '1,9,5,2,3,9');
+  }
 }

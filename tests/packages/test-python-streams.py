@@ -76,6 +76,29 @@ class Notices(unittest.TestCase):
             subscription.feed(end)
 
 
+class Turns(unittest.TestCase):
+    @staticmethod
+    def turn(position, seq, **members):
+        envelope = {"id": position, "seq": seq, "type": "t", "data": 0, **members}
+        return f"id: {position}@a\ndata: {json.dumps(envelope)}\n\n".encode()
+
+    def test_a_full_memory_repeats_the_oldest_event_and_loses_none(self):
+        subscription = Subscription("b", {"fair": True})
+        with unittest.mock.patch("headway._seen.SEEN_MAX", 3):
+            subscription.feed(b"".join(self.turn(1, seq) for seq in range(10, 100)))
+            self.assertLessEqual(len(subscription.seen.ids), 6)
+            events = subscription.feed(b"".join(self.turn(1, seq) for seq in range(96, 101)))
+        self.assertEqual([event.id for event in events], [96, 100])
+
+    def test_overlapping_gaps_are_counted_and_the_values_follow_them_once(self):
+        subscription = Subscription("b", {"fair": True, "values": True})
+        ahead = self.turn(1, 9, retain=True) + self.turn(1, 10)
+        subscription.feed(ahead)
+        gaps = [message(None, "gap", count=2, lastId=last, valuesReset=True) for last in (8, 7)]
+        events = subscription.feed(b"".join(gaps) + 2 * ahead)
+        self.assertEqual([(event.id, event.lost) for event in events], [(9, 4)])
+
+
 class Reading:
     def next(self, events):
         return self.call(next, events, None)
@@ -99,12 +122,20 @@ class Reading:
         self.direct.create_bus(self.bus, ring_size=16)
         self.direct.publish_many(self.bus, [("old", "x" * 10_000)] * 20)
 
+    def test_a_fair_event_has_its_own_id_and_a_position_that_skips_nothing(self):
+        self.direct.publish(self.bus, "large", "x" * 20_000, principal="noisy")
+        self.direct.publish(self.bus, "small", 1, principal="quiet")
+        end = self.direct.position(self.bus)
+        events = self.subscribe(last=2, fair=True)
+        pairs = [(event.id, event.position) for event in (self.next(events), self.next(events))]
+        self.assertEqual(pairs, [(2, end.replace("2@", "0@")), (1, end)])
+
     def test_a_missing_beginning_is_told_first(self):
         self.overflow()
         events, history = self.subscribe(after=0), self.call(self.client.history, self.bus)
         for pair in [self.next(events), self.next(events)], history[:2]:
             self.assertEqual([(e.truncated, e.lost) for e in pair], [(True, 0), (False, 0)])
-        empty = self.call(self.client.history, self.bus, "other")
+        empty = self.call(self.client.history, self.bus, types="other")
         self.assertEqual((history.truncated, empty.truncated, empty), (True, True, []))
         self.assertEqual(len(dataclasses.astuple(history[0])), 10)
 

@@ -24,6 +24,8 @@ const SILENCE_MAX_MS = 60_000;
 const RENEWAL_ATTEMPTS = 15;
 /** Above the largest event, and protects from a server that never ends a line. */
 const FRAME_CHARACTERS_MAX = 16 << 20;
+/** Eight times the events of a default ring. */
+const SEEN_MAX = 8 * 65536;
 
 // --- Errors --------------------------------------------------------------------------------------
 
@@ -306,6 +308,50 @@ function identify({ seq, _meta }, position) {
 }
 
 /**
+ * The ids that a fair subscription has delivered ahead of its position. A full set forgets its
+ * smallest id. That event may then come twice, but none is lost.
+ */
+class Seen {
+  /** @type {number[]} rising */
+  #ids = [];
+  /** The ids before it are forgotten. */
+  #start = 0;
+
+  /** @param {number} id */
+  #findAbove(id) {
+    let [low, high] = [this.#start, this.#ids.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (Number(this.#ids[middle]) <= id) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /**
+   * Returns whether the id is new.
+   * @param {number} id
+   */
+  add(id) {
+    const place = this.#findAbove(id);
+    if (place > this.#start && this.#ids[place - 1] === id) return false;
+    // The oldest waiting event needs no others to move.
+    if (place === this.#start && place > 0) this.#ids[--this.#start] = id;
+    else this.#ids.splice(place, 0, id);
+    if (this.#ids.length - this.#start > SEEN_MAX) this.forgetUpTo(Number(this.#ids[this.#start]));
+    return true;
+  }
+
+  /** @param {number} id */
+  forgetUpTo(id) {
+    this.#start = this.#findAbove(id);
+    if (2 * this.#start <= this.#ids.length) return;
+    this.#ids = this.#ids.slice(this.#start);
+    this.#start = 0;
+  }
+}
+
+/**
  * The connection is read only when the application asks for an event, so the events of a slow
  * reader wait in headwayd.
  */
@@ -343,6 +389,11 @@ export class Subscription {
    * gap again.
    */
   #countedId = 0;
+  /**
+   * Only if principals take turns, which the URL of a page can also ask for.
+   * @type {Seen | undefined}
+   */
+  #seen;
 
   /**
    * @param {Source} source
@@ -357,6 +408,7 @@ export class Subscription {
       );
     this.#source = source;
     this.#options = options;
+    if (options.isFair) this.#seen = new Seen();
   }
 
   /**
@@ -443,8 +495,10 @@ export class Subscription {
           if (!isAccepted) this.#noteAccepted(head);
           isAccepted = true;
           event.topic ??= event.type;
+          if ('seq' in event) this.#noteTurn(event, head);
           if (isNotice) yield* this.#heedNotice(event, frame.id);
-          else if (!this.#isRepeated(event, frame.id)) yield this.#deliver(event, frame.id);
+          else if (this.#isRepeated(event, frame.id)) this.#advance(frame.id);
+          else yield this.#deliver(event, frame.id);
           if (event.type === 'session_closed' && this.#options.follows) return;
         }
       }
@@ -478,6 +532,21 @@ export class Subscription {
   }
 
   /**
+   * In a fair stream, `seq` is the event's id, and `id` only the position. Pages that have `fair=1`
+   * in their URL rely on that.
+   * @param {Data} event
+   * @param {Head} head
+   */
+  #noteTurn(event, { headers }) {
+    const epoch = headers['headway-epoch'];
+    // An event that overtakes event 1 has no position. Without one, a new stream would start anew.
+    if (event.id === undefined && this.#position === undefined && epoch)
+      this.#advance(`0@${epoch.slice(0, 8)}`);
+    if (this.#options.isFair) event.id = event.seq;
+    this.#seen ??= new Seen();
+  }
+
+  /**
    * The warning is for the case that no further event comes.
    * @param {number} count
    * @param {string} reason
@@ -505,8 +574,13 @@ export class Subscription {
    */
   *#heedNotice({ type, data }, position) {
     if (data?.truncated && ['position', 'replay_complete'].includes(type)) this.#noteTruncation();
+    // The ids that follow may belong to other events.
+    if (data?.reason === 'unknown_position' || type === 'state_resync_required')
+      this.#seen?.forgetUpTo(Infinity);
     if (type === 'gap') {
-      const isRepeated = this.#reset !== undefined && data.count > 0 && data.lastId > 0;
+      // The gaps of a fair stream overlap, so their ids do not tell what has been counted.
+      const isRepeated =
+        this.#reset !== undefined && !this.#seen && data.count > 0 && data.lastId > 0;
       const count = isRepeated ? Math.min(data.count, data.lastId - this.#countedId) : data.count;
       if (count > 0 || !isRepeated) {
         this.#noteLoss(count > 0 ? count : -1, data.reason);
@@ -534,19 +608,23 @@ export class Subscription {
    * @param {string} [position]
    */
   #advance(position) {
-    if (this.#reset === undefined) this.#position = position ?? this.#position;
+    if (this.#reset !== undefined || position === undefined) return;
+    this.#position = position;
+    this.#seen?.forgetUpTo(parseInt(position));
   }
 
   /**
-   * @param {Event} event
+   * @param {Data} event
    * @param {string} [position]
    */
   #isRepeated(event, position) {
-    if (this.#reset === undefined) return false;
+    const wasSeen = event.seq !== undefined && !this.#seen?.add(event.seq);
+    if (this.#reset === undefined) return wasSeen;
     const { id = 0, topic, retain } = event;
     const identity = identify(event, position);
     const { unconfirmed, delivered } = this.#reset;
     if (retain) unconfirmed.delete(topic);
+    if (this.#seen) return wasSeen || this.#values.get(topic) === identity;
     const isRepeated = delivered.has(identity) || this.#values.get(topic) === identity;
     delivered.add(identity);
     this.#countedId = Math.max(this.#countedId, id);
@@ -795,7 +873,7 @@ export function subscribe(url, options = {}) {
   const refuse = (/** @type {string} */ message) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
     throw refuse('expected an object with options');
-  const { ticket, after, topics, signal, onLoss, ...rest } = options;
+  const { ticket, after, topics, fair = false, signal, onLoss, ...rest } = options;
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined)
     throw refuse(`unknown option "${unknown}"; other parameters of a stream belong in its URL`);
@@ -803,7 +881,9 @@ export function subscribe(url, options = {}) {
     throw refuse('signal must be an AbortSignal');
   if (onLoss !== undefined && typeof onLoss !== 'function')
     throw refuse('onLoss must be a function');
+  if (typeof fair !== 'boolean') throw refuse('fair must be true or false');
   const target = parseUrl(url);
+  if (fair) target.searchParams.set('fair', '1');
   for (const topic of checkList('topics', topics) ?? []) {
     if (typeof topic !== 'string') throw refuse(`a topic must be a string, not ${typeof topic}`);
     target.searchParams.append('topic', topic);
@@ -813,6 +893,7 @@ export function subscribe(url, options = {}) {
     bus: /\/bus\/([^/]+)/.exec(target.pathname)?.[1] ?? target.pathname,
     after,
     follows: true,
+    isFair: fair,
     tracksValues: target.searchParams.has('values'),
     signal,
     onLoss,

@@ -322,8 +322,12 @@ export class Client {
     bus: string,
     options: SubscribeOptions = {},
   ): AsyncGenerator<ReceivedEvent<T>, void> {
-    const { values, ...selection } = checkOptions(options);
-    return this.#stream(bus, selection, { follows: true, tracksValues: Boolean(values) }).events();
+    const { values, fair, ...selection } = checkOptions(options);
+    return this.#stream(bus, selection, {
+      follows: true,
+      tracksValues: Boolean(values),
+      isFair: Boolean(fair),
+    }).events();
   }
 
   /** The stored events of a bus, oldest first. */
@@ -668,7 +672,11 @@ export class Client {
   #stream(
     bus: string,
     options: Omit<HistoryOptions, 'limit'>,
-    { follows, tracksValues }: { follows: boolean; tracksValues: boolean },
+    {
+      follows,
+      tracksValues,
+      isFair,
+    }: { follows: boolean; tracksValues: boolean; isFair?: boolean },
   ): Subscription {
     const { topics, types, after, before, last, since, until, signal, ...rest } =
       checkOptions(options);
@@ -682,6 +690,7 @@ export class Client {
       since: formatTime('since', since),
       until: formatTime('until', until),
       values: tracksValues || undefined,
+      fair: isFair || undefined,
       follow: follows ? undefined : false,
     });
     return new Subscription(this.#transport.streamSource(path), {
@@ -689,6 +698,7 @@ export class Client {
       after,
       follows,
       tracksValues,
+      isFair,
       retryMs: this.#retryMs,
       signal,
       warn: this.#warn,

@@ -113,7 +113,7 @@ const GUESSES = new Map(
     tz: 'timeZone',
   }),
 );
-const FLAGS = ['untilEmpty', 'values', 'queue', 'bigInt'];
+const FLAGS = ['untilEmpty', 'values', 'fair', 'queue', 'bigInt'];
 
 /** @internal */
 export function checkRange(name: string, value: number, least: number, most = Infinity): number {

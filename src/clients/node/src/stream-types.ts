@@ -12,7 +12,7 @@ export interface Particulars {
 export interface Head {
   statusCode?: number;
   statusMessage?: string;
-  headers: { 'content-type'?: string; 'retry-after'?: string };
+  headers: { 'content-type'?: string; 'retry-after'?: string; 'headway-epoch'?: string };
 }
 
 export interface Frame {
@@ -50,6 +50,7 @@ export interface StreamOptions {
   /** Whether to wait for new events, and for headwayd without the limit `retryMs`. */
   follows: boolean;
   tracksValues: boolean;
+  isFair?: boolean;
   retryMs?: number;
   signal?: AbortSignal;
   warn: Warn;

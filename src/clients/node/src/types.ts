@@ -178,11 +178,16 @@ export interface SubscribeOptions extends Filter {
   since?: Date | string | number;
   /** Start with the retained value of each topic. */
   values?: boolean;
+  /**
+   * Principals take turns, so that a flood from one does not delay the others. Only the events of
+   * each principal are in order.
+   */
+  fair?: boolean;
 }
 
 export interface BrowserSubscribeOptions extends Pick<
   SubscribeOptions,
-  'after' | 'topics' | 'signal'
+  'after' | 'topics' | 'fair' | 'signal'
 > {
   /** A function is called at the start, and again when its ticket has expired or is refused. */
   ticket?: string | (() => string | Promise<string>);
@@ -190,7 +195,7 @@ export interface BrowserSubscribeOptions extends Pick<
   onLoss?: (loss: Pick<ReceivedEvent, 'lost' | 'truncated'>) => void;
 }
 
-export interface HistoryOptions extends Omit<SubscribeOptions, 'values'>, Limit {
+export interface HistoryOptions extends Omit<SubscribeOptions, 'values' | 'fair'>, Limit {
   before?: number;
   until?: Date | string | number;
 }
@@ -210,6 +215,8 @@ export interface BusOptions {
   expireSeconds?: number;
   ringSize?: number;
   ringMaxBytes?: number;
+  /** With `fair`, the default, each principal's newest events outlast a flood on a bus in memory. */
+  ringEviction?: 'fair' | 'oldest';
   maxSubscribers?: number;
   maxQueuedBytes?: number;
   channelCapacity?: number;
@@ -222,6 +229,8 @@ export interface BusInfo extends BusOptions {
   firstEventId: number;
   lastEventId: number;
   subscribers: number;
+  /** The size of the events that the bus keeps beside its ring. */
+  reserveBytes?: number;
   [member: string]: unknown;
 }
 

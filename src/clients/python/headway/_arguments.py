@@ -167,6 +167,7 @@ def selection(
     since: Moment = None,
     until: Moment = None,
     values: bool = False,
+    fair: bool = False,
     **counts: Any,
 ) -> Json:
     """The parameters that select events."""
@@ -181,6 +182,7 @@ def selection(
         "since": _to_time_parameter("since", since),
         "until": _to_time_parameter("until", until),
         "values": check_flag("values", values),
+        "fair": check_flag("fair", fair),
         **counts,
     }
 

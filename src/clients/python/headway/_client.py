@@ -184,6 +184,7 @@ class Client:
         last: int | None = None,
         since: Moment = None,
         values: bool = False,
+        fair: bool = False,
         timeout: Duration | None = None,
     ) -> Generator[Event, None, None]:
         """Yields the events that match one of the patterns, or all, until the bus is closed.
@@ -193,10 +194,14 @@ class Client:
         Without `after`, `last` or `since`, it starts with the events that follow the start of the
         loop.
 
+        With `fair`, principals take turns, so that a flood from one does not delay the others.
+
         `timeout` is the longest wait for one event. It raises TimeoutError, after which the
         iteration can go on. Any thread can end the loop with close() of the result.
         """
-        begin = _plan(bus, topics, types=types, after=after, last=last, since=since, values=values)
+        begin = _plan(
+            bus, topics, types=types, after=after, last=last, since=since, values=values, fair=fair
+        )
         return Events(self._settings.endpoint, begin, _to_seconds(timeout))
 
     def work(
@@ -301,10 +306,13 @@ class AsyncClient:
         last: int | None = None,
         since: Moment = None,
         values: bool = False,
+        fair: bool = False,
         timeout: Duration | None = None,
     ) -> AsyncGenerator[Event, None]:
         """Like Client.subscribe(), for `async for`. To end a wait, cancel its task."""
-        begin = _plan(bus, topics, types=types, after=after, last=last, since=since, values=values)
+        begin = _plan(
+            bus, topics, types=types, after=after, last=last, since=since, values=values, fair=fair
+        )
         events = read_async(lambda: self._pool.connect(self._settings.endpoint), begin)
         seconds = _to_seconds(timeout)
         return events if seconds == math.inf else AsyncEvents(events, seconds)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A subscription without I/O: it turns the bytes of successive connections into events, each once
-and in order.
+and in order. With `fair`, only the events of each principal are in order.
 """
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import time
 from typing import Mapping
 
 from ._protocol import Backoff, Request, bus_path, is_temporary, parse_retry_after, with_query
+from ._seen import Seen
 from ._types import Error, Event, Json, decode, log, to_event
 
 SILENCE_MAX = 60  # seconds, which is four heartbeats
@@ -51,8 +52,12 @@ class Subscription:
         # stays before the gap until the values are complete, so that a new stream repeats them.
         self.delivered: set[str | None] | None = None
         self.counted_id = 0  # meanwhile, the events up to this one are delivered or counted as lost
-        self.values: dict[str, str] = {}  # with `values`: the type of each topic that has one
+        self.values: dict[str, tuple[str, int]] = {}  # with `values`: each topic's type and id
         self.unconfirmed: set[str] = set()  # those that headwayd has not repeated since a gap
+        self.is_fair = bool(parameters.get("fair"))
+        self.seen = Seen()  # with `fair`, it takes the place of the items of `delivered`
+        self.owed: set[int] = set()  # the ids of the values to deliver again after a gap
+        self.epoch = ""  # of this connection, if the bus exists
         self.is_over = False
         self.backoff = Backoff()
         self.retry_after: float | None = None
@@ -72,6 +77,7 @@ class Subscription:
                 "the answer is not an event stream, so it is not from headwayd", "invalid_answer"
             )
         self.pieces, self.fields = [], {}
+        self.epoch = headers.get("headway-epoch", "")[:8]
         # A subscription that is refused for now also has the status 200.
         self.retry_after = parse_retry_after(headers)
 
@@ -91,16 +97,25 @@ class Subscription:
             position = fields[b"id"].decode() if b"id" in fields else self.position
             if b"data" in fields:
                 envelope = decode(fields[b"data"])
+                if "seq" in envelope:
+                    envelope["id"] = envelope["seq"]
                 position = self._choose_position(envelope, position)
                 events += self._accept(envelope, position)
             if self.delivered is None:
-                self.position = position
+                self._advance(position)
         if events and self.is_truncated and not self.has_begun:
             events[0].truncated = True
         self.has_begun |= bool(events)
         return events
 
+    def _advance(self, position: str | None) -> None:
+        self.position = position
+        if self.is_fair and position:
+            self.seen.forget_up_to(int(position.partition("@")[0]))
+
     def _choose_position(self, envelope: Json, offered: str | None) -> str | None:
+        if not offered and "seq" in envelope and self.epoch:
+            return f"0@{self.epoch}"  # it has overtaken event 1
         if "id" in envelope or not offered or not self.position:
             return offered
         return offered if _may_move(envelope, self.position, offered) else self.position
@@ -120,13 +135,13 @@ class Subscription:
             return []
         self.backoff = Backoff()
         if "id" in envelope:
+            is_new = self._note_event(envelope, position)
             if envelope.get("retain") and self.parameters.get("values"):
-                self._note_value(envelope)
+                self._note_value(envelope, is_new)
+            if not is_new:
+                return []
             if self.delivered is not None:
-                if position in self.delivered:
-                    return []
-                self.delivered.add(position)
-                self.counted_id, position = max(self.counted_id, envelope["id"]), self.position
+                position = self.position
             lost, self.lost = self.lost, 0
             self.is_over = kind == "session_closed"
             return [to_event(envelope, lost, position)]
@@ -135,29 +150,47 @@ class Subscription:
         if kind == "gap":
             self._note_gap(data)
         elif kind == "position" and data.get("valuesComplete"):
-            self.delivered = None
+            self.delivered, self.owed = None, set()
             return [self._take_back(topic) for topic in sorted(self.unconfirmed)]
         return []
 
-    def _note_value(self, envelope: Json) -> None:
+    def _note_event(self, envelope: Json, position: str | None) -> bool:
+        """Returns False for an event that the reader has got already."""
+        if self.is_fair:
+            is_owed = envelope["id"] in self.owed
+            self.owed.discard(envelope["id"])
+            return self.seen.add(envelope["id"]) or is_owed
+        if self.delivered is not None:
+            if position in self.delivered:
+                return False
+            self.delivered.add(position)
+            self.counted_id = max(self.counted_id, envelope["id"])
+        return True
+
+    def _note_value(self, envelope: Json, is_new: bool) -> None:
         topic = envelope.get("topic", envelope["type"])
         self.unconfirmed.discard(topic)
+        if not is_new:
+            return
         if envelope.get("data") is None:
             self.values.pop(topic, None)
         else:
-            self.values[topic] = envelope["type"]
+            self.values[topic] = envelope["type"], envelope["id"]
 
     def _take_back(self, topic: str) -> Event:
         """Returns the removal of a value that has vanished during a gap."""
         self.unconfirmed.remove(topic)
-        removal = {"id": 0, "type": self.values.pop(topic), "topic": topic, "retain": True}
+        removal = {"id": 0, "type": self.values.pop(topic)[0], "topic": topic, "retain": True}
         removal["_meta"] = {"serverTimestamp": int(time.time() * 1000)}
         lost, self.lost = self.lost, 0
         return to_event(removal, lost, self.position)
 
     def _note_gap(self, gap: Json) -> None:
         count, last_id = gap.get("count") or 0, gap.get("lastId", 0)
-        is_repeated = self.delivered is not None and count and last_id
+        if gap.get("reason") == "unknown_position":
+            self.seen = Seen()
+        # The gaps of a fair stream overlap, so their ids do not tell what has been counted.
+        is_repeated = self.delivered is not None and not self.is_fair and count and last_id
         if is_repeated:
             count = min(count, last_id - self.counted_id)
         if count > 0 or not is_repeated:
@@ -165,6 +198,7 @@ class Subscription:
             self.counted_id = last_id if count else 0
         if gap.get("valuesReset"):
             self.unconfirmed = set(self.values)
+            self.owed = {event_id for _, event_id in self.values.values()}
             self.delivered = self.delivered or set()
 
     def pause_after(self, error: Error | None) -> float:
