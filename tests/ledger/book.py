@@ -26,10 +26,13 @@ def numbers_of(events):
 
 
 class Bus:
+    has_reserve = False
+    options = {}
+
     def __init__(self, world, name, ring_size=RING_SIZE):
         self.world, self.name, self.storage = world, name, world.storage
         self.ring_size, self.entries = ring_size, []
-        self.rounds = self.ballast_id = self.bookmarked = 0
+        self.rounds = self.ballast_id = self.bookmarked = self.closed = 0
         self.position = self.time_ms = None
         world.buses.append(self)
 
@@ -37,12 +40,13 @@ class Bus:
         return self.world.machine.call(method, f"/bus/{self.name}{path}", body)
 
     def create(self):
-        options = {"storage": self.storage, "ringSize": self.ring_size}
+        options = {"storage": self.storage, "ringSize": self.ring_size, **self.options}
         return self.call("GET") or self.call("PUT", body=options)
 
     def close(self):
         self.create()
         self.call("DELETE")
+        self.closed = len(self.entries)
 
     def publish(self, *entries):
         self.create()
@@ -98,3 +102,44 @@ class Bus:
         while page["more"] and (page := self.call("GET", f"/log?after={page['next']}")):
             stored |= numbers_of(page["events"])
         return Snapshot(len(self.entries), stored, numbers_of(self.call("GET", "/values") or []))
+
+
+class ReservingBus(Bus):
+    """Only a third principal floods it, on a topic of its own.
+
+    Each principal's share of the reserve is 4 KiB, which holds all events of the other two. One
+    event of the flood fills the ring, which costs less than thousands of small ones.
+    """
+
+    has_reserve = True
+    options = {"ringSize": 65536, "ringMaxBytes": KEEP_BYTES}
+    ballast = "x" * (KEEP_BYTES - 300)
+    is_flooded = False
+
+    @property
+    def noisy(self):
+        """One principal for all buses would run into its rate limit."""
+        return f"noisy-{self.name}"
+
+    def overflow(self):
+        self.ballast_id = self.publish(Entry("noise.level", self.noisy, data=self.ballast))
+        self.publish(*[Entry("noise.level", self.noisy)] * 5)
+        assert self.has_dropped_ballast()
+
+    def flood(self):
+        self.overflow()
+        self.is_flooded = True
+
+    def publish_marks(self):
+        """The flood would drop an earlier mark of its principal, which every pattern matches."""
+        marks = super().publish_marks()
+        if self.is_flooded:
+            marks.add(len(self.entries))
+            self.publish(Entry("in.noisy", self.noisy))
+        return marks
+
+    def with_reserve(self, snapshot):
+        """Adds what the bus has to keep. That comes from the ledger, and not from headwayd."""
+        numbers = range(self.closed, snapshot.length)
+        quiet = {number for number in numbers if self.entries[number].principal != self.noisy}
+        return snapshot._replace(stored=snapshot.stored | quiet)

@@ -5,7 +5,7 @@ import json
 import shutil
 from collections.abc import Callable
 
-from book import KEEP_BYTES
+from book import KEEP_BYTES, Bus, ReservingBus
 from world import Machine
 
 STORAGES = ("memory", "durable", "cluster")
@@ -23,6 +23,7 @@ class Disruption:
     relieve: Callable = nothing  # for the publishers that would wait for ever
     storages: tuple = STORAGES
     blinds: tuple = ()  # the storages for which headwayd cannot know afterwards what was lost
+    bus: type = Bus
     cuts: bool = True
     ends_streams: bool = False
 
@@ -83,6 +84,11 @@ def flood(world):
         bus.flood()
 
 
+def flood_and_restart(world):
+    flood(world)
+    restart(world)
+
+
 def fail_over(world):
     world.machine.kill()
     world.machine = Machine(world, "two")
@@ -137,6 +143,12 @@ DISRUPTIONS = {
     "backup": Disruption(restore, prepare=back_up, blinds=STORAGES),
     "flood": Disruption(flood),
     "failover": Disruption(fail_over, storages=("cluster",)),
+}
+
+# These concern only readers.
+NOISES = {
+    "noise": Disruption(flood, storages=("memory",), bus=ReservingBus),
+    "noise-restart": Disruption(flood_and_restart, storages=("memory",), bus=ReservingBus),
 }
 
 # These concern only publishers.

@@ -14,7 +14,8 @@ The rules, by the name of their fault:
     order   No event comes twice, out of order or from before the start, except as the manual says
             for `fair` and after a notice.
     values  A reader of values ends with the values of the bus.
-    false   No loss is claimed where headwayd can know that nothing matching was lost.
+    false   No loss is claimed where headwayd can know that nothing matching was lost, nor for
+            an event that the bus has, or has to keep in its reserve.
     ended   A stream ends only for a reason, or else a broken client would keep all other rules.
 """
 import dataclasses
@@ -38,11 +39,17 @@ class Facts:
     may_repeat: bool = False
     may_end: bool = False
     is_blind: bool = False  # headwayd cannot know what was lost
+    knows_topics: bool = False  # of the events that the bus has dropped
 
     def owed(self):
         """A value from before the start may be replaced before it is sent."""
         later = {number for number in self.matching if number >= self.start.length}
         return later if self.has_values else later.union(self.replay)
+
+    def gone(self, first, snapshot):
+        """The dropped events from @first on that may concern the reader, for all the bus knows."""
+        numbers = set(range(first, snapshot.length)) - snapshot.stored
+        return numbers & self.matching if self.knows_topics else numbers
 
     def lane(self, number):
         """The events of a lane are in order."""
@@ -139,10 +146,10 @@ def has_lost_values(facts):
 
 
 def may_have_lost(facts):
-    """A bus does not remember the topics of dropped events, nor which values a reader has."""
-    first = min([facts.start.length, *facts.owed()])
-    gone = set(range(first, facts.end.length)) - facts.end.stored
-    is_unsure = any(n not in facts.matching or facts.is_value(n) for n in gone)
+    """A position does not tell which values a reader has, nor what was gone when it started."""
+    owed = facts.owed()
+    gone = facts.gone(min([facts.start.length, *owed]), facts.end)
+    is_unsure = any(n not in owed or facts.is_value(n) for n in gone)
     return facts.is_blind or is_unsure or has_lost_values(facts)
 
 
@@ -152,7 +159,7 @@ def check_claims(facts, record):
         return f"the bus still has {sorted(withheld)}"
     if is_needless(facts, record) and not may_have_lost(facts):
         return "nothing was lost"
-    was_whole = len(facts.start.stored) == facts.start.length
+    was_whole = not facts.gone(0, facts.start)
     if has(record, "truncated") and was_whole and not facts.is_blind:
         return "nothing was truncated at the start"
     return ""

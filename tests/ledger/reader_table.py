@@ -3,12 +3,14 @@
 import collections
 import math
 
+import disruptions
 from book import Bus
 from crossing import Table
-from disruptions import DISRUPTIONS, STORAGES
+from disruptions import NOISES, STORAGES
 from reader_clients import Command, CursorFile, NodeDriver, PythonDriver
 
 LAST = 3
+DISRUPTIONS = {**disruptions.DISRUPTIONS, **NOISES}
 
 # @lacks are the starts that a client does not have. A client that @repeats passes on
 # what a resumed fair stream sends twice.
@@ -44,11 +46,17 @@ STARTS = {
     "values": Start(lambda bus: {"values": True}, lambda bus, now: now.values),
 }
 
+
+def is_inside(entry):
+    return entry.topic.startswith("in.")
+
+
 Option = collections.namedtuple("Option", "parameters matches", defaults=(lambda entry: True,))
 OPTIONS = {
     "none": Option({}),
-    "pattern": Option({"topic": "in.*"}, lambda entry: entry.topic.startswith("in.")),
+    "pattern": Option({"topic": "in.*"}, is_inside),
     "fair": Option({"fair": True}),
+    "fair-pattern": Option({"fair": True, "topic": "in.*"}, is_inside),
 }
 
 HISTORY = [Bus.publish_round, Bus.bookmark, Bus.publish_round]
@@ -57,7 +65,7 @@ BUSES = {
     "closed": [*HISTORY, Bus.close],
     "empty": [Bus.create, Bus.bookmark],
     "filled": HISTORY,
-    "overflowed": [*HISTORY, Bus.overflow],
+    "overflowed": [*HISTORY, lambda bus: bus.overflow()],
 }
 
 # The number of events that a reader gets before the disruption. The third of a fair replay has
@@ -90,6 +98,9 @@ TABLE = Table(
         "there is no replay": lambda cell: cell.time == "replay" and not has_replay(cell),
         "the client has no such start": lambda cell: cell.start in CLIENTS[cell.client].lacks,
         "no event overtakes": lambda cell: cell.time == "ahead" and not has_turns(cell),
+        "these options are crossed only on a bus with a reserve": lambda cell: (
+            cell.option == "fair-pattern" and cell.disruption not in NOISES
+        ),
         "it cannot happen to this storage": lambda cell: (
             cell.storage not in DISRUPTIONS[cell.disruption].storages
         ),

@@ -3,12 +3,20 @@
 import collections
 import math
 
-from book import Bus
-from disruptions import DISRUPTIONS
 from gate import Gate
 from reader_clients import NodeDriver, Reader
 from reader_judge import NEEDLESS, RIGHT, Facts, judge
-from reader_table import BUSES, CLIENTS, OPTIONS, PUBLISHES, STARTS, TABLE, TIMES, has_replay
+from reader_table import (
+    BUSES,
+    CLIENTS,
+    DISRUPTIONS,
+    OPTIONS,
+    PUBLISHES,
+    STARTS,
+    TABLE,
+    TIMES,
+    has_replay,
+)
 
 
 def describe(item):
@@ -39,7 +47,7 @@ class ReaderTrial:
     def add_reader(self, cell):
         name, gate_name = self.bus_name(cell), f"{cell.time}-{cell.publishes}"
         if name not in self.buses:
-            self.buses[name] = Bus(self.world, name)
+            self.buses[name] = self.disruption.bus(self.world, name)
             for step in BUSES[cell.bus]:
                 step(self.buses[name])
         if gate_name not in self.gates:
@@ -127,17 +135,22 @@ class ReaderTrial:
         bus, start, option = reader.bus, STARTS[reader.cell.start], OPTIONS[reader.cell.option]
         matching = {number for number, entry in enumerate(bus.entries) if option.matches(entry)}
         is_fair = "fair" in reader.parameters
+        end = self.snapshots[bus][-1]
+        is_protected = bus.has_reserve and bool(option.parameters) and reader.cell.start != "values"
+        if is_protected:
+            snapshot, end = bus.with_reserve(snapshot), bus.with_reserve(end)
         return Facts(
             bus.entries,
             matching,
             sorted(matching.intersection(start.replay(bus, snapshot)))[-start.limit :],
             snapshot,
-            self.snapshots[bus][-1],
+            end,
             has_values="values" in reader.parameters,
             is_fair=is_fair,
             may_repeat=is_fair and reader.client.repeats and self.disruption.cuts,
             may_end=self.disruption.ends_streams,
             is_blind=self.world.storage in self.disruption.blinds,
+            knows_topics=is_protected,
         )
 
     def verdict(self, reader):

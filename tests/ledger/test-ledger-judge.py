@@ -83,6 +83,16 @@ class Judge(unittest.TestCase):
         self.assertEqual(verdict(WHOLE, [("truncated",), *LIVE]), "false")
         self.assertEqual(verdict(WHOLE, GAP, is_blind=True), "false")
 
+    def test_a_flood_on_another_topic_excuses_nothing_if_the_bus_knows_that(self):
+        quiet = {2, 4, 6, 8}
+        start, end = Snapshot(2, set(), set()), Snapshot(10, quiet, set())
+        facts = Facts(ENTRIES, quiet, [], start, end, knows_topics=True)
+        self.assertEqual(verdict(facts, [2, 4, 6, 8]), "right")
+        self.assertEqual(verdict(facts, [LOSS, 6, 8]), "false")
+        for notice in LOSS, ("truncated",):
+            self.assertEqual(verdict(facts, [notice, 2, 4, 6, 8]), "false")
+            self.assertNotEqual(verdict(facts, [notice, 2, 4, 6, 8], knows_topics=False), "false")
+
 
 class Selection(unittest.TestCase):
     def test_a_sample_has_every_possible_pair_and_depends_only_on_its_seed(self):
