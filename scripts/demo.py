@@ -30,6 +30,7 @@ TURN = 16
 BUFFER = 1000
 HISTORY = 100
 JOBS = 10
+RING = 1000
 
 
 def conclude(is_right: bool, finding: str) -> None:
@@ -103,6 +104,8 @@ def show_flood(session: Session) -> None:
     conclude(place == total, f"Without --fair, the quiet event is number {place} of {total}.")
     place = find_place("headway sub desktop --fair")
     conclude(place <= TURN + 1, f"With --fair, it is number {place}.")
+    say("All D-Bus callers still share headwayd's one connection to the message bus,", 2)
+    say("so a loop that awaits no replies delays the others.", 2)
 
 
 def show_principal_queues(session: Session) -> None:
@@ -178,8 +181,20 @@ def show_gap(session: Session) -> None:
     )
 
 
+def show_reserve(session: Session) -> None:
+    say(f"\n6. A quiet event outlives a flood of {FLOOD}, although its bus keeps only {RING}.")
+    session.run(f"headway create laptop --ring-size={RING}")
+    session.run("headway pub laptop battery.low 5 --principal=quiet")
+    session.run(f"seq {FLOOD} | headway pub laptop download.progress --lines --principal=noisy")
+    found = session.show("headway log laptop 'battery.*' --data").lines()
+    conclude(found == ["5"], "A reader of its topic gets the quiet event.")
+    found = session.show("headway log laptop --fair | grep battery").lines()
+    conclude(len(found) == 1, "So does a fair reader of all topics.")
+    say("That holds for buses in memory. The publishers of a durable bus share its history.", 2)
+
+
 def show_handler(session: Session) -> None:
-    say("\n6. A handler checks each event before anybody can see it.")
+    say("\n7. A handler checks each event before anybody can see it.")
     session.run("headway create chat")
     handler = session.start(
         "headway handle chat --name=censor --phase=pre --timeout=1m -- \\\n"
@@ -195,7 +210,7 @@ def show_handler(session: Session) -> None:
 
 
 def show_jobs(session: Session, daemon: Command) -> None:
-    say("\n7. On a queue, events are jobs. They survive a crash of headwayd and of a worker.")
+    say("\n8. On a queue, events are jobs. They survive a crash of headwayd and of a worker.")
     session.run("headway create photos --queue")
     session.run(f"seq {JOBS} | headway pub photos image.new --lines")
     session.crash(daemon, "headwayd")
@@ -226,6 +241,7 @@ def play(session: Session) -> None:
     show_principal_queues(session)
     show_stalled_subscriber(session)
     show_gap(session)
+    show_reserve(session)
     show_handler(session)
     show_jobs(session, daemon)
 

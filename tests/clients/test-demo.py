@@ -57,7 +57,7 @@ class DemoTest(harness.Case):
         self.assertRegex(
             output,
             r"(?s)number 10001 of 10001.*With --fair.*quiet has 1\..*warned.*evicted.*lost 0"
-            r".*the 390 events.*Denied: no secrets.*10 of 10 jobs",
+            r".*the 390 events.*outlives a flood.*So does a fair.*Denied: no secrets.*10 of 10 jobs",
         )
         self.assertNotIn(HEADWAY, output)
 

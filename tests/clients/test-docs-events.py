@@ -54,6 +54,10 @@ class Fairness(ShellCase):
         self.assertEqual(len(places), 2)
         self.assertEqual(places, re.findall(r"# line (\d+)", commands))
 
+    def test_a_quiet_event_outlives_a_flood(self):
+        (commands,) = blocks("docs/fairness.md", "History after a flood")
+        self.assertEqual(self.run_shell(commands).count("battery.low"), 2)
+
 
 class DBus(ShellCase):
     def subscribe(self, option, value):

@@ -57,7 +57,7 @@ class ReadmeTest(unittest.TestCase):
         self.assertRegex(output, '(?ms)' + '.*'.join([
             r'\A\(uint64 1,', r'^data: {"id":1,[^\n]*"knots":17',
             'interface org.headway.Headway1.Bus', f'^{plain}:10001 ', f'^{fair}:10001 ',
-            '^weather.wind 17$', '^hello$', 'CAT$', '^ring size']))
+            r'^10001 [^\n]*battery', '^weather.wind 17$', '^hello$', 'CAT$', '^ring size']))
 
     def test_the_settings_for_celery_run_a_task(self):
         """tests/packages/test-wheel.py installs the package, so this uses it from its source."""
