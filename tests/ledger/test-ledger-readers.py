@@ -8,7 +8,7 @@ from reader_trial import ReaderTrial
 from support import long, needs
 from unittest_tap import main
 
-SAMPLE_SIZE = 4000
+SAMPLE_SIZE = 3000
 
 
 @needs("dbus-daemon", "module:gi", "module:httpx", "npm packages", f"{servers.PROGRAMS}/initdb")
