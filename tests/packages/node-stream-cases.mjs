@@ -202,7 +202,7 @@ export async function aPageLearnsOfALossThatNoEventFollows(bus) {
   for (const after of [0, (await client.position(bus)).replace('5', '1')]) {
     const stop = new AbortController();
     const onLoss = (loss) => losses.push(loss) && stop.abort();
-    const events = subscribe(url, { after, topics: ['quiet'], signal: stop.signal, onLoss });
+    const events = subscribe(`${url}?types=rare`, { after, signal: stop.signal, onLoss });
     assert.deepEqual(await events.next(), DONE);
   }
   assert.deepEqual(losses[0], { lost: 0, truncated: true });
