@@ -41,6 +41,12 @@ test_last_word_hides_no_new_epoch (void)
 }
 
 static void
+test_overtaking_the_first_event_gives_a_position (void)
+{
+  assert_passes (NULL, "{\"seq\":2,\"type\":\"message\",\"data\":1}", 0, "0@newepoch");
+}
+
+static void
 test_notice_does_not_move_back (void)
 {
   assert_passes ("5@newepoch", "{\"resumeId\":2,\"type\":\"closed\",\"data\":{}}", 0, "5@newepoch");
@@ -74,6 +80,8 @@ main (int argc, char **argv)
   g_test_add_func ("/lib/cursor/position-of-another-run-goes-back",
                    test_position_of_another_run_goes_back);
   g_test_add_func ("/lib/cursor/last-word-hides-no-new-epoch", test_last_word_hides_no_new_epoch);
+  g_test_add_func ("/lib/cursor/overtaking-the-first-event-gives-a-position",
+                   test_overtaking_the_first_event_gives_a_position);
   g_test_add_func ("/lib/cursor/notice-does-not-move-back", test_notice_does_not_move_back);
   g_test_add_func ("/lib/cursor/resync-without-a-hole-is-no-loss",
                    test_resync_without_a_hole_is_no_loss);
