@@ -57,11 +57,14 @@ static void
 hw_error_private_copy (const HwErrorPrivate *from, HwErrorPrivate *to)
 {
   *to = *from;
+  if (to->culprits != NULL)
+    g_array_ref (to->culprits);
 }
 
 static void
 hw_error_private_clear (HwErrorPrivate *self)
 {
+  g_clear_pointer (&self->culprits, g_array_unref);
 }
 
 /* The command and libheadway each have a copy of this file, and GLib takes a name only once. */

@@ -74,7 +74,8 @@ typedef struct
   gint64 reason_length;  /* Denied: bytes of the handler's words at the end of the message, -1: all;
                             Unavailable: bytes of a word that tells programs why */
   gboolean
-    is_capacity; /* the server, or the quota of the caller, is full; the call itself is fine */
+    is_capacity;    /* the server, or the quota of the caller, is full; the call itself is fine */
+  GArray *culprits; /* owned, nullable: who holds most of a shared limit; not for every caller */
 } HwErrorDetails;
 
 /* The caller may write into the details. NULL if @error is not of HW_ERROR. */

@@ -7,6 +7,7 @@
 #include "base/names.h"
 #include "dbus/dropped.h"
 #include "dbus/promise.h"
+#include "engine/culprits.h"
 #include "engine/event/topic.h"
 
 #include <gio/gunixfdlist.h>
@@ -581,7 +582,8 @@ hw_dbus_call_fail (HwDBusCall *self, GError *error)
 {
   g_autoptr (GError) owned = error;
   gint64 retry_after_ms = hw_error_get_details (error)->retry_after_ms;
-  g_autofree char *text = shorten (error->message);
+  g_autoptr (GError) told = hw_culprits_disclose (self->door->engine, &self->peer->caller, error);
+  g_autofree char *text = shorten (told->message);
   GVariant *body;
 
   if (retry_after_ms >= 0 && strstr (text, "retry-after-ms=") == NULL)

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/digits.h"
+#include "engine/culprits.h"
 #include "wire/line-publisher.h"
 
 #include <errno.h>
@@ -153,6 +154,7 @@ add_answer (
 {
   Publisher *self = user_data;
   g_autoptr (GString) json = NULL;
+  g_autoptr (GError) told = NULL;
   guint64 last_line;
 
   if (self->is_deaf)
@@ -166,7 +168,8 @@ add_answer (
         append_id (self->answers, id);
       return;
     }
-  json = hw_error_json_begin (error, NULL);
+  told = hw_culprits_disclose (self->door->engine, &self->peer->caller, error);
+  json = hw_error_json_begin (told, NULL);
   g_string_append_len (self->answers, json->str, (gssize) json->len);
   last_line = hw_line_publisher_get_last_line (self->lines);
   if (last_line > 0)

@@ -232,6 +232,7 @@ add_bytes (Watcher *watcher, gssize bytes)
   hw_claim_set (&watcher->claim, watcher->watches->bytes,
                 hw_caller_get_account (&watcher->peer->caller),
                 watcher->claim.amount + (gsize) bytes);
+  hw_claim_name (&watcher->claim, watcher->peer->caller.principal);
 }
 
 static gboolean
@@ -303,7 +304,9 @@ check_room (Watcher *watcher, gsize bytes, GError **error)
                       WATCHER_BYTES_MAX, share.what);
   hw_claim_foresee (&watcher->claim, watcher->watches->bytes, hw_caller_get_account (caller),
                     watcher->claim.amount + bytes, &share);
-  return hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error);
+  return hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error) ||
+         hw_holdings_blame (&watcher->watches->bytes->programs, HW_CULPRIT_CLIENT, "*", " bytes",
+                            error);
 }
 
 static void

@@ -312,8 +312,9 @@ hw_engine_claim_sockets (
 
   hw_claim_foresee (claim, self->sockets, account, n, &share);
   if (!hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error))
-    return FALSE;
+    return hw_holdings_blame (&self->sockets->programs, HW_CULPRIT_CLIENT, "*", "", error);
   hw_claim_set (claim, self->sockets, account, n);
+  hw_claim_name (claim, caller->principal);
   return TRUE;
 }
 
@@ -441,7 +442,8 @@ check_keep_bytes (HwEngine *self,
   share.all += overdraft->total - MIN (overdraft->total, self->limits.store_max_bytes / 20);
   share.own += own - MIN (own, self->limits.store_max_bytes / 20);
   add_reservations (self, bus, creator, may_all, &share);
-  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
+  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error) ||
+         hw_budget_blame (self->budget, HW_RESOURCE_DISK, error);
 }
 
 static gboolean
@@ -603,7 +605,7 @@ hw_admission_check_new_bus (
       (*error)->message =
         g_strconcat (reason, "; close unused buses, or give them the option expire-seconds", NULL);
     }
-  return FALSE;
+  return hw_holdings_blame (&self->bus_holders, HW_CULPRIT_CLIENT, "*", "", error);
 }
 
 /* A move must be able to fail without a trace, so it loses no job until it has read them all. */

@@ -99,6 +99,8 @@ struct _HwEngine
   guint n_awaited;        /* of these are no buses yet */
   GTree *by_name;         /* owned: the same, borrowed and sorted */
   HwLedger *creators;     /* owned: the number of buses for each `creator` of a log */
+  HwHoldings bus_holders; /* the number of buses for each `holder` of an entry */
+  HwReplacements replacements;
   HwActivity activity;
   HwExpirySummary expired;
   HwExpirySummary unrestored;
@@ -138,6 +140,7 @@ typedef struct
   HwSchedule *schedule; /* owned, nullable */
   gboolean has_work;
   HwBusMemory memory;
+  const char *holder;     /* borrowed from `bus_holders`; NULL while it is awaited */
   GList link;             /* in a list of HwActivity */
   HwTask expiry_alarm;    /* of the bus */
   HwTask retention_alarm; /* of its oldest event or key */

@@ -370,9 +370,11 @@ hw_engine_subscribe (HwEngine *self,
   GError *refusal = NULL;
   HwSubscription *subscription = subscribe (self, caller, bus, options, now, &refusal);
 
-  if (subscription == NULL)
-    refuse (self, caller, bus, refusal, now, error);
-  return subscription;
+  if (subscription != NULL)
+    return subscription;
+  hw_holders_blame (self->holders, bus, FALSE, &refusal);
+  refuse (self, caller, bus, refusal, now, error);
+  return NULL;
 }
 
 HwHandler *
@@ -389,9 +391,11 @@ hw_engine_register (HwEngine *self,
   HwHandler *handler =
     register_handler (self, caller, bus, options, transport, user_data, now, &refusal);
 
-  if (handler == NULL)
-    refuse (self, caller, bus, refusal, now, error);
-  return handler;
+  if (handler != NULL)
+    return handler;
+  hw_holders_blame (self->holders, bus, TRUE, &refusal);
+  refuse (self, caller, bus, refusal, now, error);
+  return NULL;
 }
 
 /* --- Managing a bus --------------------------------------------------------------------------- */

@@ -13,6 +13,7 @@ hw_holders_new (void)
   HwHolders *self = g_rc_box_new0 (HwHolders);
 
   self->numbered = g_ptr_array_new ();
+  self->ledgers = g_hash_table_new (NULL, NULL);
   return self;
 }
 
@@ -20,6 +21,7 @@ static void
 holders_clear (gpointer data)
 {
   g_ptr_array_unref (((HwHolders *) data)->numbered);
+  g_hash_table_unref (((HwHolders *) data)->ledgers);
 }
 
 void
@@ -75,9 +77,35 @@ holder_free (gpointer data)
   g_queue_unlink (&holder->holders->all, &holder->link);
   if (holder->number > 0)
     remove_numbered (holder->holders, holder);
+  if (holder->place != NULL && holder->claim.ledger->total == 1)
+    g_hash_table_remove (holder->holders->ledgers, holder->place);
+  hw_claim_clear (&holder->claim);
   hw_holders_unref (holder->holders);
   g_clear_pointer (&holder->standing, hw_standing_unref);
   g_free (holder);
+}
+
+static void
+claim_place (HwHolder *holder, gconstpointer place, const HwPrincipal *program)
+{
+  HwLedger *found = g_hash_table_lookup (holder->holders->ledgers, place);
+  g_autoptr (HwLedger) ledger = found != NULL ? g_rc_box_acquire (found) : hw_ledger_new ();
+
+  g_hash_table_insert (holder->holders->ledgers, (gpointer) place, ledger);
+  holder->place = place;
+  hw_claim_set (&holder->claim, ledger, holder->account, 1);
+  hw_claim_name (&holder->claim, program);
+}
+
+void
+hw_holders_blame (const HwHolders *self, const HwBus *bus, gboolean is_handler, GError **error)
+{
+  const HwLedger *ledger =
+    g_hash_table_lookup (self->ledgers, is_handler ? (gconstpointer) bus : bus->log);
+  int code = is_handler ? HW_ERROR_QUOTA_EXCEEDED : HW_ERROR_SUBSCRIBER_LIMIT;
+
+  if (ledger != NULL && g_error_matches (*error, HW_ERROR, code))
+    hw_holdings_blame (&ledger->programs, HW_CULPRIT_CLIENT, bus->log->name, "", error);
 }
 
 void
@@ -94,6 +122,10 @@ hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller)
   holder->number = HW_IS_HANDLER (object) ? 0 : HW_SUBSCRIPTION (object)->number;
   if (holder->number > 0)
     g_ptr_array_insert (self->numbered, (int) seek_number (self, holder->number), object);
+  if (HW_IS_HANDLER (object))
+    claim_place (holder, hw_handler_get_info (object).bus, caller->principal);
+  else if (holder->number > 0)
+    claim_place (holder, HW_SUBSCRIPTION (object)->log, caller->principal);
   g_object_set_data_full (object, HOLDER_KEY, holder, holder_free);
 }
 

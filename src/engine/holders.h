@@ -17,6 +17,7 @@ typedef struct
 {
   GQueue all;          /* HwHolder (borrowed): each leaves with its object */
   GPtrArray *numbered; /* owned: HwSubscription (borrowed), by number; a fetch has none */
+  GHashTable *ledgers; /* owned: `place` of a holder → HwLedger (borrowed from the claims) */
 } HwHolders;
 
 typedef struct
@@ -26,7 +27,9 @@ typedef struct
   gpointer object;      /* borrowed, owns self: a HwSubscription or a HwHandler */
   HwStanding *standing; /* owned; NULL for a caller that never loses a right */
   guint32 account;
-  guint number; /* of a subscription in `numbered`; else 0 */
+  guint number;        /* of a subscription in `numbered`; else 0 */
+  gconstpointer place; /* never followed: the log of a subscription, or the bus of a handler */
+  HwClaim claim;       /* in the ledger of that place; a fetch has none */
 } HwHolder;
 
 HwHolders *hw_holders_new (void);
@@ -37,6 +40,11 @@ void hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller);
 HwSubscription *hw_holders_find (const HwHolders *self, guint number);
 /* How many of @objects, (nullable), the account of @caller holds. A fetch does not count. */
 guint hw_holders_count (const GPtrArray *objects, const HwCaller *caller);
+/* If @error is at the limit of subscribers or handlers of @bus, see hw_holdings_blame(). */
+void hw_holders_blame (const HwHolders *self,
+                       const HwBus *bus,
+                       gboolean is_handler,
+                       GError **error);
 /* Ends the subscriptions and handlers that their holders could not make now. */
 void hw_holders_review (HwHolders *self, const HwRights *rights, HwInstant now);
 /* Ends @object at once, and drops all that waits there. */

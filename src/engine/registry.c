@@ -30,8 +30,24 @@ typedef struct
   gboolean may_make;
   gboolean must_be_new; /* hw_engine_create() */
   gboolean may_all;
-  gboolean restores; /* `options` are those of an expired bus */
+  gboolean restores;    /* `options` are those of an expired bus */
+  HwPrincipal *program; /* nullable; owned while it is in `waiters` of an entry */
 } Waiter;
+
+static void
+waiter_clear (gpointer data)
+{
+  g_clear_pointer (&((Waiter *) data)->program, hw_principal_unref);
+}
+
+static void
+add_waiter (HwBusEntry *entry, const Waiter *waiter)
+{
+  if (waiter->program != NULL)
+    hw_principal_ref (waiter->program);
+  g_array_set_clear_func (entry->waiters, waiter_clear);
+  g_array_append_vals (entry->waiters, waiter, 1);
+}
 
 /* --- Memory ----------------------------------------------------------------------------------- */
 
@@ -66,6 +82,28 @@ count_entry (const HwBusEntry *entry, int sign)
     entry->engine->n_awaited += sign;
   else
     hw_ledger_add (entry->engine->creators, entry->bus->log->creator, sign);
+}
+
+/* The program that has created a bus is not stored. Without one, the bus counts with those whose
+ * names begin alike. @program: (nullable). */
+static void
+set_holder (HwBusEntry *entry, const HwPrincipal *program)
+{
+  const char *name = entry->bus->log->name;
+  int stem = (int) strcspn (name, "-_.:" G_CSET_DIGITS);
+  g_autofree char *holder = program != NULL
+                              ? g_strdup (program->name)
+                              : g_strdup_printf ("buses named %.*s*", MAX (stem, 1), name);
+
+  entry->holder = hw_holdings_add (&entry->engine->bus_holders, holder, 1);
+}
+
+static void
+clear_holder (HwBusEntry *entry)
+{
+  if (entry->holder != NULL)
+    hw_holdings_add (&entry->engine->bus_holders, entry->holder, -1);
+  entry->holder = NULL;
 }
 
 /* The creator of a log may change only while its entry is awaited. */
@@ -179,6 +217,7 @@ add_entry (HwEngine *self, HwBus *bus)
   hw_usage_clear (&bus->log->usage);
   /* Looking at the numbers must not change them. */
   hw_usage_init (&bus->log->usage, is_reserved (bus->log->name) ? NULL : self->budget);
+  hw_usage_set_name (&bus->log->usage, bus->log->name);
   bus->limits = &self->limits;
   bus->tasks = &self->tasks;
   bus->metrics = hw_metrics_ref (self->metrics);
@@ -517,6 +556,7 @@ refuse_waiters (HwBusEntry *entry, HwError code, const char *reason)
       if (self->store != NULL)
         hw_store_forget (self->store, entry->bus->log);
       hw_log_set_unstored (entry->bus->log);
+      clear_holder (entry);
       set_state (entry, HW_BUS_ENTRY_AWAITED);
       remove_if_unread (self, entry);
     }
@@ -537,9 +577,10 @@ create (HwBusEntry *entry, HwInstant now, const Waiter *waiter)
   g_free (log->expired_options);
   log->expired_options = hw_store_dup_expired_options (self->store, log->name);
   hw_log_set_creator (log, waiter->uid);
+  set_holder (entry, waiter->program);
   set_state (entry, HW_BUS_ENTRY_OPENING);
   entry->bus->last_used_us = now.monotonic_us;
-  g_array_append_val (entry->waiters, *waiter);
+  add_waiter (entry, waiter);
   if (self->store == NULL)
     {
       on_bus_granted (entry);
@@ -569,7 +610,7 @@ open_bus (HwEngine *self, const char *name, HwInstant now, Waiter *waiter)
 
   if (!self->is_shut_down && must_wait (entry, waiter->may_make))
     {
-      g_array_append_val (entry->waiters, *waiter);
+      add_waiter (entry, waiter);
       return;
     }
   if ((entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED) && waiter->may_make)
@@ -609,7 +650,8 @@ hw_engine_create (HwEngine *self,
                                                    options != NULL ? options : &self->limits.bus),
                     TRUE,
                     TRUE,
-                    caller->may_all };
+                    caller->may_all,
+                    .program = caller->principal };
   g_autoptr (GError) error = NULL;
 
   if (check_opener (self, caller, name, HW_RIGHT_CREATE, now, &error) &&
@@ -634,7 +676,8 @@ hw_engine_ensure (HwEngine *self,
                     self->limits.bus,
                     hw_admission_may_create (self, caller, name),
                     FALSE,
-                    caller->may_all };
+                    caller->may_all,
+                    .program = caller->principal };
   g_autoptr (GError) error = NULL;
 
   if (!check_opener (self, caller, name, HW_RIGHT_USE, now, &error))
@@ -666,6 +709,7 @@ hw_engine_restore (HwEngine *self,
   bus->last_used_us = now.monotonic_us;
   self->tasks.now = now;
   hw_log_set_creator (bus->log, creator);
+  set_holder (entry, NULL);
   set_state (entry, HW_BUS_ENTRY_OPEN);
   if (self->store != NULL)
     hw_log_set_store (bus->log, self->store, granted_id);
@@ -904,6 +948,7 @@ hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
   if (tick_some (self, now))
     hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
   hw_expired_log (self, now.monotonic_us);
+  hw_replacements_tick (&self->replacements, now.monotonic_us);
 }
 
 gboolean
@@ -978,6 +1023,7 @@ hw_engine_shut_down (HwEngine *self)
     note_last_uses (self);
   self->is_shut_down = TRUE;
   hw_expired_log (self, self->now_us);
+  hw_replacements_flush (&self->replacements);
   stop_stats (self);
   /* These have nobody to tell, and nothing to drain. */
   for (GList *at = self->activity.resting.head; at != NULL; at = at->next)
@@ -1020,6 +1066,7 @@ static void
 entry_free (HwBusEntry *self)
 {
   count_entry (self, -1);
+  clear_holder (self);
   g_tree_remove (self->engine->by_name, self->bus->log->name);
   hw_activity_remove (self);
   hw_memory_forget_bus (&self->engine->memory, &self->memory);
@@ -1050,4 +1097,5 @@ hw_registry_clear (HwEngine *self)
   hw_engine_end_handlers (self);
   g_queue_clear_full (&self->work, g_object_unref);
   g_hash_table_remove_all (self->entries);
+  hw_holdings_clear (&self->bus_holders);
 }

@@ -236,7 +236,7 @@ static GError *
 load_error (GVariant *reply)
 {
   const char *word, *message;
-  HwErrorDetails details;
+  HwErrorDetails details = { 0 };
   gboolean is_error;
   GError *error;
   int code = 0;

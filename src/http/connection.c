@@ -695,8 +695,11 @@ void
 hw_http_connection_answer (HwHttpConnection *self, GString *answer, gboolean is_last)
 {
   if (answer->len > HW_HTTP_SMALL_ANSWER_MAX)
-    hw_claim_set (&self->unread, self->context->unread,
-                  hw_caller_get_account (&self->request->caller), answer->len);
+    {
+      hw_claim_set (&self->unread, self->context->unread,
+                    hw_caller_get_account (&self->request->caller), answer->len);
+      hw_claim_name (&self->unread, self->request->caller.principal);
+    }
   add_output (self, answer);
   self->is_last = self->is_last || is_last;
   hw_http_connection_wake (self);

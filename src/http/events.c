@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "engine/culprits.h"
 #include "engine/event/topic.h"
 #include "http/connection.h"
 #include "http/dialect.h"
@@ -153,12 +154,14 @@ hw_http_events_tell_closed (HwHttpRequest *request, HwClosedReason reason, const
 static void
 refuse_stream (HwHttpRequest *request, const GError *error)
 {
+  g_autoptr (GError) told =
+               hw_culprits_disclose (request->context->engine, &request->caller, error);
   HwClosedReason reason;
 
   if (request->dialect->tells_refusals && get_passing_reason (error, &reason))
-    answer_closed (request, reason, reason == HW_CLOSED_LIMIT ? error->message : NULL);
+    answer_closed (request, reason, reason == HW_CLOSED_LIMIT ? told->message : NULL);
   else
-    hw_http_request_answer_error (request, error);
+    hw_http_request_answer_error (request, told);
 }
 
 /* Returns: (nullable): NULL if the request is answered. */

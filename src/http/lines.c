@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/fields-json.h"
+#include "engine/culprits.h"
 #include "wire/line-publisher.h"
 
 /* A body of NDJSON. The lines are published as they arrive, and the first refused line ends the
@@ -65,7 +66,11 @@ static void
 answer (Lines *self)
 {
   gboolean has_failed = self->failure != NULL;
-  GString *json = has_failed ? hw_error_json_begin (self->failure, NULL) : g_string_new ("{");
+  g_autoptr (GError) told = has_failed
+                              ? hw_culprits_disclose (self->request->context->engine,
+                                                      &self->request->caller, self->failure)
+                              : NULL;
+  GString *json = has_failed ? hw_error_json_begin (told, NULL) : g_string_new ("{");
 
   hw_fields_append_members (json, has_failed ? failure_fields : success_fields, self,
                             &(HwJsonFormat){ 0 });

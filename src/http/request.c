@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/fields-json.h"
 #include "base/text.h"
+#include "engine/culprits.h"
 #include "http/connection.h"
 #include "engine/event/topic.h"
 #include "http/dialect.h"
@@ -629,7 +630,8 @@ check_unread (const HwHttpRequest *self, gsize length, GError **error)
     return TRUE;
   share.own = hw_ledger_get (unread, hw_caller_get_account (&self->caller));
   return share.own < UNREAD_BYTES_MIN ||
-         hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, error);
+         hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, error) ||
+         hw_holdings_blame (&unread->programs, HW_CULPRIT_CLIENT, "*", " bytes", error);
 }
 
 void
@@ -766,7 +768,8 @@ get_retry_after (const GError *error)
 void
 hw_http_request_answer_error (HwHttpRequest *self, const GError *error)
 {
-  GString *json = hw_error_json_begin (error, NULL);
+  g_autoptr (GError) told = hw_culprits_disclose (self->context->engine, &self->caller, error);
+  GString *json = hw_error_json_begin (told, NULL);
   guint retry_after_s = get_retry_after (error);
 
   if (retry_after_s > 0)

@@ -5,6 +5,7 @@
 
 #include "access/caller.h"
 #include "base/clock.h"
+#include "engine/culprits.h"
 #include "http/routes.h"
 #include "http/connection.h"
 #include "http/entrance.h"
@@ -18,6 +19,8 @@
  * and learn from a response why they are refused. */
 #define GRACE_STRANGERS 64
 #define GRACE_US        G_USEC_PER_SEC
+
+#define IDENTIFIED_STRANGERS 4
 
 /* The room that a connection takes. Until it has an account it is a stranger, who has to make way
  * for the next one (decision 157). */
@@ -79,6 +82,15 @@ report_limit (HwHttpServer *self, guint32 uid, const char *detail)
                                  NULL, NULL, detail, hw_clock_now ());
 }
 
+static void
+report_refusal (HwHttpServer *self, guint32 uid, const GError *refusal)
+{
+  g_autoptr (GError) told = hw_culprits_disclose (self->context->engine,
+                                                  &(HwCaller){ .may_all = TRUE }, refusal);
+
+  report_limit (self, uid, told->message);
+}
+
 /* Tickets count for the token that issued them. They leave it a sixteenth of the limit, so that the
  * back end can still publish and issue tickets however many pages are open. */
 static gboolean
@@ -95,7 +107,7 @@ check_reserve (
   g_prefix_error (error,
                   "tickets must leave %" G_GUINT64_FORMAT " %s for tokens and programs: ", reserve,
                   share.what);
-  return FALSE;
+  return hw_holdings_blame (&ledger->programs, HW_CULPRIT_CLIENT, "*", "", error);
 }
 
 static gboolean
@@ -124,32 +136,41 @@ charge (
   if (caller->standing != NULL && caller->standing->proof == HW_PROOF_TICKET &&
       !check_ticket (self, place, &share, is_unix, account))
     {
-      report_limit (self, caller->uid, place->refusal->message);
+      report_refusal (self, caller->uid, place->refusal);
       return;
     }
   if (!is_stranger (place) && place->connection.account == account)
     {
       if (place->sockets.amount != n_descriptors)
         hw_claim_set (&place->sockets, self->context->engine->sockets, account, n_descriptors);
+      hw_claim_name (&place->sockets, caller->principal);
+      hw_claim_name (&place->connection, caller->principal);
       return;
     }
   hw_claim_foresee (&place->connection, self->known[is_unix], account, 1, &share);
-  if (!hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, &place->refusal) ||
+  if (!hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, &place->refusal))
+    hw_holdings_blame (&self->known[is_unix]->programs, HW_CULPRIT_CLIENT, "*", "",
+                       &place->refusal);
+  if (place->refusal != NULL ||
       !hw_engine_claim_sockets (self->context->engine, caller, &place->sockets, n_descriptors,
                                 &place->refusal))
     {
-      report_limit (self, caller->uid, place->refusal->message);
+      report_refusal (self, caller->uid, place->refusal);
       return;
     }
   if (is_stranger (place))
     g_queue_unlink (&self->strangers, &place->link);
   hw_claim_set (&place->connection, self->known[is_unix], account, 1);
+  hw_claim_name (&place->connection, caller->principal);
 }
 
 /* `scope` tells a client that waiting helps, which is unlikely at the other quotas. */
 static void
-refuse (HwHttpRequest *request, const GError *refusal)
+refuse (HwHttpRequest *request, const GError *error)
 {
+  g_autoptr (GError) refusal =
+               hw_culprits_disclose (request->context->engine, &request->caller, error);
+
   request->is_last = TRUE;
   if (hw_http_events_tell_closed (request, HW_CLOSED_LIMIT, refusal->message))
     return;
@@ -167,6 +188,11 @@ connection_request (HwHttpRequest *request, gpointer server)
 
   if (request->context->is_stopping)
     hw_http_request_answer_text (request, 503, "unavailable", "the server is shutting down");
+  else if (place->refusal != NULL && hw_http_connection_get_standing (request->connection) != NULL)
+    {
+      request->is_last = TRUE;
+      hw_http_entrance_pass (request);
+    }
   else if (place->refusal == NULL && hw_http_entrance_pass (request) &&
            hw_caller_has_rights (&request->caller, self->context->engine))
     charge (self, place, &request->caller, request->listener.is_unix, 1);
@@ -213,6 +239,8 @@ connection_identified (HwHttpConnection *connection, gpointer server)
   HwStanding *standing = hw_http_connection_get_standing (connection);
   g_auto (HwCaller) peer = { 0 };
 
+  if (place->refusal != NULL)
+    return;
   if (standing != NULL)
     hw_caller_init_user (&peer, place->connection.account, standing,
                          self->context->engine->principals);
@@ -288,6 +316,17 @@ tick (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
+/* A refused process learns who holds the connections only once it is identified, because it may be
+ * sandboxed. That takes a descriptor and some work, so a crowd is refused without it. */
+static gboolean
+may_identify_refused (HwHttpServer *self)
+{
+  const HwEngine *engine = self->context->engine;
+  gsize n = self->strangers.length;
+
+  return n <= IDENTIFIED_STRANGERS && engine->sockets->total + 2 * n <= engine->limits.max_sockets;
+}
+
 static void
 accepted (HwHttpListener *listener, int fd, guint32 uid, gpointer user_data)
 {
@@ -310,7 +349,7 @@ accepted (HwHttpListener *listener, int fd, guint32 uid, gpointer user_data)
   peer.may_all = peer.uid == 0 || peer.uid == (guint32) getuid ();
   if (kind.is_unix || !self->context->settings.needs_token)
     charge (self, place, &peer, kind.is_unix, kind.is_unix ? 2 : 1);
-  if (kind.is_unix && place->refusal == NULL)
+  if (kind.is_unix && (place->refusal == NULL || (peer.may_all && may_identify_refused (self))))
     hw_http_connection_identify (connection, self->context->settings.is_session);
   while (has_too_many_strangers (self))
     remove_stranger (self);

@@ -101,6 +101,23 @@ get_topic_backlog (HwGroups *groups, GVariant *backlogs, const HwEvent *event)
   return buckets != NULL ? 0 : G_MAXINT64;
 }
 
+/* @groups: (nullable): NULL for the backlogs that the leader has shared. Returns: FALSE. */
+static gboolean
+blame (const HwGroups *groups, const HwLog *log, GError **error)
+{
+  g_auto (HwHoldings) shared = { 0 };
+  g_autoptr (GVariantIter) principals = NULL;
+  const char *name;
+  guint64 bytes;
+
+  if (groups == NULL)
+    g_variant_get_child (log->backlogs, 1, "a{st}", &principals);
+  while (principals != NULL && g_variant_iter_next (principals, "{&st}", &name, &bytes))
+    hw_holdings_add (&shared, name, (gint64) bytes);
+  return hw_holdings_blame (groups != NULL ? &groups->unfinished.principals : &shared,
+                            HW_CULPRIT_PUBLISHER, log->name, " bytes", error);
+}
+
 /* @groups: (nullable): NULL for the backlogs of @log. @total: bytes of the publish. */
 static gboolean
 check_event (
@@ -137,11 +154,12 @@ check_event (
     cause = explain (groups);
   else
     g_variant_get_child (log->backlogs, 3, "s", &cause);
-  return hw_refuse_for_now (error, HW_ERROR_BUS_FULL, (gint64) keep_bytes, RETRY_MS,
-                            "bus \"%s\" is full for this publisher: %s; its backlog of "
-                            "%" G_GUINT64_FORMAT " bytes plus the publish must fit into the "
-                            "%" G_GUINT64_FORMAT " bytes that are free of keep-bytes",
-                            log->name, cause, backlog, room);
+  hw_refuse_for_now (error, HW_ERROR_BUS_FULL, (gint64) keep_bytes, RETRY_MS,
+                     "bus \"%s\" is full for this publisher: %s; its backlog of "
+                     "%" G_GUINT64_FORMAT " bytes plus the publish must fit into the "
+                     "%" G_GUINT64_FORMAT " bytes that are free of keep-bytes",
+                     log->name, cause, backlog, room);
+  return blame (groups, log, error);
 }
 
 /* The jobs take more than their envelopes, which the budget has to allow as well. */
@@ -160,9 +178,14 @@ check_budget (HwGroups *self, guint n, guint64 total, HwPriority priority, GErro
                       "finish the jobs of group \"%s\" or discard its failed jobs, which count "
                       "for its creator: ",
                       group->name);
-  return refusal == NULL ||
-         hw_refuse_for_now (error, HW_ERROR_BUS_FULL, hw_error_get_details (refusal)->limit,
-                            RETRY_MS, "bus \"%s\" is full: %s", self->log->name, refusal->message);
+  if (refusal == NULL)
+    return TRUE;
+  hw_refuse_for_now (error, HW_ERROR_BUS_FULL, hw_error_get_details (refusal)->limit, RETRY_MS,
+                     "bus \"%s\" is full: %s", self->log->name, refusal->message);
+  if (error != NULL)
+    hw_error_get_details (*error)->culprits =
+      g_steal_pointer (&hw_error_get_details (refusal)->culprits);
+  return FALSE;
 }
 
 /* @self: (nullable). */

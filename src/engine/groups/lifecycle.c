@@ -188,6 +188,22 @@ check_changeable (const HwGroups *self, const char *name, const char *what, GErr
   return FALSE;
 }
 
+/* Returns: FALSE. */
+static gboolean
+blame_owners (const HwGroups *groups, GError **error)
+{
+  g_auto (HwHoldings) owners = { 0 };
+
+  HW_FOR_EACH_GROUP (group, groups)
+    if (group->owner.name != NULL)
+      {
+        g_autofree char *name = g_strndup (group->owner.name, strcspn (group->owner.name, "/"));
+
+        hw_holdings_add (&owners, name, 1);
+      }
+  return hw_holdings_blame (&owners, HW_CULPRIT_CLIENT, groups->log->name, "", error);
+}
+
 /* The backlogs of a new group come with its scan, so those of other new ones are not paid yet. */
 static gboolean
 check_quota (HwGroup *self, gboolean may_all, GError **error)
@@ -211,8 +227,9 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
   /* Only a group can empty a queue that has filled the disk. */
   if (groups->refuses && share.all == 1)
     cost.disk = cost.bus_disk = 0;
-  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error) &&
-         hw_usage_check (&log->usage, self->owner.account, cost,
+  if (!hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error))
+    return blame_owners (groups, error);
+  return hw_usage_check (&log->usage, self->owner.account, cost,
                          groups->list->len > 0 ? HW_PRIORITY_NORMAL : HW_PRIORITY_JOB, error);
 }
 

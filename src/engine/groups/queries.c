@@ -445,6 +445,7 @@ static gboolean
 check_places (HwGroups *self, const HwCaller *caller, guint n, GError **error)
 {
   g_autoptr (GPtrArray) all = list_queries (self);
+  g_auto (HwHoldings) programs = { 0 };
   HwShare share = { "places for requests that wait for jobs", "the limit per bus", PLACES_MAX, n,
                     n };
 
@@ -455,7 +456,15 @@ check_places (HwGroups *self, const HwCaller *caller, guint n, GError **error)
       share.all += query->n_places;
       share.own += query->account == hw_caller_get_account (caller) ? query->n_places : 0;
     }
-  return hw_share_check (&share, caller->may_all, HW_ERROR_BUSY, error);
+  if (hw_share_check (&share, caller->may_all, HW_ERROR_BUSY, error))
+    return TRUE;
+  for (guint i = 0; i < all->len; i++)
+    {
+      const HwJobQuery *query = all->pdata[i];
+
+      hw_holdings_add (&programs, query->principal->name, query->n_places);
+    }
+  return hw_holdings_blame (&programs, HW_CULPRIT_CLIENT, self->log->name, "", error);
 }
 
 static guint

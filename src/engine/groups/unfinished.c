@@ -33,7 +33,7 @@ typedef struct
 typedef struct
 {
   HwPrincipal *principal; /* owned */
-  guint64 bytes;
+  HwHolding bytes;
   guint slot;
 } Backlog;
 
@@ -66,6 +66,7 @@ void
 hw_unfinished_clear (HwUnfinished *self)
 {
   g_tree_unref (self->chunks);
+  hw_holdings_clear (&self->principals);
   g_hash_table_unref (self->backlogs);
   g_ptr_array_unref (self->slots);
   g_array_unref (self->free_slots);
@@ -121,7 +122,7 @@ ensure_backlog (HwUnfinished *self, HwPrincipal *principal)
   if (backlog != NULL)
     return backlog;
   backlog = g_new (Backlog, 1);
-  *backlog = (Backlog){ hw_principal_ref (principal), 0, self->slots->len };
+  *backlog = (Backlog){ hw_principal_ref (principal), { principal->name }, self->slots->len };
   if (free_slots->len > 0)
     {
       backlog->slot = g_array_index (free_slots, guint, free_slots->len - 1);
@@ -163,7 +164,8 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   if (self->buckets != NULL)
     self->buckets[entry->bucket] += hw_event_get_size (event) + 1;
   set_present (self, chunk, chunk->present | get_bit (event->id));
-  backlog->bytes += hw_event_get_size (event) + 1;
+  hw_holdings_set (&self->principals, &backlog->bytes,
+                   backlog->bytes.amount + hw_event_get_size (event) + 1);
   self->bytes += hw_event_get_size (event);
   self->n_events++;
   return TRUE;
@@ -192,8 +194,8 @@ hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size)
     resize (chunk, chunk->capacity / 4);
   self->n_events--;
   self->bytes -= *size;
-  backlog->bytes -= *size + 1;
-  if (backlog->bytes > 0)
+  hw_holdings_set (&self->principals, &backlog->bytes, backlog->bytes.amount - *size - 1);
+  if (backlog->bytes.amount > 0)
     return TRUE;
   g_array_append_val (self->free_slots, backlog->slot);
   g_hash_table_remove (self->backlogs, backlog->principal);
@@ -253,7 +255,7 @@ hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principa
 
   if (principal == NULL)
     return self->bytes + self->n_events;
-  return backlog != NULL ? backlog->bytes : 0;
+  return backlog != NULL ? backlog->bytes.amount : 0;
 }
 
 const guint64 *

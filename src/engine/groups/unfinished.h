@@ -18,8 +18,9 @@ typedef struct
   GArray *free_slots;   /* owned, of guint */
   guint64 *buckets; /* owned, nullable until it is needed: the backlogs by a hash of the topic */
   guint64 n_events;
-  guint64 n_runs; /* of consecutive ids; one that crosses a chunk counts twice */
-  guint64 bytes;  /* of their envelopes */
+  guint64 n_runs;        /* of consecutive ids; one that crosses a chunk counts twice */
+  guint64 bytes;         /* of their envelopes */
+  HwHoldings principals; /* the backlogs by size */
 } HwUnfinished;
 
 typedef struct

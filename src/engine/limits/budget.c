@@ -38,6 +38,8 @@ budget_clear (gpointer data)
   hw_ledger_unref (self->loaded.memory);
   hw_ledger_unref (self->loaded.overdraft);
   hw_ledger_unref (self->history);
+  for (guint i = 0; i < HW_N_RESOURCES; i++)
+    hw_holdings_clear (&self->buses[i]);
 }
 
 void
@@ -46,7 +48,28 @@ hw_budget_unref (HwBudget *self)
   g_rc_box_release_full (self, budget_clear);
 }
 
+gboolean
+hw_budget_blame (const HwBudget *self, HwResource resource, GError **error)
+{
+  return hw_holdings_blame (&self->buses[resource], HW_CULPRIT_BUS, NULL, " bytes", error);
+}
+
 /* --- Charging -------------------------------------------------------------------------------- */
+
+static void
+hold (HwUsage *self, HwResource resource, gint64 change)
+{
+  hw_holdings_set (&self->budget->buses[resource], &self->held[resource],
+                   self->held[resource].amount + (guint64) change);
+}
+
+static void
+add_overdraft (HwUsage *self, guint32 account, gssize change)
+{
+  hw_ledger_add (self->budget->overdraft, account, change);
+  hold (self, HW_RESOURCE_OVERDRAFT, change);
+  hold (self, HW_RESOURCE_DISK, change);
+}
 
 static guint64
 get_overdraft (const HwUsage *self, guint64 more)
@@ -64,9 +87,18 @@ hw_usage_init (HwUsage *self, HwBudget *budget)
 }
 
 void
+hw_usage_set_name (HwUsage *self, const char *bus)
+{
+  for (guint i = 0; i < HW_N_RESOURCES; i++)
+    self->held[i].name = bus;
+}
+
+void
 hw_usage_clear (HwUsage *self)
 {
   hw_usage_configure (self, NULL);
+  for (guint i = 0; i < HW_N_RESOURCES; i++)
+    hw_holdings_set (&self->budget->buses[i], &self->held[i], 0);
   g_clear_pointer (&self->disk, hw_ledger_unref);
   g_clear_pointer (&self->overdraft, hw_ledger_unref);
   g_clear_pointer (&self->budget, hw_budget_unref);
@@ -85,7 +117,7 @@ adjust_overdraft (HwUsage *self, guint32 account)
   own = (gssize) hw_ledger_get (self->overdraft, account);
   change = CLAMP (missing, -own, MAX ((gssize) hw_ledger_get (self->disk, account) - own, 0));
   hw_ledger_add (self->overdraft, account, change);
-  hw_ledger_add (self->budget->overdraft, account, change);
+  add_overdraft (self, account, change);
   return change == missing;
 }
 
@@ -107,9 +139,11 @@ void
 hw_usage_configure (HwUsage *self, const HwBusOptions *options)
 {
   self->budget->reserved -= self->reserved;
+  hold (self, HW_RESOURCE_DISK, -(gint64) self->reserved);
   self->is_durable = options != NULL && options->storage == HW_STORAGE_DURABLE;
   self->reserved = self->is_durable && !options->is_unreserved ? options->keep_bytes : 0;
   self->budget->reserved += self->reserved;
+  hold (self, HW_RESOURCE_DISK, (gint64) self->reserved);
   balance (self, self->creator);
 }
 
@@ -120,9 +154,12 @@ hw_usage_charge (HwUsage *self, guint32 account, HwCost cost)
 
   budget->event_bytes += cost.events;
   if (cost.memory != 0)
-    hw_ledger_add (budget->memory, account, cost.memory);
+    {
+      hw_ledger_add (budget->memory, account, cost.memory);
+      hold (self, HW_RESOURCE_MEMORY, cost.memory);
+    }
   if (cost.bus_disk != 0)
-    hw_ledger_add (budget->overdraft, account, cost.bus_disk);
+    add_overdraft (self, account, cost.bus_disk);
   if (cost.disk == 0)
     return;
   hw_ledger_add (self->disk, account, cost.disk);
@@ -235,7 +272,7 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
   if (has_added_little (self->loaded.memory, share, account, bytes, priority))
     return TRUE;
   if (!check_share (self, share, account, priority, error))
-    return FALSE;
+    return hw_budget_blame (self, HW_RESOURCE_MEMORY, error);
   if (all > self->memory_left)
     self->debtor = account;
   if (spares_history (self, share, account, all - hw_ledger_get (self->evictable.memory, account),
@@ -247,7 +284,7 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
                            share.max / 8);
   if (error != NULL)
     hw_error_get_details (*error)->is_capacity = TRUE;
-  return FALSE;
+  return hw_budget_blame (self, HW_RESOURCE_MEMORY, error);
 }
 
 static gboolean
@@ -261,7 +298,8 @@ check_overdraft (HwBudget *self,
   HwShare share = get_overdraft_share (self, account, reserved, bytes, priority);
 
   return bytes == 0 || has_added_little (self->loaded.overdraft, share, account, bytes, priority) ||
-         check_share (self, share, account, priority, error);
+         check_share (self, share, account, priority, error) ||
+         hw_budget_blame (self, HW_RESOURCE_OVERDRAFT, error);
 }
 
 gboolean

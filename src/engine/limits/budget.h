@@ -36,6 +36,15 @@ typedef struct
   HwLedger *overdraft; /* owned */
 } HwLedgers;
 
+/* What buses are ranked by. */
+typedef enum
+{
+  HW_RESOURCE_MEMORY,
+  HW_RESOURCE_OVERDRAFT,
+  HW_RESOURCE_DISK, /* the reservation and the overdraft */
+  HW_N_RESOURCES
+} HwResource;
+
 /* The state of all buses of an engine. A GRcBox, which the engine and each HwUsage hold. */
 typedef struct
 {
@@ -47,6 +56,7 @@ typedef struct
   guint64 reserved;       /* the keep-bytes that durable buses are promised */
   HwLedgers evictable; /* beside those two: state that gives way to all other, and is no obstacle */
   HwLedgers loaded;    /* the least that each account has had since its state was loaded */
+  HwHoldings buses[HW_N_RESOURCES];
 
   /* From the last count of all memory, see memory.h. */
   guint64 memory_left; /* for this budget, without freeing any history */
@@ -63,13 +73,18 @@ typedef struct
   guint32 creator;     /* pays for state that was stored without an account */
   gboolean is_durable;
   guint64 reserved;
+  HwHolding held[HW_N_RESOURCES];
 } HwUsage;
 
 HwBudget *hw_budget_new (const HwLimits *limits);
 void hw_budget_unref (HwBudget *self);
+/* See hw_holdings_blame(). */
+gboolean hw_budget_blame (const HwBudget *self, HwResource resource, GError **error);
 
 /* @budget: (nullable): NULL for one without limits. */
 void hw_usage_init (HwUsage *self, HwBudget *budget);
+/* @bus: borrowed, outlives self. Required if the budget has limits. */
+void hw_usage_set_name (HwUsage *self, const char *bus);
 /* Precondition: all charges have been refunded. */
 void hw_usage_clear (HwUsage *self);
 /* @options: (nullable): NULL once the bus is closed. */

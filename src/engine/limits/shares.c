@@ -57,6 +57,7 @@ static void
 ledger_clear (gpointer data)
 {
   g_hash_table_unref (((HwLedger *) data)->amounts);
+  hw_holdings_clear (&((HwLedger *) data)->programs);
 }
 
 void
@@ -108,10 +109,26 @@ hw_claim_set (HwClaim *self, HwLedger *ledger, guint32 account, gsize amount)
 }
 
 void
+hw_claim_name (HwClaim *self, const HwPrincipal *program)
+{
+  const char *name = program != NULL ? program->name : NULL;
+  HwHoldings *programs = &self->ledger->programs;
+
+  if (g_strcmp0 (name, self->program) == 0)
+    return;
+  if (self->program != NULL)
+    hw_holdings_add (programs, self->program, -(gint64) self->amount);
+  self->program = NULL;
+  if (name != NULL && self->amount > 0)
+    self->program = hw_holdings_add (programs, name, (gint64) self->amount);
+}
+
+void
 hw_claim_clear (HwClaim *self)
 {
   if (self->ledger == NULL)
     return;
+  hw_claim_name (self, NULL);
   hw_ledger_add (self->ledger, self->account, -(gssize) self->amount);
   hw_ledger_unref (self->ledger);
   *self = (HwClaim){ 0 };

@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "engine/caller.h"
+#include "engine/limits/holdings.h"
 
 G_BEGIN_DECLS
 
@@ -27,6 +28,7 @@ typedef struct
 {
   GHashTable *amounts; /* owned: account → amount, both as pointers */
   gsize total;
+  HwHoldings programs; /* of the claims that have a name */
 } HwLedger;
 
 HwLedger *hw_ledger_new (void);
@@ -40,6 +42,7 @@ typedef struct
   HwLedger *ledger; /* owned, nullable */
   guint32 account;
   gsize amount;
+  const char *program; /* borrowed from the ledger, nullable */
 } HwClaim;
 
 /* Fills in `all` and `own` of @share as they would be after hw_claim_set(). */
@@ -47,6 +50,8 @@ void hw_claim_foresee (
   const HwClaim *self, const HwLedger *ledger, guint32 account, gsize amount, HwShare *share);
 /* Replaces an earlier claim in the same ledger. */
 void hw_claim_set (HwClaim *self, HwLedger *ledger, guint32 account, gsize amount);
+/* Counts the present amount for @program, (nullable), when a refusal names the largest holders. */
+void hw_claim_name (HwClaim *self, const HwPrincipal *program);
 /* Idempotent. */
 void hw_claim_clear (HwClaim *self);
 

@@ -21,6 +21,13 @@ typedef struct
   guint64 bytes; /* cost */
 } Usage;
 
+/* The usage of one principal. */
+typedef struct
+{
+  HwHolding topics;
+  HwHolding bytes;
+} Share;
+
 typedef struct
 {
   HwEvent *event; /* owned, nullable */
@@ -41,7 +48,9 @@ struct _HwValues
 {
   GHashTable *topics; /* owned: name → Topic (owned) */
   GTree *by_id;       /* owned: id → HwEvent, both borrowed from `topics` */
-  GHashTable *usages; /* owned: HwPrincipal (borrowed from `charged`) → Usage (owned) */
+  GHashTable *usages; /* owned: HwPrincipal (borrowed from `charged`) → Share (owned) */
+  HwHoldings by_topics;
+  HwHoldings by_bytes;
   Usage total;
   guint n_expiring; /* of the events that wait */
   HwUsage *budget;  /* borrowed */
@@ -107,6 +116,8 @@ hw_values_free (HwValues *self)
   while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &topic))
     hw_usage_refund (self->budget, topic->charged.account, measure (topic->charged.event));
   g_tree_unref (self->by_id);
+  hw_holdings_clear (&self->by_topics);
+  hw_holdings_clear (&self->by_bytes);
   g_hash_table_unref (self->usages);
   g_hash_table_unref (self->topics);
   g_free (self);
@@ -130,25 +141,29 @@ ensure_topic (HwValues *self, const HwEvent *event)
 static Usage
 get_usage (HwValues *self, HwPrincipal *principal)
 {
-  const Usage *usage = g_hash_table_lookup (self->usages, principal);
+  const Share *share = g_hash_table_lookup (self->usages, principal);
 
-  return usage != NULL ? *usage : (Usage){ 0 };
+  return share != NULL ? (Usage){ share->topics.amount, share->bytes.amount } : (Usage){ 0 };
 }
 
 /* @sign: 1 adds @event to the usage of the bus and of its principal, -1 subtracts it. */
 static void
 count (HwValues *self, const HwEvent *event, int sign)
 {
-  Usage usage = get_usage (self, event->principal);
+  Share *share = g_hash_table_lookup (self->usages, event->principal);
   gint64 bytes = sign * (gint64) hw_event_get_cost (event);
 
-  usage.topics += sign;
-  usage.bytes += bytes;
+  if (share == NULL)
+    {
+      share = g_new0 (Share, 1);
+      share->topics.name = share->bytes.name = event->principal->name;
+      g_hash_table_insert (self->usages, event->principal, share);
+    }
+  hw_holdings_set (&self->by_topics, &share->topics, share->topics.amount + sign);
+  hw_holdings_set (&self->by_bytes, &share->bytes, share->bytes.amount + bytes);
   self->total.topics += sign;
   self->total.bytes += bytes;
-  if (usage.topics > 0)
-    g_hash_table_insert (self->usages, event->principal, g_memdup2 (&usage, sizeof usage));
-  else
+  if (share->topics.amount == 0)
     g_hash_table_remove (self->usages, event->principal);
 }
 
@@ -268,17 +283,27 @@ release_event (HwValues *self, const HwEvent *event)
 }
 
 static gboolean
+blame (const HwValues *self, const HwHoldings *holdings, const char *unit, GError **error)
+{
+  const char *bus = self->budget->held[HW_RESOURCE_MEMORY].name;
+
+  return hw_holdings_blame (holdings, HW_CULPRIT_PUBLISHER, bus, unit, error);
+}
+
+static gboolean
 reserve (
   HwValues *self, const HwBatch *batch, const HwLimits *limits, gboolean is_trial, GError **error)
 {
   HwEvent **events = (HwEvent **) batch->events->pdata;
   g_autofree Value *formers = g_new0 (Value, batch->events->len);
   gboolean fits = TRUE;
+  Usage wanted;
   guint n;
 
   for (n = 0; n < batch->events->len && fits; n++)
     if (hw_event_is_retained (events[n]))
       fits = reserve_event (self, batch, events[n], limits, &formers[n], error);
+  wanted = self->total;
   /* A refusal undoes the charges backwards, because a topic may come twice in a batch. */
   while (n-- > 0)
     {
@@ -290,7 +315,13 @@ reserve (
       undone = charge (self, ensure_topic (self, events[n]), former);
       release_event (self, events[n]);
     }
-  return fits;
+  if (fits || limits == NULL)
+    return fits;
+  if (wanted.topics > limits->values_max)
+    return blame (self, &self->by_topics, " topics", error);
+  if (wanted.bytes > limits->values_max_bytes)
+    return blame (self, &self->by_bytes, " bytes", error);
+  return FALSE;
 }
 
 gboolean

@@ -30,6 +30,7 @@ struct _HwSchedule
   GQueue cancellations; /* of the struct in schedule.c (owned): between two slices */
   GQueue parked;        /* likewise: publishes that wait for a time zone, or behind one that does */
   HwTask unpark;
+  HwReplacements *replacements; /* borrowed, as long as `bus` is set */
 
   /* How far hw_schedule_save() has come, and the `n_changes` of the bus when it began. */
   HwSchedulePosition saved[2];

@@ -46,6 +46,10 @@ on_committed (const GError *error, gpointer user_data)
     {
       HwScheduleItem *item = change->removed->pdata[i];
 
+      if (error == NULL && change->added != NULL && change->schedule->bus != NULL)
+        hw_replacements_note (change->schedule->replacements, timetable->log->name,
+                              item->entry.event, &change->added->entry,
+                              change->schedule->tasks->now.monotonic_us);
       if (error == NULL)
         hw_schedule_remove (change->schedule, item);
       else
@@ -179,16 +183,17 @@ check_capacity (HwSchedule *self,
   guint64 max = (is_on_disk ? options->keep_bytes : options->ring_max_bytes) / CAPACITY_DIVISOR;
   guint64 freed = old != NULL ? hw_event_get_size (old->entry.event) : 0;
   gboolean is_own = old != NULL && old->lane == lane;
-  guint64 lane_bytes = lane != NULL ? lane->bytes : 0;
+  guint64 lane_bytes = lane != NULL ? lane->bytes.amount : 0;
   guint64 lane_freed = is_own ? freed : 0;
   guint64 size = hw_event_get_size (entry->event);
+  gboolean has_bytes =
+    all->bytes + size - freed <= max && lane_bytes + size - lane_freed <= max / 2;
   HwCost cost = hw_schedule_entry_measure (entry);
 
   if (old != NULL)
     cost = hw_cost_subtract (cost, hw_schedule_entry_measure (&old->entry));
-  if ((old != NULL || all->n_counted < EVENTS_MAX) && all->bytes + size - freed <= max &&
-      (lane == NULL || is_own || lane->n_counted < EVENTS_MAX / 2) &&
-      lane_bytes + size - lane_freed <= max / 2)
+  if (has_bytes && (old != NULL || all->n_counted < EVENTS_MAX) &&
+      (lane == NULL || is_own || lane->counted.amount < EVENTS_MAX / 2))
     return hw_usage_check (&all->log->usage, entry->owner.account, cost, HW_PRIORITY_NORMAL, error);
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) max,
                            "bus \"%s\" has no room for this scheduled event; at most %d events "
@@ -197,7 +202,8 @@ check_capacity (HwSchedule *self,
                            all->log->name, EVENTS_MAX, max,
                            is_on_disk ? "keep-bytes" : "ring-max-bytes",
                            hw_schedule_count (self, TRUE) > 0 ? ", including refused events" : "");
-  return FALSE;
+  return hw_holdings_blame (has_bytes ? &all->by_count : &all->by_bytes, HW_CULPRIT_CLIENT,
+                            all->log->name, has_bytes ? " events" : " bytes", error);
 }
 
 /* Refuses what could never be published. */
@@ -957,11 +963,16 @@ hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data)
 }
 
 HwSchedule *
-hw_schedule_new (const HwScheduleHost *host, HwEngine *engine, HwBus *bus, HwZoneLoader load_zone)
+hw_schedule_new (const HwScheduleHost *host,
+                 HwEngine *engine,
+                 HwBus *bus,
+                 HwZoneLoader load_zone,
+                 HwReplacements *replacements)
 {
   HwSchedule *self = g_rc_box_new (HwSchedule);
 
   *self = (HwSchedule){ .host = host, .engine = engine, .bus = bus, .tasks = bus->tasks };
+  self->replacements = replacements;
   hw_timetable_init (&self->timetable, bus->log);
   self->zones = (HwZones){ g_hash_table_new (g_str_hash, g_str_equal), bus->log, load_zone,
                            on_zone_loaded, self };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/bus.h"
+#include "engine/timed/replacements.h"
 #include "engine/timed/zones.h"
 
 G_BEGIN_DECLS
@@ -39,7 +40,8 @@ typedef struct
 HwSchedule *hw_schedule_new (const HwScheduleHost *host,
                              HwEngine *engine,
                              HwBus *bus,
-                             HwZoneLoader load_zone);
+                             HwZoneLoader load_zone,
+                             HwReplacements *replacements);
 /* Due events that are on their way into the log keep it alive until they have their answer. */
 void hw_schedule_free (HwSchedule *self);
 

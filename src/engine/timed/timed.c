@@ -88,7 +88,7 @@ hw_timed_ensure_schedule (HwBusEntry *entry)
   hw_bus_wake (entry->bus);
   if (entry->schedule == NULL)
     entry->schedule = hw_schedule_new (entry->engine->schedule_host, entry->engine, entry->bus,
-                                       entry->engine->load_zone);
+                                       entry->engine->load_zone, &entry->engine->replacements);
   return entry->schedule;
 }
 

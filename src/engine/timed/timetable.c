@@ -127,8 +127,9 @@ count_state (HwTimetable *self, HwScheduleItem *item, int sign)
     return;
   self->n_counted += sign;
   self->bytes += bytes;
-  lane->n_counted += sign;
-  lane->bytes += bytes;
+  lane->counted.name = lane->bytes.name = lane->principal->name;
+  hw_holdings_set (&self->by_count, &lane->counted, lane->counted.amount + sign);
+  hw_holdings_set (&self->by_bytes, &lane->bytes, lane->bytes.amount + bytes);
 }
 
 /* The same for all that depends on its entry. */
@@ -361,6 +362,8 @@ hw_timetable_clear (HwTimetable *self)
     }
   g_tree_unref (self->keyed);
   g_hash_table_unref (self->lanes);
+  hw_holdings_clear (&self->by_count);
+  hw_holdings_clear (&self->by_bytes);
   g_tree_unref (self->topics);
   g_tree_unref (self->heads);
   g_hash_table_unref (self->counts);

@@ -26,8 +26,8 @@ struct _HwTimetableLane
 {
   HwPrincipal *principal; /* owned */
   guint n_items;
-  guint n_counted; /* those that count for the limits, as in HwTimetable */
-  guint64 bytes;
+  HwHolding counted; /* those that count for the limits, as in HwTimetable */
+  HwHolding bytes;
   HwTimetableQueue shared;
   GQueue held;   /* HwTimetableQueue (borrowed): the blocked topics, least recently tried first */
   GList blocked; /* linked in the timetable while its `data` is set */
@@ -70,6 +70,8 @@ typedef struct
   guint n_counted;    /* the items that are not being removed */
   guint64 bytes;      /* of their events */
   guint64 last_number;
+  HwHoldings by_count; /* the lanes */
+  HwHoldings by_bytes;
 } HwTimetable;
 
 void hw_timetable_init (HwTimetable *self, HwLog *log);

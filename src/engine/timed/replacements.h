@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/timed/entry.h"
+
+G_BEGIN_DECLS
+
+/* The programs of one user share their keys, so one can replace the event of another by accident.
+ * This tells the journal. The engine embeds one for all buses, so that more buses do not mean more
+ * lines. */
+typedef struct
+{
+  gint64 end_us; /* of the present interval */
+  guint64 count; /* in that interval */
+} HwReplacements;
+
+/* @entry has taken the place of @old. Ignored if they have the same principal or topic. */
+void hw_replacements_note (HwReplacements *self,
+                           const char *bus,
+                           const HwEvent *old,
+                           const HwScheduleEntry *entry,
+                           gint64 now_us);
+/* Logs how many replacements had no line of their own, and ends the interval. */
+void hw_replacements_flush (HwReplacements *self);
+/* Flushes if the interval is over. */
+void hw_replacements_tick (HwReplacements *self, gint64 now_us);
+
+G_END_DECLS
