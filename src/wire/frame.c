@@ -163,7 +163,7 @@ hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, c
   gsize line_offset = (gsize) (to - head);
 
   *to++ = '{';
-  if (resume_id > 0)
+  if (get_place (resume_id) > 0)
     to += g_snprintf (to, ID_MAX, "\"id\":%" G_GUINT64_FORMAT ",", resume_id);
   to += g_snprintf (to, ID_MAX, "\"seq\":%" G_GUINT64_FORMAT, event->id);
   return frame_new_sharing (shared, head, (gsize) (to - head), line_offset);

@@ -272,6 +272,21 @@ class WaitTest(LogCase):
         self.assertEqual(seen, list(range(1500)))
 
 
+class FairTest(LogCase):
+    def test_an_event_that_overtakes_the_first_one_has_a_position(self):
+        self.publish("x" * 200000, principal="large")
+        self.publish("small", principal="small")
+        path, headers = "/bus/b/events?fair=1&last=2", {}
+        for line in self.get(path):
+            if line.startswith(b"id: "):
+                headers["Last-Event-ID"] = line[4:].strip()
+            if line.startswith(b'data: {"seq":2,'):
+                break
+        self.publish(3, 4)
+        resumed = self.stream(path, **headers)
+        self.assertCountEqual([event["seq"] for event in resumed[:-1]], [1, 2, 3, 4])
+
+
 class ReserveTest(LogCase):
     def bury(self, **options):
         """Pushes event 1 of a quiet principal out of the ring, and 10 events of a flood."""

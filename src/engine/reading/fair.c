@@ -56,9 +56,14 @@ hw_take_from_fair_queues (HwTake *self, HwFairQueues *queues, guint64 last_id, g
       else if (!next.has_gap && next.event != NULL && hw_take_has_room (self, next.event))
         {
           g_autoptr (HwEvent) event = hw_event_ref (next.event);
+          guint64 resume_id;
 
           hw_fair_queues_pop_event (queues, &call);
-          hw_take_add (self, event, hw_fair_queues_get_resume_id (queues, last_id), is_replay);
+          resume_id = hw_fair_queues_get_resume_id (queues, last_id);
+          hw_take_add (self, event, resume_id, is_replay);
+          /* Without a position, a reader that reconnects would start anew, and skip what waits. */
+          if (is_replay && resume_id == 0)
+            self->deliveries[self->n - 1].is_at_start = self->subscription->tells_position;
         }
       else
         break;

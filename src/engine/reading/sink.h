@@ -37,7 +37,7 @@ typedef struct
 {
   HwEvent *event;       /* owned */
   guint64 resume_id;    /* 0: none, as for all synthetic events under `/session/` */
-  gboolean is_at_start; /* a notice whose `resume_id` of 0 is a position after all */
+  gboolean is_at_start; /* its `resume_id` of 0 is a position after all */
   guint64 start_id;     /* of a value in front of the replay, see hw_epoch_add_start(); else 0 */
 } HwDelivery;
 
