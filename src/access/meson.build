@@ -9,6 +9,7 @@ access_lib = static_library('headway-access', files(
     'proc.c',
     'program.c',
     'rules.c',
+    'script.c',
     'secret.c',
     'tokens.c',
   ),

@@ -4,9 +4,9 @@
 #include "access/program.h"
 
 #include "access/proc.h"
+#include "access/script.h"
 
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -137,32 +137,6 @@ dup_command_name (const char *argument)
   return g_path_get_basename (argument != NULL ? argument + (*argument == '-') : "");
 }
 
-/* Returns: (transfer full) (nullable): the file that @script means in @folder, (nullable). */
-static char *
-resolve_script (const char *folder, const char *script)
-{
-  static const char *const endings[] = { "",          ".js",         ".py", "/package.json",
-                                         "/index.js", "/__main__.py" };
-  g_autofree char *stem = NULL;
-  char resolved[PATH_MAX];
-
-  if (folder == NULL || !g_path_is_absolute (folder))
-    return NULL;
-  stem = g_build_filename (g_path_is_absolute (script) ? "/" : folder, script, NULL);
-  /* Paths such as /dev/stdin would lead to the files of headwayd itself. */
-  if (g_str_has_prefix (stem, "/dev/std") || g_str_has_prefix (stem, "/dev/fd/") ||
-      g_str_has_prefix (stem, "/proc/"))
-    return NULL;
-  for (guint i = 0; i < G_N_ELEMENTS (endings); i++)
-    {
-      g_autofree char *path = g_strconcat (stem, endings[i], NULL);
-
-      if (g_file_test (path, G_FILE_TEST_IS_REGULAR))
-        return g_strdup (realpath (path, resolved));
-    }
-  return NULL;
-}
-
 typedef struct
 {
   char *name;            /* owned; NULL: unknown */
@@ -186,8 +160,8 @@ read_script (int directory, const char *script)
 {
   g_autofree char *current = hw_proc_read_link (directory, "cwd");
   g_autofree char *initial = hw_proc_read_variable (directory, "PWD");
-  g_autofree char *in_current = resolve_script (current, script);
-  g_autofree char *in_initial = resolve_script (initial, script);
+  g_autofree char *in_current = hw_script_find_file (current, script);
+  g_autofree char *in_initial = hw_script_find_file (initial, script);
   gboolean has_moved = in_current == NULL && in_initial != NULL;
   const char *folder = has_moved ? initial : current;
   g_autofree char *path = NULL;

@@ -42,6 +42,15 @@ test('permanent-worker', python,
   timeout: 300,
 )
 
+test('program-names', python,
+  args: files('test-program-names.py'),
+  env: test_env,
+  depends: [daemon_files, command_files],
+  suite: slow_extended_integration,
+  protocol: 'tap',
+  timeout: 300,
+)
+
 test('permanent-worker-long', python,
   args: files('test-permanent-worker.py'),
   env: long_env,

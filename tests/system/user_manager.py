@@ -64,7 +64,8 @@ class ManagerCase(unittest.TestCase):
             self.skipTest("no control group can be created")
         script = ""
         for root in roots:
-            group = pathlib.Path(root, self.home.name)
+            # Outside a user's slice, headwayd would take the units for those of the system.
+            group = pathlib.Path(root, f"user-{self.home.name}.slice")
             group.mkdir()
             self.addCleanup(remove_group, group)
             script += f"echo $$ > {group}/cgroup.procs; "
