@@ -262,12 +262,21 @@ hw_shedding_take (HwShedding *self, guint32 account, guint64 excess, gint64 now_
   guint64 wanted;
   Account *payer = find_account (self, account);
   HwRingPlace *ring;
+  const HwLog *log;
+  gboolean had_ring;
 
   update_tiny_max (self, payer);
   ring = choose (self, payer, excess, &wanted);
+  log = ring->bus->log;
+  had_ring = log->ring.length > 0;
   *freed = 0;
   while (*freed < wanted && hw_bus_shed (ring->bus))
-    *freed = ring->bytes - MIN (ring->bytes, self->measure (ring->bus));
+    {
+      *freed = ring->bytes - MIN (ring->bytes, self->measure (ring->bus));
+      /* The reserve is ranked anew by its own size, so that it does not pay for a flood. */
+      if (had_ring && *freed > 0 && log->ring.length == 0 && log->reserve != NULL)
+        break;
+    }
   if (*freed > 0)
     hw_shedding_put (self, ring, now_us);
   else

@@ -23,6 +23,7 @@ typedef struct
   gint64 shift_us; /* how far the engine's clocks are ahead in this run */
   HwCaller caller;
   HwBusOptions options;
+  HwPrincipal *publisher; /* borrowed; NULL: the system principal */
 } Fixture;
 
 static void
@@ -112,7 +113,9 @@ publish (Fixture *f, const char *name, guint n)
     {
       HwBatch *batch = hw_batch_new (1, NULL, NULL);
       const HwPublication one = { .topic = "a",
-                                  .principal = f->life.table->principals->system,
+                                  .principal = f->publisher != NULL
+                                                 ? f->publisher
+                                                 : f->life.table->principals->system,
                                   .data = data,
                                   .data_length = strlen (data) };
 
@@ -270,6 +273,23 @@ test_small_rings_pay_last (Fixture *f)
   assert_rings (f, "Qat", "W-W");
   restart_keeping (f, 2 * MIB);
   assert_rings (f, "Qht", "W-W");
+}
+
+static void
+test_reserve_pays_as_small_ring (Fixture *f)
+{
+  f->options.ring_size = 256;
+  f->options.ring_max_bytes = 4 * MIB;
+  f->publisher = hw_principal_table_intern (f->life.table->principals, "quiet", NULL);
+  publish (f, "Q", 1);
+  g_clear_pointer (&f->publisher, hw_principal_unref);
+  publish (f, "Q", 300);
+  pass_days (f, 0.01);
+  for (char name[] = "a"; *name <= 't'; (*name)++)
+    publish (f, name, 2 * WHOLE);
+  restart_keeping (f, 2 * MIB);
+  g_assert_cmpuint (find (f, "Q")->log->ring.length, ==, 0);
+  g_assert_cmpuint (hw_reserve_get_stats (find (f, "Q")->log->reserve).length, ==, 1);
 }
 
 /* --- Expiry ---------------------------------------------------------------------------------- */
@@ -563,6 +583,7 @@ main (int argc, char **argv)
   add ("/sessions/quiet-subscribers-make-room-too", test_quiet_subscribers_make_room_too);
   add ("/sessions/tiny-rings-do-not-pile-up", test_tiny_rings_do_not_pile_up);
   add ("/sessions/small-rings-pay-last", test_small_rings_pay_last);
+  add ("/sessions/reserve-pays-as-small-ring", test_reserve_pays_as_small_ring);
   add ("/sessions/restart-is-no-use", test_restart_is_no_use);
   add ("/sessions/crash-hastens-no-expiry", test_crash_hastens_no_expiry);
   add ("/sessions/missing-damaged-or-old-record-is-a-use",
