@@ -348,6 +348,17 @@ read_runner (int directory)
   return runner;
 }
 
+/* Names in other scripts must stay distinct, so their bytes are spelled out. */
+static char *
+make_chosen_name (const char *value)
+{
+  g_autoptr (GString) name = g_string_new (NULL);
+
+  for (const guchar *at = (const guchar *) value; *at != '\0'; at++)
+    g_string_append_printf (name, *at < 0x80 ? "%c" : "_%02x", *at);
+  return hw_proc_make_name (g_str_has_prefix (value, "prog:") ? "" : "prog:", name->str);
+}
+
 char *
 hw_program_read_name (int directory, char **file)
 {
@@ -358,7 +369,7 @@ hw_program_read_name (int directory, char **file)
 
   *file = NULL;
   if (chosen != NULL)
-    return hw_proc_make_name ("prog:", chosen);
+    return make_chosen_name (chosen);
   own = read_program (directory);
   /* The command `headway` speaks for the program that runs it, or else all who use it would be one
    * principal. At a prompt it speaks for itself. */

@@ -252,8 +252,10 @@ test_variable (Fixture *self, gconstpointer data)
   assert_name (self, &somebody, TRUE, "prog:p");
   put_environment (self, late);
   assert_name (self, &somebody, TRUE, cut);
+  put_environment (self, "HEADWAY_PROGRAM=prog:backup");
+  assert_name (self, &somebody, TRUE, "prog:backup");
   put_environment (self, "HEADWAY_PROGRAM=my job\n\xff|A=1");
-  assert_names (self, &somebody, TRUE, "prog:my_job__ uid:7");
+  assert_names (self, &somebody, TRUE, "prog:my_job__ff uid:7");
   assert_name (self, &somebody, FALSE, "uid:7");
   put (self, "cgroup", "0::/system.slice/a.service\n", -1);
   assert_name (self, &somebody, TRUE, "unit:a.service");
