@@ -51,6 +51,17 @@ skip_to_end (HwCli *cli, const HwCliReadOptions *options)
   return HW_CLI_EXIT_OK;
 }
 
+static void
+mention_reserve (HwCli *cli, const char *bus)
+{
+  g_autoptr (GVariant) info =
+               headway_client_describe_bus (hw_cli_get_client (cli), bus, NULL, NULL);
+
+  if (info != NULL && hw_cli_dbus_get_number (info, "reserve-bytes") > 0)
+    hw_cli_say (
+      _ ("it has kept some older events of quiet publishers; add --fair to read them all"));
+}
+
 static int
 run (HwCli *cli, gpointer user_data)
 {
@@ -61,6 +72,7 @@ run (HwCli *cli, gpointer user_data)
   g_autoptr (HwCliCursorLock) lock = options->cursor_file != NULL
                                        ? hw_cli_cursor_lock_new (options->cursor_file, &error)
                                        : NULL;
+  int status;
 
   if (error != NULL || !load_cursor (options, ahead, &error))
     return hw_cli_fail (error);
@@ -70,7 +82,11 @@ run (HwCli *cli, gpointer user_data)
     options->after = g_strdup ("0");
   subscription =
     g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, options), NULL);
-  return hw_cli_read (subscription, options);
+  status = hw_cli_read (subscription, options);
+  if (status == HW_CLI_EXIT_OK && !options->follow && !options->is_fair &&
+      headway_subscription_get_truncated (subscription))
+    mention_reserve (cli, options->words[0]);
+  return status;
 }
 
 static gboolean

@@ -197,6 +197,13 @@ class Log(Case):
         self.assertEqual(self.log("--fair", cursor), [1, 3, 2, 4])
         self.assertEqual(self.log("--fair", cursor), [])
 
+    def test_it_points_to_the_reserve(self):
+        self.run_headway("create", "r", "--ring-size=256")
+        self.run_headway("pub", "r", "t", "1", "--principal=quiet")
+        self.run_headway("pub", "r", "t", "--lines", stdin="x\n" * 300)
+        self.assertIn("add --fair", self.run_headway("log", "r")[1])
+        self.assertEqual(self.run_headway("log", "r", "--fair")[1], TRUNCATED)
+
     def test_cursor_file_with_events_ahead_of_its_position(self):
         path = pathlib.Path(self.folder, "pos")
         self.publish(range(1, 8))
