@@ -38,9 +38,13 @@ def a_swap_loses_nothing_and_doubles_nothing(server, name):
     calls = []
     for number in range(60):
         calls.append(bus.of(publisher).start('Publish', '(ssa{sv})', f't.{number % 3}', '1', {}))
+        # Two connections have no order, so each side of the swap needs a wait to get an event.
+        if number == 50:
+            swap.wait()
         if number == 30:
+            calls[0].wait()
             new = [bus.subscribe([f't.{n}'], mode='routed', gate='new') for n in range(3)]
-            calls.append(bus.start('SwapGates', '(ss)', 'old', 'new'))
+            swap = bus.start('SwapGates', '(ss)', 'old', 'new')
     for call in calls:
         call.wait()
     before = sorted(i for one in old for i in ids(one.receive()))
