@@ -159,9 +159,11 @@ static Program
 read_script (int directory, const char *script)
 {
   g_autofree char *current = hw_proc_read_link (directory, "cwd");
-  g_autofree char *initial = hw_proc_read_variable (directory, "PWD");
+  g_autofree char *initial =
+    g_path_is_absolute (script) ? NULL : hw_proc_read_variable (directory, "PWD");
   g_autofree char *in_current = hw_script_find_file (current, script);
-  g_autofree char *in_initial = hw_script_find_file (initial, script);
+  g_autofree char *in_initial =
+    g_strcmp0 (initial, current) != 0 ? hw_script_find_file (initial, script) : NULL;
   gboolean has_moved = in_current == NULL && in_initial != NULL;
   const char *folder = has_moved ? initial : current;
   g_autofree char *path = NULL;
