@@ -249,6 +249,96 @@ export async function aHiddenPageFreesItsConnectionAndLearnsOfLosses(bus) {
   assert.deepEqual(getEventListeners(page, 'pagehide'), []);
 }
 
+/** Gives the module a document. Returns a function that hides or shows it. */
+function openTab(hidden) {
+  const document = (globalThis.document = Object.assign(new EventTarget(), { hidden }));
+  return (state) => Object.assign(document, state).dispatchEvent(new Event('visibilitychange'));
+}
+
+export async function aHiddenTabPausesOnlyIfAskedTo(bus) {
+  const { url } = await setUp(bus, 1);
+  const setTab = openTab(false);
+  const paused = subscribe(url, { after: 0, pauseWhenHidden: true });
+  const plain = subscribe(url, { after: 0 });
+  await Promise.all([take(paused), take(plain)]);
+  setTab({ hidden: true });
+  await untilSubscribers(bus, 1);
+  const next = take(paused);
+  for (const data of range(5))
+    assert.equal(await client.publish(bus, 't', data), (await take(plain)).id);
+  setTab({ hidden: false });
+  assert.deepEqual([(await next).id, (await next).lost], [4, 2]);
+  await Promise.all([paused.return(), plain.return()]);
+  assert.deepEqual(getEventListeners(globalThis.document, 'visibilitychange'), []);
+}
+
+export async function aTabGetsAPositionBeforeItPauses(bus) {
+  const { proxy, url } = await setUp(bus, 1);
+  for (const query of ['', '?fair=1', '?values=1']) {
+    for (const opensHidden of [true, false]) {
+      const setTab = openTab(opensHidden);
+      const events = subscribe(url + query, { pauseWhenHidden: true });
+      const next = take(events);
+      await new Promise((resolve) =>
+        proxy.faults.push((response, pass) => {
+          if (!opensHidden) setTab({ hidden: true });
+          response.on('close', resolve);
+          pass();
+        }),
+      );
+      const id = await client.publish(bus, 't', 1);
+      setTab({ hidden: false });
+      assert.deepEqual([(await next).id, (await next).lost], [id, 0]);
+      await events.return();
+    }
+  }
+}
+
+export async function aHiddenTabWithAPositionAsksForNothing(bus) {
+  const { url } = await setUp(bus, 1);
+  openTab(true);
+  const events = subscribe(url, { after: 0, pauseWhenHidden: true, ticket: assert.fail });
+  const next = events.next();
+  await sleep(0);
+  assert.deepEqual(await Promise.all([next, events.return()]), [DONE, DONE]);
+}
+
+export async function aTabCatchesUpWithItsValues(bus) {
+  const { url } = await setUp(bus);
+  const set = (topic, data) => client.publish(bus, topic, data, { retain: true });
+  const setTab = openTab(false);
+  for (const fair of [false, true]) {
+    const topics = ['same', 'changed', 'removed'];
+    const events = subscribe(`${url}?values=1`, { topics, fair, pauseWhenHidden: true });
+    const read = async () => take(events).then(({ topic, data }) => `${topic}=${data}`);
+    for (const topic of topics) await set(topic, 1);
+    for (const topic of topics) assert.equal(await read(), `${topic}=1`);
+    setTab({ hidden: true });
+    await set('changed', 2);
+    await set('removed', null);
+    await client.publisher(bus).pipe('t', range(5));
+    setTab({ hidden: false });
+    assert.deepEqual([await read(), await read()], ['changed=2', 'removed=null']);
+    await events.return();
+  }
+}
+
+export async function aTabRenewsATicketThatExpiredBeforeItsFirstUse(bus) {
+  const { url } = await setUp(bus, 1);
+  const setTab = openTab(false);
+  const tickets = ['hwt_expired', 'hwt_expired', await client.createTicket(bus, ORIGIN)];
+  const ticket = () => {
+    setTab({ hidden: tickets.length === 2 });
+    return tickets.shift();
+  };
+  const events = subscribe(url, { after: 0, ticket, pauseWhenHidden: true });
+  const next = take(events);
+  await until(() => globalThis.document.hidden);
+  setTab({ hidden: false });
+  assert.equal((await next).id, 1);
+  await events.return();
+}
+
 export async function theBrowserModuleStandsAloneAndChecksItsArguments(bus) {
   const code = readFileSync('node_modules/headway-client/dist/browser.js', 'base64');
   const alone = await import(`data:text/javascript;base64,${code}`);
@@ -259,9 +349,11 @@ export async function theBrowserModuleStandsAloneAndChecksItsArguments(bus) {
     { after: null },
     { ticket: '' },
     { onLoss: true },
+    { pauseWhenHidden: 'false' },
     { last: 1 },
     7,
   ];
+  assert.throws(() => alone.subscribe(`${url}?format=data`), /format=data .* EventSource/);
   for (const call of [[], ['ftp://localhost'], ...mistakes.map((options) => [url, options])])
     await assert.rejects(async () => alone.subscribe(...call).next(), { code: 'invalid_option' });
 }

@@ -147,7 +147,8 @@ class Installed(rig.Case):
         ticket = self.daemon.call("POST", "/tickets", {"bus": "chat", "origin": origin})["ticket"]
         self.proxy.spoil("GET /ticket", (200, {}, ticket))
         browser = f"""const after = '{producer.out[0]}', plainFetch = fetch;
-            globalThis.document = {{ baseURI: '{origin}', body: {{ append: console.log }} }};
+            globalThis.document = {{ baseURI: '{origin}', addEventListener() {{}},
+              body: {{ append: console.log }} }};
             globalThis.fetch = (url, options) => plainFetch(new URL(url, '{origin}'),
               {{ ...options, headers: {{ Origin: '{origin}' }} }});"""
         write(f"{self.app}/visit.js", browser + EXAMPLES["page"])

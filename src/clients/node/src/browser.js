@@ -611,6 +611,7 @@ export class Subscription {
     if (this.#reset !== undefined || position === undefined) return;
     this.#position = position;
     this.#seen?.forgetUpTo(parseInt(position));
+    this.#source.onPosition?.();
   }
 
   /**
@@ -741,7 +742,9 @@ class PageSource {
   #ticket;
   #needsTicket;
   #wasRefused = false;
-  #isHidden = false;
+  #isLeft = false;
+  #pausesWhenHidden;
+  #hasPosition;
   /** @type {FetchConnection | undefined} */
   #connection;
   #isInterrupted = false;
@@ -750,14 +753,22 @@ class PageSource {
   /**
    * @param {URL} url
    * @param {BrowserSubscribeOptions['ticket']} ticket
+   * @param {boolean} pausesWhenHidden
    */
-  constructor(url, ticket) {
+  constructor(url, ticket, pausesWhenHidden) {
     const address = url.origin + url.pathname;
     this.endpoint = endpoints.get(address) ?? new Endpoint();
     endpoints.set(address, this.endpoint);
     this.#url = url;
     this.#ticket = ticket;
     this.#needsTicket = ticket !== undefined;
+    this.#pausesWhenHidden = pausesWhenHidden;
+    this.#hasPosition = url.searchParams.has('after');
+  }
+
+  /** A hidden tab first needs a position, or it would skip the events of its pause. */
+  get #isPaused() {
+    return this.#isLeft || (this.#pausesWhenHidden && this.#hasPosition && page.document?.hidden);
   }
 
   #interrupt = () => {
@@ -766,11 +777,24 @@ class PageSource {
     this.#wake();
   };
 
-  #onTransition = (/** @type {{ type: string }} */ { type }) => {
-    this.#isHidden = type === 'pagehide';
-    if (this.#isHidden) this.#interrupt();
+  #pauseOrResume = () => {
+    if (this.#isPaused) this.#interrupt();
     else this.#wake();
   };
+
+  #onTransition = (/** @type {{ type: string }} */ { type }) => {
+    this.#isLeft = type === 'pagehide';
+    this.#pauseOrResume();
+  };
+
+  /** @param {AbortSignal} signal */
+  async #waitForChange(signal) {
+    signal.throwIfAborted();
+    await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
+    this.#isInterrupted = false;
+    // Even a new ticket may have expired meanwhile.
+    this.#wasRefused = false;
+  }
 
   /**
    * @param {string | undefined} position
@@ -781,10 +805,11 @@ class PageSource {
     onAbort(signal, this.#interrupt);
     for (const type of ['pagehide', 'pageshow'])
       page.addEventListener?.(type, this.#onTransition, { signal });
+    if (this.#pausesWhenHidden)
+      page.document?.addEventListener('visibilitychange', this.#pauseOrResume, { signal });
     this.#isInterrupted = false;
     if (this.#needsTicket) await this.#obtainTicket(signal);
-    while (this.#isHidden && !signal.aborted)
-      await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
+    while (this.#isPaused) await this.#waitForChange(signal);
     signal.throwIfAborted();
     // The header Last-Event-ID would need a CORS preflight.
     if (position !== undefined) {
@@ -814,6 +839,8 @@ class PageSource {
 
   /** @param {AbortSignal} signal */
   async #fetchTicket(signal) {
+    while (this.#isPaused) await this.#waitForChange(signal);
+    signal.throwIfAborted();
     const given = this.#ticket;
     let unwatch = () => {};
     const ticket = await new Promise((resolve, reject) => {
@@ -827,6 +854,12 @@ class PageSource {
       );
     this.#url.searchParams.set('ticket', ticket.trim());
     this.#needsTicket = false;
+  }
+
+  onPosition() {
+    if (this.#hasPosition) return;
+    this.#hasPosition = true;
+    this.#pauseOrResume();
   }
 
   onAccepted() {
@@ -873,7 +906,16 @@ export function subscribe(url, options = {}) {
   const refuse = (/** @type {string} */ message) => new HeadwayError('invalid_option', message);
   if (typeof options !== 'object' || options === null)
     throw refuse('expected an object with options');
-  const { ticket, after, topics, fair = false, signal, onLoss, ...rest } = options;
+  const {
+    ticket,
+    after,
+    topics,
+    fair = false,
+    pauseWhenHidden = false,
+    signal,
+    onLoss,
+    ...rest
+  } = options;
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined)
     throw refuse(`unknown option "${unknown}"; other parameters of a stream belong in its URL`);
@@ -882,14 +924,17 @@ export function subscribe(url, options = {}) {
   if (onLoss !== undefined && typeof onLoss !== 'function')
     throw refuse('onLoss must be a function');
   if (typeof fair !== 'boolean') throw refuse('fair must be true or false');
+  if (typeof pauseWhenHidden !== 'boolean') throw refuse('pauseWhenHidden must be true or false');
   const target = parseUrl(url);
+  if (target.searchParams.getAll('format').includes('data'))
+    throw refuse('format=data has no envelopes; remove it from the URL, or use an EventSource');
   if (fair) target.searchParams.set('fair', '1');
   for (const topic of checkList('topics', topics) ?? []) {
     if (typeof topic !== 'string') throw refuse(`a topic must be a string, not ${typeof topic}`);
     target.searchParams.append('topic', topic);
   }
   if (after !== undefined) target.searchParams.set('after', String(after));
-  return new Subscription(new PageSource(target, ticket), {
+  return new Subscription(new PageSource(target, ticket, pauseWhenHidden), {
     bus: /\/bus\/([^/]+)/.exec(target.pathname)?.[1] ?? target.pathname,
     after,
     follows: true,

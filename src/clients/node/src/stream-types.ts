@@ -40,6 +40,8 @@ export interface Source {
   open(position: string | undefined, signal: AbortSignal): Connection | Promise<Connection>;
   decode(text: string): Event;
   onAccepted?(): void;
+  /** The subscription has reached a position from which it can resume. */
+  onPosition?(): void;
   /** Returns whether to connect again at once. */
   recover?(error: unknown): boolean;
 }
@@ -57,12 +59,15 @@ export interface StreamOptions {
   onLoss?: (loss: { lost: number; truncated: boolean }) => void;
 }
 
-export interface Page {
-  document?: { baseURI: string };
-  location?: { href: string };
-  addEventListener?(
+interface Listenable {
+  addEventListener(
     type: string,
     listener: (event: { type: string }) => void,
     options: { signal: AbortSignal },
   ): void;
+}
+
+export interface Page extends Partial<Listenable> {
+  document?: Listenable & { baseURI: string; hidden: boolean };
+  location?: { href: string };
 }

@@ -191,6 +191,8 @@ export interface BrowserSubscribeOptions extends Pick<
 > {
   /** A function is called at the start, and again when its ticket has expired or is refused. */
   ticket?: string | (() => string | Promise<string>);
+  /** Frees the connection while the tab is hidden, and resumes when it is shown. Default: false. */
+  pauseWhenHidden?: boolean;
   /** Is called as soon as a loss or a missing beginning is known, even if no event follows. */
   onLoss?: (loss: Pick<ReceivedEvent, 'lost' | 'truncated'>) => void;
 }
