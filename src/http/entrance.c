@@ -210,6 +210,24 @@ is_own_origin (HwHttpRequest *request, const char *origin)
           is_listed_host (request, hw_http_request_get_header (request, "Host")));
 }
 
+static gboolean
+is_origin_of_referer (HwHttpRequest *request, const char *origin)
+{
+  g_autofree char *referer = hw_http_header_dup_field (&request->header, "Referer");
+
+  return referer != NULL && g_str_has_prefix (referer, origin) &&
+         strcspn (referer + strlen (origin), "/?#") == 0;
+}
+
+/* Browsers send Sec-Fetch-Site only over HTTPS and to localhost. */
+static gboolean
+may_be_same_origin (HwHttpRequest *request)
+{
+  const char *site = hw_http_request_get_header (request, "Sec-Fetch-Site");
+
+  return site == NULL || g_str_equal (site, "same-origin");
+}
+
 /* @origin: (nullable). @wanted: the origin of the ticket, as hw_tokens_identify() tells it. */
 static gboolean
 is_allowed_origin (HwHttpRequest *request, const char *origin, const char *wanted)
@@ -222,8 +240,22 @@ is_allowed_origin (HwHttpRequest *request, const char *origin, const char *wante
   if (origin != NULL)
     return strcmp (origin, wanted) == 0;
   /* A browser leaves Origin out where a proxy serves page and stream under one name. */
-  return g_strcmp0 (hw_http_request_get_header (request, "Sec-Fetch-Site"), "same-origin") == 0 &&
-         is_origin_of_host (request, wanted);
+  return may_be_same_origin (request) &&
+         (is_origin_of_host (request, wanted) || is_origin_of_referer (request, wanted));
+}
+
+static void
+answer_missing_origin (HwHttpRequest *request, const char *code, const char *wanted)
+{
+  const char *host = hw_http_request_get_header (request, "Host");
+  g_autofree char *shown = g_strescape (host != NULL ? host : "", NULL);
+
+  hw_http_request_answer_text (
+    request, 403, code,
+    "this ticket is only valid for %s, but the request has no Origin and the Host \"%.*s\"; %s",
+    wanted, SHOWN_MAX, shown,
+    may_be_same_origin (request) ? "let the proxy pass on the browser's Host, or send an Origin"
+                                 : "its Sec-Fetch-Site must be absent or same-origin");
 }
 
 static gboolean
@@ -239,6 +271,8 @@ refuse_origin (HwHttpRequest *request, const char *origin, const char *wanted)
       request, 403, code,
       "this origin is not allowed; use a ticket, or add the origin to the setting "
       "http-allowed-origins");
+  else if (origin == NULL)
+    answer_missing_origin (request, code, wanted);
   else
     hw_http_request_answer_text (
       request, 403, code,
@@ -274,6 +308,9 @@ check_origin (HwHttpRequest *request, const char *wanted)
   hw_http_request_add_header (request, "Access-Control-Allow-Origin", origin);
   hw_http_request_add_header (request, "Access-Control-Expose-Headers",
                               request->dialect->exposed_headers);
+  /* Some libraries always send credentials. They add no rights, because the ticket comes first. */
+  if (wanted != NULL && *wanted != '\0')
+    hw_http_request_add_header (request, "Access-Control-Allow-Credentials", "true");
   return TRUE;
 }
 
@@ -377,13 +414,26 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
   return FALSE;
 }
 
+void
+hw_http_entrance_share_refusal (HwHttpRequest *request)
+{
+  const char *origin = hw_http_request_get_header (request, "Origin");
+  gboolean is_valid;
+
+  if (origin == NULL || hw_http_query_count (request->query, HW_HTTP_TICKET) == 0)
+    return;
+  is_valid = origin[strspn (origin, G_CSET_a_2_z G_CSET_DIGITS "+-._:/[]")] == '\0';
+  hw_http_request_add_header (request, "Access-Control-Allow-Origin", is_valid ? origin : "*");
+  if (is_valid)
+    hw_http_request_add_header (request, "Access-Control-Allow-Credentials", "true");
+}
+
 /* The origin of a revoked or forged ticket is unknown, and a refusal of the origin would mislead.
  * Any page may read this response, because it is the same for every such ticket. */
 static gboolean
 refuse_unknown_ticket (HwHttpRequest *request, const Credential *credential)
 {
-  if (hw_http_request_get_header (request, "Origin") != NULL)
-    hw_http_request_add_header (request, "Access-Control-Allow-Origin", "*");
+  hw_http_entrance_share_refusal (request);
   if (!is_preflight (request))
     return refuse_credential (request, credential);
   answer_preflight (request);

@@ -15,6 +15,10 @@ G_BEGIN_DECLS
  */
 gboolean hw_http_entrance_pass (HwHttpRequest *request);
 
+/* If the URL has a ticket, lets a page of any origin read the response, which must reveal nothing.
+ */
+void hw_http_entrance_share_refusal (HwHttpRequest *request);
+
 /* Whether the Host header @host names @listener. */
 gboolean hw_http_entrance_is_host (const char *host, const HwListenerKind *listener);
 

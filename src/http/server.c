@@ -187,7 +187,10 @@ connection_request (HwHttpRequest *request, gpointer server)
   Place *place = g_hash_table_lookup (self->connections, request->connection);
 
   if (request->context->is_stopping)
-    hw_http_request_answer_text (request, 503, "unavailable", "the server is shutting down");
+    {
+      hw_http_entrance_share_refusal (request);
+      hw_http_request_answer_text (request, 503, "unavailable", "the server is shutting down");
+    }
   else if (place->refusal != NULL && hw_http_connection_get_standing (request->connection) != NULL)
     {
       request->is_last = TRUE;

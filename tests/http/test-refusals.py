@@ -37,7 +37,7 @@ class TicketTest(DaemonCase):
             )
             self.assertEqual(
                 (preflight.status, preflight.headers["Access-Control-Allow-Origin"]),
-                (204, "*"),
+                (204, ORIGIN),
                 route,
             )
             # The token that a proxy adds must not open anything to the other origin.
@@ -45,9 +45,52 @@ class TicketTest(DaemonCase):
                 answer = self.headwayd.http("GET", path, Authorization=token, Origin=ORIGIN)
                 self.assertEqual(
                     (answer.status, answer.headers["Access-Control-Allow-Origin"], answer.json()),
-                    (401, "*", {"error": "a valid ticket is required"}),
+                    (401, ORIGIN, {"error": "a valid ticket is required"}),
                     route,
                 )
+
+    def test_every_answer_to_a_ticket_allows_credentials(self):
+        ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN})["ticket"]
+        self.publish(1)
+        for status, method, path in (
+            (200, "GET", f"b/events?follow=0&ticket={ticket}"),
+            (200, "GET", f"b/log?ticket={ticket}"),
+            (204, "OPTIONS", f"b/events?ticket={ticket}"),
+            (400, "GET", f"b/events?last=x&ticket={ticket}"),
+            (403, "GET", f"other/events?ticket={ticket}"),
+            (401, "GET", "b/events?ticket=hwt_x"),
+            (204, "OPTIONS", "b/events?ticket=hwt_x"),
+        ):
+            headers = {"Origin": ORIGIN, "Access-Control-Request-Method": "GET"}
+            answer = self.headwayd.http(method, f"/bus/{path}", **headers)
+            self.assertEqual(answer.status, status, path)
+            self.assertEqual(answer.headers["Access-Control-Allow-Origin"], ORIGIN, path)
+            self.assertEqual(answer.headers["Access-Control-Allow-Credentials"], "true", path)
+
+    def test_without_an_origin_the_host_or_the_referer_decides(self):
+        host = f"127.0.0.1:{self.headwayd.port}"
+        for origin, referer, matches in (
+            (f"http://{host}", None, True),
+            (f"http://{host}", ORIGIN, True),
+            (ORIGIN, ORIGIN, True),
+            (ORIGIN, ORIGIN + "/page?a,b", True),
+            (ORIGIN, None, False),
+            (ORIGIN, ORIGIN + ".org/", False),
+            (ORIGIN, ORIGIN + ":8443/", False),
+            (ORIGIN, ORIGIN + "@other.example/", False),
+            (ORIGIN, "http://app.example/", False),
+            (ORIGIN, "https://other.example/" + ORIGIN, False),
+        ):
+            ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": origin})["ticket"]
+            path = f"/bus?ticket={ticket}"
+            self.ask("GET", path, status=403, Referer=referer, Origin="https://other.example")
+            for site in None, "same-origin", "same-site", "cross-site", "none":
+                headers = {"Referer": referer, "Sec-Fetch-Site": site}
+                if matches and site in (None, "same-origin"):
+                    self.ask("GET", path, **headers)
+                else:
+                    error = self.ask("GET", path, status=403, **headers)["error"]
+                    self.assertIn(f'Host "{host}"', error)
 
     def test_another_origin_cannot_read_the_response_to_a_valid_ticket(self):
         ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN})["ticket"]
