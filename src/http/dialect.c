@@ -132,6 +132,7 @@ static const HwHttpDialect bus_dialect = {
   .is_strict = TRUE,
   .unpacks = TRUE,
   .formats = { HW_STREAM_FORMAT_SSE_CHUNKED, HW_STREAM_FORMAT_SSE },
+  .offers_data = TRUE,
   .waits = TRUE,
   .tells_position = TRUE,
   .names_encoding = TRUE,

@@ -15,6 +15,7 @@ G_BEGIN_DECLS
  * @unpacks: the body of a publish may be compressed
  * @max_queued: of a reader that does not say; 0: it has no queue (decision 70)
  * @formats: of a stream with chunks, and without
+ * @offers_data: a stream takes the parameters `format` and `event`
  * @waits: a stream may begin before its bus is made (decision 91)
  * @tells_position: a stream of new events begins with its position (decision 89), and a truncated
  *   replay with a `position` that says so
@@ -37,6 +38,7 @@ struct _HwHttpDialect
   gboolean unpacks;
   guint max_queued;
   HwStreamFormat formats[2];
+  gboolean offers_data;
   gboolean waits;
   gboolean tells_position;
   gboolean names_encoding;

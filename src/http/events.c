@@ -12,6 +12,7 @@
 #include "http/publish.h"
 #include "http/reading.h"
 #include "http/soup.h"
+#include "wire/data-frame.h"
 
 #include <string.h>
 
@@ -33,6 +34,44 @@ is_chunked (const HwHttpRequest *request)
   return !request->header.is_old &&
          !(request->dialect->is_strict &&
            soup_message_headers_header_contains (request->header.fields, "Prefer", "unchunked"));
+}
+
+static gboolean
+wants_data (const HwHttpRequest *request)
+{
+  return request->dialect->offers_data &&
+         g_strcmp0 (hw_http_query_get (request->query, "format", 0), "data") == 0;
+}
+
+static HwStreamFormat
+choose_format (const HwHttpRequest *request)
+{
+  if (wants_data (request))
+    return is_chunked (request) ? HW_STREAM_FORMAT_DATA_CHUNKED : HW_STREAM_FORMAT_DATA;
+  return request->dialect->formats[!is_chunked (request)];
+}
+
+static gboolean
+check_format (const HwHttpQuery *query, GError **error)
+{
+  const char *format, *name;
+
+  if (!hw_http_query_get_text (query, "format", &format, error) ||
+      !hw_http_query_get_text (query, "event", &name, error))
+    return FALSE;
+  if (format != NULL && !g_str_equal (format, "data"))
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                         "format must be \"data\"; omit it to get events with their envelopes");
+  else if (name != NULL && format == NULL)
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "event requires format=data");
+  else if (name != NULL && !hw_type_check (name, strlen (name), error))
+    g_prefix_error (error, "the parameter event must be a valid type: ");
+  else if (name != NULL && hw_type_is_reserved (name, strlen (name)))
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_TYPE,
+                 "event=%s is reserved for headwayd or the browser; choose another name", name);
+  else
+    return TRUE;
+  return FALSE;
 }
 
 /* `answer_headers` are those for browsers, which the entrance has added. */
@@ -65,8 +104,9 @@ build_notice (HwHttpRequest *request, const HwNotice *notice, guint64 resume_id,
 {
   HwPrincipal *system = request->context->engine->principals->system;
   g_autoptr (HwEvent) event = hw_notice_to_event (notice, 0, system, hw_clock_now ());
+  g_autoptr (HwFrame) frame = hw_frame_new (event, resume_id, epoch);
 
-  return hw_frame_new (event, resume_id, epoch);
+  return wants_data (request) ? hw_data_frame_new_notice (frame, event) : g_steal_pointer (&frame);
 }
 
 /* A browser that comes back before its first event has no id to send, and would miss what came
@@ -98,9 +138,10 @@ start_stream (HwHttpRequest *request,
       return;
     }
   writer = hw_stream_hub_adopt (request->context->hub, fd, subscription, head,
-                                request->dialect->formats[!is_chunked (request)],
-                                hw_http_connection_released, connection);
+                                choose_format (request), hw_http_connection_released, connection);
   writer->outbox.tls = tls;
+  if (writer->is_data)
+    writer->event_name = g_strdup (hw_http_query_get (request->query, "event", 0));
   if (request->dialect->tells_position && !has_cursor)
     hw_stream_writer_queue (writer, build_position (request, subscription->log));
 }
@@ -192,14 +233,22 @@ typedef struct
 static gboolean
 subscribe (HwHttpRequest *request, SoupMessageHeaders *response)
 {
+  static const char *const own_parameters[] = { "format", "event", NULL };
   HwEngine *engine = request->context->engine;
   Stream *stream = request->data;
   g_auto (HwSubscribeRequest) query = { 0 };
   g_autoptr (GError) error = NULL;
   HwBus *bus;
 
-  if (!hw_http_reading_parse (request, HW_READ_EVENTS, NULL, &query) ||
-      (bus = find_bus (request)) == NULL)
+  if (!hw_http_reading_parse (request, HW_READ_EVENTS, own_parameters, &query))
+    return FALSE;
+  if (request->dialect->offers_data && !check_format (request->query, &error))
+    {
+      hw_http_request_answer_error (request, error);
+      return FALSE;
+    }
+  bus = find_bus (request);
+  if (bus == NULL)
     return FALSE;
   stream->has_cursor = query.options.cursor.is_set || query.options.cursor.wants_values;
   if (!hw_http_request_is_method (request, "HEAD"))

@@ -15,9 +15,6 @@
 /* Bytes for a member of the envelope with an id, and its NUL. */
 #define ID_MAX (HW_DIGITS_MAX + 8)
 
-/* Bytes for an `id:` line, an `event:` line, and the beginning of an envelope with two ids. */
-#define HEAD_MAX (HW_TYPE_MAX + 128)
-
 /* The stored envelope does not say whether its event is retained, so frames add this member. */
 #define RETAIN_MARK ",\"retain\":true"
 
@@ -68,9 +65,8 @@ get_place (guint64 resume_id)
   return resume_id != HW_RESUME_FROM_START ? resume_id : 0;
 }
 
-/* Writes all that stands before the envelope. Returns the byte behind it. @to: HEAD_MAX bytes. */
-static char *
-write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch)
+char *
+hw_frame_write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch)
 {
   if (resume_id > 0)
     {
@@ -104,8 +100,8 @@ write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch
 HwFrame *
 hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
 {
-  char head[HEAD_MAX];
-  gsize head_length = (gsize) (write_head (head, event, resume_id, epoch) - head);
+  char head[HW_FRAME_HEAD_MAX];
+  gsize head_length = (gsize) (hw_frame_write_head (head, event, resume_id, epoch) - head);
   gsize envelope_length = hw_event_get_size (event);
   char front[ID_MAX + 8]; /* a synthetic event has no id, but says from where to resume */
   gsize front_length = 0;
@@ -135,9 +131,8 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
   return self;
 }
 
-/* @head ends with the id in the envelope, which begins at @line_offset. */
-static HwFrame *
-frame_new_sharing (HwFrame *shared, const char *head, gsize head_length, gsize line_offset)
+HwFrame *
+hw_frame_new_sharing (HwFrame *shared, const char *head, gsize head_length, gsize line_offset)
 {
   gsize rest_length = shared->length - shared->rest_offset - strlen (CHUNK_TAIL);
   HwFrame *self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + head_length);
@@ -158,26 +153,26 @@ frame_new_sharing (HwFrame *shared, const char *head, gsize head_length, gsize l
 HwFrame *
 hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch)
 {
-  char head[HEAD_MAX];
-  char *to = write_head (head, event, resume_id, epoch);
+  char head[HW_FRAME_HEAD_MAX];
+  char *to = hw_frame_write_head (head, event, resume_id, epoch);
   gsize line_offset = (gsize) (to - head);
 
   *to++ = '{';
   if (get_place (resume_id) > 0)
     to += g_snprintf (to, ID_MAX, "\"id\":%" G_GUINT64_FORMAT ",", resume_id);
   to += g_snprintf (to, ID_MAX, "\"seq\":%" G_GUINT64_FORMAT, event->id);
-  return frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
+  return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
 }
 
 HwFrame *
 hw_frame_new_with_epoch (HwFrame *shared, const HwEvent *event, const char *epoch)
 {
-  char head[HEAD_MAX];
-  char *to = write_head (head, event, event->id, epoch);
+  char head[HW_FRAME_HEAD_MAX];
+  char *to = hw_frame_write_head (head, event, event->id, epoch);
   gsize line_offset = (gsize) (to - head);
 
   to += g_snprintf (to, ID_MAX, "{\"id\":%" G_GUINT64_FORMAT, event->id);
-  return frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
+  return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
 }
 
 HwFrame *
@@ -274,7 +269,7 @@ slot_clear (HwFrameCache *self, Slot *slot)
 void
 hw_frame_cache_clear (HwFrameCache *self)
 {
-  for (guint i = 0; i < SLOTS; i++)
+  for (guint i = 0; i < SLOTS && self->bytes > 0; i++)
     slot_clear (self, &self->slots[i]);
   self->last = NULL;
 }
@@ -293,23 +288,51 @@ hash_event (const HwEvent *event)
   return (guint) (event->id + (gsize) event->principal / 16) % SLOTS;
 }
 
+static inline void
+slot_fill (HwFrameCache *self, Slot *slot, HwEvent *event, HwFrame *frame)
+{
+  slot->event = hw_event_ref (event);
+  slot->frame = hw_frame_ref (frame);
+  self->bytes += frame->length;
+  self->last = slot;
+}
+
+static inline void
+make_room (HwFrameCache *self, Slot *slot, const HwFrame *frame)
+{
+  slot_clear (self, slot);
+  if (self->bytes + frame->length > BYTES_MAX)
+    hw_frame_cache_clear (self);
+}
+
+HwFrame *
+hw_frame_cache_find (HwFrameCache *self, const HwEvent *event)
+{
+  Slot *slot = &self->slots[hash_event (event)];
+
+  return slot->event == event ? hw_frame_ref (slot->frame) : NULL;
+}
+
+void
+hw_frame_cache_add (HwFrameCache *self, HwEvent *event, HwFrame *frame)
+{
+  Slot *slot = &self->slots[hash_event (event)];
+
+  self->built++;
+  make_room (self, slot, frame);
+  slot_fill (self, slot, event, frame);
+}
+
 static HwFrame *
 build (HwFrameCache *self, Slot *slot, HwEvent *event, guint64 resume_id, const char *epoch)
 {
   HwFrame *frame = hw_frame_new (event, resume_id, epoch);
 
   self->built++;
-  slot_clear (self, slot);
-  if (self->bytes + frame->length > BYTES_MAX)
-    hw_frame_cache_clear (self);
+  make_room (self, slot, frame);
   /* A frame that is larger than the cache is built for each reader. */
-  if (frame->length > BYTES_MAX)
-    return frame;
-
-  slot->event = hw_event_ref (event);
-  slot->frame = hw_frame_ref (frame);
-  self->bytes += frame->length;
-  self->last = slot;
+  if (frame->length <= BYTES_MAX)
+    slot_fill (self, slot, event, frame);
   return frame;
 }
 

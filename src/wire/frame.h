@@ -11,19 +11,23 @@ G_BEGIN_DECLS
  * HwStreamFormat:
  * @HW_STREAM_FORMAT_SSE_CHUNKED: Server-Sent Events in chunks of HTTP/1.1
  * @HW_STREAM_FORMAT_SESSION_CHUNKED: the same under `/session/`
+ * @HW_STREAM_FORMAT_DATA_CHUNKED: the same with `format=data`
  * @HW_STREAM_FORMAT_SSE: Server-Sent Events alone: HTTP/1.0, and `sse` of OpenStream()
  * @HW_STREAM_FORMAT_SESSION: the same under `/session/`
+ * @HW_STREAM_FORMAT_DATA: the same with `format=data`
  * @HW_STREAM_FORMAT_NDJSON: each envelope on a line of its own
  *
- * The bytes that a reader gets. All formats are cut from the same frame, but `/session/` has frames
- * of its own (decision 86).
+ * The bytes that a reader gets. All formats are cut from the same frame, but `/session/`
+ * (decision 86) and `format=data` have frames of their own.
  */
 typedef enum
 {
   HW_STREAM_FORMAT_SSE_CHUNKED,
   HW_STREAM_FORMAT_SESSION_CHUNKED,
+  HW_STREAM_FORMAT_DATA_CHUNKED,
   HW_STREAM_FORMAT_SSE,
   HW_STREAM_FORMAT_SESSION,
+  HW_STREAM_FORMAT_DATA,
   HW_STREAM_FORMAT_NDJSON,
   HW_N_STREAM_FORMATS
 } HwStreamFormat;
@@ -31,7 +35,7 @@ typedef enum
 static inline gboolean
 hw_stream_format_is_chunked (HwStreamFormat format)
 {
-  return format <= HW_STREAM_FORMAT_SESSION_CHUNKED;
+  return format <= HW_STREAM_FORMAT_DATA_CHUNKED;
 }
 
 /**
@@ -41,9 +45,9 @@ hw_stream_format_is_chunked (HwStreamFormat format)
  * @length: bytes of the whole frame, with its chunk and with @rest
  * @body_offset: first byte of the SSE frame in @bytes
  * @body_length: bytes of the SSE frame, with @rest
- * @line_offset: first byte of the envelope in @bytes; 0: the frame holds no event
+ * @line_offset: first byte of the envelope in @bytes; 0: the frame holds no envelope
  * @rest: (nullable): owned: the frame whose bytes from @rest_offset on follow @bytes
- * @rest_offset: what follows the id in the envelope of an event that has one
+ * @rest_offset: what follows the id in the envelope of an event that has one, or its plain data
  *
  * The bytes of one event for all its readers: a chunk of HTTP/1.1 around an SSE frame around the
  * envelope. A reader of another format gets an inner part of it. Readers of a routed stream resume
@@ -80,11 +84,23 @@ HwFrame *hw_frame_new_headed (HwFrame *shared,
                               const char *epoch);
 /* Like @shared, the frame of @event, but with @epoch in its position. The data is not copied. */
 HwFrame *hw_frame_new_with_epoch (HwFrame *shared, const HwEvent *event, const char *epoch);
-/* A chunk without an event: `retry:` and the heartbeat. */
+/* @head, in which the value of `data:` begins at @line_offset, and then the rest of @shared. */
+HwFrame *hw_frame_new_sharing (HwFrame *shared,
+                               const char *head,
+                               gsize head_length,
+                               gsize line_offset);
+/* A chunk around @text, such as `retry:` or the heartbeat. */
 HwFrame *hw_frame_new_text (const char *text, gsize length);
 /* Bytes without a chunk: the header block, and the final chunk itself. */
 HwFrame *hw_frame_new_raw (const char *bytes, gsize length);
 void hw_frame_free (HwFrame *self);
+
+/* Bytes for an `id:` line, an `event:` line, and the beginning of an envelope with two ids. */
+#define HW_FRAME_HEAD_MAX (HW_TYPE_MAX + 128)
+
+/* Writes all that stands before the envelope, and returns the byte behind it.
+ * @to: HW_FRAME_HEAD_MAX bytes. @event: (nullable): needed only without @epoch. */
+char *hw_frame_write_head (char *to, const HwEvent *event, guint64 resume_id, const char *epoch);
 
 /* Appends @event as a stream would show it, for a response that lists events. */
 void hw_frame_append_envelope (GString *json, const HwEvent *event);
@@ -163,7 +179,7 @@ hw_frame_get_pieces (const HwFrame *self, HwStreamFormat format, struct iovec *p
  *
  * The frames of recent events, because most readers need the same ones. The address of an event
  * selects its slot, and the slot keeps the event alive. Slots and bytes are bounded. A cache holds
- * either frames with an epoch or those of `/session/`.
+ * one kind of frames: ordinary ones, those of `/session/`, or those of `format=data`.
  */
 typedef struct _HwFrameCache HwFrameCache;
 
@@ -180,6 +196,11 @@ HwFrame *hw_frame_cache_get_headed (HwFrameCache *self,
                                     HwEvent *event,
                                     guint64 resume_id,
                                     const char *epoch);
+
+/* For frames that the caller builds. (transfer full) (nullable) */
+HwFrame *hw_frame_cache_find (HwFrameCache *self, const HwEvent *event);
+/* Keeps even a frame that is larger than the cache, but only until the next one is added. */
+void hw_frame_cache_add (HwFrameCache *self, HwEvent *event, HwFrame *frame);
 
 /* Drops all frames and events. */
 void hw_frame_cache_clear (HwFrameCache *self);

@@ -85,6 +85,7 @@ remove_writer (HwStreamHub *self, HwStreamWriter *writer, gboolean is_reset)
     {
       hw_frame_cache_clear (pool->frames[FALSE].cache);
       hw_frame_cache_clear (pool->frames[TRUE].cache);
+      hw_frame_cache_clear (pool->data_cache);
     }
 }
 
@@ -289,8 +290,10 @@ flush (HwStreamHub *self)
     {
       for (guint i = 0; i < HW_N_STREAM_FORMATS; i++)
         {
-          hw_stream_joint_forget (&self->pool.joints[FALSE][i]);
-          hw_stream_joint_forget (&self->pool.joints[TRUE][i]);
+          if (self->pool.joints[FALSE][i].count > 0)
+            hw_stream_joint_forget (&self->pool.joints[FALSE][i]);
+          if (self->pool.joints[TRUE][i].count > 0)
+            hw_stream_joint_forget (&self->pool.joints[TRUE][i]);
         }
     }
   self->pool.dirty_since_us = g_get_monotonic_time ();
@@ -511,7 +514,8 @@ hw_stream_hub_get_stats (HwStreamHub *self)
   HwStreamPool *pool = &self->pool;
 
   pool->stats.frames_built = hw_frame_cache_get_built (pool->frames[FALSE].cache) +
-                             hw_frame_cache_get_built (pool->frames[TRUE].cache);
+                             hw_frame_cache_get_built (pool->frames[TRUE].cache) +
+                             hw_frame_cache_get_built (pool->data_cache);
   pool->stats.draining = pool->draining.length;
   pool->stats.lingering = pool->lingering.length;
   pool->stats.streams = pool->open.length + pool->draining.length + pool->lingering.length;

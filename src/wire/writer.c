@@ -3,6 +3,8 @@
 
 #include "wire/writer.h"
 
+#include "wire/data-frame.h"
+
 #include <errno.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
@@ -59,6 +61,7 @@ hw_stream_pool_init (HwStreamPool *self)
   *self = (HwStreamPool){ 0 };
   frames_init (&self->frames[FALSE], "\n\n");
   frames_init (&self->frames[TRUE], "\n");
+  self->data_cache = hw_frame_cache_new ();
   self->epoll_fd = epoll_create1 (EPOLL_CLOEXEC);
   if (self->epoll_fd < 0)
     g_critical ("cannot create an epoll descriptor: %s", g_strerror (errno));
@@ -74,6 +77,7 @@ hw_stream_pool_clear (HwStreamPool *self)
     }
   frames_clear (&self->frames[FALSE]);
   frames_clear (&self->frames[TRUE]);
+  hw_frame_cache_free (self->data_cache);
   if (self->epoll_fd >= 0)
     close (self->epoll_fd);
 }
@@ -123,7 +127,7 @@ get_joint (HwStreamWriter *self)
 }
 
 /* (transfer full) */
-static HwFrame *
+static inline HwFrame *
 get_frame (HwStreamWriter *self, HwEvent *event, guint64 resume_id)
 {
   HwFrameCache *cache = hw_stream_writer_get_frames (self)->cache;
@@ -158,6 +162,31 @@ get_delivery_frame (HwStreamWriter *self, const HwDelivery *delivery)
   if (delivery->is_at_start && tells_epoch)
     return get_frame (self, delivery->event, HW_RESUME_FROM_START);
   return get_frame (self, delivery->event, delivery->resume_id);
+}
+
+/* The frame of `format=data`. (transfer full) */
+static HwFrame *
+get_data_frame (HwStreamWriter *self, const HwDelivery *delivery)
+{
+  HwEvent *event = delivery->event;
+  guint64 resume_id = delivery->is_at_start ? HW_RESUME_FROM_START : delivery->resume_id;
+  g_autoptr (HwFrame) shared = NULL;
+  char epoch[HW_EPOCH_MAX + 1];
+
+  if (hw_event_ignores_filters (event))
+    {
+      shared = get_frame (self, event, resume_id);
+      return hw_data_frame_new_notice (shared, event);
+    }
+  shared = hw_data_frame_get (self->pool->data_cache, event, self->epoch);
+  if (delivery->start_id > 0)
+    {
+      hw_epoch_add_start (epoch, self->epoch, delivery->start_id);
+      return hw_data_frame_new_headed (shared, event, event->id, epoch, self->event_name);
+    }
+  if (resume_id == event->id && self->event_name == NULL)
+    return g_steal_pointer (&shared);
+  return hw_data_frame_new_headed (shared, event, resume_id, self->epoch, self->event_name);
 }
 
 /* --- Writing -------------------------------------------------------------------------------- */
@@ -218,7 +247,7 @@ write_out (HwStreamWriter *self, gint64 now_us)
 
 /* Whether another frame may go into the outbox. An outbox that is full since before EPOLLOUT is
  * written first, after which the writer may be blocked or gone. */
-static gboolean
+static inline gboolean
 has_room (HwStreamWriter *self)
 {
   if (hw_stream_outbox_is_full (&self->outbox))
@@ -239,16 +268,35 @@ hw_stream_writer_queue (HwStreamWriter *self, HwFrame *frame)
 
 /* --- The sink, which runs inside a publish -------------------------------------------------- */
 
+static inline gboolean
+can_put (HwStreamWriter *self)
+{
+  return !self->is_blocked && !self->is_pulling && !self->is_fair && self->state < HW_WRITER_OVER &&
+         has_room (self);
+}
+
 static gboolean
 writer_put (HwSink *sink, HwEvent *event, guint64 resume_id)
 {
   HwStreamWriter *self = (HwStreamWriter *) sink;
 
-  if (self->is_blocked || self->is_pulling || self->is_fair || self->state >= HW_WRITER_OVER ||
-      !has_room (self))
+  if (!can_put (self))
     return FALSE;
 
   hw_stream_writer_queue (self, get_frame (self, event, resume_id));
+  return TRUE;
+}
+
+static gboolean
+writer_put_data (HwSink *sink, HwEvent *event, guint64 resume_id)
+{
+  HwStreamWriter *self = (HwStreamWriter *) sink;
+  const HwDelivery delivery = { .event = event, .resume_id = resume_id };
+
+  if (!can_put (self))
+    return FALSE;
+
+  hw_stream_writer_queue (self, get_data_frame (self, &delivery));
   return TRUE;
 }
 
@@ -262,6 +310,8 @@ writer_wake (HwSink *sink)
 }
 
 static const HwSinkClass writer_class = { writer_put, writer_wake };
+/* A class of its own spares the other streams a test for each event. */
+static const HwSinkClass data_writer_class = { writer_put_data, writer_wake };
 
 /* --- Construction --------------------------------------------------------------------------- */
 
@@ -292,7 +342,8 @@ hw_stream_writer_new (HwStreamPool *pool,
 {
   HwStreamWriter *self = g_aligned_alloc0 (1, sizeof *self, HW_CACHE_LINE);
 
-  self->sink.klass = &writer_class;
+  self->is_data = format == HW_STREAM_FORMAT_DATA_CHUNKED || format == HW_STREAM_FORMAT_DATA;
+  self->sink.klass = self->is_data ? &data_writer_class : &writer_class;
   self->pool = pool;
   self->subscription = subscription;
   self->list = &pool->open;
@@ -365,6 +416,7 @@ hw_stream_writer_free (HwStreamWriter *self, gboolean is_reset)
   hw_stream_outbox_clear (&self->outbox);
   if (self->released != NULL)
     self->released (self->released_data);
+  g_free (self->event_name);
   g_aligned_free (self);
 }
 
@@ -453,6 +505,15 @@ shut (HwStreamWriter *self)
   watch (self, EPOLLIN | EPOLLRDHUP);
 }
 
+/* Takes over @frame and the event of @delivery. */
+static inline void
+append_pulled (HwStreamWriter *self, HwFrame *frame, HwDelivery *delivery)
+{
+  self->has_last |= frame->is_last;
+  hw_stream_outbox_append (&self->outbox, frame);
+  hw_event_unref (delivery->event);
+}
+
 /* Takes one portion from the subscription and writes it. */
 static void
 pull_portion (HwStreamWriter *self, HwInstant now)
@@ -464,14 +525,12 @@ pull_portion (HwStreamWriter *self, HwInstant now)
 
   /* The outbox is empty here, so all events fit. */
   G_STATIC_ASSERT (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
-  for (guint i = 0; i < n; i++)
-    {
-      HwFrame *frame = get_delivery_frame (self, &deliveries[i]);
-
-      self->has_last |= frame->is_last;
-      hw_stream_outbox_append (&self->outbox, frame);
-      hw_event_unref (deliveries[i].event);
-    }
+  if (G_UNLIKELY (self->is_data))
+    for (guint i = 0; i < n; i++)
+      append_pulled (self, get_data_frame (self, &deliveries[i]), &deliveries[i]);
+  else
+    for (guint i = 0; i < n; i++)
+      append_pulled (self, get_delivery_frame (self, &deliveries[i]), &deliveries[i]);
   write_out (self, now.monotonic_us);
   if (self->is_fair && n > 0 && !self->is_blocked && self->state != HW_WRITER_GONE)
     {

@@ -54,6 +54,7 @@ typedef struct
   HwStreamFrames frames[2];                     /* the second ones have positions */
   HwStreamJoint joints[2][HW_N_STREAM_FORMATS]; /* the second ones are of routed streams */
   HwStreamStats stats;
+  HwFrameCache *data_cache; /* owned: the events of `format=data` */
 } HwStreamPool;
 
 /* States follow each other in this order. Some may be skipped. */
@@ -88,6 +89,7 @@ typedef struct
   guint is_pair : 1;    /* a socket pair of OpenStream(), not a client of HTTP */
   guint is_fair : 1;    /* the socket holds few events */
   guint is_routed : 1;  /* `id:` lines have resume ids (decision 32) */
+  guint is_data : 1;    /* `format=data` */
   guint is_dirty : 1;   /* in `dirty` or `urgent` */
   guint is_urgent : 1;  /* in `urgent` */
   guint is_blocked : 1; /* the socket is full: waits for EPOLLOUT */
@@ -111,6 +113,7 @@ typedef struct
   guint stray_bytes;
   gboolean is_finite; /* history only: drains for as long as its reader makes progress */
   HwStreamCloseReason reason;
+  char *event_name; /* owned, nullable: replaces the topics of `format=data` */
 } HwStreamWriter;
 
 void hw_stream_pool_init (HwStreamPool *self);

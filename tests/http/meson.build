@@ -85,18 +85,24 @@ foreach name : ['connection', 'heartbeat']
 endforeach
 
 # These run against a real headwayd.
-foreach name : ['admin', 'docs', 'groups', 'https', 'log', 'positions', 'refusals', 'timed']
+foreach name : [
+  'admin', 'data', 'docs', 'groups', 'https', 'log', 'outage', 'positions', 'refusals', 'timed',
+]
   test('http/' + name, python,
     args: files('test-' + name + '.py'),
     env: test_env,
     depends: [daemon_files, command_files],
     protocol: 'tap',
-    suite: {'https': extended_integration, 'refusals': slow_integration}.get(name, 'integration'),
+    suite: {
+      'https': extended_integration,
+      'outage': 'clients',
+      'refusals': slow_integration,
+    }.get(name, 'integration'),
     timeout: 120,
   )
 endforeach
 
-foreach name : ['admin', 'https']
+foreach name : ['admin', 'https', 'outage']
   test('http/' + name + '-long', python,
     args: files('test-' + name + '.py'),
     env: long_env,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "wire/frame.h"
+#include "wire/data-frame.h"
 
 #include <string.h>
 
@@ -104,6 +104,21 @@ test_large_events_are_let_go (Fixture *self, gconstpointer data)
   hw_frame_cache_clear (self->cache);
 }
 
+static void
+test_plain_data_is_shared_and_names_are_not_kept (Fixture *self, gconstpointer data)
+{
+  g_autoptr (HwEvent) large = new_event (self, 7, (gsize) 3 * 1024 * 1024);
+  g_autoptr (HwEvent) small = new_event (self, 8, 10);
+  g_autoptr (HwFrame) first = hw_data_frame_get (self->cache, large, "c0ffee12");
+  g_autoptr (HwFrame) second = hw_data_frame_get (self->cache, large, "c0ffee12");
+  g_autoptr (HwFrame) named = hw_data_frame_new_headed (first, large, 7, "c0ffee12", "name");
+
+  g_assert_true (first == second && named->rest == first);
+  g_assert_cmpuint (named->ref, ==, 1);
+  hw_frame_unref (hw_data_frame_get (self->cache, small, "c0ffee12"));
+  g_assert_null (hw_frame_cache_find (self->cache, large));
+}
+
 int
 main (int argc, char **argv)
 {
@@ -114,6 +129,8 @@ main (int argc, char **argv)
   ADD ("a-head-is-shared-by-those-who-keep-up", test_a_head_is_shared_by_those_who_keep_up);
   ADD ("many-events-push-each-other-out", test_many_events_push_each_other_out);
   ADD ("large-events-are-let-go", test_large_events_are_let_go);
+  ADD ("plain-data-is-shared-and-names-are-not-kept",
+       test_plain_data_is_shared_and_names_are_not_kept);
 #undef ADD
   return g_test_run ();
 }

@@ -70,7 +70,7 @@ assert_pieces (const HwFrame *frame, const char *body)
   g_autofree char *chunk =
     g_strdup_printf ("%" G_GSIZE_MODIFIER "x\r\n%s\r\n", strlen (body), body);
   g_autofree char *line = g_strndup (strstr (body, "{"), strlen (strstr (body, "{")) - 1);
-  const char *texts[] = { chunk, chunk, body, body, line };
+  const char *texts[] = { chunk, chunk, chunk, body, body, body, line };
 
   for (int format = 0; format < HW_N_STREAM_FORMATS; format++)
     {

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "wire/data-frame.h"
+
+#include <string.h>
+
+#define NOTICE_PREFIX "headway."
+#define TOPIC_PREFIX  NOTICE_PREFIX "topic."
+
+/* Bytes for an `event:` line, an `id:` line and the beginning of a `data:` line. */
+#define HEAD_MAX (sizeof "event: \n" + MAX (HW_TOPIC_MAX, HW_TYPE_MAX) + HW_FRAME_HEAD_MAX)
+
+/* Returns: the number of bytes. Neither a topic nor a type can contain a line break. */
+static gsize
+write_head (char *head, const char *name, guint64 resume_id, const char *epoch)
+{
+  char *to = g_stpcpy (head, "event: ");
+
+  /* An EventSource raises these itself, and a page could not tell them apart. */
+  if (g_str_equal (name, "open") || g_str_equal (name, "error"))
+    to = g_stpcpy (to, TOPIC_PREFIX);
+  to = g_stpcpy (to, name);
+  *to++ = '\n';
+  return (gsize) (hw_frame_write_head (to, NULL, resume_id, epoch) - head);
+}
+
+/* Every line break of SSE begins another `data:` line, so that @text cannot add a field. */
+static void
+append_lines (GString *body, const GString *text)
+{
+  const char *end = text->str + text->len;
+  const char *line = text->str;
+
+  for (const char *at = line; at < end; at++)
+    {
+      if (*at != '\r' && *at != '\n')
+        continue;
+      g_string_append_len (body, line, at - line);
+      g_string_append (body, "\ndata: ");
+      if (at[0] == '\r' && at[1] == '\n')
+        at++;
+      line = at + 1;
+    }
+  g_string_append_len (body, line, end - line);
+}
+
+/* The JSON of an event is on one line, but keeps the white space that its publisher sent. */
+static void
+append_data (GString *body, const HwEvent *event)
+{
+  g_autoptr (GString) text = NULL;
+  gsize length;
+  const char *json = hw_event_get_data (event, &length);
+
+  for (; g_ascii_isspace (*json); length--)
+    json++;
+  while (g_ascii_isspace (json[length - 1]))
+    length--;
+  if (*json != '"')
+    {
+      g_string_append_len (body, json, (gssize) length);
+      return;
+    }
+  text = g_string_sized_new (length);
+  hw_json_append_decoded (text, &(HwJson){ json, length, HW_JSON_STRING });
+  append_lines (body, text);
+}
+
+HwFrame *
+hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch)
+{
+  HwFrame *frame = hw_frame_cache_find (cache, event);
+  g_autoptr (GString) body = NULL;
+  gsize head_length;
+
+  if (frame != NULL)
+    return frame;
+  body = g_string_sized_new (HEAD_MAX + hw_event_get_size (event));
+  head_length = write_head (body->str, hw_event_get_topic (event), event->id, epoch);
+  g_string_set_size (body, head_length);
+  append_data (body, event);
+  g_string_append (body, "\n\n");
+  frame = hw_frame_new_text (body->str, body->len);
+  frame->rest_offset = frame->body_offset + head_length;
+  hw_frame_cache_add (cache, event, frame);
+  return frame;
+}
+
+HwFrame *
+hw_data_frame_new_headed (
+  HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch, const char *name)
+{
+  char head[HEAD_MAX];
+  gsize length =
+    write_head (head, name != NULL ? name : hw_event_get_topic (event), resume_id, epoch);
+
+  return hw_frame_new_sharing (shared, head, length, length);
+}
+
+HwFrame *
+hw_data_frame_new_notice (const HwFrame *ordinary, const HwEvent *event)
+{
+  g_autoptr (GString) body = g_string_new (NULL);
+  struct iovec pieces[HW_FRAME_PIECES];
+  guint n = hw_frame_get_pieces (ordinary, HW_STREAM_FORMAT_SSE, pieces);
+  HwFrame *frame;
+
+  g_string_printf (body, "event: " NOTICE_PREFIX "%s\n", hw_event_get_type (event));
+  for (guint i = 0; i < n; i++)
+    g_string_append_len (body, pieces[i].iov_base, (gssize) pieces[i].iov_len);
+  frame = hw_frame_new_text (body->str, body->len);
+  frame->is_last = ordinary->is_last;
+  return frame;
+}
