@@ -224,7 +224,7 @@ IGNORED = {"presence", "Last-Event-ID"}
 STATE = '366 days. ahead|in early 1970|no token named|"keep-bytes" requires storage|when-full "refuse" requires storage'
 # A schema cannot relate a parameter to another one or to the body.
 NEEDS_PARAMETER = "requires a key|presence=NAME"
-CLASH_OF_PARAMETERS = "selects among retrying jobs|requires mode|requires format|requires .cron|implies eviction|expected either|is for scheduled events"
+CLASH_OF_PARAMETERS = "selects among retrying jobs|requires (mode|format|.cron)|implies eviction|expected either|is for scheduled events"
 
 
 def candidates(schema):
