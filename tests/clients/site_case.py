@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A test that builds a web site from the examples of the manual, and visits it in Chromium."""
+"""A test that builds a web site from the examples of the manual, and visits it in a browser."""
 import contextlib
 import json
 import pathlib

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""headway-client/browser in Chromium, behind an nginx that does nothing to help it."""
+"""headway-client/browser in a browser, behind an nginx that does nothing to help it."""
 import json
 import os
 import shutil
@@ -45,10 +45,10 @@ class ModuleTest(SiteCase):
     def setUp(self):
         super().setUp()
         self.headwayd.has_tcp = True
-        self.headwayd.arguments += ["--set=http-host-names=localhost", "--set=heartbeat-ms=500"]
+        self.headwayd.arguments += [f"--set=http-host-names={self.host},127.0.0.1", "--set=heartbeat-ms=500"]
         self.headwayd.restart()
         port = harness.free_port()
-        self.origin = f"http://localhost:{port}"
+        self.origin = f"http://{self.host}:{port}"
         outages = (f'if (-f {status}.status) {{ return {status} ""; }}' for status in OUTAGES)
         self.serve_nginx(port, SERVER % (port, self.headwayd.port, " ".join(outages)))
         shutil.copy(BROWSER_MODULE, f"{self.folder}/headway-browser.js")
@@ -91,7 +91,7 @@ class ModuleTest(SiteCase):
     @long(also_small=True)
     def test_the_example_of_the_manual(self):
         self.write("ticket", json.loads(self.ticket()))
-        self.write("example.html", "<body>" + example("html", "headway-browser.js"))
+        self.write("example.html", "<body>" + example("html", "function ticket"))
         self.page.load(f"{self.origin}/example.html")
         self.publish("weather.wind")
         self.page.wait_text("body", r"^weather.wind\s*$")

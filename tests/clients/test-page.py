@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The live page in Chromium. With HEADWAY_SCREENSHOTS in the environment, the pictures go into docs/images."""
+"""The live page in a browser. With HEADWAY_SCREENSHOTS in the environment, the pictures go into docs/images."""
 import base64
 import html.parser
 import json
@@ -47,8 +47,12 @@ def read(*path):
 
 
 class PageCase(BrowserCase):
+    def new_link(self):
+        link = self.shell('headway open --print')
+        return link if self.host == 'localhost' else link.replace('127.0.0.1', self.host)
+
     def open_page(self, **options):
-        self.link = self.shell('headway open --print')
+        self.link = self.new_link()
         self.open(self.link, **options)
         self.addCleanup(self.assert_kept_to_itself, self.page)
         self.look()
@@ -58,11 +62,13 @@ class PageCase(BrowserCase):
         self.assertEqual(page.events('Runtime.exceptionThrown'), [])
         for event in page.events('Network.requestWillBeSent'):
             self.assertTrue(event['request']['url'].startswith((self.link.partition('#')[0], 'data:')), event['request']['url'])
-        self.assertEqual([event for event in page.events('Log.entryAdded') if event['entry']['source'] == 'security'], [])
+        if not self.is_firefox:
+            self.assertEqual([event for event in page.events('Log.entryAdded') if event['entry']['source'] == 'security'], [])
 
     def look(self, scheme='light', width=1360, height=820):
         self.page.command('Emulation.setDeviceMetricsOverride', width=width, height=height, deviceScaleFactor=1, mobile=width < 500)
-        self.page.command('Emulation.setEmulatedMedia', features=[{'name': 'prefers-color-scheme', 'value': scheme}])
+        if not self.is_firefox:
+            self.page.command('Emulation.setEmulatedMedia', features=[{'name': 'prefers-color-scheme', 'value': scheme}])
 
     def act(self, name, *arguments):
         os.symlink(os.path.join(harness.HERE, 'actor.py'), f'{self.folder}/{name}')
@@ -103,6 +109,8 @@ class EntranceTest(PageCase):
         harness.wait_for(lambda: self.page.requests('/bus/headway/events'), 'the stream of reports')
 
     def test_a_stranger_at_the_port_gets_no_ticket_even_with_the_help_of_headwayd(self):
+        if self.host != 'localhost':
+            self.skipTest('only with a secure context')
         self.open_page()
         self.headwayd.end()
         stranger = self.enterContext(socket.create_server(('127.0.0.1', int(self.page.run('location.port')))))
