@@ -205,6 +205,23 @@ class Installed(rig.Case):
         write(f"{self.app}/tsconfig.json", json.dumps({"compilerOptions": options}))
         node_package.run(f"{SOURCE}/node_modules/.bin/tsc", cwd=self.app)
 
+    @long
+    def test_pipe_accepts_a_stream_of_the_dom(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory(dir=self.app))
+        write(
+            f"{folder}/dom.ts",
+            """import { Client } from 'headway-client';
+            const publisher = new Client().publisher('b');
+            await publisher.pipe('t', new Response().body!.pipeThrough(new TextDecoderStream()));
+            await publisher.pipe<string>('t', new ReadableStream<string>());
+            // @ts-expect-error
+            await publisher.pipe<string>('t', new ReadableStream<number>());""",
+        )
+        options = {"strict": True, "noEmit": True, "skipDefaultLibCheck": True, "types": []}
+        options.update(module="node16", target="es2022", lib=["es2022", "dom"])
+        write(f"{folder}/tsconfig.json", json.dumps({"compilerOptions": options}))
+        node_package.run(f"{SOURCE}/node_modules/.bin/tsc", cwd=folder)
+
     def test_it_can_be_required(self):
         self.start_daemon()
         write(

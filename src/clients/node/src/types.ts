@@ -114,6 +114,17 @@ export interface PublisherOptions {
   onError?: (error: HeadwayError) => unknown;
 }
 
+/** `NoInfer` for TypeScript before 5.4. The last overload of `getReader()` would suggest bytes. */
+type Uninferred<T> = [T][T extends unknown ? 0 : never];
+
+/** A `ReadableStream`, which the types of the DOM do not always declare as iterable. */
+interface WebStream<T> {
+  getReader(): {
+    read(): Promise<{ done: false; value: T } | { done: true }>;
+    cancel(): Promise<void>;
+  };
+}
+
 /** Publishes events to one bus in batches, each once and in order. */
 export interface Publisher {
   /** Waits only for room in the buffer. If the event is refused, the next `flush()` throws. */
@@ -124,7 +135,7 @@ export interface Publisher {
    */
   pipe<T = unknown>(
     topic: string,
-    items: Iterable<T> | AsyncIterable<T>,
+    items: Iterable<T> | AsyncIterable<T> | WebStream<Uninferred<T>>,
     options?: PipeOptions,
   ): Promise<void>;
   /** Waits for all events that were sent so far. Throws if one from `send()` has failed. */
