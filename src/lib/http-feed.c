@@ -32,6 +32,7 @@ typedef struct
   HwSseParser *parser;       /* owned */
   GString *refusal;          /* owned, nullable: the body of an answer that is no stream */
   guint status;
+  gboolean follows;
   gsize piece_bytes;
   GSource *silence_source; /* owned; NULL while the feed waits for nothing */
   gint64 opened_us;
@@ -106,6 +107,9 @@ take_refusal (Feed *self, const char *bytes, gsize size)
   g_string_append_len (self->refusal, bytes, (gssize) size);
   if (size > 0 && self->refusal->len < HW_FEED_BYTES)
     read_piece (&self->feed);
+  else if (self->status != 200 && self->follows)
+    hw_feed_end (&self->feed,
+                 hw_web_convert_stream_refusal (self->pump, self->status, self->refusal->str));
   else if (self->status != 200)
     hw_feed_end (&self->feed,
                  hw_web_convert_refusal (self->pump, self->status, self->refusal->str));
@@ -307,6 +311,7 @@ hw_http_feed_new (HwPump *pump, const HwFeedOptions *options, const HwReadCursor
 
   self->feed = (HwFeed){ .read = read_piece, .close = close_feed };
   self->pump = pump;
+  self->follows = hw_feed_options_follow (options);
   self->cancellable = g_cancellable_new ();
   self->parser = hw_sse_parser_new (on_frame, self);
   self->piece_bytes = options->fair ? FAIR_BYTES : HW_FEED_BYTES;

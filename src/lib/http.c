@@ -360,3 +360,17 @@ hw_web_convert_refusal (HwPump *pump, guint status, const char *body)
     g_prefix_error (&error, _ ("the token file %s is empty: "), link->token_file);
   return error;
 }
+
+GError *
+hw_web_convert_stream_refusal (HwPump *pump, guint status, const char *body)
+{
+  g_autofree char *code = hw_json_text_dup_string (body, "code");
+  GError *error;
+
+  if (status < 500 || is_error_of_headwayd (body))
+    return hw_web_convert_refusal (pump, status, body);
+  /* A code of the proxy must not pass for one of headwayd. */
+  error = hw_failure_from_json (status, code == NULL ? body : "");
+  error->code = HEADWAY_ERROR_UNAVAILABLE;
+  return error;
+}

@@ -30,5 +30,7 @@ GError *hw_web_convert_error (const GError *error);
 void hw_web_note_reached (HwPump *pump);
 /* Turns a response whose @status is no success into an error of HEADWAY_ERROR. */
 GError *hw_web_convert_refusal (HwPump *pump, guint status, const char *body);
+/* The same for a stream that follows its bus, to which every 5xx of a proxy is an outage. */
+GError *hw_web_convert_stream_refusal (HwPump *pump, guint status, const char *body);
 
 G_END_DECLS

@@ -26,6 +26,7 @@ class Disruption:
     bus: type = Bus
     cuts: bool = True
     ends_streams: bool = False
+    statuses: tuple = ()  # with which a proxy answers the first attempts to reconnect
 
 
 def restart(world, *lost_folders):
@@ -146,6 +147,7 @@ DISRUPTIONS = {
 }
 
 # These concern only readers.
+OUTAGES = {"proxy-error": Disruption(statuses=(500, 501, 521, 599))}
 NOISES = {
     "noise": Disruption(flood, storages=("memory",), bus=ReservingBus),
     "noise-restart": Disruption(flood_and_restart, storages=("memory",), bus=ReservingBus),

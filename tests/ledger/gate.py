@@ -12,6 +12,7 @@ import struct
 
 CHUNK_BYTES = 1 << 16
 EVENT = re.compile(rb'"type":"n\d+"')
+REFUSAL = b"HTTP/1.1 %d Down\r\nConnection: close\r\nContent-Length: 6\r\n\r\n<html>"
 
 
 def connect(path):
@@ -103,6 +104,10 @@ class HttpLink(Stream):
 
     def request(self, data):
         """Without chunks, a stream can end after any of its frames."""
+        if self.gate.statuses:
+            send(self.client, REFUSAL % self.gate.statuses.pop())
+            self.close()
+            return
         super().request(data.replace(b" HTTP/1.1\r\n", b" HTTP/1.1\r\nPrefer: unchunked\r\n", 1))
 
     def resume(self):
@@ -177,6 +182,7 @@ class Gate:
     def __init__(self, world, name, allowance):
         self.world, self.loop = world, world.loop
         self.links = set()
+        self.statuses = []  # with which the gate itself answers the next HTTP requests
         path = f"{world.folder}/{name}"
         self.http = socket.create_server(("127.0.0.1", 0), backlog=4096)
         self.dbus = socket.create_server(path, family=socket.AF_UNIX, backlog=4096)

@@ -6,11 +6,11 @@ import math
 import disruptions
 from book import Bus
 from crossing import Table
-from disruptions import NOISES, STORAGES
+from disruptions import NOISES, OUTAGES, STORAGES
 from reader_clients import Command, CursorFile, NodeDriver, PythonDriver
 
 LAST = 3
-DISRUPTIONS = {**disruptions.DISRUPTIONS, **NOISES}
+DISRUPTIONS = {**disruptions.DISRUPTIONS, **NOISES, **OUTAGES}
 
 # @lacks are the starts that a client does not have. A client that @repeats passes on
 # what a resumed fair stream sends twice.
@@ -100,6 +100,12 @@ TABLE = Table(
         "no event overtakes": lambda cell: cell.time == "ahead" and not has_turns(cell),
         "these options are crossed only on a bus with a reserve": lambda cell: (
             cell.option == "fair-pattern" and cell.disruption not in NOISES
+        ),
+        "D-Bus has no proxy": lambda cell: (
+            cell.disruption in OUTAGES and CLIENTS[cell.client].transport == "dbus"
+        ),
+        "the standard makes an EventSource give up at a 5xx": lambda cell: (
+            cell.disruption in OUTAGES and cell.client == "eventsource"
         ),
         "it cannot happen to this storage": lambda cell: (
             cell.storage not in DISRUPTIONS[cell.disruption].storages

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Takes many readers through one disruption of one headwayd."""
 import collections
+import itertools
 import math
 
 from gate import Gate
@@ -118,6 +119,8 @@ class ReaderTrial:
         self.publish("after")
 
     def finish(self):
+        for reader, status in zip(self.readers, itertools.cycle(self.disruption.statuses)):
+            reader.gate.statuses.append(status)
         for gate in self.gates.values():
             gate.open()
         for runner in self.runners:

@@ -134,6 +134,23 @@ export async function subscriptionsResumeAfterTheAnswersOfAProxy(bus) {
   }
 }
 
+export async function onlyASubscriptionOutlastsEvery5xxOfAProxy(bus) {
+  const { proxy, readers } = await setUp(bus, 1);
+  for (const read of readers) {
+    proxy.faults.push(answer(500, '<html>'), answer(599, '{"code":"down"}'));
+    const events = read({ after: 0 });
+    assert.equal((await take(events)).id, 1);
+    const own = answer(500, '{"error":"broken","code":"failed"}');
+    proxy.faults.push(answer(521, '{"error":"down"}'), own);
+    proxy.cut();
+    await assert.rejects(events.next(), { status: 500, code: 'failed' });
+  }
+  proxy.faults.push(answer(521));
+  await assert.rejects(proxy.client.publish(bus, 't', 1), { status: 521 });
+  proxy.faults.push((_response, pass) => pass(), answer(521));
+  await assert.rejects(proxy.client.history(bus), { status: 521 });
+}
+
 export async function aQuietSubscriptionCanBeEnded(bus) {
   const { proxy, readers } = await setUp(bus);
   for (const read of readers) {

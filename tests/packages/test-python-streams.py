@@ -186,6 +186,18 @@ class Reading:
             self.proxy.spoil("", NO_ROUTE)
             self.proxy.cut()
 
+    def test_only_a_subscription_outlasts_every_5xx_of_a_proxy(self):
+        self.direct.publish(self.bus, "t", 1)
+        self.proxy.spoil("", (500, {}, "<html>"))
+        self.proxy.spoil("", (599, JSON, '{"code":"down"}'))
+        self.assertEqual(self.next(events := self.subscribe(after=0)).data, 1)
+        self.proxy.spoil("", (521, JSON, '{"error":"down"}'))
+        self.proxy.spoil("", (500, JSON, '{"error":"broken","code":"failed"}'))
+        self.proxy.cut()
+        self.assertRaisesRegex(headway.Error, "broken", self.next, events)
+        self.proxy.spoil("", (521, {}, ""))
+        self.assertEqual(self.refusal(self.client.publish, self.bus, "t").status, 521)
+
     def test_a_job_outlasts_the_404_of_a_proxy(self):
         self.call(self.client.create_bus, self.bus, queue=True)
         for pattern in "GET", "/events", "/take", "/ack", "/jobs.id":

@@ -91,6 +91,12 @@ function retryAfterMs({ headers }) {
   return ms > 0 ? ms : undefined;
 }
 
+/**
+ * The errors for a 5xx without the JSON of headwayd. Proxies have many statuses for an outage.
+ * @type {WeakSet<HeadwayError>}
+ */
+const proxyFailures = new WeakSet();
+
 /** Interprets the refusals from one address, which may be that of a proxy. */
 export class Endpoint {
   /** Whether headwayd has ever answered there. */
@@ -117,7 +123,7 @@ export class Endpoint {
     const status = isOutage ? 503 : (head.statusCode ?? 0);
     const pauseMs = details.retryAfterMs ?? retryAfterMs(head);
     this.isReached ||= isOwn;
-    return new HeadwayError(
+    const refusal = new HeadwayError(
       typeof code === 'string' ? code : undefined,
       hasMessage ? error : `the server answered ${head.statusCode} ${head.statusMessage}`,
       {
@@ -128,6 +134,8 @@ export class Endpoint {
         details: pauseMs === undefined ? details : { ...details, retryAfterMs: pauseMs },
       },
     );
+    if (status >= 500 && !isOwn) proxyFailures.add(refusal);
+    return refusal;
   }
 }
 
@@ -456,7 +464,9 @@ export class Subscription {
    */
   async #pause(error) {
     const { bus, follows, retryMs = 0, warn } = this.#options;
-    if (!isTransient(error)) throw error;
+    if (!(error instanceof HeadwayError)) throw error;
+    const isOutage = follows && proxyFailures.has(error);
+    if (!isOutage && !isTransient(error)) throw error;
     if (this.#failedAt === undefined && follows)
       warn(`${error.message}; the subscription to bus "${bus}" is waiting to reconnect`, error);
     this.#failedAt ??= performance.now();

@@ -15,7 +15,7 @@ import ssl
 import urllib.parse
 import urllib.request
 
-from ._protocol import Answer, to_error
+from ._protocol import Answer, is_error_of_headwayd, to_error
 from ._types import Error
 
 UNIX_SCHEME = "http+unix:"
@@ -113,13 +113,11 @@ def _load_trust(ca_file: str | os.PathLike[str] | None) -> ssl.SSLContext:
 
 
 def _is_from_headwayd(answer: Answer) -> bool:
-    """Some proxies have errors in JSON too, but with other members."""
     is_head = not answer.body and answer.headers.get("content-length", "0") != "0"
     if answer.status < 300 or is_head:
         kind = answer.headers.get("content-type", "")
         return answer.status == 204 or kind.startswith(("application/json", "text/event-stream"))
-    members = to_error(answer).details
-    return all(isinstance(members.get(name), str) for name in ("error", "code"))
+    return is_error_of_headwayd(to_error(answer))
 
 
 class Endpoint:

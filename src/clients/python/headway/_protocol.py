@@ -159,6 +159,11 @@ def to_error(answer: Answer) -> Error:
     return error
 
 
+def is_error_of_headwayd(error: Error) -> bool:
+    """Some proxies have errors in JSON too, but with other members."""
+    return all(isinstance(error.details.get(name), str) for name in ("error", "code"))
+
+
 def is_closed(error: Error) -> bool:
     """Whether the bus is closed or missing. The status cannot tell, because a proxy has 404 too."""
     return error.code in ("closed", "session_not_found")

@@ -7,7 +7,15 @@ from __future__ import annotations
 import time
 from typing import Mapping
 
-from ._protocol import Backoff, Request, bus_path, is_temporary, parse_retry_after, with_query
+from ._protocol import (
+    Backoff,
+    Request,
+    bus_path,
+    is_error_of_headwayd,
+    is_temporary,
+    parse_retry_after,
+    with_query,
+)
 from ._seen import Seen
 from ._types import Error, Event, Json, decode, log, to_event
 
@@ -208,7 +216,9 @@ class Subscription:
         if error is None:
             error = Error("headwayd has ended the stream", "unavailable")
             error.retry_after = self.retry_after
-        if not is_temporary(error):
+        # Proxies have many statuses for an outage.
+        is_outage = (error.status or 0) >= 500 and not is_error_of_headwayd(error)
+        if not is_outage and not is_temporary(error):
             raise error
         if self.backoff.delay == 0:
             log.warning(
