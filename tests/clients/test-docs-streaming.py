@@ -4,13 +4,13 @@
 import json
 import os
 import re
-import shutil
 import signal
 import time
 
 import chromium
 import harness
 import servers
+from browser import SITE_NAME
 from site_case import BROWSER_MODULE, ROOT, SiteCase, changed, example
 from support import long, needs, require
 
@@ -26,6 +26,11 @@ GATES = {
     "            await asyncio.sleep(0.02)\n        await asyncio.sleep",
     "import re": "import os, re",
 }
+# The model fails for the question that the form suggests.
+FAILURES = {
+    "  const count": "  if (question.includes('500')) throw new Error('secret');\n  const count",
+    "    found =": "    assert '500' not in question, 'secret'\n    found =",
+}
 
 
 def counted(count):
@@ -38,7 +43,7 @@ def commands(part, changes=None):
 
 class ChatCase(SiteCase):
     def setUp(self):
-        self.headwayd = self.daemon(arguments=["--set=http-host-names=localhost"])
+        self.headwayd = self.daemon(arguments=[f"--set=http-host-names={SITE_NAME}"])
         self.folder = self.headwayd.folder
         path = f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin:{os.environ["PATH"]}'
         self.environment = dict(self.headwayd.environment, PATH=path)
@@ -50,11 +55,13 @@ class ChatCase(SiteCase):
     def start_site(self, port, changes=None):
         site, app = harness.free_port(), harness.free_port()
         self.changes = {"8787": port, "8080": site, "8000": app, **GATES, **(changes or {})}
-        self.url = f"http://localhost:{site}/"
+        self.changes["localhost"] = SITE_NAME
+        self.url = f"http://{SITE_NAME}:{site}/"
         self.install_package(self.language)
-        shutil.copytree(CHAT / "public", f"{self.folder}/public")
-        for path in CHAT.glob("*.*"):
-            self.write(path.name, changed(path.read_text(encoding="utf-8"), self.changes))
+        os.mkdir(f"{self.folder}/public")
+        for path in CHAT.rglob("*.*"):
+            text = changed(path.read_text(encoding="utf-8"), self.changes)
+            self.write(path.relative_to(CHAT), text)
         self.worker = self.start(*self.command("worker"))
         self.serve(app, *self.command("app"))
         module = {"/usr/local/share/headway/headway-browser.js": BROWSER_MODULE}
@@ -171,6 +178,20 @@ class Scenarios:
         self.release()
         self.shell("headway wait questions 1")
 
+    @long(also_small=True)
+    def test_a_failure_is_kept_from_the_visitor_and_leaves_the_queue(self):
+        self.start_chat(FAILURES)
+        self.page.click("form button")
+        self.page.wait_text("output", "^Failed$")
+        self.ask(5)
+        self.assert_shows("Done", 5)
+        (group,) = json.loads(self.shell("headway group list questions --json"))
+        self.assertEqual((group["failed"], group["discarded"]), (0, 1))
+        self.assertNotIn("secret", self.shell("headway log answers --json"))
+        harness.wait_for(lambda: "secret" in str(self.worker.errors), "the worker's log")
+        self.page.load(self.url)
+        self.page.wait_text("output", "^Failed Done$")
+
     def test_a_killed_producer_is_told(self):
         self.start_chat()
         self.shell(f"headway pub questions answer.other '\"{ENDLESS}\"'")
@@ -200,7 +221,7 @@ class Scenarios:
         database = self.enterContext(servers.Servers())
         self.shell("umask 077; head -c 32 /dev/urandom | base64 > key")
         settings = (
-            f"cluster={database.address()}\nhttp-host-names=localhost,127.0.0.1\n"
+            f"cluster={database.address()}\nhttp-host-names={SITE_NAME},127.0.0.1\n"
             f"ticket-key-file={self.folder}/key\n"
         )
         setup = commands(
@@ -219,7 +240,8 @@ class Scenarios:
             self.shell(setup)
         balancer = harness.free_port()
         self.serve_balancer(balancer, leader.port, other.port)
-        self.start_site(balancer)
+        # Both tabs have to read at once.
+        self.start_site(balancer, {"pauseWhenHidden: true": "pauseWhenHidden: false"})
 
         def is_read_on_both():
             self.page.load(self.url)
@@ -266,6 +288,24 @@ class NodeTest(Scenarios, ChatCase):
 @long
 class PythonTest(Scenarios, ChatCase):
     language = "python3"
+
+
+@long
+class HiddenTabTest(ChatCase):
+    language = "python3"
+    hides_tabs = True
+
+    def test_the_seventh_tab_works(self):
+        self.start_chat()
+        self.ask_and_hold(30)
+        first = self.page
+        for _ in range(6):
+            self.open(self.url)
+            self.assert_shows("Writing", 10)
+        self.release()
+        for self.page in self.page, first:
+            self.page.command("Page.bringToFront")
+            self.assert_shows("Done", 30)
 
 
 class ManualTest(harness.Case):

@@ -15,6 +15,8 @@ async function handle(route, user, body) {
   const own = answers.get(user);
   if (route === 'POST /api/list') return own;
   if (route === 'POST /api/ask') {
+    // Failed jobs take room in the queue until they are discarded.
+    await client.cancelJobs('questions', { states: ['failed'] });
     const topic = `answer.${randomUUID()}`;
     const answer = { question: body, topic, after: await client.position('answers') };
     await client.publish('questions', topic, body);

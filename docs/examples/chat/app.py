@@ -18,6 +18,8 @@ def handle(path: str, user: str, body: str) -> object:
     if path == "/api/list":
         return own
     if path == "/api/ask":
+        # Failed jobs take room in the queue until they are discarded.
+        client.cancel_jobs("questions", states=["failed"])
         topic = f"answer.{uuid.uuid4()}"
         answer = {"question": body, "topic": topic, "after": client.position("answers")}
         client.publish("questions", topic, body)

@@ -17,7 +17,14 @@ const publisher = client.publisher('answers');
 async function answer({ topic, data, signal }) {
   // A job can run twice after a crash of headwayd, so each run has a topic of its own.
   const run = `${topic}.${randomUUID()}`;
-  await publisher.pipe(run, model(data, signal), { joinMs: 50, signal });
+  try {
+    await publisher.pipe(run, model(data, signal), { joinMs: 50, signal });
+  } catch (error) {
+    signal.throwIfAborted();
+    // The visitor can read the reason of a failed job, so only the log gets the error.
+    console.error(topic, error);
+    throw new Error('the answer failed');
+  }
   return run;
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Writes the answers of the chat in docs/streaming.md."""
 import asyncio
+import logging
 import re
 import uuid
 from collections.abc import AsyncIterator
@@ -22,7 +23,12 @@ async def main() -> None:
         async def answer(job: headway.Job) -> str:
             # A job can run twice after a crash of headwayd, so each run has a topic of its own.
             run = f"{job.topic}.{uuid.uuid4()}"
-            await publisher.pipe(run, model(job.data), join=0.05)
+            try:
+                await publisher.pipe(run, model(job.data), join=0.05)
+            except Exception:
+                # The visitor can read the reason of a failed job, so only the log gets the error.
+                logging.exception(job.topic)
+                raise RuntimeError("the answer failed") from None
             return run
 
         await client.work("questions", "writers", answer, concurrency=50, lease=5)

@@ -15,7 +15,8 @@ async function follow({ topic, after }, draw) {
   const ticket = () => call('ticket', topic);
   const runs = new Map();
   const loss = new AbortController();
-  const options = { ticket, after, signal: loss.signal, onLoss: () => loss.abort() };
+  const onLoss = () => loss.abort();
+  const options = { ticket, after, onLoss, signal: loss.signal, pauseWhenHidden: true };
   for await (const event of subscribe('/bus/answers/events', options)) {
     if (event.type === 'message') {
       runs.set(event.topic, (runs.get(event.topic) ?? '') + event.data);
