@@ -70,4 +70,4 @@ packages:
 	@scripts/packages.sh
 
 clean:
-	@rm -rf build build-test build-asan build-clang build-release build-coverage tests/clients/node_modules tests/bench/node_modules src/clients/node/node_modules
+	@rm -rf build build-test build-asan build-clang build-release build-coverage tests/clients/node_modules tests/bench/node_modules tests/frameworks/node_modules src/clients/node/node_modules

@@ -5,7 +5,7 @@ install_data(
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
   'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md', 'without-libheadway.md',
-  'backups.md', 'live-page.md', 'proxies.md', 'troubleshooting.md',
+  'ai-sdk.md', 'backups.md', 'htmx.md', 'live-page.md', 'proxies.md', 'troubleshooting.md',
   install_dir: docdir,
 )
 install_data(
@@ -62,6 +62,25 @@ install_data(
   'examples/chat/public/chat.js',
   'examples/chat/public/index.html',
   install_dir: docdir / 'examples/chat/public',
+)
+install_data(
+  'examples/ai-chat/model.mjs',
+  'examples/ai-chat/page.jsx',
+  'examples/ai-chat/transport.js',
+  'examples/ai-chat/worker.mjs',
+  install_dir: docdir / 'examples/ai-chat',
+)
+install_data(
+  'examples/ai-chat/public/index.html',
+  install_dir: docdir / 'examples/ai-chat/public',
+)
+install_data(
+  'examples/dashboard/dashboard.py',
+  install_dir: docdir / 'examples/dashboard',
+)
+install_data(
+  'examples/dashboard/public/index.html',
+  install_dir: docdir / 'examples/dashboard/public',
 )
 
 rst2man = find_program('rst2man', 'rst2man.py', required: get_option('docs'))

@@ -42,6 +42,9 @@ run_part()
         # -O3 has warnings of its own, and no test needs the benchmarks of the engine.
         scripts/build.sh build-release && scripts/build.sh build bench-tools && scripts/build.sh build-clang || return
     fi
+    if [[ $1 == clients ]]; then
+        scripts/install-npm.sh tests/frameworks || echo "check-long: the tests with htmx and the AI SDK cannot run" >&2
+    fi
     list=$(scripts/list-tests.py --part "$1") || return
     mapfile -t tests <<< "$list"
     scripts/run-tests.py "${options[@]}" "${tests[@]}"

@@ -10,7 +10,7 @@ UNITS = {"unit", "fuzz"}
 # The part `daemon` has the long tests of all other areas, so that a new area is not left out.
 LONG_AREAS = {
     "cluster": {"cluster"},
-    "clients": {"bench", "cli", "clients", "lib", "packages"},
+    "clients": {"bench", "cli", "clients", "frameworks", "lib", "packages"},
     "celery": {"celery"},
     "ledger": {"ledger"},
     "system": {"portability", "system"},

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// The page of the chat in docs/ai-sdk.md.
+import { useChat } from '@ai-sdk/react';
+import { StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
+import { call, createTransport } from './transport.js';
+
+function Chat({ transport, saved }) {
+  const chat = useChat({ transport, messages: saved, resume: true });
+  function ask(event) {
+    event.preventDefault();
+    chat.sendMessage({ text: event.target.question.value });
+  }
+  return (
+    <>
+      {chat.messages.map(({ id, role, parts }) => (
+        <p key={id} className={role}>
+          {parts.map((part) => part.type === 'text' && part.text)}
+        </p>
+      ))}
+      <p role="alert">{chat.error?.message}</p>
+      {['submitted', 'streaming'].includes(chat.status) ? (
+        <button onClick={() => transport.stop().catch(alert)}>Stop</button>
+      ) : (
+        <form onSubmit={ask}>
+          <input name="question" aria-label="Question" defaultValue="Count to 500" required />
+          <button>Ask</button>
+        </form>
+      )}
+    </>
+  );
+}
+
+const root = createRoot(document.querySelector('main'));
+try {
+  const latest = (await call('list')).at(-1);
+  root.render(
+    <StrictMode>
+      <Chat transport={createTransport(latest)} saved={latest ? JSON.parse(latest.question) : []} />
+    </StrictMode>,
+  );
+} catch (error) {
+  root.render(`Please reload the page: ${error.message}`);
+}

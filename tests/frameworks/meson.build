@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# The examples of the manual that need a web framework. Only `make check-long` installs those,
+# with `scripts/install-npm.sh tests/frameworks`.
+foreach framework : ['ai-sdk', 'htmx']
+  test('frameworks-' + framework, python,
+    args: files('test-@0@.py'.format(framework)),
+    env: test_env,
+    depends: [command_files, daemon_files],
+    protocol: 'tap',
+    suite: 'long',
+    timeout: 600,
+  )
+endforeach

@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The chat of docs/ai-sdk.md in Chromium, with the mock model of the AI SDK."""
+import os
+import signal
+
+import harness
+import node_package
+from framework_case import FrameworkCase, main
+from site_case import example
+
+# The model waits after its third token while the file `hold` exists, and fails for two counts.
+MODEL = {
+    "import { Mock": "import { existsSync } from 'node:fs'; import { Mock",
+    "  const count": "abortSignal.addEventListener('abort', () => console.error('aborted'));"
+    "const count",
+    "    await setTimeout": """
+        while (number > 3 && existsSync('hold')) await setTimeout(20, 0, { signal: abortSignal });
+        if (number > 3 && count === 98) throw new Error('secret98');
+        if (number > 3 && count === 99) return yield { type: 'error', error: Error('secret99') };
+        await setTimeout""",
+}
+
+
+class ChatTest(FrameworkCase):
+    def setUp(self):
+        super().setUp()
+        self.copy_example("chat")
+        self.changes.update(MODEL)
+        self.copy_example("ai-chat")
+        self.link_modules(f"{node_package.built()}/node_modules")
+        self.shell(example("sh", "npx", {"npx ": "node_modules/.bin/"}, "ai-sdk.md"))
+        self.shell("\n".join(self.commands("group create")))
+        address, worker, app = self.commands("node app")
+        self.worker_command = "sh", "-c", f"{address}; {worker}"
+        self.worker = self.start(*self.worker_command)
+        self.serve(self.app_port, "sh", "-c", f"{address}; {app}")
+        self.serve(self.site_port, *self.commands("nginx")[-1].split())
+        self.visit()
+
+    def commands(self, part):
+        return example("sh", part, {**self.changes, " &": ""}, "streaming.md").splitlines()
+
+    def ask(self, count):
+        self.page.wait_text("button", "Ask")
+        self.page.run(f"document.forms[0].question.value = 'Q{count}'")
+        self.page.click("button")
+
+    def ask_and_hold(self):
+        self.write("hold", "")
+        self.ask(5)
+        self.assert_shows(".*Q5 1 2 3 Stop")
+
+    def release(self):
+        os.unlink(f"{self.folder}/hold")
+
+    def assert_shows(self, pattern):
+        self.page.wait_text("p:not(:empty), button", f"^{pattern}$")
+
+    def assert_survives_reload(self, pattern):
+        self.assert_shows(pattern)
+        self.page.load(self.url)
+        self.assert_shows(pattern)
+
+    def wait_log(self, text):
+        harness.wait_for(lambda: text in str(self.worker.errors), f"{text} in the worker's log")
+
+    def test_an_answer_outlasts_a_reload_a_hidden_tab_and_a_restart(self):
+        self.ask(2)
+        self.assert_shows("Q2 1 2 Ask")
+        self.ask_and_hold()
+        self.assert_survives_reload("Q2 1 2 Q5 1 2 3 Stop")
+        self.hide_page("answers")
+        self.headwayd.end(signal.SIGTERM)
+        self.page.command("Page.bringToFront")
+        self.headwayd.start()
+        self.release()
+        self.assert_survives_reload("Q2 1 2 Q5 1 2 3 4 5 Ask")
+        self.wait_readers("answers", 0)
+
+    def test_the_stop_button_stops_the_model_after_a_reload(self):
+        self.ask_and_hold()
+        self.assert_survives_reload("Q5 1 2 3 Stop")
+        self.page.click("button")
+        self.wait_log("aborted")
+        self.assert_survives_reload("Q5 1 2 3 Ask")
+        self.ask(2)
+        self.assert_shows("Q5 1 2 3 Q2 1 2 Ask")
+
+    def test_a_failure_of_the_model_is_shown_without_its_text(self):
+        for count in 98, 99:
+            self.ask(count)
+            self.assert_survives_reload(f".*Q{count}[ 123]* The answer failed Ask")
+            self.wait_log(f"secret{count}")
+        log = "headway log answers --json"
+        harness.wait_for(lambda: self.shell(log).count("job_failed") == 2, "both reports")
+        self.assertNotIn("secret", self.shell(log))
+        self.ask(2)
+        self.assert_shows(".*Q2 1 2 Ask")
+
+    def test_two_runs_of_a_job_are_not_mixed(self):
+        self.shell("headway group set questions writers --attempts=2")
+        self.ask_and_hold()
+        self.worker.kill()
+        self.release()
+        self.start(*self.worker_command)
+        self.assert_shows("Q5 1 2 3 The answer failed Ask")
+
+    def test_a_dropped_answer_is_an_error(self):
+        self.ask_and_hold()
+        self.shell("headway set answers --keep-bytes=1048576 --ring-size=16")
+        self.shell("headway pub answers filler --lines", ("x" * 30_000 + "\n") * 100)
+        harness.wait_for(lambda: not self.shell("headway log answers 'answer.*'"), "the retention")
+        self.page.load(self.url)
+        self.assert_shows("Q5 The answer is no longer available Ask")
+
+
+if __name__ == "__main__":
+    main("npm packages")
