@@ -104,10 +104,8 @@ static void
 on_waiting (Reader *self, const GError *reason)
 {
   g_autofree char *text = hw_cli_describe_error (reason);
-  const char *name = headway_error_get_name (reason);
-  gboolean is_proxy_failure = name != NULL && g_str_has_prefix (name, "HTTP 5");
 
-  if (!self->was_open && !self->is_waiting && !is_proxy_failure)
+  if (!self->was_open)
     quit (self, hw_cli_fail (reason));
   else if (!self->is_waiting)
     hw_cli_say (_ ("%s; waiting to reconnect"), text);
@@ -121,7 +119,7 @@ on_state (Reader *self)
 
   if (state != HEADWAY_STATE_REPLAYING && state != HEADWAY_STATE_LIVE)
     return;
-  if (self->is_waiting && self->was_open)
+  if (self->is_waiting)
     hw_cli_say (_ ("resumed after event %s"), HW_CLI_NUMBER (get_last_id (self)));
   self->was_open = TRUE;
   self->was_live |= state == HEADWAY_STATE_LIVE;
@@ -385,12 +383,6 @@ on_timeout (gpointer user_data)
 {
   Reader *self = user_data;
 
-  /* Any other status would claim that no event has come. */
-  if (self->is_waiting && !self->was_open)
-    {
-      quit (self, HW_CLI_EXIT_FAILED);
-      return;
-    }
   if (is_replay_incomplete (self))
     hw_cli_say (_ ("--timeout expired before the end of the replay; use \"headway log\" to read "
                    "all stored events"));

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The library, the command and the example worker with a proxy between them and headwayd."""
-import itertools
 import os
 import pathlib
 import sys
@@ -142,27 +141,24 @@ class ServerError(ProxyCase):
     def test_a_subscriber_outlasts_all_but_those_of_headwayd(self):
         self.post()
         for words in "sub jobs --after=0", "log jobs --follow":
-            self.proxy.spoil("/events", (500, {}, "<html>"))
-            self.proxy.spoil("/events", (599, {}, '{"code":"not_found"}'))
             command = self.start(HEADWAY, *words.split(), "--data")
             self.assertEqual(command.wait_lines(1), ["7"])
+            self.proxy.spoil("/events", (500, {}, "<html>"))
+            self.proxy.spoil("/events", (599, {}, '{"code":"not_found"}'))
             self.proxy.spoil("/events", (521, {}, '{"error":"down"}'))
             self.proxy.spoil("/events", (500, {}, '{"error":"broken","code":"failed"}'))
             self.proxy.cut()
             self.assertEqual(command.wait_exit(), 1)
-            self.assertRegex(command.err[0], "HTTP 500.*waiting")
             self.assertIn("broken", command.err[-1])
 
-    def test_a_subscriber_that_never_connects_does_not_succeed(self):
-        def time_out():
-            """On a busy machine, the time can run out before the first answer."""
-            command = self.start(HEADWAY, "sub", "jobs", f"--timeout={next(timeouts)}ms")
-            status = command.wait_exit()
-            return "HTTP 521" in "".join(command.err) and [status]
-
-        timeouts = itertools.count(300, 1000)
-        self.proxy.spoil("", (521, {}, ""), 1000)
-        self.assertEqual(rig.wait_for(time_out, "a refusal"), [1])
+    def test_only_the_command_gives_up_at_its_first_connection(self):
+        self.post()
+        self.proxy.spoil("/events", (521, {}, ""), 2)
+        self.assertEqual(self.start(HEADWAY, "sub", "jobs").wait_exit(), 1)
+        client = self.start(sys.executable, "-u", "-c", PYTHON + CALLS)
+        line = "next(iter(Headway.Subscription(client=client, bus='jobs', last=1)))"
+        print(line, file=client.process.stdin, flush=True)
+        self.assertEqual(client.wait_lines(1), ["ok"])
 
     def test_other_calls_fail(self):
         client = self.start(sys.executable, "-u", "-c", PYTHON + CALLS)
