@@ -17,6 +17,7 @@ import {
   drawCurve,
   elementsOf,
   elideCommonStart,
+  explain,
   groupPath,
   join,
   navigate,
@@ -251,7 +252,7 @@ async function pauseGroup(bus, name, paused) {
   try {
     await request(groupPath(bus, name), {}, {paused}, 'PUT')
   } catch (error) {
-    write($('jobs-refusal'), error.message)
+    write($('jobs-refusal'), explain(error))
   }
 }
 
@@ -526,7 +527,7 @@ async function refreshRows(counts) {
     await loadRows(shown)
   } catch (error) {
     shown.key = null
-    if (shown === view) write($('no-jobs'), error.message)
+    if (shown === view) write($('no-jobs'), explain(error))
   }
   shown.isLoading = false
 }
@@ -648,11 +649,11 @@ async function change(steps, describe, refusal = 'jobs-refusal') {
   try {
     for (const step of steps) count += await step()
   } catch (error) {
-    write($(refusal), error.message)
+    write($(refusal), explain(error))
   }
   if (count > 0 || !$(refusal).textContent) write($('outcome'), describe(count))
   if (view) view.key = null
-  if (view) await loadRows(view).catch(() => {})
+  if (view) await loadRows(view).catch(explain)
   if (hadFocus.hidden && !$('job').open) $('job-topic').focus()
 }
 
@@ -818,7 +819,7 @@ async function showJob() {
     if ((await loadJob(opened)) && !$('job').open) $('job').showModal()
   } catch (error) {
     navigate({job: ''}, true)
-    write($('jobs-refusal'), error.message)
+    write($('jobs-refusal'), explain(error))
   }
 }
 
@@ -830,7 +831,7 @@ function changeOpened(action) {
   const job = {...wanted}
   askIfDiscarding(action, [job], async () => {
     await changeJobs(action, wanted.bus, [job], 'job-refusal')
-    await loadJob(wanted).catch(() => {})
+    await loadJob(wanted).catch(explain)
     if ($('job').open && !$('job').querySelector(':focus:not([hidden])'))
       $('job').querySelector('[autofocus]').focus()
   })
@@ -900,7 +901,7 @@ updates.addEventListener('round', ({detail: reports}) => {
   extendTrends(reports)
   // The header says so if headwayd is away.
   if ($('job').open && opened && !['done', 'cancelled'].includes(opened.state))
-    loadJob(opened).catch(() => {})
+    loadJob(opened).catch(explain)
 })
 
 updates.addEventListener('bus', ({detail}) => {

@@ -64,6 +64,7 @@ export const GERMAN = {
   'headwayd is unreachable, so the outcome is unknown': 'headwayd ist nicht erreichbar, daher ist der Ausgang unbekannt',
   'headwayd is unreachable': 'headwayd ist nicht erreichbar',
   'headwayd is not responding': 'headwayd antwortet nicht',
+  'This page has failed; reload it': 'Diese Seite ist gestört; laden Sie sie neu',
   'no access': 'kein Zugang',
   'This page needs a new link': 'Diese Seite braucht einen neuen Link',
   'A link can be used once and expires after a minute. To get a new one, run:':
@@ -286,6 +287,7 @@ const REASONS = {
 
 let instance = JSON.parse(sessionStorage.instance ?? '{}') // the ticket, and facts about headwayd
 let isLocked = false
+let hasFailed = false
 let silenceTimer = 0
 
 // An array in `query` repeats its parameter.
@@ -297,12 +299,29 @@ const post = (address, body, method = 'POST') =>
   fetch(address, {method, headers: {'Content-Type': 'application/json'}, body})
 
 function showConnection(text, tone) {
+  if (hasFailed) [text, tone] = [t('This page has failed; reload it'), 'bad']
   clearTimeout(silenceTimer)
   if (tone === 'good')
     silenceTimer = setTimeout(showConnection, SILENCE_MS, t('headwayd is not responding'), 'bad')
   write($('connection'), text)
   $('connection').dataset.tone = tone
   $('board').classList.toggle('stale', tone !== 'good')
+}
+
+// After an error of the script, any part of the page may be missing or old.
+function showFailure() {
+  hasFailed = $('healthy').hidden = true
+  showConnection()
+}
+
+// Capturing also finds a script that could not be loaded.
+addEventListener('error', ({error, target}) => (error || target.src) && showFailure(), true)
+addEventListener('unhandledrejection', ({reason}) => reason?.name === 'AbortError' || showFailure())
+
+// Returns the message of a caught error, and keeps a fault of the script from passing for a refusal.
+export function explain(error) {
+  if (/^(Type|Range|Reference)Error$/.test(error.name)) reportError(error)
+  return error.message
 }
 
 function showView(id) {
@@ -364,8 +383,9 @@ export async function request(path, query, body, method) {
     if (!isTrusted || isLocked) return lock()
     return body ? post(url(path, query), JSON.stringify(body), method) : fetch(url(path, query), {method})
   }).catch(() => null)
-  if (answer?.ok) return answer.text()
-  const refusal = answer?.status < 500 && await readRefusal(answer)
+  const text = answer?.ok ? await answer.text().catch(() => null) : null
+  if (text !== null) return text
+  const refusal = answer?.status < 500 && !answer.ok && await readRefusal(answer)
   if (refusal) throw refusal
   throw new Error(body || method ? t('headwayd is unreachable, so the outcome is unknown') : t('headwayd is unreachable'))
 }
@@ -393,12 +413,13 @@ class Stream {
     const answer = await fetch(url(eventsPath(this.bus), this.query), {signal, cache: 'no-store', headers: {Accept: 'text/event-stream'}})
     if (answer.status !== 200) return answer.status < 500 && await readRefusal(answer) !== null
     this.position = null // the last stream may have ended between an id and its data
-    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader()
+    const [reader, decoder] = [answer.body.getReader(), new TextDecoder()]
     let rest = ''
     for (let part; !(part = await reader.read()).done && !signal.aborted;) {
-      const end = part.value.lastIndexOf('\n')
-      if (end >= 0) this.takeLines((rest + part.value.slice(0, end)).split('\n'))
-      rest = (end >= 0 ? '' : rest) + part.value.slice(end + 1)
+      const piece = decoder.decode(part.value, {stream: true})
+      const end = piece.lastIndexOf('\n')
+      if (end >= 0) this.takeLines((rest + piece.slice(0, end)).split('\n'))
+      rest = (end >= 0 ? '' : rest) + piece.slice(end + 1)
     }
     return false
   }
@@ -414,7 +435,11 @@ class Stream {
       // Before 0.6, which another member of a cluster may run, `closed` can have an old position.
       const moves = this.position && (event.id || event.type !== 'closed')
       if (moves && this.resumes) this.query = {after: this.position}
-      this.onEvent(event, text)
+      try {
+        this.onEvent(event, text)
+      } catch (error) {
+        reportError(error) // or it would pass for a broken connection
+      }
     }
   }
 
@@ -677,7 +702,7 @@ async function showGroups({bus, jobs}) {
   if (key === groupsKey) return
   if (!groupsKey.startsWith(`${bus} `)) $('work').hidden = true
   groupsKey = key
-  const groups = !jobs ? [] : await request(`${busPath(bus)}/groups`).then(JSON.parse, () => null)
+  const groups = !jobs ? [] : await request(`${busPath(bus)}/groups`).then(JSON.parse).catch(() => null)
   if (bus !== chosenBus) return
   if (!groups) groupsKey = `${bus} `
   $('work').hidden = !groups?.length
@@ -922,7 +947,7 @@ async function loadOlder(wanted) {
     }
     write($('reach'), backlog.floor > 1 ? t('Searched back to #%', `${backlog.floor}`) : t('No older events'))
   } catch (error) {
-    if (run === historyRun) write($('reach'), error.message)
+    if (run === historyRun) write($('reach'), explain(error))
   }
   return run === historyRun
 }
@@ -974,7 +999,7 @@ $('older').onclick = async () => {
 
 $('history').onsubmit = submission => {
   submission.preventDefault()
-  jump($('target').value.trim()).catch(error => write($('reach'), error.message))
+  jump($('target').value.trim()).catch(error => write($('reach'), explain(error)))
 }
 
 // --- The list ---
@@ -1264,7 +1289,7 @@ async function start() {
     if (persisted) openStreams()
   }
   openStreams()
-  showJobsEarly().catch(() => {})
+  showJobsEarly().catch(explain)
 }
 
 // A new link in an open tab changes only the part behind the #.

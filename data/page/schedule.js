@@ -57,7 +57,16 @@ function formatPeriod(ms) {
   return `${ms / 1000 / size} ${unit}`
 }
 
-const formatDate = new Intl.DateTimeFormat(navigator.languages, {
+// WebKitGTK passes on the name of a POSIX locale, such as "C".
+function isLanguageTag(tag) {
+  try {
+    return Boolean(new Intl.Locale(tag))
+  } catch {
+    return false
+  }
+}
+
+const formatDate = new Intl.DateTimeFormat(navigator.languages.filter(isLanguageTag), {
   dateStyle: 'medium',
   timeStyle: 'medium',
 }).format

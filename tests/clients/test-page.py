@@ -18,7 +18,7 @@ sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
 import rig  # noqa: E402
-from browser_case import DOCS, BrowserCase  # noqa: E402
+from browser_case import DOCS, IS_LONG, BrowserCase  # noqa: E402
 from support import long, needs
 from unittest_tap import diagnose  # noqa: E402
 
@@ -149,6 +149,56 @@ class EntranceTest(PageCase):
         self.assertIn('weather.wind', self.shell(reader + ' --count=1'))
         self.shell(flood)
         self.page.wait_text('#event-0', '#1001$')
+
+
+class ScriptTest(PageCase):
+    def open_after(self, script):
+        """Shows a failed job in a page that runs @script before its own."""
+        self.shell('headway create mail --queue; headway group create mail send --attempts=1; headway pub mail letter 1')
+        self.start('headway', 'work', 'mail', 'send', '--', 'false')
+        self.open('data:,')
+        self.page.command('Page.addScriptToEvaluateOnNewDocument', source=script)
+        self.page.load(self.new_link())
+
+    def assert_not_green(self):
+        self.page.wait_text('#connection[data-tone=bad]', 'page has failed')
+        self.page.run('document.getElementById("totals").textContent = ""')
+        self.page.wait_text('#totals', 'lost')
+        self.assertRegex(self.page.text('#connection[data-tone=bad]'), 'page has failed')
+        self.assertEqual(self.page.text('#healthy'), '')
+
+    def test_a_language_tag_that_intl_refuses_hides_no_failed_job(self):
+        self.open_after('Object.defineProperty(navigator, "languages", {value: ["C", "en_US.UTF-8", ""]})')
+        self.page.wait_text('#trouble', '1 failed')
+        self.page.wait_text('#connection', '^live$')
+
+    def test_it_is_not_green_after_an_error_at_the_start(self):
+        self.open_after('Intl.DateTimeFormat = null')
+        self.assert_not_green()
+
+    @long
+    def test_it_is_not_green_after_an_error_in_a_round(self):
+        self.open_after('SVGElement.prototype.setAttribute = null')
+        self.assert_not_green()
+
+    @long
+    def test_it_is_not_green_after_an_error_in_a_request(self):
+        self.open_after('HTMLProgressElement.prototype.setAttribute = null')
+        self.assert_not_green()
+
+    @long
+    def test_it_outlasts_a_download_and_an_outage(self):
+        self.publish_three()
+        self.open(self.new_link())
+        self.look()
+        self.wait_ids(3, 2, 1)
+        self.download()
+        self.wait_ids(self.headwayd.publish('news'), 3, 2, 1)
+        self.headwayd.end()
+        time.sleep(8 * IS_LONG)
+        self.headwayd.start()
+        self.wait_ids(self.headwayd.publish('news'), 4, 3, 2, 1)
+        self.page.wait_text('#connection', '^live$')
 
 
 class BoardTest(PageCase):
@@ -335,7 +385,7 @@ class ProxyTest(PageCase):
     @long
     def test_streams_wait_through_the_errors_of_a_proxy(self):
         self.open_behind_proxy()
-        for status in 404, 502:
+        for status in 404, 500, 502, 521:
             self.proxy.spoil('/events', (status, {}, 'no route'), 1000)
             count = len(self.proxy.seen('/news/events'))
             self.headwayd.restart()
@@ -436,6 +486,8 @@ class HistoryTest(PageCase):
 @long
 class SpeedTest(PageCase):
     def test_10000_events_a_second_keep_30_frames_and_flat_memory(self):
+        if self.is_firefox:
+            self.skipTest('only with Chromium, which reports the size of its heap')
         self.open_page()
         # DevTools would copy each event.
         self.page.command('Network.disable')
