@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""docs/server.md from top to bottom, with Chromium and Prometheus. tests/system runs its container.
+"""docs/server.md from top to bottom, with a browser and Prometheus. tests/system runs its container.
 """
 import os
 import pathlib
@@ -11,7 +11,7 @@ import urllib.request
 import chromium
 import harness
 from browser_case import DOCS
-from site_case import SiteCase, is_listening
+from site_case import BROWSER_MODULE, SiteCase, is_listening
 from support import long, require
 
 ROOT = pathlib.Path(DOCS).parent
@@ -45,6 +45,8 @@ class ServerTest(SiteCase):
         )
         changes = {
             "8787": self.port,
+            "//localhost:8000": f"//{self.host}:{self.site}",
+            "/usr/local/share/headway/headway-browser.js": BROWSER_MODULE,
             "8000": self.site,
             "/usr/local/share/headway": ROOT / "data/prometheus",
             "headwayd --no-dbus": os.environ["HEADWAYD"] + " --no-dbus",
@@ -59,7 +61,7 @@ class ServerTest(SiteCase):
         self.shell(self.block("token create worker"))
         self.write("app.py", self.block("make_server"))
         self.run_block("python3 app.py", self.site)
-        self.open(f"http://localhost:{self.site}")
+        self.open(f"http://{self.host}:{self.site}")
         with self.page.loading("the page of the export"):
             self.page.click("button")
         self.page.wait_text("body", "Waiting")

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The first page of docs/web.md in Chromium, on good days and bad ones, directly and behind the proxies of docs/proxies.md."""
+"""The pages of docs/web.md in a browser, on good days and bad ones, directly and behind the proxies of docs/proxies.md."""
 import json
 import os
 import pathlib
@@ -12,12 +12,18 @@ sys.dont_write_bytecode = True
 import chromium  # noqa: E402
 import harness  # noqa: E402
 from browser_case import DOCS, IS_LONG  # noqa: E402
-from site_case import SiteCase, example
+from site_case import BROWSER_MODULE, SiteCase, example
 from support import long, needs
 
 AWAY_SECONDS = 30 if IS_LONG else 0
 HANG_SECONDS = 10 if IS_LONG else 1
-CLOSED = 2  # the state of an EventSource that has given up
+FIRST, ANSWER, PLAIN = 'Stopped:', 'onLoss', 'new EventSource'  # parts of the pages
+RECORDER = '''<script>
+heard = []
+EventSource = class extends EventSource {
+  constructor(url) { super(url).addEventListener('message', e => heard.push(JSON.parse(e.data))) }
+}
+</script>'''
 READERS = (
     (sys.executable, '-uc', 'import headway\nfor e in headway.Client().subscribe("news"): print(e.topic, e.lost)'),
     ('node', '--input-type=module', '-e',
@@ -29,14 +35,13 @@ READERS = (
 class WebCase(SiteCase):
     def setUp(self):
         super().setUp()
-        self.write('follow.js', example('js', 'function follow'))
+        self.shell(example('sh', 'cp ', {'/usr/local/share/headway/headway-browser.js .': f'{BROWSER_MODULE} headway-browser.js'}))
 
-    def open_first_page(self, changes=None, part='topic = type'):
+    def open_first_page(self, changes=None, part=PLAIN):
         port = harness.free_port()
-        self.write('page.html', example('html', part))
-        self.serve(port, sys.executable, '-c', example('python', 'http.server', changes={'8000': port, **(changes or {})}))
-        self.open(f'http://localhost:{port}')
-        self.page.run('errors = 0; events.onerror = () => errors++; 0')
+        self.write('page.html', RECORDER + example('html', part))
+        self.serve(port, sys.executable, '-c', example('python', 'http.server', changes={'//localhost': f'//{self.host}', '8000': port, **(changes or {})}))
+        self.open(f'http://{self.host}:{port}')
 
     def publish(self, topic):
         self.shell(f'headway pub news {topic} 1')
@@ -45,16 +50,18 @@ class WebCase(SiteCase):
     def assert_shows(self, *words):
         """Leaves out the events that only tell where the reader is."""
         self.assertEqual([word for word in self.page.text('body').split() if word not in ('replay_complete', 'position')], list(words))
-        self.assertNotEqual(self.page.run('events.readyState'), CLOSED)
 
     def reasons(self):
-        events = [json.loads(event['data']) for event in self.page.events('Network.eventSourceMessageReceived')]
-        return [event['data']['reason'] for event in events if event['type'] in ('gap', 'closed')]
+        return [event['data']['reason'] for event in self.page.run('heard') if event['type'] in ('gap', 'closed')]
 
     def stay_away(self, seconds=0):
+        def tries():
+            return sum('/events' in event['request']['url'] for event in self.page.events('Network.requestWillBeSent'))
+
         self.headwayd.end()
+        before = tries()
         time.sleep(seconds)
-        harness.wait_for(lambda: self.page.run('errors') >= 2, 'a try in vain')
+        harness.wait_for(lambda: tries() > before, 'a try in vain')
         self.headwayd.start()
 
     def assert_outlives_an_absence(self, seconds=AWAY_SECONDS):
@@ -68,11 +75,33 @@ class WebCase(SiteCase):
 class FirstPageTest(WebCase):
     def test_it_waits_for_a_bus_that_nobody_has_made(self):
         self.assertEqual(len(example('python', 'http.server').splitlines()), 5)
-        self.open_first_page()
-        self.page.wait_text('body', 'replay_complete')
+        self.open_first_page(part=FIRST)
+        harness.wait_for(lambda: self.page.requests('/bus/news/events?ticket=hwt_'), 'the request')
         self.shell(example('sh', 'headway pub news'))
         self.page.wait_text('body', 'weather.wind')
-        self.assertTrue(self.page.requests('/bus/news/events?ticket=hwt_'))
+
+    def visit_through_a_download_and_an_outage(self, part):
+        self.open_first_page(part=part)
+        self.publish('first')
+        self.download()
+        self.publish('second')
+        self.stay_away(8 * IS_LONG)
+        self.publish('third')
+
+    @long
+    def test_it_outlasts_a_download_and_an_outage(self):
+        self.visit_through_a_download_and_an_outage(FIRST)
+        self.assert_shows('first', 'second', 'third')
+
+    @long
+    def test_the_plain_page_outlasts_a_download_and_an_outage(self):
+        self.visit_through_a_download_and_an_outage(PLAIN)
+        self.assert_shows('first', 'second', 'closed', 'third')
+
+    @long
+    def test_it_says_when_its_ticket_has_expired(self):
+        self.open_first_page({"'ticket', ": "'ticket', '--expires=1s', "}, FIRST)
+        self.page.wait_text('body', '^Stopped: .*expired')
 
     def test_a_clean_restart_loses_nothing_and_raises_no_alarm(self):
         self.open_first_page()
@@ -91,7 +120,7 @@ class FirstPageTest(WebCase):
     @long
     def test_an_answer_that_was_left_is_resumed(self):
         self.shell('headway pub news token 1')
-        self.open_first_page(part='data.truncated')
+        self.open_first_page(part=ANSWER)
         self.page.wait_text('body', '^1$')
         with self.page_left('news'):
             self.shell('headway pub news token 2')
@@ -109,9 +138,8 @@ class FirstPageTest(WebCase):
 
     def test_a_reload_after_a_crash_shows_that_the_answer_is_incomplete(self):
         self.shell('echo first | headway pub news token --lines')
-        self.open_first_page(part='data.truncated')
-        harness.wait_for(lambda: 'replay_complete' in str(self.page.events('Network.eventSourceMessageReceived')), 'the replay')
-        self.assertEqual(self.page.text('body'), 'first')
+        self.open_first_page(part=ANSWER)
+        self.page.wait_text('body', '^first$')
         self.headwayd.restart(signal.SIGKILL)
         self.shell('echo second | headway pub news token --lines')
         self.page.load(self.page.run('location.href'))
@@ -136,7 +164,6 @@ class FirstPageTest(WebCase):
             time.sleep(35)
             self.assertGreater(self.reasons().count('expired'), 1)
             self.assertNotIn('secret', self.page.text('body'))
-            self.assertNotEqual(self.page.run('events.readyState'), CLOSED)
 
     def test_a_tab_that_hung_gets_all_4000_events(self):
         topics = [f'n{number}' for number in range(4000)]
@@ -170,11 +197,11 @@ class ExportTest(WebCase):
         port = harness.free_port()
         self.shell('headway create exports --queue; headway create export-reports --storage=durable; '
                    'headway group create exports render --report-to=export-reports --attempts=2; headway pub exports export.7f3a 1')
-        ticket = self.shell(f'headway ticket --origin=http://localhost:{port} export-reports export.7f3a').strip()
+        ticket = self.shell(f'headway ticket --origin=http://{self.host}:{port} export-reports export.7f3a').strip()
         address = self.shell('headway open --print').partition('/#')[0]
-        self.write('index.html', pathlib.Path(DOCS, 'examples/job-page.html').read_text().replace('=TICKET', f'={ticket}').replace('/bus/', f'{address}/bus/'))
+        self.write('index.html', pathlib.Path(DOCS, 'examples/job-page.html').read_text().replace("'TICKET'", repr(ticket)).replace('/bus/', f'{address}/bus/'))
         self.serve(port, sys.executable, '-m', 'http.server', '--bind=127.0.0.1', str(port))
-        self.open(f'http://localhost:{port}')
+        self.open(f'http://{self.host}:{port}')
         self.page.wait_text('#state', '^Waiting$')
 
     def work(self, action, **body):
@@ -221,15 +248,15 @@ class SiteTest(WebCase):
         site, daemon = harness.free_port(), harness.free_port()
         self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\n')
         server = example('python', 'http.server', {'8000': site}).splitlines()
-        server[1:3] = example('python', '--system', {"'--system', ": '', '8787': daemon, '8000': site}).splitlines()
-        self.write('page.html', example('html', 'topic = type'))
+        server[1:3] = example('python', '--system', {"'--system', ": '', '8787': daemon, 'localhost': self.host, '8000': site}).splitlines()
+        self.write('page.html', example('html', FIRST))
         self.serve(site, sys.executable, '-c', '\n'.join(server))
-        self.open(f'http://localhost:{site}')
+        self.open(f'http://{self.host}:{site}')
         self.publish('shown')
 
     def test_each_user_of_the_chat_sees_only_their_conversations_once(self):
         site, daemon, application = (harness.free_port() for _ in range(3))
-        changes = {'8787': daemon, '8000': application, 'https://chat.example.org': f'http://localhost:{site}'}
+        changes = {'8787': daemon, '8000': application, 'https://chat.example.org': f'http://{self.host}:{site}'}
         self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\nhttp-host-names=localhost\n')
         self.environment.update(TOKEN=self.shell(example('sh', 'create chat') + 'echo $TOKEN').split()[-1], no_proxy='*')
         self.serve(application, sys.executable, '-m', 'http.server', '--bind=127.0.0.1', str(application))
@@ -240,8 +267,8 @@ class SiteTest(WebCase):
 
         ticket = back_end("say(1, 'ann', 'hello', 'a'); say(1, 'ann', 'hello', 'a'); say(2, 'bob', 'secret', 'a'); print(ticket_for([1, 3]))")
         self.headwayd.restart(signal.SIGKILL)
-        self.write('index.html', f'<body><script src="follow.js"></script><script>const ticket = "{ticket}"\n{example("js", "last=50")}</script>')
-        self.open(f'http://localhost:{site}/')
+        self.write('index.html', f'<body><script type="module">const ticket = "{ticket}"\n{example("js", "last=50")}</script>')
+        self.open(f'http://{self.host}:{site}/')
         self.page.wait_text('body', 'hello')
         back_end("say(2, 'bob', 'secret', 'b'); say(3, 'cy', '<b>hi', 'a')")
         self.page.wait_text('body', r'^ann: hello\s+cy: <b>hi\s*$')
@@ -249,7 +276,6 @@ class SiteTest(WebCase):
             with self.page_left('chat'):
                 back_end("say(1, 'ann', 'back', 'b')")
             self.page.wait_text('body', 'back')
-            self.page.run('errors = 0; events.onerror = () => errors++; 0')
             self.stay_away()
             back_end("say(1, 'ann', 'again', 'c')")
             self.page.wait_text('body', r'^ann: hello\s+cy: <b>hi\s+ann: back\s+ann: again\s*$')
@@ -261,7 +287,7 @@ class SiteTest(WebCase):
         site, daemon = harness.free_port(), harness.free_port()
         self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\nhttp-host-names=localhost\n')
         self.serve_balancer(site, daemon, daemon)
-        self.open_first_page({'{address}': f'http://localhost:{site}'})
+        self.open_first_page({'{address}': f'http://{self.host}:{site}'})
         self.install_package('node')
         self.install_package('python3')
         token = self.shell('headway create news >&2; headway token create reader subscribe news')
@@ -294,7 +320,7 @@ class ProxyTest(WebCase):
         address = f'https://localhost:{self.port}'
         self.open_first_page({'{address}': address})
         self.assert_outlives_an_absence()
-        self.assertEqual({event['response']['protocol'] for event in self.page.events('Network.responseReceived') if event['type'] == 'EventSource'}, {'h2'})
+        self.assertEqual({event['response']['protocol'] for event in self.page.events('Network.responseReceived') if '/events' in event['response']['url']}, {'h2'})
         self.open(f'{address}/#{self.shell("headway open --print").partition("#")[2]}')
         self.page.wait_text('#rows', 'after')
         self.assertEqual(self.page.run('Promise.all(["/bus/news", "/metrics"].map(async path => (await fetch(path)).status))'), [200, 403])
