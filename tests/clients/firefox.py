@@ -29,6 +29,7 @@ PREFERENCES = {
     "network.connectivity-service.enabled": False,
     "dom.security.https_first": False,
     "browser.download.alwaysOpenPanel": False,
+    "ui.useOverlayScrollbars": 1,
     # These save processor time.
     "fission.autostart": False,
     "dom.ipc.processCount": 1,
@@ -38,6 +39,7 @@ PREFERENCES = {
     "browser.newtab.preload": False,
     "ui.prefersReducedMotion": 1,
 }
+SHIFT = "\ue008"
 KEYS = {
     "Escape": "\ue00c",
     "Tab": "\ue004",
@@ -155,6 +157,25 @@ class Page(browser.Page):
         for key in keys:
             value = KEYS.get(key, key)
             self.perform("key", [{"type": kind, "value": value} for kind in ("keyDown", "keyUp")])
+
+    def tab_to(self, selector):
+        """Goes backwards where needed, because the toolbar comes after the last element."""
+
+        def step():
+            if self.run(f"document.activeElement.matches({selector!r})"):
+                return True
+            if self.run(
+                f"document.activeElement.compareDocumentPosition({element})"
+                " & Node.DOCUMENT_POSITION_PRECEDING"
+            ):
+                self.perform("key", [{"type": "keyDown", "value": SHIFT}])
+            self.press("Tab")
+            self.call("input.releaseActions")
+            return False
+
+        element = f"document.querySelector({selector!r})"
+        harness.wait_for(lambda: self.run(f"{element}?.checkVisibility()"), selector)
+        harness.wait_for(step, f"the focus on {selector}")
 
     def type(self, text):
         """Replaces the text of the field that has the focus."""

@@ -6,7 +6,7 @@ clients_env = test_env
 clients_env.append('PYTHONPATH', meson.project_source_root() / 'tests/cluster')
 long_clients_env = clients_env
 long_clients_env.set('HEADWAY_LONG', '1')
-foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
+foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium', 'demo', 'docs-clients', 'docs-events', 'docs-gdbus', 'docs-handlers', 'docs-jobs', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'firefox', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: files('test-@0@.py'.format(client)),
     env: clients_env,
@@ -33,7 +33,7 @@ static_library('examples', '../../docs/examples/c-codegen.c', '../../docs/exampl
   build_by_default: false,
 )
 
-foreach client : ['browser-module', 'chromium', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'openapi', 'page', 'page-jobs']
+foreach client : ['browser-module', 'browser-tabs', 'chromium', 'docs-readers', 'docs-recipes', 'docs-server', 'docs-streaming', 'docs-web', 'openapi', 'page', 'page-jobs']
   test('client-@0@-long'.format(client), python,
     args: files('test-@0@.py'.format(client)),
     env: long_clients_env,
@@ -43,5 +43,20 @@ foreach client : ['browser-module', 'chromium', 'docs-readers', 'docs-recipes', 
     timeout: 600,
     # The frames of the page are counted on a quiet machine.
     kwargs: client == 'page' ? alone : {},
+  )
+endforeach
+
+# The tests of pages again, in Firefox and under a host name that is not a secure context.
+foreach name : ['browser-module-long', 'browser-tabs-long', 'docs-server', 'docs-server-long', 'docs-streaming-long', 'docs-web-long', 'page', 'page-long', 'page-jobs', 'page-jobs-long']
+  firefox_env = name.endswith('-long') ? long_clients_env : clients_env
+  firefox_env.set('HEADWAY_BROWSER', 'firefox')
+  firefox_env.set('HEADWAY_SITE', 'site.test')
+  test('client-@0@-firefox'.format(name), python,
+    args: files('test-@0@.py'.format(name.replace('-long', ''))),
+    env: firefox_env,
+    depends: [command_files, daemon_files],
+    protocol: 'tap',
+    suite: 'long',
+    timeout: 900,
   )
 endforeach

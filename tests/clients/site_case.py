@@ -83,6 +83,8 @@ class SiteCase(BrowserCase):
 
     def go_back(self):
         """Returns to a page in the back-forward cache, and fails if it has to be loaded again."""
+        if self.is_firefox:
+            self.skipTest("only with Chromium, which caches a page that has a stream")
         before = len(self.page.events("Page.frameNavigated"))
         self.page.run("setTimeout(() => history.back())")
         visits = harness.wait_for(lambda: self.page.events("Page.frameNavigated")[before:], "Back")

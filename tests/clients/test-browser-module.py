@@ -45,7 +45,10 @@ class ModuleTest(SiteCase):
     def setUp(self):
         super().setUp()
         self.headwayd.has_tcp = True
-        self.headwayd.arguments += [f"--set=http-host-names={self.host},127.0.0.1", "--set=heartbeat-ms=500"]
+        self.headwayd.arguments += [
+            f"--set=http-host-names={self.host},127.0.0.1",
+            "--set=heartbeat-ms=500",
+        ]
         self.headwayd.restart()
         port = harness.free_port()
         self.origin = f"http://{self.host}:{port}"
@@ -123,6 +126,13 @@ class ModuleTest(SiteCase):
             self.page.run(stop)
             self.assert_ends("ended")
             self.wait_readers("news", 0)
+
+    def test_it_outlasts_a_download(self):
+        self.read()
+        self.assert_gets("first")
+        self.download()
+        self.publish("second")
+        self.assert_gets("first", "second")
 
     def test_it_ends_with_its_bus(self):
         self.read()
