@@ -96,7 +96,7 @@ class Page(ClientCase):
     def test_every_example_is_run(self):
         self.assertEqual(sorted([*programs(), *IN_C]), sorted([*READERS, *PUBLISHERS]))
         self.assertEqual({path.stem for path in EXAMPLES.iterdir()} - {*programs(), *IN_C},
-                         {'c-handler', 'chat', 'http-worker', 'job-page', 'c-sdbus', 'gjs-gio', 'go-godbus', 'qt-dbus'})
+                         {'ai-chat', 'c-handler', 'chat', 'dashboard', 'http-worker', 'job-page', 'c-sdbus', 'gjs-gio', 'go-godbus', 'qt-dbus'})
 
 
 class Publishers(ClientCase):
