@@ -25,4 +25,6 @@ export default [
     languageOptions: { globals: { ...globals.node, ...globals.browser, ...gjs } },
   },
   ...typescript.configs.recommended.map((config) => ({ ...config, files: ['**/*.ts'] })),
+  // This parser counts a JSX tag as a use of its component.
+  { files: ['**/*.jsx'], languageOptions: { parser: typescript.parser } },
 ];

@@ -30,6 +30,7 @@ LANGUAGES = {
     ".sh": "shell",
     ".bash": "shell",
     ".js": "js",
+    ".jsx": "js",
     ".mjs": "js",
     ".ts": "js",
 }

@@ -10,7 +10,7 @@ import tap
 COLUMNS = 100
 FUNCTION_LINES = 80
 
-WITH_SPDX = ('.c', '.h', '.cpp', '.hpp', '.go', '.py', '.sh', '.build', '.xml', '.in', '.conf', '.rst', '.po', '.js', '.mjs', '.ts', '.supp')
+WITH_SPDX = ('.c', '.h', '.cpp', '.hpp', '.go', '.py', '.sh', '.build', '.xml', '.in', '.conf', '.rst', '.po', '.js', '.jsx', '.mjs', '.ts', '.supp')
 WITH_SPDX_NAMES = {'Makefile', 'meson_options.txt', 'packages.txt', 'installed-files.txt', 'LINGUAS', 'run', 'headway'}
 FOLDERS = ('.ci', 'data', 'docs', 'po', 'scripts', 'src', 'tests')
 
