@@ -84,6 +84,16 @@ class ServerTest(SiteCase):
         self.page.wait_text("#state", r"^\d+ %$")
         self.page.wait_text("#state", r"^Ready: /files/1\.csv$")
 
+    @long
+    def test_an_exception_reaches_the_log_and_not_the_visitor(self):
+        self.start_export()
+        self.shell("headway group set exports render --attempts=1")
+        self.write("worker.py", self.block("def render").replace('"format"', '"secret"'))
+        worker = self.start("sh", "-c", self.block("python3 worker.py"))
+        self.page.wait_text("#state", "^Failed$")
+        self.assertNotIn("secret", self.shell("headway log export-reports --json"))
+        harness.wait_for(lambda: "secret" in str(worker.errors), "the worker's log")
+
     def test_prometheus_loads_the_alerts_and_gets_the_jobs(self):
         self.shell(
             self.block("token create worker")

@@ -234,7 +234,7 @@ class ExportTest(WebCase):
         worker = self.start('headway', 'work', 'exports', 'render', '--', 'sh', '-c', 'while kill -0 $PPID; do sleep 0.1; done')
         self.page.wait_text('#state', 'Running, attempt 2')
         worker.kill()
-        self.page.wait_text('body', r'^Failed: \w')
+        self.page.wait_text('body', '^Failed$')
 
 
 @long(also_small=True)
