@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The dashboard of docs/htmx.md in Chromium."""
+"""The dashboard of docs/htmx.md in a browser."""
 import signal
 
 import harness
@@ -49,6 +49,11 @@ class DashboardTest(FrameworkCase):
         self.changes["expires=600"] = "expires=4"
         self.start_dashboard()
         harness.wait_for(lambda: len(self.page.requests("/api/panel")) > 2, "two new tickets")
+        self.assert_is_live()
+
+    def test_a_download(self):
+        self.start_dashboard()
+        self.download()
         self.assert_is_live()
 
     def test_an_outage_of_headwayd(self):
