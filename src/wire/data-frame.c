@@ -70,7 +70,7 @@ append_data (GString *body, const HwEvent *event)
 HwFrame *
 hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch)
 {
-  HwFrame *frame = hw_frame_cache_find (cache, event);
+  HwFrame *frame = hw_frame_cache_find (cache, event, epoch);
   g_autoptr (GString) body = NULL;
   gsize head_length;
 
@@ -83,7 +83,7 @@ hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch)
   g_string_append (body, "\n\n");
   frame = hw_frame_new_text (body->str, body->len);
   frame->rest_offset = frame->body_offset + head_length;
-  hw_frame_cache_add (cache, event, frame);
+  hw_frame_cache_add (cache, event, epoch, frame);
   return frame;
 }
 

@@ -47,6 +47,7 @@ frame_alloc (gsize body_length)
   self->line_offset = 0;
   self->rest = NULL;
   self->rest_offset = 0;
+  self->entry = NULL;
   memcpy (self->bytes, head, head_length);
   memcpy (self->bytes + head_length + body_length, CHUNK_TAIL, strlen (CHUNK_TAIL));
   return self;
@@ -147,6 +148,7 @@ hw_frame_new_sharing (HwFrame *shared, const char *head, gsize head_length, gsiz
   self->length = offset + self->body_length + strlen (CHUNK_TAIL);
   self->rest = hw_frame_ref (shared);
   self->rest_offset = shared->rest_offset;
+  self->entry = NULL;
   return self;
 }
 
@@ -211,9 +213,21 @@ hw_frame_append_envelope (GString *json, const HwEvent *event)
     g_string_insert (json, (gssize) json->len - 1, RETAIN_MARK);
 }
 
+struct _HwFrameEntry
+{
+  GHashTable *table; /* owned */
+  char *key;         /* borrowed from it */
+};
+
 void
 hw_frame_free (HwFrame *self)
 {
+  if (G_UNLIKELY (self->entry != NULL))
+    {
+      g_hash_table_remove (self->entry->table, self->entry->key);
+      g_hash_table_unref (self->entry->table);
+      g_free (self->entry);
+    }
   g_clear_pointer (&self->rest, hw_frame_unref);
   g_free (self);
 }
@@ -225,6 +239,8 @@ hw_frame_free (HwFrame *self)
 /* Bytes that the cache may hold. Writers reference the frames that they still have to send. So an
  * emptied cache costs at most a second building of some frames. */
 #define BYTES_MAX (2 * 1024 * 1024)
+
+#define LARGE_EVENT_BYTES ((gsize) 16 * 1024)
 
 typedef struct
 {
@@ -239,18 +255,23 @@ struct _HwFrameCache
   Slot *last; /* borrowed, nullable: of the last hit, because all readers get an event in a row */
   gsize bytes;
   guint64 built;
+  GHashTable *large; /* owned: see dup_large_key() → HwFrame (weak) */
 };
 
 HwFrameCache *
 hw_frame_cache_new (void)
 {
-  return g_new0 (HwFrameCache, 1);
+  HwFrameCache *self = g_new0 (HwFrameCache, 1);
+
+  self->large = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  return self;
 }
 
 void
 hw_frame_cache_free (HwFrameCache *self)
 {
   hw_frame_cache_clear (self);
+  g_hash_table_unref (self->large);
   g_free (self);
 }
 
@@ -305,19 +326,43 @@ make_room (HwFrameCache *self, Slot *slot, const HwFrame *frame)
     hw_frame_cache_clear (self);
 }
 
+/* A frame must not keep its event alive, so the address alone could come to mean another event.
+ * Returns: (transfer full) (nullable): NULL for a small event. */
+static char *
+dup_large_key (const HwEvent *event, const char *epoch)
+{
+  if (hw_event_get_size (event) < LARGE_EVENT_BYTES)
+    return NULL;
+  return g_strdup_printf ("%p %" G_GUINT64_FORMAT "@%s %" G_GINT64_FORMAT, (const void *) event,
+                          event->id, epoch, hw_event_get_timestamp (event));
+}
+
 HwFrame *
-hw_frame_cache_find (HwFrameCache *self, const HwEvent *event)
+hw_frame_cache_find (HwFrameCache *self, const HwEvent *event, const char *epoch)
 {
   Slot *slot = &self->slots[hash_event (event)];
+  g_autofree char *key = NULL;
+  HwFrame *frame;
 
-  return slot->event == event ? hw_frame_ref (slot->frame) : NULL;
+  if (slot->event == event)
+    return hw_frame_ref (slot->frame);
+  key = dup_large_key (event, epoch);
+  frame = key != NULL ? g_hash_table_lookup (self->large, key) : NULL;
+  return frame != NULL ? hw_frame_ref (frame) : NULL;
 }
 
 void
-hw_frame_cache_add (HwFrameCache *self, HwEvent *event, HwFrame *frame)
+hw_frame_cache_add (HwFrameCache *self, HwEvent *event, const char *epoch, HwFrame *frame)
 {
   Slot *slot = &self->slots[hash_event (event)];
+  char *key = dup_large_key (event, epoch);
 
+  if (key != NULL)
+    {
+      frame->entry = g_new (HwFrameEntry, 1);
+      *frame->entry = (HwFrameEntry){ g_hash_table_ref (self->large), key };
+      g_hash_table_insert (self->large, key, frame);
+    }
   self->built++;
   make_room (self, slot, frame);
   slot_fill (self, slot, event, frame);

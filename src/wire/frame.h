@@ -48,12 +48,14 @@ hw_stream_format_is_chunked (HwStreamFormat format)
  * @line_offset: first byte of the envelope in @bytes; 0: the frame holds no envelope
  * @rest: (nullable): owned: the frame whose bytes from @rest_offset on follow @bytes
  * @rest_offset: what follows the id in the envelope of an event that has one, or its plain data
+ * @entry: (nullable): owned: lets its cache find a large frame for as long as it lives
  *
  * The bytes of one event for all its readers: a chunk of HTTP/1.1 around an SSE frame around the
  * envelope. A reader of another format gets an inner part of it. Readers of a routed stream resume
  * from different ids. So each has a head of its own, and they share the rest (decision 32).
  */
 typedef struct _HwFrame HwFrame;
+typedef struct _HwFrameEntry HwFrameEntry;
 
 struct _HwFrame
 {
@@ -65,6 +67,7 @@ struct _HwFrame
   gsize line_offset;
   HwFrame *rest;
   gsize rest_offset;
+  HwFrameEntry *entry;
   char bytes[];
 };
 
@@ -198,9 +201,10 @@ HwFrame *hw_frame_cache_get_headed (HwFrameCache *self,
                                     const char *epoch);
 
 /* For frames that the caller builds. (transfer full) (nullable) */
-HwFrame *hw_frame_cache_find (HwFrameCache *self, const HwEvent *event);
-/* Keeps even a frame that is larger than the cache, but only until the next one is added. */
-void hw_frame_cache_add (HwFrameCache *self, HwEvent *event, HwFrame *frame);
+HwFrame *hw_frame_cache_find (HwFrameCache *self, const HwEvent *event, const char *epoch);
+/* Keeps even a frame that is larger than the cache, but only until the next one is added. A large
+ * frame can also be found while any reader holds it, so that stalled readers share one copy. */
+void hw_frame_cache_add (HwFrameCache *self, HwEvent *event, const char *epoch, HwFrame *frame);
 
 /* Drops all frames and events. */
 void hw_frame_cache_clear (HwFrameCache *self);

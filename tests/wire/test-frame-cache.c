@@ -116,7 +116,14 @@ test_plain_data_is_shared_and_names_are_not_kept (Fixture *self, gconstpointer d
   g_assert_true (first == second && named->rest == first);
   g_assert_cmpuint (named->ref, ==, 1);
   hw_frame_unref (hw_data_frame_get (self->cache, small, "c0ffee12"));
-  g_assert_null (hw_frame_cache_find (self->cache, large));
+  g_clear_pointer (&second, hw_frame_unref);
+  second = hw_data_frame_get (self->cache, large, "c0ffee12");
+  g_assert_true (first == second);
+  g_clear_pointer (&first, hw_frame_unref);
+  g_clear_pointer (&second, hw_frame_unref);
+  g_clear_pointer (&named, hw_frame_unref);
+  hw_frame_unref (hw_data_frame_get (self->cache, large, "c0ffee12"));
+  g_assert_cmpuint (hw_frame_cache_get_built (self->cache), ==, 3);
 }
 
 int
