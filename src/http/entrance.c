@@ -254,7 +254,8 @@ answer_missing_origin (HwHttpRequest *request, const char *code, const char *wan
     request, 403, code,
     "this ticket is only valid for %s, but the request has no Origin and the Host \"%.*s\"; %s",
     wanted, SHOWN_MAX, shown,
-    may_be_same_origin (request) ? "let the proxy pass on the browser's Host, or send an Origin"
+    may_be_same_origin (request) ? "create the ticket for the page's origin, including its port, "
+                                   "or let the proxy pass on the browser's Host"
                                  : "its Sec-Fetch-Site must be absent or same-origin");
 }
 

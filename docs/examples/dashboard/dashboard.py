@@ -20,7 +20,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         # Check your login here too.
         if self.headers["Origin"] != ORIGIN:
-            self.reply(403)
+            self.reply(403, f"Open this page at {ORIGIN}, or change ORIGIN in dashboard.py")
         elif self.path == "/api/panel":
             ticket = client.create_ticket("dashboard", ORIGIN, topics=["cpu", "note"], expires=600)
             self.reply(200, PANEL.format(ticket=ticket))
