@@ -55,10 +55,10 @@ class ExitHook:
             from multiprocessing.util import register_after_fork
 
             self.covers_children = True
-            register_after_fork(self, ExitHook._add_finalizer)
-            self._add_finalizer()
+            register_after_fork(self, ExitHook.add_finalizer)
+            self.add_finalizer()
 
-    def _add_finalizer(self) -> None:
+    def add_finalizer(self) -> None:
         from multiprocessing.util import Finalize
 
         Finalize(None, self._end_child, exitpriority=0)
