@@ -294,6 +294,7 @@ class Headway(OnBus):
     """headwayd with authentication on, as it comes, but for limits that are beyond what is measured."""
 
     addresses = ('127.0.0.1:0',)
+    rules = HEADWAY_RULES
 
     def __init__(self, protocol='event-post', query='', options=None, **config):
         super().__init__()
@@ -310,7 +311,7 @@ class Headway(OnBus):
             raise Failed(f'PUT /session/bench: {status} {text}')
 
     def start_daemon(self, *wrapper):
-        config = self.write('config', '[headway]\n' + ''.join(f'{key}={value}\n' for key, value in self.config.items()) + HEADWAY_RULES)
+        config = self.write('config', '[headway]\n' + ''.join(f'{key}={value}\n' for key, value in self.config.items()) + self.rules)
         self.runtime = os.path.join(self.folder, 'run')
         self.daemon = self.run(*wrapper, os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
                                f'--state-dir={self.folder}/state', f'--runtime-dir={self.runtime}', *(f'--http-address={address}' for address in self.addresses))

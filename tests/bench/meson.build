@@ -70,6 +70,11 @@ if systemd_dep.found()
     include_directories: root_inc,
     build_by_default: false,
   )
+  bench_tools += executable('call-load', 'call-load.c', 'load-meter.c',
+    dependencies: [optimised_lib_dep, systemd_dep],
+    include_directories: root_inc,
+    build_by_default: false,
+  )
 endif
 bench_tools += failing_disk
 

@@ -41,6 +41,18 @@ DELIVERIES = ("deliveries_per_s", "deliveries/s")
 EVENTS = ("events_per_s", "events/s")
 JOBS = ("jobs_per_s", "jobs/s")
 PACKAGES = (("Python", "python", python_jobs.CELERY), ("Node.js", "node", node_jobs.PEERS))
+COSTS: list[tuple[str, str, str, str | tuple[str, ...]]] = [
+    ("CPU time of `publish()` in C to one subscriber", "publish", "headway", "gdbus"),
+    ("The same in a burst of `publish_async()`", "burst", "headway", "gdbus"),
+    ("CPU time of `publish()` to one user of `StartSignals`", "publish", "start-signals", "sd-bus"),
+    ("CPU time of `publish()` in PyGObject", "pygobject", "headway", "redis-py"),
+    ("CPU time of a durable `publish()`", "durable", "headway", REDIS_KINDS),
+    ("The same in a durable burst of `publish_async()`", "durable-burst", "headway", REDIS_KINDS),
+    ("CPU time of `publish()` to 100 subscribers", "subscribers", "headway", "sd-bus"),
+    ("The same to subscribers that use `StartSignals`", "subscribers", "start-signals", "sd-bus"),
+    ("CPU time per event of a burst to the Python package", "asyncio", "headway", "redis-py"),
+    ("CPU time of the server for each of 16 000 returning pages", "pages", "headway", "nchan"),
+]
 SUMMARY = [
     Figure(
         "NDJSON to 100 SSE subscribers, 256 in flight",
@@ -107,6 +119,10 @@ SUMMARY = [
         "flooded",
     ),
     Figure("The same without the flood", "fairness-flood", "p50_us", "µs", "alone"),
+    *(
+        Figure(work, f"cost-{row}", "cpu_us", "µs", ours, [peers])
+        for work, row, ours, peers in COSTS
+    ),
     *(
         Figure(
             f"Durable bus, {who} for each sync",

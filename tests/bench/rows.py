@@ -12,10 +12,12 @@ from collections.abc import Callable
 
 import answers
 import buses
+import calls
 import celery_jobs
 import commands
 import cluster
 import cluster_jobs
+import crowd
 import durable
 import flood
 import history
@@ -27,6 +29,7 @@ import python_jobs
 import topics
 import web
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, REDIS_KINDS, SERVER_CORE, generate, pinned, tool
+from defaults import Broker, DefaultHeadway, LocalRedis, LocalSyncedRedis
 from timed import HEADLINE_ROUNDS, Scale
 
 MIB = 2**20
@@ -185,6 +188,36 @@ def dbus_rows():
                   {'headway': dbus(Headway, 'headway', *load), 'bare': dbus(BareService, 'bare', *load)},
                   ('handled_per_s', 'server_cpu_per_million_s'),
                   [Goal('A handler vs. bare D-Bus calls', ratio('handled_per_s', 'headway', 'bare'), '>= 0.8')] if principals == 1 else [])
+
+
+def call_rows():
+    def row(name, title, most, ours, peers, others=None, columns=('publisher_us', 'servers_us', 'readers_us')):
+        goal = Goal(f'CPU time of {title} vs. {" or ".join(peers)}', ratio('cpu_us', 'headway', tuple(peers)), f'<= {most}')
+        return Row(f'cost-{name}', title, {'headway': ours, **peers, **(others or {})}, ('cpu_us', *columns), [goal])
+
+    def synced(way, **load):
+        return {kind: run(lambda kind=kind: LocalSyncedRedis(kind), way, **load) for kind in REDIS_KINDS}
+
+    def on_disk():
+        return DefaultHeadway('durable')
+
+    run, paced, many = calls.Run, {'interval_us': 1000}, {'interval_us': 20_000, 'n_readers': 100}
+    yield row('publish', '`publish()` in C', 0.7, run(DefaultHeadway, 'library', 'library', **paced),
+              {'gdbus': run(Broker, 'gdbus', 'gdbus', **paced)},
+              {'start-signals': run(DefaultHeadway, 'library', 'start-signals', **paced),
+               'sd-bus': run(Broker, 'sd-bus', 'sd-bus', **paced)})
+    yield row('burst', 'a burst of `publish_async()`', 0.25, run(DefaultHeadway, 'async', 'library'),
+              {'gdbus': run(Broker, 'gdbus', 'gdbus')})
+    yield row('pygobject', '`publish()` in PyGObject', 2, run(DefaultHeadway, 'pygobject', 'library', **paced),
+              {'redis-py': run(LocalRedis, 'redis-py', 'redis', **paced)})
+    yield row('durable', 'a durable `publish()`', 2.3, run(on_disk, 'library', **paced), synced('xadd', **paced))
+    yield row('durable-burst', 'a durable burst of `publish_async()`', 4.5, run(on_disk, 'async'), synced('xadd-pipelined'))
+    yield row('subscribers', 'single events to 100 subscribers', 1.3, run(DefaultHeadway, 'library', 'library', **many),
+              {'sd-bus': run(Broker, 'sd-bus', 'sd-bus', **many)},
+              {'start-signals': run(DefaultHeadway, 'library', 'start-signals', **many)})
+    yield row('asyncio', 'a burst to the Python package on asyncio', 1.5, run(DefaultHeadway, 'publisher', 'package'),
+              {'redis-py': run(LocalRedis, 'redis', 'redis-py')})
+    yield row('pages', '16 000 pages that reconnect', 3, crowd.of_headway, {'nchan': crowd.of_nchan}, columns=())
 
 
 # --- Events on the disk ---------------------------------------------------------------------------
@@ -511,7 +544,7 @@ def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
             *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *node_rows(), *python_rows(), *celery_rows(),
             *command_rows(), *answer_rows(),
-            *library_rows(), *cluster_job_rows(), *bus_rows(), *growth_rows()]
+            *call_rows(), *library_rows(), *cluster_job_rows(), *bus_rows(), *growth_rows()]
 
 
 # The pictures: title → (what the points are over, points as (size, row, contender, number)).

@@ -102,7 +102,7 @@ def goals_compare_what_ran_in_the_same_round(_build):
 def real_rows(build):
     """Runs real servers and generators."""
     wanted = ('publish-http', 'stalled', 'publish-streamed', 'dbus-handler-1', 'history-topic', 'history-pages', 'fairness-flood',
-              'python-publish')
+              'python-publish', 'cost-burst', 'cost-durable', 'cost-subscribers', 'cost-pages')
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--keep-dirty', f'--output={folder}',
                                '--seconds=0.05',
@@ -114,7 +114,7 @@ def real_rows(build):
         problems = [f'{name}, {contender}: {said["problem"]}' for name in wanted for contender,
                     said in results['rows'][name]['contenders'].items()
                     if 'median' not in said and 'not installed' not in said['problem'] and 'NotSupported' not in said['problem']
-                    and said['problem'] != 'dbus-load is not built']
+                    and said['problem'] not in ('dbus-load is not built', 'call-load is not built')]
         problems += [] if all(row['is_trial'] for row in results['rows'].values()) else ['no word that it is a trial']
 
         refused = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', f'--docs={folder}/results.json'],

@@ -30,6 +30,9 @@ LABELS = {
     "bare-http": "bare SoupServer {libsoup}",
     "bare": "bare GDBus {GLib} service",
     "signals": "plain signals on dbus-daemon {dbus-daemon}",
+    "gdbus": "GDBus broadcast on dbus-broker {dbus-broker}",
+    "sd-bus": "sd-bus broadcast on dbus-broker {dbus-broker}",
+    "redis-py": "redis-py {redis-py} on {broker}",
     "pgbench": "pgbench {PostgreSQL}",
     "pg-boss": "pg-boss {pg-boss}",
     "graphile-worker": "Graphile Worker {graphile-worker}",
@@ -47,7 +50,9 @@ def ask(*command: str) -> str:
     done = subprocess.run(
         command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20, check=False
     )
-    if not (found := re.search(r"\d+(\.\d+)+|\b\d{8}\b", done.stdout + done.stderr)):
+    if not (
+        found := re.search(r"\d+(\.\d+)+|\b\d{8}\b|(?<=dbus-broker )\d+", done.stdout + done.stderr)
+    ):
         raise Failed(f"{command[0]} does not print its version")
     return found[0]
 
@@ -87,6 +92,8 @@ def installed() -> dict[str, str]:
         "nchan": of_nchan,
         "PostgreSQL": lambda: ask(os.path.join(servers.PROGRAMS, "postgres"), "--version"),
         "dbus-daemon": lambda: ask(program("dbus-daemon"), "--version"),
+        "dbus-broker": lambda: ask(program("dbus-broker"), "--version"),
+        "redis-py": lambda: importlib.metadata.version("redis"),
         "parallel": lambda: ask(program("parallel"), "--version"),
         "xargs": lambda: ask(program("xargs"), "--version"),
         "Node.js": lambda: ask(program("node"), "--version"),

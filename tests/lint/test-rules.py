@@ -23,7 +23,12 @@ RULES = {
     ),
 }
 # The benchmark runs without Meson, and so has to find the helper of another area itself.
-UNCHECKED = ("tests/support/", "tests/lint/test-rules.py", "tests/bench/node_jobs.py")
+UNCHECKED = (
+    "tests/support/",
+    "tests/lint/test-rules.py",
+    "tests/bench/defaults.py",
+    "tests/bench/node_jobs.py",
+)
 
 
 def breaches(scripts, pattern):

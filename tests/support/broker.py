@@ -63,7 +63,7 @@ def open_policies():
     yield f"({rules}s)", (users, [], [], "session")
 
 
-def control(path):
+def control(path, *options):
     """Takes the place of the launcher, which needs no privileges.
 
     Returns the process, and the connection that keeps it alive.
@@ -79,7 +79,14 @@ def control(path):
         ours, its = socket.socketpair()
         with its:
             process = subprocess.Popen(
-                ["dbus-broker", "--controller", str(its.fileno()), "--machine-id", MACHINE_ID],
+                [
+                    "dbus-broker",
+                    "--controller",
+                    str(its.fileno()),
+                    "--machine-id",
+                    MACHINE_ID,
+                    *options,
+                ],
                 pass_fds=[its.fileno()],
                 stderr=subprocess.DEVNULL,
             )
