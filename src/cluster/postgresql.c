@@ -621,7 +621,7 @@ on_tick (gpointer user_data)
 
   remove_gone (self);
   if (self->machine.members.length == 0 && self->reads.current == NULL &&
-      self->reads.waiting.length == 0 && !self->must_check &&
+      !hw_reads_has_any (&self->reads) && !self->must_check &&
       !hw_lookups_is_pending (&self->lookups))
     {
       disconnect (self);

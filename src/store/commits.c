@@ -117,8 +117,7 @@ end_move (HwStateStore *self, const GError *error)
 static gboolean
 has_late_reads (HwStateStore *self, HwLog *log)
 {
-  return log->options.storage != HW_STORAGE_DURABLE &&
-         hw_reads_has (&self->reads, hw_durable_get_number (&self->durable, log));
+  return log->options.storage != HW_STORAGE_DURABLE && hw_reads_has (&self->reads, log);
 }
 
 /* Removes the claim that hw_move_fill() has left in the record of a bus that is now in memory. */

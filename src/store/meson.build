@@ -18,6 +18,7 @@ store_lib = static_library('headway-store', files(
     'restore.c',
     'rewrite.c',
     'rings.c',
+    'row-cache.c',
     'rows.c',
     'sqlite.c',
     'store.c',

@@ -95,7 +95,7 @@ on_read (const GError *error, gpointer data)
       self->reads.current->log->is_unreadable = FALSE;
       self->has_read_failed = self->reads.failed.length > 0;
     }
-  if (self->reads.waiting.length > 0)
+  if (hw_reads_has_any (&self->reads))
     pause_reads (self);
   hw_reads_finish (&self->reads);
 }

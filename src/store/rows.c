@@ -178,8 +178,8 @@ hw_rows_add_except (GArray *rows, const HwRow *row, const HwIdRange *ranges, gui
     }
 }
 
-static gboolean
-load_row (const HwRow *row, GPtrArray *events, HwPrincipalTable *principals)
+gboolean
+hw_row_load (const HwRow *row, GPtrArray *events, HwPrincipalTable *principals)
 {
   const HwEventFacts *facts = (const HwEventFacts *) row->facts->str;
   const char *line = row->lines->str;
@@ -206,7 +206,7 @@ hw_rows_load (const GArray *rows, HwPrincipalTable *principals)
   GPtrArray *events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
 
   for (guint i = 0; i < rows->len; i++)
-    if (!load_row (&g_array_index (rows, HwRow, i), events, principals))
+    if (!hw_row_load (&g_array_index (rows, HwRow, i), events, principals))
       break;
   return events;
 }

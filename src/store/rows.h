@@ -53,6 +53,8 @@ void hw_rows_add_except (GArray *rows, const HwRow *row, const HwIdRange *ranges
  * Returns: (transfer full) (element-type HwEvent). */
 GPtrArray *hw_rows_load (const GArray *rows, HwPrincipalTable *principals);
 
+/* Appends the events of one row to @events in the same way. FALSE: a line cannot be read. */
+gboolean hw_row_load (const HwRow *row, GPtrArray *events, HwPrincipalTable *principals);
 /* FALSE: a line cannot be read. */
 gboolean hw_row_add_postings (const HwRow *self, GArray *postings);
 /* Keeps only the events of @ids that are in @blocks. The row is then fit only for hw_rows_load().
