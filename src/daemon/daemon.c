@@ -20,6 +20,7 @@
 #include "daemon/state-directory.h"
 #include "daemon/systemd.h"
 #include "daemon/takeover.h"
+#include "daemon/trimmer.h"
 #include "daemon/zone-loader.h"
 #include "dbus/service.h"
 #include "engine/required.h"
@@ -41,6 +42,9 @@
 /* Descriptors that no client gets: 64 stay free, and headwayd itself has up to 32 open. */
 #define DESCRIPTORS_KEPT (64 + 32)
 #define SOCKETS_MIN      8
+
+/* The memory of a stream or an empty bus, roughly. */
+#define OBJECT_BYTES 3072
 
 /* The kinds of the records in which the store keeps required handlers and tokens. */
 #define HANDLER_RECORDS "handler"
@@ -77,6 +81,7 @@ struct _HwDaemon
   HwObjectNumbers *numbers;        /* owned, nullable: the same */
   HwNameHolder *holder;            /* owned, nullable: while --replace takes over */
   GMainLoop *loop;                 /* owned */
+  HwTrimmer trimmer;
   guint owner_id;
   guint tick_id;
   gint64 idle_since_us;
@@ -383,6 +388,15 @@ check_stopped (HwDaemon *self, HwInstant now)
     g_main_loop_quit (self->loop);
 }
 
+static guint64
+estimate_used_bytes (HwDaemon *self)
+{
+  guint64 n_objects =
+    hw_stream_hub_get_stats (self->hub)->streams + hw_engine_count_buses (self->engine);
+
+  return hw_memory_estimate (&self->engine->memory) + n_objects * OBJECT_BYTES;
+}
+
 static gboolean
 on_tick (gpointer user_data)
 {
@@ -403,6 +417,7 @@ on_tick (gpointer user_data)
     hw_object_numbers_tick (self->numbers);
   apply_descriptor_limit (self);
   hw_engine_tick (self->engine, now, self->http_settings.drain_window_ms * (gint64) 1000);
+  hw_trimmer_tick (&self->trimmer, estimate_used_bytes (self));
   check_idle (self, now);
   return G_SOURCE_CONTINUE;
 }

@@ -19,6 +19,7 @@ daemon_lib = static_library('headway-daemon', files(
     'storms.c',
     'systemd.c',
     'takeover.c',
+    'trimmer.c',
     'user.c',
     'zone-loader.c',
   ),

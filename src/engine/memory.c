@@ -414,6 +414,12 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   trim (self);
 }
 
+guint64
+hw_memory_estimate (const HwMemory *self)
+{
+  return self->principals->event_bytes + hw_budget_get_memory (self->budget) + self->bodies->total;
+}
+
 /* --- Memory that nothing sheds --------------------------------------------------------------- */
 
 gboolean

@@ -61,6 +61,9 @@ void hw_memory_forget_bus (HwMemory *self, HwBusMemory *bus);
  * to date. Precondition: each bus has been counted since it last changed. */
 void hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now);
 
+/* Returns: roughly the bytes in use, in constant time. */
+guint64 hw_memory_estimate (const HwMemory *self);
+
 /* Makes @claim one of @bytes of a body. FALSE: the bodies of @caller, or all, have too many. */
 gboolean hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes);
 

@@ -4,6 +4,7 @@ foreach name, helpers : {
     'object-numbers': [],
     'settings': [],
     'storms': [],
+    'trimmer': [],
   }
   test(name,
     executable('test-' + name, ['test-' + name + '.c', helpers], dependencies: daemon_dep),

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import os
+import platform
 import re
 import selectors
 import sys
@@ -120,6 +121,25 @@ class SlowCase(Case):
         n_gaps = self.check_told(events, properties["FirstEventId"], properties["LastEventId"] + 1)
         print(f"# {n_gaps} gaps")
         self.assertLess(grown, RING + 8 * MIB)
+
+
+class FloodCase(Case):
+    def test_memory_returns_when_a_flooded_bus_is_closed(self) -> None:
+        if platform.libc_ver()[0] != "glibc":
+            self.skipTest("only glibc has malloc_trim()")
+        daemon = self.run_daemon("--config=" + self.config(NO_RATES))
+        client = self.client()
+        client.create("flood")
+        client.create("desk")
+        before = memory(daemon, "RssAnon")
+        data = json.dumps("x" * 20_000)
+        for _ in range(30):
+            client.publish_many("flood", 40, data)
+            # These events stay, so the heap cannot simply shrink at its end.
+            client.publish("desk", data)
+        self.assertGreater(memory(daemon, "RssAnon"), before + 16 * MIB)
+        client.bus("flood", "Close")
+        wait_until(lambda: memory(daemon, "RssAnon") < before + 12 * MIB, "the memory to return")
 
 
 if __name__ == "__main__":
