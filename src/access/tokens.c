@@ -8,6 +8,7 @@
 #include "access/secret.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/timers.h"
 #include "base/units.h"
 #include "engine/event/topic.h"
 
@@ -31,7 +32,7 @@
 #define USER_TICKET_DAYS_MAX 7
 #define LIFETIME_DAYS_MAX    36500
 
-/* An expiry that is nearer than two ticks gets a timer. Those within one step share a review. */
+/* An expiry that is nearer than two ticks gets a timer. Those within one step share it. */
 #define SOON_US (2 * G_USEC_PER_SEC)
 #define STEP_MS 100
 
@@ -58,6 +59,8 @@ typedef struct
   HwStanding *signer;   /* owned: of the token with which the ticket ends */
   char *origin;         /* owned */
   gint64 expires_us;    /* since 1970 */
+  HwTimers *expiries;   /* borrowed */
+  HwTimer expiry;
 } Ticket;
 
 struct _HwTokens
@@ -74,6 +77,7 @@ struct _HwTokens
   GHashTable *by_digest; /* owned: digest (borrowed) → Token (borrowed) */
   GHashTable *declared; /* owned: digest (borrowed) → Token (owned), which is in neither of those */
   GHashTable *tickets; /* owned: digest of the text (owned) → Ticket (owned), while in use */
+  HwTimers expiries;   /* of `tickets`, in microseconds since 1970 */
   guint timer_id;
 };
 
@@ -121,6 +125,7 @@ token_new (const char *name, const char *rights, char **maker, GError **error)
 static void
 ticket_free (Ticket *ticket)
 {
+  hw_timers_unset (ticket->expiries, &ticket->expiry);
   hw_standing_unref (ticket->standing);
   hw_standing_unref (ticket->signer);
   g_free (ticket->origin);
@@ -181,6 +186,10 @@ ticket_new (HwTokens *self, const char *text, const Token *signer)
   ticket = g_new0 (Ticket, 1);
   g_variant_get (content, "(xs^ass^as)", &ticket->expires_us, &grant.bus, &grant.topics,
                  &ticket->origin, &maker);
+  ticket->expiries = &self->expiries;
+  ticket->expiry.owner = ticket;
+  if (ticket->expires_us != 0)
+    hw_timers_set (&self->expiries, &ticket->expiry, ticket->expires_us);
   /* Only headwayd's own token vouches for the names of others.
    */
   if (maker[0] != NULL && g_str_equal (signer->name, OWN_NAME))
@@ -209,14 +218,7 @@ tell_journal (const char *name, const char *change, const HwCaller *caller)
 
 /* --- Ends ------------------------------------------------------------------------------------ */
 
-static void
-on_timer (gpointer user_data)
-{
-  HwTokens *self = user_data;
-
-  self->timer_id = 0;
-  hw_tokens_tick (self);
-}
+static void on_timer (gpointer user_data);
 
 /* Returns whether the expiry has come, and starts the timer if it is near. @expires_us: 0: never.
  */
@@ -243,33 +245,80 @@ update_token (HwTokens *self, Token *token)
 }
 
 static gboolean
+update_tokens (HwTokens *self)
+{
+  gboolean has_change = FALSE;
+  GHashTableIter iter;
+  gpointer token;
+
+  g_hash_table_iter_init (&iter, self->by_digest);
+  while (g_hash_table_iter_next (&iter, NULL, &token))
+    has_change = update_token (self, token) || has_change;
+  return has_change;
+}
+
+/* Ends the readers of @ticket if it has ended. */
+static void
 update_ticket (HwTokens *self, Ticket *ticket)
 {
   if (ticket->standing->validity != HW_VALID)
-    return FALSE;
+    return;
   ticket->standing->validity =
     watch_expiry (self, ticket->expires_us) ? HW_EXPIRED : ticket->signer->validity;
-  return ticket->standing->validity != HW_VALID;
+  if (ticket->standing->validity != HW_VALID && ticket->standing->ref_count > 1)
+    hw_engine_review_ticket (self->engine, ticket->standing, hw_clock_now ());
 }
 
-/* Brings all validities up to date, and ends the readers of what has ended. */
+static void
+expire_tickets (HwTokens *self)
+{
+  HwTimer *next;
+
+  while ((next = hw_timers_peek (&self->expiries)) != NULL && watch_expiry (self, next->at_us))
+    {
+      Ticket *ticket = next->owner;
+
+      if (ticket->standing->validity == HW_VALID)
+        update_ticket (self, ticket);
+      else
+        hw_timers_unset (&self->expiries, next);
+    }
+}
+
+/* Brings all validities up to date, ends the readers of what has ended, and forgets unused tickets.
+ * @has_change: a token has ended. */
 static void
 sweep (HwTokens *self, gboolean has_change)
 {
   GHashTableIter iter;
   gpointer value;
 
-  g_hash_table_iter_init (&iter, self->by_digest);
-  while (g_hash_table_iter_next (&iter, NULL, &value))
-    has_change = update_token (self, value) || has_change;
+  has_change = update_tokens (self) || has_change;
   g_hash_table_iter_init (&iter, self->tickets);
   while (g_hash_table_iter_next (&iter, NULL, &value))
-    if (((Ticket *) value)->standing->ref_count == 1)
-      g_hash_table_iter_remove (&iter);
-    else
-      has_change = update_ticket (self, value) || has_change;
+    {
+      Ticket *ticket = value;
+
+      if (ticket->standing->ref_count == 1)
+        g_hash_table_iter_remove (&iter);
+      else if (ticket->standing->validity == HW_VALID)
+        ticket->standing->validity = ticket->signer->validity;
+    }
   if (has_change)
     hw_engine_review_rights (self->engine, hw_clock_now ());
+  expire_tickets (self);
+}
+
+static void
+on_timer (gpointer user_data)
+{
+  HwTokens *self = user_data;
+
+  self->timer_id = 0;
+  if (update_tokens (self))
+    sweep (self, TRUE);
+  else
+    expire_tickets (self);
 }
 
 void
@@ -349,8 +398,8 @@ find_ticket (HwTokens *self, const char *text, const char *digest)
 
   if (ticket == NULL && (ticket = read_ticket (self, text)) != NULL)
     g_hash_table_insert (self->tickets, g_strdup (digest), ticket);
-  if (ticket != NULL && update_ticket (self, ticket) && ticket->standing->ref_count > 1)
-    hw_engine_review_rights (self->engine, hw_clock_now ());
+  if (ticket != NULL)
+    update_ticket (self, ticket);
   return ticket;
 }
 
@@ -995,6 +1044,7 @@ hw_tokens_finalize (GObject *object)
 
   g_clear_handle_id (&self->timer_id, g_source_remove);
   g_hash_table_unref (self->tickets);
+  g_clear_pointer (&self->expiries.heap, g_ptr_array_unref);
   g_hash_table_unref (self->by_digest);
   g_hash_table_unref (self->declared);
   g_tree_unref (self->by_name);

@@ -77,15 +77,17 @@ hw_dbus_subscription_resolve (HwDBusDoor *door,
 void
 hw_dbus_subscription_add_children (const HwDBusCall *call, GHashTable *children)
 {
-  const GPtrArray *all = hw_engine_get_subscriptions (call->door->engine);
   const char *path = g_dbus_message_get_path (call->message);
   gboolean is_root = g_str_equal (path, HW_DBUS_PATH);
+  GHashTableIter iter;
+  gpointer value;
 
   if (!is_root && !g_str_equal (path, HW_DBUS_PATH "/" NODE))
     return;
-  for (guint i = 0; i < all->len && !g_hash_table_contains (children, NODE); i++)
+  g_hash_table_iter_init (&iter, hw_engine_get_subscriptions (call->door->engine));
+  while (!g_hash_table_contains (children, NODE) && g_hash_table_iter_next (&iter, NULL, &value))
     {
-      const HwSubscription *each = all->pdata[i];
+      const HwSubscription *each = value;
 
       if (!is_over_dbus (each) && hw_dbus_subscription_is_visible (call->door, call->peer, each))
         g_hash_table_add (children,

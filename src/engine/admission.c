@@ -246,12 +246,11 @@ may_raise (HwEngine *self, const HwCaller *caller)
 
 static gboolean
 check_subscriber_share (HwShare *share,
-                        const GPtrArray *subscriptions,
+                        const HwLedger *ledger,
                         const HwCaller *caller,
                         GError **error)
 {
-  if (share->all > share->max / 2)
-    share->own = hw_holders_count (subscriptions, caller) + 1;
+  share->own = hw_ledger_get (ledger, hw_caller_get_account (caller)) + 1;
   return hw_share_check (share, FALSE, HW_ERROR_SUBSCRIBER_LIMIT, error);
 }
 
@@ -265,7 +264,7 @@ hw_admission_check_subscriber (HwEngine *self,
   HwShare share = { "subscribers on this bus", "max-subscribers", bus->log->options.max_subscribers,
                     bus->n_subscribers + 1 };
   HwShare sessions = { "subscribers on this bus", "max-subscribers",
-                       hw_bus_get_session_limit (&bus->log->options), bus->sessions->len + 1 };
+                       hw_bus_get_session_limit (&bus->log->options), bus->sessions->total + 1 };
   guint64 budget = MAX (self->limits.route_budget_bytes, self->limits.event_max_bytes);
 
   if (caller->may_all || options->is_fetch)
@@ -280,7 +279,7 @@ hw_admission_check_subscriber (HwEngine *self,
         budget);
       return FALSE;
     }
-  return check_subscriber_share (&share, bus->subscriptions, caller, error) &&
+  return check_subscriber_share (&share, bus->subscribers, caller, error) &&
          (!options->is_session || check_subscriber_share (&sessions, bus->sessions, caller, error));
 }
 

@@ -54,7 +54,11 @@ static void begin_change (HwBus *self);
 static void
 on_drained_gone (gpointer data, GObject *subscription)
 {
-  g_ptr_array_remove_fast (((HwBus *) data)->draining, subscription);
+  GPtrArray *draining = ((HwBus *) data)->draining;
+  HwSubscription *last = g_ptr_array_index (draining, draining->len - 1);
+
+  last->draining_index = ((HwSubscription *) subscription)->draining_index;
+  g_ptr_array_remove_index_fast (draining, last->draining_index);
 }
 
 static void
@@ -88,7 +92,8 @@ hw_bus_finalize (GObject *object)
   g_clear_pointer (&self->groups, hw_groups_unref);
   g_array_unref (self->observers);
   g_ptr_array_unref (self->subscriptions);
-  g_ptr_array_unref (self->sessions);
+  hw_ledger_unref (self->subscribers);
+  hw_ledger_unref (self->sessions);
   hw_topic_index_free (self->index);
   g_ptr_array_unref (self->matches);
   g_ptr_array_unref (self->draining);
@@ -112,7 +117,8 @@ hw_bus_init (HwBus *self)
 {
   g_queue_init (&self->pending);
   self->subscriptions = g_ptr_array_new ();
-  self->sessions = g_ptr_array_new ();
+  self->subscribers = hw_ledger_new ();
+  self->sessions = hw_ledger_new ();
   self->index = hw_topic_index_new ();
   self->matches = g_ptr_array_new ();
   self->draining = g_ptr_array_new ();
@@ -708,19 +714,33 @@ check_room (HwBus *self, gboolean is_session, GError **error)
   const HwBusOptions *options = &self->log->options;
 
   return check_count (self, self->n_subscribers, options->max_subscribers, error) &&
-         (!is_session ||
-          check_count (self, self->sessions->len, hw_bus_get_session_limit (options), error));
+         (!is_session || check_count (self, (guint) self->sessions->total,
+                                      hw_bus_get_session_limit (options), error));
+}
+
+static void
+count_subscriber (HwBus *self, const HwSubscription *subscription, int change)
+{
+  if (subscription->number == 0)
+    return;
+  hw_ledger_add (self->subscribers, subscription->account, change);
+  if (subscription->is_session)
+    hw_ledger_add (self->sessions, subscription->account, change);
+  self->n_subscribers = (guint) self->subscribers->total;
 }
 
 static void
 on_subscription_ended (HwBus *self, HwSubscription *subscription)
 {
-  if (!g_ptr_array_remove_fast (self->subscriptions, subscription))
+  GPtrArray *all = self->subscriptions;
+  guint index = subscription->bus_index;
+
+  if (index >= all->len || all->pdata[index] != subscription)
     return;
-  if (subscription->is_session)
-    g_ptr_array_remove_fast (self->sessions, subscription);
+  ((HwSubscription *) all->pdata[all->len - 1])->bus_index = index;
+  g_ptr_array_remove_index_fast (all, index);
   hw_topic_index_remove_filter (self->index, subscription->filter, subscription);
-  self->n_subscribers -= subscription->number > 0 ? 1 : 0;
+  count_subscriber (self, subscription, -1);
   if (self->hooks.left != NULL)
     self->hooks.left (self, subscription, self->hooks.data);
 }
@@ -772,11 +792,11 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
         hw_subscription_abort (subscription);
       return subscription;
     }
+  subscription->account = options->account;
+  subscription->bus_index = self->subscriptions->len;
   g_ptr_array_add (self->subscriptions, subscription);
-  if (options->is_session && !options->is_fetch)
-    g_ptr_array_add (self->sessions, subscription);
   hw_topic_index_add_filter (self->index, subscription->filter, subscription);
-  self->n_subscribers += subscription->number > 0 ? 1 : 0;
+  count_subscriber (self, subscription, 1);
   return subscription;
 }
 
@@ -897,6 +917,7 @@ hw_bus_close (HwBus *self)
     {
       HwSubscription *subscription = g_ptr_array_index (subscriptions, i);
 
+      subscription->draining_index = self->draining->len;
       g_ptr_array_add (self->draining, subscription);
       g_object_weak_ref (G_OBJECT (subscription), on_drained_gone, self);
       hw_subscription_end_with_bus (subscription,

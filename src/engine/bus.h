@@ -3,6 +3,7 @@
 
 #include "engine/event/batch.h"
 #include "engine/groups/groups.h"
+#include "engine/limits/shares.h"
 #include "engine/log/store.h"
 #include "engine/reading/subscription.h"
 
@@ -74,12 +75,13 @@ struct _HwBus
   gboolean is_closed;   /* nothing waits any more, and subscriptions drain */
 
   GPtrArray *subscriptions; /* HwSubscription (borrowed): each leaves when it ends */
-  GPtrArray *sessions;      /* HwSubscription (borrowed): those of `/session/` */
   HwTopicIndex *index;      /* owned: the same, by what they want */
   GPtrArray *matches;       /* HwSubscription (borrowed): scratch of one publish */
   GPtrArray *draining; /* HwSubscription (weak): ended with the bus, maybe not read to the end */
   guint n_subscribers; /* of `subscriptions`, those with a number: a fetch does not count */
   guint last_number;
+  HwLedger *subscribers; /* owned: `n_subscribers` by account */
+  HwLedger *sessions;    /* owned: of these, those of `/session/` */
 };
 
 /* Arguments as for hw_log_new(). */

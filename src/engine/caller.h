@@ -87,6 +87,8 @@ typedef struct _HwStanding
   char *owner; /* owned; NULL unless hw_caller_import() has made it, with fixed `reaches` */
   char *file;  /* owned, nullable: what its `prog:` name comes from, until HwNameClashes takes it */
 
+  GQueue holders; /* for holders.c alone: HwHolder (borrowed) */
+
   /* For rights.c alone. */
   char *bus; /* owned, nullable */
   guint32 maker;

@@ -289,6 +289,7 @@ subscribe (HwEngine *self,
   if (!options->is_fetch && !check_open (bus, error))
     return NULL;
   owned.uid = caller->uid;
+  owned.account = hw_caller_get_account (caller);
   owned.program = caller->principal;
   subscription = hw_bus_subscribe (bus, &owned, now, error);
   if (subscription != NULL)
@@ -335,7 +336,7 @@ register_handler (HwEngine *self,
   return handler;
 }
 
-const GPtrArray *
+GHashTable *
 hw_engine_get_subscriptions (HwEngine *self)
 {
   return self->holders->numbered;
@@ -359,6 +360,17 @@ hw_engine_set_last_number (HwEngine *self, guint number)
   self->last_number = self->dispatcher->last_number = number;
 }
 
+/* A bus keeps the limit with which it was created, so the setting of that name would not help. */
+static void
+advise_higher_limit (const HwBus *bus, GError *refusal)
+{
+  g_autofree char *cause = refusal->message;
+
+  refusal->message =
+    g_strdup_printf ("%s; raise the limit with \"headway set %s --max-subscribers=NUMBER\"", cause,
+                     bus->log->name);
+}
+
 HwSubscription *
 hw_engine_subscribe (HwEngine *self,
                      const HwCaller *caller,
@@ -372,6 +384,8 @@ hw_engine_subscribe (HwEngine *self,
 
   if (subscription != NULL)
     return subscription;
+  if (g_error_matches (refusal, HW_ERROR, HW_ERROR_SUBSCRIBER_LIMIT))
+    advise_higher_limit (bus, refusal);
   hw_holders_blame (self->holders, bus, FALSE, &refusal);
   refuse (self, caller, bus, refusal, now, error);
   return NULL;
@@ -504,27 +518,53 @@ hw_engine_back_up (HwEngine *self,
     done (error, user_data);
 }
 
+static void
+review_bus (HwEngine *self, HwBus *bus)
+{
+  const HwBusEntry *entry = bus->hooks.data;
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (bus, &n);
+
+  if (entry->expiries != NULL)
+    hw_expiries_review (entry->expiries, &self->rights);
+  for (guint i = 0; i < n; i++)
+    hw_group_review (groups[i], &self->rights);
+  if (bus->groups != NULL)
+    hw_groups_review_queries (bus->groups, &self->rights);
+}
+
+/* @buses: (nullable). */
+static void
+review (HwEngine *self, const GQueue *holders, const GPtrArray *buses, HwInstant now)
+{
+  hw_holders_review (holders, &self->rights, now);
+  if (self->router != NULL)
+    self->router->review (self->router_data);
+  for (guint i = 0; buses != NULL && i < buses->len; i++)
+    review_bus (self, g_ptr_array_index (buses, i));
+}
+
 void
 hw_engine_review_rights (HwEngine *self, HwInstant now)
 {
   g_autoptr (GPtrArray) buses = hw_engine_list_awake (self);
 
-  hw_holders_review (self->holders, &self->rights, now);
-  if (self->router != NULL)
-    self->router->review (self->router_data);
-  for (guint i = 0; i < buses->len; i++)
-    {
-      const HwBusEntry *entry = ((HwBus *) g_ptr_array_index (buses, i))->hooks.data;
-      guint n;
-      HwGroup *const *groups = hw_bus_get_groups (entry->bus, &n);
+  review (self, &self->holders->all, buses, now);
+}
 
-      if (entry->expiries != NULL)
-        hw_expiries_review (entry->expiries, &self->rights);
-      for (guint k = 0; k < n; k++)
-        hw_group_review (groups[k], &self->rights);
-      if (entry->bus->groups != NULL)
-        hw_groups_review_queries (entry->bus->groups, &self->rights);
-    }
+void
+hw_engine_review_ticket (HwEngine *self, HwStanding *ticket, HwInstant now)
+{
+  /* Only the ticket of the live page can do more than read one bus. */
+  g_autoptr (GPtrArray) buses =
+               ticket->proof == HW_PROOF_PAGE_TICKET ? hw_engine_list_awake (self) : NULL;
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, ticket->grant.bus);
+
+  hw_standing_ref (ticket);
+  if (entry != NULL && entry->bus->groups != NULL)
+    hw_groups_review_queries (entry->bus->groups, &self->rights);
+  review (self, &ticket->holders, buses, now);
+  hw_standing_unref (ticket);
 }
 
 /* --- Running ---------------------------------------------------------------------------------- */

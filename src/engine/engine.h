@@ -104,7 +104,7 @@ HwSubscription *hw_engine_subscribe (HwEngine *self,
 
 /* The subscriptions of all buses by number, (transfer none), including those that have ended and
  * are still being read. The adapter checks hw_engine_may_manage() for those that it shows. */
-const GPtrArray *hw_engine_get_subscriptions (HwEngine *self);
+GHashTable *hw_engine_get_subscriptions (HwEngine *self);
 /* Returns: (transfer none) (nullable): one of these. */
 HwSubscription *hw_engine_find_subscription (HwEngine *self, guint number);
 
@@ -126,6 +126,8 @@ HwHandler *hw_engine_register (HwEngine *self,
 
 /* Ends the readers and handlers whose right has ended, by new rules or with a token. */
 void hw_engine_review_rights (HwEngine *self, HwInstant now);
+/* The same after the end of one @ticket, without a look at other readers. */
+void hw_engine_review_ticket (HwEngine *self, HwStanding *ticket, HwInstant now);
 
 /* --- Running --------------------------------------------------------------------------------- */
 

@@ -12,7 +12,7 @@ hw_holders_new (void)
 {
   HwHolders *self = g_rc_box_new0 (HwHolders);
 
-  self->numbered = g_ptr_array_new ();
+  self->numbered = g_hash_table_new (NULL, NULL);
   self->ledgers = g_hash_table_new (NULL, NULL);
   return self;
 }
@@ -20,7 +20,7 @@ hw_holders_new (void)
 static void
 holders_clear (gpointer data)
 {
-  g_ptr_array_unref (((HwHolders *) data)->numbered);
+  g_hash_table_unref (((HwHolders *) data)->numbered);
   g_hash_table_unref (((HwHolders *) data)->ledgers);
 }
 
@@ -30,43 +30,10 @@ hw_holders_unref (HwHolders *self)
   g_rc_box_release_full (self, holders_clear);
 }
 
-/* Returns: the index of the first subscription whose number is at least @number. */
-static guint
-seek_number (const HwHolders *self, guint number)
-{
-  guint low = 0;
-  guint high = self->numbered->len;
-
-  while (low < high)
-    {
-      guint middle = low + (high - low) / 2;
-
-      if (((HwSubscription *) self->numbered->pdata[middle])->number < number)
-        low = middle + 1;
-      else
-        high = middle;
-    }
-  return low;
-}
-
 HwSubscription *
 hw_holders_find (const HwHolders *self, guint number)
 {
-  guint index = seek_number (self, number);
-  HwSubscription *found = index < self->numbered->len ? self->numbered->pdata[index] : NULL;
-
-  return found != NULL && found->number == number ? found : NULL;
-}
-
-static void
-remove_numbered (HwHolders *self, const HwHolder *holder)
-{
-  guint index = seek_number (self, holder->number);
-
-  /* Numbers repeat once their counter has wrapped around. */
-  while (self->numbered->pdata[index] != holder->object)
-    index++;
-  g_ptr_array_remove_index (self->numbered, index);
+  return g_hash_table_lookup (self->numbered, GUINT_TO_POINTER (number));
 }
 
 static void
@@ -75,8 +42,11 @@ holder_free (gpointer data)
   HwHolder *holder = data;
 
   g_queue_unlink (&holder->holders->all, &holder->link);
-  if (holder->number > 0)
-    remove_numbered (holder->holders, holder);
+  if (holder->standing != NULL)
+    g_queue_unlink (&holder->standing->holders, &holder->standing_link);
+  /* Numbers repeat once their counter has wrapped around. */
+  if (hw_holders_find (holder->holders, holder->number) == holder->object)
+    g_hash_table_remove (holder->holders->numbered, GUINT_TO_POINTER (holder->number));
   if (holder->place != NULL && holder->claim.ledger->total == 1)
     g_hash_table_remove (holder->holders->ledgers, holder->place);
   hw_claim_clear (&holder->claim);
@@ -114,14 +84,17 @@ hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller)
   HwHolder *holder = g_new0 (HwHolder, 1);
 
   holder->link.data = holder;
+  holder->standing_link.data = holder;
   holder->holders = g_rc_box_acquire (self);
   holder->object = object;
   holder->account = hw_caller_get_account (caller);
   holder->standing = hw_caller_ref_revocable (caller);
   g_queue_push_tail_link (&self->all, &holder->link);
+  if (holder->standing != NULL)
+    g_queue_push_tail_link (&holder->standing->holders, &holder->standing_link);
   holder->number = HW_IS_HANDLER (object) ? 0 : HW_SUBSCRIPTION (object)->number;
   if (holder->number > 0)
-    g_ptr_array_insert (self->numbered, (int) seek_number (self, holder->number), object);
+    g_hash_table_insert (self->numbered, GUINT_TO_POINTER (holder->number), object);
   if (HW_IS_HANDLER (object))
     claim_place (holder, hw_handler_get_info (object).bus, caller->principal);
   else if (holder->number > 0)
@@ -130,17 +103,16 @@ hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller)
 }
 
 guint
-hw_holders_count (const GPtrArray *objects, const HwCaller *caller)
+hw_holders_count (const GPtrArray *handlers, const HwCaller *caller)
 {
   guint32 account = hw_caller_get_account (caller);
   guint n = 0;
 
-  for (guint i = 0; objects != NULL && i < objects->len; i++)
+  for (guint i = 0; i < handlers->len; i++)
     {
-      const HwHolder *holder = g_object_get_data (objects->pdata[i], HOLDER_KEY);
+      const HwHolder *holder = g_object_get_data (handlers->pdata[i], HOLDER_KEY);
 
-      if (holder != NULL && holder->account == account &&
-          (HW_IS_HANDLER (holder->object) || HW_SUBSCRIPTION (holder->object)->number > 0))
+      if (holder != NULL && holder->account == account)
         n++;
     }
   return n;
@@ -186,12 +158,12 @@ has_right (const HwRights *rights, const HwHolder *holder)
 }
 
 void
-hw_holders_review (HwHolders *self, const HwRights *rights, HwInstant now)
+hw_holders_review (const GQueue *holders, const HwRights *rights, HwInstant now)
 {
   /* An end may free other objects, so the list is read to its end first. */
   g_autoptr (GPtrArray) ending = g_ptr_array_new_with_free_func (g_object_unref);
 
-  for (GList *at = self->all.head; at != NULL; at = at->next)
+  for (GList *at = holders->head; at != NULL; at = at->next)
     if (!has_right (rights, at->data))
       g_ptr_array_add (ending, g_object_ref (((HwHolder *) at->data)->object));
   for (guint i = 0; i < ending->len; i++)

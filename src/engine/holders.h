@@ -15,14 +15,15 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  GQueue all;          /* HwHolder (borrowed): each leaves with its object */
-  GPtrArray *numbered; /* owned: HwSubscription (borrowed), by number; a fetch has none */
-  GHashTable *ledgers; /* owned: `place` of a holder → HwLedger (borrowed from the claims) */
+  GQueue all;           /* HwHolder (borrowed): each leaves with its object */
+  GHashTable *numbered; /* owned: number → HwSubscription (borrowed); a fetch has none */
+  GHashTable *ledgers;  /* owned: `place` of a holder → HwLedger (borrowed from the claims) */
 } HwHolders;
 
 typedef struct
 {
   GList link;
+  GList standing_link;
   HwHolders *holders;   /* owned */
   gpointer object;      /* borrowed, owns self: a HwSubscription or a HwHandler */
   HwStanding *standing; /* owned; NULL for a caller that never loses a right */
@@ -38,15 +39,16 @@ void hw_holders_unref (HwHolders *self);
 void hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller);
 /* Returns: (transfer none) (nullable). */
 HwSubscription *hw_holders_find (const HwHolders *self, guint number);
-/* How many of @objects, (nullable), the account of @caller holds. A fetch does not count. */
-guint hw_holders_count (const GPtrArray *objects, const HwCaller *caller);
+/* How many of @handlers the account of @caller holds. */
+guint hw_holders_count (const GPtrArray *handlers, const HwCaller *caller);
 /* If @error is at the limit of subscribers or handlers of @bus, see hw_holdings_blame(). */
 void hw_holders_blame (const HwHolders *self,
                        const HwBus *bus,
                        gboolean is_handler,
                        GError **error);
-/* Ends the subscriptions and handlers that their holders could not make now. */
-void hw_holders_review (HwHolders *self, const HwRights *rights, HwInstant now);
+/* Ends the subscriptions and handlers that their holders could not make now. @holders: `all`, or
+ * those of one standing. */
+void hw_holders_review (const GQueue *holders, const HwRights *rights, HwInstant now);
 /* Ends @object at once, and drops all that waits there. */
 void hw_holders_end (gpointer object, HwClosedReason reason, HwInstant now);
 

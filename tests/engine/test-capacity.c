@@ -117,7 +117,8 @@ test_subscribers (Fixture *f, gconstpointer data)
   g_assert_cmpuint (subscribe (f, &f->user, bus, TRUE, 100), ==, 32);
   g_assert_cmpstr (f->journal->str, ==,
                    "subscriber_limit: one user or token may have at most 32 subscribers on this "
-                   "bus, which is half of max-subscribers (64)\n");
+                   "bus, which is half of max-subscribers (64); raise the limit with "
+                   "\"headway set chat --max-subscribers=NUMBER\"\n");
   g_assert_cmpuint (subscribe (f, &root, bus, TRUE, 100), ==, 32);
   g_ptr_array_set_size (f->readers, 0);
   g_assert_cmpuint (subscribe (f, &root, bus, TRUE, 100), ==, 64);
@@ -132,6 +133,45 @@ test_explicit_limit (Fixture *f, gconstpointer data)
   bus = test_table_must_create (&f->t, "chat");
   g_assert_cmpuint (subscribe (f, &root, bus, TRUE, 200), ==, 100);
   g_assert_nonnull (strstr (f->journal->str, "the limit is 100 (max-subscribers)"));
+}
+
+static void
+test_leaving (Fixture *f, gconstpointer data)
+{
+  g_autoptr (GPtrArray) matches = g_ptr_array_new ();
+  HwBus *bus;
+
+  f->t.table->limits.bus.max_subscribers = 400;
+  bus = test_table_must_create (&f->t, "chat");
+  g_assert_cmpuint (subscribe (f, &f->user, bus, FALSE, 400), ==, 200);
+  for (guint i = 0; i < 500; i++)
+    {
+      g_ptr_array_remove_index (f->readers, (guint) g_test_rand_int_range (0, 200));
+      g_assert_cmpuint (subscribe (f, &f->user, bus, FALSE, 2), ==, 1);
+    }
+  hw_topic_index_match (bus->index, "t", matches);
+  g_assert_cmpuint (matches->len, ==, 200);
+  for (guint i = 0; i < f->readers->len; i++)
+    {
+      g_assert_true (g_ptr_array_find (matches, f->readers->pdata[i], NULL));
+      g_assert_true (g_ptr_array_find (bus->subscriptions, f->readers->pdata[i], NULL));
+    }
+}
+
+static void
+test_ticket_ends_alone (Fixture *f, gconstpointer data)
+{
+  HwBus *bus = test_table_must_create (&f->t, "chat");
+  HwCaller page = { .uid = 1000, .standing = hw_standing_new (g_strsplit ("uid:1000", " ", -1)) };
+
+  page.standing->grant.bus = g_strdup ("chat");
+  subscribe (f, &f->user, bus, FALSE, 10);
+  subscribe (f, &page, bus, FALSE, 2);
+  /* A look at the other readers would end them too. */
+  page.standing->validity = f->user.standing->validity = HW_EXPIRED;
+  hw_engine_review_ticket (f->t.table, page.standing, f->t.now);
+  g_assert_cmpuint (bus->n_subscribers, ==, 10);
+  hw_standing_unref (page.standing);
 }
 
 static void
@@ -219,6 +259,10 @@ main (int argc, char **argv)
   g_test_add ("/capacity/2000-values-and-a-large-one", Fixture, NULL, set_up, test_values,
               tear_down);
   g_test_add ("/capacity/limits-of-an-existing-bus-change", Fixture, "", set_up, test_change,
+              tear_down);
+  g_test_add ("/capacity/readers-leave-in-any-order", Fixture, NULL, set_up, test_leaving,
+              tear_down);
+  g_test_add ("/capacity/a-ticket-ends-alone", Fixture, NULL, set_up, test_ticket_ends_alone,
               tear_down);
   return g_test_run ();
 }

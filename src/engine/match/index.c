@@ -20,6 +20,8 @@
  * collide. */
 
 #define TABLE_MIN 16
+/* A longer list of values gets a table of their places. */
+#define SEARCHED_MAX 64
 
 typedef struct _Node Node;
 
@@ -28,6 +30,7 @@ typedef struct
   gpointer *values; /* owned array of borrowed values */
   guint length;
   guint capacity;
+  GHashTable *places; /* owned, nullable: value → its index */
 } ValueList;
 
 struct _Node
@@ -212,10 +215,18 @@ node_new (HwTopicIndex *self, Node *parent, const Segment *segment)
 }
 
 static void
+value_list_clear (ValueList *self)
+{
+  g_clear_pointer (&self->values, g_free);
+  g_clear_pointer (&self->places, g_hash_table_unref);
+  self->capacity = 0;
+}
+
+static void
 node_free (Node *node)
 {
-  g_free (node->exact.values);
-  g_free (node->subtree.values);
+  value_list_clear (&node->exact);
+  value_list_clear (&node->subtree);
   g_free (node);
 }
 
@@ -297,6 +308,14 @@ prune (HwTopicIndex *self, Node *node)
 }
 
 static void
+value_list_set (ValueList *self, guint index, gpointer value)
+{
+  self->values[index] = value;
+  if (self->places != NULL)
+    g_hash_table_insert (self->places, value, GUINT_TO_POINTER (index));
+}
+
+static void
 value_list_add (ValueList *self, gpointer value)
 {
   if (self->length == self->capacity)
@@ -304,28 +323,34 @@ value_list_add (ValueList *self, gpointer value)
       self->capacity = MAX (self->capacity * 2, 1);
       self->values = g_renew (gpointer, self->values, self->capacity);
     }
-  self->values[self->length++] = value;
+  if (self->length == SEARCHED_MAX && self->places == NULL)
+    {
+      self->places = g_hash_table_new (NULL, NULL);
+      for (guint i = 0; i < self->length; i++)
+        value_list_set (self, i, self->values[i]);
+    }
+  value_list_set (self, self->length++, value);
 }
 
 static gboolean
 value_list_remove (ValueList *self, gpointer value)
 {
-  /* The value that came last tends to go first, so the search begins at the end. */
-  for (guint i = self->length; i-- > 0;)
-    {
-      if (self->values[i] != value)
-        continue;
+  guint index = 0;
 
-      self->values[i] = self->values[--self->length];
-      if (self->length == 0)
-        {
-          g_clear_pointer (&self->values, g_free);
-          self->capacity = 0;
-        }
-      return TRUE;
-    }
+  if (self->places != NULL)
+    index = GPOINTER_TO_UINT (g_hash_table_lookup (self->places, value));
+  while (index < self->length && self->values[index] != value)
+    index++;
+  if (index == self->length)
+    return FALSE;
 
-  return FALSE;
+  self->length--;
+  value_list_set (self, index, self->values[self->length]);
+  if (self->places != NULL)
+    g_hash_table_remove (self->places, value);
+  if (self->length == 0)
+    value_list_clear (self);
+  return TRUE;
 }
 
 static inline void
@@ -410,7 +435,7 @@ hw_topic_index_free (HwTopicIndex *self)
   for (guint i = 0; i <= self->mask; i++)
     free_stars (self->slots[i].node);
   free_stars (self->root);
-  g_free (self->everything.values);
+  value_list_clear (&self->everything);
   g_free (self->slots);
   g_free (self);
 }
@@ -449,6 +474,16 @@ index_remove (HwTopicIndex *self, const char *pattern, gpointer value)
   return TRUE;
 }
 
+/* `places` has one index for each value, so a second entry would have to be searched for. */
+static gboolean
+is_repeated (const char *const *patterns, guint index)
+{
+  for (guint i = 0; i < index; i++)
+    if (g_str_equal (patterns[i], patterns[index]))
+      return TRUE;
+  return FALSE;
+}
+
 void
 hw_topic_index_add_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
 {
@@ -457,7 +492,8 @@ hw_topic_index_add_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
   if (patterns[0] == NULL)
     value_list_add (&self->everything, value);
   for (guint i = 0; patterns[i] != NULL; i++)
-    index_add (self, patterns[i], value);
+    if (!is_repeated (patterns, i))
+      index_add (self, patterns[i], value);
 }
 
 void
@@ -468,7 +504,8 @@ hw_topic_index_remove_filter (HwTopicIndex *self, HwFilter *filter, gpointer val
   if (patterns[0] == NULL)
     value_list_remove (&self->everything, value);
   for (guint i = 0; patterns[i] != NULL; i++)
-    index_remove (self, patterns[i], value);
+    if (!is_repeated (patterns, i))
+      index_remove (self, patterns[i], value);
 }
 
 /* Splits @topic; 0 if it is deeper than any topic may be, and so matches nothing. */

@@ -54,6 +54,7 @@ typedef struct
   guint32 uid;          /* of the reader; hw_engine_subscribe() sets it */
   HwPrincipal *program; /* nullable: of the reader; hw_engine_subscribe() sets it */
   HwSubscriberClass subscriber;
+  guint32 account; /* for whose quota it counts; the engine sets it */
 } HwSubscribeOptions;
 
 void hw_subscribe_options_init (HwSubscribeOptions *options);
@@ -141,6 +142,11 @@ struct _HwSubscription
   char *owner;          /* owned: the name of the connection that reads, or "" */
   guint32 uid;          /* of the reader, G_MAXUINT32 where that is not known */
   HwPrincipal *program; /* owned, nullable: of the reader */
+
+  /* For bus.c alone. */
+  guint32 account;      /* for whose quota it counts */
+  guint bus_index;      /* in `subscriptions` */
+  guint draining_index; /* in `draining` */
 
   guint64 joined_id;   /* last id of the bus when it began, or an earlier one that its reader has */
   guint64 end_id;      /* the position of `closed`, 0 for none; G_MAXUINT64 until it ends */
