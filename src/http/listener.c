@@ -17,7 +17,7 @@
 /* Small, so that slow readers fill their queues here and not in the kernel (decision 19). */
 #define SEND_BUFFER_BYTES (64 * 1024)
 
-#define BACKLOG        1024
+#define BACKLOG        G_MAXINT /* the kernel lowers it to net.core.somaxconn */
 #define ACCEPTS_A_TURN 16
 #define STARVED_MS     200
 

@@ -14,6 +14,11 @@
 /* Of a session: GSocket (owned) by the id of its connection, for Unix sockets. */
 #define SOCKETS_KEY "headway-sockets"
 
+/* A Unix socket whose listen queue is full refuses at once, where TCP would keep trying. These
+ * attempts last about 10 s. */
+#define CONNECT_ATTEMPTS     100
+#define CONNECT_PAUSE_MAX_MS 200
+
 /* What the server selected for the last TLS connection that a session has used. */
 typedef enum
 {
@@ -33,6 +38,7 @@ typedef struct
   GBytes *body;              /* owned, nullable */
   GCancellable *cancellable; /* owned: the one that libsoup sees */
   int receive_bytes;
+  guint n_attempts; /* that have found the listen queue full */
   gboolean is_stream;
   gboolean offers_all;
   gboolean is_handshaking;
@@ -252,6 +258,33 @@ renew_message (Exchange *self)
 
 static void start (GTask *task);
 
+static gboolean
+on_paused (gpointer task)
+{
+  g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, NULL);
+  if (g_task_return_error_if_cancelled (task))
+    return G_SOURCE_REMOVE;
+  g_main_context_push_thread_default (g_task_get_context (task));
+  renew_message (g_task_get_task_data (task));
+  start (task);
+  g_main_context_pop_thread_default (g_task_get_context (task));
+  return G_SOURCE_REMOVE;
+}
+
+static void
+start_later (GTask *task)
+{
+  GCancellable *cancellable = g_task_get_cancellable (task);
+  g_autoptr (GSource) pause =
+               g_timeout_source_new ((guint) g_random_int_range (1, CONNECT_PAUSE_MAX_MS));
+  g_autoptr (GSource) cancelled = g_cancellable_source_new (cancellable);
+
+  g_object_set_data (G_OBJECT (cancellable), TASK_KEY, task);
+  g_source_set_dummy_callback (cancelled);
+  g_source_add_child_source (pause, cancelled);
+  g_task_attach_source (task, pause, on_paused);
+}
+
 static void
 on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
 {
@@ -279,6 +312,9 @@ on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
       renew_message (self);
       start (task);
     }
+  else if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK) && !self->is_written &&
+           ++self->n_attempts < CONNECT_ATTEMPTS)
+    start_later (task);
   else
     g_task_return_error (task, g_steal_pointer (&error));
 }

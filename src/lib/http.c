@@ -286,8 +286,8 @@ GError *
 hw_web_convert_error (const GError *error)
 {
   const GIOErrorEnum unconnected[] = { G_IO_ERROR_CONNECTION_REFUSED, G_IO_ERROR_NOT_FOUND,
-                                       G_IO_ERROR_PERMISSION_DENIED,
-                                       G_IO_ERROR_NETWORK_UNREACHABLE };
+                                       G_IO_ERROR_PERMISSION_DENIED, G_IO_ERROR_NETWORK_UNREACHABLE,
+                                       G_IO_ERROR_WOULD_BLOCK };
   gboolean is_lasting = error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF &&
                         error->code != G_TLS_ERROR_MISC;
   GError *converted =

@@ -30,6 +30,12 @@
 #define FAIR_PORTION         (HW_FAIR_AHEAD / 2)
 #define ORPHANS_DRAINING_MAX 1024
 
+#define RETRY_MS 3000
+/* After a stop, at least CROWD_MIN readers are asked to return at this rate. Fewer fit into any
+ * listen queue. */
+#define RETURNS_PER_MS 4
+#define CROWD_MIN      128
+
 static const char final_chunk[] = "0\r\n\r\n";
 
 /* --- The pool ------------------------------------------------------------------------------- */
@@ -39,7 +45,7 @@ static const char final_chunk[] = "0\r\n\r\n";
 static void
 frames_init (HwStreamFrames *self, const char *end)
 {
-  g_autofree char *retry = g_strconcat ("retry: 3000", end, NULL);
+  g_autofree char *retry = g_strdup_printf ("retry: %d%s", RETRY_MS, end);
   g_autofree char *heartbeat = g_strconcat (": heartbeat", end, NULL);
 
   self->cache = hw_frame_cache_new ();
@@ -345,6 +351,7 @@ hw_stream_writer_new (HwStreamPool *pool,
   self->is_data = format == HW_STREAM_FORMAT_DATA_CHUNKED || format == HW_STREAM_FORMAT_DATA;
   self->sink.klass = self->is_data ? &data_writer_class : &writer_class;
   self->pool = pool;
+  pool->crowd = 0;
   self->subscription = subscription;
   self->list = &pool->open;
   self->link.data = self;
@@ -440,6 +447,28 @@ move_to (HwStreamWriter *self, GQueue *list)
   self->list = list;
 }
 
+static gboolean
+is_stopped (const HwSubscription *subscription)
+{
+  return subscription->closing.kind == HW_NOTICE_CLOSED &&
+         subscription->closing.closed == HW_CLOSED_STOP;
+}
+
+/* Readers that all return in the same moment would overflow the listen queue. */
+static void
+spread_retry (HwStreamWriter *self)
+{
+  HwStreamPool *pool = self->pool;
+  g_autofree char *retry = NULL;
+
+  pool->crowd = MAX (pool->crowd, pool->open.length + pool->draining.length);
+  if (pool->crowd < CROWD_MIN || hw_stream_outbox_is_full (&self->outbox))
+    return;
+  retry = g_strdup_printf ("retry: %d\n",
+                           RETRY_MS + g_random_int_range (0, (int) (pool->crowd / RETURNS_PER_MS)));
+  hw_stream_outbox_append (&self->outbox, hw_frame_new_text (retry, strlen (retry)));
+}
+
 static void
 begin_drain (HwStreamWriter *self, gint64 now_us)
 {
@@ -448,6 +477,8 @@ begin_drain (HwStreamWriter *self, gint64 now_us)
   self->owes_heartbeat = FALSE;
   self->is_finite = self->subscription->is_history_only && !self->was_idle;
   self->deadline_us = now_us + self->pool->drain_window_us;
+  if (!self->is_pair && self->epoch != NULL && is_stopped (self->subscription))
+    spread_retry (self);
   /* From now on the drain window alone bounds a peer that is silent. */
   if (!self->is_pair)
     setsockopt (self->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ 0 }, sizeof (int));

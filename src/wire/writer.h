@@ -55,6 +55,7 @@ typedef struct
   HwStreamJoint joints[2][HW_N_STREAM_FORMATS]; /* the second ones are of routed streams */
   HwStreamStats stats;
   HwFrameCache *data_cache; /* owned: the events of `format=data` */
+  guint crowd; /* the most streams that a stop has found since the last one was opened */
 } HwStreamPool;
 
 /* States follow each other in this order. Some may be skipped. */

@@ -86,7 +86,8 @@ endforeach
 
 # These run against a real headwayd.
 foreach name : [
-  'admin', 'data', 'docs', 'groups', 'https', 'log', 'outage', 'positions', 'refusals', 'timed',
+  'admin', 'crowd', 'data', 'docs', 'groups', 'https', 'log', 'outage', 'positions', 'refusals',
+  'timed',
 ]
   test('http/' + name, python,
     args: files('test-' + name + '.py'),
@@ -102,7 +103,7 @@ foreach name : [
   )
 endforeach
 
-foreach name : ['admin', 'https', 'outage']
+foreach name : ['admin', 'crowd', 'https', 'outage']
   test('http/' + name + '-long', python,
     args: files('test-' + name + '.py'),
     env: long_env,

@@ -7,6 +7,7 @@ endif
 
 # name: arguments, what it runs besides headwayd
 package_tests = {
+  'listen-queue': [files('test-listen-queue.py'), [headway_exe, http_module]],
   'npm': [files('test-node.py'), []],
   'python': [files('test-python.py'), []],
   'python-publisher': [files('test-python-publisher.py'), []],

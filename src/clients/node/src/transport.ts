@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Single HTTP requests over a pool of connections. Every failure becomes a HeadwayError, and
-// nothing is repeated here. The agent unreferences idle connections, so they do not keep the
+// nothing is sent twice here. The agent unreferences idle connections, so they do not keep the
 // process alive.
 import http from 'node:http';
 import https from 'node:https';
@@ -59,45 +59,62 @@ export interface Request {
   isUnrepeatable?: boolean;
 }
 
+// A Unix socket whose listen queue is full refuses at once, where TCP would keep trying. These
+// attempts last about 10 s.
+const CONNECT_ATTEMPTS = 100;
+const CONNECT_PAUSE_MAX_MS = 200;
+
 /** One request and its answer. */
 export class Exchange implements Poll, Connection {
   readonly response: Promise<http.IncomingMessage>;
-  readonly #request: http.ClientRequest;
+  #request!: http.ClientRequest;
   readonly #signal?: AbortSignal;
   readonly #transport: Transport;
   readonly #unwatch: () => void;
   #silence?: NodeJS.Timeout;
   #isConnected = false;
+  #attemptsLeft = CONNECT_ATTEMPTS;
   #answer?: http.IncomingMessage;
   #failure?: Error;
 
   constructor(
     transport: Transport,
-    request: http.ClientRequest,
+    create: () => http.ClientRequest,
     { body, signal, silenceMs = SILENCE_MS }: Request,
   ) {
     this.#transport = transport;
-    this.#request = request;
     this.#signal = signal;
-    this.response = new Promise((resolve, reject) => {
-      request.on('response', (answer) => resolve((this.#answer = answer)));
-      request.on('error', (error) => reject(this.explain(error)));
-    });
+    this.response = this.#attempt(create, body);
+    this.#unwatch = onAbort(signal, () => this.#fail('aborted'));
+    this.expectData(silenceMs);
+  }
+
+  #attempt(create: () => http.ClientRequest, body: Request['body']): Promise<http.IncomingMessage> {
+    const request = (this.#request = create());
     request.on('socket', (socket) => {
       this.#isConnected = request.reusedSocket;
       if (!this.#isConnected)
         socket.once(
-          transport.address.isTls ? 'secureConnect' : 'connect',
+          this.#transport.address.isTls ? 'secureConnect' : 'connect',
           () => (this.#isConnected = true),
         );
     });
-    this.#unwatch = onAbort(signal, () => this.#fail('aborted'));
-    this.expectData(silenceMs);
-    request.end(body);
+    return new Promise((resolve, reject) => {
+      request.on('response', (answer) => resolve((this.#answer = answer)));
+      request.on('error', (error: NodeJS.ErrnoException) => {
+        if (error.code !== 'EAGAIN' || this.#isConnected) return reject(this.explain(error));
+        setTimeout(() => {
+          if (--this.#attemptsLeft > 0 && !this.#failure) resolve(this.#attempt(create, body));
+          else reject(this.explain(error));
+        }, Math.random() * CONNECT_PAUSE_MAX_MS);
+      });
+      request.end(body);
+    });
   }
 
   /** Closes only the sending side, so that an answer can still arrive. */
   hangUp(): void {
+    this.#attemptsLeft = 0;
     this.#request.socket?.end();
   }
 
@@ -170,6 +187,7 @@ export class Exchange implements Poll, Connection {
   close(): void {
     this.expectData();
     this.#unwatch();
+    this.#attemptsLeft = 0;
     this.#request.destroy();
   }
 }
@@ -234,7 +252,7 @@ export class Transport {
       headers,
       ...target,
     };
-    return new Exchange(this, (isTls ? https : http).request(options), request);
+    return new Exchange(this, () => (isTls ? https : http).request(options), request);
   }
 
   /** Returns the JSON value of the answer, or undefined if it is empty. */

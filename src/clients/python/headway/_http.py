@@ -12,6 +12,7 @@ import abc
 import contextlib
 import http.client
 import io
+import random
 import select
 import socket
 import time
@@ -27,6 +28,7 @@ try:
 except ImportError:
     HAS_HTTPTOOLS = False
 
+CONNECT_PAUSE_MAX = 0.2  # seconds
 IDLE_MAX = 25  # seconds; headwayd closes an idle connection after 30
 CONNECT_TIMEOUT = 10
 READ_BYTES = 65536
@@ -157,14 +159,26 @@ class DirectConnection(Connection):
             self.socket.close()
             self.socket = None
 
+    def _connect_unix(self, path: str, timeout: float) -> socket.socket:
+        """A full listen queue refuses at once, where TCP would keep trying."""
+        deadline = time.monotonic() + timeout
+        opened = self.socket = socket.socket(socket.AF_UNIX)
+        opened.settimeout(timeout)
+        while True:
+            try:
+                opened.connect(path)
+                return self.adopt(opened)
+            except BlockingIOError:
+                seconds = deadline - time.monotonic()
+                if seconds <= 0 or self.is_aborted:
+                    raise
+            time.sleep(min(random.uniform(0, CONNECT_PAUSE_MAX), seconds))
+
     def _connect(self, request: Request) -> socket.socket:
         endpoint, timeout = self.endpoint, max(min(request.time_left(), CONNECT_TIMEOUT), 0.001)
         endpoint.locate()
         if endpoint.socket_path:
-            self.socket = socket.socket(socket.AF_UNIX)
-            self.socket.settimeout(timeout)
-            self.socket.connect(endpoint.socket_path)
-            return self.adopt(self.socket)
+            return self._connect_unix(endpoint.socket_path, timeout)
         self.socket = socket.create_connection((endpoint.host, endpoint.port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if endpoint.trust is not None:
