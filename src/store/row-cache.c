@@ -16,6 +16,8 @@ typedef struct
 {
   HwRow row; /* owns `lines` and `facts`, and has no keys */
   guint32 checksum;
+  /* Equal rows of two buses stay apart, because the cached frame of an event has its epoch. */
+  char epoch[HW_EPOCH_MAX + 1];
   GPtrArray *events; /* owned, of HwEvent (owned) */
   gsize weight;
   GList link;
@@ -41,7 +43,8 @@ entry_equal (gconstpointer one, gconstpointer other)
   const HwRow *b = &((const Entry *) other)->row;
 
   return a->last_id == b->last_id && a->count == b->count && is_same (a->facts, b->facts) &&
-         is_same (a->lines, b->lines);
+         is_same (a->lines, b->lines) &&
+         g_str_equal (((const Entry *) one)->epoch, ((const Entry *) other)->epoch);
 }
 
 static void
@@ -130,9 +133,10 @@ hw_row_cache_load (HwRowCache *self, const HwLog *log, const GArray *rows, gbool
   for (guint i = 0; i < rows->len; i++)
     {
       const HwRow *row = &g_array_index (rows, HwRow, i);
-      const Entry key = { *row, hw_row_compute_checksum (row) };
+      Entry key = { *row, hw_row_compute_checksum (row) };
       guint first = events->len;
 
+      g_strlcpy (key.epoch, log->epoch, sizeof key.epoch);
       if (reuse (self, &key, events))
         continue;
       if (!hw_row_load (row, events, log->system->table))

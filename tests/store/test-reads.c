@@ -26,8 +26,11 @@ set_up (Fixture *self)
   self->principals = hw_principal_table_new ();
   self->events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
   for (guint i = 0; i < G_N_ELEMENTS (self->logs); i++)
-    self->logs[i] =
-      hw_log_new ((char[]){ (char) ('a' + i), 0 }, "e", 0, &limits.bus, self->principals->system);
+    {
+      const char name[] = { (char) ('a' + i), 0 };
+
+      self->logs[i] = hw_log_new (name, name, 0, &limits.bus, self->principals->system);
+    }
 }
 
 static void
@@ -137,6 +140,18 @@ test_row_is_parsed_once (void)
 }
 
 static void
+test_buses_share_no_events (void)
+{
+  g_auto (Fixture) f = { 0 };
+  HwEvent *first;
+
+  set_up (&f);
+  add (&f, "aab");
+  first = serve (&f, 1, "1");
+  g_assert_true (serve (&f, 1, "1") != first);
+}
+
+static void
 test_shared_rows_are_bounded (void)
 {
   g_auto (Fixture) f = { 0 };
@@ -165,5 +180,6 @@ main (int argc, char **argv)
   g_test_add_func ("/store/reads/cancel-and-retry", test_cancel_and_retry);
   g_test_add_func ("/store/reads/row-is-parsed-once", test_row_is_parsed_once);
   g_test_add_func ("/store/reads/shared-rows-are-bounded", test_shared_rows_are_bounded);
+  g_test_add_func ("/store/reads/buses-share-no-events", test_buses_share_no_events);
   return g_test_run ();
 }
