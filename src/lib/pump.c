@@ -256,7 +256,7 @@ driver_finalize (GSource *source)
   g_atomic_rc_box_release_full (self->pump, clear);
 }
 
-/* A driver dies with its context. Python makes a new context for each blocking call. */
+/* A driver dies with its context. Python makes a new context for most blocking calls. */
 static void
 forget_dead_drivers (HwPump *self)
 {

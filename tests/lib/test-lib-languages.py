@@ -168,6 +168,15 @@ class Bindings(Case):
         return self.output(self.python(*before, f"try: print({client}.publish('b', 't', '1'))",
                                        "except GLib.Error as error: print(Headway.Error(error.code).value_nick)"))
 
+    def test_blocking_calls_share_a_main_context(self):
+        program = self.script("""
+            used, push = [], GLib.MainContext.push_thread_default
+            GLib.MainContext.push_thread_default = lambda self: used.append(self) or push(self)
+            client.publish('b', 't', 1)
+            print(any(client.publish('b', 't', 1) and used[-1] is used[-2] for _ in range(1000)))
+        """)
+        self.assertEqual(self.output(program), ["True"])
+
     def test_ctrl_c_ends_an_iteration_whose_loop_is_about_to_run(self):
         program = self.python("import signal", "set_wakeup_fd = signal.set_wakeup_fd",
                               "signal.set_wakeup_fd = lambda fd: (fd < 0 or signal.raise_signal(signal.SIGINT), set_wakeup_fd(fd))[1]",

@@ -162,19 +162,34 @@ def _waking_on_signals(context: Any) -> Iterator[Callable[[], None]]:
         yield drain
 
 
-def _block(start: _Function, finish: _Function, cancellable: Any = None, shared: Any = None, check: Optional[_Function] = None) -> Any:
-    """Waits for an asynchronous call in a context of its own, or in the application's context `shared`."""
-    context = shared or GLib.MainContext()
+def _with_ticker(context: Any) -> tuple[Any, Any]:
+    ticker = GLib.timeout_source_new(_GRACE_MS)
+    ticker.set_callback('again'.format)  # a built-in function whose result is always true
+    ticker.attach(context)
+    return context, ticker
+
+
+# The context of a thread's last call. A call takes it away, because a signal handler may make another one meanwhile.
+_spare = threading.local()
+os.register_at_fork(after_in_child=lambda: vars(_spare).clear())
+
+
+def _block(start: _Function, finish: _Function, cancellable: Any = None, shared: Any = None, check: Optional[_Function] = None,
+           reuse: bool = False) -> Any:
+    """Waits for an asynchronous call in a context of its own, or in the application's context `shared`. `reuse` is for the
+    calls of a client, which leave nothing in their context."""
     call = _Call(cancellable)
+    context, ticker = (reuse and vars(_spare).pop('context', None)) or _with_ticker(shared or GLib.MainContext())
     try:
         call.start(context, start)
         # A signal nearly always interrupts poll() by itself, and most calls end before making sure of that has paid off.
-        grace = GLib.timeout_source_new(_GRACE_MS)
-        grace.set_callback(bool)
-        grace.attach(context)
-        while not call.results and not grace.is_destroyed():
+        grace_end = time.monotonic() + _GRACE_MS / 2000
+        while not call.results and time.monotonic() < grace_end:
             context.iteration(True)
-        grace.destroy()
+        if reuse and call.results:
+            _spare.context = context, ticker
+        else:
+            ticker.destroy()
         if not call.results:
             with _waking_on_signals(context) as drain:
                 while not call.results:
@@ -184,6 +199,8 @@ def _block(start: _Function, finish: _Function, cancellable: Any = None, shared:
                     drain()
     except BaseException:
         call.cancellable.cancel()
+        vars(_spare).clear()
+        ticker.destroy()
         # After an exception in start(), it is unknown whether a result will come.
         while shared is None and not call.results and (call.has_started or context.pending()):
             context.iteration(call.has_started)
@@ -407,7 +424,8 @@ def _wrap_pair(cls: Any, name: str) -> None:
         keywords = bind(arguments, keywords)
         if threading.current_thread() is not threading.main_thread():
             return direct(self, **keywords)  # signal handlers only run in the main thread
-        return _block(functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
+        return _block(functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'],
+                      reuse=isinstance(self, _module.Client))
 
     def asynchronous(self: Any, *arguments: Any, **keywords: Any) -> Any:
         bridge = None if len(arguments) > len(names) or 'callback' in keywords else _AsyncioBridge.find()
