@@ -577,20 +577,24 @@ shorten (const char *text)
   return g_utf8_make_valid (cut, -1);
 }
 
+char *
+hw_dbus_door_explain (HwDBusDoor *self, HwDBusPeer *peer, const GError *error)
+{
+  const HwErrorDetails *details = hw_error_get_details (error);
+  g_autoptr (GError) told = hw_culprits_disclose (self->engine, &peer->caller, error);
+  g_autofree char *text = shorten (told->message);
+
+  if (details == NULL || details->retry_after_ms < 0 || strstr (text, "retry-after-ms=") != NULL)
+    return g_steal_pointer (&text);
+  return g_strdup_printf ("%s, retry-after-ms=%" G_GINT64_FORMAT, text, details->retry_after_ms);
+}
+
 void
 hw_dbus_call_fail (HwDBusCall *self, GError *error)
 {
   g_autoptr (GError) owned = error;
-  gint64 retry_after_ms = hw_error_get_details (error)->retry_after_ms;
-  g_autoptr (GError) told = hw_culprits_disclose (self->door->engine, &self->peer->caller, error);
-  g_autofree char *text = shorten (told->message);
-  GVariant *body;
+  GVariant *body = g_variant_new_take_string (hw_dbus_door_explain (self->door, self->peer, error));
 
-  if (retry_after_ms >= 0 && strstr (text, "retry-after-ms=") == NULL)
-    body = g_variant_new_take_string (
-      g_strdup_printf ("%s, retry-after-ms=%" G_GINT64_FORMAT, text, retry_after_ms));
-  else
-    body = g_variant_new_string (text);
   answer (self, hw_error_table[error->code].dbus_name, g_variant_new_tuple (&body, 1), NULL);
 }
 

@@ -225,6 +225,8 @@ void hw_dbus_call_return_fd (HwDBusCall *self, int fd);
 void hw_dbus_call_fail (HwDBusCall *self, GError *error);
 /* The same, or answers without arguments if @error is NULL. */
 void hw_dbus_call_finish (HwDBusCall *self, GError *error);
+/* Returns: (transfer full): the message with which a call of @peer fails. */
+char *hw_dbus_door_explain (HwDBusDoor *self, HwDBusPeer *peer, const GError *error);
 /* Answers with a new HW_ERROR. */
 void hw_dbus_call_refuse (HwDBusCall *self, HwError code, const char *format, ...)
   G_GNUC_PRINTF (3, 4);

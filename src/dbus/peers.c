@@ -59,6 +59,7 @@ static const struct
   [HW_DBUS_CHARGE_CALL] = { 64, "pending calls" },
   [HW_DBUS_CHARGE_PUBLISH] = { G_MAXUINT, "pending publishes" },
   [HW_DBUS_CHARGE_PUBLISHER] = { 64, "publishers" },
+  [HW_DBUS_CHARGE_SHORTCUT] = { 64, "publishers with as-calls" },
   [HW_DBUS_CHARGE_WORKER] = { 1, "workers" },
   [HW_DBUS_CHARGE_WATCHER] = { 1, "sets of watched objects" },
   [HW_DBUS_CHARGE_MONITOR] = { 256, "monitored buses" },
@@ -729,7 +730,9 @@ hw_dbus_peers_is_idle (HwDBusPeers *self)
       HwDBusPeer *peer = value;
 
       if (!g_queue_is_empty (&peer->held) ||
-          peer->charges.length > peer->counts[HW_DBUS_CHARGE_WATCHER] || peer->presence != NULL)
+          peer->charges.length >
+            peer->counts[HW_DBUS_CHARGE_WATCHER] + peer->counts[HW_DBUS_CHARGE_SHORTCUT] ||
+          peer->presence != NULL)
         return FALSE;
     }
   return TRUE;

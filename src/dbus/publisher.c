@@ -23,6 +23,11 @@
 /* Bytes that are still read of a client that has left: more than its socket holds. */
 #define LEFT_BYTES (1024 * 1024)
 
+/* A client can do without a socket with `as-calls`. So it ends after this long without an answer,
+ * and is refused unless this many more sockets would be granted. */
+#define IDLE_US       (2 * G_TIME_SPAN_SECOND)
+#define SPARE_SOCKETS 64
+
 typedef struct
 {
   HwDBusCharge charge;    /* first: leads back here */
@@ -42,6 +47,11 @@ typedef struct
   gboolean is_full; /* lines wait until the client has read answers */
   gboolean is_deaf; /* the client reads no answers any more */
   gboolean is_over; /* the bound of bodies has ended the input */
+
+  gboolean as_calls;
+  gboolean has_said_end;
+  HwPolled idle_check;
+  gint64 used_us;
 } Publisher;
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -118,7 +128,7 @@ read_input (HwLinePublisher *lines, gpointer user_data)
   if (n > 0)
     hw_line_buffer_commit (input, (gsize) n);
   else if (n == 0 || errno != EAGAIN)
-    hw_line_publisher_end (lines, TRUE);
+    hw_line_publisher_end (lines, !self->as_calls);
   else if (!self->has_left)
     return FALSE;
   if (!self->has_left)
@@ -149,6 +159,37 @@ has_room (gpointer user_data)
 }
 
 static void
+note_use (Publisher *self)
+{
+  if (!self->as_calls)
+    return;
+  self->door->n_calls++;
+  self->used_us = g_get_monotonic_time ();
+}
+
+static void
+check_idle (gpointer user_data)
+{
+  Publisher *self = user_data;
+
+  if (g_get_monotonic_time () >= self->used_us + IDLE_US)
+    hw_line_publisher_drain (self->lines);
+  else
+    hw_polled_set_due (&self->idle_check, self->used_us + IDLE_US);
+}
+
+static void
+add_call_error (Publisher *self, guint64 line, const GError *error)
+{
+  g_autofree char *text = hw_dbus_door_explain (self->door, self->peer, error);
+  g_autoptr (GString) json = hw_error_json_begin_text (hw_error_json_get_code (error), text);
+  int code = error->domain == HW_ERROR ? error->code : HW_ERROR_INVALID_OPTION;
+
+  g_string_append_printf (self->answers, "%s,\"name\":\"%s\",\"line\":%" G_GUINT64_FORMAT "}\n",
+                          json->str, hw_error_table[code].dbus_name, line);
+}
+
+static void
 add_answer (
   gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error)
 {
@@ -157,6 +198,7 @@ add_answer (
   g_autoptr (GError) told = NULL;
   guint64 last_line;
 
+  note_use (self);
   if (self->is_deaf)
     return;
   if (error == NULL)
@@ -166,6 +208,11 @@ add_answer (
                                 "{\"id\":%" G_GUINT64_FORMAT ",\"duplicate\":true}\n", id);
       else
         append_id (self->answers, id);
+      return;
+    }
+  if (self->as_calls)
+    {
+      add_call_error (self, line, error);
       return;
     }
   told = hw_culprits_disclose (self->door->engine, &self->peer->caller, error);
@@ -182,6 +229,7 @@ add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition, gboolea
 {
   Publisher *self = user_data;
 
+  note_use (self);
   if (!self->is_deaf)
     g_string_append_printf (self->answers, "{\"at\":%" G_GINT64_FORMAT "%s%s}\n", at_ms,
                             is_volatile ? ",\"inMemory\":true" : "",
@@ -213,7 +261,10 @@ charge_input (Publisher *self)
                                                &self->input, input->end - input->start))
     {
       self->is_over = TRUE;
-      hw_line_publisher_stop (self->lines);
+      if (self->as_calls)
+        hw_line_publisher_drain (self->lines);
+      else
+        hw_line_publisher_stop (self->lines);
     }
 }
 
@@ -222,6 +273,8 @@ publisher_close (Publisher *self)
 {
   hw_dbus_charge_release (&self->charge);
   g_queue_unlink (&self->door->publishers, &self->link);
+  if (self->as_calls)
+    hw_polled_clear (&self->idle_check);
   hw_line_publisher_free (self->lines);
   close_socket (self->fd);
   hw_claim_clear (&self->socket);
@@ -238,6 +291,11 @@ turn_done (gpointer user_data, HwLinesState state)
   Publisher *self = user_data;
   GIOCondition condition = 0;
 
+  if (state == HW_LINES_FINISHED && self->as_calls && !self->has_said_end)
+    {
+      self->has_said_end = TRUE;
+      g_string_append (self->answers, "{\"end\":true}\n");
+    }
   flush (self);
   if (state == HW_LINES_FINISHED && (get_unsent (self) == 0 || self->has_left))
     {
@@ -276,6 +334,7 @@ typedef struct
   const char *client;
   guint on_limit; /* index in `on_limit_words` */
   HwRefusal on_error;
+  gboolean as_calls;
 } OpenOptions;
 
 static const char *const on_limit_words[] = { "wait", "refuse", NULL };
@@ -294,6 +353,7 @@ static const HwField specs[] = {
     on_limit_words },
   { "on-error", HW_FIELD_WORD, G_STRUCT_OFFSET (OpenOptions, on_error), 0, 0, NULL,
     on_error_words },
+  { "as-calls", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (OpenOptions, as_calls) },
   { NULL },
 };
 
@@ -357,6 +417,17 @@ make_pair (int fds[2], GError **error)
   return FALSE;
 }
 
+static gboolean
+check_spare_sockets (HwDBusDoor *door, HwDBusPeer *peer, GError **error)
+{
+  HwClaim claim = { 0 };
+  gboolean has_spare =
+    hw_engine_claim_sockets (door->engine, &peer->caller, &claim, SPARE_SOCKETS + 1, error);
+
+  hw_claim_clear (&claim);
+  return has_spare;
+}
+
 /* @client_fd: (out) (transfer full): the client's end of the socket. */
 static gboolean
 open_publisher (HwDBusDoor *door,
@@ -368,8 +439,11 @@ open_publisher (HwDBusDoor *door,
   Publisher *self = g_new0 (Publisher, 1);
   int fds[2];
 
-  if (!hw_dbus_charge_take (&self->charge, peer, HW_DBUS_CHARGE_PUBLISHER, 0, on_peer_left,
-                            error) ||
+  self->as_calls = options->refusal == HW_REFUSAL_CALLS;
+  if ((self->as_calls && !check_spare_sockets (door, peer, error)) ||
+      !hw_dbus_charge_take (&self->charge, peer,
+                            self->as_calls ? HW_DBUS_CHARGE_SHORTCUT : HW_DBUS_CHARGE_PUBLISHER, 0,
+                            on_peer_left, error) ||
       !hw_dbus_door_claim_socket (door, peer, &self->socket, error) || !make_pair (fds, error))
     {
       hw_claim_clear (&self->socket);
@@ -384,6 +458,11 @@ open_publisher (HwDBusDoor *door,
   self->fd = fds[0];
   self->answers = g_string_new (NULL);
   self->lines = hw_line_publisher_new (options, &publisher_class, self);
+  if (self->as_calls)
+    {
+      hw_polled_init (&self->idle_check, check_idle, self);
+      hw_polled_set_due (&self->idle_check, g_get_monotonic_time () + IDLE_US);
+    }
   if (!hw_polled_set_socket (hw_line_publisher_get_polled (self->lines), self->fd, error))
     {
       publisher_close (self);
@@ -421,7 +500,7 @@ hw_dbus_publisher_open (HwDBusCall *call, HwBus *bus)
   wanted.principal = principal;
   wanted.is_dbus = TRUE;
   wanted.client = values.client;
-  wanted.refusal = values.on_error;
+  wanted.refusal = values.as_calls ? HW_REFUSAL_CALLS : values.on_error;
   wanted.refuses_over_rate = values.on_limit != 0;
   if (open_publisher (door, call->peer, &wanted, &fd, &error))
     hw_dbus_call_return_fd (call, fd);

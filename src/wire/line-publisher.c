@@ -50,6 +50,7 @@ struct _Flight
   gint64 at_ms;           /* not 0: its one event is scheduled */
   gboolean is_repetition; /* its one event has a key that was used before */
   gboolean is_volatile;   /* see HwBatch */
+  gboolean is_storing;    /* it went straight to the local store */
   Line lines[];
 };
 
@@ -77,7 +78,8 @@ struct _HwLinePublisher
   guint n_lines;  /* of all flights */
   guint64 cost;   /* of all flights */
 
-  guint64 last_line; /* see hw_line_publisher_get_last_line() */
+  GError *store_error; /* owned, nullable: has refused a line, with HW_REFUSAL_CALLS */
+  guint64 last_line;   /* see hw_line_publisher_get_last_line() */
 
   Flight *held; /* borrowed, nullable: waits for the bus, the rates or room before handlers */
   HwBatch *held_batch; /* owned, nullable: events of `held` */
@@ -152,6 +154,7 @@ publisher_unref (HwLinePublisher *self)
     flight_free (g_queue_pop_head_link (&self->flights)->data);
   hw_line_buffer_clear (&self->input);
   g_clear_pointer (&self->principal, hw_principal_unref);
+  g_clear_error (&self->store_error);
   g_free (self->client);
   g_free (self->bus_name);
   g_free (self);
@@ -207,6 +210,11 @@ answer_line (HwLinePublisher *self, const Line *line)
         hw_security_monitor_add_refusal (self->engine->security, self->maker.caller, self->bus_name,
                                          line->error, hw_clock_now ());
       heed_refusal (self);
+      if (self->refusal == HW_REFUSAL_CALLS)
+        {
+          self->klass->answer (self->user_data, line->number, 0, FALSE, line->error);
+          return;
+        }
       self->is_over =
         self->refusal == HW_REFUSAL_ENDS ||
         g_error_matches (line->error, HW_ERROR, HW_ERROR_CLOSED) ||
@@ -264,17 +272,32 @@ end_pending (Flight *flight)
 
 /* --- Publishing ----------------------------------------------------------------------------- */
 
+static gboolean
+follows_no_refusal (HwBatch *batch, HwLog *log)
+{
+  return ((Flight *) batch->user_data)->publisher->store_error == NULL;
+}
+
 static void
 flight_done (HwBatch *batch, const GError *error, gpointer user_data)
 {
   Flight *flight = user_data;
+  HwLinePublisher *self = flight->publisher;
   guint64 id = batch->first_id;
 
+  if (error == NULL && batch->is_skipped)
+    error = self->store_error;
   flight->is_repetition = batch->is_repetition;
   flight->at_ms = batch->at_ms;
   flight->is_volatile = batch->is_volatile;
   if (error != NULL)
     flight_refuse (flight, 0, error, TRUE);
+  if (error != NULL && self->refusal == HW_REFUSAL_CALLS)
+    {
+      heed_refusal (self);
+      if (flight->is_storing && self->store_error == NULL)
+        self->store_error = g_error_copy (error);
+    }
   for (guint i = 0; i < flight->n_lines; i++)
     {
       if (flight->lines[i].error == NULL)
@@ -301,6 +324,7 @@ static void
 hand_over (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
 {
   g_autoptr (HwBus) bus = g_object_ref (self->bus);
+  guint n_unstored = bus->n_unstored;
 
   if (batch->has_expiring)
     {
@@ -310,6 +334,7 @@ hand_over (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
     }
   begin_pending (flight);
   hw_engine_publish (self->engine, self->maker.caller, bus, batch, now);
+  flight->is_storing = bus->n_unstored > n_unstored;
 }
 
 static gint64
@@ -391,7 +416,9 @@ publish (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
       return;
     }
   batch->origin = self->origin;
-  wait_us = get_wait_us (self, batch, now);
+  if (self->refusal == HW_REFUSAL_CALLS && self->flights.length > 1)
+    batch->is_wanted = follows_no_refusal;
+  wait_us = self->refusal == HW_REFUSAL_CALLS ? 0 : get_wait_us (self, batch, now);
   if (has_to_wait (self, wait_us))
     hold (self, flight, batch, 0, 0, wait_us);
   else if (is_divisible && wait_us > 0)
@@ -485,6 +512,8 @@ is_durable (HwLinePublisher *self)
 static guint
 get_flight_lines (HwLinePublisher *self)
 {
+  if (self->refusal == HW_REFUSAL_CALLS)
+    return 1;
   return self->refusal == HW_REFUSAL_ENDS && is_durable (self) ? DURABLE_FLIGHT
                                                                : HW_DISPATCH_EVENTS;
 }
@@ -649,9 +678,23 @@ get_window (HwLinePublisher *self)
   return is_durable (self) ? DURABLE_WINDOW : WINDOW;
 }
 
+/* Whether the next line is sure to fail if one under way does. Only the local store sees to that.
+ */
+static gboolean
+shares_fate (HwLinePublisher *self)
+{
+  const Flight *last = g_queue_peek_tail (&self->flights);
+
+  return last == NULL ||
+         (last->is_storing && self->bus != NULL && self->bus->change == NULL &&
+          !hw_log_is_in_cluster (self->bus->log) && !hw_engine_has_pre (self->engine, self->bus));
+}
+
 static gboolean
 has_window (HwLinePublisher *self)
 {
+  if (self->refusal == HW_REFUSAL_CALLS && !shares_fate (self))
+    return FALSE;
   return self->cost < WINDOW_BYTES && self->n_lines + HW_DISPATCH_EVENTS <= get_window (self) &&
          (self->klass->has_room == NULL || self->klass->has_room (self->user_data));
 }
@@ -751,7 +794,8 @@ hw_line_publisher_new (const HwLinePublisherOptions *options,
   g_set_weak_pointer (&self->bus, options->bus);
   self->has_bus = options->bus != NULL;
   self->bus_name = g_strdup (self->has_bus ? options->bus->log->name : options->bus_name);
-  self->keeps_bus = hw_activity_add_publisher (self->engine, options->caller, self->bus_name);
+  self->keeps_bus = options->refusal != HW_REFUSAL_CALLS &&
+                    hw_activity_add_publisher (self->engine, options->caller, self->bus_name);
   self->principal = options->principal != NULL ? hw_principal_ref (options->principal) : NULL;
   self->client = g_strdup (options->client);
   self->origin = options->origin;
@@ -817,6 +861,13 @@ void
 hw_line_publisher_hurry (HwLinePublisher *self)
 {
   self->refuses_over_rate = TRUE;
+  wake (self);
+}
+
+void
+hw_line_publisher_drain (HwLinePublisher *self)
+{
+  self->is_input_over = self->is_exhausted = TRUE;
   wake (self);
 }
 

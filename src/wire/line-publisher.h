@@ -14,6 +14,7 @@ typedef enum
   HW_REFUSAL_SKIPS, /* the next line is taken */
   HW_REFUSAL_STOPS, /* no further line is taken; lines that are under way are published */
   HW_REFUSAL_ENDS,  /* no line behind it is published or answered */
+  HW_REFUSAL_CALLS, /* each line is judged alone, and none behind it is published */
 } HwRefusal;
 
 /* How a turn of the main loop ended. */
@@ -105,6 +106,8 @@ void hw_line_publisher_run (HwLinePublisher *self);
 void hw_line_publisher_end (HwLinePublisher *self, gboolean is_whole);
 /* The client has left: from now on, lines over the rates are refused. */
 void hw_line_publisher_hurry (HwLinePublisher *self);
+/* Takes no further line. Lines under way are answered. */
+void hw_line_publisher_drain (HwLinePublisher *self);
 /* headwayd stops: lines under way are answered, and the next one is refused with UNAVAILABLE. */
 void hw_line_publisher_stop (HwLinePublisher *self);
 

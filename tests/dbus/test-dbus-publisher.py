@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """OpenPublisher: lines of NDJSON on a socket, answered one by one."""
+import contextlib
 import json
 import os
 import socket
@@ -641,6 +642,32 @@ def many_lines_wait_for_an_interceptor(server, name):
     codes = [answer.get('code') for answer in answers['c']]
     same({None, 'unavailable'}, set(codes))
     same([text for text in data if text.startswith('c')], [f'c{number}' for number in range(500) if codes[number] is None])
+
+
+# -- as-calls --------------------------------------------------------------------------------------
+
+@suite.test
+def as_calls_takes_no_line_behind_a_refusal(server, name):
+    bus = server.client().bus(name)
+    answers = []
+    while len(answers) < 2:  # on a busy machine, the socket may end before it is used
+        publisher = Publisher(bus, as_calls=GLib.Variant('b', True))
+        with contextlib.suppress(BrokenPipeError):
+            publisher.send(event(), event('*'), event())
+        answers = [json.loads(line) for line in publisher.file]
+    first, refusal, end = answers
+    same((first, refusal['name'].split('.')[-1], end), ({'id': 1}, 'InvalidTopic', {'end': True}))
+    same(len(published(bus)), 1)
+
+
+@suite.test
+def as_calls_hinders_no_publisher_and_ends_when_idle(server, name):
+    bus = server.client().bus(name)
+    idle = Publisher(bus, as_calls=GLib.Variant('b', True))
+    others = [Publisher(bus) for _ in range(64)]
+    same(idle.answers(2), [{'end': True}, None])
+    for other in others:
+        other.close()
 
 
 if __name__ == '__main__':
