@@ -34,6 +34,8 @@ hw_call_free (HwCall *self)
   g_clear_pointer (&self->dbus.parameters, g_variant_unref);
   g_free (self->http.path);
   g_clear_pointer (&self->http.body, g_bytes_unref);
+  g_clear_object (&self->line.draft);
+  g_clear_error (&self->line.error);
   g_free (self->key);
   g_free (self->topic);
   g_free (self->principal);
@@ -406,13 +408,37 @@ attempt (gpointer user_data)
 }
 
 void
-hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
+hw_call_prepare (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
 {
   self->pump = pump;
   self->func = func;
   self->user_data = user_data;
   self->retry =
     (HwRetry){ pump, attempt, self, HW_RETRY_SENDER_MS, .has_deadline = !self->is_wait };
+}
+
+void
+hw_call_attempt (HwCall *self)
+{
+  attempt (self);
+}
+
+void
+hw_call_conclude (HwCall *self, guint64 id, GError *error)
+{
+  if (error != NULL)
+    {
+      fail (self, error);
+      return;
+    }
+  self->result = g_variant_ref_sink (g_variant_new_uint64 (id));
+  finish (self);
+}
+
+void
+hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
+{
+  hw_call_prepare (self, pump, func, user_data);
   if (self->gate == NULL || g_cancellable_is_cancelled (self->gate))
     attempt (self);
   else

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/operations.h"
+#include "lib/event.h"
 #include "lib/http.h"
 #include "lib/retry.h"
 
@@ -89,6 +90,14 @@ struct _HwCall
     GVariant *(*read) (const char *body);                   /* nullable */
     gboolean (*read_page) (HwCall *call, const char *body); /* nullable: as for D-Bus */
   } http;
+  /* Of a publish that may bypass the message bus; see shortcut.h. */
+  struct
+  {
+    HeadwayEvent *draft; /* owned, nullable */
+    gsize bytes;         /* not 0: the line waits for its answer */
+    guint64 id;
+    GError *error; /* owned, nullable */
+  } line;
 
   GVariant *result; /* owned, nullable */
   GError *error;    /* owned, nullable; a call that has one before its start sends nothing */
@@ -112,6 +121,12 @@ struct _HwCall
 
 /* Never calls @func before it returns. */
 void hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data);
+/* The two halves of hw_call_start(), for a call without a gate. */
+void hw_call_prepare (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data);
+void hw_call_attempt (HwCall *self);
+/* In place of hw_call_attempt(), takes the outcome of a publish that was sent in another way. May
+ * call the function. @error: (transfer full) (nullable). */
+void hw_call_conclude (HwCall *self, guint64 id, GError *error);
 /* Over HTTP, half-closes the connection, so that headwayd answers a long poll at once. */
 void hw_call_hang_up (HwCall *self);
 /* Gives up without calling the function. Idempotent. */

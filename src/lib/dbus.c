@@ -165,6 +165,15 @@ create_call (HwRemote *self, const char *interface, const char *method)
                                          interface, method);
 }
 
+/* Publishes get their order from their lane. */
+static gboolean
+precedes_publishes (const char *interface, const char *method)
+{
+  return (g_str_equal (interface, HW_DBUS_BUS_INTERFACE) && strstr (method, "Publish") == NULL) ||
+         g_str_equal (interface, HW_DBUS_MANAGER_INTERFACE) ||
+         g_str_equal (interface, HW_DBUS_REGISTRATION_INTERFACE);
+}
+
 void
 hw_remote_call (HwRemote *self,
                 const char *interface,
@@ -179,18 +188,20 @@ hw_remote_call (HwRemote *self,
                             (self->may_start ? 0 : G_DBUS_MESSAGE_FLAGS_NO_AUTO_START) |
                               (callback != NULL ? 0 : G_DBUS_MESSAGE_FLAGS_NO_REPLY_EXPECTED));
   if (callback == NULL)
+    g_dbus_connection_send_message (self->connection, message, G_DBUS_SEND_MESSAGE_FLAGS_NONE, NULL,
+                                    NULL);
+  else
     {
-      g_dbus_connection_send_message (self->connection, message, G_DBUS_SEND_MESSAGE_FLAGS_NONE,
-                                      NULL, NULL);
-      return;
+      hw_pump_enter (self->pump);
+      g_dbus_connection_send_message_with_reply (self->connection, message,
+                                                 G_DBUS_SEND_MESSAGE_FLAGS_NONE, self->timeout_ms,
+                                                 NULL, self->cancellable, hw_pump_on_ready,
+                                                 hw_pump_track (self->pump, self->cancellable,
+                                                                callback, self->user_data));
+      hw_pump_leave (self->pump);
     }
-  hw_pump_enter (self->pump);
-  g_dbus_connection_send_message_with_reply (self->connection, message,
-                                             G_DBUS_SEND_MESSAGE_FLAGS_NONE, self->timeout_ms, NULL,
-                                             self->cancellable, hw_pump_on_ready,
-                                             hw_pump_track (self->pump, self->cancellable, callback,
-                                                            self->user_data));
-  hw_pump_leave (self->pump);
+  if (precedes_publishes (interface, method))
+    g_atomic_int_inc (&hw_pump_get_link (self->pump)->n_requests);
 }
 
 static GError *

@@ -281,6 +281,17 @@ hw_guards_waive (HwLink *link, const char *key)
 }
 
 gboolean
+hw_guards_exist (HwLink *link)
+{
+  g_autoptr (GMutexLocker) locker = lock_for (link);
+
+  for (GSList *at = locker != NULL ? guards : NULL; at != NULL; at = at->next)
+    if (is_of (at->data, link))
+      return TRUE;
+  return FALSE;
+}
+
+gboolean
 hw_guards_want_mark (HwLink *link, const char *bus)
 {
   g_autoptr (GMutexLocker) locker = lock_for (link);

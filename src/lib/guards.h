@@ -72,6 +72,8 @@ HwGuardRelation hw_guards_relate (HwLink *link, gboolean is_blocking);
 gboolean hw_guards_is_deciding (HwLink *link, const char *key, gboolean is_nested);
 /* Lets the publish with @key skip the handlers of this thread, which is waiting for it. */
 void hw_guards_waive (HwLink *link, const char *key);
+/* Whether the connection has any `pre` handler. */
+gboolean hw_guards_exist (HwLink *link);
 /* Whether independent publishes to @bus have to be marked. */
 gboolean hw_guards_want_mark (HwLink *link, const char *bus);
 /* FALSE if no handler of the connection can be called for @topic. */

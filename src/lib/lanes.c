@@ -4,6 +4,7 @@
 #include "lib/lanes.h"
 
 #include "lib/guards.h"
+#include "lib/shortcut.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -24,6 +25,7 @@ typedef struct
 {
   HwPump *pump;           /* owned; guards `jobs` */
   GQueue jobs;            /* Job (borrowed); the first one runs */
+  HwShortcut *shortcut;   /* owned */
   GSource *cancel_alarm;  /* owned: rings when any of them is cancelled */
   GSource *closed_source; /* owned */
   GThread *thread;        /* nullable, only compared */
@@ -74,7 +76,22 @@ start_job (Job *job)
       job->call->limit_wait (job->call,
                              CLAMP (ROUND_MS / job->lane->jobs.length, TURN_MS_MIN, TURN_MS_MAX));
     }
-  hw_call_start (job->call, job->lane->pump, end_job, job);
+  hw_shortcut_start (job->lane->shortcut, job->call, end_job, job);
+}
+
+static void
+send_ahead (gpointer data)
+{
+  Lane *lane = data;
+
+  for (GList *at = lane->jobs.head->next; at != NULL; at = at->next)
+    {
+      Job *job = at->data;
+
+      if (g_cancellable_is_cancelled (job->cancellable) ||
+          !hw_shortcut_send_ahead (lane->shortcut, job->call))
+        break;
+    }
 }
 
 static void
@@ -98,6 +115,7 @@ end_job (HwCall *call, gpointer user_data)
   Job *next = job->link.prev == NULL && job->link.next != NULL ? job->link.next->data : NULL;
 
   hw_call_stop (call);
+  hw_shortcut_end (lane->shortcut, call);
   g_clear_signal_handler (&job->cancel_handler, job->cancellable);
   g_clear_object (&job->cancellable);
   hw_source_clear (&job->waiver);
@@ -206,6 +224,8 @@ add_job (Lane *lane, Job *job, GCancellable *cancellable)
     ring (lane->cancel_alarm);
   if (lane->jobs.length == 1)
     start_job (job);
+  else
+    hw_shortcut_wake (lane->shortcut);
 }
 
 /* --- Lanes ---------------------------------------------------------------------------------- */
@@ -327,6 +347,7 @@ take_lane (HwLanes *self, HwCall *call, gboolean is_async)
     {
       lane = g_new0 (Lane, 1);
       lane->pump = hw_pump_new (self->link, self->client, self->tidy);
+      lane->shortcut = hw_shortcut_new (lane->pump, send_ahead, lane);
       lane->closed_source = hw_pump_watch (lane->pump, self->link->closed, on_closed, lane);
       lane->cancel_alarm = hw_pump_add_alarm (lane->pump);
       g_source_set_callback (lane->cancel_alarm, on_cancelled, lane, NULL);
@@ -367,6 +388,7 @@ hw_lanes_tidy (HwLanes *self)
       self->lanes = g_slist_delete_link (self->lanes, at);
       hw_source_clear (&lane->closed_source);
       hw_source_clear (&lane->cancel_alarm);
+      hw_shortcut_free (lane->shortcut);
       hw_pump_free (lane->pump);
       g_free (lane);
     }

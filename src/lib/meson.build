@@ -46,6 +46,7 @@ lib_sources = lib_public_sources + files(
   'pump.c',
   'retry.c',
   'seen.c',
+  'shortcut.c',
   'sse-parser.c',
   'stop-signals.c',
   'transient.c',

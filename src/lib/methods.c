@@ -4,6 +4,7 @@
 #include "lib/methods.h"
 
 #include "base/fields-json.h"
+#include "base/limits.h"
 #include "lib/advice.h"
 #include "lib/error.h"
 #include "lib/event.h"
@@ -16,6 +17,9 @@
 
 /* A message bus drops the connection of a program that sends much more in one message. */
 #define MESSAGE_BYTES_MAX (16 * 1024 * 1024)
+/* Larger events are calls. A line with all its texts is within the limit of any headwayd. */
+#define LINE_DATA_MAX (32 * 1024)
+#define LINE_NAME_MAX 512
 
 HwCall *
 hw_call_new (const char *bus, const char *http_method, const char *path)
@@ -239,6 +243,45 @@ write_parameters (HwCall *call, HeadwayEvent **events, gsize n_events)
   return g_variant_get_size (call->dbus.parameters);
 }
 
+static void
+write_draft (HwCall *call, gboolean is_http)
+{
+  write_parameters (call, &call->line.draft, 1);
+}
+
+/* @text: (nullable). */
+static gboolean
+fits_line (const char *text, gsize max)
+{
+  gsize length = text != NULL ? strcspn (text, "\r\n") : 0;
+
+  return text == NULL || (length > 0 && length <= max && text[length] == '\0' &&
+                          !g_ascii_isspace (*text) && !g_ascii_isspace (text[length - 1]));
+}
+
+static gboolean
+is_plain_originator (const char *text)
+{
+  return text == NULL ||
+         (fits_line (text, HW_CLIENT_MAX) &&
+          text[strspn (text, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._:-")] == '\0');
+}
+
+/* A line would lose the white space around its data, and an option that is out of range would be
+ * refused in other words. */
+static gboolean
+can_be_line (const HeadwayEvent *event)
+{
+  return !hw_draft_is_scheduled (event) && !event->transient && !event->restore &&
+         !event->replace && event->time_zone == NULL && event->request == 0 &&
+         event->ttl_ms <= HW_ID_MAX && event->priority >= -HW_JOB_PRIORITY_MAX &&
+         event->priority <= HW_JOB_PRIORITY_MAX && fits_line (event->data, LINE_DATA_MAX) &&
+         fits_line (event->topic, LINE_NAME_MAX) && fits_line (event->event_type, LINE_NAME_MAX) &&
+         fits_line (event->principal, LINE_NAME_MAX) && fits_line (event->key, HW_KEY_MAX) &&
+         fits_line (event->meta, HW_META_MAX) && (event->meta == NULL || *event->meta == '{') &&
+         is_plain_originator (event->originator);
+}
+
 static HwCall *
 create_bus (const char *name, const char *storage)
 {
@@ -315,6 +358,14 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
       /* The key tells which request is for this publish. */
       if (call->key == NULL && !events[0]->replace)
         call->key = hw_method_create_key ();
+    }
+  else if (n_events == 1 && !hw_link_is_http (link) && can_be_line (events[0]))
+    {
+      call->line.draft = hw_draft_copy (events[0], NULL);
+      if (events[0]->topic == NULL)
+        call->line.draft->topic = g_strdup (hw_draft_get_topic (events[0]));
+      call->write = write_draft;
+      return call;
     }
   size = hw_link_is_http (link) ? write_body (call, events, n_events)
                                 : write_parameters (call, events, n_events);

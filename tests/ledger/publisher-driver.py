@@ -122,17 +122,23 @@ class Library(Blocking):
         token = os.environ.get("HEADWAY_TOKEN") if address.startswith("http") else None
         self.client = Headway.Client(uri=address, token=token, retry_ms=retry_ms)
         self.publisher = Headway.Publisher(client=self.client, bus=self.bus)
+        principal = None if token else os.environ.get("LEDGER_PRINCIPAL")
+        self.named = {"principal": principal} if principal else {}
+
+    def publish(self, line):
+        return self.client.publish(self.bus, self.topic, self.encode(line), **self.named)
 
     def publish_async(self, line):
         def on_done(client, result):
             with reporting_event(line, confirms=True):
                 client.publish_events_finish(result)
 
-        self.client.publish_async(self.bus, self.topic, self.encode(line), None, on_done)
+        data = self.encode(line)
+        self.client.publish_async(self.bus, self.topic, data, None, on_done, **self.named)
         self.await_input()
 
     def publish_unheard(self, line):
-        self.client.publish_async(self.bus, self.topic, self.encode(line))
+        self.client.publish_async(self.bus, self.topic, self.encode(line), **self.named)
         self.await_input()
 
     def send_async(self, line):

@@ -75,6 +75,8 @@ class PublisherTrial:
     def begin(self):
         if self.disruption is OBSTACLES["failover"]:
             self.world.declare_token()
+            # Over D-Bus, only a named principal has the same keys on all machines.
+            self.world.env["LEDGER_PRINCIPAL"] = "shared"
         self.bus.create()
         self.disruption.prepare(self.world)
         self.begin_log()

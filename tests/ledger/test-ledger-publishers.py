@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Each event that a program hands over is published, or the program is told."""
+import os
+from unittest import mock
+
 import crossing
 from cluster import servers
 from ledger_case import SEED, LedgerCase
@@ -19,6 +22,14 @@ class Publishers(LedgerCase):
     @long
     def test_no_publisher_is_wrong(self):
         self.assert_right(PublisherTrial, TABLE.cells())
+
+    @long
+    def test_the_library_is_right_on_either_path_alone(self):
+        ways = "library-publish-dbus", "library-async-dbus", "library-unheard-dbus"
+        cells = [cell for cell in TABLE.cells() if cell.way in ways]
+        for first_calls in "0", "1000000000":
+            with mock.patch.dict(os.environ, HEADWAY_TEST_FIRST_CALLS=first_calls):
+                self.assert_right(PublisherTrial, cells)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,541 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/shortcut.h"
+
+#include "base/json-slice.h"
+#include "base/line-buffer.h"
+#include "lib/error.h"
+#include "lib/guards.h"
+
+#include <errno.h>
+#include <glib-unix.h>
+#include <glib/gi18n-lib.h>
+#include <sys/socket.h>
+
+#define N_ROUTES     4
+#define WINDOW_LINES 256
+#define WINDOW_BYTES (128 * 1024)
+#define READ_BYTES   4096
+#define ID_PREFIX    "{\"id\":"
+
+/* The publishes that have to succeed as calls before a socket is worth opening. A refusal ends the
+ * socket, and seldom comes alone. */
+#define CALLS_AT_FIRST      2
+#define CALLS_AFTER_REFUSAL 16
+#define CALLS_AFTER_DENIAL  1000
+/* headwayd closes a socket after such a pause, so rarer publishes get none. */
+#define IDLE_US (2 * G_TIME_SPAN_SECOND)
+
+/* The way to one bus. */
+typedef struct
+{
+  HwShortcut *shortcut; /* borrowed: has self */
+  char *bus;            /* owned, nullable */
+  guint n_calls_left;   /* until the socket is opened */
+  gint64 used_us;
+  int fd;          /* owned while there is `reader` */
+  GSource *reader; /* owned, nullable */
+  GSource *writer; /* owned, nullable */
+  GString *unsent; /* owned */
+  GQueue calls;    /* HwCall (borrowed) of each unanswered line; NULL if it was cancelled */
+  gsize bytes;     /* of the lines of those calls */
+  HwLineBuffer answers;
+} Route;
+
+/* How much had been sent on the message bus at some time. */
+typedef struct
+{
+  guint32 serial;
+  int n_requests; /* see HwLink */
+} Mark;
+
+struct _HwShortcut
+{
+  HwPump *pump; /* borrowed, outlives self */
+  HwPumpFunc fill;
+  gpointer lane;
+  guint n_first_calls;
+  Route routes[N_ROUTES];
+  HwCall *first;      /* borrowed, nullable: the first call of the lane, while it waits here */
+  Route *route;       /* of `first` */
+  gint64 deadline_us; /* of `first` */
+  GSource *alarm;     /* owned: rings by that deadline */
+  gboolean is_advancing;
+  HwRemote opening;
+  GDBusConnection *connection; /* owned, nullable: of the marks */
+  Mark asked;                  /* at the last call */
+  Mark arrived;                /* at the last call that headwayd has answered */
+};
+
+/* --- Sockets -------------------------------------------------------------------------------- */
+
+/* @doubt: (nullable): the error of the first call, if headwayd may have taken unanswered lines. */
+static void
+close_route (Route *self, const GError *doubt)
+{
+  guint n_sent = self->calls.length;
+
+  if (self->reader == NULL)
+    return;
+  for (gsize i = 0; i < self->unsent->len; i++)
+    n_sent -= self->unsent->str[i] == '\n' ? 1 : 0;
+  for (guint i = 0; self->calls.length > 0; i++)
+    {
+      HwCall *call = g_queue_pop_head (&self->calls);
+
+      if (call == NULL)
+        continue;
+      call->line.bytes = 0;
+      if (doubt == NULL || i >= n_sent)
+        continue;
+      call->is_in_doubt = TRUE;
+      if (call == self->shortcut->first)
+        call->line.error = headway_error_from_dbus (doubt, self->bus);
+    }
+  hw_source_clear (&self->reader);
+  hw_source_clear (&self->writer);
+  close (self->fd);
+  g_string_truncate (self->unsent, 0);
+  hw_line_buffer_clear (&self->answers);
+  self->bytes = 0;
+  self->n_calls_left = MAX (self->n_calls_left, CALLS_AT_FIRST);
+}
+
+/* Returns: whether to wait for room. Leaves errors to on_readable(), which finds the last answers.
+ */
+static gboolean
+send_some (Route *self)
+{
+  ssize_t n = send (self->fd, self->unsent->str, self->unsent->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+
+  if (n < 0)
+    return errno == EAGAIN || errno == EINTR;
+  return g_string_erase (self->unsent, 0, n)->len > 0;
+}
+
+static gboolean
+on_writable (int fd, GIOCondition condition, gpointer user_data)
+{
+  Route *self = user_data;
+
+  if (!send_some (self))
+    hw_source_clear (&self->writer);
+  return G_SOURCE_CONTINUE;
+}
+
+static void
+flush (Route *self)
+{
+  if (self->unsent->len > 0 && self->writer == NULL && send_some (self))
+    self->writer = hw_pump_add (self->shortcut->pump, g_unix_fd_source_new (self->fd, G_IO_OUT),
+                                G_SOURCE_FUNC (on_writable), self);
+}
+
+static void
+add_line (Route *self, HwCall *call)
+{
+  gsize before = self->unsent->len;
+
+  hw_draft_append_json (call->line.draft, call->key, self->unsent);
+  call->line.bytes = g_string_append_c (self->unsent, '\n')->len - before;
+  self->bytes += call->line.bytes;
+  g_queue_push_tail (&self->calls, call);
+}
+
+static GError *
+read_refusal (Route *self, const char *json)
+{
+  g_autofree char *name = hw_json_text_dup_string (json, "name");
+  g_autofree char *text = hw_json_text_dup_string (json, "error");
+  g_autoptr (GError) error = NULL;
+
+  if (name == NULL || text == NULL)
+    return hw_failure_new_bad_answer ();
+  error = g_dbus_error_new_for_dbus_error (name, text);
+  return headway_error_from_dbus (error, self->bus);
+}
+
+static void
+take_answer (Route *self, const char *answer, gsize length)
+{
+  g_autofree char *json = g_strndup (answer, length);
+  HwCall *call;
+
+  if (g_str_has_prefix (json, "{\"end\":"))
+    {
+      close_route (self, NULL);
+      return;
+    }
+  call = g_queue_pop_head (&self->calls);
+  if (call == NULL)
+    return;
+  self->bytes -= call->line.bytes;
+  call->line.bytes = 0;
+  if (g_str_has_prefix (json, ID_PREFIX))
+    call->line.id = g_ascii_strtoull (json + strlen (ID_PREFIX), NULL, 10);
+  if (call->line.id > 0)
+    return;
+  call->line.error = read_refusal (self, json);
+  self->n_calls_left = CALLS_AFTER_REFUSAL;
+}
+
+/* Returns: (nullable): NULL if all routes still have lines for other buses. */
+static Route *
+take_route (HwShortcut *self, const char *bus)
+{
+  Route *oldest = NULL;
+
+  for (Route *route = self->routes; route < self->routes + N_ROUTES; route++)
+    if (g_strcmp0 (route->bus, bus) == 0)
+      return route;
+    else if (route->calls.length == 0 && (oldest == NULL || route->used_us < oldest->used_us))
+      oldest = route;
+  if (oldest == NULL)
+    return NULL;
+  close_route (oldest, NULL);
+  g_free (oldest->bus);
+  oldest->bus = g_strdup (bus);
+  oldest->n_calls_left = self->n_first_calls;
+  return oldest;
+}
+
+/* --- Order ---------------------------------------------------------------------------------- */
+
+static int
+count_requests (HwShortcut *self)
+{
+  return g_atomic_int_get (&hw_pump_get_link (self->pump)->n_requests);
+}
+
+/* @remote has just sent a call, after @n_requests others. */
+static void
+set_mark (HwShortcut *self, const HwRemote *remote, int n_requests)
+{
+  if (remote->connection == NULL)
+    return;
+  if (g_set_object (&self->connection, remote->connection))
+    self->arrived = (Mark){ 0 };
+  self->asked = (Mark){ g_dbus_connection_get_last_serial (self->connection), n_requests };
+}
+
+/* A line would overtake what is still in the message bus, such as the call of a subscription that
+ * has just started. The serial covers all that this thread has sent, also without the library. */
+static gboolean
+may_overtake (HwShortcut *self)
+{
+  return g_dbus_connection_is_closed (self->connection) ||
+         g_dbus_connection_get_last_serial (self->connection) > self->arrived.serial ||
+         count_requests (self) != self->arrived.n_requests;
+}
+
+static gboolean
+is_usable (HwShortcut *self)
+{
+  HwLink *link = hw_pump_get_link (self->pump);
+
+  return hw_link_check (link, NULL) && !hw_guards_exist (link);
+}
+
+static gboolean
+has_answer (const HwCall *call)
+{
+  return call->line.id > 0 || call->line.error != NULL;
+}
+
+/* --- The first call ------------------------------------------------------------------------- */
+
+static void on_opened (GObject *source, GAsyncResult *result, gpointer user_data);
+
+static void
+use_message_bus (HwShortcut *self)
+{
+  HwCall *call = g_steal_pointer (&self->first);
+  int n_requests = count_requests (self);
+
+  hw_call_attempt (call);
+  set_mark (self, &call->remote, n_requests);
+}
+
+static gboolean
+open_route (HwShortcut *self)
+{
+  int n_requests = count_requests (self);
+
+  if (!hw_remote_open (&self->opening, self->pump, self->route->bus, self, NULL) ||
+      !hw_remote_check_fds (&self->opening, NULL))
+    {
+      hw_remote_close (&self->opening);
+      return FALSE;
+    }
+  self->opening.may_start = FALSE;
+  self->opening.timeout_ms = G_MAXINT;
+  hw_remote_call (&self->opening, HW_DBUS_BUS_INTERFACE, "OpenPublisher",
+                  g_variant_new_parsed ("('ndjson', {'as-calls': <true>})"), on_opened);
+  set_mark (self, &self->opening, n_requests);
+  return TRUE;
+}
+
+/* Sends the first call one way or the other, unless it has to wait. */
+static void
+dispatch (HwShortcut *self)
+{
+  Route *route = self->route;
+  HwCall *call = self->first;
+  gboolean is_wanted = call->line.draft != NULL && route->n_calls_left == 0 && is_usable (self);
+
+  if (call->line.bytes > 0 || self->opening.pump != NULL)
+    return;
+  /* The lines of cancelled calls keep their place in the order. */
+  if (route->calls.length > 0 && is_usable (self))
+    return;
+  if (is_wanted && route->reader != NULL && !may_overtake (self))
+    add_line (route, call);
+  else if (!is_wanted || route->reader != NULL || !open_route (self))
+    use_message_bus (self);
+}
+
+/* Setting an alarm costs a system call, so it may ring early. */
+static void
+ring_by (HwShortcut *self, gint64 time_us)
+{
+  gint64 set_us = g_source_get_ready_time (self->alarm);
+
+  if (set_us < 0 || set_us > time_us)
+    g_source_set_ready_time (self->alarm, time_us);
+}
+
+static void
+conclude (HwShortcut *self)
+{
+  HwCall *call = self->first;
+  g_autoptr (GError) error = g_steal_pointer (&call->line.error);
+
+  /* A call creates the bus again. */
+  if (hw_failure_is (error, HEADWAY_ERROR_CLOSED))
+    {
+      use_message_bus (self);
+      return;
+    }
+  self->first = NULL;
+  hw_call_conclude (call, call->line.id, g_steal_pointer (&error));
+}
+
+static void
+advance (HwShortcut *self)
+{
+  self->is_advancing = TRUE;
+  while (self->first != NULL && has_answer (self->first))
+    conclude (self);
+  self->is_advancing = FALSE;
+  if (self->first != NULL)
+    dispatch (self);
+  if (self->first == NULL)
+    return;
+  if (self->first->line.bytes > 0 && is_usable (self) && !may_overtake (self))
+    self->fill (self->lane);
+  flush (self->route);
+  ring_by (self, self->deadline_us);
+}
+
+/* FALSE: nothing more has come. */
+static gboolean
+read_answers (Route *self)
+{
+  const char *answer;
+  gsize length;
+  char *to = hw_line_buffer_reserve (&self->answers, READ_BYTES, &length);
+  ssize_t n = recv (self->fd, to, length, MSG_DONTWAIT);
+
+  if (n > 0)
+    hw_line_buffer_commit (&self->answers, (gsize) n);
+  else if (n == 0 || (errno != EAGAIN && errno != EINTR))
+    {
+      g_autoptr (GError) error =
+                   g_dbus_error_new_for_dbus_error ("org.freedesktop.DBus.Error.NoReply",
+                                                    _ ("the connection to headwayd was lost"));
+
+      close_route (self, error);
+    }
+  while (self->reader != NULL &&
+         hw_line_buffer_next (&self->answers, HW_LINE_MAX, &answer, &length) >= HW_LINE_BLANK)
+    take_answer (self, answer, length);
+  return n > 0;
+}
+
+static gboolean
+on_readable (int fd, GIOCondition condition, gpointer user_data)
+{
+  Route *self = user_data;
+
+  read_answers (self);
+  advance (self->shortcut);
+  return G_SOURCE_CONTINUE;
+}
+
+/* Whatever is wrong, the call reports it in its own words. */
+static void
+on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HwShortcut *self = user_data;
+  Route *route = self->route;
+  g_autoptr (GError) error = NULL;
+
+  route->fd = hw_remote_finish_fd (&self->opening, result, &error);
+  hw_remote_close (&self->opening);
+  if (route->fd >= 0)
+    {
+      self->arrived = self->asked;
+      route->reader = hw_pump_add (self->pump, g_unix_fd_source_new (route->fd, G_IO_IN),
+                                   G_SOURCE_FUNC (on_readable), route);
+    }
+  else if (hw_failure_is_transient (error) || hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS))
+    route->n_calls_left = MAX (self->n_first_calls, 1);
+  else
+    route->n_calls_left = CALLS_AFTER_DENIAL;
+  advance (self);
+}
+
+/* The application may have kept its context from running, and the answer be there. */
+static void
+time_out (HwShortcut *self)
+{
+  g_autoptr (GError) error =
+               g_error_new_literal (G_IO_ERROR, G_IO_ERROR_TIMED_OUT, g_strerror (ETIMEDOUT));
+
+  while (self->route->reader != NULL && read_answers (self->route))
+    continue;
+  if (has_answer (self->first))
+    return;
+  hw_remote_close (&self->opening);
+  close_route (self->route, error);
+  self->route->n_calls_left = CALLS_AFTER_REFUSAL;
+}
+
+static gboolean
+on_alarm (gpointer user_data)
+{
+  HwShortcut *self = user_data;
+
+  if (self->first != NULL && g_get_monotonic_time () >= self->deadline_us)
+    time_out (self);
+  advance (self);
+  return G_SOURCE_CONTINUE;
+}
+
+/* --- For the lane --------------------------------------------------------------------------- */
+
+void
+hw_shortcut_start (HwShortcut *self, HwCall *call, HwCallFunc func, gpointer user_data)
+{
+  HwLink *link = hw_pump_get_link (self->pump);
+  gint64 now_us = g_get_monotonic_time ();
+  Route *route = NULL;
+
+  if (call->is_publish && call->error == NULL && !hw_link_is_http (link) &&
+      (has_answer (call) || hw_link_check (link, NULL)))
+    route = take_route (self, call->bus);
+  self->route = route;
+  if (route == NULL)
+    {
+      call->is_in_doubt |= call->line.bytes > 0;
+      hw_call_start (call, self->pump, func, user_data);
+      return;
+    }
+  if (now_us - route->used_us >= IDLE_US && route->calls.length == 0)
+    {
+      close_route (route, NULL);
+      route->n_calls_left = self->n_first_calls;
+    }
+  route->used_us = now_us;
+  hw_call_prepare (call, self->pump, func, user_data);
+  self->first = call;
+  self->deadline_us = now_us + HW_CALL_TIMEOUT_MS * G_TIME_SPAN_MILLISECOND;
+  if (self->is_advancing)
+    return;
+  if (!has_answer (call))
+    dispatch (self);
+  flush (route);
+  if (self->first != NULL)
+    ring_by (self, has_answer (call) ? 0 : self->deadline_us);
+}
+
+void
+hw_shortcut_wake (HwShortcut *self)
+{
+  if (self->first != NULL)
+    ring_by (self, 0);
+}
+
+/* Without a key, a call could not be repeated after a break. headwayd lets principals take turns.
+ */
+gboolean
+hw_shortcut_send_ahead (HwShortcut *self, HwCall *call)
+{
+  Route *route = self->route;
+
+  if (call->line.bytes > 0)
+    return TRUE;
+  if (call->line.draft == NULL || call->error != NULL || call->key == NULL || has_answer (call) ||
+      route->calls.length >= WINDOW_LINES || route->bytes >= WINDOW_BYTES ||
+      !g_str_equal (call->bus, route->bus) ||
+      g_strcmp0 (call->line.draft->principal, self->first->line.draft->principal) != 0)
+    return FALSE;
+  add_line (route, call);
+  return TRUE;
+}
+
+void
+hw_shortcut_end (HwShortcut *self, HwCall *call)
+{
+  for (Route *route = self->routes; route < self->routes + N_ROUTES && call->line.bytes > 0;
+       route++)
+    {
+      GList *place = g_queue_find (&route->calls, call);
+
+      if (place == NULL)
+        continue;
+      place->data = NULL;
+      route->bytes -= call->line.bytes;
+    }
+  if (call == self->first)
+    {
+      self->first = NULL;
+      hw_remote_close (&self->opening);
+    }
+  if (call->result == NULL || call->line.id > 0 || self->route == NULL)
+    return;
+  self->arrived = self->asked;
+  self->route->n_calls_left -= MIN (self->route->n_calls_left, 1);
+}
+
+HwShortcut *
+hw_shortcut_new (HwPump *pump, HwPumpFunc fill, gpointer lane)
+{
+  HwShortcut *self = g_new (HwShortcut, 1);
+  /* Lets the tests run on either path. */
+  const char *n_calls = g_getenv ("HEADWAY_TEST_FIRST_CALLS");
+
+  *self = (HwShortcut){ .pump = pump, .fill = fill, .lane = lane };
+  self->n_first_calls =
+    n_calls != NULL ? (guint) g_ascii_strtoull (n_calls, NULL, 10) : CALLS_AT_FIRST;
+  for (guint i = 0; i < N_ROUTES; i++)
+    self->routes[i] = (Route){ .shortcut = self, .unsent = g_string_new (NULL) };
+  self->alarm = hw_pump_add_alarm (pump);
+  g_source_set_callback (self->alarm, on_alarm, self, NULL);
+  return self;
+}
+
+void
+hw_shortcut_free (HwShortcut *self)
+{
+  for (Route *route = self->routes; route < self->routes + N_ROUTES; route++)
+    {
+      close_route (route, NULL);
+      g_string_free (route->unsent, TRUE);
+      g_free (route->bus);
+    }
+  hw_source_clear (&self->alarm);
+  g_clear_object (&self->connection);
+  g_free (self);
+}

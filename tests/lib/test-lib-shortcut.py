@@ -1,0 +1,209 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Publishes that bypass the message bus behave like calls."""
+
+import signal
+import textwrap
+
+from lib_case import Case, main
+
+PRELUDE = """
+def warm(bus='b'):
+    return [client.publish(bus, 't', 0) for _ in range(4)]
+
+def burst(make):
+    async def run():
+        return await asyncio.gather(*make(), return_exceptions=True)
+    return asyncio.run(run())
+"""
+
+
+class Shortcut(Case):
+    def program(self, text):
+        return self.script(PRELUDE + textwrap.dedent(text))
+
+    def check(self, text):
+        return self.output(self.program(text))
+
+    def logged(self):
+        return list(map(int, self.run_headway("log", "b", "--after=0", "--data")[0].split()))
+
+    def test_few_publishes_use_the_message_bus(self):
+        self.check(
+            """
+            for n in range(1, 101):
+                assert client.publish('a', 't', n) == client.publish('b', 't', n) == n
+            assert client.props.connection.get_last_serial() < 100
+        """
+        )
+
+    def test_a_burst_shares_commits(self):
+        self.run_headway("create", "b", "--storage=durable")
+        self.check(
+            """
+            ids = burst(lambda: [client.publish_async('b', 't', n) for n in range(500)])
+            assert ids == list(range(1, 501)), ids
+            commits = client.get_metrics().split('\\nheadway_store_commits_total ')[1].split()[0]
+            assert int(commits) < 250, commits
+        """
+        )
+        self.assertEqual(self.logged(), list(range(500)))
+
+    def test_refusals_keep_the_order(self):
+        self.configure("principal-events-per-second=100\n")
+        self.run_headway("create", "b", "--storage=durable")
+        self.check(
+            """
+            topic = lambda n: '*' if n == 9 else 't'
+            burst(lambda: [client.publish_async('b', topic(n), n) for n in range(160)])
+        """
+        )
+        self.assertEqual(self.logged(), [n for n in range(160) if n != 9])
+
+    def test_events_and_errors_are_those_of_calls(self):
+        text = """
+            cases = [{}, {'topic': '*'}, {'topic': None, 'event_type': 'x'}, {'event_type': 'a b'},
+                     {'principal': 'p'}, {'principal': 'a b'}, {'principal': 'prog:x'},
+                     {'key': 'k'}, {'key': 'k'}, {'key': 'k', 'topic': 'u'}, {'key': 'k' * 200},
+                     {'originator': 'c'}, {'originator': '?'}, {'ttl_ms': 5}, {'priority': 3},
+                     {'meta': '[]'}, {'meta': '{"a": 1}'}, {'retain': True}, {'data': ' [1,\\n2] '},
+                     {'data': json.dumps('x' * 9000)}]
+            for case in cases:
+                event = Headway.Event.new('t', '1')
+                for name, value in case.items():
+                    event.set_property(name, value)
+                try:
+                    print(Headway.Client().publish_events('b', [event]))
+                except Headway.Error as error:
+                    print(error.code, error.message)
+        """
+        seen = []
+        for first_calls in "0", "1000":
+            self.env["HEADWAY_TEST_FIRST_CALLS"] = first_calls
+            self.flags = "--state-dir", f"{self.folder}/state{first_calls}"
+            self.configure("event-max-bytes=8192\n")
+            self.run_headway("create", "b")
+            seen.append((self.check(text), self.run_headway("log", "b", "--after=0", "--data")[0]))
+        self.assertEqual(*seen)
+
+    def test_other_calls_keep_their_place_and_a_closed_bus_returns(self):
+        self.check(
+            """
+            some = lambda: [client.publish_async('b', 't', n) for n in range(8)]
+            results = burst(lambda: [*some(), client.close_bus_async('b'), *some()])
+            assert results[:8] == list(range(1, 9)), results
+            assert results[9:] == list(range(results[9], results[9] + 8)), results
+            Headway.Client().close_bus('b')
+            warm()
+        """
+        )
+
+    def test_a_publish_does_not_overtake_a_message_of_its_connection(self):
+        self.check(
+            """
+            warm()
+            for _ in range(20):
+                last = warm()[-1]
+                client.props.connection.call(
+                    'org.headway.Headway1', '/org/headway/Headway1', 'org.headway.Headway1.Manager',
+                    'Publish', GLib.Variant('(sss)', ('b', 't', '1')), None, 0, -1, None, None)
+                assert client.publish('b', 't', 2) == last + 2
+        """
+        )
+
+    def test_cancelling_at_once_sends_nothing(self):
+        self.check(
+            """
+            def make():
+                stop = Gio.Cancellable()
+                calls = [client.publish_async('b', 't', n, cancellable=stop if n == 2 else None)
+                         for n in (1, 2, 3)]
+                stop.cancel()
+                return calls
+            warm()
+            burst(make)
+        """
+        )
+        self.assertEqual(self.logged()[4:], [1, 3])
+
+    def test_a_restart_between_publishes_needs_no_retry(self):
+        program = self.program(
+            """
+            client = Headway.Client(retry_ms=0)
+            for _ in range(2):
+                print(warm())
+                input()
+            warm()
+        """
+        )
+        for count, number in enumerate((signal.SIGTERM, signal.SIGKILL), 1):
+            program.wait_lines(count)
+            self.restart_daemon(number)
+            self.proceed(program)
+        self.output(program)
+
+    def test_a_crash_in_a_burst_neither_loses_nor_repeats(self):
+        self.run_headway("create", "b", "--storage=durable")
+        program = self.program(
+            f"""
+            client = Headway.Client(retry_ms=60000)
+            async def run():
+                calls = [client.publish_async('b', 't', n) for n in range(600)]
+                for n, call in enumerate(calls):
+                    await call
+                    if n == 20:
+                        print(os.kill({self.daemon.pid}, signal.SIGKILL))
+            asyncio.run(run())
+        """
+        )
+        program.wait_lines(1)
+        self.restart_daemon(signal.SIGKILL)
+        self.output(program)
+        self.assertEqual(self.logged(), list(range(600)))
+
+    def test_nothing_passes_an_event_that_the_disk_has_refused(self):
+        """The disk works again when the store has given up on the first event only."""
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGXFSZ])  # headwayd inherits this
+        self.restart_daemon()
+        self.run_headway("create", "b", "--storage=durable")
+        self.check(
+            f"""
+            import re, resource
+            def limit(size):
+                resource.prlimit({self.daemon.pid}, resource.RLIMIT_FSIZE, (size, -1))
+            client, watcher = Headway.Client(retry_ms=60000), client
+            async def run():
+                limit(1)
+                first = client.publish_async('b', 't', 1)
+                await asyncio.sleep(1.5)
+                second = client.publish_async('b', 't', 2)
+                while not re.search('(?m)^headway_publish_rejected.* [1-9]', watcher.get_metrics()):
+                    await asyncio.sleep(0.1)
+                limit(-1)
+                assert await first < await second
+            warm()
+            asyncio.run(run())
+        """
+        )
+        self.assertEqual(self.logged()[4:], [1, 2])
+
+    def test_ctrl_c_ends_a_publish_which_keeps_its_place(self):
+        self.check(
+            f"""
+            warm()
+            os.kill({self.daemon.pid}, signal.SIGSTOP)
+            signal.signal(signal.SIGALRM, signal.default_int_handler)
+            try:
+                signal.setitimer(signal.ITIMER_REAL, 0.2)
+                client.publish('b', 't', 1)
+                time.sleep(60)
+            except KeyboardInterrupt:
+                os.kill({self.daemon.pid}, signal.SIGCONT)
+            client.publish('b', 't', 2)
+        """
+        )
+        self.assertIn(self.logged()[4:], ([1, 2], [2]))
+
+
+if __name__ == "__main__":
+    main()
