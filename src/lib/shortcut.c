@@ -17,6 +17,7 @@
 #define WINDOW_LINES 256
 #define WINDOW_BYTES (128 * 1024)
 #define READ_BYTES   4096
+#define TIMEOUT_US   (HW_CALL_TIMEOUT_MS * G_TIME_SPAN_MILLISECOND)
 #define ID_PREFIX    "{\"id\":"
 
 /* The publishes that have to succeed as calls before a socket is worth opening. A refusal ends the
@@ -177,6 +178,12 @@ take_answer (Route *self, const char *answer, gsize length)
   if (call->line.id > 0)
     return;
   call->line.error = read_refusal (self, json);
+  /* Behind another refusal, this one is out of date when its call is first in line. */
+  if (self->n_calls_left > 0)
+    {
+      call->may_be_stored |= hw_failure_of (call->line.error)->may_be_stored;
+      g_clear_error (&call->line.error);
+    }
   self->n_calls_left = CALLS_AFTER_REFUSAL;
 }
 
@@ -269,7 +276,6 @@ open_route (HwShortcut *self)
       return FALSE;
     }
   self->opening.may_start = FALSE;
-  self->opening.timeout_ms = G_MAXINT;
   hw_remote_call (&self->opening, HW_DBUS_BUS_INTERFACE, "OpenPublisher",
                   g_variant_new_parsed ("('ndjson', {'as-calls': <true>})"), on_opened);
   set_mark (self, &self->opening, n_requests);
@@ -335,7 +341,8 @@ advance (HwShortcut *self)
   if (self->first->line.bytes > 0 && is_usable (self) && !may_overtake (self))
     self->fill (self->lane);
   flush (self->route);
-  ring_by (self, self->deadline_us);
+  if (self->opening.pump == NULL)
+    ring_by (self, self->deadline_us);
 }
 
 /* FALSE: nothing more has come. */
@@ -373,12 +380,13 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* Whatever is wrong, the call reports it in its own words. */
+/* Whatever is wrong, the call reports it in its own words, unless its time is up. */
 static void
 on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   HwShortcut *self = user_data;
   Route *route = self->route;
+  gint64 now_us = g_get_monotonic_time ();
   g_autoptr (GError) error = NULL;
 
   route->fd = hw_remote_finish_fd (&self->opening, result, &error);
@@ -386,6 +394,7 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
   if (route->fd >= 0)
     {
       self->arrived = self->asked;
+      self->deadline_us = now_us + TIMEOUT_US;
       route->reader = hw_pump_add (self->pump, g_unix_fd_source_new (route->fd, G_IO_IN),
                                    G_SOURCE_FUNC (on_readable), route);
     }
@@ -393,6 +402,8 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
     route->n_calls_left = MAX (self->n_first_calls, 1);
   else
     route->n_calls_left = CALLS_AFTER_DENIAL;
+  if (error != NULL && hw_failure_of (error)->is_unanswered && now_us >= self->deadline_us)
+    self->first->line.error = g_steal_pointer (&error);
   advance (self);
 }
 
@@ -407,7 +418,9 @@ time_out (HwShortcut *self)
     continue;
   if (has_answer (self->first))
     return;
-  hw_remote_close (&self->opening);
+  /* It has waited behind the lines of cancelled calls. */
+  if (self->first->line.bytes == 0 && self->route->calls.length > 0)
+    self->first->line.error = headway_error_from_dbus (error, self->route->bus);
   close_route (self->route, error);
   self->route->n_calls_left = CALLS_AFTER_REFUSAL;
 }
@@ -417,7 +430,9 @@ on_alarm (gpointer user_data)
 {
   HwShortcut *self = user_data;
 
-  if (self->first != NULL && g_get_monotonic_time () >= self->deadline_us)
+  /* The call that opens the socket has a timeout of its own. */
+  if (self->first != NULL && self->opening.pump == NULL &&
+      g_get_monotonic_time () >= self->deadline_us)
     time_out (self);
   advance (self);
   return G_SOURCE_CONTINUE;
@@ -450,7 +465,7 @@ hw_shortcut_start (HwShortcut *self, HwCall *call, HwCallFunc func, gpointer use
   route->used_us = now_us;
   hw_call_prepare (call, self->pump, func, user_data);
   self->first = call;
-  self->deadline_us = now_us + HW_CALL_TIMEOUT_MS * G_TIME_SPAN_MILLISECOND;
+  self->deadline_us = now_us + TIMEOUT_US;
   if (self->is_advancing)
     return;
   if (!has_answer (call))

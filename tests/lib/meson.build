@@ -56,6 +56,7 @@ if has_bindings
   endforeach
   test('lib-guards-long', python, args: files('test-lib-guards.py'), env: long_env, suite: 'long', kwargs: lib_test)
   test('lib-proxies-long', python, args: files('test-lib-proxies.py'), env: long_env, suite: 'long', kwargs: lib_test)
+  test('lib-shortcut-long', python, args: files('test-lib-shortcut.py'), env: long_env, suite: 'long', kwargs: lib_test)
   test('lib-workers-long', python, args: files('test-lib-workers.py'), env: long_env, suite: 'long', kwargs: lib_test)
 
   abi_args = [files('abi/check.py'), libheadway, lib_gir[0], meson.project_build_root() / 'meson-private/headway-1.pc', headway_exe]

@@ -6,6 +6,7 @@ import signal
 import textwrap
 
 from lib_case import Case, main
+from support import long
 
 PRELUDE = """
 def warm(bus='b'):
@@ -162,7 +163,8 @@ class Shortcut(Case):
         self.assertEqual(self.logged(), list(range(600)))
 
     def test_nothing_passes_an_event_that_the_disk_has_refused(self):
-        """The disk works again when the store has given up on the first event only."""
+        """The disk works again when the store has given up on the first event only. If each
+        of the others paused for that refusal, the program would take minutes."""
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGXFSZ])  # headwayd inherits this
         self.restart_daemon()
         self.run_headway("create", "b", "--storage=durable")
@@ -176,16 +178,16 @@ class Shortcut(Case):
                 limit(1)
                 first = client.publish_async('b', 't', 1)
                 await asyncio.sleep(1.5)
-                second = client.publish_async('b', 't', 2)
+                others = [client.publish_async('b', 't', n) for n in range(2, 200)]
                 while not re.search('(?m)^headway_publish_rejected.* [1-9]', watcher.get_metrics()):
                     await asyncio.sleep(0.1)
                 limit(-1)
-                assert await first < await second
+                await asyncio.gather(first, *others)
             warm()
             asyncio.run(run())
         """
         )
-        self.assertEqual(self.logged()[4:], [1, 2])
+        self.assertEqual(self.logged()[4:], list(range(1, 200)))
 
     def test_ctrl_c_ends_a_publish_which_keeps_its_place(self):
         self.check(
@@ -203,6 +205,29 @@ class Shortcut(Case):
         """
         )
         self.assertIn(self.logged()[4:], ([1, 2], [2]))
+
+    @long
+    def test_a_publish_that_waits_for_the_socket_times_out_like_a_call(self):
+        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        program = self.program(
+            f"""
+            client, opener = Headway.Client(retry_ms=0), Headway.Client(retry_ms=0)
+            def make():
+                stop = Gio.Cancellable()
+                cancelled = client.publish_async('b', 't', 1, cancellable=stop)
+                stop.cancel()
+                return [cancelled, *(each.publish_async('b', 't', 2) for each in (client, opener))]
+            warm()
+            for _ in range(2):
+                opener.publish('b', 't', 0)
+            warm()
+            os.kill({self.daemon.pid}, signal.SIGSTOP)
+            for error in burst(make)[1:]:
+                assert 'may or may not' in error.message, error
+        """
+        )
+        program.process.wait(120)  # less than two timeouts
+        self.output(program)
 
 
 if __name__ == "__main__":
