@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "engine/match/index.h"
 #include "fixture-table.h"
 
 #include <string.h>
