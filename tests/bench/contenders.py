@@ -232,7 +232,7 @@ class Nchan(Contender):
         module = '/usr/lib/nginx/modules/ngx_nchan_module.so'
         nginx = program('nginx')
         if not os.path.exists(module):
-            raise Missing('nginx has no nchan')
+            raise Missing('nchan is not installed')
         self.port = free_port()
         config = self.write('config', self.config.format(module=module, folder=self.folder, port=self.port, user='user root; ' if os.getuid() == 0 else ''))
         self.wait_for_port(self.run(nginx, '-p', self.folder, '-e', os.path.join(self.folder, 'errors'), '-c', config))
