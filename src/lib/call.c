@@ -420,7 +420,10 @@ hw_call_prepare (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data
 void
 hw_call_attempt (HwCall *self)
 {
-  attempt (self);
+  if (self->gate == NULL || g_cancellable_is_cancelled (self->gate))
+    attempt (self);
+  else
+    self->timer = hw_pump_watch (self->pump, self->gate, attempt, self);
 }
 
 void
@@ -439,8 +442,5 @@ void
 hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
 {
   hw_call_prepare (self, pump, func, user_data);
-  if (self->gate == NULL || g_cancellable_is_cancelled (self->gate))
-    attempt (self);
-  else
-    self->timer = hw_pump_watch (pump, self->gate, attempt, self);
+  hw_call_attempt (self);
 }

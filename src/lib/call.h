@@ -121,7 +121,7 @@ struct _HwCall
 
 /* Never calls @func before it returns. */
 void hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data);
-/* The two halves of hw_call_start(), for a call without a gate. */
+/* The two halves of hw_call_start(). */
 void hw_call_prepare (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data);
 void hw_call_attempt (HwCall *self);
 /* In place of hw_call_attempt(), takes the outcome of a publish that was sent in another way. May

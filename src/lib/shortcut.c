@@ -27,6 +27,9 @@
 #define CALLS_AFTER_DENIAL  1000
 /* headwayd closes a socket after such a pause, so rarer publishes get none. */
 #define IDLE_US (2 * G_TIME_SPAN_SECOND)
+/* How long a call that is no publish waits behind cancelled lines. headwayd only has to take them
+ * first, and their answers may be held up by a handler or the disk. */
+#define HEAD_START_US G_TIME_SPAN_SECOND
 
 /* The way to one bus. */
 typedef struct
@@ -35,6 +38,7 @@ typedef struct
   char *bus;            /* owned, nullable */
   guint n_calls_left;   /* until the socket is opened */
   gint64 used_us;
+  HwRemote opening;
   int fd;          /* owned while there is `reader` */
   GSource *reader; /* owned, nullable */
   GSource *writer; /* owned, nullable */
@@ -63,7 +67,6 @@ struct _HwShortcut
   gint64 deadline_us; /* of `first` */
   GSource *alarm;     /* owned: rings by that deadline */
   gboolean is_advancing;
-  HwRemote opening;
   GDBusConnection *connection; /* owned, nullable: of the marks */
   Mark asked;                  /* at the last call */
   Mark arrived;                /* at the last call that headwayd has answered */
@@ -77,6 +80,7 @@ close_route (Route *self, const GError *doubt)
 {
   guint n_sent = self->calls.length;
 
+  hw_remote_close (&self->opening);
   if (self->reader == NULL)
     return;
   for (gsize i = 0; i < self->unsent->len; i++)
@@ -207,6 +211,16 @@ take_route (HwShortcut *self, const char *bus)
   return oldest;
 }
 
+/* Returns: (nullable): the route that has unanswered lines for @bus. */
+static Route *
+find_busy_route (HwShortcut *self, const char *bus)
+{
+  for (Route *route = self->routes; route < self->routes + N_ROUTES; route++)
+    if (route->calls.length > 0 && g_strcmp0 (route->bus, bus) == 0)
+      return route;
+  return NULL;
+}
+
 /* --- Order ---------------------------------------------------------------------------------- */
 
 static int
@@ -264,22 +278,31 @@ use_message_bus (HwShortcut *self)
   set_mark (self, &call->remote, n_requests);
 }
 
-static gboolean
+static void
 open_route (HwShortcut *self)
 {
+  HwRemote *opening = &self->route->opening;
   int n_requests = count_requests (self);
 
-  if (!hw_remote_open (&self->opening, self->pump, self->route->bus, self, NULL) ||
-      !hw_remote_check_fds (&self->opening, NULL))
+  if (!hw_remote_open (opening, self->pump, self->route->bus, self->route, NULL) ||
+      !hw_remote_check_fds (opening, NULL))
     {
-      hw_remote_close (&self->opening);
-      return FALSE;
+      hw_remote_close (opening);
+      return;
     }
-  self->opening.may_start = FALSE;
-  hw_remote_call (&self->opening, HW_DBUS_BUS_INTERFACE, "OpenPublisher",
+  opening->may_start = FALSE;
+  hw_remote_call (opening, HW_DBUS_BUS_INTERFACE, "OpenPublisher",
                   g_variant_new_parsed ("('ndjson', {'as-calls': <true>})"), on_opened);
-  set_mark (self, &self->opening, n_requests);
-  return TRUE;
+  set_mark (self, opening, n_requests);
+}
+
+/* An asynchronous publish must leave even if its main context does not run. So it is a call while
+ * the socket opens, unless the tests ask for no calls. */
+static gboolean
+waits_for_socket (HwShortcut *self, Route *route)
+{
+  return self->n_first_calls == 0 && self->first != NULL && self->route == route &&
+         route->opening.pump != NULL;
 }
 
 /* Sends the first call one way or the other, unless it has to wait. */
@@ -290,14 +313,16 @@ dispatch (HwShortcut *self)
   HwCall *call = self->first;
   gboolean is_wanted = call->line.draft != NULL && route->n_calls_left == 0 && is_usable (self);
 
-  if (call->line.bytes > 0 || self->opening.pump != NULL)
+  if (call->line.bytes > 0)
     return;
   /* The lines of cancelled calls keep their place in the order. */
   if (route->calls.length > 0 && is_usable (self))
     return;
+  if (is_wanted && route->reader == NULL && route->opening.pump == NULL)
+    open_route (self);
   if (is_wanted && route->reader != NULL && !may_overtake (self))
     add_line (route, call);
-  else if (!is_wanted || route->reader != NULL || !open_route (self))
+  else if (!waits_for_socket (self, route))
     use_message_bus (self);
 }
 
@@ -341,8 +366,7 @@ advance (HwShortcut *self)
   if (self->first->line.bytes > 0 && is_usable (self) && !may_overtake (self))
     self->fill (self->lane);
   flush (self->route);
-  if (self->opening.pump == NULL)
-    ring_by (self, self->deadline_us);
+  ring_by (self, self->deadline_us);
 }
 
 /* FALSE: nothing more has come. */
@@ -380,30 +404,25 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* Whatever is wrong, the call reports it in its own words, unless its time is up. */
+/* Whatever is wrong, the call reports it in its own words. */
 static void
 on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
 {
-  HwShortcut *self = user_data;
-  Route *route = self->route;
-  gint64 now_us = g_get_monotonic_time ();
+  Route *route = user_data;
+  HwShortcut *self = route->shortcut;
   g_autoptr (GError) error = NULL;
 
-  route->fd = hw_remote_finish_fd (&self->opening, result, &error);
-  hw_remote_close (&self->opening);
+  route->fd = hw_remote_finish_fd (&route->opening, result, &error);
+  if (route->fd >= 0 && waits_for_socket (self, route))
+    self->arrived = self->asked;
+  hw_remote_close (&route->opening);
   if (route->fd >= 0)
-    {
-      self->arrived = self->asked;
-      self->deadline_us = now_us + TIMEOUT_US;
-      route->reader = hw_pump_add (self->pump, g_unix_fd_source_new (route->fd, G_IO_IN),
-                                   G_SOURCE_FUNC (on_readable), route);
-    }
+    route->reader = hw_pump_add (self->pump, g_unix_fd_source_new (route->fd, G_IO_IN),
+                                 G_SOURCE_FUNC (on_readable), route);
   else if (hw_failure_is_transient (error) || hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS))
     route->n_calls_left = MAX (self->n_first_calls, 1);
   else
     route->n_calls_left = CALLS_AFTER_DENIAL;
-  if (error != NULL && hw_failure_of (error)->is_unanswered && now_us >= self->deadline_us)
-    self->first->line.error = g_steal_pointer (&error);
   advance (self);
 }
 
@@ -429,11 +448,12 @@ static gboolean
 on_alarm (gpointer user_data)
 {
   HwShortcut *self = user_data;
+  gboolean is_due = self->first != NULL && g_get_monotonic_time () >= self->deadline_us;
 
-  /* The call that opens the socket has a timeout of its own. */
-  if (self->first != NULL && self->opening.pump == NULL &&
-      g_get_monotonic_time () >= self->deadline_us)
+  if (is_due && self->first->is_publish)
     time_out (self);
+  else if (is_due)
+    use_message_bus (self);
   advance (self);
   return G_SOURCE_CONTINUE;
 }
@@ -450,6 +470,8 @@ hw_shortcut_start (HwShortcut *self, HwCall *call, HwCallFunc func, gpointer use
   if (call->is_publish && call->error == NULL && !hw_link_is_http (link) &&
       (has_answer (call) || hw_link_check (link, NULL)))
     route = take_route (self, call->bus);
+  else if (!call->is_publish && !call->is_wait && call->error == NULL)
+    route = find_busy_route (self, call->bus);
   self->route = route;
   if (route == NULL)
     {
@@ -465,7 +487,7 @@ hw_shortcut_start (HwShortcut *self, HwCall *call, HwCallFunc func, gpointer use
   route->used_us = now_us;
   hw_call_prepare (call, self->pump, func, user_data);
   self->first = call;
-  self->deadline_us = now_us + TIMEOUT_US;
+  self->deadline_us = now_us + (call->is_publish ? TIMEOUT_US : HEAD_START_US);
   if (self->is_advancing)
     return;
   if (!has_answer (call))
@@ -514,10 +536,7 @@ hw_shortcut_end (HwShortcut *self, HwCall *call)
       route->bytes -= call->line.bytes;
     }
   if (call == self->first)
-    {
-      self->first = NULL;
-      hw_remote_close (&self->opening);
-    }
+    self->first = NULL;
   if (call->result == NULL || call->line.id > 0 || self->route == NULL)
     return;
   self->arrived = self->asked;

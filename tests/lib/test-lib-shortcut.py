@@ -127,6 +127,47 @@ class Shortcut(Case):
         )
         self.assertEqual(self.logged()[4:], [1, 3])
 
+    def test_a_lone_publish_is_sent_before_its_main_context_runs(self):
+        self.run_headway("create", "b")
+        program = self.program(
+            """
+            for n in range(6):
+                done = []
+                event = Headway.Event.new('t', str(n))
+                client.publish_events_async('b', [event], None, lambda *_: done.append(1))
+                input()
+                while not done:
+                    GLib.MainContext.default().iteration(True)
+        """
+        )
+        for n in range(6):
+            self.run_headway("sub", "b", "--after=0", f"--count={n + 1}")
+            self.proceed(program)
+        self.output(program)
+        self.assertEqual(self.logged(), list(range(6)))
+
+    def test_a_call_does_not_overtake_cancelled_publishes(self):
+        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.check(
+            f"""
+            async def run():
+                stop = Gio.Cancellable()
+                os.kill({self.daemon.pid}, signal.SIGSTOP)
+                calls = [client.publish_async('b', 't', n, cancellable=stop) for n in range(250)]
+                await asyncio.sleep(0.05)
+                stop.cancel()
+                await asyncio.gather(*calls, return_exceptions=True)
+                start, serial = time.monotonic(), client.props.connection.get_last_serial()
+                closing = client.close_bus_async('b')
+                assert client.props.connection.get_last_serial() == serial or start > warmed + 2
+                os.kill({self.daemon.pid}, signal.SIGCONT)
+                await closing
+            warmed = time.monotonic()
+            warm()
+            asyncio.run(run())
+        """
+        )
+
     def test_a_restart_between_publishes_needs_no_retry(self):
         program = self.program(
             """
