@@ -8,7 +8,6 @@
 #include "lib/feed.h"
 
 #include <errno.h>
-#include <glib-unix.h>
 #include <glib/gi18n-lib.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -181,8 +180,7 @@ read_by_stream (HwFeed *feed)
       call (self, "OpenStream", g_variant_new ("(sa{sv})", "ndjson", NULL), on_stream_opened);
     }
   if (self->fd >= 0 && self->read_source == NULL)
-    self->read_source = hw_pump_add (self->remote.pump, g_unix_fd_source_new (self->fd, G_IO_IN),
-                                     G_SOURCE_FUNC (on_readable), self);
+    self->read_source = hw_pump_add_reader (self->remote.pump, self->fd, on_readable, self);
 }
 
 /* --- Signals -------------------------------------------------------------------------------- */

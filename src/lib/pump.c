@@ -138,7 +138,11 @@ hw_pump_unlock (HwPump *self)
 
 /* --- Driving -------------------------------------------------------------------------------- */
 
-/* A source in a context of the application. The driver waits for all that the pump waits for. */
+/* A source in a context of the application. The driver waits for all that the pump waits for.
+ *
+ * GLib removes the descriptors of a source that cannot recurse for each dispatch, which costs two
+ * system calls for each of them and another iteration. So a driver is marked as recursive, and
+ * steps aside by itself if a callback does run a nested main loop. */
 typedef struct
 {
   GSource source;
@@ -147,6 +151,7 @@ typedef struct
   GArray *wanted;        /* GPollFD (owned): the last answer of the pump's context */
   GArray *polled;        /* GPollFD (owned): added to the source */
   gint64 deadline_us;
+  gboolean is_dispatching;
 } Driver;
 
 int
@@ -192,9 +197,14 @@ driver_prepare (GSource *source, int *timeout_ms)
 {
   Driver *self = (Driver *) source;
 
-  if (hw_pump_is_inherited (self->pump))
+  if (self->is_dispatching)
+    {
+      *timeout_ms = -1;
+      g_array_set_size (self->wanted, 0);
+    }
+  else if (hw_pump_is_inherited (self->pump))
     return TRUE;
-  if (g_rec_mutex_trylock (&self->pump->lock))
+  else if (g_rec_mutex_trylock (&self->pump->lock))
     {
       *timeout_ms = hw_context_query (self->pump->context, self->wanted);
       g_rec_mutex_unlock (&self->pump->lock);
@@ -218,6 +228,8 @@ driver_check (GSource *source)
 {
   Driver *self = (Driver *) source;
 
+  if (self->is_dispatching)
+    return FALSE;
   for (guint i = 0; i < self->polled->len; i++)
     if (g_array_index (self->polled, GPollFD, i).revents != 0)
       return TRUE;
@@ -225,9 +237,8 @@ driver_check (GSource *source)
 }
 
 static gboolean
-driver_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+drive (HwPump *pump)
 {
-  HwPump *pump = ((Driver *) source)->pump;
   g_autoptr (GObject) owner = g_weak_ref_get (&pump->owner);
 
   /* The owner learns once that it is in a child, and ends or starts afresh. */
@@ -244,6 +255,18 @@ driver_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
       pump->func (owner);
     }
   return G_SOURCE_CONTINUE;
+}
+
+static gboolean
+driver_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+{
+  Driver *self = (Driver *) source;
+  gboolean continues;
+
+  self->is_dispatching = TRUE;
+  continues = drive (self->pump);
+  self->is_dispatching = FALSE;
+  return continues;
 }
 
 static void
@@ -294,6 +317,7 @@ hw_pump_attach (HwPump *self, int priority)
   driver->polled = g_array_new (FALSE, TRUE, sizeof (GPollFD));
   g_source_set_static_name (&driver->source, "Headway");
   g_source_set_priority (&driver->source, priority);
+  g_source_set_can_recurse (&driver->source, TRUE);
   g_source_attach (&driver->source, context);
   self->drivers = g_slist_prepend (self->drivers, driver);
 }
@@ -357,6 +381,16 @@ hw_pump_add (HwPump *self, GSource *source, GSourceFunc func, gpointer user_data
   g_source_set_callback (source, func != NULL ? func : on_alarm, user_data, NULL);
   g_source_attach (source, self->context);
   return source;
+}
+
+GSource *
+hw_pump_add_reader (HwPump *self, int fd, GUnixFDSourceFunc func, gpointer user_data)
+{
+  GSource *source = g_unix_fd_source_new (fd, G_IO_IN);
+
+  /* This saves the same system calls as for a driver. */
+  g_source_set_can_recurse (source, TRUE);
+  return hw_pump_add (self, source, G_SOURCE_FUNC (func), user_data);
 }
 
 /* The source of g_cancellable_source_new() leaks if it goes while another thread cancels. */

@@ -4,6 +4,8 @@
 #include "lib/link.h"
 #include "lib/process.h"
 
+#include <glib-unix.h>
+
 G_BEGIN_DECLS
 
 /**
@@ -68,6 +70,8 @@ int hw_context_query (GMainContext *context, GArray *fds);
 /* @source: (transfer full). @func: (nullable): without one the source only wakes the pump, once.
  * Returns: (transfer full): @source, for hw_source_clear(). */
 GSource *hw_pump_add (HwPump *self, GSource *source, GSourceFunc func, gpointer user_data);
+/* The same with a source that is ready while @fd is readable. @func must not iterate the pump. */
+GSource *hw_pump_add_reader (HwPump *self, int fd, GUnixFDSourceFunc func, gpointer user_data);
 /* The same with a source that is ready once @cancellable (nullable) is cancelled. */
 GSource *hw_pump_watch (HwPump *self,
                         GCancellable *cancellable,

@@ -417,8 +417,7 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
     self->arrived = self->asked;
   hw_remote_close (&route->opening);
   if (route->fd >= 0)
-    route->reader = hw_pump_add (self->pump, g_unix_fd_source_new (route->fd, G_IO_IN),
-                                 G_SOURCE_FUNC (on_readable), route);
+    route->reader = hw_pump_add_reader (self->pump, route->fd, on_readable, route);
   else if (hw_failure_is_transient (error) || hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS))
     route->n_calls_left = MAX (self->n_first_calls, 1);
   else

@@ -425,6 +425,45 @@ test_callback_may_close_the_subscription (Fixture *f, gconstpointer uri)
   assert_log (f, "1 closed ");
 }
 
+static int n_ready_fds;
+
+static int
+count_ready_fds (GPollFD *fds, guint n_fds, int timeout_ms)
+{
+  n_ready_fds = g_poll (fds, n_fds, timeout_ms);
+  return n_ready_fds;
+}
+
+/* Runs the main loop until another subscription has the second event and the loop could sleep. */
+static void
+run_nested_loop (HeadwaySubscription *subscription, HeadwayEvent *event, Fixture *f)
+{
+  g_autoptr (HeadwaySubscription) other = NEW (f, SUBSCRIPTION, "position", "1");
+  g_autoptr (GAsyncResult) result = NULL;
+
+  g_signal_handlers_disconnect_by_func (subscription, run_nested_loop, f);
+  publish (f, "t", "2");
+  headway_subscription_next_async (other, NULL, keep_result, &result);
+  WAIT_UNTIL (result != NULL);
+  headway_subscription_close (other);
+  g_main_context_set_poll_func (NULL, count_ready_fds);
+  while (g_main_context_iteration (NULL, FALSE) || n_ready_fds != 0)
+    continue;
+  g_main_context_set_poll_func (NULL, NULL);
+  g_assert_cmpstr (f->log->str, ==, "1 ");
+}
+
+static void
+test_events_wait_for_a_callback_with_a_nested_loop (Fixture *f, gconstpointer uri)
+{
+  publish (f, "t", "1");
+  g_signal_connect (start (f, NEW (f, SUBSCRIPTION, "position", "0")), "event",
+                    G_CALLBACK (run_nested_loop), f);
+  assert_log (f, "1 2 ");
+  publish (f, "t", "3");
+  assert_log (f, "1 2 3 ");
+}
+
 static void
 test_cancelled_next_loses_no_event (Fixture *f, gconstpointer uri)
 {
@@ -1069,6 +1108,7 @@ main (int argc, char **argv)
   ADD ("both", loss_is_told_before_the_next_event);
   ADD ("both", refusal_closes_the_subscription);
   ADD ("both", callback_may_close_the_subscription);
+  ADD ("both", events_wait_for_a_callback_with_a_nested_loop);
   ADD ("both", cancelled_next_loses_no_event);
   ADD ("both", another_thread_cancels_next);
   ADD ("both", signals_come_in_the_context_of_the_start);
