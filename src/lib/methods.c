@@ -160,8 +160,16 @@ read_json_time (HwCall *call, const char *body)
 char *
 hw_method_create_key (void)
 {
-  return g_strdup_printf ("%016" G_GINT64_MODIFIER "x%016" G_GINT64_MODIFIER "x",
-                          hw_process_random (), hw_process_random ());
+  guint8 bytes[16];
+  char *key = g_malloc0 (2 * sizeof bytes + 1);
+
+  hw_process_fill_random (bytes, sizeof bytes);
+  for (gsize i = 0; i < sizeof bytes; i++)
+    {
+      key[2 * i] = "0123456789abcdef"[bytes[i] >> 4];
+      key[2 * i + 1] = "0123456789abcdef"[bytes[i] & 0xf];
+    }
+  return key;
 }
 
 /* A client that never asks again needs no key of its own. */

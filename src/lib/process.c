@@ -146,16 +146,24 @@ hw_process_start_thread (const char *name, GThreadFunc func, gpointer data)
   return thread;
 }
 
+void
+hw_process_fill_random (void *bytes, gsize size)
+{
+  g_autoptr (GRand) fallback = NULL;
+
+  if (getentropy (bytes, size) == 0)
+    return;
+  /* A seccomp filter may forbid the system call. GRand seeds itself from /dev/urandom. */
+  fallback = g_rand_new ();
+  for (gsize i = 0; i < size; i++)
+    ((guint8 *) bytes)[i] = (guint8) g_rand_int (fallback);
+}
+
 guint64
 hw_process_random (void)
 {
-  g_autoptr (GRand) fallback = NULL;
   guint64 number;
 
-  if (getentropy (&number, sizeof number) == 0)
-    return number;
-  /* A seccomp filter may forbid the system call. GRand seeds itself from /dev/urandom. */
-  fallback = g_rand_new ();
-  number = g_rand_int (fallback);
-  return number << 32 | g_rand_int (fallback);
+  hw_process_fill_random (&number, sizeof number);
+  return number;
 }

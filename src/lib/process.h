@@ -35,5 +35,7 @@ GThread *hw_process_start_thread (const char *name, GThreadFunc func, gpointer d
 
 /* Independent of any seed that the application has set, and different in every child. */
 guint64 hw_process_random (void);
+/* The same for up to 256 bytes, with one system call. */
+void hw_process_fill_random (void *bytes, gsize size);
 
 G_END_DECLS
