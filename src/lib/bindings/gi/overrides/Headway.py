@@ -117,10 +117,10 @@ def _watch_losses(source: Any) -> Callable[[], None]:
 class _Call:
     """An asynchronous call of the library."""
 
-    def __init__(self, cancellable: Any) -> None:
+    def __init__(self, cancellable: Any, own: Any = None) -> None:
         self.has_started = False
         self.results: dict[Any, Any] = {}
-        self.cancellable = own = Gio.Cancellable()
+        self.cancellable = own = own or Gio.Cancellable()
         if cancellable is not None:
             weakref.finalize(self, cancellable.disconnect, cancellable.connect(lambda *_: own.cancel()))
 
@@ -169,7 +169,7 @@ def _with_ticker(context: Any) -> tuple[Any, Any]:
     return context, ticker
 
 
-# The context of a thread's last call. A call takes it away, because a signal handler may make another one meanwhile.
+# The context and cancellable of a thread's last call. A call takes them away, because a signal handler may make another one meanwhile.
 _spare = threading.local()
 os.register_at_fork(after_in_child=lambda: vars(_spare).clear())
 
@@ -178,7 +178,7 @@ def _block(start: _Function, finish: _Function, cancellable: Any = None, shared:
            reuse: bool = False) -> Any:
     """Waits for an asynchronous call in a context of its own, or in the application's context `shared`. `reuse` is for the
     calls of a client, which leave nothing in their context."""
-    call = _Call(cancellable)
+    call = _Call(cancellable, vars(_spare).pop('cancellable', None))
     context, ticker = (reuse and vars(_spare).pop('context', None)) or _with_ticker(shared or GLib.MainContext())
     try:
         call.start(context, start)
@@ -205,7 +205,10 @@ def _block(start: _Function, finish: _Function, cancellable: Any = None, shared:
         while shared is None and not call.results and (call.has_started or context.pending()):
             context.iteration(call.has_started)
         raise
-    return finish(call.take_result())
+    result = finish(call.take_result())
+    if reuse and cancellable is None:  # otherwise something may still use or cancel it
+        _spare.cancellable = call.cancellable
+    return result
 
 
 class _AsyncioBridge:
@@ -399,7 +402,7 @@ _FLAGS = {'all',
 def _bind(method: str, names: list[str], arguments: tuple[Any, ...], keywords: dict[str, Any]) -> dict[str, Any]:
     if len(arguments) > len(names):
         raise TypeError(f'{method}() takes at most {len(names)} arguments ({len(arguments)} given)')
-    if unknown := keywords.keys() - names[len(arguments):]:
+    if keywords and (unknown := keywords.keys() - names[len(arguments):]):
         raise TypeError(f'{method}() got an unexpected argument {min(unknown)}; expected {", ".join(names)}')
     return {name: _convert(name, value) for name, value in (*zip(names, arguments), *keywords.items())}
 
@@ -506,6 +509,8 @@ _this_thread = _ThreadState()
 
 def _take_event(topic: str, data: Any, keywords: dict[str, Any]) -> Any:
     """Makes an event, and removes its options from `keywords`."""
+    if not keywords:
+        return _module.Event.new(topic, _to_json(data))
     if unknown := keywords.keys() - {*_EVENT_OPTIONS, 'at', 'cancellable', 'callback', 'user_data'}:
         raise TypeError(f'unknown option {min(unknown)}; expected {", ".join(_EVENT_OPTIONS)} or at')
     if 'priority' in keywords:
