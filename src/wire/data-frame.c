@@ -83,8 +83,7 @@ hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch)
   g_string_append (body, "\n\n");
   frame = hw_frame_new_text (body->str, body->len);
   frame->rest_offset = frame->body_offset + head_length;
-  hw_frame_cache_add (cache, event, epoch, frame);
-  return frame;
+  return hw_frame_cache_add (cache, event, epoch, frame);
 }
 
 HwFrame *

@@ -166,15 +166,22 @@ hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, c
   return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
 }
 
-HwFrame *
-hw_frame_new_with_epoch (HwFrame *shared, const HwEvent *event, const char *epoch)
+/* As hw_frame_new(), for an event that has an id, with most bytes in @shared. */
+static HwFrame *
+frame_new_at (HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch)
 {
   char head[HW_FRAME_HEAD_MAX];
-  char *to = hw_frame_write_head (head, event, event->id, epoch);
+  char *to = hw_frame_write_head (head, event, resume_id, epoch);
   gsize line_offset = (gsize) (to - head);
 
   to += g_snprintf (to, ID_MAX, "{\"id\":%" G_GUINT64_FORMAT, event->id);
   return hw_frame_new_sharing (shared, head, (gsize) (to - head), line_offset);
+}
+
+HwFrame *
+hw_frame_new_with_epoch (HwFrame *shared, const HwEvent *event, const char *epoch)
+{
+  return frame_new_at (shared, event, event->id, epoch);
 }
 
 HwFrame *
@@ -217,6 +224,7 @@ struct _HwFrameEntry
 {
   GHashTable *table; /* owned */
   char *key;         /* borrowed from it */
+  guintptr address;  /* of the event, which may be gone */
 };
 
 void
@@ -326,15 +334,18 @@ make_room (HwFrameCache *self, Slot *slot, const HwFrame *frame)
     hw_frame_cache_clear (self);
 }
 
-/* A frame must not keep its event alive, so the address alone could come to mean another event.
- * Returns: (transfer full) (nullable): NULL for a small event. */
+static inline gboolean
+is_large (const HwEvent *event)
+{
+  return hw_event_get_size (event) >= LARGE_EVENT_BYTES;
+}
+
+/* Equal for all copies of a stored event. @epoch: (nullable). */
 static char *
 dup_large_key (const HwEvent *event, const char *epoch)
 {
-  if (hw_event_get_size (event) < LARGE_EVENT_BYTES)
-    return NULL;
-  return g_strdup_printf ("%p %" G_GUINT64_FORMAT "@%s %" G_GINT64_FORMAT, (const void *) event,
-                          event->id, epoch, hw_event_get_timestamp (event));
+  return g_strdup_printf ("%" G_GUINT64_FORMAT "@%s %" G_GINT64_FORMAT, event->id,
+                          epoch != NULL ? epoch : "", hw_event_get_timestamp (event));
 }
 
 HwFrame *
@@ -346,56 +357,77 @@ hw_frame_cache_find (HwFrameCache *self, const HwEvent *event, const char *epoch
 
   if (slot->event == event)
     return hw_frame_ref (slot->frame);
+  if (!is_large (event))
+    return NULL;
   key = dup_large_key (event, epoch);
-  frame = key != NULL ? g_hash_table_lookup (self->large, key) : NULL;
-  return frame != NULL ? hw_frame_ref (frame) : NULL;
+  frame = g_hash_table_lookup (self->large, key);
+  return frame != NULL && frame->entry->address == (guintptr) event ? hw_frame_ref (frame) : NULL;
 }
 
-void
-hw_frame_cache_add (HwFrameCache *self, HwEvent *event, const char *epoch, HwFrame *frame)
+/* Takes over @frame, and returns it or an equal one that a reader holds. Events of two buses can
+ * have the same key, so the bytes decide. */
+G_NO_INLINE static HwFrame *
+share_large (HwFrameCache *self, const HwEvent *event, const char *epoch, HwFrame *frame)
 {
-  Slot *slot = &self->slots[hash_event (event)];
-  char *key = dup_large_key (event, epoch);
+  g_autofree char *key = dup_large_key (event, epoch);
+  HwFrame *held = g_hash_table_lookup (self->large, key);
 
-  if (key != NULL)
+  if (held == NULL)
     {
       frame->entry = g_new (HwFrameEntry, 1);
-      *frame->entry = (HwFrameEntry){ g_hash_table_ref (self->large), key };
-      g_hash_table_insert (self->large, key, frame);
+      *frame->entry = (HwFrameEntry){ g_hash_table_ref (self->large), key, (guintptr) event };
+      g_hash_table_insert (self->large, g_steal_pointer (&key), frame);
+      return frame;
     }
+  if (held->length != frame->length || memcmp (held->bytes, frame->bytes, frame->length) != 0)
+    return frame;
+  hw_frame_unref (frame);
+  return hw_frame_ref (held);
+}
+
+static inline HwFrame *
+add (HwFrameCache *self, Slot *slot, HwEvent *event, const char *epoch, HwFrame *frame)
+{
+  if (G_UNLIKELY (is_large (event)))
+    frame = share_large (self, event, epoch, frame);
   self->built++;
   make_room (self, slot, frame);
   slot_fill (self, slot, event, frame);
+  return frame;
 }
 
-static HwFrame *
-build (HwFrameCache *self, Slot *slot, HwEvent *event, guint64 resume_id, const char *epoch)
+HwFrame *
+hw_frame_cache_add (HwFrameCache *self, HwEvent *event, const char *epoch, HwFrame *frame)
 {
-  HwFrame *frame = hw_frame_new (event, resume_id, epoch);
+  return add (self, &self->slots[hash_event (event)], event, epoch, frame);
+}
 
-  self->built++;
-  make_room (self, slot, frame);
-  /* A frame that is larger than the cache is built for each reader. */
-  if (frame->length <= BYTES_MAX)
-    slot_fill (self, slot, event, frame);
-  return frame;
+/* The frame that resumes from the id of @event. (transfer full) */
+static inline HwFrame *
+get_shared (HwFrameCache *self, HwEvent *event, const char *epoch)
+{
+  Slot *slot = &self->slots[hash_event (event)];
+
+  if (slot->event != event)
+    return add (self, slot, event, epoch, hw_frame_new (event, event->id, epoch));
+  self->last = slot;
+  return hw_frame_ref (slot->frame);
 }
 
 /* Not inline, because the fast path below then has no registers to push. */
 G_NO_INLINE static HwFrame *
 look_up (HwFrameCache *self, HwEvent *event, guint64 resume_id, const char *epoch)
 {
-  Slot *slot;
+  g_autoptr (HwFrame) shared = NULL;
 
   /* Notices and resumed streams concern one reader each. */
-  if (resume_id == 0 || resume_id != event->id)
+  if (event->id == 0 || (resume_id != event->id && !is_large (event)))
     return hw_frame_new (event, resume_id, epoch);
 
-  slot = &self->slots[hash_event (event)];
-  if (slot->event != event)
-    return build (self, slot, event, resume_id, epoch);
-  self->last = slot;
-  return hw_frame_ref (slot->frame);
+  shared = get_shared (self, event, epoch);
+  if (resume_id == event->id)
+    return g_steal_pointer (&shared);
+  return frame_new_at (shared, event, resume_id, epoch);
 }
 
 HwFrame *

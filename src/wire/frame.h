@@ -183,6 +183,9 @@ hw_frame_get_pieces (const HwFrame *self, HwStreamFormat format, struct iovec *p
  * The frames of recent events, because most readers need the same ones. The address of an event
  * selects its slot, and the slot keeps the event alive. Slots and bytes are bounded. A cache holds
  * one kind of frames: ordinary ones, those of `/session/`, or those of `format=data`.
+ *
+ * A frame that is larger than the cache stays only until the next one is added. The cache also
+ * knows each large frame while any reader holds it, so that stalled readers share one copy.
  */
 typedef struct _HwFrameCache HwFrameCache;
 
@@ -202,9 +205,8 @@ HwFrame *hw_frame_cache_get_headed (HwFrameCache *self,
 
 /* For frames that the caller builds. (transfer full) (nullable) */
 HwFrame *hw_frame_cache_find (HwFrameCache *self, const HwEvent *event, const char *epoch);
-/* Keeps even a frame that is larger than the cache, but only until the next one is added. A large
- * frame can also be found while any reader holds it, so that stalled readers share one copy. */
-void hw_frame_cache_add (HwFrameCache *self, HwEvent *event, const char *epoch, HwFrame *frame);
+/* Takes over @frame. Returns: (transfer full): it, or an equal one. */
+HwFrame *hw_frame_cache_add (HwFrameCache *self, HwEvent *event, const char *epoch, HwFrame *frame);
 
 /* Drops all frames and events. */
 void hw_frame_cache_clear (HwFrameCache *self);

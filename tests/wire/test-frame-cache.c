@@ -126,6 +126,62 @@ test_plain_data_is_shared_and_names_are_not_kept (Fixture *self, gconstpointer d
   g_assert_cmpuint (hw_frame_cache_get_built (self->cache), ==, 3);
 }
 
+static char *
+dup_text (const HwFrame *frame, HwStreamFormat format)
+{
+  GString *text = g_string_new (NULL);
+  struct iovec pieces[HW_FRAME_PIECES];
+  guint n = hw_frame_get_pieces (frame, format, pieces);
+
+  for (guint i = 0; i < n; i++)
+    g_string_append_len (text, pieces[i].iov_base, (gssize) pieces[i].iov_len);
+  return g_string_free (text, FALSE);
+}
+
+static void
+assert_held_frame_is_shared (Fixture *self, guint64 resume_id, const char *epoch)
+{
+  g_autoptr (HwEvent) event = new_event (self, 7, 20000);
+  g_autoptr (HwEvent) reread = new_event (self, 7, 20000);
+  g_autoptr (HwFrame) held = hw_frame_cache_get (self->cache, event, 7, epoch);
+  g_autoptr (HwFrame) own = hw_frame_new (event, resume_id, epoch);
+  g_autoptr (HwFrame) later = NULL;
+
+  hw_frame_cache_clear (self->cache);
+  later = hw_frame_cache_get (self->cache, reread, resume_id, epoch);
+  g_assert_true (later == held || later->rest == held);
+  for (guint format = 0; format < HW_N_STREAM_FORMATS; format++)
+    {
+      g_autofree char *found = dup_text (later, format);
+      g_autofree char *expected = dup_text (own, format);
+
+      g_assert_cmpstr (found, ==, expected);
+    }
+}
+
+static void
+test_stalled_readers_share_a_large_frame (Fixture *self, gconstpointer data)
+{
+  const guint64 resume_ids[] = { 7, 3, 0, HW_RESUME_FROM_START };
+
+  for (guint i = 0; i < G_N_ELEMENTS (resume_ids); i++)
+    {
+      assert_held_frame_is_shared (self, resume_ids[i], "c0ffee12");
+      assert_held_frame_is_shared (self, resume_ids[i], NULL);
+    }
+}
+
+static void
+test_only_equal_frames_are_shared (Fixture *self, gconstpointer data)
+{
+  g_autoptr (HwEvent) event = new_event (self, 7, 20000);
+  g_autoptr (HwFrame) a = hw_frame_cache_add (self->cache, event, NULL, hw_frame_new_text ("a", 1));
+  g_autoptr (HwFrame) b = hw_frame_cache_add (self->cache, event, NULL, hw_frame_new_text ("b", 1));
+  g_autoptr (HwFrame) c = hw_frame_cache_add (self->cache, event, NULL, hw_frame_new_text ("a", 1));
+
+  g_assert_true (a != b && a == c);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -138,6 +194,8 @@ main (int argc, char **argv)
   ADD ("large-events-are-let-go", test_large_events_are_let_go);
   ADD ("plain-data-is-shared-and-names-are-not-kept",
        test_plain_data_is_shared_and_names_are_not_kept);
+  ADD ("stalled-readers-share-a-large-frame", test_stalled_readers_share_a_large_frame);
+  ADD ("only-equal-frames-are-shared", test_only_equal_frames_are_shared);
 #undef ADD
   return g_test_run ();
 }
