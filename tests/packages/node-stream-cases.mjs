@@ -404,3 +404,29 @@ export async function aResumedFairStreamRepeatsNothingUntilItsIdsStartAgain(bus)
     assert.equal(events.map(({ seq }) => seq).join(), '1,9,5,2,3,9');
   }
 }
+
+export async function aSecondRetrySetsOnlyTheNextPause(bus) {
+  const { proxy, readers } = await setUp(bus);
+  const [start, spread] = ['retry: 5000000\n', 'retry: 2000000\n'];
+  const [stop, end] = ['stop', 'end'].map((reason) => notice('1@e', 'closed', { reason }));
+  const pauses = [];
+  const setTimer = globalThis.setTimeout;
+  globalThis.setTimeout = (wake, ms, ...rest) => {
+    if (ms >= 1e6) pauses.push(Math.floor(ms / 1e6));
+    return setTimer(wake, ms >= 1e6 ? 0 : ms, ...rest);
+  };
+  for (const read of readers) {
+    proxy.faults.push(
+      stream(start, event(1), spread, stop),
+      answer(503),
+      stream(start, event(2), 'retry: 9e6\n', stop),
+      stream(start, spread, event(3)),
+      stream(end),
+    );
+    assert.equal((await Readable.from(read({})).toArray()).length, 3);
+    assert.deepEqual(pauses.splice(0), [2, 2]);
+  }
+  proxy.faults.push((_response, pass) => pass(), stream(start, spread, stop), stream(end));
+  await proxy.client.history(bus, { last: 9 });
+  assert.deepEqual([pauses, proxy.faults], [[], []]);
+}

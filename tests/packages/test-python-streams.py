@@ -61,7 +61,7 @@ class Notices(unittest.TestCase):
     def test_an_early_truncation_marks_one_event_and_is_no_position(self):
         subscription = Subscription("b", {})
         subscription.feed(message(None, "position", truncated=True))
-        self.assertEqual(subscription.request().headers, {})
+        self.assertNotIn("Last-Event-ID", subscription.request().headers)
         self.assertTrue(subscription.feed(message("5@a"))[0].truncated)
         with self.assertNoLogs("headway"):
             subscription.feed(message("5@a", "replay_complete", truncated=True))
@@ -74,6 +74,32 @@ class Notices(unittest.TestCase):
         subscription.feed(message("5@a"))
         with self.assertLogs("headway"):
             subscription.feed(end)
+
+
+class Pauses(unittest.TestCase):
+    START, STOP = b"retry: 3000\n", message("1@a", "closed", reason="stop")
+
+    def read(self, subscription, text):
+        subscription.begin({"content-type": "text/event-stream"})
+        subscription.feed(text)
+
+    def test_a_second_retry_sets_only_the_next_pause(self):
+        cut = headway.Error("cut", "unavailable")
+        for before, after, error in (
+            (b"", self.STOP, None),
+            (message("1@a"), message("2@a") + self.STOP, None),
+            (message("1@a"), b"", cut),
+        ):
+            subscription = Subscription("b", {})
+            self.read(subscription, self.START + before + b"retry: 5000\n" + after)
+            self.assertTrue(5 <= subscription.pause_after(error) <= 5.5)
+            self.assertLess(subscription.pause_after(cut), 1)
+
+    def test_a_lone_reader_returns_at_once(self):
+        subscription = Subscription("b", {})
+        for retry in b"", b"", b"retry: soon\n", b"retry: -1\n", b"retry: " + b"9" * 30 + b"\n":
+            self.read(subscription, self.START + message("1@a") + retry + self.STOP)
+            self.assertTrue(0.1 <= subscription.pause_after(None) < 0.2)
 
 
 class Turns(unittest.TestCase):
@@ -129,6 +155,14 @@ class Reading:
         events = self.subscribe(last=2, fair=True)
         pairs = [(event.id, event.position) for event in (self.next(events), self.next(events))]
         self.assertEqual(pairs, [(2, end.replace("2@", "0@")), (1, end)])
+
+    def test_a_stream_comes_without_a_chunk_for_each_event(self):
+        self.direct.publish(self.bus, "t", 1)
+        with unittest.mock.patch.object(
+            Subscription, "begin", autospec=True, side_effect=Subscription.begin
+        ) as begin:
+            self.assertEqual(self.next(self.subscribe(after=0)).data, 1)
+        self.assertNotIn("transfer-encoding", begin.call_args.args[1])
 
     def test_a_missing_beginning_is_told_first(self):
         self.overflow()

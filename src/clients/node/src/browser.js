@@ -235,10 +235,11 @@ export class Backoff {
   /**
    * The jitter keeps clients that failed together from returning together.
    * @param {HeadwayError} [error]
+   * @param {number} [pauseMs] what a stream has asked for
    */
-  nextMs(error) {
+  nextMs(error, pauseMs) {
     this.#lastMs = Math.min(Math.max(2 * this.#lastMs, BACKOFF_MIN_MS), BACKOFF_MAX_MS);
-    return (askedMs(error) || this.#lastMs) * (1 + Math.random() / 10);
+    return (askedMs(error) || pauseMs || this.#lastMs) * (1 + Math.random() / 10);
   }
 }
 
@@ -247,6 +248,9 @@ export class Backoff {
 /** Splits Server-Sent Events into frames. */
 class FrameParser {
   heartbeats = 0;
+  /** Before the next connection, or 0. */
+  pauseMs = 0;
+  #hasRetry = false;
   #rest = '';
   /** @type {Frame} */
   #frame = { data: '' };
@@ -261,6 +265,7 @@ class FrameParser {
       if (line.startsWith('data:')) this.#frame.data += line.slice('data:'.length);
       else if (line.startsWith('id:')) this.#frame.id = line.slice('id:'.length).trim();
       else if (line.startsWith(':')) this.heartbeats++;
+      else if (line.startsWith('retry:')) this.#noteRetry(line.slice('retry:'.length).trim());
       else if (line === '' || line === '\r') {
         if (this.#frame.data !== '') frames.push(this.#frame);
         this.#frame = { data: '' };
@@ -270,15 +275,24 @@ class FrameParser {
       throw new Error(`an event has more than ${FRAME_CHARACTERS_MAX} characters`);
     return frames;
   }
+
+  /**
+   * The first is a constant for EventSource. With a second, a stop spreads out a crowd.
+   * @param {string} digits
+   */
+  #noteRetry(digits) {
+    if (this.#hasRetry && /^\d{1,9}$/.test(digits)) this.pauseMs = Number(digits);
+    this.#hasRetry = true;
+  }
 }
 
 /**
  * Yields the frames of one connection, a batch for each piece that arrives.
  * @param {Connection} connection
+ * @param {FrameParser} parser
  */
-async function* readFrames(connection) {
+async function* readFrames(connection, parser) {
   const opened = performance.now();
-  const parser = new FrameParser();
   try {
     connection.expectData(SILENCE_MAX_MS);
     for await (const piece of await connection.pieces()) {
@@ -442,14 +456,15 @@ export class Subscription {
     if (signal?.aborted) stop();
     try {
       for (;;) {
+        const parser = new FrameParser();
         try {
-          return yield* this.#read();
+          return yield* this.#read(parser);
         } catch (error) {
           // Aborting is how a subscription ends, but a history that is cut short must not look
           // complete.
           if (this.#stop.signal.aborted && follows) return;
           this.#stop.signal.throwIfAborted();
-          if (!this.#source.recover?.(error)) await this.#pause(error);
+          if (!this.#source.recover?.(error)) await this.#pause(error, parser.pauseMs);
         }
       }
     } finally {
@@ -461,8 +476,9 @@ export class Subscription {
   /**
    * Waits until the next attempt is due, or throws if there is to be none.
    * @param {unknown} error
+   * @param {number} pauseMs what the stream has asked for; a history keeps to `retryMs` instead
    */
-  async #pause(error) {
+  async #pause(error, pauseMs) {
     const { bus, follows, retryMs = 0, warn } = this.#options;
     if (!(error instanceof HeadwayError)) throw error;
     const isOutage = follows && proxyFailures.has(error);
@@ -472,11 +488,14 @@ export class Subscription {
     this.#failedAt ??= performance.now();
     if (!follows && performance.now() - this.#failedAt >= retryMs)
       throw Object.assign(error, { inDoubt: false });
-    await sleep(this.#backoff.nextMs(error), this.#stop.signal);
+    await sleep(this.#backoff.nextMs(error, follows ? pauseMs : 0), this.#stop.signal);
   }
 
-  /** Returns when the stream is complete, and throws if it ends in any other way. */
-  async *#read() {
+  /**
+   * Returns when the stream is complete, and throws if it ends in any other way.
+   * @param {FrameParser} parser
+   */
+  async *#read(parser) {
     const { signal } = this.#stop;
     signal.throwIfAborted();
     const connection = await this.#source.open(this.#position, signal);
@@ -496,7 +515,7 @@ export class Subscription {
       // The status 200 proves nothing. A refused stream has it too, with one notice, and so has the
       // empty stream with which a proxy keeps an EventSource trying.
       let isAccepted = false;
-      for await (const frames of readFrames(connection)) {
+      for await (const frames of readFrames(connection, parser)) {
         for (const frame of frames) {
           signal.throwIfAborted();
           const event = this.#source.decode(frame.data);

@@ -187,9 +187,9 @@ class Backoff:
     def __init__(self) -> None:
         self.delay = 0.0
 
-    def next(self, error: Error | None = None) -> float:
+    def next(self, error: Error | None = None, asked: float | None = None) -> float:
         self.delay = min(max(2 * self.delay, BACKOFF_MIN), BACKOFF_MAX)
-        return (error and error.retry_after or self.delay) * random.uniform(1, 1.1)
+        return (error and error.retry_after or asked or self.delay) * random.uniform(1, 1.1)
 
 
 def _deliver(request: Request, retry_for: float) -> Call[Answer]:

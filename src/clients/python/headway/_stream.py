@@ -68,13 +68,17 @@ class Subscription:
         self.epoch = ""  # of this connection, if the bus exists
         self.is_over = False
         self.backoff = Backoff()
-        self.retry_after: float | None = None
+        self.retry_after: float | None = None  # seconds that this connection has asked for
+        self.has_retry = False  # whether it has had a `retry:`
         self.pieces: list[bytes] = []  # of a line that has not ended yet
         self.fields: dict[bytes, bytes] = {}  # of a message that has not ended yet
 
     def request(self) -> Request:
-        # The header takes precedence over the parameters that say where to start.
-        headers = {} if self.position is None else {"Last-Event-ID": self.position}
+        # Otherwise each event is a chunk, which costs the HTTP libraries more than the event.
+        headers = {"Prefer": "unchunked"}
+        if self.position is not None:
+            # It takes precedence over the parameters that say where to start.
+            headers["Last-Event-ID"] = self.position
         return Request(
             "GET", with_query(self.path, self.parameters), headers=headers, timeout=SILENCE_MAX
         )
@@ -84,7 +88,7 @@ class Subscription:
             raise Error(
                 "the answer is not an event stream, so it is not from headwayd", "invalid_answer"
             )
-        self.pieces, self.fields = [], {}
+        self.pieces, self.fields, self.has_retry = [], {}, False
         self.epoch = headers.get("headway-epoch", "")[:8]
         # A subscription that is refused for now also has the status 200.
         self.retry_after = parse_retry_after(headers)
@@ -100,6 +104,8 @@ class Subscription:
             if line:
                 name, _, value = line.partition(b":")
                 self.fields[name] = value.strip()
+                if name == b"retry":
+                    self._note_retry(value.strip())
                 continue
             fields, self.fields = self.fields, {}
             position = fields[b"id"].decode() if b"id" in fields else self.position
@@ -115,6 +121,12 @@ class Subscription:
             events[0].truncated = True
         self.has_begun |= bool(events)
         return events
+
+    def _note_retry(self, digits: bytes) -> None:
+        """The first is a constant for EventSource. With a second, a stop spreads out a crowd."""
+        if self.has_retry and digits.isdigit() and len(digits) <= 9:
+            self.retry_after = int(digits) / 1000
+        self.has_retry = True
 
     def _advance(self, position: str | None) -> None:
         self.position = position
@@ -141,7 +153,7 @@ class Subscription:
             if "message" in envelope["data"]:
                 log.warning("%s; trying again", envelope["data"]["message"])
             return []
-        self.backoff = Backoff()
+        self.backoff.delay = 0
         if "id" in envelope:
             is_new = self._note_event(envelope, position)
             if envelope.get("retain") and self.parameters.get("values"):
@@ -214,8 +226,7 @@ class Subscription:
         if self.is_over:
             return 0
         if error is None:
-            error = Error("headwayd has ended the stream", "unavailable")
-            error.retry_after = self.retry_after
+            error = Error("the event stream has ended", "unavailable")
         # Proxies have many statuses for an outage.
         is_outage = (error.status or 0) >= 500 and not is_error_of_headwayd(error)
         if not is_outage and not is_temporary(error):
@@ -224,4 +235,5 @@ class Subscription:
             log.warning(
                 'the subscription to bus "%s" is interrupted: %s; trying again', self.bus, error
             )
-        return self.backoff.next(error)
+        asked, self.retry_after = self.retry_after, None
+        return self.backoff.next(error, asked)

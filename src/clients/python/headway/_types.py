@@ -275,7 +275,9 @@ def encode_and_warn(value: Any) -> bytes:
 
 def decode(text: bytes) -> Any:
     try:
-        return _decoder.decode(text.decode())
+        # decode() also searches for white space at both ends, which headwayd does not send.
+        value, end = _decoder.raw_decode(string := text.decode())
+        return value if end == len(string) else _decoder.decode(string)
     except ValueError:
         # Python refuses to convert very long integers, and one such event must not stop its readers
         # for good.
