@@ -326,6 +326,21 @@ dispatch (HwShortcut *self)
     use_message_bus (self);
 }
 
+/* The socket may have ended while the main context did not run, and the call must leave anyway. */
+static void
+send_first (HwShortcut *self)
+{
+  Route *route = self->route;
+
+  dispatch (self);
+  flush (route);
+  if (self->first == NULL || route->calls.length != 1 || route->unsent->len == 0 ||
+      route->writer != NULL)
+    return;
+  close_route (route, NULL);
+  use_message_bus (self);
+}
+
 /* Setting an alarm costs a system call, so it may ring early. */
 static void
 ring_by (HwShortcut *self, gint64 time_us)
@@ -490,8 +505,7 @@ hw_shortcut_start (HwShortcut *self, HwCall *call, HwCallFunc func, gpointer use
   if (self->is_advancing)
     return;
   if (!has_answer (call))
-    dispatch (self);
-  flush (route);
+    send_first (self);
   if (self->first != NULL)
     ring_by (self, has_answer (call) ? 0 : self->deadline_us);
 }

@@ -927,6 +927,29 @@ class IdleTest(Case):
         for daemon, _ in instances.values():
             self.assertEqual(daemon.wait(), 0)
 
+    def clog_as_calls(self, client: Client) -> None:
+        """Leaves an idle socket, which cannot end because its answers are not read."""
+        options = GLib.Variant("(sa{sv})", ("ndjson", {"as-calls": GLib.Variant("b", True)}))
+        _, fds = client.connection.call_with_unix_fd_list_sync(
+            NAME, path_of_bus("b"), BUS, "OpenPublisher", options, None, 0, -1, None, None
+        )
+        publisher = self.enterContext(socket.socket(fileno=fds.get(0)))
+        with contextlib.suppress(ConnectionError):  # on a busy machine, it may end before
+            # Each answer is sent alone, and takes at least 512 bytes of the buffer.
+            for _ in range(publisher.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) // 512):
+                publisher.sendall(b'{"topic":"t","data":1}\n')
+                client.get(path_of_bus("b"), BUS, "Name")
+
+    @stretched
+    def test_a_socket_with_as_calls_keeps_neither_bus_nor_daemon(self, stretch: int) -> None:
+        self.idle_seconds = stretch
+        config = self.config(f"bus-expire-seconds={stretch}\ndrain-window-ms=100\n")
+        daemon, client = self.instance("clogged", f"--config={config}")
+        client.create("b")
+        self.clog_as_calls(client)
+        wait_until(lambda: "b" not in client.list_buses(), "the expiry")
+        self.assertEqual(daemon.wait(), 0)
+
     def test_never_by_default_nor_with_a_tcp_address(self) -> None:
         daemon = self.run_daemon("--idle-exit=0")
         tcp, _ = self.instance("tcp", "--http-address=127.0.0.1:0")

@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Publishes that bypass the message bus behave like calls."""
 
+import os
+import resource
 import signal
 import textwrap
 
 from lib_case import Case, main
-from support import long
+from support import long, needs
 
 PRELUDE = """
 def warm(bus='b'):
@@ -19,7 +21,7 @@ def burst(make):
 """
 
 
-class Shortcut(Case):
+class ShortcutCase(Case):
     def program(self, text):
         return self.script(PRELUDE + textwrap.dedent(text))
 
@@ -29,6 +31,8 @@ class Shortcut(Case):
     def logged(self):
         return list(map(int, self.run_headway("log", "b", "--after=0", "--data")[0].split()))
 
+
+class Shortcut(ShortcutCase):
     def test_few_publishes_use_the_message_bus(self):
         self.check(
             """
@@ -145,6 +149,79 @@ class Shortcut(Case):
             self.proceed(program)
         self.output(program)
         self.assertEqual(self.logged(), list(range(6)))
+
+    def test_a_lone_publish_is_sent_although_its_socket_has_ended(self):
+        self.run_headway("create", "b", "--storage=durable")
+        program = self.program(
+            """
+            print(warm())
+            input()
+            client.publish_events_async('b', [Headway.Event.new('t', '1')], None, None)
+            input()
+        """
+        )
+        program.wait_lines(1)
+        self.restart_daemon()
+        self.proceed(program)
+        self.wait(lambda: self.logged()[4:])
+        self.proceed(program)
+        self.output(program)
+        self.assertEqual(self.logged()[4:], [1])
+
+    def test_order_holds_across_buses(self):
+        self.run_headway("create", "b", "--storage=durable")
+        self.check(
+            """
+            buses = [bus for bus in 'abababcdefab' for _ in range(8)]
+            burst(lambda: [client.publish_async(bus, 't', n) for n, bus in enumerate(buses)])
+            events = [(event.props.timestamp, int(event.props.data)) for bus in 'abcdef'
+                      for event in Headway.Subscription(client=client, bus=bus, follow=False)]
+            assert [n for _, n in sorted(events)] == list(range(len(buses))), events
+        """
+        )
+
+    def test_a_child_leaves_the_socket_to_its_parent(self):
+        self.check(
+            """
+            import warnings
+            warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
+            warm()
+            for data in '123':
+                client.publish_events_async('b', [Headway.Event.new('t', data)], None, None)
+            if os.fork() == 0:
+                GLib.MainContext.default().iteration(False)
+                try:
+                    client.publish('b', 't', 9)
+                except Headway.Error:
+                    sys.exit()
+            assert os.wait()[1] == 0
+            client.publish('b', 't', 4)
+        """
+        )
+        self.assertEqual(self.logged()[4:], [1, 2, 3, 4])
+
+    def test_scarce_sockets_are_left_to_publishers(self):
+        # headwayd keeps 96 descriptors for itself.
+        resource.prlimit(self.daemon.pid, resource.RLIMIT_NOFILE, (96 + 64,) * 2)
+        self.run_headway("create", "b")
+        self.check(
+            """
+            def open_publisher(options):
+                return client.props.connection.call_with_unix_fd_list_sync(
+                    'org.headway.Headway1', '/org/headway/Headway1/bus/b',
+                    'org.headway.Headway1.Bus', 'OpenPublisher',
+                    GLib.Variant('(sa{sv})', ('ndjson', options)), None, 0, -1, None, None)
+            client.publish('b', 't', 0)
+            try:
+                while open_publisher({'as-calls': GLib.Variant('b', True)}):
+                    time.sleep(0.1)  # until headwayd has noticed its limit
+            except GLib.Error as error:
+                assert 'QuotaExceeded' in error.message, error
+            warm()
+            publishers = [open_publisher({}) for _ in range(64)]
+            assert warm('c') == [1, 2, 3, 4]
+        """
+        )
 
     def test_a_call_does_not_overtake_cancelled_publishes(self):
         self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
@@ -268,6 +345,42 @@ class Shortcut(Case):
         """
         )
         program.process.wait(120)  # less than two timeouts
+        self.output(program)
+
+
+@needs("root", "/usr/share/dbus-1/system.conf")
+class Rights(ShortcutCase):
+    bus_kind = "system"
+
+    def test_each_line_needs_the_right_of_its_time(self):
+        os.chmod(self.folder, 0o755)
+        self.env["DBUS_SYSTEM_BUS_ADDRESS"] = self.bus.address
+        self.flags = ("--system",)
+        self.configure("[access]\nleast = uid:1 publish b t\n")
+        self.run_headway("create", "b")
+        program = self.program(
+            """
+            def is_denied(topic):
+                try:
+                    return not client.publish('b', topic, 0)
+                except Headway.Error as error:
+                    assert error.code == Headway.Error.NOT_AUTHORIZED, error
+                    return True
+            os.setuid(1)
+            for _ in range(25):
+                warm()
+            assert client.props.connection.get_last_serial() < 100
+            assert is_denied('other')
+            for _ in range(5):
+                warm()
+            print()
+            while not is_denied('t'):
+                time.sleep(0.01)
+        """
+        )
+        program.wait_lines(1)
+        with open(f"{self.folder}/headway.conf", "w", encoding="utf-8") as file:
+            file.write("[headway]\n")
         self.output(program)
 
 
