@@ -108,6 +108,12 @@ class Checks(ReleaseChecks):
             old = self.machine("old")
         self.join(old)
         self.join(new := self.machine("new"))
+        # The migration can make the old machine reconnect, and so give up its buses.
+        new.stop()
+        self.join(old)
+        wait_until(lambda: self.call("GET", "timed").get("leader") == "old", "the old leader")
+        new.start()
+        self.join(new)
         self.check_advancing_through(new)
         self.assert_migrated()
         self.assert_remaining_jobs("states/groups/late", [13])

@@ -74,9 +74,10 @@ class WearTest(SharesCase):
                 lambda: all(now <= then for now, then in zip(count(), before)),
                 "the counts of the beginning",
             )
-            resident.append(self.status_bytes("VmRSS"))
+            # The current size depends on when headwayd has last trimmed its heap.
+            resident.append(self.status_bytes("VmHWM"))
             diagnose(
-                f"{number} clients in {seconds} s: {resident[-1]} bytes resident; descriptors and objects {before}, now {count()}"
+                f"{number} clients in {seconds} s: {resident[-1]} bytes at most; descriptors and objects {before}, now {count()}"
             )
         self.assertLess(resident[-1], resident[0] * 1.05)
 
