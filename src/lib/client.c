@@ -396,6 +396,21 @@ headway_client_close (HeadwayClient *self)
   hw_lanes_tidy (&self->lanes);
 }
 
+/**
+ * headway_client_prepare_exit:
+ *
+ * Waits for the asynchronous publishes of all clients, and logs a warning about those that are not
+ * confirmed. A normal exit does this by itself. Call it if the process is about to end in another
+ * way, such as with `_exit()`, but not in a signal handler.
+ *
+ * Since: 0.7
+ */
+void
+headway_client_prepare_exit (void)
+{
+  hw_lanes_prepare_exit ();
+}
+
 /* --- Results -------------------------------------------------------------------------------- */
 
 /* These take the result of a call: (transfer full) (nullable). */

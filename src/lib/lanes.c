@@ -492,6 +492,8 @@ finish_publishes (Lane *lane, gint64 start_us)
                lane->failure != NULL ? lane->failure->message
                                      : _ ("headwayd did not answer in time"));
   g_clear_error (&lane->failure);
+  lane->n_failed = 0;
+  lane->is_exiting = FALSE;
 }
 
 /* A thread that is blocked in a call has locked its lane, and runs the calls in it. */
@@ -512,6 +514,12 @@ finish_at_exit (gpointer data, gint64 start_us)
     }
   g_clear_pointer (&locker, g_mutex_locker_free);
   log_unheard (self);
+}
+
+void
+hw_lanes_prepare_exit (void)
+{
+  hw_process_run_exit_hooks (finish_at_exit);
 }
 
 void

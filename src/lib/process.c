@@ -90,8 +90,8 @@ hw_process_claim_thread_pool (GError **error)
 
 /* --- Exit ----------------------------------------------------------------------------------- */
 
-static void
-run_hooks (void)
+void
+hw_process_run_exit_hooks (HwExitFunc only)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&hooks_lock);
   gint64 start_us = g_get_monotonic_time ();
@@ -103,9 +103,17 @@ run_hooks (void)
   g_hash_table_iter_init (&iter, hooks);
   while (g_hash_table_iter_next (&iter, &data, &func))
     {
+      if (only != NULL && func != (gpointer) only)
+        continue;
       ((HwExitFunc) func) (data, start_us);
       g_hash_table_iter_remove (&iter);
     }
+}
+
+static void
+run_hooks (void)
+{
+  hw_process_run_exit_hooks (NULL);
 }
 
 void

@@ -27,6 +27,8 @@ typedef void (*HwExitFunc) (gpointer data, gint64 start_us);
 
 /* Calls @func when this process, but not a child of it, exits normally. */
 void hw_process_add_exit_hook (HwExitFunc func, gpointer data);
+/* Runs and removes the hooks with the function @only, or all if that is NULL. */
+void hw_process_run_exit_hooks (HwExitFunc only);
 /* Waits for the hook if it is running. */
 void hw_process_remove_exit_hook (gpointer data);
 

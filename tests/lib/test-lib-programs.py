@@ -69,6 +69,25 @@ class Programs(Case):
         self.assertEqual((refused.wait_exit(), self.last_id("b")), (0, 3))
         self.assertRegex("\n".join(refused.err), "1 of the asynchronous publishes.*topic")
 
+    def test_ctrl_c_and_multiprocessing_complete_asynchronous_publishes(self):
+        program = self.script(
+            """
+            import multiprocessing, warnings
+            warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
+            def publish(bus):
+                own = Headway.Client(uri=client.uri)
+                for n in range(50): own.publish_async(bus, 't', n)
+            child = multiprocessing.get_context('fork').Process(target=publish, args=['child'])
+            child.start()
+            child.join()
+            publish('parent')
+            raise KeyboardInterrupt"""
+        )
+        self.assertEqual(
+            (program.wait_exit(), self.last_id("child"), self.last_id("parent")),
+            (-signal.SIGINT, 50, 50),
+        )
+
     def test_with_blocks_flush_the_publishers(self):
         program = self.script(
             """

@@ -183,6 +183,7 @@ GDBusConnection *headway_client_open_connection (HeadwayClient *self,
                                                  GCancellable *cancellable,
                                                  GError **error);
 void headway_client_close (HeadwayClient *self);
+void headway_client_prepare_exit (void);
 guint64 headway_client_publish (HeadwayClient *self,
                                 const char *bus,
                                 const char *topic,

@@ -6,6 +6,7 @@ Python runs signal handlers only between bytecodes, and PyGObject discards an ex
 So a blocking call is made of the asynchronous one and a loop in Python, and its callback is a built-in function.
 """
 
+import atexit
 import builtins
 import collections.abc
 import contextlib
@@ -413,6 +414,14 @@ def _wrap_constructor(cls: Any) -> None:
     cls.new = staticmethod(lambda *arguments, **keywords: new(**_bind('new', names, arguments, keywords)))
 
 
+@functools.cache
+def _watch_exit(pid: int) -> None:
+    """Python skips the exit handlers of C after an uncaught KeyboardInterrupt, and in a process of multiprocessing."""
+    atexit.register(_module.Client.prepare_exit)
+    if (util := sys.modules.get('multiprocessing.util')) is not None:
+        util.Finalize(None, _module.Client.prepare_exit, exitpriority=0)
+
+
 def _wrap_pair(cls: Any, name: str) -> None:
     """Makes `name` interruptible, and `name_async` awaitable if it gets no callback."""
     start, finish = getattr(cls, f'{name}_async'), _raising(getattr(cls, f'{name}_finish'))
@@ -431,6 +440,7 @@ def _wrap_pair(cls: Any, name: str) -> None:
                       reuse=isinstance(self, _module.Client))
 
     def asynchronous(self: Any, *arguments: Any, **keywords: Any) -> Any:
+        _watch_exit(os.getpid())
         bridge = None if len(arguments) > len(names) or 'callback' in keywords else _AsyncioBridge.find()
         if bridge is None:
             return start(self, *map(_convert, names, arguments), *arguments[len(names):],
