@@ -305,7 +305,8 @@ gboolean
 hw_engine_claim_sockets (
   HwEngine *self, const HwCaller *caller, HwClaim *claim, guint n, GError **error)
 {
-  HwShare share = { "sockets", "the file descriptors that LimitNOFILE leaves for clients",
+  HwShare share = { "sockets",
+                    "the file descriptors that LimitNOFILE or ulimit -Hn leaves for clients",
                     self->limits.max_sockets };
   guint32 account = hw_caller_get_account (caller);
 

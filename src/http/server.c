@@ -115,7 +115,8 @@ check_ticket (
   HwHttpServer *self, Place *place, const HwShare *connections, gboolean is_unix, guint32 account)
 {
   const HwEngine *engine = self->context->engine;
-  HwShare sockets = { "sockets", "the file descriptors that LimitNOFILE leaves for clients",
+  HwShare sockets = { "sockets",
+                      "the file descriptors that LimitNOFILE or ulimit -Hn leaves for clients",
                       engine->limits.max_sockets };
 
   return check_reserve (*connections, &place->connection, self->known[is_unix], account,
@@ -291,8 +292,9 @@ remove_stranger (HwHttpServer *self)
     {
       const Place *place = g_hash_table_lookup (self->connections, oldest);
       g_autofree char *detail = g_strdup_printf (
-        "closed the oldest connection without a token; the limits are %u connections "
-        "(http-max-connections) and %u sockets (LimitNOFILE), an eighth of them without a token",
+        "closed the oldest connection that has not yet sent a token or ticket; the limits are %u "
+        "connections (http-max-connections) and %u sockets (LimitNOFILE or ulimit -Hn), and an "
+        "eighth of the sockets for such connections",
         self->context->settings.max_connections, self->context->engine->limits.max_sockets);
 
       /* charge() has reported a refusal already. */
