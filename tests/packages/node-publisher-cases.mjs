@@ -280,7 +280,7 @@ export async function unsentEventsCauseAWarningAtExit(bus) {
   };
   assert.match(run(`publisher.send('t', 1); process.exit()`), /unsent at exit: 1;/);
   assert.match(run(`publisher.send('*', 2)`), /1 event .* has failed/);
-  assert.match(run(`for (const n of [1, 2, 3]) publisher.send('*', n)`), /1 events.*\n.*2 events/);
+  assert.match(run(`for (const n of [1, 2, 3]) publisher.send('*', n)`), /1 event .*\n.*2 events/);
   assert.equal(run(`publisher.send('t', 3)`), '');
   assert.deepEqual(await stored(bus), [3]);
 }
