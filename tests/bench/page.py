@@ -332,9 +332,8 @@ SUMMARY = [
 HEADLINES = {
     "SSE to 1000 subscribers, one event at a time": "SSE to 1000 subscribers",
     "Memory per idle SSE subscriber": "Memory per idle SSE subscriber",
-    "CPU time of `publish()` in C to one subscriber": "CPU time of `publish()`, one subscriber",
+    "CPU time of `publish()` in C to one subscriber": "Total CPU time of `publish()`, one subscriber",
     "CPU time of `publish()` to 100 subscribers": "The same, 100 subscribers",
-    "The same to subscribers that use `StartSignals`": "The same, 100 with `StartSignals`",
     "Celery on Headway, tasks through a prefork worker": "Celery tasks",
     "Jobs, a worker of the Node.js package, concurrency 1": "A Node.js worker",
 }
