@@ -99,13 +99,22 @@ get_last_id (Reader *self)
   return id;
 }
 
-/* An unreachable daemon at the start is an error, because the user may have named the wrong one. */
+static gboolean
+has_position (const HwCliReadOptions *options)
+{
+  return options->after != NULL && !g_str_equal (options->after, "0");
+}
+
+/* An unreachable daemon at the start is an error, because the user may have named the wrong one.
+ * One that cannot resume from the position yet has been reached. */
 static void
 on_waiting (Reader *self, const GError *reason)
 {
   g_autofree char *text = hw_cli_describe_error (reason);
+  gboolean is_deferred =
+    has_position (self->options) && g_strcmp0 (headway_error_get_name (reason), "Unavailable") == 0;
 
-  if (!self->was_open)
+  if (!self->was_open && !self->is_waiting && !is_deferred)
     quit (self, hw_cli_fail (reason));
   else if (!self->is_waiting)
     hw_cli_say (_ ("%s; waiting to reconnect"), text);
@@ -248,12 +257,6 @@ save_last_position (Reader *self)
 
 static void on_next (GObject *source, GAsyncResult *result, gpointer user_data);
 
-static gboolean
-has_position (const HwCliReadOptions *options)
-{
-  return options->after != NULL && !g_str_equal (options->after, "0");
-}
-
 static void
 print_notice (Reader *self, HeadwayEvent *notice)
 {
@@ -383,7 +386,12 @@ on_timeout (gpointer user_data)
 {
   Reader *self = user_data;
 
-  if (is_replay_incomplete (self))
+  if (self->is_waiting && !self->was_open)
+    {
+      hw_cli_say (_ ("--timeout expired before headwayd accepted the subscription"));
+      quit (self, HW_CLI_EXIT_FAILED);
+    }
+  else if (is_replay_incomplete (self))
     hw_cli_say (_ ("--timeout expired before the end of the replay; use \"headway log\" to read "
                    "all stored events"));
   quit (self, self->options->count > 0 ? HW_CLI_EXIT_TIMEOUT : HW_CLI_EXIT_OK);

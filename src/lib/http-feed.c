@@ -89,16 +89,20 @@ end_refused (Feed *self)
 {
   const char *notice = strchr (self->refusal->str, '{');
   g_autofree char *message = NULL;
+  GError *error = NULL;
   HwJsonSlice data, text;
 
   if (notice != NULL && strstr (notice, "\"reason\":\"stop\"") != NULL &&
       hw_json_slice_get_member (hw_json_slice_of (notice), "data", &data) &&
       hw_json_slice_get_member (data, "message", &text))
     message = hw_json_slice_dup_string (text);
-  if (message != NULL)
-    end_for_now (self, message);
-  else
-    end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));
+  if (message == NULL)
+    {
+      end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));
+      return;
+    }
+  hw_failure_refuse (&error, HEADWAY_ERROR_UNAVAILABLE, "%s", message);
+  hw_feed_end (&self->feed, error);
 }
 
 static void

@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -165,6 +166,30 @@ class ResumptionTest(PositionCase):
 
     def test_the_command_resumes_after_the_join(self):
         self.assert_command_fails_over("headway", self.machine("a"))
+
+    def test_a_command_that_starts_from_a_position_waits_for_the_database(self):
+        position, b = self.fill(self.machine("a")), self.joining_machine("b")
+        cursor, readers = pathlib.Path(b.folder, "cursor"), []
+        cursor.write_text(position)
+        with self.transaction("LOCK headway.bus"):
+            for words in (
+                ["sub", f"--after={position}"],
+                [f"--http=unix:{b.daemon.socket}", "sub", f"--after={position}"],
+                ["log", "--follow", f"--cursor-file={cursor}"],
+            ):
+                pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+                command = ["headway", *words, "jobs", "--data"]
+                readers.append(subprocess.Popen(command, env=b.environment, **pipes))
+                self.addCleanup(self.enterContext(readers[-1]).kill)
+            for reader in readers:
+                self.assertRegex(reader.stderr.readline(), "setting cluster.*waiting to reconnect")
+        for reader in readers:
+            self.assertEqual([reader.stdout.readline() for _ in range(2)], ["2\n", "3\n"])
+
+    def test_a_command_that_is_refused_until_its_timeout_fails(self):
+        b = self.machine("b", self.servers.address("missing"))
+        errors = b.shell(f"headway sub jobs --after={FOREIGN} --timeout=4s", status=1)
+        self.assertRegex(errors, "(?s)setting cluster.*--timeout expired")
 
     @long
     @needs("release:0.6.0")
