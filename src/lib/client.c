@@ -399,16 +399,16 @@ headway_client_close (HeadwayClient *self)
 /**
  * headway_client_prepare_exit:
  *
- * Waits for the asynchronous publishes of all clients, and logs a warning about those that are not
- * confirmed. A normal exit does this by itself. Call it if the process is about to end in another
- * way, such as with `_exit()`, but not in a signal handler.
+ * Waits for the events of all publishers and asynchronous publishes, and logs a warning about those
+ * that are not confirmed. A normal exit does this by itself. Call it if the process is about to end
+ * in another way, such as with `_exit()`, but not in a signal handler.
  *
  * Since: 0.7
  */
 void
 headway_client_prepare_exit (void)
 {
-  hw_lanes_prepare_exit ();
+  hw_process_run_exit_hooks (TRUE);
 }
 
 /* --- Results -------------------------------------------------------------------------------- */

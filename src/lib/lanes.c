@@ -464,9 +464,9 @@ count_publishes (Lane *lane)
 }
 
 /* Gives up after `retry-ms` without an answer, like a publisher. Precondition: the pump is locked.
- */
-static void
-finish_publishes (Lane *lane, gint64 start_us)
+ * Returns: the number of lost events. Sets @cause to the first failure, unless it is set. */
+static guint
+finish_publishes (Lane *lane, gint64 start_us, GError **cause)
 {
   gint64 patience_us =
     MAX (hw_pump_get_link (lane->pump)->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
@@ -474,7 +474,7 @@ finish_publishes (Lane *lane, gint64 start_us)
   guint n_lost;
 
   if (count_publishes (lane) == 0)
-    return;
+    return 0;
   lane->is_exiting = TRUE;
   while (lane->jobs.length > 0 && g_get_monotonic_time () < deadline_us)
     {
@@ -485,15 +485,12 @@ finish_publishes (Lane *lane, gint64 start_us)
         deadline_us = MIN (g_get_monotonic_time () + patience_us, start_us + HW_FINAL_FLUSH_MAX_US);
     }
   n_lost = lane->n_failed + count_publishes (lane);
-  if (n_lost > 0)
-    g_warning (_ ("%u of the asynchronous publishes were not confirmed before the program exited: "
-                  "%s; wait for their results to handle this error"),
-               n_lost,
-               lane->failure != NULL ? lane->failure->message
-                                     : _ ("headwayd did not answer in time"));
+  if (*cause == NULL)
+    *cause = g_steal_pointer (&lane->failure);
   g_clear_error (&lane->failure);
   lane->n_failed = 0;
   lane->is_exiting = FALSE;
+  return n_lost;
 }
 
 /* A thread that is blocked in a call has locked its lane, and runs the calls in it. */
@@ -501,6 +498,8 @@ static void
 finish_at_exit (gpointer data, gint64 start_us)
 {
   HwLanes *self = data;
+  g_autoptr (GError) cause = NULL;
+  guint n_lost = 0;
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
   for (GSList *at = self->lanes; at != NULL; at = at->next)
@@ -509,17 +508,15 @@ finish_at_exit (gpointer data, gint64 start_us)
 
       if (!hw_pump_trylock (lane->pump))
         continue;
-      finish_publishes (lane, start_us);
+      n_lost += finish_publishes (lane, start_us, &cause);
       hw_pump_unlock (lane->pump);
     }
   g_clear_pointer (&locker, g_mutex_locker_free);
+  if (n_lost > 0)
+    g_warning (_ ("%u of the asynchronous publishes were not confirmed before the program exited: "
+                  "%s; wait for their results to handle this error"),
+               n_lost, cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
   log_unheard (self);
-}
-
-void
-hw_lanes_prepare_exit (void)
-{
-  hw_process_run_exit_hooks (finish_at_exit);
 }
 
 void
@@ -561,7 +558,7 @@ hw_lanes_run_async (HwLanes *self,
   Job *job = g_new0 (Job, 1);
 
   if (call->is_publish)
-    hw_process_add_exit_hook (finish_at_exit, self);
+    hw_process_add_exit_hook (finish_at_exit, self, TRUE);
   job->call = call;
   if (call->is_publish && callback == NULL)
     job->task = g_task_new (self->client, cancellable, on_unheard, self);

@@ -34,8 +34,6 @@ void hw_lanes_run_async (HwLanes *self,
                          GCancellable *cancellable,
                          GAsyncReadyCallback callback,
                          gpointer user_data);
-/* Waits for the publishes of all clients as a normal exit does. */
-void hw_lanes_prepare_exit (void);
 /* Takes idle lanes out of the application's contexts, and frees them once the link is closed. */
 void hw_lanes_tidy (HwLanes *self);
 /* Precondition: the link is closed, and no call is left. */

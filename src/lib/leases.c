@@ -1048,7 +1048,7 @@ hw_leases_new (HeadwayClient *client,
   if (options->stop_on_signals)
     hw_stop_signals_add (&self->stop_listener);
   self->thread = hw_process_start_thread ("headway-worker", run, self);
-  hw_process_add_exit_hook (flush_finally, self);
+  hw_process_add_exit_hook (flush_finally, self, FALSE);
   return self;
 }
 

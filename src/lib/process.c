@@ -17,8 +17,14 @@ static int generation;
 static gboolean uses_dbus, lost_dbus;
 static gboolean uses_thread_pool, lost_thread_pool;
 
-static GMutex hooks_lock;
-static GHashTable *hooks; /* owned, nullable: data -> HwExitFunc */
+typedef struct
+{
+  HwExitFunc func;
+  gboolean may_run_early;
+} Hook;
+
+static GRecMutex hooks_lock; /* recursive, because a hook logs and a log handler may publish */
+static GHashTable *hooks;    /* owned, nullable: data -> Hook (owned) */
 
 /* GDBus registers this type when it first connects, also for a connection of the application. */
 static void
@@ -35,7 +41,7 @@ after_fork_in_child (void)
   lost_dbus = uses_dbus;
   lost_thread_pool = uses_thread_pool;
   hooks = NULL;
-  g_mutex_init (&hooks_lock);
+  g_rec_mutex_init (&hooks_lock);
 }
 
 __attribute__ ((constructor)) static void
@@ -91,49 +97,51 @@ hw_process_claim_thread_pool (GError **error)
 /* --- Exit ----------------------------------------------------------------------------------- */
 
 void
-hw_process_run_exit_hooks (HwExitFunc only)
+hw_process_run_exit_hooks (gboolean is_early)
 {
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&hooks_lock);
+  g_autoptr (GRecMutexLocker) locker = g_rec_mutex_locker_new (&hooks_lock);
   gint64 start_us = g_get_monotonic_time ();
-  GHashTableIter iter;
-  gpointer data, func;
+  g_autoptr (GList) keys = hooks != NULL ? g_hash_table_get_keys (hooks) : NULL;
 
-  if (hooks == NULL)
-    return;
-  g_hash_table_iter_init (&iter, hooks);
-  while (g_hash_table_iter_next (&iter, &data, &func))
+  for (GList *at = keys; at != NULL; at = at->next)
     {
-      if (only != NULL && func != (gpointer) only)
+      const Hook *hook = g_hash_table_lookup (hooks, at->data);
+      HwExitFunc func;
+
+      if (hook == NULL || (is_early && !hook->may_run_early))
         continue;
-      ((HwExitFunc) func) (data, start_us);
-      g_hash_table_iter_remove (&iter);
+      func = hook->func;
+      g_hash_table_remove (hooks, at->data);
+      func (at->data, start_us);
     }
 }
 
 static void
 run_hooks (void)
 {
-  hw_process_run_exit_hooks (NULL);
+  hw_process_run_exit_hooks (FALSE);
 }
 
 void
-hw_process_add_exit_hook (HwExitFunc func, gpointer data)
+hw_process_add_exit_hook (HwExitFunc func, gpointer data, gboolean may_run_early)
 {
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&hooks_lock);
+  const Hook hook = { func, may_run_early };
+  g_autoptr (GRecMutexLocker) locker = g_rec_mutex_locker_new (&hooks_lock);
 
   if (hooks == NULL)
     {
-      hooks = g_hash_table_new (NULL, NULL);
+      hooks = g_hash_table_new_full (NULL, NULL, NULL, g_free);
       if (atexit (run_hooks) != 0)
         g_warning ("cannot register an exit handler; flush before the program exits");
     }
-  g_hash_table_insert (hooks, data, (gpointer) func);
+  if (!g_hash_table_contains (hooks, data))
+    g_hash_table_insert (hooks, data, g_memdup2 (&hook, sizeof hook));
 }
 
 void
 hw_process_remove_exit_hook (gpointer data)
 {
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&hooks_lock);
+  g_autoptr (GRecMutexLocker) locker = g_rec_mutex_locker_new (&hooks_lock);
 
   if (hooks != NULL)
     g_hash_table_remove (hooks, data);

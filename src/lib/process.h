@@ -25,10 +25,11 @@ gboolean hw_process_claim_thread_pool (GError **error);
 /* Sends what is still buffered. All hooks count their time limit from the same @start_us. */
 typedef void (*HwExitFunc) (gpointer data, gint64 start_us);
 
-/* Calls @func when this process, but not a child of it, exits normally. */
-void hw_process_add_exit_hook (HwExitFunc func, gpointer data);
-/* Runs and removes the hooks with the function @only, or all if that is NULL. */
-void hw_process_run_exit_hooks (HwExitFunc only);
+/* Calls @func when this process, but not a child of it, exits normally. @may_run_early: @data
+ * remains usable after @func. */
+void hw_process_add_exit_hook (HwExitFunc func, gpointer data, gboolean may_run_early);
+/* Removes and runs the hooks; with @is_early, only those that allow it. */
+void hw_process_run_exit_hooks (gboolean is_early);
 /* Waits for the hook if it is running. */
 void hw_process_remove_exit_hook (gpointer data);
 

@@ -72,6 +72,7 @@ struct _HeadwayPublisher
   GError *last_refusal; /* owned, nullable */
   gint64 quiet_until_us;
   guint n_blocking_flushes;
+  guint64 n_at_exit; /* count_events() when an exit last waited for them */
 
   gboolean is_impatient; /* the application has cancelled a wait since its last event */
   gboolean is_driven;    /* by a main loop of the application */
@@ -576,27 +577,51 @@ flush_finally (HeadwayPublisher *self, gint64 start_us)
     }
 }
 
-/* There is no call left that could return an error. */
-static void
-warn_of_losses (HeadwayPublisher *self)
+/* Includes those that wait for room in the window. */
+static guint64
+count_events (HeadwayPublisher *self)
 {
-  guint64 n_lost = self->n_unreported + hw_line_window_get_n_lines (self->window);
-  g_autoptr (GError) closed = NULL;
-  const GError *cause = self->n_unreported > 0 ? self->last_refusal : NULL;
+  guint64 n = self->n_sent;
 
+  for (GList *at = self->waiters.head; at != NULL; at = at->next)
+    n += ((Waiter *) at->data)->line != NULL ? 1 : 0;
+  return n;
+}
+
+/* Waits for the events that no call is left to report, unless an exit has done so already.
+ * Returns: how many are lost. @reason: (out) (transfer full): valid if any are. */
+static guint64
+finish_events (HeadwayPublisher *self, gint64 start_us, char **reason)
+{
+  g_autoptr (GError) closed = NULL;
+  const GError *cause;
+  guint64 n_lost;
+
+  if (count_events (self) == self->n_at_exit)
+    return 0;
+  do
+    {
+      serve_waiters (self);
+      flush_finally (self, start_us);
+    }
+  while (self->waiters.length > 0 && is_empty (self));
+  self->n_at_exit = count_events (self);
+  n_lost = self->n_unreported + hw_line_window_get_n_lines (self->window) +
+           (self->n_at_exit - self->n_sent);
+  cause = self->n_unreported > 0 ? self->last_refusal : NULL;
   if (cause == NULL && !hw_link_check (hw_link_of (self->client), &closed))
     cause = closed;
-  for (GList *at = self->waiters.head; at != NULL; at = at->next)
-    n_lost += ((Waiter *) at->data)->line != NULL ? 1 : 0;
-  if (n_lost > 0)
-    log_losses (self, G_LOG_LEVEL_WARNING, n_lost,
-                cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
+  *reason = g_strdup (cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
+  self->n_unreported = 0;
+  return n_lost;
 }
 
 static void
 flush_at_exit (gpointer data, gint64 start_us)
 {
   HeadwayPublisher *self = data;
+  g_autofree char *reason = NULL;
+  guint64 n_lost;
 
   /* Another thread may be blocked in a call, which then sends the events itself. */
   while (!hw_pump_trylock (self->pump))
@@ -609,15 +634,13 @@ flush_at_exit (gpointer data, gint64 start_us)
         }
       g_usleep (1000);
     }
-  do
-    {
-      serve_waiters (self);
-      flush_finally (self, start_us);
-    }
-  while (self->waiters.length > 0 && is_empty (self));
-  warn_of_losses (self);
-  self->n_unreported = 0;
+  n_lost = finish_events (self, start_us, &reason);
   hw_pump_unlock (self->pump);
+  /* The program may send more after headway_client_prepare_exit(). */
+  hw_process_add_exit_hook (flush_at_exit, self, TRUE);
+  /* Last, because a log handler may drop the publisher. */
+  if (n_lost > 0)
+    log_losses (self, G_LOG_LEVEL_WARNING, n_lost, reason);
 }
 
 static void on_pumped (gpointer owner);
@@ -641,7 +664,7 @@ open_outlet (HeadwayPublisher *self)
   self->window = outlet.window;
   self->outlet =
     hw_link_is_http (link) ? hw_http_outlet_new (&outlet) : hw_dbus_outlet_new (&outlet);
-  hw_process_add_exit_hook (flush_at_exit, self);
+  hw_process_add_exit_hook (flush_at_exit, self, TRUE);
 }
 
 /* After a fork(), the parent sends the events that are under way, and the child starts afresh. */
@@ -1124,13 +1147,16 @@ static void
 headway_publisher_finalize (GObject *object)
 {
   HeadwayPublisher *self = HEADWAY_PUBLISHER (object);
+  g_autofree char *reason = NULL;
+  guint64 n_lost;
 
   restart_if_inherited (self);
   hw_process_remove_exit_hook (self);
   hw_pump_lock (self->pump);
   g_clear_pointer (&self->flusher, hw_flusher_free);
-  flush_finally (self, g_get_monotonic_time ());
-  warn_of_losses (self);
+  n_lost = finish_events (self, g_get_monotonic_time (), &reason);
+  if (n_lost > 0)
+    log_losses (self, G_LOG_LEVEL_WARNING, n_lost, reason);
   release (self);
   hw_pump_unlock (self->pump);
   hw_pump_free (self->pump);

@@ -88,6 +88,61 @@ class Programs(Case):
             (-signal.SIGINT, 50, 50),
         )
 
+    def test_ctrl_c_waits_for_publishers_and_the_events_of_exit_handlers(self):
+        program = self.script(
+            """
+            import atexit
+            atexit.register(lambda: [client.publish_async('late', 't', n) for n in range(50)])
+            publisher = Headway.Publisher(client=client, bus='b')
+            for n in range(300): publisher.send_async('t', n)
+            raise KeyboardInterrupt"""
+        )
+        self.assertEqual(
+            (program.wait_exit(), self.last_id("late"), self.last_id("b")),
+            (-signal.SIGINT, 50, 300),
+        )
+
+    def test_an_exit_warns_once_about_unconfirmed_events(self):
+        self.daemon.send_signal(signal.SIGSTOP)
+        programs = [
+            self.script(
+                f"""
+                publisher = Headway.Publisher(client=Headway.Client(uri=client.uri, retry_ms=100), bus='b')
+                publisher.{method}('t', 1)
+                raise {exception}"""
+            )
+            for method in ("send", "send_async")
+            for exception in ("KeyboardInterrupt", "SystemExit")
+        ]
+        for program in programs:
+            program.wait_exit()
+            self.assertEqual("".join(program.err).count("1 of the events"), 1, program.err)
+
+    def test_a_child_completes_the_publishes_of_a_thread_that_outlasts_its_target(self):
+        program = self.script(
+            """
+            import multiprocessing, threading, warnings
+            warnings.simplefilter('ignore', DeprecationWarning)  # about fork() with threads
+            def publish_later():
+                threading.main_thread().join()
+                for n in range(50): client.publish_async('b', 't', n)
+            def run():
+                client.publish_async('b', 't', 0)
+                threading.Thread(target=publish_later).start()
+            child = multiprocessing.get_context('fork').Process(target=run)
+            child.start()
+            child.join()"""
+        )
+        self.assertEqual((self.output(program), self.last_id("b")), ([], 51))
+
+    def test_a_log_handler_can_publish_the_warning_of_an_exit(self):
+        program = self.script(
+            """
+            GLib.log_set_handler('Headway', GLib.LogLevelFlags.LEVEL_WARNING, lambda *_: client.publish('log', 't', 1))
+            client.publish_async('b', 'a..b', 1)"""
+        )
+        self.assertEqual((self.output(program), self.last_id("log")), ([], 1))
+
     def test_with_blocks_flush_the_publishers(self):
         program = self.script(
             """

@@ -414,12 +414,35 @@ def _wrap_constructor(cls: Any) -> None:
     cls.new = staticmethod(lambda *arguments, **keywords: new(**_bind('new', names, arguments, keywords)))
 
 
+# Python skips the exit handlers of C after an uncaught KeyboardInterrupt. Handlers that the program registers later run before this one.
+atexit.register(_module.Client.prepare_exit)
+_EXIT_THREAD = 'headway-exit'  # the package headway has such a thread too, and the two must not wait for each other
+
+
+def _end_child() -> None:
+    """Finalizers run before the process waits for its threads, which may still publish."""
+    def find_threads() -> list[threading.Thread]:
+        return [thread for thread in threading.enumerate()
+                if thread.is_alive() and not thread.daemon and thread is not threading.main_thread() and thread.name != _EXIT_THREAD]
+
+    def run_last() -> None:
+        while threads := find_threads():
+            threads[0].join()
+        _module.Client.prepare_exit()
+
+    if sys.modules['multiprocessing'].parent_process() is None:
+        return
+    if find_threads():
+        threading.Thread(target=run_last, name=_EXIT_THREAD).start()
+    else:
+        run_last()
+
+
 @functools.cache
 def _watch_exit(pid: int) -> None:
-    """Python skips the exit handlers of C after an uncaught KeyboardInterrupt, and in a process of multiprocessing."""
-    atexit.register(_module.Client.prepare_exit)
+    """A process of multiprocessing ends with os._exit(). The flushes of its publishers, which raise their errors, come first."""
     if (util := sys.modules.get('multiprocessing.util')) is not None:
-        util.Finalize(None, _module.Client.prepare_exit, exitpriority=0)
+        util.Finalize(None, _end_child, exitpriority=-1)
 
 
 def _wrap_pair(cls: Any, name: str) -> None:
