@@ -71,7 +71,7 @@ copy_sources()
 
 # Some tests need a user namespace, which the kernel refuses in a plain chroot. Others change the settings of their own
 # network namespace, so they get a /proc without the read-only parts of bubblewrap's. A user manager of systemd needs
-# a control group of its own.
+# a control group of its own, and the test of a hanging file system needs FUSE.
 enter_root()
 {
     local name passed=()
@@ -79,7 +79,7 @@ enter_root()
         [[ ! -v $name ]] || passed+=("$name=${!name}")
     done
     bwrap --bind "$root" / --dev /dev --perms 1777 --tmpfs /dev/shm --ro-bind /sys /sys --tmpfs /run \
-        --bind-try /sys/fs/cgroup /sys/fs/cgroup \
+        --bind-try /sys/fs/cgroup /sys/fs/cgroup --dev-bind-try /dev/fuse /dev/fuse \
         --unshare-pid --unshare-ipc --cap-add ALL --die-with-parent --chdir /src/headway \
         /usr/bin/env --ignore-environment PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin HOME=/root \
         USER=root LANG=C.UTF-8 NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt "${passed[@]}" \
