@@ -173,6 +173,27 @@ export async function aQuietSubscriptionCanBeEnded(bus) {
   assert.deepEqual([proxy.requests.length, warnings], [8, []]);
 }
 
+// The fetch() of Node.js 18 in Debian 12 does this after a garbage collection.
+export async function aPageEndsAlthoughFetchIgnoresItsSignal(bus) {
+  const { proxy, url } = await setUp(bus, 1);
+  const { fetch } = globalThis;
+  globalThis.fetch = (target, options) => fetch(target, { ...options, signal: undefined });
+  const open = subscribe(url, { after: 0 });
+  await take(open);
+  const waiting = open.next();
+  await untilSubscribers(bus, 1);
+  assert.deepEqual([await open.return(), await waiting], [DONE, DONE]);
+  await untilSubscribers(bus, 0);
+
+  const arrival = new Promise((resolve) => proxy.faults.push(resolve));
+  const unanswered = subscribe(url);
+  const first = unanswered.next();
+  const response = await arrival;
+  assert.deepEqual([await unanswered.return(), await first], [DONE, DONE]);
+  response.writeHead(200, STREAM).flushHeaders();
+  await until(() => response.destroyed);
+}
+
 export async function aPageRenewsARefusedTicketOnce(bus) {
   const { proxy, url } = await setUp(bus, 1);
   const good = await client.createTicket(bus, ORIGIN);

@@ -694,10 +694,15 @@ const page = /** @type {import('./stream-types.js').Page} */ (/** @type {unknown
  */
 const endpoints = new Map();
 
-/** @implements {Connection} */
+/**
+ * It watches the signal itself, because the fetch() of Node.js 18 in Debian 12 forgets it at a
+ * garbage collection.
+ * @implements {Connection}
+ */
 class FetchConnection {
   #cancel = new AbortController();
   #endpoint;
+  /** @type {Promise<Response>} */
   #answer;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #silence;
@@ -707,14 +712,20 @@ class FetchConnection {
    * @param {Endpoint} endpoint
    */
   constructor(url, endpoint) {
+    const { signal } = this.#cancel;
     const request = {
       headers: { Accept: 'text/event-stream' },
       // The cache would make a second tab wait for the answer to the first.
       cache: /** @type {const} */ ('no-store'),
-      signal: this.#cancel.signal,
+      signal,
     };
     this.#endpoint = endpoint;
-    this.#answer = fetch(url, request).catch((error) => Promise.reject(this.explain(error)));
+    this.#answer = new Promise((resolve, reject) => {
+      onAbort(signal, () => reject(this.explain(signal.reason)));
+      fetch(url, request)
+        .then((answer) => (signal.aborted ? answer.body?.cancel() : resolve(answer)))
+        .catch((error) => reject(this.explain(error)));
+    });
     this.expectData(SILENCE_MS);
   }
 
@@ -737,8 +748,13 @@ class FetchConnection {
   async *pieces() {
     const reader = (await this.#answer).body?.getReader();
     const decoder = new TextDecoder();
+    const { signal } = this.#cancel;
+    const cancel = () => reader?.cancel().catch(() => {});
+    if (signal.aborted) cancel();
+    onAbort(signal, cancel);
     for (let piece = await reader?.read(); piece?.value; piece = await reader?.read())
       yield decoder.decode(piece.value, { stream: true });
+    signal.throwIfAborted();
   }
 
   /** @param {number} [ms] */
