@@ -430,6 +430,24 @@ class Programs(flavors.Case):
         for text in '"one" are unsent', '"two" are unsent', "has failed":
             self.assertIn(text, "".join(errors))
 
+    def test_an_exit_takes_over_a_report_that_is_still_under_way(self):
+        for on_error in "None", "stall":
+            errors = self.run_script(
+                f"""
+                import logging, threading
+                headway._exit.EXIT_SECONDS = 0
+                stalled = threading.Event()
+                def stall(_):
+                    if threading.current_thread() is threading.main_thread():
+                        return True
+                    stalled.set()
+                    threading.Event().wait()
+                logging.getLogger("headway").addFilter(stall)
+                headway.Client().publisher(bus, on_error={on_error}).send("*")
+                stalled.wait()"""
+            )
+            self.assertEqual("".join(errors).count(f'1 event for bus "{self.bus}" has failed'), 1)
+
     def test_a_normal_exit_sends_what_is_left(self):
         self.proxy.spoil("/events", (503, {}, ""), 4)
         errors = self.run_script(

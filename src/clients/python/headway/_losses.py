@@ -36,8 +36,13 @@ class Losses:
         self.flushes: list[None] = []  # that are waiting
         self.quiet_until = -math.inf
         self.has_timer = False
+        # An event counts as told only when its callback or its warning has returned.
+        self.n_failed = self.n_told = self.n_failed_at_exit = 0
+        self.last_cause = ""
 
     def add(self, error: Error, count: int) -> None:
+        self.last_cause = str(error)
+        self.n_failed += count
         queue = self.for_warning if self.on_error is None else self.for_callback
         queue.append((copy.copy(error), count))
 
@@ -57,6 +62,7 @@ class Losses:
             for done in range(count):
                 try:
                     self.on_error(error)
+                    self.n_told += 1
                 except BaseException as mishap:  # even SystemExit would end only the sender
                     cause = Error(f"{error}; on_error has raised {mishap!r}", error.code)
                     self.for_warning.append((cause, count - done))
@@ -81,13 +87,33 @@ class Losses:
         self.has_timer = False
         self._warn_in_time()
 
-    def warn(self) -> None:
+    def _take_warnings(self) -> tuple[int, str]:
+        """Returns the number of their events, and the last cause."""
         total, error = 0, None
         with contextlib.suppress(IndexError):
             while True:
                 error, count = self.for_warning.popleft()
                 total += count
-        if total:
-            self.quiet_until = time.monotonic() + WARNING_INTERVAL
-            noun, verb = ("event", "has") if total == 1 else ("events", "have")
-            log.warning('%d %s for bus "%s" %s failed: %s', total, noun, self.bus, verb, error)
+        return total, str(error)
+
+    def _log(self, count: int, cause: str) -> None:
+        self.quiet_until = time.monotonic() + WARNING_INTERVAL
+        noun, verb = ("event", "has") if count == 1 else ("events", "have")
+        log.warning('%d %s for bus "%s" %s failed: %s', count, noun, self.bus, verb, cause)
+
+    def drop_warnings(self) -> None:
+        count, _ = self._take_warnings()
+        self.n_told += count
+
+    def warn(self) -> None:
+        count, cause = self._take_warnings()
+        if count:
+            self._log(count, cause)
+            self.n_told += count
+
+    def warn_at_exit(self) -> None:
+        """Includes what another thread is about to tell, because the exit does not wait for it."""
+        self.warn()
+        if self.n_failed > self.n_failed_at_exit and (count := self.n_failed - self.n_told) > 0:
+            self.n_failed_at_exit = self.n_failed
+            self._log(count, self.last_cause)

@@ -293,7 +293,7 @@ class Outbox:
     def raise_failure(self) -> None:
         error, count = self.failure, self.n_failed
         self.failure, self.n_failed = None, 0
-        self.losses.for_warning.clear()
+        self.losses.drop_warnings()
         if error is None:
             return
         if count > 1:
@@ -311,7 +311,7 @@ class Outbox:
                 count,
                 self.obstacle or "headwayd has not answered in time",
             )
-        self.losses.warn()
+        self.losses.warn_at_exit()
 
     # For the sender
 
