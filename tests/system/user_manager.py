@@ -74,9 +74,11 @@ class ManagerCase(unittest.TestCase):
         settings = "[Manager]\nDefaultStandardOutput=inherit\n"
         (self.home / ".config/systemd/user.conf").write_text(settings)
         path = f"{self.home}/.config/systemd/user:{self.home}/run/systemd/transient:{self.units}"
+        # systemd sends SIGCONT after SIGTERM. That can discard the SIGSTOP with which the leak
+        # check stops a thread, and the exit then never ends.
         self.manager = subprocess.Popen(
             ["sh", "-ec", f"{script}exec {SYSTEMD} --user --log-target=console >&2"],
-            env={**self.env, "SYSTEMD_UNIT_PATH": path},
+            env={**self.env, "SYSTEMD_UNIT_PATH": path, "ASAN_OPTIONS": "detect_leaks=0"},
         )
         self.addCleanup(self.manager.wait, 120)
         self.addCleanup(self.manager.terminate)
