@@ -276,7 +276,8 @@ class BoardTest(PageCase):
         self.shell('seq 6000 | headway pub news count --lines')
         self.page.wait_text('#pause', r'Resume \(6,000 new\)')
         self.wait_ids(3, 2, 1)
-        self.page.click('#pause')
+        # The reports about the burst move the button, so a click could miss it.
+        self.page.press('Enter')
         self.page.wait_text('#event-0', '#6003$')
         self.page.tab_to('#events')
         self.page.press('End')
