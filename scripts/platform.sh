@@ -74,14 +74,12 @@ copy_sources()
 # a control group of its own, and the test of a hanging file system needs FUSE.
 enter_root()
 {
-    local name passed=() groups=/sys/fs/cgroup
-    # The systemd of Debian unstable refuses a hybrid hierarchy of control groups.
-    [[ ! -d $groups/unified ]] || groups+=/unified
+    local name passed=()
     for name in CI DEB_BUILD_OPTIONS TERM http_proxy https_proxy no_proxy; do
         [[ ! -v $name ]] || passed+=("$name=${!name}")
     done
     bwrap --bind "$root" / --dev /dev --perms 1777 --tmpfs /dev/shm --ro-bind /sys /sys --tmpfs /run \
-        --bind-try "$groups" /sys/fs/cgroup --dev-bind-try /dev/fuse /dev/fuse \
+        --bind-try /sys/fs/cgroup /sys/fs/cgroup --dev-bind-try /dev/fuse /dev/fuse \
         --unshare-pid --unshare-ipc --cap-add ALL --die-with-parent --chdir /src/headway \
         /usr/bin/env --ignore-environment PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin HOME=/root \
         USER=root LANG=C.UTF-8 NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt "${passed[@]}" \

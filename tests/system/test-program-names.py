@@ -19,6 +19,8 @@ class Names(ManagerCase):
         return [json.loads(line)["principal"] for line in lines]
 
     def test_the_command_has_the_name_of_its_unit(self):
+        if ":name=systemd:/\n" in self.sh(f"cat /proc/{self.manager.pid}/cgroup"):
+            self.skipTest("only with a systemd that manages the legacy control groups of the host")
         publish = f"{HEADWAY} pub b t 1"
         (self.home / "job.sh").write_text(f"{publish}; true")
         self.sh("headway create b")

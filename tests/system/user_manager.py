@@ -17,7 +17,8 @@ from support import broker, needs
 DATA = pathlib.Path(__file__).resolve().parents[2] / "data"
 STOCK = pathlib.Path("/usr/lib/systemd/user")
 SYSTEMD = "/lib/systemd/systemd"
-HIERARCHIES = "/sys/fs/cgroup", "/sys/fs/cgroup/systemd", "/sys/fs/cgroup/unified"
+UNIFIED = "/sys/fs/cgroup/unified"
+HIERARCHIES = "/sys/fs/cgroup", "/sys/fs/cgroup/systemd", UNIFIED
 HEADWAY = pathlib.Path(os.environ["HEADWAY"]).resolve()
 HEADWAYD = pathlib.Path(os.environ["HEADWAYD"]).resolve()
 CLONE_NEWNS = 0x20000
@@ -59,6 +60,9 @@ class ManagerCase(unittest.TestCase):
         self.install()
 
     def start_manager(self):
+        # Since version 258, systemd refuses a hybrid hierarchy of control groups.
+        if os.path.isdir(UNIFIED) and int(self.sh("systemctl --version").split()[1]) >= 258:
+            self.sh(f"mount --bind {UNIFIED} /sys/fs/cgroup")
         roots = [root for root in HIERARCHIES if os.access(f"{root}/cgroup.procs", os.W_OK)]
         if not roots:
             self.skipTest("no control group can be created")
