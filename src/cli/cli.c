@@ -63,6 +63,12 @@ hw_cli_describe_error (const GError *error)
                       : g_strdup (error->message);
 }
 
+gboolean
+hw_cli_is_deferral (const GError *error)
+{
+  return g_strcmp0 (headway_error_get_name (error), "Unavailable") == 0;
+}
+
 /* --- Options -------------------------------------------------------------------------------- */
 
 /* Returns: (nullable): `--http` as the library takes it. Other tools write a Unix socket as

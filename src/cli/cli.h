@@ -179,6 +179,8 @@ void hw_cli_say_awaited (const char *bus);
 void hw_cli_explain_patterns (char **patterns);
 /* The message of @error, behind its name if it has one. */
 char *hw_cli_describe_error (const GError *error);
+/* Whether headwayd was reached, and has answered that the caller should try again. */
+gboolean hw_cli_is_deferral (const GError *error);
 /* Whether @error only means that one bus of a list is gone, or not for this caller. */
 gboolean hw_cli_is_unseen (const GError *error);
 /* Prints the message of @error on standard error, and returns the exit status for it. */

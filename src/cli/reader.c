@@ -111,8 +111,7 @@ static void
 on_waiting (Reader *self, const GError *reason)
 {
   g_autofree char *text = hw_cli_describe_error (reason);
-  gboolean is_deferred =
-    has_position (self->options) && g_strcmp0 (headway_error_get_name (reason), "Unavailable") == 0;
+  gboolean is_deferred = has_position (self->options) && hw_cli_is_deferral (reason);
 
   if (!self->was_open && !self->is_waiting && !is_deferred)
     quit (self, hw_cli_fail (reason));

@@ -561,7 +561,7 @@ list_at_start (Wait *self, const guint64 *ids, gsize n_ids, const char *states)
 
       if (jobs != NULL)
         return jobs;
-      if (error != NULL && g_strcmp0 (headway_error_get_name (error), "Unavailable") != 0)
+      if (error != NULL && !hw_cli_is_deferral (error))
         self->status = hw_cli_fail (error);
       else
         say_once (self, error != NULL ? error->message

@@ -480,7 +480,7 @@ on_waiting (Work *self, const GError *reason)
     self->outage_source = g_timeout_add_seconds (HW_CLI_RECONNECT_SECONDS, on_long_outage, self);
   if (self->was_open || !self->options->until_empty || headway_worker_get_awaited (self->worker) ||
       g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED) ||
-      g_strcmp0 (headway_error_get_name (reason), "Unavailable") == 0)
+      hw_cli_is_deferral (reason))
     hw_cli_say (_ ("%s; waiting to reconnect"), text);
   else
     fail (self, reason);
@@ -723,7 +723,7 @@ static gboolean
 is_unreachable (const GError *error)
 {
   return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) &&
-         g_strcmp0 (headway_error_get_name (error), "Unavailable") != 0;
+         !hw_cli_is_deferral (error);
 }
 
 /* Containers and units start in any order. The wait ends, because the user may have named the wrong
