@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The state directories of 0.3.0 and later open whole, and their jobs and timers go on."""
 
+import contextlib
 import datetime
 import gzip
+import os
 import pathlib
 import shutil
+import subprocess
 
-from daemon_harness import Case, main, wait_until
-from release_case import ReleaseChecks
+from daemon_harness import Case, ask, main, wait_until
+from release_case import ReleaseChecks, narrow
 from support import faketime_library, needs
 
 STATES = pathlib.Path(__file__).parent / "state"
@@ -25,7 +28,8 @@ class FixtureCase(ReleaseChecks, Case):
                 pathlib.Path(self.folder, folder, packed.stem).write_bytes(content)
         for path in self.fixture.iterdir():
             if path.suffix not in (".gz", ".json"):
-                shutil.copy(path, f"{self.folder}/state")
+                folder = "run" if path.name == "object-number" else "state"
+                shutil.copy(path, f"{self.folder}/{folder}")
         self.load_client(self.fixture / "client.json")
 
     def read_log(self, bus, after):
@@ -212,6 +216,85 @@ class Killed06Test(Killed05Test):
         self.daemon = self.run_daemon()
         first_id = self.call("POST", "new/events", {"topic": "t", "data": 1})["id"]
         self.assertEqual(self.read_beginning("new"), (first_id, True))
+
+
+class Checks07:
+    """For what 0.7.0 has left both after a clean stop and after SIGKILL."""
+
+    def publish_to(self, bus, topic="t"):
+        with contextlib.closing(self.daemon.http()) as connection:
+            return ask(connection, "POST", f"/bus/{bus}/events", {"topic": topic, "data": 1})
+
+    def test_an_expired_bus_returns_with_its_options(self):
+        self.daemon = self.run_daemon()
+        last_id = int(self.saved["positions"]["gone"].partition("@")[0])
+        self.assertEqual(self.publish_to("gone"), (200, {"id": last_id + 1}))
+        options = {
+            "storage": "durable",
+            "keepBytes": 2 << 20,
+            "expireSeconds": 3600,
+            "ringSize": 77,
+            "ringEviction": "oldest",
+        }
+        self.assertEqual(narrow(self.call("GET", "gone"), options), options)
+
+    def test_a_new_epoch_names_the_folder_and_the_closed_bus(self):
+        self.daemon = self.run_daemon()
+        for bus, position in self.saved["positions"].items():
+            self.publish_to(bus)
+            former = position.partition("@")[2]
+            self.assertRegex(self.call("GET", bus)["epoch"], f"^{former[:3]}.*_{former}$")
+
+    def test_a_required_guard_is_awaited_and_can_return(self):
+        self.daemon = self.run_daemon()
+        (guard,) = self.client().bus("guarded", "ListHandlers")[0]
+        stored = {"name": "amounts", "patterns": ["order.*"], "on-error": "deny", "required": True}
+        self.assertEqual(narrow(guard, stored), stored)
+        status, answer = self.publish_to("guarded", "order.new")
+        self.assertEqual((status, answer["reason"]), (403, "handler_gone"))
+        self.assertEqual(self.publish_to("guarded", "other")[0], 200)
+        command = [os.environ["HEADWAY"], "handle", "guarded", "order.*", "--name=amounts"]
+        command += ["--phase=pre", "--on-error=deny", "--required", "--", "true"]
+        env = {**os.environ, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address}
+        self.addCleanup(self.enterContext(subprocess.Popen(command, env=env)).kill)
+        wait_until(lambda: self.publish_to("guarded", "order.new")[0] == 200, "the guard")
+
+    def test_object_paths_go_on_counting(self):
+        self.run_daemon()
+        number = int((self.fixture / "object-number").read_text())
+        self.assertRegex(self.client().subscribe("guarded"), f"/{number + 1}$")
+
+
+class Upgrade07Test(Checks07, Upgrade06Test):
+    fixture = STATES / "release-0.7.0"
+
+    def test_a_fair_reader_gets_the_reserve(self):
+        self.daemon = self.run_daemon()
+        query = "?after=0&fair=1&follow=0&topic=chatty&topic=quiet.*"
+        frames = self.stream(self.daemon, "flooded", root="bus", query=query).follow()
+        numbers = [frame["data"] for frame in frames if frame["type"] == "message"]
+        self.assertEqual(sorted(numbers), [3, 4, 5, 6, 7, 8])
+
+    def test_an_expired_bus_without_events_returns_whole(self):
+        self.daemon = self.run_daemon()
+        first_id = self.publish_to("void")[1]["id"]
+        self.assertEqual(self.call("GET", "void")["storage"], "durable")
+        self.assertEqual(self.read_beginning("void"), (first_id, False))
+
+    def test_an_expired_bus_without_a_size_reserves_no_room(self):
+        # The other buses leave less than the default of keep-bytes.
+        self.daemon = self.run_daemon("--config", self.config(f"store-max-bytes={32 << 20}\n"))
+        self.publish_to("unsized")
+        bus = self.call("GET", "unsized")
+        self.assertEqual((bus["storage"], bus["keepBytes"]), ("durable", 32 << 20))
+
+
+class Clock07Test(Clock05Test):
+    fixture = STATES / "release-0.7.0"
+
+
+class Killed07Test(Checks07, Killed06Test):
+    fixture = STATES / "release-0.7.0-killed"
 
 
 if __name__ == "__main__":
