@@ -132,6 +132,20 @@ class Upgrade06(Upgrade05):
             )
 
 
+class Upgrade07(Upgrade06):
+    fixture = HERE / "release-0.7.0"
+
+    def test_children_that_came_in_steps_are_whole(self):
+        for name in "json", "msgpack":
+            self.configure(
+                {"result_serializer": name, "accept_content": [name], "result_expires": None}
+            )
+            self.assertEqual(
+                self.client(f"show([child.id for child in list_children('growing-{name}')])"),
+                [f"child-{number}" for number in range(402)],
+            )
+
+
 @long
 @needs("release:0.5.0")
 class Deploy(Case):
@@ -145,6 +159,7 @@ class Deploy(Case):
     OUTCOME = ["3", "11175", "[3, [3, 4]]", 'ChordError("', "3", "2"]
     release, n_warnings = "0.4.0", 1
     serializers_with_pieces = ()  # with which a reader of the release finds shared arguments
+    n_children = 0  # that it finds in a list which has grown from 300 to 322
 
     def setUp(self):
         super().setUp()
@@ -186,8 +201,7 @@ class Deploy(Case):
     def test_an_older_reader_sees_the_first_children_of_a_growing_list(self):
         self.client("mailing.apply([[300, 1, 20, 1]], task_id='a')")
         script = "result = app.AsyncResult('a'); show(result.info, len(result.children))"
-        count = 301 if self.serializers_with_pieces else 0
-        self.assertEqual(self.client(script, **self.old), [3, count])
+        self.assertEqual(self.client(script, **self.old), [3, self.n_children])
         self.assertEqual(self.client(script), [3, 322])
 
     def test_an_older_headwayd(self):
@@ -217,12 +231,18 @@ class Deploy(Case):
 class Deploy05(Deploy):
     release, n_warnings = "0.5.0", 0
     serializers_with_pieces = ("json",)
+    n_children = 301
 
 
 @needs("release:0.6.0")
 class Deploy06(Deploy05):
     release = "0.6.0"
     serializers_with_pieces = "json", "pickle"
+
+
+@needs("release:0.7.0")
+class Deploy07(Deploy06):
+    release, n_children = "0.7.0", 322
 
 
 if __name__ == "__main__":

@@ -281,8 +281,8 @@ class OlderWorkers(Case):
         self.older_worker("0.5.0", "-Qcelery,other")
         self.assertEqual(self.await_runs(1), ["collected 1"])
 
-    def assert_wakes_beside_0_6(self, old_queue, new_queue):
-        package = releases.extract_python_package("0.6.0", self.folder)
+    def assert_wakes_beside(self, release, old_queue, new_queue):
+        package = releases.extract_python_package(release, self.folder)
         self.sleepy_worker("-Q", old_queue, PYTHONPATH=f"{self.folder}:{package}")
         self.sleepy_worker("-Q", new_queue)
         self.start_chord("[gated.s('go').set(queue='other')], collect.s()")
@@ -292,11 +292,19 @@ class OlderWorkers(Case):
 
     @needs("release:0.6.0")
     def test_a_member_on_0_6_wakes_a_chord_of_this_version(self):
-        self.assert_wakes_beside_0_6(old_queue="other", new_queue="celery")
+        self.assert_wakes_beside("0.6.0", old_queue="other", new_queue="celery")
 
     @needs("release:0.6.0")
     def test_a_member_on_this_version_wakes_a_chord_of_0_6(self):
-        self.assert_wakes_beside_0_6(old_queue="celery", new_queue="other")
+        self.assert_wakes_beside("0.6.0", old_queue="celery", new_queue="other")
+
+    @needs("release:0.7.0")
+    def test_a_member_on_0_7_wakes_a_chord_of_this_version(self):
+        self.assert_wakes_beside("0.7.0", old_queue="other", new_queue="celery")
+
+    @needs("release:0.7.0")
+    def test_a_member_on_this_version_wakes_a_chord_of_0_7(self):
+        self.assert_wakes_beside("0.7.0", old_queue="celery", new_queue="other")
 
     def test_a_chord_polls_once_a_member_has_ended_on_0_4(self):
         self.older_worker("0.4.0", "-Qother")

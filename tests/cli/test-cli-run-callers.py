@@ -310,5 +310,10 @@ class Release06(Release05):
     version, signal_after_ctrl_c = "0.6.0", "INT"
 
 
+@needs("release:0.7.0")
+class Release07(Release06):
+    version = "0.7.0"
+
+
 if __name__ == "__main__":
     main()

@@ -110,5 +110,9 @@ class Upgrade06(Upgrade05):
         self.assertEqual(self.headway("run", "--queue=callers", f"--continue={topic}"), b"a\nb\n")
 
 
+class Upgrade07(Upgrade06):
+    fixture = HERE / "release-0.7.0.tar.gz"
+
+
 if __name__ == "__main__":
     main()
