@@ -102,7 +102,7 @@ class Checks(ReleaseChecks):
         self.assertNotRegex(machine.daemon.errors(), "WARNING|HINT")
 
     @long
-    @needs("release:0.6.0")
+    @needs("release:0.7.0")
     def test_a_machine_of_that_release_goes_on_beside_a_new_one(self):
         with running_release(self.release):
             old = self.machine("old")
@@ -201,7 +201,7 @@ class Upgrade05Test(Upgrade04Test):
         self.assert_inbox_has_priorities()
 
     @long
-    @needs("release:0.6.0")
+    @needs("release:0.7.0")
     def test_that_release_leads_again_after_a_new_one(self):
         new = self.machine("new")
         self.join(new)
@@ -238,7 +238,7 @@ class Upgrade06Test(Upgrade05Test):
         self.assertEqual(self.read_beginning("talks"), (3, False))
 
     @long
-    @needs("release:0.6.0")
+    @needs("release:0.7.0")
     def test_that_release_finds_new_rows_by_topic(self):
         self.join(self.machine("new"), ["talks"])
         for topic in "chat.3.word", "other":
@@ -246,6 +246,16 @@ class Upgrade06Test(Upgrade05Test):
         with running_release(self.release):
             self.join(self.machine("old"), ["talks"])
         self.assertEqual(self.find_ids("talks", "chat.3.*"), [9, 29, 43])
+
+
+class Upgrade07Test(Upgrade06Test):
+    release, fixture = "0.7.0", "schema-10-0.7.0"
+
+    def test_a_reader_of_a_closed_bus_goes_on_with_its_successor(self):
+        self.join(self.machine("a"), ["again"])
+        page = self.call("GET", f"again/log?after={self.saved['positions']['again']}")
+        self.assertEqual([event["id"] for event in page["events"]], [3])
+        self.assertEqual([(gap["firstId"], gap["lastId"]) for gap in page["gaps"]], [(2, 2)])
 
 
 if __name__ == "__main__":
