@@ -138,7 +138,9 @@ hw_dbus_charge_take (HwDBusCharge *self,
   if (!check_count (peer, kind, &refusal) ||
       (kind == HW_DBUS_CHARGE_PUBLISH && !check_bytes (peer, bytes, &refusal)))
     {
-      hw_dbus_peer_report (peer, refusal);
+      /* A client that gets no socket with as-calls makes calls instead, and loses nothing. */
+      if (kind != HW_DBUS_CHARGE_SHORTCUT)
+        hw_dbus_peer_report (peer, refusal);
       g_propagate_error (error, refusal);
       return FALSE;
     }

@@ -670,5 +670,23 @@ def as_calls_hinders_no_publisher_and_ends_when_idle(server, name):
         other.close()
 
 
+@suite.test
+def refusing_as_calls_is_no_security_event(server, name):
+    def count_events():
+        return sum(value for metric, _, value in client.manager('ListMetrics')[0] if metric == 'headway_security_events_total')
+
+    def open_until_refused(**options):
+        expect('QuotaExceeded', lambda: opened.extend(Publisher(bus, **options) for _ in range(10000)), says='per connection')
+
+    client = server.client()
+    bus, before, opened = client.bus(name), count_events(), []
+    open_until_refused(as_calls=GLib.Variant('b', True))
+    same(count_events(), before)
+    open_until_refused()
+    same(count_events(), before + 1)
+    for publisher in opened:
+        publisher.close()
+
+
 if __name__ == '__main__':
     suite.main()
