@@ -38,17 +38,13 @@ parse_scalar (HwJsonSlice value, HwJson *json)
 gboolean
 hw_json_slice_get_member (HwJsonSlice object, const char *name, HwJsonSlice *value)
 {
-  HwJsonSliceIter iter;
-  HwJsonSlice key;
+  HwJson json, member;
 
-  if (!hw_json_slice_iter_init (&iter, object) || !iter.is_object)
+  if (!hw_json_validate (object.text, object.length, DEPTH_MAX, &json, NULL) ||
+      json.type != HW_JSON_OBJECT || !hw_json_get_member (&json, name, &member))
     return FALSE;
-  while (hw_json_slice_iter_next (&iter, &key, value))
-    {
-      if (hw_json_string_equals (&(HwJson){ key.text, key.length, HW_JSON_STRING }, name))
-        return TRUE;
-    }
-  return FALSE;
+  *value = (HwJsonSlice){ member.text, member.length };
+  return TRUE;
 }
 
 gboolean

@@ -27,7 +27,7 @@ gboolean hw_json_slice_iter_init (HwJsonSliceIter *iter, HwJsonSlice json);
 /* @name: (out): with its quotes; empty in an array. FALSE at the end. */
 gboolean hw_json_slice_iter_next (HwJsonSliceIter *iter, HwJsonSlice *name, HwJsonSlice *value);
 
-/* FALSE if @object is no object, or has no such member. */
+/* As hw_json_get_member(). Also FALSE if @object is not a valid object. */
 gboolean hw_json_slice_get_member (HwJsonSlice object, const char *name, HwJsonSlice *value);
 /* FALSE if @value is no whole number that fits. */
 gboolean hw_json_slice_get_uint64 (HwJsonSlice value, guint64 *number);

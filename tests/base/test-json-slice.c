@@ -47,6 +47,13 @@ test_members_are_slices (void)
 }
 
 static void
+test_last_of_equal_names (void)
+{
+  g_assert_cmpuint (hw_json_text_get_uint64 ("{\"a\":1,\"b\":2,\"\\u0061\":3}", "a"), ==, 3);
+  g_assert_cmpuint (hw_json_text_get_uint64 ("[1]", ""), ==, 0);
+}
+
+static void
 test_broken_texts_end (void)
 {
   static const char *const texts[] = { "",           "1",          "{",
@@ -143,5 +150,6 @@ main (int argc, char **argv)
   g_test_add_func ("/json-slice/append-string-repairs", test_append_string_repairs);
   g_test_add_func ("/json-slice/numbers", test_numbers);
   g_test_add_func ("/json-slice/get-member", test_get_member);
+  g_test_add_func ("/json-slice/last-of-equal-names", test_last_of_equal_names);
   return g_test_run ();
 }
