@@ -41,10 +41,11 @@ save (const HwObjectNumbers *self, guint number)
   g_autofree char *text = g_strdup_printf ("%u", number);
   g_autoptr (GError) error = NULL;
 
+  /* GLib 2.74 does not truncate a file that it writes in place. */
+  g_unlink (self->path);
   if (g_file_set_contents_full (self->path, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, &error))
     return TRUE;
   g_info ("object paths will begin at a random number after a restart: %s", error->message);
-  g_unlink (self->path);
   return FALSE;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 
+#include <glib/gstdio.h>
 #include <string.h>
 
 #define PORT_FILE "page-port"
@@ -40,7 +41,9 @@ hw_page_address_ensure (HwHttpServer *http, const char *runtime_dir, GError **er
     }
   uri = hw_http_server_get_loopback_uri (http);
   g_message ("listening on %s for the live page", uri);
-  /* The runtime directory lies in memory, so this write waits for no disk. */
+  /* The runtime directory lies in memory, so this write waits for no disk. GLib 2.74 does not
+   * truncate a file that it writes in place. */
+  g_unlink (path);
   if (!g_file_set_contents_full (path, strrchr (uri, ':') + 1, -1, G_FILE_SET_CONTENTS_NONE, 0600,
                                  &cause))
     g_warning ("the live page will need a new link after a restart: %s", cause->message);
