@@ -531,40 +531,65 @@ get_option_limit (HwEngine *self, const HwBusOptions *options, const HwField *sp
   return hw_bus_options_get (&most, spec);
 }
 
+static gboolean
+check_option (
+  const HwCaller *caller, const HwField *spec, guint64 value, guint64 most, GError **error)
+{
+  /* A sandboxed application needs no rule for its buses, so it would take the disk unasked. */
+  if (spec->words != NULL)
+    {
+      if (value <= most || !hw_caller_is_sandboxed (caller))
+        return TRUE;
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                   "a sandboxed application needs permission to manage all buses to use %s \"%s\"",
+                   spec->key, spec->words[value]);
+      return FALSE;
+    }
+  /* 0 is no limit, where it is allowed. */
+  if (most == 0 || (value != 0 && value <= most))
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) most,
+                           "%s is %" G_GUINT64_FORMAT "; a value above %" G_GUINT64_FORMAT
+                           " requires permission to manage all buses",
+                           spec->key, value, most);
+  return FALSE;
+}
+
+gboolean
+hw_admission_lower_bus_options (HwEngine *self,
+                                const HwCaller *caller,
+                                HwBusOptions *options,
+                                GError **error)
+{
+  gboolean is_unchanged = TRUE;
+
+  if (may_raise (self, caller))
+    return TRUE;
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
+    {
+      guint64 most = get_option_limit (self, options, spec);
+
+      if (check_option (caller, spec, hw_bus_options_get (options, spec), most,
+                        is_unchanged ? error : NULL))
+        continue;
+      hw_field_set_number (spec, options, most);
+      is_unchanged = FALSE;
+    }
+  return is_unchanged;
+}
+
 gboolean
 hw_admission_check_bus_options (HwEngine *self,
                                 const HwCaller *caller,
                                 const HwBusOptions *options,
                                 GError **error)
 {
-  if (options == NULL || may_raise (self, caller))
-    return TRUE;
-  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
-    {
-      guint64 value = hw_bus_options_get (options, spec);
-      guint64 most = get_option_limit (self, options, spec);
+  HwBusOptions lowered;
 
-      /* A sandboxed application needs no rule for its buses, so it would take the disk unasked. */
-      if (spec->words != NULL)
-        {
-          if (value <= most || !hw_caller_is_sandboxed (caller))
-            continue;
-          g_set_error (
-            error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-            "a sandboxed application needs permission to manage all buses to use %s \"%s\"",
-            spec->key, spec->words[value]);
-          return FALSE;
-        }
-      /* 0 is no limit, where it is allowed. */
-      if (most == 0 || (value != 0 && value <= most))
-        continue;
-      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) most,
-                               "%s is %" G_GUINT64_FORMAT "; a value above %" G_GUINT64_FORMAT
-                               " requires permission to manage all buses",
-                               spec->key, value, most);
-      return FALSE;
-    }
-  return TRUE;
+  if (options == NULL)
+    return TRUE;
+  lowered = *options;
+  return hw_admission_lower_bus_options (self, caller, &lowered, error);
 }
 
 guint32

@@ -114,6 +114,13 @@ gboolean hw_admission_check_bus_options (HwEngine *self,
                                          const HwBusOptions *options,
                                          GError **error);
 
+/* Lowers each of @options to what @caller may ask for. FALSE with the error of the first one that
+ * had to be lowered. */
+gboolean hw_admission_lower_bus_options (HwEngine *self,
+                                         const HwCaller *caller,
+                                         HwBusOptions *options,
+                                         GError **error);
+
 /* A new bus counts for its caller. A caller that may only publish gains no permission by it. */
 guint32 hw_admission_choose_creator (HwEngine *self, const HwCaller *caller, const char *name);
 

@@ -41,9 +41,9 @@ hw_expired_log (HwEngine *engine, gint64 now_us)
   if (expired != NULL)
     g_message ("deleted %s (option expire-seconds)", expired);
   if (unrestored != NULL)
-    g_warning ("cannot restore the options of %s. The defaults apply instead, with storage \"%s\"; "
-               "create a bus before each use to avoid this",
-               unrestored, hw_storage_names[engine->limits.bus.storage]);
+    g_warning ("cannot restore the options of %s. Those that exceed a limit were lowered; create a "
+               "bus before each use to avoid this",
+               unrestored);
 }
 
 void
@@ -83,11 +83,18 @@ hw_expired_choose_options (
   former = hw_store_dup_expired_options (engine->store, name);
   if (former == NULL)
     return FALSE;
-  if (!hw_admission_check_bus_options (engine, caller, former, &error))
-    {
-      hw_expired_note_refusal (engine, name, error, now);
-      return FALSE;
-    }
+  if (!hw_admission_lower_bus_options (engine, caller, former, &error))
+    hw_expired_note_refusal (engine, name, error, now);
+  if (former->storage == HW_STORAGE_MEMORY)
+    hw_expired_give_up_room (engine, former);
   *options = hw_admission_complete_options (engine, NULL, former);
   return TRUE;
+}
+
+void
+hw_expired_give_up_room (HwEngine *engine, HwBusOptions *options)
+{
+  options->keep_bytes = engine->limits.bus.keep_bytes;
+  options->is_unreserved = TRUE;
+  options->when_full = HW_WHEN_FULL_DROP;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* A durable bus that has expired leaves its options with the store, so that a publisher who comes
- * back does not get a bus in memory. The journal hears of the expiry, and of each return without
- * those options, in at most one line a minute for each. */
+ * back does not get a bus in memory. The journal hears of the expiry, and of each return with
+ * lower options, in at most one line a minute for each. */
 #pragma once
 
 #include "engine/core.h"
@@ -10,10 +10,13 @@ G_BEGIN_DECLS
 
 /* Closes @bus, which has been unused for too long. */
 void hw_expired_close (HwEngine *engine, HwBus *bus);
-/* Sets @options to those that @name had when it expired, if it did and @caller may ask for them. */
+/* Sets @options to those that @name had when it expired, as far as @caller may ask for them.
+ * FALSE: it has not expired. */
 gboolean hw_expired_choose_options (
   HwEngine *engine, const HwCaller *caller, const char *name, HwInstant now, HwBusOptions *options);
-/* The expired bus @name cannot have its options back. */
+/* Changes @options so that they need no reservation on the disk. */
+void hw_expired_give_up_room (HwEngine *engine, HwBusOptions *options);
+/* The expired bus @name cannot have all its options back. */
 void hw_expired_note_refusal (HwEngine *engine,
                               const char *name,
                               const GError *error,

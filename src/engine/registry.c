@@ -405,7 +405,7 @@ check_create (HwEngine *self, const char *name, const Waiter *waiter, GError **e
          hw_admission_check_new_bus (self, &waiter->options, waiter->uid, waiter->may_all, error);
 }
 
-/* Gives @waiter the default options if only those of the expired bus are refused. */
+/* An expired bus that finds no room for its reservation returns without one. */
 static gboolean
 admit_creator (HwEngine *self, const char *name, Waiter *waiter, HwInstant now, GError **error)
 {
@@ -415,7 +415,7 @@ admit_creator (HwEngine *self, const char *name, Waiter *waiter, HwInstant now, 
     return check_create (self, name, waiter, error);
   if (check_create (self, name, waiter, &refusal))
     return TRUE;
-  waiter->options = self->limits.bus;
+  hw_expired_give_up_room (self, &waiter->options);
   if (!check_create (self, name, waiter, error))
     return FALSE;
   hw_expired_note_refusal (self, name, refusal, now);

@@ -283,14 +283,28 @@ class ReturnTest(SessionsCase):
         self.expire("s1", "s2", "s3", keepBytes=20 << 20)
         self.assertEqual(self.publish("s1", **first), "durable")
         self.assertEqual(self.publish("s-unreserved", **first), "durable")
-        self.assertEqual(self.publish("s2", **first), "memory")
+        self.assertEqual(self.publish("s2", **first), "durable")
         self.assertEqual(self.publish("s3", **second), "durable")
-        self.assertEqual(self.publish("s-ring", **second), "memory")
+        self.assertEqual(self.publish("s-ring", **second), "durable")
         self.assertRegex(self.daemon.errors(), 'cannot restore .*"s2".*keep-bytes')
         self.assertNotIn("ring-size is", self.daemon.errors())
         self.assert_clean(self.daemon)
         self.assertRegex(self.daemon.errors(), 'cannot restore .*"s-ring".*ring-size is')
         self.assertRegex(self.daemon.errors(), 'deleted 5 expired durable buses, most recently "s')
+
+    def test_only_the_options_beyond_the_caller_are_lowered(self):
+        self.begin()
+        token = self.make_token("app", "publish s*")
+        kept = EXPIRING | {"ringSize": 7, "keepSeconds": 30 * DAY, "whenFull": "refuse"}
+        self.do("PUT", "/bus/plain", kept)
+        expected = self.do("GET", "/bus/plain")
+        self.expire("s1", **kept, maxSubscribers=40000, ringMaxBytes=1 << 30, keepBytes=1 << 30)
+        self.publish("s1", **token)
+        info = self.do("GET", "/bus/s1")
+        for name in [*kept, "maxSubscribers", "ringMaxBytes"]:
+            self.assertEqual(info[name], expected[name], name)
+        self.assertEqual(info["keepBytes"], 128 << 20)
+        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s1".*ring-max-bytes is')
 
     def test_a_bus_that_expired_without_events_claims_no_loss(self):
         self.begin()
