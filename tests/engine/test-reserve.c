@@ -189,7 +189,8 @@ check_position (Reader *self, const Model *model, guint64 position)
     if (!self->is_received[id] && wants (self, model, id))
       {
         g_assert_true (self->is_in_gap[id] || id < self->truncated_id);
-        g_assert_false (self->options.uses_log && is_kept (model, id));
+        g_assert_false (self->options.uses_log && is_kept (model, id) &&
+                        !hw_event_is_retained (model->events->pdata[id - 1]));
       }
   self->position = position;
 }
@@ -443,6 +444,105 @@ test_slow_readers (void)
   assert_gets (&m, readers[1], "770 1 118");
 }
 
+static guint
+count_takes (Model *model, const char *patterns, gboolean is_fair, HwRange range, guint n_events)
+{
+  g_autoptr (Reader) reader = from_zero (patterns, is_fair, range);
+  guint n = 0;
+
+  reader->options.uses_log = FALSE;
+  subscribe (reader, model);
+  for (; hw_subscription_is_ready (reader->subscription); n++)
+    take (reader, model, 1);
+  g_assert_cmpuint (reader->n_events, ==, n_events);
+  return n;
+}
+
+/* Each take looks at a bounded number of events, so their number shows the work. */
+static void
+test_patterns_skip_the_reserve (void)
+{
+  g_auto (Model) m = { TEST_BUS (.ring_size = 65536, .ring_max_bytes = 32 << 20) };
+  const HwRange ranges[] = { { 0 }, { .has_last = TRUE, .last = 20 } };
+
+  m.log = m.t.bus->log;
+  m.events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
+  publish (&m, "battery", "status.battery", 60);
+  for (guint i = 0; i < 3500; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("p%u", i % 14);
+
+      publish (&m, name, "status.other", 60);
+    }
+  flood (&m, 300, 1);
+  publish (&m, "flooder", "status.battery", 60);
+  flood (&m, 300, 1);
+  while (m.log->ring.length > 1)
+    hw_log_drop_oldest (m.log);
+  g_assert_cmpuint (hw_reserve_get_stats (m.log->reserve).length, >, 3500);
+  count_takes (&m, "alarm.*", FALSE, ranges[0], 0);
+  for (guint i = 0; i < G_N_ELEMENTS (ranges); i++)
+    {
+      g_assert_cmpuint (count_takes (&m, "alarm.*", FALSE, ranges[i], 0), <=, 3);
+      g_assert_cmpuint (count_takes (&m, "status.battery", TRUE, ranges[i], 1), <=, 4);
+    }
+}
+
+static void
+retain (Model *self, const char *principal, const char *data)
+{
+  HwPublication publication = { .topic = "alarm",
+                                .principal = test_principal (&self->t, principal),
+                                .data = data,
+                                .data_length = strlen (data),
+                                .is_retained = TRUE };
+  HwEvent *event = hw_event_new (&publication, HW_EVENT_CEILING, self->t.now, NULL);
+
+  g_ptr_array_add (self->events, hw_event_ref (event));
+  test_publish (&self->t, event);
+}
+
+/* @second: the principal of the second value, whose events the flood erases if it is "flooder". */
+static void
+assert_values (const char *first_data, const char *second, const char *data, const char *expected)
+{
+  g_auto (Model) m = model_new ();
+  g_autoptr (Reader) slow = reader_new ("alarm", TRUE);
+  g_autoptr (Reader) late = reader_new ("alarm", TRUE);
+  g_autoptr (Reader) routed = reader_new ("alarm", TRUE);
+  Reader *readers[] = { slow, late, routed };
+
+  slow->options.route.budget_bytes = 1;
+  routed->options.uses_log = FALSE;
+  subscribe (slow, &m);
+  take_all (slow, &m);
+  retain (&m, "sensor", first_data);
+  if (data != NULL)
+    retain (&m, second, data);
+  else
+    publish (&m, second, "alarm", 60);
+  flood (&m, 2 * RING, 1);
+  subscribe (late, &m);
+  subscribe (routed, &m);
+  for (guint i = 0; i < G_N_ELEMENTS (readers); i++)
+    {
+      take_all (readers[i], &m);
+      for (guint id = 1; id <= 2; id++)
+        g_assert_cmpint (readers[i]->is_received[id], ==, expected[id - 1] == 'y');
+    }
+}
+
+static void
+test_removed_value_does_not_return (void)
+{
+  assert_values ("1", "flooder", "null", "nn");
+  assert_values ("1", "flooder", "2", "nn");
+  assert_values ("null", "flooder", "2", "nn");
+  assert_values ("1", "panel", "null", "yy");
+  assert_values ("1", "flooder", NULL, "yn");
+  assert_values ("null", "flooder", NULL, "yn");
+}
+
 static void
 test_shedding_takes_the_reserve_last (void)
 {
@@ -502,6 +602,8 @@ main (int argc, char **argv)
   g_test_add_func ("/reserve/random-histories", test_random_histories);
   g_test_add_func ("/reserve/late-readers", test_late_readers);
   g_test_add_func ("/reserve/slow-readers", test_slow_readers);
+  g_test_add_func ("/reserve/patterns-skip-the-reserve", test_patterns_skip_the_reserve);
+  g_test_add_func ("/reserve/removed-value-does-not-return", test_removed_value_does_not_return);
   g_test_add_func ("/reserve/shedding-takes-the-reserve-last",
                    test_shedding_takes_the_reserve_last);
   g_test_add_func ("/reserve/seed-jump-and-close-clear-it", test_seed_jump_and_close_clear_it);

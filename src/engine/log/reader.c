@@ -288,17 +288,32 @@ hw_log_reader_next (HwLogReader *self, guint64 *id)
   return event;
 }
 
+/* Stops after the last loss, so that a gap does not grow beyond it. */
+static guint64
+skip_in_reserve (HwLogReader *self, GBytes *keys, guint64 id, guint *looks)
+{
+  guint64 whole_id = hw_log_reader_skip_losses (self, id);
+  guint64 next_id = hw_reserve_skip (self->log->reserve, keys, id, looks);
+
+  return MIN (next_id, whole_id > id ? whole_id : hw_log_get_ring_start (self->log));
+}
+
 gboolean
 hw_log_reader_skip (HwLogReader *self, GBytes *keys, guint64 *id, guint64 until_id, guint *looks)
 {
   guint64 first_id = hw_log_get_first_id (self->log);
+  guint64 ring_id = hw_log_get_ring_start (self->log);
   guint64 next_id = *id;
 
   /* The last event may be session_closed, which passes every filter. */
   until_id = MIN (until_id, self->log->last_id - 1);
-  if (keys == NULL || first_id == 0 || *id < MAX (first_id, self->first_id) || *id > until_id)
+  if (keys == NULL || *id > until_id)
     return FALSE;
-  if (hw_log_lookup (self->log, *id) != NULL)
+  if (*id < ring_id && self->log->reserve != NULL && hw_log_reader_reads_reserve (self))
+    next_id = skip_in_reserve (self, keys, *id, looks);
+  else if (first_id == 0 || *id < MAX (first_id, self->first_id))
+    return FALSE;
+  else if (hw_log_lookup (self->log, *id) != NULL)
     next_id = hw_log_skip (self->log, keys, *id, looks);
   else if (covers (self->piece, self->covered, *id) || turn_to (self, *id, keys, until_id))
     {

@@ -67,7 +67,8 @@ HwEvent *hw_log_reader_next (HwLogReader *self, guint64 *id);
 
 /* Moves @id over events that have none of @keys, (nullable), at most to @until_id + 1; see
  * postings.h. All calls of a reader must pass the same keys. Returns: whether @id has moved, which
- * costs at least one of @looks. If not, the caller gets the event as usual, or waits. */
+ * costs at least one of @looks. If not, the caller gets the event as usual, or waits. For a reader
+ * that accepts holes, @id can move over losses. */
 gboolean hw_log_reader_skip (
   HwLogReader *self, GBytes *keys, guint64 *id, guint64 until_id, guint *looks);
 

@@ -5,8 +5,9 @@
 
 #include "base/trees.h"
 #include "base/weights.h"
+#include "engine/log/postings.h"
 
-/* Memory of a slot in a hash table, and of an event's nodes in the tree and its queue, roughly. */
+/* Memory of a slot in a hash table, and of a node in a tree with what it points to, roughly. */
 #define SLOT_BYTES  48
 #define NODES_BYTES 80
 
@@ -25,6 +26,13 @@ typedef struct
   Queue *queue;           /* owned, nullable */
 } Publisher;
 
+/* Says that the topic of an event has a key; see postings.h. */
+typedef struct
+{
+  guint32 key;
+  guint64 id;
+} Posting;
+
 struct _HwReserve
 {
   guint64 unit; /* the least weight of an event */
@@ -37,7 +45,19 @@ struct _HwReserve
   GHashTable *publishers; /* owned: HwPrincipal → Publisher (owned) */
   Publisher *recent;      /* borrowed, nullable: spares a flood the look-ups */
   HwWeights weights;
+  GTree *postings; /* owned: Posting (owned), of the events up to `indexed_id` */
+  guint64 indexed_id;
 };
+
+static int
+compare_postings (gconstpointer first, gconstpointer second, gpointer user_data)
+{
+  const Posting *a = first, *b = second;
+
+  if (a->key != b->key)
+    return a->key < b->key ? -1 : 1;
+  return hw_id_compare (&a->id, &b->id);
+}
 
 static void
 publisher_free (gpointer data)
@@ -60,6 +80,7 @@ hw_reserve_new (const HwBusOptions *options, HwLosses *losses)
   self->losses = losses;
   self->events = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
   self->publishers = g_hash_table_new_full (NULL, NULL, NULL, publisher_free);
+  self->postings = g_tree_new_full (compare_postings, NULL, g_free, NULL);
   return self;
 }
 
@@ -68,6 +89,7 @@ hw_reserve_free (HwReserve *self)
 {
   g_hash_table_unref (self->publishers);
   g_tree_unref (self->events);
+  g_tree_unref (self->postings);
   g_free (self);
 }
 
@@ -128,6 +150,50 @@ fits_share (const HwReserve *self, guint64 weight)
          (weight <= self->unit || weight <= divide_equally (self));
 }
 
+/* --- The index of topics --------------------------------------------------------------------- */
+
+static void
+set_indexed (HwReserve *self, const HwEvent *event, gboolean is_indexed)
+{
+  g_autoptr (GArray) keys = hw_postings_new ();
+
+  hw_postings_add (keys, 0, hw_event_get_topic (event));
+  for (guint i = 0; i < keys->len; i++)
+    {
+      Posting posting = { g_array_index (keys, guint32, i), event->id };
+
+      if (is_indexed)
+        g_tree_insert (self->postings, g_memdup2 (&posting, sizeof posting), NULL);
+      else
+        g_tree_remove (self->postings, &posting);
+    }
+}
+
+guint64
+hw_reserve_skip (HwReserve *self, GBytes *keys, guint64 id, guint *looks)
+{
+  gsize size;
+  const guint32 *each = g_bytes_get_data (keys, &size);
+  const HwEvent *event;
+  guint64 next_id;
+
+  for (; (event = hw_reserve_next (self, self->indexed_id + 1)) != NULL && *looks > 1; (*looks)--)
+    {
+      set_indexed (self, event, TRUE);
+      self->indexed_id = event->id;
+    }
+  next_id = event != NULL ? MAX (event->id, id) : G_MAXUINT64;
+  for (gsize i = 0; i < size / sizeof *each; i++)
+    {
+      GTreeNode *node = g_tree_lower_bound (self->postings, &(Posting){ each[i], id });
+      const Posting *posting = node != NULL ? g_tree_node_key (node) : NULL;
+
+      if (posting != NULL && posting->key == each[i])
+        next_id = MIN (next_id, posting->id);
+    }
+  return next_id;
+}
+
 /* --- Events ---------------------------------------------------------------------------------- */
 
 static void
@@ -165,6 +231,8 @@ drop_first (HwReserve *self, Publisher *publisher)
   const HwEvent *next = g_queue_peek_head (&queue->events);
 
   enter_loss (self, event);
+  if (event->id <= self->indexed_id)
+    set_indexed (self, event, FALSE);
   queue->weight.bytes -= weigh (self, event);
   hw_weights_update (&self->weights, &queue->weight);
   self->weight -= weigh (self, event);
@@ -257,6 +325,6 @@ hw_reserve_get_stats (const HwReserve *self)
   stats.bytes = self->bytes;
   stats.table_bytes = sizeof *self + self->n_queues * sizeof (Queue) +
                       g_hash_table_size (self->publishers) * (sizeof (Publisher) + SLOT_BYTES) +
-                      (guint64) stats.length * NODES_BYTES;
+                      (stats.length + (guint64) g_tree_nnodes (self->postings)) * NODES_BYTES;
   return stats;
 }

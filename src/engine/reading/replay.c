@@ -245,6 +245,20 @@ is_among_holes (const HwReplay *self)
          hw_log_reader_skip_losses (self->reader, self->next_id) > self->next_id;
 }
 
+/* Among holes, all ids that are passed over count as lost. FALSE: there are none to pass over. */
+static gboolean
+skip_other_topics (HwReplay *self, guint *looks)
+{
+  guint64 id = self->next_id;
+  gboolean may_lose = is_among_holes (self);
+
+  if (!hw_log_reader_skip (self->reader, self->keys, &self->next_id, self->until, looks))
+    return FALSE;
+  if (may_lose)
+    note_loss (self, id);
+  return TRUE;
+}
+
 /* FALSE: the opening has become a part of the one gap for all holes. */
 static gboolean
 peek_opening (HwReplay *self, HwReplayGap *gap)
@@ -351,13 +365,18 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
     {
       if (*looks == 0)
         return HW_REPLAY_LOOKED;
-      if (self->keys != NULL &&
-          hw_log_reader_skip (self->reader, self->keys, &self->next_id, self->until, looks))
+      if (self->keys != NULL && skip_other_topics (self, looks))
         continue;
       *event = hw_log_reader_get (self->reader, self->next_id);
       if (*event == NULL)
         return HW_REPLAY_LOOKED;
       self->wants_all_kept = FALSE;
+      if (self->reader->accepts_holes && hw_log_is_stale_value (self->log, *event))
+        {
+          (*looks)--;
+          note_loss (self, self->next_id++);
+          continue;
+        }
       if (is_wanted (self, filter, *event) && is_in_range (self, *event))
         {
           /* The reader hears of a loss just before its next event. */
