@@ -3,6 +3,8 @@
 
 #include "lib/advice.h"
 
+#include "lib/report.h"
+
 #include <glib/gi18n-lib.h>
 
 #define REMEMBERED_MAX 256
@@ -23,7 +25,7 @@ static void G_GNUC_PRINTF (2, 3) advise (HwLink *link, const char *format, ...)
   is_new = g_hash_table_add (link->advice, g_strdup (text));
   g_mutex_unlock (&link->lock);
   if (is_new)
-    g_log ("Headway-Advice", G_LOG_LEVEL_MESSAGE, "%s", text);
+    hw_report ("Headway-Advice", G_LOG_LEVEL_MESSAGE, "%s", text);
 }
 
 /* A time that has passed is still in effect if its occurrences fall on the same times. */

@@ -114,7 +114,6 @@ fail (HwCall *self, GError *error)
         failure->is_unanswered || (self->may_be_stored && !failure->may_be_stored);
       self->may_be_stored = failure->may_be_stored;
     }
-  g_debug ("a call has failed: %s", error->message);
   if (self->is_wait && (may_pass || hw_failure_is (error, HEADWAY_ERROR_BUSY)))
     {
       resume_wait (self, error);

@@ -6,6 +6,7 @@
 
 #include "lib/error.h"
 #include "lib/event.h"
+#include "lib/exit.h"
 #include "lib/lanes.h"
 #include "lib/properties.h"
 #include "lib/methods.h"
@@ -403,12 +404,14 @@ headway_client_close (HeadwayClient *self)
  * that are not confirmed. A normal exit does this by itself. Call it if the process is about to end
  * in another way, such as with `_exit()`, but not in a signal handler.
  *
+ * SIGINT ends the wait. The program gets that signal after the warning has been logged.
+ *
  * Since: 0.7
  */
 void
 headway_client_prepare_exit (void)
 {
-  hw_process_run_exit_hooks (TRUE);
+  hw_exit_run_hooks (TRUE);
 }
 
 /* --- Results -------------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include "lib/error.h"
 #include "lib/guards.h"
 #include "lib/outlet.h"
+#include "lib/report.h"
 #include "lib/retry.h"
 
 #include <errno.h>
@@ -279,7 +280,8 @@ take_answer (Outlet *self, const char *answer, gsize length)
       if (id > 0)
         hw_retry_reset (&self->retry);
       else
-        g_message ("cannot restore a transient value on bus \"%s\": %.*s", self->outlet.bus,
+        hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_MESSAGE,
+                   "cannot restore a transient value on bus \"%s\": %.*s", self->outlet.bus,
                    (int) length, answer);
       return;
     }

@@ -6,6 +6,7 @@
 
 #include "base/json-slice.h"
 #include "lib/error.h"
+#include "lib/report.h"
 
 #include <dlfcn.h>
 #include <glib/gi18n-lib.h>
@@ -68,6 +69,7 @@ load_module (GError **error)
         _ ("HTTP requires libsoup 3, but this process has loaded libsoup 2; use D-Bus instead"));
       return NULL;
     }
+  hw_report_divert_gio ();
   path = find_module ();
   if (g_file_test (path, G_FILE_TEST_EXISTS))
     preload_module (path);

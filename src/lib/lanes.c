@@ -3,7 +3,9 @@
 
 #include "lib/lanes.h"
 
+#include "lib/exit.h"
 #include "lib/guards.h"
+#include "lib/report.h"
 #include "lib/shortcut.h"
 
 #include <glib/gi18n-lib.h>
@@ -49,7 +51,9 @@ typedef struct
   gint64 queued_us; /* counts if headwayd is away already when the job starts */
   GList link;
   gboolean is_guarded;
-  GSource *waiver; /* owned, nullable: see on_waive() */
+  gboolean is_for_report; /* a log handler has made the call for a report */
+  gboolean is_given_up;   /* an exit has reported it as lost */
+  GSource *waiver;        /* owned, nullable: see on_waive() */
 } Job;
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
@@ -130,7 +134,7 @@ end_job (HwCall *call, gpointer user_data)
   g_atomic_int_add (&lane->n_users, -1);
   if (task == NULL)
     return;
-  if (lane->is_exiting && call->is_publish && call->error != NULL &&
+  if (lane->is_exiting && call->is_publish && call->error != NULL && !job->is_given_up &&
       !g_cancellable_is_cancelled (g_task_get_cancellable (task)) && lane->n_failed++ == 0)
     lane->failure = g_error_copy (call->error);
   if (call->error != NULL)
@@ -396,23 +400,21 @@ hw_lanes_tidy (HwLanes *self)
 
 /* --- Publishes without a callback ------------------------------------------------------------ */
 
-/* The log handler runs without the lock, because it may publish. */
 static void
 log_unheard (HwLanes *self)
 {
-  g_autoptr (GError) cause = NULL;
-  guint count;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
-  g_mutex_lock (&self->lock);
-  count = self->n_unheard;
-  cause = g_steal_pointer (&self->unheard_cause);
+  if (self->n_unheard > 0)
+    hw_report_failure (
+      !self->has_own_unheard, G_LOG_LEVEL_MESSAGE,
+      _ ("%u of the asynchronous publishes have failed: %s; wait for their results to "
+         "handle this error"),
+      self->n_unheard, self->unheard_cause->message);
+  g_clear_error (&self->unheard_cause);
   self->n_unheard = 0;
+  self->has_own_unheard = FALSE;
   self->quiet_until_us = g_get_monotonic_time () + REPORT_INTERVAL_S * G_TIME_SPAN_SECOND;
-  g_mutex_unlock (&self->lock);
-  if (count > 0)
-    g_message (_ ("%u of the asynchronous publishes have failed: %s; wait for their results to "
-                  "handle this error"),
-               count, cause->message);
 }
 
 static gboolean
@@ -426,6 +428,7 @@ static void
 on_unheard (GObject *client, GAsyncResult *result, gpointer user_data)
 {
   HwLanes *self = user_data;
+  const Job *job = g_task_get_task_data (G_TASK (result));
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) answer = g_task_propagate_pointer (G_TASK (result), &error);
   gint64 pause_us;
@@ -434,6 +437,7 @@ on_unheard (GObject *client, GAsyncResult *result, gpointer user_data)
   if (answer != NULL || g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     return;
   g_mutex_lock (&self->lock);
+  self->has_own_unheard |= !job->is_for_report;
   is_first = self->n_unheard++ == 0;
   g_clear_error (&self->unheard_cause);
   self->unheard_cause = g_steal_pointer (&error);
@@ -459,7 +463,7 @@ count_publishes (Lane *lane)
   guint n = 0;
 
   for (GList *at = lane->jobs.head; at != NULL; at = at->next)
-    n += ((Job *) at->data)->call->is_publish ? 1 : 0;
+    n += ((Job *) at->data)->call->is_publish && !((Job *) at->data)->is_given_up ? 1 : 0;
   return n;
 }
 
@@ -471,20 +475,23 @@ finish_publishes (Lane *lane, gint64 start_us, GError **cause)
   gint64 patience_us =
     MAX (hw_pump_get_link (lane->pump)->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
   gint64 deadline_us = start_us + patience_us;
+  gint64 until_us;
   guint n_lost;
 
   if (count_publishes (lane) == 0)
     return 0;
   lane->is_exiting = TRUE;
-  while (lane->jobs.length > 0 && g_get_monotonic_time () < deadline_us)
+  while (lane->jobs.length > 0 && (until_us = hw_exit_limit_wait (deadline_us)) > 0)
     {
       guint n_jobs = lane->jobs.length;
 
-      hw_pump_wait (lane->pump, NULL, deadline_us);
+      hw_pump_wait (lane->pump, NULL, until_us);
       if (lane->jobs.length < n_jobs)
         deadline_us = MIN (g_get_monotonic_time () + patience_us, start_us + HW_FINAL_FLUSH_MAX_US);
     }
   n_lost = lane->n_failed + count_publishes (lane);
+  for (GList *at = lane->jobs.head; at != NULL; at = at->next)
+    ((Job *) at->data)->is_given_up = TRUE;
   if (*cause == NULL)
     *cause = g_steal_pointer (&lane->failure);
   g_clear_error (&lane->failure);
@@ -513,9 +520,10 @@ finish_at_exit (gpointer data, gint64 start_us)
     }
   g_clear_pointer (&locker, g_mutex_locker_free);
   if (n_lost > 0)
-    g_warning (_ ("%u of the asynchronous publishes were not confirmed before the program exited: "
+    hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_WARNING,
+               _ ("%u of the asynchronous publishes were not confirmed before the program exited: "
                   "%s; wait for their results to handle this error"),
-               n_lost, cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
+               n_lost, cause != NULL ? cause->message : hw_exit_describe_timeout ());
   log_unheard (self);
 }
 
@@ -523,7 +531,7 @@ void
 hw_lanes_clear (HwLanes *self)
 {
   log_unheard (self);
-  hw_process_remove_exit_hook (self);
+  hw_exit_remove_hook (self);
   g_mutex_clear (&self->lock);
 }
 
@@ -558,8 +566,9 @@ hw_lanes_run_async (HwLanes *self,
   Job *job = g_new0 (Job, 1);
 
   if (call->is_publish)
-    hw_process_add_exit_hook (finish_at_exit, self, TRUE);
+    hw_exit_add_hook (finish_at_exit, self, TRUE);
   job->call = call;
+  job->is_for_report = hw_report_is_in_handler ();
   if (call->is_publish && callback == NULL)
     job->task = g_task_new (self->client, cancellable, on_unheard, self);
   else

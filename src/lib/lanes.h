@@ -22,7 +22,8 @@ typedef struct
 
   /* Failed publishes without a callback that have not been logged yet. */
   guint n_unheard;
-  GError *unheard_cause; /* owned, nullable */
+  GError *unheard_cause;    /* owned, nullable */
+  gboolean has_own_unheard; /* not all of them were published for a report; see report.h */
   gint64 quiet_until_us;
 } HwLanes;
 

@@ -10,7 +10,9 @@
 #include "lib/advice.h"
 #include "lib/client.h"
 #include "lib/error.h"
+#include "lib/exit.h"
 #include "lib/operations.h"
+#include "lib/report.h"
 #include "lib/stop-signals.h"
 
 #include <glib/gi18n-lib.h>
@@ -956,9 +958,16 @@ flush_finally (gpointer data, gint64 start_us)
   if (self->has_given_up && self->take == NULL)
     return;
   while (!check_flushed (self, start_us, &error))
-    g_cond_wait_until (&self->changed, &self->lock, deadline_us);
+    {
+      gint64 until_us = hw_exit_limit_wait (deadline_us);
+
+      if (until_us == 0)
+        start_us = G_MININT64; /* the next check gives up */
+      g_cond_wait_until (&self->changed, &self->lock, until_us);
+    }
   if (error != NULL && !self->has_given_up)
-    g_warning (_ ("the outcome of %u of the jobs of group \"%s\" was not confirmed, so they may "
+    hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_WARNING,
+               _ ("the outcome of %u of the jobs of group \"%s\" was not confirmed, so they may "
                   "run again: %s"),
                self->n_dropped + count_unconfirmed (self), self->options.group, error->message);
   self->n_dropped = 0;
@@ -969,6 +978,7 @@ void
 hw_leases_close (HwLeases *self)
 {
   flush_finally (self, g_get_monotonic_time ());
+  hw_report_wait (g_get_monotonic_time () + HW_REPORT_WAIT_US);
 }
 
 void
@@ -993,7 +1003,8 @@ on_stop_signal (gpointer data)
   n_running = g_hash_table_size (self->held);
   g_mutex_unlock (&self->lock);
   if (n_running > 0)
-    g_message (g_dngettext (GETTEXT_PACKAGE,
+    hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_MESSAGE,
+               g_dngettext (GETTEXT_PACKAGE,
                             "waiting for %u running job; send the signal again to stop at once",
                             "waiting for %u running jobs; send the signal again to stop at once",
                             n_running),
@@ -1048,7 +1059,7 @@ hw_leases_new (HeadwayClient *client,
   if (options->stop_on_signals)
     hw_stop_signals_add (&self->stop_listener);
   self->thread = hw_process_start_thread ("headway-worker", run, self);
-  hw_process_add_exit_hook (flush_finally, self, FALSE);
+  hw_exit_add_hook (flush_finally, self, FALSE);
   return self;
 }
 
@@ -1065,7 +1076,7 @@ clear (gpointer data)
 
   if (hw_pump_is_inherited (self->pump))
     return;
-  hw_process_remove_exit_hook (self);
+  hw_exit_remove_hook (self);
   hw_leases_close (self);
   hw_stop_signals_remove (&self->stop_listener);
   g_mutex_lock (&self->lock);

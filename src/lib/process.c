@@ -8,7 +8,6 @@
 #include <glib/gi18n-lib.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 static int generation;
@@ -16,15 +15,6 @@ static int generation;
 /* Each `uses_` flag describes this process, and becomes a `lost_` flag in a child. */
 static gboolean uses_dbus, lost_dbus;
 static gboolean uses_thread_pool, lost_thread_pool;
-
-typedef struct
-{
-  HwExitFunc func;
-  gboolean may_run_early;
-} Hook;
-
-static GRecMutex hooks_lock; /* recursive, because a hook logs and a log handler may publish */
-static GHashTable *hooks;    /* owned, nullable: data -> Hook (owned) */
 
 /* GDBus registers this type when it first connects, also for a connection of the application. */
 static void
@@ -40,8 +30,6 @@ after_fork_in_child (void)
   generation++;
   lost_dbus = uses_dbus;
   lost_thread_pool = uses_thread_pool;
-  hooks = NULL;
-  g_rec_mutex_init (&hooks_lock);
 }
 
 __attribute__ ((constructor)) static void
@@ -92,59 +80,6 @@ hw_process_claim_thread_pool (GError **error)
                           "process had already used them; connect only after the fork, or start "
                           "the child with exec (the \"spawn\" method of multiprocessing)"));
   return FALSE;
-}
-
-/* --- Exit ----------------------------------------------------------------------------------- */
-
-void
-hw_process_run_exit_hooks (gboolean is_early)
-{
-  g_autoptr (GRecMutexLocker) locker = g_rec_mutex_locker_new (&hooks_lock);
-  gint64 start_us = g_get_monotonic_time ();
-  g_autoptr (GList) keys = hooks != NULL ? g_hash_table_get_keys (hooks) : NULL;
-
-  for (GList *at = keys; at != NULL; at = at->next)
-    {
-      const Hook *hook = g_hash_table_lookup (hooks, at->data);
-      HwExitFunc func;
-
-      if (hook == NULL || (is_early && !hook->may_run_early))
-        continue;
-      func = hook->func;
-      g_hash_table_remove (hooks, at->data);
-      func (at->data, start_us);
-    }
-}
-
-static void
-run_hooks (void)
-{
-  hw_process_run_exit_hooks (FALSE);
-}
-
-void
-hw_process_add_exit_hook (HwExitFunc func, gpointer data, gboolean may_run_early)
-{
-  const Hook hook = { func, may_run_early };
-  g_autoptr (GRecMutexLocker) locker = g_rec_mutex_locker_new (&hooks_lock);
-
-  if (hooks == NULL)
-    {
-      hooks = g_hash_table_new_full (NULL, NULL, NULL, g_free);
-      if (atexit (run_hooks) != 0)
-        g_warning ("cannot register an exit handler; flush before the program exits");
-    }
-  if (!g_hash_table_contains (hooks, data))
-    g_hash_table_insert (hooks, data, g_memdup2 (&hook, sizeof hook));
-}
-
-void
-hw_process_remove_exit_hook (gpointer data)
-{
-  g_autoptr (GRecMutexLocker) locker = g_rec_mutex_locker_new (&hooks_lock);
-
-  if (hooks != NULL)
-    g_hash_table_remove (hooks, data);
 }
 
 /* --- Threads and random numbers ------------------------------------------------------------- */

@@ -5,7 +5,7 @@
 
 G_BEGIN_DECLS
 
-/* What the library has to do when the process forks or exits. Any thread may call these. */
+/* What the library has to do when the process forks. Any thread may call these. */
 
 /* Changes in the child of every fork(). State from another generation belongs to the parent: its
  * threads are gone and its descriptors are shared, so the child must neither use nor free it. */
@@ -18,20 +18,6 @@ gboolean hw_process_check_dbus (GError **error);
 /* The same holds for the thread pool that GIO uses for name lookups, proxies and TLS. Call this
  * before every use of the pool. */
 gboolean hw_process_claim_thread_pool (GError **error);
-
-/* A final flush gives up after `retry-ms` without an answer, and in any case after this long. */
-#define HW_FINAL_FLUSH_MAX_US (30 * G_TIME_SPAN_SECOND)
-
-/* Sends what is still buffered. All hooks count their time limit from the same @start_us. */
-typedef void (*HwExitFunc) (gpointer data, gint64 start_us);
-
-/* Calls @func when this process, but not a child of it, exits normally. @may_run_early: @data
- * remains usable after @func. */
-void hw_process_add_exit_hook (HwExitFunc func, gpointer data, gboolean may_run_early);
-/* Removes and runs the hooks; with @is_early, only those that allow it. */
-void hw_process_run_exit_hooks (gboolean is_early);
-/* Waits for the hook if it is running. */
-void hw_process_remove_exit_hook (gpointer data);
 
 /* Starts a thread that leaves all signals to the threads of the application. */
 GThread *hw_process_start_thread (const char *name, GThreadFunc func, gpointer data);

@@ -6,12 +6,16 @@
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/event.h"
+#include "lib/exit.h"
 #include "lib/flusher.h"
 #include "lib/guards.h"
 #include "lib/outlet.h"
 #include "lib/properties.h"
+#include "lib/report.h"
 
 #include <glib/gi18n-lib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 /* Events that follow each other within BURST_US are a burst. The first ones leave one by one, the
  * others in pieces, because a system call costs more than ten events (decision 173). */
@@ -45,8 +49,8 @@
  * [property@Headway.Event:key] if a durable bus must not store them twice. While a bus with
  * `when-full` set to `refuse` is full, events wait.
  *
- * A publisher must be used from one thread only. Its signals are emitted from the main loop, or
- * during a blocking call.
+ * A publisher must be used from one thread only, except that a log handler may send from any
+ * thread. Its signals are emitted from the main loop, or during a blocking call.
  */
 struct _HeadwayPublisher
 {
@@ -60,16 +64,18 @@ struct _HeadwayPublisher
   guint64 first_id;
   guint64 last_id;
 
-  HwPump *pump;         /* owned; its lock guards the counters above and all members below */
-  HwFlusher *flusher;   /* owned; NULL before the first event */
-  HwLineWindow *window; /* owned */
-  HwOutlet *outlet;     /* owned; NULL once the client is closed */
-  GError *error;        /* owned, nullable: the first refusal since the last flush */
-  GQueue waiters;       /* Waiter (owned), in the order of their calls */
-  GQueue flushes;       /* Waiter (owned): flushes whose events are all in the window */
-  GQueue news;          /* News (owned) */
-  guint64 n_unreported; /* refusals that no signal handler, call or log has seen */
-  GError *last_refusal; /* owned, nullable */
+  HwPump *pump;             /* owned; its lock guards the counters above and all members below */
+  HwFlusher *flusher;       /* owned; NULL before the first event */
+  HwLineWindow *window;     /* owned */
+  HwOutlet *outlet;         /* owned; NULL once the client is closed */
+  GError *error;            /* owned, nullable: the first refusal since the last flush */
+  GQueue waiters;           /* Waiter (owned), in the order of their calls */
+  GQueue flushes;           /* Waiter (owned): flushes whose events are all in the window */
+  GQueue news;              /* News (owned) */
+  guint64 n_unreported;     /* refusals that no signal handler, call or log has seen */
+  GError *last_refusal;     /* owned, nullable */
+  guint64 first_unreported; /* the number of the first of those refusals */
+  guint64 last_own;         /* log handlers have sent the events after this one for reports */
   gint64 quiet_until_us;
   guint n_blocking_flushes;
   guint64 n_at_exit; /* count_events() when an exit last waited for them */
@@ -343,7 +349,10 @@ on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error
       return;
     }
   if (self->n_unreported++ == 0)
-    self->quiet_until_us = MAX (self->quiet_until_us, g_get_monotonic_time () + REPORT_DELAY_US);
+    {
+      self->first_unreported = number;
+      self->quiet_until_us = MAX (self->quiet_until_us, g_get_monotonic_time () + REPORT_DELAY_US);
+    }
   g_clear_error (&self->last_refusal);
   self->last_refusal = g_error_copy (error);
   keep_refusal (self, number, error);
@@ -388,10 +397,15 @@ tell_news (HeadwayPublisher *self)
 static void
 log_losses (HeadwayPublisher *self, GLogLevelFlags level, guint64 count, const char *cause)
 {
-  g_log (G_LOG_DOMAIN, level,
-         _ ("%u of the events sent to bus \"%s\" were not confirmed: %s; call flush() to "
-            "handle this error"),
-         (guint) count, self->bus, cause);
+  guint64 first =
+    self->n_unreported > 0 ? self->first_unreported : hw_line_window_get_number (self->window);
+
+  self->n_unreported = 0;
+  hw_report_failure (
+    first > self->last_own, level,
+    _ ("%u of the events sent to bus \"%s\" were not confirmed: %s; call flush() to "
+       "handle this error"),
+    (guint) count, self->bus, cause);
 }
 
 static gboolean
@@ -405,13 +419,10 @@ has_unheard_refusals (HeadwayPublisher *self)
 static void
 report_refusals (HeadwayPublisher *self)
 {
-  guint64 count = self->n_unreported;
-
   if (!has_unheard_refusals (self) || g_get_monotonic_time () < self->quiet_until_us)
     return;
-  self->n_unreported = 0;
   self->quiet_until_us = g_get_monotonic_time () + REPORT_INTERVAL_US;
-  log_losses (self, G_LOG_LEVEL_MESSAGE, count, self->last_refusal->message);
+  log_losses (self, G_LOG_LEVEL_MESSAGE, self->n_unreported, self->last_refusal->message);
 }
 
 /* --- Progress ------------------------------------------------------------------------------- */
@@ -567,11 +578,12 @@ flush_finally (HeadwayPublisher *self, gint64 start_us)
   while (!is_empty (self) && hw_link_check (link, NULL))
     {
       guint n_lines = hw_line_window_get_n_lines (self->window);
+      gint64 until_us = hw_exit_limit_wait (deadline_us);
 
       self->outlet->push (self->outlet);
-      if (is_empty (self) || g_get_monotonic_time () >= deadline_us)
+      if (is_empty (self) || until_us == 0)
         return;
-      hw_pump_wait (self->pump, NULL, deadline_us);
+      hw_pump_wait (self->pump, NULL, until_us);
       if (hw_line_window_get_n_lines (self->window) < n_lines)
         deadline_us = MIN (g_get_monotonic_time () + patience_us, limit_us);
     }
@@ -588,17 +600,18 @@ count_events (HeadwayPublisher *self)
   return n;
 }
 
-/* Waits for the events that no call is left to report, unless an exit has done so already.
- * Returns: how many are lost. @reason: (out) (transfer full): valid if any are. */
-static guint64
-finish_events (HeadwayPublisher *self, gint64 start_us, char **reason)
+/* Waits for the events that no call is left to report, and logs those that are lost. Each event
+ * gets this once. */
+static void
+finish_events (HeadwayPublisher *self, gint64 start_us)
 {
   g_autoptr (GError) closed = NULL;
+  guint64 n_new = count_events (self) - self->n_at_exit;
   const GError *cause;
   guint64 n_lost;
 
-  if (count_events (self) == self->n_at_exit)
-    return 0;
+  if (n_new == 0)
+    return;
   do
     {
       serve_waiters (self);
@@ -611,36 +624,34 @@ finish_events (HeadwayPublisher *self, gint64 start_us, char **reason)
   cause = self->n_unreported > 0 ? self->last_refusal : NULL;
   if (cause == NULL && !hw_link_check (hw_link_of (self->client), &closed))
     cause = closed;
-  *reason = g_strdup (cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
-  self->n_unreported = 0;
-  return n_lost;
+  if (n_lost > 0)
+    log_losses (self, G_LOG_LEVEL_WARNING, MIN (n_lost, n_new),
+                cause != NULL ? cause->message : hw_exit_describe_timeout ());
+  /* The events that are left have reached the handlers in this report. */
+  self->last_own = 0;
 }
 
 static void
 flush_at_exit (gpointer data, gint64 start_us)
 {
   HeadwayPublisher *self = data;
-  g_autofree char *reason = NULL;
-  guint64 n_lost;
 
   /* Another thread may be blocked in a call, which then sends the events itself. */
   while (!hw_pump_trylock (self->pump))
     {
       if (g_get_monotonic_time () - start_us > G_TIME_SPAN_SECOND)
         {
-          g_warning (_ ("the program exits while a thread is still publishing to bus \"%s\""),
+          hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_WARNING,
+                     _ ("the program exits while a thread is still publishing to bus \"%s\""),
                      self->bus);
           return;
         }
       g_usleep (1000);
     }
-  n_lost = finish_events (self, start_us, &reason);
+  finish_events (self, start_us);
   hw_pump_unlock (self->pump);
   /* The program may send more after headway_client_prepare_exit(). */
-  hw_process_add_exit_hook (flush_at_exit, self, TRUE);
-  /* Last, because a log handler may drop the publisher. */
-  if (n_lost > 0)
-    log_losses (self, G_LOG_LEVEL_WARNING, n_lost, reason);
+  hw_exit_add_hook (flush_at_exit, self, TRUE);
 }
 
 static void on_pumped (gpointer owner);
@@ -664,7 +675,7 @@ open_outlet (HeadwayPublisher *self)
   self->window = outlet.window;
   self->outlet =
     hw_link_is_http (link) ? hw_http_outlet_new (&outlet) : hw_dbus_outlet_new (&outlet);
-  hw_process_add_exit_hook (flush_at_exit, self, TRUE);
+  hw_exit_add_hook (flush_at_exit, self, TRUE);
 }
 
 /* After a fork(), the parent sends the events that are under way, and the child starts afresh. */
@@ -833,6 +844,8 @@ queue_draft (HeadwayPublisher *self,
   hw_draft_append_json (draft, draft->key, lines);
   hw_guards_mark_line (hw_link_of (self->client), self->bus, draft, TRUE, lines);
   hw_line_window_end (self->window, ++self->n_sent);
+  if (!hw_report_is_in_handler ())
+    self->last_own = self->n_sent;
   push_in_time (self, lines->len - before, cancellable);
   return TRUE;
 }
@@ -1006,6 +1019,8 @@ add_waiter (HeadwayPublisher *self,
   if (cancellable != NULL)
     waiter->cancel_source = hw_pump_watch (self->pump, cancellable, on_cancelled, waiter);
   g_queue_push_tail (&self->waiters, waiter);
+  if (draft != NULL && !hw_report_is_in_handler ())
+    self->last_own = self->n_sent + self->waiters.length;
   serve_waiters (self);
   let_drive (self);
   hw_pump_wake (self->pump);
@@ -1143,20 +1158,35 @@ headway_publisher_constructed (GObject *object)
   open_outlet (self);
 }
 
+/* A log handler can still use the publisher at this point. In the main thread, the wait would keep
+ * the program from acting on Ctrl-C. */
+static void
+headway_publisher_dispose (GObject *object)
+{
+  HeadwayPublisher *self = HEADWAY_PUBLISHER (object);
+  gboolean is_held;
+
+  lock (self);
+  is_held = !is_empty (self) && syscall (SYS_gettid) == getpid () && hw_exit_hold_interrupt ();
+  finish_events (self, g_get_monotonic_time ());
+  hw_pump_unlock (self->pump);
+  hw_report_wait (g_get_monotonic_time () + HW_REPORT_WAIT_US);
+  hw_pump_lock (self->pump);
+  finish_events (self, g_get_monotonic_time ());
+  hw_pump_unlock (self->pump);
+  if (is_held)
+    hw_exit_release_interrupt ();
+  G_OBJECT_CLASS (headway_publisher_parent_class)->dispose (object);
+}
+
 static void
 headway_publisher_finalize (GObject *object)
 {
   HeadwayPublisher *self = HEADWAY_PUBLISHER (object);
-  g_autofree char *reason = NULL;
-  guint64 n_lost;
 
-  restart_if_inherited (self);
-  hw_process_remove_exit_hook (self);
+  hw_exit_remove_hook (self);
   hw_pump_lock (self->pump);
   g_clear_pointer (&self->flusher, hw_flusher_free);
-  n_lost = finish_events (self, g_get_monotonic_time (), &reason);
-  if (n_lost > 0)
-    log_losses (self, G_LOG_LEVEL_WARNING, n_lost, reason);
   release (self);
   hw_pump_unlock (self->pump);
   hw_pump_free (self->pump);
@@ -1175,6 +1205,7 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
   GObjectClass *object_class = G_OBJECT_CLASS (klass);
 
   object_class->constructed = headway_publisher_constructed;
+  object_class->dispose = headway_publisher_dispose;
   object_class->finalize = headway_publisher_finalize;
   install_properties (object_class);
 

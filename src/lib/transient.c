@@ -8,6 +8,7 @@
 
 #include "lib/error.h"
 #include "lib/methods.h"
+#include "lib/report.h"
 
 typedef struct
 {
@@ -142,7 +143,8 @@ take_poll_error (HwTransients *self, const GError *error, gboolean was_present)
   /* A proxy may pass the publishes but not this route, and their error would not say so. */
   if (is_refused && !self->is_refused &&
       (was_present || !hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
-    g_message ("cannot keep transient values, because PUT /presences/NAME failed: %s",
+    hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_MESSAGE,
+               "cannot keep transient values, because PUT /presences/NAME failed: %s",
                error->message);
   self->is_refused = is_refused;
   self->retry.backoff_max_ms = is_refused ? HW_RETRY_LISTENER_MS : HW_RETRY_SENDER_MS;
@@ -197,8 +199,8 @@ on_published (HwCall *call, gpointer user_data)
   /* If headwayd has gone away, the value is sent again when it returns. */
   if (call->error != NULL && !hw_failure_is_transient (call->error) &&
       !hw_failure_is (call->error, HEADWAY_ERROR_IN_DOUBT))
-    g_message ("cannot restore the transient value \"%s\": %s", self->sending,
-               call->error->message);
+    hw_report (G_LOG_DOMAIN, G_LOG_LEVEL_MESSAGE, "cannot restore the transient value \"%s\": %s",
+               self->sending, call->error->message);
   g_clear_pointer (&self->sending, g_free);
   g_clear_pointer (&self->call, hw_call_free);
 }

@@ -15,14 +15,16 @@ endforeach
 
 lib_programs = [daemon_files, command_files]
 lib_reader = executable('reader', 'reader.c', dependencies: lib_dep)
+lib_forwarder = executable('log-forwarder', 'log-forwarder.c', dependencies: lib_dep)
 lib_api = executable('test-lib-api', 'test-api.c', dependencies: lib_dep)
 lib_env = test_env
 lib_env.set('READER', lib_reader.full_path())
+lib_env.set('LOG_FORWARDER', lib_forwarder.full_path())
 # The allocator of GLib 2.74 would hide objects from the sanitizers.
 lib_env.set('G_SLICE', 'always-malloc')
 lib_long_env = lib_env
 lib_long_env.set('HEADWAY_LONG', '1')
-lib_test = { 'depends': lib_programs + lib_reader + lib_bindings, 'protocol': 'tap', 'timeout': 600 }
+lib_test = { 'depends': lib_programs + lib_reader + lib_forwarder + lib_bindings, 'protocol': 'tap', 'timeout': 600 }
 
 test('lib-api', find_program('sh'),
   args: ['-c', 'command -v dbus-daemon >&2 && exec "$0" "$@"; echo "1..0 # SKIP dbus-daemon is missing"', lib_api.full_path()],
@@ -46,6 +48,8 @@ if has_bindings
   foreach name : ['bus-limits', 'doubt', 'guards', 'history', 'jobs', 'languages', 'policies', 'programs', 'properties', 'proxies', 'releases', 'shortcut', 'stopping', 'timed', 'transports', 'values', 'workers']
     test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
   endforeach
+  test('lib-logging', python, args: files('test-lib-logging.py'), env: lib_env, suite: 'clients', kwargs: lib_test)
+  test('lib-logging-long', python, args: files('test-lib-logging.py'), env: lib_long_env, suite: 'long', kwargs: lib_test)
   # By default a program mixes both paths of a publish. These runs keep to one.
   foreach path, first_calls : {'socket': '0', 'calls': '1000000000'}
     path_env = test_env

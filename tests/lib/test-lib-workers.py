@@ -87,7 +87,7 @@ class Workers(Case):
             (program.wait_exit(), program.out),
             (0, ["['ZeroDivisionError: division by zero'] [1, 1]"]),
         )
-        self.assertIn("ZeroDivisionError", program.err[-1])
+        self.assertIn("ZeroDivisionError: division by zero", program.err)
 
     def test_a_reason_has_its_causes_and_a_failed_job_is_freed(self):
         program = self.work(

@@ -414,6 +414,8 @@ def _wrap_constructor(cls: Any) -> None:
     cls.new = staticmethod(lambda *arguments, **keywords: new(**_bind('new', names, arguments, keywords)))
 
 
+# This one runs after the next, and takes the KeyboardInterrupt of a Ctrl-C during that wait, which would end an unrelated handler.
+atexit.register(lambda: None)
 # Python skips the exit handlers of C after an uncaught KeyboardInterrupt. Handlers that the program registers later run before this one.
 atexit.register(_module.Client.prepare_exit)
 _EXIT_THREAD = 'headway-exit'  # the package headway has such a thread too, and the two must not wait for each other
