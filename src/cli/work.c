@@ -57,6 +57,7 @@ typedef struct
   GArray *abandoned;               /* HwCliSession, which SIGKILL has not ended */
   guint postpone_ms;               /* the last retry delay that is known */
   HwCliLoginEnvironment *login;    /* borrowed, nullable, outlives self */
+  gint64 shutdown_us;              /* monotonic: when a shutdown has ended the jobs, or 0 */
   guint n_postponing;
   guint n_signals;
   guint n_inquiries; /* that have no answer yet */
@@ -300,6 +301,14 @@ abandon (Work *self, HeadwayJob *job, const HwCliSession *session)
   g_cancellable_cancel (self->stop);
 }
 
+/* A script that traps SIGTERM can reach its end with the status 0 although its work is not done. A
+ * command that had exited before keeps its status, even if its last output was still awaited. */
+static gboolean
+was_ended_by_shutdown (Work *self, const HwCliChildResult *result)
+{
+  return self->shutdown_us != 0 && result->exit_us >= self->shutdown_us;
+}
+
 static void
 on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data)
 {
@@ -308,7 +317,9 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
 
   if (result->survivors != NULL)
     abandon (self, job, result->survivors);
-  if (result->failure == NULL)
+  if (was_ended_by_shutdown (self, result) && result->status != EX_DATAERR)
+    headway_job_release (job);
+  else if (result->failure == NULL)
     ack (job, result->output_end);
   else if (g_cancellable_is_cancelled (headway_job_get_cancellable (job)))
     report_stop (job);
@@ -559,8 +570,14 @@ on_stop_timeout (gpointer user_data)
 static gboolean
 on_stop_overdue (gpointer user_data)
 {
-  if (hw_cli_unit_is_manager_stopping ())
-    terminate_jobs (user_data);
+  Work *self = user_data;
+
+  if (self->is_cut_short || !hw_cli_unit_is_manager_stopping ())
+    return G_SOURCE_CONTINUE;
+  /* Whoever gives --stop-timeout expects SIGTERM, so the status 0 then means success. */
+  if (self->options->stop_timeout_text == NULL)
+    self->shutdown_us = g_get_monotonic_time ();
+  terminate_jobs (self);
   return G_SOURCE_CONTINUE;
 }
 

@@ -18,7 +18,7 @@ import termios
 import time
 
 from cli_case import HEADWAY, PATIENCE, Case, Program, main
-from support import needs
+from support import faketime_library, needs
 
 UNTIL_GO = "while [ ! -e go ]; do sleep 0.02; done"
 
@@ -473,6 +473,60 @@ class Unit(ProcessCase):
         self.assertIn(
             r'true "\xef\xbf\xbe" "\xef\xb7\x90" "\xf0\x9f\xbf\xbf"' + ' "\ufffd"\n', text
         )
+
+
+@needs("libfaketime")
+class Shutdown(ProcessCase):
+    """The clock of the worker skips its wait. tests/system has the same with a real systemd."""
+
+    # The data of a job is its status after SIGTERM. Its dots keep waking the worker.
+    JOB = """read -r status; trap "exit $status" TERM; echo started
+        while [ ! -e go ]; do echo . >&2; sleep 0.02; done"""
+
+    def write(self, name, text):
+        new = pathlib.Path(self.folder, "new")
+        new.write_text(text)
+        new.chmod(0o755)
+        new.rename(f"{self.folder}/{name}")
+
+    def stop_worker(self, statuses, *options, manager="stopping"):
+        self.write("systemctl", f"#!/bin/sh\necho {manager}; touch asked\n")
+        self.write("clock", "+0")
+        self.run_headway("pub", "jobs", "t", "--json-lines", stdin="\n".join(statuses))
+        # With a free slot, the worker would have a call in progress, which the skip would time out.
+        worker = self.spawn(
+            *("work", "jobs", "g", "--unit", "--attempts=1", f"--parallel={len(statuses)}"),
+            *options,
+            *("--", "env", "-u", "LD_PRELOAD", "sh", "-c", self.JOB),
+            launcher=[
+                f"PATH={self.folder}:{self.env['PATH']}",
+                f"LD_PRELOAD={faketime_library()}",
+                f"FAKETIME_TIMESTAMP_FILE={self.folder}/clock",
+                "FAKETIME_NO_CACHE=1",
+                "FAKETIME_DONT_FAKE_MONOTONIC=0",
+            ],
+        )
+        worker.wait_lines(len(statuses))
+        worker.process.terminate()
+        worker.wait_error("waiting for . running job")
+        # A dot after that message proves that the worker has set its timers.
+        self.wait(lambda: worker.err[-1] == ".")
+        self.write("clock", "+100")
+        self.wait(pathlib.Path(self.folder, "asked").exists)
+        return worker
+
+    def test_a_job_that_is_cut_short_is_released_unless_it_fails_permanently(self):
+        self.assertEqual(self.stop_worker(["0", "1", "65"]).wait_exit(), 1)
+        self.assertEqual(self.counts(), {"waiting": 2, "failed": 1})
+
+    def test_with_a_stop_timeout_the_status_0_means_done(self):
+        self.assertEqual(self.stop_worker(["0", "1", "65"], "--stop-timeout=1h").wait_exit(), 1)
+        self.assertEqual(self.counts(), {"done": 1, "waiting": 1, "failed": 1})
+
+    def test_another_stop_lets_the_job_finish(self):
+        worker = self.stop_worker(["1"], manager="running")
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), self.counts()), (0, {"done": 1}))
 
 
 class Terminal(ProcessCase):

@@ -14,10 +14,10 @@ from user_manager import DATA, HEADWAY, STOCK, ManagerCase
 
 NAMES = "DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "SSH_AUTH_SOCK", "OTHER"
 UNIT = "headway-work-jobs:all.service"
-# The job with the data "deaf" survives SIGTERM.
+# After SIGTERM, the job with the data "deaf" goes on, and "tidy" exits with the status 0.
 HOLD = """#!/bin/sh
 read -r name
-trap 'touch "term-$name"; [ "$name" = deaf ] || exit 1' TERM
+trap 'touch "term-$name"; case $name in tidy) exit 0;; polite) exit 1;; esac' TERM
 touch "started-$name"
 until [ -e go ]; do sleep 0.2; done
 """
@@ -113,28 +113,28 @@ class Shutdown(WorkerCase):
         self.sh(f"headway pub {bus} a --string {name}")
         wait_until((self.home / f"started-{name}").exists)
 
-    def check_shutdown(self, option, seconds):
-        self.sh(f"headway work jobs all --attempts=1 --parallel=2 {option} --install -- ./hold")
-        self.start_job("jobs", "polite")
-        self.start_job("jobs", "deaf")
+    def check_shutdown(self, option, seconds, states):
+        self.sh(f"headway work jobs all --attempts=1 --parallel=3 {option} --install -- ./hold")
+        for name in "polite", "deaf", "tidy":
+            self.start_job("jobs", name)
         began = time.time()
         self.manager.terminate()
         self.manager.wait(seconds + 60)
         self.assertGreater(time.time() - began, seconds + 9)
-        for name in "polite", "deaf":
+        for name in "polite", "deaf", "tidy":
             self.assertGreater((self.home / f"term-{name}").stat().st_mtime - began, seconds - 1)
         jobs = self.sh(
             "mkfifo ready; headwayd --no-dbus > ready & trap 'kill $!; wait' EXIT; read _ < ready; "
-            "headway --http=unix:$XDG_RUNTIME_DIR/headway/http.sock jobs jobs --json"
+            "headway --http=unix:$XDG_RUNTIME_DIR/headway/http.sock jobs jobs 1 2 3 --json"
         )
-        self.assertEqual([json.loads(job)["state"] for job in jobs.splitlines()], ["waiting"] * 2)
+        self.assertEqual([json.loads(job)["state"] for job in jobs.splitlines()], states)
 
     def test_jobs_get_sigterm_and_then_sigkill_and_keep_their_attempt(self):
-        self.check_shutdown("--stop-timeout=2s", 2)
+        self.check_shutdown("--stop-timeout=2s", 2, ["waiting", "waiting", "done"])
 
     @long
     def test_the_default_wait_is_90_seconds(self):
-        self.check_shutdown("", 90)
+        self.check_shutdown("", 90, ["waiting"] * 3)
 
     def test_the_system_unit_of_the_manual_stops_its_job(self):
         """The user manager and its headwayd stand in for those of the system."""
