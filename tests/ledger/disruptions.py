@@ -25,6 +25,7 @@ class Disruption:
     blinds: tuple = ()  # the storages for which headwayd cannot know afterwards what was lost
     bus: type = Bus
     cuts: bool = True
+    stops: bool = False  # cleanly, which tells the connected readers their positions
     ends_streams: bool = False
     statuses: tuple = ()  # with which a proxy answers the first attempts to reconnect
 
@@ -132,9 +133,9 @@ def limit_rate(world):
 DISRUPTIONS = {
     "none": Disruption(cuts=False),
     "cut": Disruption(),
-    "restart": Disruption(restart),
+    "restart": Disruption(restart, stops=True),
     "kill": Disruption(crash, blinds=("memory",)),
-    "reboot": Disruption(lambda world: restart(world, world.machine.runtime)),
+    "reboot": Disruption(lambda world: restart(world, world.machine.runtime), stops=True),
     "new-state": Disruption(
         lambda world: restart(world, world.machine.runtime, world.machine.state),
         blinds=("memory", "durable"),

@@ -40,6 +40,7 @@ class Facts:
     may_end: bool = False
     is_blind: bool = False  # headwayd cannot know what was lost
     knows_topics: bool = False  # of the events that the bus has dropped
+    passed: int = 0  # the number of entries before a position that the reader is sure to have got
 
     def owed(self):
         """A value from before the start may be replaced before it is sent."""
@@ -149,7 +150,7 @@ def may_have_lost(facts):
     """A position does not tell which values a reader has, nor what was gone when it started."""
     owed = facts.owed()
     gone = facts.gone(min([facts.start.length, *owed]), facts.end)
-    is_unsure = any(n not in owed or facts.is_value(n) for n in gone)
+    is_unsure = any((n not in owed and n >= facts.passed) or facts.is_value(n) for n in gone)
     return facts.is_blind or is_unsure or has_lost_values(facts)
 
 

@@ -4,6 +4,7 @@ import collections
 import itertools
 import math
 
+from book import Entry
 from gate import Gate
 from reader_clients import NodeDriver, Reader
 from reader_judge import NEEDLESS, RIGHT, Facts, judge
@@ -34,6 +35,7 @@ class ReaderTrial:
         self.world, self.loop = world, world.loop
         self.disruption = DISRUPTIONS[cells[0].disruption]
         self.buses, self.gates = {}, {}
+        self.passed = {}
         self.snapshots = collections.defaultdict(list)
         self.readers = [self.add_reader(cell) for cell in cells]
 
@@ -87,10 +89,12 @@ class ReaderTrial:
         self.runners = [runner(self.world, readers) for runner, readers in kinds.items()]
         assert self.loop.count_down(self.count_unconnected), "not all readers have connected"
         assert self.loop.count_down(self.count_unstalled), "not all replays have begun"
-        flowing = [reader for reader in self.readers if reader.gate.allowance == math.inf]
-        for bus in {reader.bus for reader in flowing}:
+        for bus in {reader.bus for reader in self.flowing()}:
             bus.publish_round()
-        self.catch_up(flowing)
+        self.catch_up(self.flowing())
+
+    def flowing(self):
+        return [reader for reader in self.readers if reader.gate.allowance == math.inf]
 
     def missing_publishes(self, when):
         return [reader for reader in self.readers if when in PUBLISHES[reader.cell.publishes]]
@@ -108,10 +112,19 @@ class ReaderTrial:
         for gate in {reader.gate for reader in readers}:
             gate.cut()
 
+    def outrun_filters(self):
+        """Only the notice that ends a stream takes a reader with a pattern past this event."""
+        leaving = self.missing_publishes("before")
+        for bus in {reader.bus for reader in self.flowing()} - {reader.bus for reader in leaving}:
+            bus.publish(Entry("out.news", "bob"))
+            self.passed[bus] = len(bus.entries)
+
     def disrupt(self):
         """A reader that is to miss no earlier publish stays until the disruption, and sees it."""
         self.cut(self.missing_publishes("before"))
         self.publish("before")
+        if self.disruption.stops:
+            self.outrun_filters()
         self.disruption.happen(self.world)
         self.cut(self.readers)
         for runner in self.runners if self.disruption.cuts else []:
@@ -154,6 +167,7 @@ class ReaderTrial:
             may_end=self.disruption.ends_streams,
             is_blind=self.world.storage in self.disruption.blinds,
             knows_topics=is_protected,
+            passed=self.passed.get(bus, 0),
         )
 
     def verdict(self, reader):

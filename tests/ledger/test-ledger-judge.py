@@ -83,6 +83,20 @@ class Judge(unittest.TestCase):
         self.assertEqual(verdict(WHOLE, [("truncated",), *LIVE]), "false")
         self.assertEqual(verdict(WHOLE, GAP, is_blind=True), "false")
 
+    def test_an_unmatched_event_before_the_position_of_a_reader_excuses_nothing(self):
+        facts, items = dataclasses.replace(DROPPED, matching=ALL - {5}), [
+            2,
+            3,
+            4,
+            UNKNOWN,
+            6,
+            7,
+            8,
+            9,
+        ]
+        self.assertEqual(verdict(facts, items, passed=5), "needless")
+        self.assertEqual(verdict(facts, items, passed=6), "false")
+
     def test_a_flood_on_another_topic_excuses_nothing_if_the_bus_knows_that(self):
         quiet = {2, 4, 6, 8}
         start, end = Snapshot(2, set(), set()), Snapshot(10, quiet, set())

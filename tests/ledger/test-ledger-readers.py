@@ -19,6 +19,19 @@ class Readers(LedgerCase):
         self.assertEqual(crossing.pairs(sample), crossing.pairs(cells))
         self.assert_right(ReaderTrial, sample)
 
+    def test_no_reader_with_a_pattern_claims_a_loss_after_a_reboot(self):
+        """A sample seldom has these cells, because they depend on five dimensions."""
+        cells = TABLE.cells(
+            start=["live"],
+            option=["pattern"],
+            bus=["filled"],
+            storage=["memory"],
+            disruption=["reboot"],
+            time=["later"],
+            publishes=["after"],
+        )
+        self.assert_right(ReaderTrial, cells)
+
     @long
     def test_no_reader_is_wrong(self):
         self.assert_right(ReaderTrial, TABLE.cells())

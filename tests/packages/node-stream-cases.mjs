@@ -100,6 +100,26 @@ export async function noNoticeMovesThePositionBack(bus) {
   assert.match(proxy.requests[3].path, /after=5%40e/);
 }
 
+export async function theEndOfAStreamMovesThePositionForwardWithinItsEpoch(bus) {
+  const { proxy, readers } = await setUp(bus);
+  for (const [position, reason, expected] of [
+    ['7@e', 'stop', '7@e'],
+    ['7@f', 'stop', '5@e'],
+    ['7@e', 'expired', '5@e'],
+  ]) {
+    for (const read of [readers[0], () => readers[1]({ ticket: () => 'hwt_any' })]) {
+      proxy.faults.push(
+        stream(event(5), notice(position, 'closed', { reason })),
+        stream(notice('9@e', 'closed', { reason: 'bus' })),
+      );
+      await Readable.from(read()).toArray();
+      const { headers, path } = proxy.requests.at(-1);
+      const after = new URL(path, proxy.address).searchParams.get('after');
+      assert.equal(headers['last-event-id'] ?? after, expected);
+    }
+  }
+}
+
 export async function the404OfAProxyIsAnOutageOnceHeadwaydWasReached(bus) {
   const { proxy, readers } = await setUp(bus, 1);
   const calls = [() => proxy.client.position(bus), ...readers.map((read) => () => read().next())];

@@ -520,7 +520,7 @@ export class Subscription {
           signal.throwIfAborted();
           const event = this.#source.decode(frame.data);
           const isNotice = event.id === undefined && !('seq' in event);
-          if (isNotice && event.type === 'closed') return this.#heedEnd(event, head);
+          if (isNotice && event.type === 'closed') return this.#heedEnd(event, frame.id, head);
           if (!isAccepted) this.#noteAccepted(head);
           isAccepted = true;
           event.topic ??= event.type;
@@ -538,12 +538,17 @@ export class Subscription {
   }
 
   /**
-   * The position of this notice is ignored, because that of an older headwayd can be stale.
+   * The position passes the last events that did not match. One of another epoch would skip the gap
+   * that tells of it, and with `expired`, that of a headwayd before 0.6 can be stale.
    * @param {Event} notice
+   * @param {string | undefined} position
    * @param {Head} head
    */
-  #heedEnd({ data: { reason, message } }, head) {
+  #heedEnd({ data: { reason, message } }, position, head) {
     if (['end', 'bus'].includes(reason)) return;
+    const current = this.#position ?? this.#options.after?.toString();
+    if (reason !== 'expired' && current && position && isBefore(current, position))
+      this.#advance(position);
     // If a permission has ended, the next request gets the refusal.
     throw new HeadwayError('unavailable', `headwayd ended the stream (${message ?? reason})`, {
       details: { reason, retryAfterMs: retryAfterMs(head) },
