@@ -284,3 +284,71 @@ export async function unsentEventsCauseAWarningAtExit(bus) {
   assert.equal(run(`publisher.send('t', 3)`), '');
   assert.deepEqual(await stored(bus), [3]);
 }
+
+/**
+ * Runs a program that has to end by itself, and returns its standard error. It must call report()
+ * exactly once, which sends two events that are refused.
+ */
+function runReporter(bus, code) {
+  const start = `const { Client } = require('headway-client');
+    const create = (onWarning, onError) => new Client({ onWarning }).publisher('${bus}', { onError });
+    let count = 0;
+    function report(publisher) {
+      require('node:fs').writeSync(1, 'report;');
+      if (++count > 5) process.kill(process.pid, 'SIGKILL');
+      return Promise.all([publisher.send('*', 1), publisher.send('*', 2)]);
+    }`;
+  const { status, stdout, stderr } = spawnSync(process.execPath, ['--eval', start + code]);
+  assert.deepEqual([status, String(stdout)], [0, 'report;'], `${code}: ${stdout} ${stderr}`);
+  return String(stderr);
+}
+
+export async function aReportThatFailsCausesNoFurtherReport(bus) {
+  for (const code of [
+    `const p = create(undefined, () => report(p));`,
+    `const p = create(undefined, () => new Promise(setImmediate).then(() => report(p)));`,
+    `const p = create((text) => process.emitWarning(text));
+    process.on('warning', () => report(create((text) => process.emitWarning(text))));`,
+    `const p = create(); console.warn = () => report(create());`,
+  ])
+    assert.match(runReporter(bus, `${code} p.send('*', 0);`), /headway: 1 event .* has failed/);
+}
+
+export async function aReportAtExitOrToAClosedPublisherEndsNormally(bus) {
+  runReporter(
+    bus,
+    `const log = () => report(create(log)); create(log).send('t', 0); process.exit();`,
+  );
+  const code = `const log = create(); log.close(); create(() => report(log)).send('*', 0);`;
+  assert.match(runReporter(bus, code), /1 event .* has failed/);
+}
+
+export async function aReportDoesNotWarnThatItWaitsForRoom(bus) {
+  const seen = [];
+  const onWarning = (message) => seen.push(message) && publisher.send('t', 'report');
+  const proxy = await startProxy({ onWarning });
+  const publisher = proxy.client.publisher(bus);
+  const full = answer(429, '{"error":"full","code":"bus_full"}');
+  proxy.faults.push(full, full, (_response, pass) => pass(), full, full);
+  await publisher.pipe('t', [1]);
+  await publisher.flush();
+  assert.deepEqual([seen.length, await stored(bus)], [1, [1, 'report']]);
+}
+
+export async function onErrorGetsTheFailuresThatFollowAReport(bus) {
+  const topics = [];
+  const onError = ({ details }) => topics.push(details.topic) && publisher.send('t', 'report');
+  const publisher = client.publisher(bus, { onError });
+  for (const topic of ['a*', 'b*']) {
+    await publisher.send(topic, 1);
+    await assert.rejects(publisher.flush(), { status: 400 });
+  }
+  await publisher.flush();
+  assert.deepEqual(
+    [topics, await stored(bus)],
+    [
+      ['a*', 'b*'],
+      ['report', 'report'],
+    ],
+  );
+}

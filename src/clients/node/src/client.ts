@@ -29,6 +29,7 @@ import {
 import { putBus, QUEUE } from './group-setup.js';
 import { Codec } from './json.js';
 import { BatchingPublisher } from './publisher.js';
+import { report, warnDirectly } from './reports.js';
 import { Backoff, isTransient, retrying, type RetryPolicy, sleep } from './retry.js';
 import { Semaphore } from './semaphore.js';
 import { POOL_SIZE, type Request, SILENCE_MS, Transport } from './transport.js';
@@ -140,11 +141,13 @@ export class Client {
     refuseUnknown(rest);
     this.#retryMs = checkRange('retryMs', retryMs, 0);
     this.#warn = (message, cause) => {
-      try {
-        (onWarning ?? printWarning)(message, cause);
-      } catch {
-        printWarning(message);
-      }
+      void report(async () => {
+        try {
+          await (onWarning ?? printWarning)(message, cause);
+        } catch {
+          warnDirectly(message);
+        }
+      });
     };
     this.#transport = new Transport(
       { address, token, caFile },

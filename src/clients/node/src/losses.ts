@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 import type { Destination } from './batch.js';
 import type { HeadwayError } from './errors.js';
+import { report } from './reports.js';
 import type { PublisherOptions } from './types.js';
 
 const WARNING_INTERVAL_MS = 10_000;
@@ -21,16 +22,17 @@ export class Losses {
   #remark = '';
   #isQuiet = false;
 
-  constructor(to: Destination, onError: PublisherOptions['onError']) {
+  constructor(to: Destination, onError?: PublisherOptions['onError']) {
     this.#to = to;
     this.#onError = onError;
   }
 
   /** Of one event. The program's code runs a moment later, when the whole batch is settled. */
   add(error: HeadwayError, isAwaited: boolean): void {
-    if (this.#onError) {
-      Promise.resolve(error)
-        .then(this.#onError)
+    const onError = this.#onError;
+    if (onError) {
+      Promise.resolve()
+        .then(() => report(() => onError(error)))
         .catch((mishap: unknown) => this.#hold(error, `; onError has thrown ${String(mishap)}`));
     } else if (!isAwaited) this.#hold(error);
   }

@@ -6,6 +6,7 @@ import { checkData, TIMING } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError, refuseUnknown } from './errors.js';
 import { Losses, warnOfAllLosses } from './losses.js';
 import { Pipe } from './pipe.js';
+import { isReporting, warnDirectly } from './reports.js';
 import { pollEvents, TIMER_MAX_MS } from './retry.js';
 import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
 import type { EventOptions, PipeOptions, Publisher, PublisherOptions } from './types.js';
@@ -29,7 +30,8 @@ const exitChecks = new Set<() => void>();
 let isExitWatched = false;
 
 function warnAtExit(): void {
-  for (const check of exitChecks) check();
+  // A warning can add a publisher.
+  for (const check of [...exitChecks]) check();
   warnOfAllLosses();
 }
 
@@ -47,6 +49,7 @@ function checkEventOptions(options: EventOptions): EventOptions {
 export class BatchingPublisher implements Publisher {
   readonly #to: Destination;
   readonly #losses: Losses;
+  readonly #lostReports: Losses;
   readonly #buffer = new SendBuffer();
   readonly #pipes = new Set<Pipe>();
   readonly #flushes = new Set<Flush>();
@@ -64,6 +67,7 @@ export class BatchingPublisher implements Publisher {
     if (onError !== undefined && typeof onError !== 'function')
       throw new HeadwayError('invalid_option', 'onError must be a function');
     this.#losses = new Losses(to, onError);
+    this.#lostReports = new Losses({ ...to, warn: warnDirectly });
     this.#to = to;
     if (!isExitWatched) process.on('exit', warnAtExit);
     isExitWatched = true;
@@ -104,6 +108,7 @@ export class BatchingPublisher implements Publisher {
     const flush = Object.assign(this.#nextFlush, { serial: this.#serial });
     this.#nextFlush = { serial: Infinity };
     this.#losses.forget();
+    this.#lostReports.forget();
     if (this.#buffer.oldest !== undefined)
       await new Promise<void>((finish) => this.#flushes.add(Object.assign(flush, { finish })));
     if (flush.error !== undefined) throw flush.error;
@@ -134,7 +139,8 @@ export class BatchingPublisher implements Publisher {
   }
 
   #add(topic: string, json: string, owner?: Pipe): Promise<void> | undefined {
-    const entry = { serial: ++this.#serial, topic, json, bytes: Buffer.byteLength(json), owner };
+    const bytes = Buffer.byteLength(json);
+    const entry = { serial: ++this.#serial, topic, json, bytes, isReport: isReporting(), owner };
     if (!this.#buffer.accepts(entry))
       throw new HeadwayError(
         'buffer_full',
@@ -195,13 +201,14 @@ export class BatchingPublisher implements Publisher {
       delete error.details.index;
       if (batch.length === 1) error.details.topic = batch[0]?.topic;
     }
-    for (const { owner, serial } of batch) {
+    for (const { owner, serial, isReport } of batch) {
       if (owner !== undefined) {
         owner.settle(error);
         continue;
       }
       const waiting = [...this.#flushes].filter((flush) => flush.serial >= serial);
-      this.#losses.add(error, waiting.length > 0);
+      const losses = isReport ? this.#lostReports : this.#losses;
+      losses.add(error, waiting.length > 0);
       for (const flush of waiting.length > 0 ? waiting : [this.#nextFlush]) {
         if (flush.error === undefined || error.inDoubt) flush.error = error;
       }

@@ -17,6 +17,8 @@ export interface Entry {
   topic: string;
   json: string;
   bytes: number;
+  /** It comes from `onError` or `onWarning`, so it must not cause another call of those. */
+  isReport: boolean;
   owner?: Owner;
 }
 
