@@ -41,8 +41,8 @@ hw_expired_log (HwEngine *engine, gint64 now_us)
   if (expired != NULL)
     g_message ("deleted %s (option expire-seconds)", expired);
   if (unrestored != NULL)
-    g_warning ("cannot restore the options of %s. Those that exceed a limit were lowered; create a "
-               "bus before each use to avoid this",
+    g_warning ("cannot restore the options of %s, because of the limits of its publisher; create "
+               "a bus before each use to avoid this",
                unrestored);
 }
 
@@ -64,37 +64,54 @@ hw_expired_close (HwEngine *engine, HwBus *bus)
 }
 
 void
-hw_expired_note_refusal (HwEngine *engine, const char *name, const GError *error, HwInstant now)
+hw_expired_note_return (HwEngine *engine,
+                        const char *name,
+                        const HwBusOptions *options,
+                        HwInstant now)
 {
-  summary_add (&engine->unrestored, g_strdup_printf ("\"%s\": %s", name, error->message));
+  g_autofree HwBusOptions *former = hw_store_dup_expired_options (engine->store, name);
+  g_autoptr (GString) changes = g_string_new (NULL);
+
+  if (former == NULL)
+    return;
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
+    {
+      guint64 value = hw_bus_options_get (options, spec);
+
+      if (value == hw_bus_options_get (former, spec))
+        continue;
+      if (spec->words != NULL)
+        g_string_append_printf (changes, ", %s is now \"%s\"", spec->key, spec->words[value]);
+      else
+        g_string_append_printf (changes, ", %s is now %" G_GUINT64_FORMAT, spec->key, value);
+    }
+  if (options->is_unreserved && !former->is_unreserved)
+    g_string_append (changes, ", no room is reserved for keep-bytes");
+  if (changes->len == 0)
+    return;
+  summary_add (&engine->unrestored, g_strdup_printf ("\"%s\":%s", name, changes->str + 1));
   hw_expired_log (engine, now.monotonic_us);
 }
 
 gboolean
-hw_expired_choose_options (
-  HwEngine *engine, const HwCaller *caller, const char *name, HwInstant now, HwBusOptions *options)
+hw_expired_choose_options (HwEngine *engine,
+                           const HwCaller *caller,
+                           const char *name,
+                           HwBusOptions *options)
 {
   const HwBusEntry *entry = g_hash_table_lookup (engine->entries, name);
   g_autofree HwBusOptions *former = NULL;
-  g_autoptr (GError) error = NULL;
 
   if (engine->is_shut_down || (entry != NULL && entry->state == HW_BUS_ENTRY_OPEN))
     return FALSE;
   former = hw_store_dup_expired_options (engine->store, name);
   if (former == NULL)
     return FALSE;
-  if (!hw_admission_lower_bus_options (engine, caller, former, &error))
-    hw_expired_note_refusal (engine, name, error, now);
+  /* The limit of one option can depend on another. */
+  while (!hw_admission_lower_bus_options (engine, caller, former, NULL))
+    continue;
   if (former->storage == HW_STORAGE_MEMORY)
-    hw_expired_give_up_room (engine, former);
+    former->keep_bytes = engine->limits.bus.keep_bytes;
   *options = hw_admission_complete_options (engine, NULL, former);
   return TRUE;
-}
-
-void
-hw_expired_give_up_room (HwEngine *engine, HwBusOptions *options)
-{
-  options->keep_bytes = engine->limits.bus.keep_bytes;
-  options->is_unreserved = TRUE;
-  options->when_full = HW_WHEN_FULL_DROP;
 }

@@ -12,15 +12,15 @@ G_BEGIN_DECLS
 void hw_expired_close (HwEngine *engine, HwBus *bus);
 /* Sets @options to those that @name had when it expired, as far as @caller may ask for them.
  * FALSE: it has not expired. */
-gboolean hw_expired_choose_options (
-  HwEngine *engine, const HwCaller *caller, const char *name, HwInstant now, HwBusOptions *options);
-/* Changes @options so that they need no reservation on the disk. */
-void hw_expired_give_up_room (HwEngine *engine, HwBusOptions *options);
-/* The expired bus @name cannot have all its options back. */
-void hw_expired_note_refusal (HwEngine *engine,
-                              const char *name,
-                              const GError *error,
-                              HwInstant now);
+gboolean hw_expired_choose_options (HwEngine *engine,
+                                    const HwCaller *caller,
+                                    const char *name,
+                                    HwBusOptions *options);
+/* The expired bus @name returns with @options. The journal hears of those that have changed. */
+void hw_expired_note_return (HwEngine *engine,
+                             const char *name,
+                             const HwBusOptions *options,
+                             HwInstant now);
 /* Writes the lines that are due, or all of them if the engine is shut down. */
 void hw_expired_log (HwEngine *engine, gint64 now_us);
 

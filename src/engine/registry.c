@@ -409,16 +409,18 @@ check_create (HwEngine *self, const char *name, const Waiter *waiter, GError **e
 static gboolean
 admit_creator (HwEngine *self, const char *name, Waiter *waiter, HwInstant now, GError **error)
 {
-  g_autoptr (GError) refusal = NULL;
+  HwBusOptions *options = &waiter->options;
 
-  if (!waiter->restores)
-    return check_create (self, name, waiter, error);
-  if (check_create (self, name, waiter, &refusal))
-    return TRUE;
-  hw_expired_give_up_room (self, &waiter->options);
+  if (waiter->restores && !check_create (self, name, waiter, NULL))
+    {
+      options->keep_bytes = MIN (options->keep_bytes, self->limits.bus.keep_bytes);
+      options->is_unreserved = TRUE;
+      options->when_full = HW_WHEN_FULL_DROP;
+    }
   if (!check_create (self, name, waiter, error))
     return FALSE;
-  hw_expired_note_refusal (self, name, refusal, now);
+  if (waiter->restores)
+    hw_expired_note_return (self, name, options, now);
   return TRUE;
 }
 
@@ -686,7 +688,7 @@ hw_engine_ensure (HwEngine *self,
       return;
     }
   if (waiter.may_make)
-    waiter.restores = hw_expired_choose_options (self, caller, name, now, &waiter.options);
+    waiter.restores = hw_expired_choose_options (self, caller, name, &waiter.options);
   open_bus (self, name, now, &waiter);
 }
 

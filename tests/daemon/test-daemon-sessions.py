@@ -286,7 +286,8 @@ class ReturnTest(SessionsCase):
         self.assertEqual(self.publish("s2", **first), "durable")
         self.assertEqual(self.publish("s3", **second), "durable")
         self.assertEqual(self.publish("s-ring", **second), "durable")
-        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s2".*keep-bytes')
+        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s2": no room is reserved for keep')
+        self.assertEqual(self.do("GET", "/bus/s2")["keepBytes"], 20 << 20)
         self.assertNotIn("ring-size is", self.daemon.errors())
         self.assert_clean(self.daemon)
         self.assertRegex(self.daemon.errors(), 'cannot restore .*"s-ring".*ring-size is')
@@ -304,7 +305,7 @@ class ReturnTest(SessionsCase):
         for name in [*kept, "maxSubscribers", "ringMaxBytes"]:
             self.assertEqual(info[name], expected[name], name)
         self.assertEqual(info["keepBytes"], 128 << 20)
-        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s1".*ring-max-bytes is')
+        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s1".*max-subscribers is now')
 
     def test_a_bus_that_expired_without_events_claims_no_loss(self):
         self.begin()
