@@ -504,18 +504,23 @@ retain (Model *self, const char *principal, const char *data)
 
 /* @second: the principal of the second value, whose events the flood erases if it is "flooder". */
 static void
-assert_values (const char *first_data, const char *second, const char *data, const char *expected)
+assert_values (const char *first_data, const char *second, const char *data, gboolean first_arrives)
 {
   g_auto (Model) m = model_new ();
   g_autoptr (Reader) slow = reader_new ("alarm", TRUE);
   g_autoptr (Reader) late = reader_new ("alarm", TRUE);
   g_autoptr (Reader) routed = reader_new ("alarm", TRUE);
-  Reader *readers[] = { slow, late, routed };
+  g_autoptr (Reader) stalled = reader_new ("alarm", TRUE);
+  Reader *readers[] = { slow, late, routed, stalled };
 
   slow->options.route.budget_bytes = 1;
   routed->options.uses_log = FALSE;
   subscribe (slow, &m);
   take_all (slow, &m);
+  /* Its budget has room for the first value only. */
+  stalled->options.route.budget_bytes = strlen ("alarm") + strlen (first_data);
+  subscribe (stalled, &m);
+  take_all (stalled, &m);
   retain (&m, "sensor", first_data);
   if (data != NULL)
     retain (&m, second, data);
@@ -527,20 +532,50 @@ assert_values (const char *first_data, const char *second, const char *data, con
   for (guint i = 0; i < G_N_ELEMENTS (readers); i++)
     {
       take_all (readers[i], &m);
-      for (guint id = 1; id <= 2; id++)
-        g_assert_cmpint (readers[i]->is_received[id], ==, expected[id - 1] == 'y');
+      g_assert_cmpint (readers[i]->is_received[1], ==, first_arrives);
+      g_assert_cmpint (readers[i]->is_received[2], ==, !g_str_equal (second, "flooder"));
     }
+  assert_gets (&m, reader_new ("*.other", TRUE), "0 0 0");
 }
 
 static void
 test_removed_value_does_not_return (void)
 {
-  assert_values ("1", "flooder", "null", "nn");
-  assert_values ("1", "flooder", "2", "nn");
-  assert_values ("null", "flooder", "2", "nn");
-  assert_values ("1", "panel", "null", "yy");
-  assert_values ("1", "flooder", NULL, "yn");
-  assert_values ("null", "flooder", NULL, "yn");
+  assert_values ("1", "flooder", "null", FALSE);
+  assert_values ("1", "flooder", "22222", FALSE);
+  assert_values ("null", "flooder", "22222", FALSE);
+  assert_values ("1", "panel", "null", TRUE);
+  assert_values ("1", "flooder", NULL, TRUE);
+  assert_values ("null", "flooder", NULL, TRUE);
+}
+
+static void
+test_values_outlast_merged_losses (void)
+{
+  g_auto (Model) m = model_new ();
+
+  retain (&m, "sensor", "1");
+  retain (&m, "sensor", "2");
+  for (guint i = 0; i < 2 * RING; i++)
+    {
+      g_autofree char *topic = g_strdup_printf ("t%u", i % 40);
+
+      publish (&m, "flooder", topic, 60);
+    }
+  assert_gets (&m, from_zero ("alarm", TRUE, (HwRange){ 0 }), "2 0 0 truncated");
+}
+
+static void
+test_last_counts_no_stale_value (void)
+{
+  g_auto (Model) m = model_new ();
+
+  publish (&m, "door", "alarm", 60);
+  retain (&m, "sensor", "1");
+  retain (&m, "flooder", "null");
+  flood (&m, 2 * RING, 1);
+  assert_gets (&m, from_zero ("alarm", TRUE, (HwRange){ .has_last = TRUE, .last = 1 }),
+               "1 0 0 truncated");
 }
 
 static void
@@ -604,6 +639,8 @@ main (int argc, char **argv)
   g_test_add_func ("/reserve/slow-readers", test_slow_readers);
   g_test_add_func ("/reserve/patterns-skip-the-reserve", test_patterns_skip_the_reserve);
   g_test_add_func ("/reserve/removed-value-does-not-return", test_removed_value_does_not_return);
+  g_test_add_func ("/reserve/values-outlast-merged-losses", test_values_outlast_merged_losses);
+  g_test_add_func ("/reserve/last-counts-no-stale-value", test_last_counts_no_stale_value);
   g_test_add_func ("/reserve/shedding-takes-the-reserve-last",
                    test_shedding_takes_the_reserve_last);
   g_test_add_func ("/reserve/seed-jump-and-close-clear-it", test_seed_jump_and_close_clear_it);

@@ -233,14 +233,20 @@ release (HwFairQueues *self, Queue *queue, Lane *lane)
   return event;
 }
 
+static void
+spill_lane (HwFairQueues *self, Queue *queue, Lane *lane)
+{
+  g_autoptr (HwEvent) event = release (self, queue, lane);
+
+  push_backlog (self, lane, event);
+}
+
 /* Leaves the oldest held event of @queue to the log, a `final` one only if there is no other. */
 static void
 spill (HwFairQueues *self, Queue *queue)
 {
-  Lane *lane = &queue->lanes[queue->lanes[ORDINARY].held.length > 0 ? ORDINARY : SPARED];
-  g_autoptr (HwEvent) event = release (self, queue, lane);
-
-  push_backlog (self, lane, event);
+  spill_lane (self, queue,
+              &queue->lanes[queue->lanes[ORDINARY].held.length > 0 ? ORDINARY : SPARED]);
 }
 
 /* Only queues above an equal share of the budget give up memory, as with eviction `fair`. */
@@ -448,8 +454,11 @@ void
 hw_fair_queues_lose_event (HwFairQueues *self, const HwSchedulerCall *call)
 {
   Queue *queue = call->at->data;
+  Lane *lane = next_lane (queue);
 
-  lose_first (self, queue, next_lane (queue));
+  if (lane->backlog.length == 0)
+    spill_lane (self, queue, lane);
+  lose_first (self, queue, lane);
   settle (self, queue);
 }
 

@@ -127,11 +127,7 @@ lookup (const HwLogCache *self, guint64 id)
   HwEvent *event = hw_log_lookup (self->reader.log, id);
 
   if (event == NULL && self->reader.accepts_holes)
-    {
-      event = hw_reserve_lookup (self->reader.log->reserve, id);
-      if (event != NULL && hw_log_is_stale_value (self->reader.log, event))
-        return NULL;
-    }
+    event = hw_reserve_lookup (self->reader.log->reserve, id);
   if (event == NULL && self->reader.reads_held)
     event = g_tree_lookup (self->reader.log->held, &id);
   if (event == NULL && self->events != NULL)

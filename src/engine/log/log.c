@@ -293,20 +293,6 @@ hw_log_apply_options (HwLog *self)
     reserve_again (self, event);
 }
 
-gboolean
-hw_log_is_stale_value (const HwLog *self, const HwEvent *event)
-{
-  const char *topics[] = { hw_event_get_topic (event), NULL };
-  const HwEvent *value;
-
-  if (!hw_event_is_retained (event) || hw_reserve_lookup (self->reserve, event->id) == NULL)
-    return FALSE;
-  value = hw_values_get (self->values, topics[0]);
-  if (value != NULL ? value->id == event->id : hw_value_is_removal (event))
-    return FALSE;
-  return hw_losses_get_floor (self->losses, topics) > event->id;
-}
-
 /* Timestamps are only roughly in id order, so an expired event of the ring ends all before it. */
 static void
 expire_reserve (HwLog *self)

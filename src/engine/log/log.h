@@ -227,9 +227,6 @@ void hw_log_apply_options (HwLog *self);
 void hw_log_clear_reserve (HwLog *self);
 /* Brings back saved @losses, (transfer full), and the reserved @events of HwEvent, by id. */
 void hw_log_restore_reserve (HwLog *self, HwLosses *losses, GPtrArray *events);
-/* Whether @event is a reserved value whose successor may be lost. A reader that got it would take
- * it for the present one. */
-gboolean hw_log_is_stale_value (const HwLog *self, const HwEvent *event);
 /* Gives @event the next id and empties the ring. A part of the history would hide that the rest is
  * missing (decision 38). */
 void hw_log_seed (HwLog *self, HwEvent *event);

@@ -135,6 +135,23 @@ hw_postings_bisect (const GArray *self, guint32 key)
   return low;
 }
 
+guint
+hw_postings_find_block (const GArray *self, GBytes *keys, guint block)
+{
+  gsize size;
+  const guint32 *each = g_bytes_get_data (keys, &size);
+  guint found = HW_POSTINGS_BLOCKS;
+
+  for (gsize i = 0; i < size / sizeof *each; i++)
+    {
+      guint at = hw_postings_bisect (self, each[i] | block);
+
+      if (at < self->len)
+        found = MIN (found, g_array_index (self, guint32, at) - each[i]);
+    }
+  return found;
+}
+
 void
 hw_postings_select (const GArray *self, guint32 key, HwBlockSet *blocks)
 {

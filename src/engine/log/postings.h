@@ -34,6 +34,9 @@ void hw_postings_sort (GArray *self);
 guint hw_postings_bisect (const GArray *self, guint32 key);
 /* Adds the blocks that have @key to @blocks. Precondition: @self is sorted. */
 void hw_postings_select (const GArray *self, guint32 key, HwBlockSet *blocks);
+/* Returns: the first block from @block on that has one of @keys, or HW_POSTINGS_BLOCKS.
+ * Precondition: @self is sorted, and its ids begin at 0. */
+guint hw_postings_find_block (const GArray *self, GBytes *keys, guint block);
 
 /* Returns: the first id from @id on that is in one of the blocks, or else @last_id + 1. */
 guint64 hw_block_set_next (const HwBlockSet *self, guint64 id, guint64 last_id);

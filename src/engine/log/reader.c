@@ -237,6 +237,26 @@ hw_log_reader_skip_hole (const HwLogReader *self, guint64 id)
   return event != NULL ? event->id : hw_log_get_ring_start (self->log);
 }
 
+gboolean
+hw_log_reader_is_stale (const HwLogReader *self, const HwEvent *event)
+{
+  const HwLog *log = self->log;
+  const HwEvent *value;
+
+  if (!self->accepts_holes || !hw_event_is_retained (event) ||
+      !hw_log_reader_reads_reserve (self) || event->id >= hw_log_get_ring_start (log))
+    return FALSE;
+  value = hw_values_get (log->values, hw_event_get_topic (event));
+  if (value == NULL && hw_value_is_removal (event))
+    return FALSE;
+  /* The reader gets the present value too. */
+  if (value != NULL && (value->id == event->id || value->id >= hw_log_get_ring_start (log) ||
+                        hw_reserve_lookup (log->reserve, value->id) != NULL))
+    return FALSE;
+  return hw_losses_get_floor (log->losses, (const char *[]){ hw_event_get_topic (event), NULL }) >
+         event->id;
+}
+
 HwEvent *
 hw_log_reader_get (HwLogReader *self, guint64 id)
 {

@@ -57,6 +57,9 @@ guint64 hw_log_reader_skip_losses (const HwLogReader *self, guint64 id);
 guint64 hw_log_reader_find_start (const HwLogReader *self, guint64 id);
 /* Returns: the first id from @id on that is not in a hole before the ring. */
 guint64 hw_log_reader_skip_hole (const HwLogReader *self, guint64 id);
+/* Whether @event is a former value whose successor may be lost. The reader would take it for the
+ * present one, so it counts as lost too. */
+gboolean hw_log_reader_is_stale (const HwLogReader *self, const HwEvent *event);
 
 /* Precondition: the log has event @id. Returns: (transfer none) (nullable): NULL until `ready`, or
  * if the event turns out to be beyond keep-seconds. */

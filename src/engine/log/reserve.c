@@ -7,9 +7,16 @@
 #include "base/weights.h"
 #include "engine/log/postings.h"
 
-/* Memory of a slot in a hash table, and of a node in a tree with what it points to, roughly. */
+/* Memory of a slot in a hash table, and of an event's nodes in the tree and its queue, roughly. */
 #define SLOT_BYTES  48
 #define NODES_BYTES 80
+
+/* The most that an event takes in the index. It always counts, so that no reader causes shedding.
+ */
+#define INDEX_BYTES 36
+
+/* The index is dropped after as many changes as this part of its blocks. */
+#define OUTDATED_PART 8
 
 /* The reserved events of one principal; there is at least one. */
 typedef struct
@@ -26,12 +33,15 @@ typedef struct
   Queue *queue;           /* owned, nullable */
 } Publisher;
 
-/* Says that the topic of an event has a key; see postings.h. */
+/* The postings of the events that the reserve had at some time. As the ids are sparse, a block is a
+ * run of events instead of ids. */
 typedef struct
 {
-  guint32 key;
-  guint64 id;
-} Posting;
+  GArray *postings;  /* owned */
+  GArray *first_ids; /* owned: guint64, of each block */
+  guint64 last_id;
+  guint n_changes; /* events that the reserve has got or dropped since */
+} Index;
 
 struct _HwReserve
 {
@@ -45,18 +55,15 @@ struct _HwReserve
   GHashTable *publishers; /* owned: HwPrincipal → Publisher (owned) */
   Publisher *recent;      /* borrowed, nullable: spares a flood the look-ups */
   HwWeights weights;
-  GTree *postings; /* owned: Posting (owned), of the events up to `indexed_id` */
-  guint64 indexed_id;
+  Index *index; /* owned, nullable */
 };
 
-static int
-compare_postings (gconstpointer first, gconstpointer second, gpointer user_data)
+static void
+index_free (Index *self)
 {
-  const Posting *a = first, *b = second;
-
-  if (a->key != b->key)
-    return a->key < b->key ? -1 : 1;
-  return hw_id_compare (&a->id, &b->id);
+  g_array_unref (self->postings);
+  g_array_unref (self->first_ids);
+  g_free (self);
 }
 
 static void
@@ -80,7 +87,6 @@ hw_reserve_new (const HwBusOptions *options, HwLosses *losses)
   self->losses = losses;
   self->events = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
   self->publishers = g_hash_table_new_full (NULL, NULL, NULL, publisher_free);
-  self->postings = g_tree_new_full (compare_postings, NULL, g_free, NULL);
   return self;
 }
 
@@ -89,7 +95,7 @@ hw_reserve_free (HwReserve *self)
 {
   g_hash_table_unref (self->publishers);
   g_tree_unref (self->events);
-  g_tree_unref (self->postings);
+  g_clear_pointer (&self->index, index_free);
   g_free (self);
 }
 
@@ -152,46 +158,57 @@ fits_share (const HwReserve *self, guint64 weight)
 
 /* --- The index of topics --------------------------------------------------------------------- */
 
-static void
-set_indexed (HwReserve *self, const HwEvent *event, gboolean is_indexed)
+static Index *
+index_new (GTree *events)
 {
-  g_autoptr (GArray) keys = hw_postings_new ();
+  Index *self = g_new (Index, 1);
+  guint per_block = (guint) g_tree_nnodes (events) / HW_POSTINGS_BLOCKS + 1;
+  guint n = 0;
 
-  hw_postings_add (keys, 0, hw_event_get_topic (event));
-  for (guint i = 0; i < keys->len; i++)
+  *self = (Index){ hw_postings_new (), g_array_new (FALSE, FALSE, sizeof (guint64)) };
+  for (GTreeNode *at = g_tree_node_first (events); at != NULL; at = g_tree_node_next (at), n++)
     {
-      Posting posting = { g_array_index (keys, guint32, i), event->id };
+      const HwEvent *event = g_tree_node_value (at);
 
-      if (is_indexed)
-        g_tree_insert (self->postings, g_memdup2 (&posting, sizeof posting), NULL);
-      else
-        g_tree_remove (self->postings, &posting);
+      if (n % per_block == 0)
+        g_array_append_val (self->first_ids, event->id);
+      hw_postings_add (self->postings, (guint64) (n / per_block) * HW_BLOCK_IDS,
+                       hw_event_get_topic (event));
+      self->last_id = event->id;
     }
+  hw_postings_sort (self->postings);
+  return self;
+}
+
+static guint64
+index_skip (const Index *self, GBytes *keys, guint64 id)
+{
+  const guint64 *first_ids = (const guint64 *) self->first_ids->data;
+  guint block = 0, next;
+
+  for (guint step = HW_POSTINGS_BLOCKS / 2; step > 0; step /= 2)
+    if (block + step < self->first_ids->len && first_ids[block + step] <= id)
+      block += step;
+  next = hw_postings_find_block (self->postings, keys, block);
+  return MAX (id, next < self->first_ids->len ? first_ids[next] : self->last_id + 1);
+}
+
+static void
+age_index (HwReserve *self)
+{
+  if (self->index != NULL && ++self->index->n_changes > self->index->first_ids->len / OUTDATED_PART)
+    g_clear_pointer (&self->index, index_free);
 }
 
 guint64
 hw_reserve_skip (HwReserve *self, GBytes *keys, guint64 id, guint *looks)
 {
-  gsize size;
-  const guint32 *each = g_bytes_get_data (keys, &size);
-  const HwEvent *event;
-  guint64 next_id;
-
-  for (; (event = hw_reserve_next (self, self->indexed_id + 1)) != NULL && *looks > 1; (*looks)--)
+  if (self->index == NULL)
     {
-      set_indexed (self, event, TRUE);
-      self->indexed_id = event->id;
+      self->index = index_new (self->events);
+      *looks = MIN (*looks, 1);
     }
-  next_id = event != NULL ? MAX (event->id, id) : G_MAXUINT64;
-  for (gsize i = 0; i < size / sizeof *each; i++)
-    {
-      GTreeNode *node = g_tree_lower_bound (self->postings, &(Posting){ each[i], id });
-      const Posting *posting = node != NULL ? g_tree_node_key (node) : NULL;
-
-      if (posting != NULL && posting->key == each[i])
-        next_id = MIN (next_id, posting->id);
-    }
-  return next_id;
+  return index_skip (self->index, keys, id);
 }
 
 /* --- Events ---------------------------------------------------------------------------------- */
@@ -214,6 +231,7 @@ keep (HwReserve *self, Publisher *publisher, HwEvent *event)
   hw_weights_update (&self->weights, &queue->weight);
   self->weight += weigh (self, event);
   self->bytes += hw_event_get_size (event);
+  age_index (self);
 }
 
 static void
@@ -231,8 +249,7 @@ drop_first (HwReserve *self, Publisher *publisher)
   const HwEvent *next = g_queue_peek_head (&queue->events);
 
   enter_loss (self, event);
-  if (event->id <= self->indexed_id)
-    set_indexed (self, event, FALSE);
+  age_index (self);
   queue->weight.bytes -= weigh (self, event);
   hw_weights_update (&self->weights, &queue->weight);
   self->weight -= weigh (self, event);
@@ -325,6 +342,6 @@ hw_reserve_get_stats (const HwReserve *self)
   stats.bytes = self->bytes;
   stats.table_bytes = sizeof *self + self->n_queues * sizeof (Queue) +
                       g_hash_table_size (self->publishers) * (sizeof (Publisher) + SLOT_BYTES) +
-                      (stats.length + (guint64) g_tree_nnodes (self->postings)) * NODES_BYTES;
+                      (guint64) stats.length * (NODES_BYTES + INDEX_BYTES);
   return stats;
 }

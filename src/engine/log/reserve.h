@@ -49,8 +49,8 @@ void hw_reserve_offer (HwReserve *self, HwEvent *event, gboolean may_begin);
 /* Drops the oldest event. FALSE: there is none. */
 gboolean hw_reserve_drop_oldest (HwReserve *self);
 
-/* Returns: the first id from @id on whose event may have one of @keys (see postings.h), or
- * G_MAXUINT64. The reserve is indexed as readers need it, and that work uses up @looks. */
+/* Returns: the first id from @id on whose event may have one of @keys (see postings.h).
+ * The reserve is indexed as readers need it, and that work uses up @looks. */
 guint64 hw_reserve_skip (HwReserve *self, GBytes *keys, guint64 id, guint *looks);
 
 /* In these, @self is (nullable). Events are (transfer none) (nullable). */

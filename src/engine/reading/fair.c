@@ -41,7 +41,8 @@ hw_take_from_fair_queues (HwTake *self, HwFairQueues *queues, guint64 last_id, g
       /* The event is looked up before the gap is sent, so that one gap reports a run of losses. */
       if (next.id > 0 && next.event == NULL)
         next.event = hw_log_cache_get (cache, next.id, n_queues, &is_lost);
-      if (is_lost)
+      if (is_lost ||
+          (next.event != NULL && hw_log_reader_is_stale (&self->subscription->reader, next.event)))
         {
           hw_fair_queues_lose_event (queues, &call);
           call = begin_call (self, queues);

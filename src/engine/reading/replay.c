@@ -245,13 +245,16 @@ is_among_holes (const HwReplay *self)
          hw_log_reader_skip_losses (self->reader, self->next_id) > self->next_id;
 }
 
-/* Among holes, all ids that are passed over count as lost. FALSE: there are none to pass over. */
+/* Among holes, all ids that are passed over count as lost, so that needs a loss within the replay.
+ * FALSE: there are none to pass over. */
 static gboolean
 skip_other_topics (HwReplay *self, guint *looks)
 {
   guint64 id = self->next_id;
   gboolean may_lose = is_among_holes (self);
 
+  if (may_lose && hw_log_reader_skip_losses (self->reader, id) > self->until + 1)
+    return FALSE;
   if (!hw_log_reader_skip (self->reader, self->keys, &self->next_id, self->until, looks))
     return FALSE;
   if (may_lose)
@@ -371,13 +374,11 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       if (*event == NULL)
         return HW_REPLAY_LOOKED;
       self->wants_all_kept = FALSE;
-      if (self->reader->accepts_holes && hw_log_is_stale_value (self->log, *event))
-        {
-          (*looks)--;
-          note_loss (self, self->next_id++);
-          continue;
-        }
-      if (is_wanted (self, filter, *event) && is_in_range (self, *event))
+      if (!is_wanted (self, filter, *event) || !is_in_range (self, *event))
+        self->next_id++;
+      else if (hw_log_reader_is_stale (self->reader, *event))
+        note_loss (self, self->next_id++);
+      else
         {
           /* The reader hears of a loss just before its next event. */
           if (self->is_overtaken && (!is_among_holes (self) || is_beyond_budget (self, *event)))
@@ -387,7 +388,6 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
           return HW_REPLAY_EVENT;
         }
       (*looks)--;
-      self->next_id++;
     }
   return self->is_overtaken ? peek_overtaken (self, gap) : HW_REPLAY_DONE;
 }

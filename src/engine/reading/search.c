@@ -171,7 +171,8 @@ examine (HwSearch *self, const HwEvent *event)
 
   self->n_examined++;
   if (!hw_scope_admits (self->scope, event) || !hw_filter_matches (self->filter, event) ||
-      hw_event_get_timestamp (event) < self->range->since_us)
+      hw_event_get_timestamp (event) < self->range->since_us ||
+      hw_log_reader_is_stale (self->reader, event))
     return;
   if (hw_range_is_late (self->range, event))
     {
