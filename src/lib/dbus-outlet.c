@@ -11,6 +11,7 @@
 #include "lib/outlet.h"
 #include "lib/report.h"
 #include "lib/retry.h"
+#include "lib/traffic.h"
 
 #include <errno.h>
 #include <glib-unix.h>
@@ -29,7 +30,8 @@ typedef struct
   GSource *held_source; /* owned, nullable, as are the sources below */
   GSource *read_source;
   GSource *write_source;
-  int fd; /* owned, -1: closed */
+  int fd;                      /* owned, -1: closed */
+  GDBusConnection *connection; /* owned while there is `fd`: has opened it */
   HwLineBuffer answers;
   /* owned: topic -> draft. The transient values, which end with a socket and start the next one. */
   GHashTable *transients;
@@ -71,7 +73,11 @@ close_socket (Outlet *self)
   self->published_end = 0;
   g_clear_error (&self->held);
   if (self->fd >= 0)
-    close (self->fd);
+    {
+      close (self->fd);
+      hw_traffic_remove_lines (self->connection, self);
+    }
+  g_clear_object (&self->connection);
   self->fd = -1;
 }
 
@@ -329,6 +335,8 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
   hw_line_buffer_commit (&self->answers, (gsize) size);
   while (hw_line_buffer_next (&self->answers, HW_LINE_MAX, &answer, &length) >= HW_LINE_BLANK)
     take_answer (self, answer, length);
+  if (hw_line_window_get_n_lines (self->outlet.window) == 0)
+    hw_traffic_remove_lines (self->connection, self);
   watch_stall (self);
   return G_SOURCE_CONTINUE;
 }
@@ -359,6 +367,8 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autoptr (GError) error = NULL;
 
   self->fd = hw_remote_finish_fd (&self->remote, result, &error);
+  if (self->fd >= 0)
+    self->connection = g_object_ref (self->remote.connection);
   hw_remote_close (&self->remote);
   if (self->fd < 0)
     {
@@ -469,6 +479,7 @@ send_lines (Outlet *self, const char *lines, gsize length)
 
   if (sent < 0 && errno != EAGAIN && errno != EINTR)
     return FALSE;
+  hw_traffic_add_lines (self->connection, self);
   if (lines == self->restored->str)
     g_string_erase (self->restored, 0, MAX (sent, 0));
   else

@@ -7,6 +7,7 @@
 #include "lib/dbus.h"
 
 #include "lib/error.h"
+#include "lib/traffic.h"
 
 #include <fcntl.h>
 #include <gio/gunixfdlist.h>
@@ -165,11 +166,11 @@ create_call (HwRemote *self, const char *interface, const char *method)
                                          interface, method);
 }
 
-/* Publishes get their order from their lane. */
+/* Reading events and taking jobs go on all the time, and no publish depends on them. */
 static gboolean
-precedes_publishes (const char *interface, const char *method)
+precedes_publishes (const char *interface)
 {
-  return (g_str_equal (interface, HW_DBUS_BUS_INTERFACE) && strstr (method, "Publish") == NULL) ||
+  return g_str_equal (interface, HW_DBUS_BUS_INTERFACE) ||
          g_str_equal (interface, HW_DBUS_MANAGER_INTERFACE) ||
          g_str_equal (interface, HW_DBUS_REGISTRATION_INTERFACE);
 }
@@ -182,6 +183,7 @@ hw_remote_call (HwRemote *self,
                 GAsyncReadyCallback callback)
 {
   g_autoptr (GDBusMessage) message = create_call (self, interface, method);
+  guint n_writes = hw_traffic_count_writes (self->connection);
 
   g_dbus_message_set_body (message, parameters);
   g_dbus_message_set_flags (message,
@@ -200,8 +202,8 @@ hw_remote_call (HwRemote *self,
                                                                 callback, self->user_data));
       hw_pump_leave (self->pump);
     }
-  if (precedes_publishes (interface, method))
-    g_atomic_int_inc (&hw_pump_get_link (self->pump)->n_requests);
+  if (precedes_publishes (interface))
+    hw_traffic_add_call (self->connection, strstr (method, "Publish") != NULL, n_writes);
 }
 
 static GError *
@@ -227,7 +229,10 @@ take_reply (HwRemote *self, GAsyncResult *result, const char *signature, GError 
   else if (!g_str_equal (g_dbus_message_get_signature (reply), signature))
     g_propagate_error (error, hw_failure_new_bad_answer ());
   else
-    return g_steal_pointer (&reply);
+    {
+      hw_traffic_add_reply (self->connection, g_dbus_message_get_reply_serial (reply));
+      return g_steal_pointer (&reply);
+    }
   return NULL;
 }
 

@@ -19,7 +19,6 @@ typedef struct
   guint retry_ms;
   GCancellable *closed; /* owned: cancelled when the client closes */
   int was_reached;      /* atomic: headwayd has answered an HTTP request */
-  int n_requests;       /* atomic: D-Bus calls so far that a later publish must not overtake */
 
   GMutex lock;                 /* guards the members below */
   char *token;                 /* owned, nullable */

@@ -51,6 +51,7 @@ lib_sources = lib_public_sources + files(
   'shortcut.c',
   'sse-parser.c',
   'stop-signals.c',
+  'traffic.c',
   'transient.c',
   'values.c',
   '../base/error.c',

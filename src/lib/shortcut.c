@@ -7,6 +7,7 @@
 #include "base/line-buffer.h"
 #include "lib/error.h"
 #include "lib/guards.h"
+#include "lib/traffic.h"
 
 #include <errno.h>
 #include <glib-unix.h>
@@ -39,21 +40,15 @@ typedef struct
   guint n_calls_left;   /* until the socket is opened */
   gint64 used_us;
   HwRemote opening;
-  int fd;          /* owned while there is `reader` */
-  GSource *reader; /* owned, nullable */
-  GSource *writer; /* owned, nullable */
-  GString *unsent; /* owned */
-  GQueue calls;    /* HwCall (borrowed) of each unanswered line; NULL if it was cancelled */
-  gsize bytes;     /* of the lines of those calls */
+  GDBusConnection *connection; /* owned while there is `reader`: has opened the socket */
+  int fd;                      /* owned while there is `reader` */
+  GSource *reader;             /* owned, nullable */
+  GSource *writer;             /* owned, nullable */
+  GString *unsent;             /* owned */
+  GQueue calls; /* HwCall (borrowed) of each unanswered line; NULL if it was cancelled */
+  gsize bytes;  /* of the lines of those calls */
   HwLineBuffer answers;
 } Route;
-
-/* How much had been sent on the message bus at some time. */
-typedef struct
-{
-  guint32 serial;
-  int n_requests; /* see HwLink */
-} Mark;
 
 struct _HwShortcut
 {
@@ -67,9 +62,6 @@ struct _HwShortcut
   gint64 deadline_us; /* of `first` */
   GSource *alarm;     /* owned: rings by that deadline */
   gboolean is_advancing;
-  GDBusConnection *connection; /* owned, nullable: of the marks */
-  Mark asked;                  /* at the last call */
-  Mark arrived;                /* at the last call that headwayd has answered */
 };
 
 /* --- Sockets -------------------------------------------------------------------------------- */
@@ -101,6 +93,8 @@ close_route (Route *self, const GError *doubt)
   hw_source_clear (&self->reader);
   hw_source_clear (&self->writer);
   close (self->fd);
+  hw_traffic_remove_lines (self->connection, self);
+  g_clear_object (&self->connection);
   g_string_truncate (self->unsent, 0);
   hw_line_buffer_clear (&self->answers);
   self->bytes = 0;
@@ -116,6 +110,7 @@ send_some (Route *self)
 
   if (n < 0)
     return errno == EAGAIN || errno == EINTR;
+  hw_traffic_add_lines (self->connection, self);
   return g_string_erase (self->unsent, 0, n)->len > 0;
 }
 
@@ -173,6 +168,8 @@ take_answer (Route *self, const char *answer, gsize length)
       return;
     }
   call = g_queue_pop_head (&self->calls);
+  if (self->calls.length == 0)
+    hw_traffic_remove_lines (self->connection, self);
   if (call == NULL)
     return;
   self->bytes -= call->line.bytes;
@@ -223,31 +220,12 @@ find_busy_route (HwShortcut *self, const char *bus)
 
 /* --- Order ---------------------------------------------------------------------------------- */
 
-static int
-count_requests (HwShortcut *self)
-{
-  return g_atomic_int_get (&hw_pump_get_link (self->pump)->n_requests);
-}
-
-/* @remote has just sent a call, after @n_requests others. */
-static void
-set_mark (HwShortcut *self, const HwRemote *remote, int n_requests)
-{
-  if (remote->connection == NULL)
-    return;
-  if (g_set_object (&self->connection, remote->connection))
-    self->arrived = (Mark){ 0 };
-  self->asked = (Mark){ g_dbus_connection_get_last_serial (self->connection), n_requests };
-}
-
-/* A line would overtake what is still in the message bus, such as the call of a subscription that
- * has just started. The serial covers all that this thread has sent, also without the library. */
+/* Precondition: the socket is open. */
 static gboolean
-may_overtake (HwShortcut *self)
+may_overtake (Route *self)
 {
   return g_dbus_connection_is_closed (self->connection) ||
-         g_dbus_connection_get_last_serial (self->connection) > self->arrived.serial ||
-         count_requests (self) != self->arrived.n_requests;
+         hw_traffic_is_ahead (self->connection, self);
 }
 
 static gboolean
@@ -271,18 +249,13 @@ static void on_opened (GObject *source, GAsyncResult *result, gpointer user_data
 static void
 use_message_bus (HwShortcut *self)
 {
-  HwCall *call = g_steal_pointer (&self->first);
-  int n_requests = count_requests (self);
-
-  hw_call_attempt (call);
-  set_mark (self, &call->remote, n_requests);
+  hw_call_attempt (g_steal_pointer (&self->first));
 }
 
 static void
 open_route (HwShortcut *self)
 {
   HwRemote *opening = &self->route->opening;
-  int n_requests = count_requests (self);
 
   if (!hw_remote_open (opening, self->pump, self->route->bus, self->route, NULL) ||
       !hw_remote_check_fds (opening, NULL))
@@ -293,7 +266,6 @@ open_route (HwShortcut *self)
   opening->may_start = FALSE;
   hw_remote_call (opening, HW_DBUS_BUS_INTERFACE, "OpenPublisher",
                   g_variant_new_parsed ("('ndjson', {'as-calls': <true>})"), on_opened);
-  set_mark (self, opening, n_requests);
 }
 
 /* An asynchronous publish must leave even if its main context does not run. So it is a call while
@@ -320,7 +292,7 @@ dispatch (HwShortcut *self)
     return;
   if (is_wanted && route->reader == NULL && route->opening.pump == NULL)
     open_route (self);
-  if (is_wanted && route->reader != NULL && !may_overtake (self))
+  if (is_wanted && route->reader != NULL && !may_overtake (route))
     add_line (route, call);
   else if (!waits_for_socket (self, route))
     use_message_bus (self);
@@ -378,7 +350,7 @@ advance (HwShortcut *self)
     dispatch (self);
   if (self->first == NULL)
     return;
-  if (self->first->line.bytes > 0 && is_usable (self) && !may_overtake (self))
+  if (self->first->line.bytes > 0 && is_usable (self) && !may_overtake (self->route))
     self->fill (self->lane);
   flush (self->route);
   ring_by (self, self->deadline_us);
@@ -428,8 +400,8 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autoptr (GError) error = NULL;
 
   route->fd = hw_remote_finish_fd (&route->opening, result, &error);
-  if (route->fd >= 0 && waits_for_socket (self, route))
-    self->arrived = self->asked;
+  if (route->fd >= 0)
+    route->connection = g_object_ref (route->opening.connection);
   hw_remote_close (&route->opening);
   if (route->fd >= 0)
     route->reader = hw_pump_add_reader (self->pump, route->fd, on_readable, route);
@@ -552,7 +524,6 @@ hw_shortcut_end (HwShortcut *self, HwCall *call)
     self->first = NULL;
   if (call->result == NULL || call->line.id > 0 || self->route == NULL)
     return;
-  self->arrived = self->asked;
   self->route->n_calls_left -= MIN (self->route->n_calls_left, 1);
 }
 
@@ -583,6 +554,5 @@ hw_shortcut_free (HwShortcut *self)
       g_free (route->bus);
     }
   hw_source_clear (&self->alarm);
-  g_clear_object (&self->connection);
   g_free (self);
 }

@@ -116,6 +116,72 @@ class Shortcut(ShortcutCase):
         """
         )
 
+    def check_followers(self, first, second, rounds=40):
+        """@first leaves the main thread, which reads no answer until @second has returned in
+        another. Both threads have a socket."""
+        self.check(
+            f"""
+            import concurrent.futures
+            pool, context = concurrent.futures.ThreadPoolExecutor(1), GLib.MainContext.default()
+            other = Headway.Client(connection=client.open_connection(None))
+            publisher = Headway.Publisher(client=client, bus='b')
+            publisher.send('t', 0)
+            publisher.flush()
+            def begin(*data):
+                events = [Headway.Event.new('t', str(each)) for each in data]
+                client.publish_events_async('b', events, None, None)
+            for _ in range({rounds}):
+                for each in client, other:
+                    pool.submit(lambda: [each.publish('b', 't', 0) for _ in range(4)]).result()
+                warm()
+                {first}
+                last = pool.submit(lambda: {second}).result()
+                assert client.describe_bus('b').unpack()['last-event-id'] == last
+                assert publisher.flush() and publisher.last_id < last
+        """
+        )
+
+    def test_another_thread_does_not_overtake_a_call(self):
+        self.check_followers("begin(1, 2)", "client.publish('b', 't', 3)")
+
+    def test_another_client_of_the_connection_does_not_overtake_a_call(self):
+        self.check_followers("begin(1, 2)", "other.publish('b', 't', 3)")
+
+    def test_another_thread_does_not_overtake_a_line(self):
+        self.check_followers("begin(1)", "client.publish('b', 't', 3)")
+
+    def test_a_publish_does_not_overtake_a_publisher(self):
+        self.check_followers("publisher.send('t', 1)", "other.publish('b', 't', 3)")
+
+    def test_a_publish_behind_the_lines_of_another_socket_is_a_call(self):
+        self.check(
+            """
+            import concurrent.futures
+            pool = concurrent.futures.ThreadPoolExecutor(1)
+            def count_calls(n):
+                serial = client.open_connection(None).get_last_serial
+                return len({serial()} | {client.publish('b', 't', 0) and serial() for _ in range(n)}) - 1
+            pool.submit(count_calls, 5).result()
+            warm()
+            client.publish_async('b', 't', 1)
+            assert 1 <= pool.submit(count_calls, 20).result() < 10
+        """
+        )
+
+    def test_a_publish_after_a_request_on_another_connection_is_a_call(self):
+        self.check(
+            """
+            other = Headway.Client()
+            other.open_connection(None)
+            for _ in range(3):
+                warm()
+                serial = client.props.connection.get_last_serial()
+                Headway.Subscription(client=other, bus='b').start()
+                client.publish('b', 't', 1)
+                assert client.props.connection.get_last_serial() > serial
+        """
+        )
+
     def test_cancelling_at_once_sends_nothing(self):
         self.check(
             """

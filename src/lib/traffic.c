@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/traffic.h"
+
+/* Belongs to its connection. */
+typedef struct
+{
+  guint32 sent_serial;
+  guint32 arrived_serial;
+  /* nullable: has unanswered lines that no call has followed; this struct if several have */
+  gconstpointer socket;
+  guint n_writes;
+  guint n_requests; /* that of the process at the last call */
+} Traffic;
+
+static GMutex lock;
+/* The calls of all connections that are no publishes. The message bus keeps no order between two
+ * connections, but a call seldom overtakes one of these, and a line nearly always would. */
+static guint n_requests;
+
+static Traffic *
+lock_traffic (GDBusConnection *connection)
+{
+  static GQuark quark;
+  Traffic *self;
+
+  g_mutex_lock (&lock);
+  if (quark == 0)
+    quark = g_quark_from_static_string ("headway-traffic");
+  self = g_object_get_qdata (G_OBJECT (connection), quark);
+  if (self == NULL)
+    {
+      self = g_new0 (Traffic, 1);
+      g_object_set_qdata_full (G_OBJECT (connection), quark, self, g_free);
+    }
+  return self;
+}
+
+/* Serials wrap around. */
+static gboolean
+is_later (guint32 serial, guint32 other)
+{
+  return (gint32) (serial - other) > 0;
+}
+
+guint
+hw_traffic_count_writes (GDBusConnection *connection)
+{
+  guint n_writes = lock_traffic (connection)->n_writes;
+
+  g_mutex_unlock (&lock);
+  return n_writes;
+}
+
+/* The call stands for the lines before it, whose own thread may not read their answers for long. */
+void
+hw_traffic_add_call (GDBusConnection *connection, gboolean is_publish, guint n_writes)
+{
+  guint32 serial = g_dbus_connection_get_last_serial (connection);
+  Traffic *self = lock_traffic (connection);
+
+  if (is_later (serial, self->sent_serial))
+    self->sent_serial = serial;
+  if (self->n_writes == n_writes)
+    self->socket = NULL;
+  n_requests += is_publish ? 0 : 1;
+  self->n_requests = n_requests;
+  g_mutex_unlock (&lock);
+}
+
+void
+hw_traffic_add_reply (GDBusConnection *connection, guint32 serial)
+{
+  Traffic *self = lock_traffic (connection);
+
+  if (is_later (serial, self->arrived_serial))
+    self->arrived_serial = serial;
+  g_mutex_unlock (&lock);
+}
+
+void
+hw_traffic_add_lines (GDBusConnection *connection, gconstpointer socket)
+{
+  Traffic *self = lock_traffic (connection);
+
+  self->socket = self->socket == NULL || self->socket == socket ? socket : self;
+  self->n_writes++;
+  g_mutex_unlock (&lock);
+}
+
+void
+hw_traffic_remove_lines (GDBusConnection *connection, gconstpointer socket)
+{
+  Traffic *self = lock_traffic (connection);
+
+  if (self->socket == socket)
+    self->socket = NULL;
+  g_mutex_unlock (&lock);
+}
+
+/* The serial of the thread also covers what it has sent without the library. */
+gboolean
+hw_traffic_is_ahead (GDBusConnection *connection, gconstpointer socket)
+{
+  guint32 own_serial = g_dbus_connection_get_last_serial (connection);
+  Traffic *self = lock_traffic (connection);
+  gboolean is_ahead = is_later (self->sent_serial, self->arrived_serial) ||
+                      is_later (own_serial, self->arrived_serial) ||
+                      (self->socket != NULL && self->socket != socket) ||
+                      self->n_requests != n_requests;
+
+  g_mutex_unlock (&lock);
+  return is_ahead;
+}
