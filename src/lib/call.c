@@ -206,6 +206,11 @@ call_method (HwCall *self)
 {
   write_request (self, FALSE);
   self->remote.may_start = !self->is_passive;
+  /* A second attempt would come after the publishes of other threads. */
+  if (self->may_lack_bus)
+    hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                    g_variant_new ("(s)", self->bus), NULL);
+  self->may_lack_bus = FALSE;
   /* Bus.CreateGroup() names a group too, but is a method of the bus. */
   self->remote.group =
     g_str_equal (self->dbus.interface, HW_DBUS_BUS_INTERFACE) ? NULL : self->group;

@@ -20,6 +20,8 @@
 /* How often a blocked thread looks for the requests that it has to waive. */
 #define WAIVE_MS 1
 
+#define BUSES_MAX 1024
+
 /* Between two messages about failed publishes without a callback. */
 #define REPORT_INTERVAL_S 10
 
@@ -322,6 +324,19 @@ must_bypass (HwLanes *self, GThread *thread, const HwCall *call, HwGuardRelation
   return must;
 }
 
+/* Returns: whether @bus is new. */
+static gboolean
+remember_bus (HwLanes *self, const char *bus)
+{
+  if (self->buses == NULL)
+    self->buses = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  if (g_hash_table_contains (self->buses, bus))
+    return FALSE;
+  if (g_hash_table_size (self->buses) >= BUSES_MAX)
+    g_hash_table_remove_all (self->buses);
+  return g_hash_table_add (self->buses, g_strdup (bus));
+}
+
 /* A wait gets a lane that no thread uses, because its own thread may want to cancel the job. */
 static Lane *
 take_lane (HwLanes *self, HwCall *call, gboolean is_async)
@@ -335,6 +350,8 @@ take_lane (HwLanes *self, HwCall *call, gboolean is_async)
 
   forget_inherited (self);
   is_shared = must_share (self, waiter);
+  call->may_lack_bus =
+    is_async && call->is_publish && call->error == NULL && remember_bus (self, call->bus);
   call->is_dependent = relation.is_dependent;
   call->blocks_required = call->may_be_guarded && relation.blocks_required;
   is_bypass = must_bypass (self, thread, call, relation);
@@ -532,6 +549,7 @@ hw_lanes_clear (HwLanes *self)
 {
   log_unheard (self);
   hw_exit_remove_hook (self);
+  g_clear_pointer (&self->buses, g_hash_table_unref);
   g_mutex_clear (&self->lock);
 }
 

@@ -18,7 +18,8 @@ typedef struct
   gpointer client; /* borrowed, outlives self */
   HwPumpFunc tidy; /* calls hw_lanes_tidy() for the client */
   GMutex lock;
-  GSList *lanes; /* owned */
+  GSList *lanes;     /* owned */
+  GHashTable *buses; /* owned, nullable: the names that publishes have used */
 
   /* Failed publishes without a callback that have not been logged yet. */
   guint n_unheard;

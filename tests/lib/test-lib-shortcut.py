@@ -153,6 +153,16 @@ class Shortcut(ShortcutCase):
     def test_a_publish_does_not_overtake_a_publisher(self):
         self.check_followers("publisher.send('t', 1)", "other.publish('b', 't', 3)")
 
+    def test_another_thread_does_not_overtake_the_publish_that_creates_a_bus(self):
+        self.check(
+            """
+            import concurrent.futures
+            pool = concurrent.futures.ThreadPoolExecutor(1)
+            client.publish_async('b', 't', 1)
+            assert pool.submit(client.publish, 'b', 't', 2).result() == 2
+        """
+        )
+
     def test_a_publish_behind_the_lines_of_another_socket_is_a_call(self):
         self.check(
             """
