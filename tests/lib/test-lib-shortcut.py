@@ -116,13 +116,13 @@ class Shortcut(ShortcutCase):
         """
         )
 
-    def check_followers(self, first, second, rounds=40):
+    def check_followers(self, first, second):
         """@first leaves the main thread, which reads no answer until @second has returned in
         another. Both threads have a socket."""
         self.check(
             f"""
             import concurrent.futures
-            pool, context = concurrent.futures.ThreadPoolExecutor(1), GLib.MainContext.default()
+            pool = concurrent.futures.ThreadPoolExecutor(1)
             other = Headway.Client(connection=client.open_connection(None))
             publisher = Headway.Publisher(client=client, bus='b')
             publisher.send('t', 0)
@@ -130,12 +130,16 @@ class Shortcut(ShortcutCase):
             def begin(*data):
                 events = [Headway.Event.new('t', str(each)) for each in data]
                 client.publish_events_async('b', events, None, None)
-            for _ in range({rounds}):
-                for each in client, other:
-                    pool.submit(lambda: [each.publish('b', 't', 0) for _ in range(4)]).result()
+            def follow():
+                serial = other.props.connection.get_last_serial()
+                return {second}, other.props.connection.get_last_serial() > serial
+            for _ in range(8):
+                pool.submit(lambda: [follow() for _ in range(4)]).result()
                 warm()
                 {first}
-                last = pool.submit(lambda: {second}).result()
+                last, is_call = pool.submit(follow).result()
+                # The thread of a publisher may have read the answer already.
+                assert is_call or ({"publisher" in first} and publisher.n_published == publisher.n_sent)
                 assert client.describe_bus('b').unpack()['last-event-id'] == last
                 assert publisher.flush() and publisher.last_id < last
         """
@@ -163,7 +167,7 @@ class Shortcut(ShortcutCase):
         """
         )
 
-    def test_a_publish_behind_the_lines_of_another_socket_is_a_call(self):
+    def test_only_the_first_publishes_behind_an_unread_answer_are_calls(self):
         self.check(
             """
             import concurrent.futures
@@ -171,10 +175,10 @@ class Shortcut(ShortcutCase):
             def count_calls(n):
                 serial = client.open_connection(None).get_last_serial
                 return len({serial()} | {client.publish('b', 't', 0) and serial() for _ in range(n)}) - 1
-            pool.submit(count_calls, 5).result()
-            warm()
-            client.publish_async('b', 't', 1)
-            assert 1 <= pool.submit(count_calls, 20).result() < 10
+            for _ in range(3):
+                warm()
+                client.publish_async('b', 't', 1)
+                assert 1 <= pool.submit(count_calls, 20).result() < 10
         """
         )
 
