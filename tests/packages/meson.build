@@ -11,6 +11,7 @@ package_tests = {
   'npm': [files('test-node.py'), []],
   'python': [files('test-python.py'), []],
   'python-publisher': [files('test-python-publisher.py'), []],
+  'python-reports': [files('test-python-reports.py'), []],
   'python-streams': [files('test-python-streams.py'), []],
   'wheel': [files('test-wheel.py'), []],
 }

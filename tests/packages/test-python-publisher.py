@@ -118,6 +118,8 @@ class Blocking(flavors.Case):
         ) as mocks:
             self.call(self.send_all, [("*", number) for number in range(5)])
             self.call(self.publisher.pipe, "t", [1])
+            if on_error in (None, sys.exit):
+                wait_for(lambda: self.bus in str(mocks["log"].warning.call_args_list), "a warning")
             self.assertEqual(self.refusal(self.publisher.flush).status, 400)
         return [call.args for call in mocks["log"].warning.call_args_list if self.bus in call.args]
 
@@ -485,6 +487,49 @@ class Programs(flavors.Case):
         self.proxy.spoil("/events", "silence")
         self.assertEqual("".join(self.run_pool(0.1)).count("at the end of each task"), 1)
 
+    def test_a_worker_of_a_pool_that_flushes_sends_batches_from_later_publishers(self):
+        errors = self.run_script(
+            """
+            import multiprocessing
+            headway._exit.EXIT_SECONDS = 3600
+            client = headway.Client()
+            earlier = client.publisher(bus)
+            def work(name, target, ending):
+                publisher = earlier if name == "earlier" else client.publisher(target)
+                publisher.send(name, 0)
+                headway._outbox.BATCH_INTERVAL = 3600
+                for number in range(1, 5):
+                    publisher.send(name, number)
+                if ending:
+                    getattr(publisher, ending)()
+                headway._outbox.BATCH_INTERVAL = 0
+            other = f"{bus}.other"
+            tasks = [("first", bus, "close"), ("second", bus, "close"), ("earlier", bus, None)]
+            tasks += [("third", other, "flush"), ("fourth", other, "flush")]
+            with multiprocessing.get_context("fork").Pool(1) as pool:
+                pool.starmap(work, tasks)"""
+        )
+        topics = [batch.body[0]["topic"] for batch in self.proxy.seen("POST")]
+        self.assertEqual([*map(topics.count, ["first", "earlier", "third"])], [5, 5, 5])
+        self.assertLessEqual(max(map(topics.count, ["second", "fourth"])), 3)
+        self.assertEqual((errors, len(self.direct.history(self.bus))), ([], 15))
+
+    def test_a_child_waits_for_the_work_of_an_executor_but_not_for_its_idle_threads(self):
+        errors = self.run_script(
+            """
+            import concurrent.futures, multiprocessing, time
+            headway._exit.EXIT_SECONDS = 3600
+            def send():
+                time.sleep(0.1)
+                headway.Client().publisher(bus).send("t")
+            def work():
+                global executor
+                executor = concurrent.futures.ThreadPoolExecutor()
+                executor.submit(send)
+            multiprocessing.get_context("fork").Process(target=work).start()"""
+        )
+        self.assertEqual((errors, len(self.direct.history(self.bus))), ([], 1))
+
     def test_an_exit_handler_can_send_although_no_thread_can_start(self):
         script = f"""
             import _thread, atexit
@@ -496,18 +541,6 @@ class Programs(flavors.Case):
         program = self.launch([sys.executable, "-c", textwrap.dedent(script)])
         self.assertEqual((program.wait_exit(), program.err), (0, []))
         self.assertEqual(len(self.direct.history(self.bus)), 1)
-
-    def test_on_error_cannot_deadlock_its_publisher(self):
-        errors = self.run_script(
-            """
-            def on_error(error):
-                publisher.send("t")
-                publisher.flush()
-            publisher = headway.Client().publisher(bus, on_error=on_error)
-            publisher.send("*")
-            publisher.pipe("t", [1])"""
-        )
-        self.assertIn("cannot wait for their own publisher", "".join(errors))
 
     def test_a_child_process_sends_only_its_own_events(self):
         self.proxy.spoil("parent", (503, {}, ""))

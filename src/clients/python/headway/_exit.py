@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 import atexit
+import os
 import sys
 import threading
 import time
 from typing import Callable
 
+from ._reports import DEPTH_MAX, at_depth
+
 EXIT_SECONDS = 2
-
-
-def _other_threads() -> list[threading.Thread]:
-    """Those that keep the process alive."""
-    own = threading.current_thread(), threading.main_thread()
-    return [t for t in threading.enumerate() if t.is_alive() and not t.daemon and t not in own]
 
 
 def find_patience() -> float:
@@ -34,22 +31,33 @@ class ExitHook:
 
     def __init__(self, finish: Callable[[float], None]) -> None:
         self.finish = finish
-        self.deadline = 0.0
+        self.has_begun = self.covers_children = False
+        self.deadline = 0.0  # of the repetitions; after Ctrl-C, they do not wait
         self.thread_id: int | None = None  # of the thread that has run the hook
-        self.covers_children = False
         atexit.register(self._run)
+        os.register_at_fork(after_in_child=self._cover_children)
+        self._cover_children()
 
     def _run(self) -> None:
-        if self.thread_id is None:
-            self.thread_id, self.deadline = threading.get_ident(), time.monotonic() + EXIT_SECONDS
-        self.finish(self.deadline)
+        try:
+            if not self.has_begun:
+                self.has_begun, deadline = True, time.monotonic() + EXIT_SECONDS
+                self.finish(deadline)
+                self.deadline = max(deadline, time.monotonic() + EXIT_SECONDS / 4)
+        finally:
+            self.thread_id = threading.get_ident()
+            self.repeat_if_past()
 
     def repeat_if_past(self) -> None:
-        """For the exit handlers of the program that run after this one."""
-        if self.thread_id is not None and self.thread_id == threading.get_ident():
-            self._run()
+        """For what the warnings of the exit have published, and for later exit handlers.
 
-    def cover_children(self) -> None:
+        The caller may be a log handler, so the warnings go to standard error.
+        """
+        if self.thread_id is not None and self.thread_id == threading.get_ident():
+            with at_depth(DEPTH_MAX):
+                self.finish(self.deadline)
+
+    def _cover_children(self) -> None:
         """A child of multiprocessing ends with os._exit(), and runs only its own finalizers."""
         if not self.covers_children and "multiprocessing.util" in sys.modules:
             from multiprocessing.util import register_after_fork
@@ -61,18 +69,12 @@ class ExitHook:
     def add_finalizer(self) -> None:
         from multiprocessing.util import Finalize
 
-        Finalize(None, self._end_child, exitpriority=0)
+        Finalize(None, self._end_child, exitpriority=-sys.maxsize)
 
     def _end_child(self) -> None:
-        """Finalizers run before the process waits for its threads, which may still publish."""
-        if sys.modules["multiprocessing"].parent_process() is None:
-            return
-        if _other_threads():
-            threading.Thread(target=self._run_last, name="headway-exit").start()
-        else:
-            self._run()
-
-    def _run_last(self) -> None:
-        while threads := _other_threads():
-            threads[0].join()
-        self._run()
+        """Waits for the threads, which may still publish. The process would do that next."""
+        if sys.modules["multiprocessing"].parent_process() is not None:
+            try:
+                threading._shutdown()  # type: ignore[attr-defined]  # joining would miss executors
+            finally:
+                self._run()

@@ -79,7 +79,11 @@ class Extender:
                 ended = answer["expired"] + answer["cancelled"]
                 with leases.lock:
                     leases.held.update((receipt, 0) for receipt in ended if receipt in leases.held)
-                    for job in filter(None, map(jobs.get, answer["expired"])):
-                        if job._receipt in leases.running and not job._is_interrupted:
-                            log.warning("job %d has timed out or lost its lease", job.id)
+                    expired = [
+                        job
+                        for job in filter(None, map(jobs.get, answer["expired"]))
+                        if job._receipt in leases.running and not job._is_interrupted
+                    ]
                 leases.interrupt([receipt for receipt in ended if receipt in jobs])
+                for job in expired:
+                    log.warning("job %d has timed out or lost its lease", job.id)

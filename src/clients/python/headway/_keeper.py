@@ -21,6 +21,7 @@ from ._endpoint import Endpoint
 from ._group import EXTEND_MAX, Group
 from ._pool import connect
 from ._protocol import Request
+from ._reports import start_thread
 from ._types import Error, Json, decode, encode, warn_once
 
 # The signals that stop a worker often go to all its processes, and its running tasks still need
@@ -72,8 +73,10 @@ class Keeper:
         try:
             self._spawn()
         except OSError as error:
-            warn_once(
-                f"cannot start the process that extends leases, so a task that blocks the interpreter may run twice: {error}"
+            # A log handler must not run under the locks that are held here.
+            start_thread(
+                warn_once,
+                f"cannot start the process that extends leases, so a task that blocks the interpreter may run twice: {error}",
             )
 
     def _spawn(self) -> None:

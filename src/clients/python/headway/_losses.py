@@ -2,24 +2,49 @@
 """Tells a program about the failed events of send(), even if it never calls flush()."""
 from __future__ import annotations
 
-import _thread
-import collections
 import contextlib
 import copy
+import dataclasses
 import inspect
 import math
+import os
+import threading
 import time
+import weakref
 from typing import Callable, Iterator
 
+from ._reports import DEPTH_MAX, at_depth, depth, start_thread
 from ._types import Error, log
 
 WARNING_INTERVAL = 10  # seconds
+CALLBACK_PATIENCE = 2  # seconds for which a flush waits for one call of on_error
+POLL = 0.005  # seconds
+_FAILED = '%d %s for bus "%s" %s failed: %s'
 
 OnError = Callable[[Error], object]
 
+_instances: weakref.WeakSet[Losses] = weakref.WeakSet()
+
+
+def find_losses() -> list[Losses]:
+    """Those of this process. One that has something to tell outlives its publisher."""
+    return [losses for losses in list(_instances) if losses.pid == os.getpid()]
+
+
+@dataclasses.dataclass(eq=False)
+class _Loss:
+    error: Error
+    count: int
+    depth: int  # at which the events were sent
+
 
 class Losses:
-    """It has no lock, so that the program's code runs without one. A deque is thread-safe."""
+    """The program's code runs in threads of its own, never in the one that sends.
+
+    A log handler that waits for the publisher holds the handler's lock, so a sender that logged
+    would wait for it in turn. Nobody waits for the locks of this class: they only decide which
+    thread tells. The owner's lock has to be held for add() and take_failure(), and for nothing else.
+    """
 
     def __init__(self, bus: str, on_error: OnError | None) -> None:
         if on_error is not None and (
@@ -28,92 +53,131 @@ class Losses:
             raise TypeError(f"on_error is {on_error!r}; expected a function that is not async")
         self.bus, self.on_error = bus, on_error
         self.clear()
+        _instances.add(self)
 
     def clear(self) -> None:
-        # Each has errors with their numbers of events.
-        self.for_callback: collections.deque[tuple[Error, int]] = collections.deque()
-        self.for_warning: collections.deque[tuple[Error, int]] = collections.deque()
-        self.flushes: list[None] = []  # that are waiting
+        self.pid = os.getpid()
+        self.for_flush: dict[int, _Loss] = {}  # by depth
+        # Ordered sets. A loss stays in them until its callback or its warning has returned.
+        self.for_callback: dict[_Loss, None] = {}
+        self.for_warning: dict[_Loss, None] = {}
+        self.calling, self.warning = threading.Lock(), threading.Lock()
+        self.flushes: list[None] = []  # that are waiting, and will raise in place of a warning
         self.quiet_until = -math.inf
-        self.has_timer = False
-        # An event counts as told only when its callback or its warning has returned.
-        self.n_failed = self.n_told = self.n_failed_at_exit = 0
-        self.last_cause = ""
+        self.is_callback_slow = False
 
-    def add(self, error: Error, count: int) -> None:
-        self.last_cause = str(error)
-        self.n_failed += count
-        queue = self.for_warning if self.on_error is None else self.for_callback
-        queue.append((copy.copy(error), count))
+    def add(self, error: Error, count: int, sent_at: int) -> None:
+        """Each receiver gets a copy, because raising an exception changes its traceback."""
+        total = self.for_flush.setdefault(sent_at, _Loss(copy.copy(error), 0, sent_at))
+        total.count += count
+        total.error.in_doubt |= error.in_doubt
+        calls_back = self.on_error is not None and sent_at < DEPTH_MAX
+        untold = self.for_callback if calls_back else self.for_warning
+        untold[_Loss(copy.copy(error), count, sent_at)] = None
+
+    # For flushes
 
     @contextlib.contextmanager
     def awaited(self) -> Iterator[None]:
-        """A flush raises the failures instead, unless it is interrupted."""
-        self.flushes.append(None)
+        """A flush raises the failures instead of a warning, unless it is interrupted."""
+        flushes = self.flushes if self.on_error is None else []
+        flushes.append(None)
         try:
             yield
         finally:
-            self.flushes.pop()
-            self._warn_in_time()
+            flushes.pop()
+            self.report()
 
-    def report(self) -> None:
-        while self.on_error is not None and self.for_callback:
-            error, count = self.for_callback.popleft()
-            for done in range(count):
-                try:
-                    self.on_error(error)
-                    self.n_told += 1
-                except BaseException as mishap:  # even SystemExit would end only the sender
-                    cause = Error(f"{error}; on_error has raised {mishap!r}", error.code)
-                    self.for_warning.append((cause, count - done))
-                    self._warn_soon()
-                    break
-        self._warn_in_time()
+    def take_failure(self) -> Error | None:
+        """A flush within a report leaves the failures of the program to the program's own."""
+        least = depth.get()
+        taken = [self.for_flush.pop(key) for key in list(self.for_flush) if key >= least]
+        for loss in list(self.for_warning):
+            if self.on_error is None and loss.depth >= least:
+                self.for_warning.pop(loss, None)
+        if not taken:
+            return None
+        error = taken[0].error
+        error.in_doubt = any(loss.error.in_doubt for loss in taken)
+        if (count := sum(loss.count for loss in taken)) > 1:
+            error.args = (f"{error}; {count} events have failed in all",)
+        return error
 
-    def _warn_in_time(self) -> None:
-        if self.for_warning and not self.flushes:
-            self._warn_soon()
+    def await_callbacks(self) -> None:
+        """Gives up for good if on_error stalls, because it may need a lock that the caller holds."""
+        for loss in list(self.for_callback) if depth.get() == 0 else []:
+            count, deadline = 0, math.inf
+            while loss in self.for_callback and not self.is_callback_slow:
+                if loss.count != count:
+                    count, deadline = loss.count, time.monotonic() + CALLBACK_PATIENCE
+                self.is_callback_slow = time.monotonic() > deadline
+                time.sleep(POLL)
 
-    def _warn_soon(self) -> None:
-        if (pause := self.quiet_until - time.monotonic()) <= 0:
+    # For telling
+
+    def report(self) -> bool:
+        """Starts the threads that are needed. Returns False if one cannot start."""
+        if self.for_callback and not self.calling.locked() and not start_thread(self.call_back):
+            return False
+        if self.for_warning and not self.flushes and not self.warning.locked():
+            return start_thread(self.warn, True) is not None
+        return True
+
+    def call_back(self) -> None:
+        while self.on_error and self.for_callback and self.calling.acquire(blocking=False):
+            try:
+                for loss in list(self.for_callback):
+                    self._call(self.on_error, loss)
+                    self.for_callback.pop(loss, None)
+            finally:
+                self.calling.release()
+
+    def _call(self, on_error: OnError, loss: _Loss) -> None:
+        try:
+            with at_depth(loss.depth + 1):
+                while loss.count > 0:
+                    on_error(loss.error)
+                    loss.count -= 1
+        except BaseException as mishap:  # even SystemExit would end only this thread
+            cause = Error(f"{loss.error}; on_error has raised {mishap!r}", loss.error.code)
+            self.for_warning[_Loss(cause, loss.count, loss.depth)] = None
+            loss.count = 0
+            self.report()
+
+    def warn(self, may_sleep: bool = False) -> None:
+        while self.for_warning and not self.flushes and self.warning.acquire(blocking=False):
+            try:
+                if (pause := self.quiet_until - time.monotonic()) <= 0:
+                    self._log(list(self.for_warning))
+                elif may_sleep:
+                    time.sleep(pause)
+                else:
+                    return
+            finally:
+                self.warning.release()
+
+    def _log(self, losses: list[_Loss], least: int = 0) -> None:
+        try:
+            if count := sum(loss.count for loss in losses):
+                noun, verb = ("event", "has") if count == 1 else ("events", "have")
+                cause = losses[-1].error
+                with at_depth(max(least, min(loss.depth for loss in losses))):
+                    log.warning(_FAILED, count, noun, self.bus, verb, cause)
+        finally:
+            self.quiet_until = time.monotonic() + WARNING_INTERVAL
+            for loss in losses:
+                self.for_callback.pop(loss, None)
+                self.for_warning.pop(loss, None)
+
+    def proceed_at_exit(self) -> bool:
+        """Returns whether all is told, except for a warning that is held back."""
+        if not self.report():
+            self.call_back()
             self.warn()
-        elif not self.has_timer:
-            with contextlib.suppress(RuntimeError):  # no thread can start during an exit
-                self.has_timer = True
-                _thread.start_new_thread(self._warn_after, (pause,))
-
-    def _warn_after(self, pause: float) -> None:
-        time.sleep(pause)
-        self.has_timer = False
-        self._warn_in_time()
-
-    def _take_warnings(self) -> tuple[int, str]:
-        """Returns the number of their events, and the last cause."""
-        total, error = 0, None
-        with contextlib.suppress(IndexError):
-            while True:
-                error, count = self.for_warning.popleft()
-                total += count
-        return total, str(error)
-
-    def _log(self, count: int, cause: str) -> None:
-        self.quiet_until = time.monotonic() + WARNING_INTERVAL
-        noun, verb = ("event", "has") if count == 1 else ("events", "have")
-        log.warning('%d %s for bus "%s" %s failed: %s', count, noun, self.bus, verb, cause)
-
-    def drop_warnings(self) -> None:
-        count, _ = self._take_warnings()
-        self.n_told += count
-
-    def warn(self) -> None:
-        count, cause = self._take_warnings()
-        if count:
-            self._log(count, cause)
-            self.n_told += count
+        is_held = self.flushes or time.monotonic() < self.quiet_until
+        return not self.for_callback and bool(is_held or not self.for_warning)
 
     def warn_at_exit(self) -> None:
-        """Includes what another thread is about to tell, because the exit does not wait for it."""
-        self.warn()
-        if self.n_failed > self.n_failed_at_exit and (count := self.n_failed - self.n_told) > 0:
-            self.n_failed_at_exit = self.n_failed
-            self._log(count, self.last_cause)
+        """Includes what another thread is still telling, because the exit waits no longer."""
+        if losses := [*self.for_callback, *self.for_warning]:
+            self._log(losses, depth.get())

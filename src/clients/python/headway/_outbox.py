@@ -18,6 +18,7 @@ from typing import Any, Callable
 from ._calls import to_envelope
 from ._losses import Losses, OnError
 from ._protocol import ATTEMPT_MIN, Answer, Backoff, Request, bus_path, is_temporary
+from ._reports import depth
 from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
 
 BUFFER_EVENTS, BUFFER_BYTES = 8192, 4 << 20
@@ -66,6 +67,12 @@ class Pipe:
     def encode(self, data: Any) -> bytes:
         return b'%s,"data":%s}' % (self.head, encode_and_warn(data))
 
+    def convert(self, item: Any) -> str | bytes:
+        """Returns a string to join, or else an event. It can log, so call it without a lock."""
+        if isinstance(item, (bytes, bytearray)):
+            raise TypeError("pipe() got bytes; decode them first, as text=True of Popen does")
+        return item if self.join and isinstance(item, str) else self.encode(item)
+
     def check(self) -> None:
         if self.error is not None:
             raise self.error
@@ -79,7 +86,9 @@ class Entry:
     number: int
     offset: int
     pipe: Pipe | None
+    depth: int  # of the report that has sent it
     is_withdrawn: bool = False
+    is_reported: bool = False  # as unsent
 
     def is_wanted(self) -> bool:
         return not (self.is_withdrawn if self.pipe is None else self.pipe.is_ended)
@@ -198,7 +207,6 @@ class Outbox:
         self.pid = os.getpid()
         self.losses.clear()
         self.obstacle: str | None = None  # why the latest attempt has failed
-        self.warned_end = 0  # the events before this number were reported as unsent
         self.entries: collections.deque[Entry] = collections.deque()
         self.n_events = self.n_bytes = 0  # of all that were ever added
         self.holders: dict[Pipe, None] = {}  # the pipes that hold strings, as an ordered set
@@ -207,8 +215,6 @@ class Outbox:
         self.batch_end = 0  # the number of the first event after the batch
         self.next_batch_at = -math.inf
         self.urgent_end = 0  # the events before this number do not wait for that time
-        self.failure: Error | None = None  # for the next flush()
-        self.n_failed = 0
         self.has_news = False  # whether the sender has to be woken
 
     # For callers
@@ -218,7 +224,7 @@ class Outbox:
             raise Error(f'the publisher of bus "{self.bus}" is closed', "closed")
 
     def _append(self, text: bytes, pipe: Pipe | None) -> Entry:
-        entry = Entry(text, self.n_events, self.n_bytes, pipe)
+        entry = Entry(text, self.n_events, self.n_bytes, pipe, depth.get())
         self.n_events += 1
         self.n_bytes += len(text)
         self.has_news |= not self.entries
@@ -238,14 +244,13 @@ class Outbox:
             self.release(pipe)
         return self._append(text, None)
 
-    def add_item(self, pipe: Pipe, item: Any) -> None:
+    def add_item(self, pipe: Pipe, item: str | bytes) -> None:
+        """`item` is a result of Pipe.convert()."""
         pipe.check()
         self.check_open()
-        if isinstance(item, (bytes, bytearray)):
-            raise TypeError("pipe() got bytes; decode them first, as text=True of Popen does")
-        if not pipe.join or not isinstance(item, str):
+        if isinstance(item, bytes):
             self.release(pipe)
-            pipe.last = self._append(pipe.encode(item), pipe)
+            pipe.last = self._append(item, pipe)
             return
         size, now = len(item.encode(errors="surrogatepass")), time.monotonic()
         if now >= pipe.due or pipe.held_bytes + size > JOIN_BYTES:
@@ -290,20 +295,13 @@ class Outbox:
             and entry.offset + len(entry.text) - first.offset <= BUFFER_BYTES
         )
 
-    def raise_failure(self) -> None:
-        error, count = self.failure, self.n_failed
-        self.failure, self.n_failed = None, 0
-        self.losses.drop_warnings()
-        if error is None:
-            return
-        if count > 1:
-            error.args = (f"{error}; {count} events have failed in all",)
-        raise error
-
-    def warn_of_losses(self) -> None:
-        unsent = [entry for entry in self.entries.copy() if entry.number >= self.warned_end]
-        self.warned_end = self.n_events
-        if count := sum(map(Entry.is_wanted, unsent)) + len(self.holders):
+    def warn_of_unsent(self) -> None:
+        """What a warning of the exit has just sent is left to a call at a greater depth."""
+        count = len(self.holders) if depth.get() == 0 else 0
+        for entry in self.entries.copy():
+            if entry.is_wanted() and not entry.is_reported and entry.depth <= depth.get():
+                count, entry.is_reported = count + 1, True
+        if count:
             log.warning(
                 'events for bus "%s" are unsent at exit: %d (%s); '
                 "to wait for them, call flush() or close() of the publisher",
@@ -311,7 +309,6 @@ class Outbox:
                 count,
                 self.obstacle or "headwayd has not answered in time",
             )
-        self.losses.warn_at_exit()
 
     # For the sender
 
@@ -381,21 +378,19 @@ class Outbox:
         self.obstacle = None if failed else str(error)
         if self.batch.is_key_in_doubt:
             error.in_doubt, error.args = True, (f"{error}; the events may have been published",)
-        n_failed = self.n_failed
+        counts: collections.Counter[int] = collections.Counter()
         for entry in filter(Entry.is_wanted, failed):
-            self._fail(entry.pipe, error)
-        if self.n_failed > n_failed:
-            self.losses.add(error, self.n_failed - n_failed)
+            if entry.pipe is None:
+                counts[entry.depth] += 1
+            else:
+                self._fail(entry.pipe, error)
+        for sent_at, count in counts.items():
+            self.losses.add(error, count, sent_at)
         self._remove_settled(self.batch)
         return pause
 
-    def _fail(self, pipe: Pipe | None, error: Error) -> None:
+    def _fail(self, pipe: Pipe, error: Error) -> None:
         """Each caller gets a copy, because raising an exception changes its traceback."""
-        if pipe is None:
-            self.failure = self.failure or copy.copy(error)
-            self.failure.in_doubt |= error.in_doubt
-            self.n_failed += 1
-            return
         pipe.error = copy.copy(error)
         self.end(pipe)
         pipe.on_failure()

@@ -9,11 +9,16 @@ import time
 from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterator, Sized
 
 from ._outbox import Entry, Pipe, encode_event
-from ._senders import TaskSender, ThreadSender, exit_hook
+from ._reports import depth, start_thread
+from ._senders import TaskSender, ThreadSender, exit_hook, note_flush
 from ._types import Duration, Error, job_cancellation, log, warn_once
 
 ITEMS_PER_TURN = 64  # after which a pipe lets other tasks run, even if its iterable never waits
 BLOCKING_MAX = 0.2  # seconds for which a plain iterator may hold up an event loop without a warning
+_UNSAFE = (
+    'the last events for bus "%s" will be lost if this process is terminated, as at '
+    "the end of a pool; call flush() of the publisher at the end of each task"
+)
 _BLOCKING = (
     "the iterable of pipe() blocks the event loop, so its items are sent late; "
     "pass an asynchronous iterable, or use the publisher of Client"
@@ -110,28 +115,32 @@ class Publisher:
         `options` are the keywords of publish(), except `key`.
         """
         text = encode_event(topic, data, options)
+        # The warning of an exit must not prolong it by waiting for room.
+        is_last = exit_hook.has_begun and depth.get() > 0
         with self._sender.lock:
             entry = self._outbox.add(topic, text)
             with _withdrawing_if_interrupted(entry):
-                self._sender.wait_for(lambda: self._outbox.has_room(entry))
+                self._sender.wait_for(lambda: is_last or self._outbox.has_room(entry))
             is_safe = self._sender.confirm(entry)
-        if not is_safe:
-            log.warning(
-                'the last events for bus "%s" will be lost if this process is terminated, as at '
-                "the end of a pool; call flush() of the publisher at the end of each task",
-                self._outbox.bus,
-            )
+        # The caller may be a log handler, in which case the thread has to wait for its return.
+        if not is_safe and (thread := start_thread(log.warning, _UNSAFE, self._outbox.bus)):
+            thread.join(1)
         exit_hook.repeat_if_past()
 
     def flush(self) -> None:
         """Waits for all that was sent, and raises the first failure of send() since the last
         flush.
         """
-        with self._sender.lock, self._outbox.losses.awaited():
+        lock, losses = self._sender.lock, self._outbox.losses
+        note_flush(self._outbox)
+        with losses.awaited(), lock:
             self._sender.patience = 0
             last = self._outbox.release_all()
             self._sender.wait_for(lambda: self._outbox.is_settled(last))
-            self._outbox.raise_failure()
+            failure = losses.take_failure()
+        losses.await_callbacks()
+        if failure is not None:
+            raise failure
 
     def close(self) -> None:
         """Refuses further events, and then flushes."""
@@ -159,7 +168,7 @@ class Publisher:
     def _pump(self, pipe: Pipe, source: _Source) -> None:
         cancellation = job_cancellation.get(None)
         try:
-            for item in source.begin(iter):
+            for item in map(pipe.convert, source.begin(iter)):
                 with self._sender.lock:
                     if cancellation is not None and cancellation.is_set():
                         self._outbox.end(pipe)
@@ -210,10 +219,12 @@ class AsyncPublisher:
     async def flush(self) -> None:
         """Like Publisher.flush()."""
         self._sender.enter_loop()
+        note_flush(self._outbox)
         last = self._outbox.release_all()
         with self._outbox.losses.awaited():
             await self._sender.wait_for(lambda: self._outbox.is_settled(last))
-            self._outbox.raise_failure()
+            if (failure := self._outbox.losses.take_failure()) is not None:
+                raise failure
 
     async def close(self) -> None:
         """Like Publisher.close()."""
@@ -261,7 +272,7 @@ class AsyncPublisher:
             async for item in source.begin_async():
                 if pipe.is_ended:
                     raise Error("the pipe has ended", "closed")
-                self._outbox.add_item(pipe, item)
+                self._outbox.add_item(pipe, pipe.convert(item))
                 await self._sender.wait_for(lambda: self._outbox.has_room(pipe.last))
                 if (count := count + 1) % ITEMS_PER_TURN == 0:
                     await asyncio.sleep(0)

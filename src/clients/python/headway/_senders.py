@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import _thread
 import asyncio
+import concurrent.futures.thread  # noqa: F401 (the resolver of gevent cannot import it at the exit)
 import contextlib
 import contextvars
 import os
@@ -16,15 +17,18 @@ import weakref
 from typing import Awaitable, Callable
 
 from ._exit import ExitHook, find_patience
+from ._losses import POLL, find_losses
 from ._outbox import Entry, Outbox
 from ._protocol import Answer, Request
 
 LINGER = 1  # seconds for which an idle thread waits for further events
-EXIT_POLL = 0.005  # seconds
 
 Send = Callable[[Request], Answer]
 
 _senders: weakref.WeakSet[ThreadSender | TaskSender] = weakref.WeakSet()
+_heirs: list[ThreadSender] = []  # of publishers whose event loops have ended before the exit
+# The process ids and buses for which a worker of a pool has shown that it flushes.
+_flushed: set[tuple[int, str]] = set()
 
 
 def _reset_if_inherited(sender: ThreadSender | TaskSender) -> None:
@@ -32,7 +36,6 @@ def _reset_if_inherited(sender: ThreadSender | TaskSender) -> None:
     if sender.outbox.pid != os.getpid():
         sender.reset()
         sender.outbox.clear()
-        exit_hook.cover_children()
 
 
 def _leave_events_to_parent() -> None:
@@ -40,17 +43,30 @@ def _leave_events_to_parent() -> None:
         _reset_if_inherited(sender)
 
 
+def _tell_losses() -> bool:
+    return all([losses.proceed_at_exit() for losses in find_losses()])
+
+
 def _finish(deadline: float) -> None:
-    _leave_events_to_parent()
-    senders = [sender.for_exit() for sender in list(_senders)]
     try:
+        _leave_events_to_parent()
         while time.monotonic() < deadline:
-            if all([sender.proceed_at_exit(deadline) for sender in senders]):
+            # A report can publish, and a sender can fail, while the other is being asked.
+            is_told = _tell_losses()
+            are_idle = all([sender.proceed_at_exit(deadline) for sender in list(_senders)])
+            if is_told and are_idle and _tell_losses():
                 break
-            time.sleep(EXIT_POLL)
+            time.sleep(POLL)
     finally:
-        for sender in senders:
-            sender.outbox.warn_of_losses()
+        for sender in list(_senders):
+            sender.outbox.warn_of_unsent()
+        for losses in find_losses():
+            losses.warn_at_exit()
+
+
+def note_flush(outbox: Outbox) -> None:
+    if find_patience():
+        _flushed.add((outbox.pid, outbox.bus))
 
 
 def _adopt(outbox: Outbox, send: Send) -> None:
@@ -59,17 +75,6 @@ def _adopt(outbox: Outbox, send: Send) -> None:
         sender = ThreadSender(outbox, send)
         with sender.lock:
             sender.wait_for(lambda: True)
-
-
-def _warn_finally(outbox: Outbox) -> None:
-    if outbox.pid == os.getpid():
-        outbox.losses.warn()
-
-
-def _register(sender: ThreadSender | TaskSender) -> None:
-    _senders.add(sender)
-    exit_hook.cover_children()
-    weakref.finalize(sender, _warn_finally, sender.outbox).atexit = False
 
 
 os.register_at_fork(after_in_child=_leave_events_to_parent)
@@ -86,14 +91,14 @@ class ThreadSender:
     def __init__(self, outbox: Outbox, send: Send) -> None:
         self.outbox, self.send = outbox, send
         self.reset()
-        _register(self)
+        _senders.add(self)
 
     def reset(self) -> None:
         self._lock = threading.RLock()
         self.news, self.progress = threading.Condition(self._lock), threading.Condition(self._lock)
         self.thread: object | None = None  # the ticket of the thread that sends
-        self.reporter: int | None = None  # the id of that thread, while it calls the program
-        self.patience: float | None = None  # the seconds that confirm() has left
+        # The seconds that confirm() has left.
+        self.patience: float | None = 0 if (os.getpid(), self.outbox.bus) in _flushed else None
 
     @property
     def lock(self) -> threading.RLock:
@@ -115,15 +120,13 @@ class ThreadSender:
             # An exit handler may be unable to start a thread. Its events are left to exit_hook.
             if threading.main_thread().is_alive() or not condition():
                 raise
-        if self.reporter == threading.get_ident() and not condition():
-            raise RuntimeError("on_error and log handlers cannot wait for their own publisher")
         self.progress.wait_for(condition)
 
     def confirm(self, entry: Entry) -> bool:
         """Waits for `entry` in a process without a normal exit. Returns False when that ends."""
         if self.patience is None:
             self.patience = find_patience()
-        if self.patience <= 0 or self.thread is None or self.reporter is not None:
+        if self.patience <= 0 or self.thread is None:
             return True
         began = time.monotonic()
         self.outbox.hurry()
@@ -134,9 +137,6 @@ class ThreadSender:
         self.patience -= time.monotonic() - began
         return self.patience > 0
 
-    def for_exit(self) -> ThreadSender:
-        return self
-
     def proceed_at_exit(self, deadline: float) -> bool:
         """Returns whether all is done. Python 3.12 starts no thread then, so this one may send."""
         with self.lock:
@@ -145,7 +145,7 @@ class ThreadSender:
                 self._wake()
             request = self.outbox.next_request() if self.thread is None else None
             if request is None:
-                return self.outbox.is_idle() and self.reporter is None
+                return self.outbox.is_idle()
         request.deadline = min(request.deadline, deadline)
         time.sleep(max(min(self._attempt(request), deadline - time.monotonic()), 0))
         return False
@@ -175,9 +175,8 @@ class ThreadSender:
         except Exception as error:
             with self.lock:
                 pause = self.outbox.reject(error)
-                self.reporter = threading.get_ident()
+                self.progress.notify_all()
         self.outbox.losses.report()
-        self.reporter = None
         return pause
 
     def _run(self, ticket: object) -> None:
@@ -194,19 +193,16 @@ class TaskSender:
     ) -> None:
         self.outbox, self.send, self.send_blocking = outbox, send, send_blocking
         self.reset()
-        _register(self)
+        _senders.add(self)
         self.adoption = weakref.finalize(self, _adopt, outbox, send_blocking)
         self.adoption.atexit = False
 
-    def for_exit(self) -> ThreadSender | TaskSender:
-        """The event loop has ended, unless it has a thread of its own."""
-        if self.outbox.is_idle() or (self.loop is not None and self.loop.is_running()):
-            return self
-        self.adoption.detach()
-        _senders.discard(self)
-        return ThreadSender(self.outbox, self.send_blocking)
-
     def proceed_at_exit(self, _deadline: float) -> bool:
+        """A thread takes over, unless the event loop has one of its own and still runs."""
+        if not self.outbox.is_idle() and not (self.loop is not None and self.loop.is_running()):
+            self.adoption.detach()
+            _senders.discard(self)
+            _heirs.append(ThreadSender(self.outbox, self.send_blocking))
         return self.outbox.is_idle()
 
     def reset(self) -> None:
@@ -242,6 +238,13 @@ class TaskSender:
         self.progress.set()
         self.progress.clear()
 
+    def _report(self) -> None:
+        """Log handlers may need the main event loop, but may be waiting for any other."""
+        self.outbox.losses.call_back()
+        if threading.current_thread() is threading.main_thread():
+            self.outbox.losses.warn()
+        self.outbox.losses.report()
+
     async def wait_for(self, condition: Callable[[], bool]) -> None:
         while True:
             is_needed = self.outbox.has_news or self.timer is None
@@ -258,7 +261,8 @@ class TaskSender:
                 self.outbox.accept(await self.send(request))
             except Exception as error:
                 pause = self.outbox.reject(error)
-                self.outbox.losses.report()
+                self._tell_progress()
+                self._report()
                 await asyncio.sleep(pause)
         self.task, self.outbox.has_news = None, False
         self._tell_progress()

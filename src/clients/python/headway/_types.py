@@ -8,7 +8,6 @@ import datetime
 import decimal
 import functools
 import json
-import logging
 import math
 import os
 import re
@@ -16,13 +15,15 @@ import threading
 import uuid
 from typing import Any, Callable, Union
 
+from ._reports import Log
+
 Duration = Union[float, datetime.timedelta]
 Json = dict[str, Any]
 
 PROGRESS_MAX_BYTES = 1024
 RETRY_MAX_MS = 24 * 3600 * 1000
 
-log = logging.getLogger("headway")
+log = Log("headway")
 
 
 @functools.lru_cache(256)

@@ -206,6 +206,8 @@ class Worker:
                 self._announce_stop()
             self.is_stopping = True
             self.membership.end()
+        if self.is_bus_closed:
+            log.warning('bus "%s" was closed, together with its unfinished jobs', self.group.bus)
         if self.error is not None:
             raise self.error
 
@@ -332,7 +334,6 @@ class Worker:
     def give_up(self, error: Error) -> None:
         if not is_closed(error):
             self.fail(error)
-        elif not self.is_bus_closed:
-            log.warning('bus "%s" was closed, together with its unfinished jobs', self.group.bus)
+        else:
             self.is_bus_closed = True
             self.stop()
