@@ -284,6 +284,8 @@ handle (HwDBusPeer *peer, GDBusMessage *message, gpointer user_data)
   *call = (HwDBusCall){ hw_dbus_door_ref (user_data), hw_dbus_peer_ref (peer), NULL, message,
                         g_dbus_message_get_body (message) };
   call->door->n_calls++;
+  if (peer->shortcuts.length > 0)
+    peer->read_shortcuts (&peer->shortcuts);
   if (peer->caller.principal == NULL)
     refuse_unknown (call);
   else if ((g_queue_is_empty (&peer->promises) || !hw_dbus_promise_hold (call)) &&

@@ -53,6 +53,10 @@ typedef struct
   gboolean is_known; /* `caller` is complete */
   gboolean has_left;
   HwPresence *presence; /* owned, nullable */
+  /* Its publishers with `as-calls` (borrowed). Their lines are read before each of its calls, which
+   * could otherwise overtake them. */
+  GQueue shortcuts;
+  void (*read_shortcuts) (GQueue *shortcuts);
 
   /* For HwDBusPeers alone. */
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */

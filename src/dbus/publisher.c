@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -27,6 +28,8 @@
  * and is refused unless this many more sockets would be granted. */
 #define IDLE_US       (2 * G_TIME_SPAN_SECOND)
 #define SPARE_SOCKETS 64
+/* Turns of its publishers before a call. They suffice for the lines that libheadway sends ahead. */
+#define CATCH_UP_TURNS 8
 
 typedef struct
 {
@@ -273,6 +276,7 @@ publisher_close (Publisher *self)
 {
   hw_dbus_charge_release (&self->charge);
   g_queue_unlink (&self->door->publishers, &self->link);
+  g_queue_remove (&self->peer->shortcuts, self);
   if (self->as_calls)
     hw_polled_clear (&self->idle_check);
   hw_line_publisher_free (self->lines);
@@ -324,6 +328,33 @@ on_peer_left (HwDBusCharge *charge)
   self->has_left = TRUE;
   self->left_bytes = LEFT_BYTES;
   hw_line_publisher_hurry (self->lines);
+}
+
+static gboolean
+has_lines (Publisher *self)
+{
+  const HwLineBuffer *input = hw_line_publisher_get_input (self->lines);
+  int n = 0;
+
+  return input->start < input->end || (ioctl (self->fd, FIONREAD, &n) == 0 && n > 0);
+}
+
+/* A turn may close any publisher, so each one takes its place at the end before it runs. */
+static void
+read_shortcuts (GQueue *shortcuts)
+{
+  for (guint n_turns = 0, n_idle = 0; n_turns < CATCH_UP_TURNS && n_idle < shortcuts->length;)
+    {
+      Publisher *self = g_queue_peek_head (shortcuts);
+
+      g_queue_push_tail_link (shortcuts, g_queue_pop_head_link (shortcuts));
+      n_idle = has_lines (self) ? 0 : n_idle + 1;
+      if (n_idle > 0)
+        continue;
+      n_turns++;
+      hw_line_publisher_get_polled (self->lines)->is_ready = TRUE;
+      hw_line_publisher_run (self->lines);
+    }
 }
 
 /* --- OpenPublisher() ------------------------------------------------------------------------ */
@@ -460,6 +491,8 @@ open_publisher (HwDBusDoor *door,
   self->lines = hw_line_publisher_new (options, &publisher_class, self);
   if (self->as_calls)
     {
+      g_queue_push_tail (&peer->shortcuts, self);
+      peer->read_shortcuts = read_shortcuts;
       hw_polled_init (&self->idle_check, check_idle, self);
       hw_polled_set_due (&self->idle_check, g_get_monotonic_time () + IDLE_US);
     }

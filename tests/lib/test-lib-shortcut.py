@@ -167,6 +167,25 @@ class Shortcut(ShortcutCase):
         """
         )
 
+    def test_a_call_does_not_overtake_the_lines_of_a_burst(self):
+        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.check(
+            f"""
+            import threading
+            context = GLib.MainContext.default()
+            for _ in range(3): warm()
+            os.kill({self.daemon.pid}, signal.SIGSTOP)
+            for n in range(250): client.publish_async('b', 't', 1)
+            while context.iteration(False): pass
+            follower = threading.Thread(target=client.publish, args=['b', 't', 2])
+            follower.start()
+            time.sleep(0.1)
+            os.kill({self.daemon.pid}, signal.SIGCONT)
+            follower.join()
+        """
+        )
+        self.assertEqual(self.logged()[-251:], [1] * 250 + [2])
+
     def test_only_the_first_publishes_behind_an_unread_answer_are_calls(self):
         self.check(
             """
