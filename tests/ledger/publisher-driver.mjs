@@ -7,27 +7,44 @@ const [folder, order] = process.argv.slice(2);
 const [method, life, address, bus, topic, retryMs] = JSON.parse(order);
 const { Client } = await import(pathToFileURL(`${folder}/dist/index.js`));
 
-const client = new Client({ address, retryMs });
-const publisher = client.publisher(bus);
 const report = (...item) => console.log(JSON.stringify(item));
 const methods = {
-  publish: (line) => client.publish(bus, topic, line),
-  publishMany: (line) => client.publishMany(bus, [{ topic, data: line }]),
-  send: (line) => publisher.send(topic, line),
-  pipe: (line) => publisher.pipe(topic, [line]),
+  publish: (to, line) => client.publish(bus, to, line),
+  publishMany: (to, line) => client.publishMany(bus, [{ topic: to, data: line }]),
+  send: (to, line) => publisher.send(to, line),
+  pipe: (to, line) => publisher.pipe(to, [line]),
 };
 
+function onWarning(message) {
+  console.log(message);
+  report('report');
+  methods[method](`${topic}.log`, 'report').catch(() => {});
+}
+
+const client = new Client({ address, retryMs, ...(life === 'logging' && { onWarning }) });
+const publisher = client.publisher(bus);
+let next = 0; // the first event whose call has not returned
+
+// Without a listener, the signal would end the process before any of its code could run.
+process.on('SIGINT', () => {
+  report('failed', next);
+  process.exit();
+});
+process.on('uncaughtExceptionMonitor', (error) => report('crashed', String(error)));
+console.log(`pid ${process.pid}`);
+
 for await (const line of createInterface({ input: process.stdin })) {
-  const number = Number(line.slice('event-'.length));
   try {
-    await methods[method](line);
-    if (method !== 'send') report('confirmed', number);
+    await methods[method](topic, line);
+    if (method !== 'send') report('confirmed', next);
   } catch (error) {
-    report(error.inDoubt ? 'doubt' : 'refused', number);
+    report(error.inDoubt ? 'doubt' : 'refused', next);
   }
+  next++;
 }
 if (life === 'exit') process.exit();
-await publisher.flush().then(
-  () => report('flushed'),
-  () => report('failed', 0),
-);
+if (life === 'flush')
+  await publisher.flush().then(
+    () => report('flushed'),
+    () => report('failed', 0),
+  );

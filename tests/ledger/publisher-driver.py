@@ -5,13 +5,17 @@ Each order gets a process, which is forked before it has a client, because impor
 """
 import asyncio
 import contextlib
+import ctypes
+import functools
 import gc
 import importlib
 import itertools
 import json
+import logging
 import multiprocessing
 import os
 import select
+import signal
 import sys
 
 import gi.overrides
@@ -22,6 +26,7 @@ gi.require_version("Headway", "1")
 from gi.repository import GLib, Headway  # noqa: E402 (the version has to be chosen first)
 
 ERRORS = (headway.Error, GLib.Error)
+REPORT = "report"  # the data of an event for a message of the client
 
 
 def report(*item):
@@ -44,9 +49,16 @@ def is_in_doubt(error):
 
 @contextlib.contextmanager
 def reporting_event(line, confirms):
+    if line == REPORT:
+        with contextlib.suppress(*ERRORS):
+            yield
+        return
     number = int(line.removeprefix("event-"))
     try:
         yield
+    except (KeyboardInterrupt, asyncio.CancelledError):
+        report("failed", number)
+        raise
     except ERRORS as error:
         os.write(1, f"{error}\n".encode())
         report("doubt" if is_in_doubt(error) else "refused", number)
@@ -64,6 +76,24 @@ def reporting_flush(is_last):
     else:
         if is_last:
             report("flushed")
+
+
+def to_line(message):
+    """Of a log record. A message of the client is printed as well, as by a second handler."""
+    if message.startswith("event-"):
+        return message
+    os.write(1, f"{message}\n".encode())
+    report("report")
+    return REPORT
+
+
+class Handler(logging.Handler):
+    def __init__(self, publish):
+        super().__init__()
+        self.publish = publish
+
+    def emit(self, record):
+        self.publish(to_line(record.getMessage()))
 
 
 class Blocking:
@@ -89,10 +119,24 @@ class Blocking:
     def pipe(self, line):
         return self.publisher.pipe(self.topic, [line])
 
-    def feed(self, lines, flushes=False, is_last=True):
+    def hand_over(self, line):
+        with reporting_event(line, confirms=self.method in ("publish", "publish_many", "pipe")):
+            getattr(self, self.method)(line)
+
+    def install_log_handler(self):
+        """Returns the function that logs a line."""
+        headway._outbox.BUFFER_EVENTS = 1  # so that the handler has to wait for room
+        logging.getLogger().addHandler(Handler(self.hand_over))
+        return logging.warning
+
+    def await_input(self):
+        """Reading it is enough, unless there is a main loop to run."""
+
+    def feed(self, lines, flushes=False, is_last=True, logs=False):
+        hand_over = self.install_log_handler() if logs else self.hand_over
         for line in lines:
-            with reporting_event(line, confirms=self.method in ("publish", "publish_many", "pipe")):
-                getattr(self, self.method)(line)
+            hand_over(line)
+            self.await_input()
         if flushes:
             with reporting_flush(is_last):
                 self.publisher.flush()
@@ -103,11 +147,29 @@ class Asyncio(Blocking):
         self.client = headway.AsyncClient(address, retry_for=retry_ms / 1000)
         self.publisher = self.client.publisher(self.bus)
 
-    def feed(self, lines, flushes=False, is_last=True):
+    async def hand_over(self, line):
+        with reporting_event(line, confirms=self.method != "send"):
+            await getattr(self, self.method)(line)
+
+    def install_log_handler(self):
+        loop, futures = asyncio.get_running_loop(), {}
+
+        def publish(line):
+            if not loop.is_closed():
+                futures[line] = asyncio.run_coroutine_threadsafe(self.hand_over(line), loop)
+
+        async def log(line):
+            logging.warning(line)
+            await asyncio.wrap_future(futures[line])
+
+        logging.getLogger().addHandler(Handler(publish))
+        return log
+
+    def feed(self, lines, flushes=False, is_last=True, logs=False):
         async def run():
+            hand_over = self.install_log_handler() if logs else self.hand_over
             while line := await asyncio.to_thread(next, lines, None):
-                with reporting_event(line, confirms=self.method != "send"):
-                    await getattr(self, self.method)(line)
+                await hand_over(line)
             if flushes:
                 with reporting_flush(is_last):
                     await self.publisher.flush()
@@ -135,11 +197,9 @@ class Library(Blocking):
 
         data = self.encode(line)
         self.client.publish_async(self.bus, self.topic, data, None, on_done, **self.named)
-        self.await_input()
 
     def publish_unheard(self, line):
         self.client.publish_async(self.bus, self.topic, self.encode(line), **self.named)
-        self.await_input()
 
     def send_async(self, line):
         def on_done(publisher, result):
@@ -147,9 +207,18 @@ class Library(Blocking):
                 publisher.send_event_finish(result)
 
         self.publisher.send_async(self.topic, self.encode(line), None, on_done)
-        self.await_input()
+
+    def install_log_handler(self):
+        """The bindings have no g_log(), in which a second message would be fatal."""
+        levels = GLib.LogLevelFlags.LEVEL_MESSAGE | GLib.LogLevelFlags.LEVEL_WARNING
+        for domain in "Program", "Headway":
+            GLib.log_set_handler(domain, levels, lambda *call: self.hand_over(to_line(call[2])))
+        g_log = functools.partial(ctypes.CDLL("libglib-2.0.so.0").g_log, b"Program")
+        return lambda line: g_log(int(GLib.LogLevelFlags.LEVEL_MESSAGE), b"%s", line.encode())
 
     def await_input(self):
+        if self.method in ("publish", "send"):
+            return
         loop = GLib.MainLoop()
         GLib.io_add_watch(0, GLib.PRIORITY_LOW, GLib.IO_IN | GLib.IO_HUP, lambda *_: loop.quit())
         loop.run()
@@ -160,8 +229,10 @@ FLAVORS = {"library": Library, "blocking": Blocking, "asyncio": Asyncio}
 
 def live(flavor, method, life, *target):
     program, lines = FLAVORS[flavor](method, *target), iter(read_line, "")
-    if life in ("flush", "exit", "service"):
-        program.feed(lines, flushes=life == "flush")
+    if life == "ctrl-c":
+        headway._exit.EXIT_SECONDS = 3600
+    if life in ("flush", "exit", "service", "logging", "ctrl-c"):
+        program.feed(lines, flushes=life == "flush", logs=life == "logging")
         return program
     program.feed(itertools.islice(lines, 1), flushes=True, is_last=False)
     if life == "multiprocessing":
@@ -177,22 +248,31 @@ def live(flavor, method, life, *target):
     return program
 
 
+def note_end(descriptor, status):
+    with contextlib.suppress(OSError):
+        if os.WIFSIGNALED(status) and os.WTERMSIG(status) != signal.SIGINT:
+            os.write(descriptor, f'\n["crashed", {os.WTERMSIG(status)}]\n'.encode())
+    os.close(descriptor)
+
+
 def main():
     orders = json.loads(sys.argv[1])
     if any(order[0] == "asyncio" for _, order in orders):
         headway.AsyncClient()  # for its imports
     gc.freeze()
+    children = {}
     for descriptor, order in orders:
-        if os.fork() == 0:
+        if (pid := os.fork()) == 0:
             for standard in range(3):
                 os.dup2(descriptor, standard)
             for inherited, _ in orders:
                 os.close(inherited)
+            os.write(1, f"pid {os.getpid()}\n".encode())
             return live(*order)
-    for descriptor, _ in orders:
-        os.close(descriptor)
-    for _ in orders:
-        os.wait()
+        children[pid] = descriptor
+    while children:
+        pid, status = os.wait()
+        note_end(children.pop(pid), status)
     return None
 
 

@@ -4,6 +4,7 @@
 A program is a process that publishes the lines of its input, such as `event-3`. It prints the items
 that publisher_judge.py describes, among the messages of its client.
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -16,11 +17,18 @@ from gate import receive, send
 
 HERE = pathlib.Path(__file__).resolve().parent
 COUNT = re.compile(r"(\d+) (?:of the|events? for bus)|unsent at exit: (\d+)")
-COMMANDS = """while read -r line; do
+# Ctrl-C ends a command, and the shell goes on to report that.
+COMMANDS = """trap 'is_over=1' INT
+echo "pid $$"
+while [ -z "$is_over" ] && read -r line; do
   if "$@" "$line"; then kind=confirmed; else kind=doubt; fi
   echo "[\\"$kind\\", ${line#event-}]"
-done"""
-PIPE = """if "$@"; then echo '["flushed"]'; else echo '["failed", 0]'; fi"""
+done
+[ -z "$is_over" ] || echo "[\\"failed\\", ${line#event-}]"
+"""
+PIPE = """trap : INT
+echo "pid $$"
+if "$@"; then echo '["flushed"]'; else echo '["failed", 0]'; fi"""
 
 
 class Program:
@@ -30,6 +38,8 @@ class Program:
         self.ours, self.theirs = map(world.cleanups.enter_context, socket.socketpair())
         self.record, self.lines, self.rest = [], [], b""
         self.handed, self.has_ended = 0, False
+        self.pid = self.pidfd = None  # from its first line
+        self.cleanups = world.cleanups
         self.loop.watch(self.ours, self.on_readable)
 
     def hand_over(self, end):
@@ -40,6 +50,23 @@ class Program:
     def end_input(self):
         self.ours.shutdown(socket.SHUT_WR)
 
+    def press_ctrl_c(self):
+        """As in a terminal, the signal reaches the command that a shell is running."""
+        if self.way.run is not run_python:
+            os.killpg(self.pid, signal.SIGINT)
+            return
+        with contextlib.suppress(ProcessLookupError):
+            signal.pidfd_send_signal(self.pidfd, signal.SIGINT)
+
+    def is_asleep(self):
+        """Whether none of its threads has work."""
+        try:
+            paths = pathlib.Path(f"/proc/{self.pid}/task").glob("*/stat")
+            states = {path.read_text().rpartition(")")[2].split()[0] for path in paths}
+        except OSError:
+            return True
+        return states <= {"S", "Z"}
+
     def on_readable(self):
         data = receive(self.ours)
         *lines, self.rest = (self.rest + data).split(b"\n")
@@ -47,6 +74,13 @@ class Program:
             self.lines.append(line)
             if line.startswith('["'):
                 self.record.append(tuple(json.loads(line)))
+            elif line.startswith("pid "):
+                self.pid = int(line.split()[1])
+                if self.cell.life == "ctrl-c" and self.way.run is run_python:
+                    self.pidfd = os.pidfd_open(self.pid)  # the driver reaps it, which frees the id
+                    self.cleanups.callback(os.close, self.pidfd)
+            elif line.startswith("RecursionError"):
+                self.record.append(("crashed", "RecursionError"))
             elif line.startswith("gi.repository.Headway.Error"):  # of the final flush in a child
                 self.record.append(("failed", 0))
             elif found := COUNT.search(line):
@@ -56,11 +90,16 @@ class Program:
             self.loop.unwatch(self.ours)
 
 
+def hear_ctrl_c():
+    """A test that runs in the background inherits an ignored SIGINT."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
 def spawn(world, command, **options):
     """Nothing reaps the process before its group is killed, so the id cannot be reused."""
     env = {**world.setup.client_env, "HEADWAY_TOKEN": world.token}
     env = {name: value for name, value in env.items() if value}
-    process = world.spawn(command, env, start_new_session=True, **options)
+    process = world.spawn(command, env, start_new_session=True, preexec_fn=hear_ctrl_c, **options)
     world.cleanups.callback(os.killpg, process.pid, signal.SIGKILL)
 
 

@@ -9,10 +9,15 @@ A record is a list of these items, where the numbers count the events of the pro
     ("count", K)      K events, which are not named, may not have been published
     ("flushed",)      every event without an error of its own was published
     ("failed", N)     any event from N on may not have been published
+    ("report",)       the log handler has got a message of the client, and publishes it
+    ("crashed", S)    the process has died of the signal S, or with the Python exception S
 """
 import dataclasses
 
 from reader_judge import RIGHT
+
+# For each event: its own report, and those that follow if each report fails in turn.
+REPORTS_MAX = 3
 
 
 @dataclasses.dataclass
@@ -43,6 +48,10 @@ def count_silent(facts, record):
 
 def judge(facts, record):
     """Returns a verdict and its explanation."""
+    if causes := told(record, "crashed"):
+        return "crash", f"the program has died of {causes[0]}"
+    if (count := record.count(("report",))) > REPORTS_MAX * facts.handed:
+        return "endless reports", f"the log handler has got {count}"
     if false := missing(facts).intersection(told(record, "confirmed")):
         return "false success", f"{false} were confirmed"
     if ("flushed",) in record and (false := unnamed(facts, record)):

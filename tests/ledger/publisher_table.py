@@ -10,17 +10,27 @@ from publisher_clients import run_commands, run_node, run_pipes, run_python
 OBSTACLES = {**DISRUPTIONS, **REFUSALS}
 
 # What the process does. Only the first one calls flush(), and one that @stays never gets to the end
-# of its input. The last three publish one event, and leave the others to a child.
-Life = collections.namedtuple("Life", "stays", defaults=(False,))
+# of its input. With "logging", a log handler publishes the events, and also the client's own
+# reports. One that @is_interrupted gets Ctrl-C while its last events cannot leave. The last three
+# publish one event, and leave the others to a child.
+Life = collections.namedtuple("Life", "stays is_interrupted", defaults=(False, False))
 LIVES = {
     "flush": Life(),
     "exit": Life(),
     "service": Life(stays=True),
+    "logging": Life(),
+    "ctrl-c": Life(is_interrupted=True),
     "fork": Life(),
     "multiprocessing": Life(),
     "gevent": Life(stays=True),
 }
-UNFORKED = ("flush", "exit", "service")
+# A program with a client in its own process can have these, whichever way it publishes.
+EMBEDDED = ("logging", "ctrl-c")
+CALLS = ("flush", *EMBEDDED)
+UNFLUSHED = ("exit", "service", *EMBEDDED)
+UNFORKED = ("flush", *UNFLUSHED)
+ENDING = ("flush", "ctrl-c")  # of a command
+PIPED = (*ENDING, "service")
 FORKED = (*UNFORKED, "fork", "multiprocessing")
 
 
@@ -28,7 +38,7 @@ FORKED = (*UNFORKED, "fork", "multiprocessing")
 class Way:
     run: object
     flavor: str
-    lives: tuple = ("flush",)
+    lives: tuple = CALLS
     transport: str = "http"
     outlasts: tuple = ("none", "flood", "cut", "restart")  # without losing an event
     repeats: bool = False  # unconfirmed events, after it has lost its connection
@@ -45,24 +55,26 @@ def over_both(name, *arguments, **options):
 
 STREAM = {"repeats": True, "awaits_room": True}
 WAYS = {
-    **over_both("command", run_commands, "--string", outlasts=("none",)),
-    **over_both("lines", run_pipes, "--lines", ("flush", "service"), outlasts=("none",), **STREAM),
-    **over_both("retry", run_pipes, "--lines --retry=5m", ("flush", "service"), **STREAM),
-    **over_both("json-lines", run_pipes, "--json-lines --retry=5m", line=b'"%s"', **STREAM),
-    **over_both("ndjson", run_pipes, "--ndjson --retry=5m", line=b'{"data":"%s"}', **STREAM),
-    **over_both("library-publish", run_python, "library publish", ("flush", "fork")),
-    **over_both("library-async", run_python, "library publish_async", ("exit", "service")),
-    **over_both("library-unheard", run_python, "library publish_unheard", ("exit", "service")),
+    **over_both("command", run_commands, "--string", ENDING, outlasts=("none",)),
+    **over_both("lines", run_pipes, "--lines", PIPED, outlasts=("none",), **STREAM),
+    **over_both("retry", run_pipes, "--lines --retry=5m", PIPED, **STREAM),
+    **over_both("json-lines", run_pipes, "--json-lines --retry=5m", ENDING, line=b'"%s"', **STREAM),
+    **over_both(
+        "ndjson", run_pipes, "--ndjson --retry=5m", ENDING, line=b'{"data":"%s"}', **STREAM
+    ),
+    **over_both("library-publish", run_python, "library publish", (*CALLS, "fork")),
+    **over_both("library-async", run_python, "library publish_async", UNFLUSHED),
+    **over_both("library-unheard", run_python, "library publish_unheard", UNFLUSHED),
     **over_both("library-send", run_python, "library send", FORKED, **STREAM),
     **over_both("library-send-async", run_python, "library send_async", UNFORKED, **STREAM),
     "python-many": Way(run_python, "blocking publish_many"),
-    "python-publish": Way(run_python, "blocking publish", ("flush", "fork", "gevent")),
+    "python-publish": Way(run_python, "blocking publish", (*CALLS, "fork", "gevent")),
     "python-send": Way(run_python, "blocking send", tuple(LIVES)),
-    "python-pipe": Way(run_python, "blocking pipe", ("flush", "fork", "gevent")),
+    "python-pipe": Way(run_python, "blocking pipe", (*CALLS, "fork", "gevent")),
     "asyncio-many": Way(run_python, "asyncio publish_many"),
-    "asyncio-publish": Way(run_python, "asyncio publish", ("flush", "fork")),
+    "asyncio-publish": Way(run_python, "asyncio publish", (*CALLS, "fork")),
     "asyncio-send": Way(run_python, "asyncio send", FORKED),
-    "asyncio-pipe": Way(run_python, "asyncio pipe", ("flush", "fork")),
+    "asyncio-pipe": Way(run_python, "asyncio pipe", (*CALLS, "fork")),
     "node-many": Way(run_node, "publishMany"),
     "node-publish": Way(run_node, "publish"),
     "node-send": Way(run_node, "send", UNFORKED),

@@ -6,11 +6,14 @@ import math
 from book import Bus
 from gate import Gate
 from publisher_clients import Program, run_node
-from publisher_judge import Facts, count_silent, judge
+from publisher_judge import REPORTS_MAX, Facts, count_silent, judge
 from publisher_table import LIVES, OBSTACLES, TABLE, TIMES, WAYS
 
 # The number of events that a program has got at the end of each stage.
 STARTED, BEFORE, DURING, AFTER = 2, 3, 5, 7
+# One Ctrl-C may end a call, and each further one a wait at the exit.
+PRESSES = 3
+LOOKS = 15  # at which a program was asleep, after which it counts as waiting
 
 
 class PublisherTrial:
@@ -19,9 +22,11 @@ class PublisherTrial:
     def __init__(self, world, cells):
         self.world, self.loop = world, world.loop
         self.disruption = OBSTACLES[cells[0].disruption]
-        self.bus = Bus(world, self.bus_name(cells[0]), ring_size=2 * AFTER * len(cells))
-        self.gates = {time: Gate(world, time, math.inf) for time in TIMES}
-        self.programs = [Program(world, c, WAYS[c.way], self.gates[c.time]) for c in cells]
+        self.bus = Bus(
+            world, self.bus_name(cells[0]), ring_size=(2 + REPORTS_MAX) * AFTER * len(cells)
+        )
+        self.gates = {}
+        self.programs = [Program(world, c, WAYS[c.way], self.find_gate(c)) for c in cells]
         self.logs = []
         world.n_clients = len(cells)
 
@@ -32,6 +37,12 @@ class PublisherTrial:
     @staticmethod
     def needs_node(cell):
         return WAYS[cell.way].run is run_node
+
+    def find_gate(self, cell):
+        key = cell.time, LIVES[cell.life].is_interrupted
+        if key not in self.gates:
+            self.gates[key] = Gate(self.world, f"gate-{len(self.gates)}", math.inf)
+        return self.gates[key]
 
     def begin_log(self):
         self.logs.append(collections.defaultdict(list))
@@ -80,8 +91,8 @@ class PublisherTrial:
         self.bus.create()
         self.disruption.prepare(self.world)
         self.begin_log()
-        for time, gate in self.gates.items():
-            gate.trigger = b"event-%d" % STARTED if TIMES[time] else None
+        for (moment, _), gate in self.gates.items():
+            gate.trigger = b"event-%d" % STARTED if TIMES[moment] else None
         for run in {program.way.run for program in self.programs}:
             run(self.world, [program for program in self.programs if program.way.run is run])
         for end in STARTED, BEFORE:
@@ -104,11 +115,32 @@ class PublisherTrial:
             gate.thaw()
             gate.open()
 
+    def await_sleep(self, programs):
+        """A signal would otherwise hit Python between two exit handlers, or within a warning."""
+        looks = dict.fromkeys(programs, LOOKS)
+
+        def remaining():
+            for program in programs:
+                looks[program] = 0 if program.has_ended else looks[program] - program.is_asleep()
+            return sum(max(count, 0) for count in looks.values())
+
+        self.loop.count_down(remaining)
+
     def finish(self):
+        interrupted = [p for p in self.programs if LIVES[p.cell.life].is_interrupted]
+        for gate in {program.gate for program in interrupted}:
+            gate.shut()
+            for link in gate.links:
+                link.freeze()
         for program in self.programs:
             program.hand_over(AFTER)
             if not LIVES[program.cell.life].stays:
                 program.end_input()
+        self.read_log()
+        for _ in range(PRESSES):
+            self.await_sleep(interrupted)
+            for program in interrupted:
+                program.press_ctrl_c()
         self.await_outcomes([program for program in self.programs if not program.way.awaits_room])
         self.disruption.relieve(self.world)
         self.await_outcomes([program for program in self.programs if program.way.awaits_room])

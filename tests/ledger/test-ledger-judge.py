@@ -145,6 +145,11 @@ class Publishers(unittest.TestCase):
         self.assertEqual(self.verdict([1, 2, 3], ("doubt", 0)), "right")
         self.assertEqual(self.verdict([1, 2, 3], ("refused", 0)), "false refusal")
 
+    def test_a_program_must_survive_its_reports(self):
+        self.assertEqual(self.verdict([1, 2, 3], ("crashed", 6)), "crash")
+        self.assertEqual(self.verdict([1, 2, 3], *[("report",)] * 12), "right")
+        self.assertEqual(self.verdict([1, 2, 3], *[("report",)] * 13), "endless reports")
+
     def test_events_come_once_and_in_order(self):
         self.assertEqual(self.verdict([1, 2, 1, 2, 3]), "duplicate")
         self.assertEqual(self.verdict([1, 2, 1, 2, 3], may_repeat=True), "right")
