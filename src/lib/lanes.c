@@ -133,6 +133,8 @@ end_job (HwCall *call, gpointer user_data)
   /* Otherwise a hundred publishes would wait for headwayd a hundred times. */
   if (next != NULL && call->error != NULL && call->retry.failed_us > 0)
     next->call->retry.failed_us = MAX (next->queued_us, call->retry.failed_us);
+  /* The program may end with _exit() or exec() as soon as it has the result. */
+  hw_report_wait_for_own ();
   g_atomic_int_add (&lane->n_users, -1);
   if (task == NULL)
     return;

@@ -3,8 +3,7 @@
 
 #include "lib/report.h"
 
-#include "lib/process.h"
-
+#include <dlfcn.h>
 #include <glib-object.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -28,6 +27,24 @@ static gboolean has_thread, is_exit_watched;
 
 static _Thread_local gboolean is_in_handler;
 static _Thread_local gboolean is_bypassing;
+static _Thread_local gboolean has_reported; /* since hw_report_wait_for_own() */
+
+static gboolean
+is_gjs (void)
+{
+  return g_type_from_name ("GjsContext") != 0;
+}
+
+/* PyGObject then drops each message for a handler that is written in Python. */
+static gboolean
+has_python_ended (void)
+{
+  void *symbol = dlsym (RTLD_DEFAULT, "Py_IsFinalizing");
+  int (*is_finalizing) (void);
+
+  *(void **) &is_finalizing = symbol != NULL ? symbol : dlsym (RTLD_DEFAULT, "_Py_IsFinalizing");
+  return is_finalizing != NULL && is_finalizing ();
+}
 
 static void
 write_directly (const char *domain, GLogLevelFlags level, const char *text)
@@ -57,7 +74,7 @@ log_first (gboolean may_call_handlers)
     {
       g_mutex_unlock (&lock);
       is_in_handler = TRUE;
-      if (may_call_handlers)
+      if (may_call_handlers && !has_python_ended ())
         g_log (report->domain, report->level, "%s", report->text);
       else
         write_directly (report->domain, report->level, report->text);
@@ -98,11 +115,11 @@ log_first_in_main_loop (void)
 static gpointer
 run (gpointer unused)
 {
-  gboolean is_gjs = g_type_from_name ("GjsContext") != 0;
+  gboolean needs_main_loop = is_gjs ();
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&lock);
 
   while (reports.length > 0)
-    if (is_gjs)
+    if (needs_main_loop)
       log_first_in_main_loop ();
     else
       log_first (TRUE);
@@ -148,8 +165,9 @@ static void G_GNUC_PRINTF (4, 0) add_report (
   g_mutex_lock (&lock);
   is_exit_watched = is_exit_watched || atexit (finish_at_exit) == 0;
   g_queue_push_tail (&reports, report);
+  /* With the signal mask of the caller, because the children of a handler inherit it. */
   if (!has_thread)
-    g_thread_unref (hw_process_start_thread ("headway-log", run, NULL));
+    g_thread_unref (g_thread_new ("headway-log", run, NULL));
   has_thread = TRUE;
   g_mutex_unlock (&lock);
 }
@@ -162,6 +180,7 @@ hw_report (const char *domain, GLogLevelFlags level, const char *format, ...)
   va_start (arguments, format);
   add_report (FALSE, domain, level, format, arguments);
   va_end (arguments);
+  has_reported = TRUE;
 }
 
 void
@@ -195,6 +214,14 @@ hw_report_wait (gint64 deadline_us)
     if (!g_cond_wait_until (&changed, &lock, deadline_us))
       return FALSE;
   return TRUE;
+}
+
+void
+hw_report_wait_for_own (void)
+{
+  if (has_reported && !is_gjs ())
+    hw_report_wait (g_get_monotonic_time () + HW_REPORT_WAIT_US);
+  has_reported = FALSE;
 }
 
 void

@@ -30,6 +30,8 @@ void hw_report_bypass_handlers (gboolean bypasses);
 /* Waits until the handlers have returned from all reports. A handler may need a lock of the caller,
  * so there is a deadline. Returns: FALSE if it has passed. */
 gboolean hw_report_wait (gint64 deadline_us);
+/* Waits briefly if the calling thread has used hw_report() since it last called this. */
+void hw_report_wait_for_own (void);
 /* Gives the reports that are left to the default writer. */
 void hw_report_write_remaining (void);
 

@@ -8,9 +8,10 @@ Environment: LOG_FORWARDER: the program of log-forwarder.c.
 import itertools
 import os
 import signal
+import sys
 import textwrap
 
-from lib_case import Case, Program, main
+from lib_case import PYTHON, Case, Program, main
 from support import long
 
 LOSS = "of the (events sent|asynchronous publishes)"
@@ -141,6 +142,37 @@ class Handlers(Case):
         self.assertEqual(program.wait_exit(), 0, program.err)
         self.assertRegex("\n".join(program.out), r'\Abus "b" is in memory.*\Z')
         self.assertRegex("\n".join(program.err), 'bus "log" is in memory')
+
+    def test_advice_is_logged_before_its_call_returns(self):
+        self.run_headway("create", "b")
+        program = self.with_logging(
+            """
+            def forward(): time.sleep(0.1); print('handled')
+            client.schedule('b', 't', 1, delay_ms=3600000)
+            os._exit(0)"""
+        )
+        self.assertRegex("\n".join(self.output(program)), r'\Abus "b" is in memory.*\nhandled\Z')
+
+    def test_a_handler_has_the_signal_mask_of_the_program(self):
+        program = self.with_logging(
+            """
+            signal.pthread_sigmask(signal.SIG_SETMASK, [signal.SIGUSR1])
+            def forward(): print(signal.pthread_sigmask(signal.SIG_BLOCK, []) == {signal.SIGUSR1})
+            Headway.Publisher(client=client, bus='b').send('a..b', 1)"""
+        )
+        self.assertEqual(self.output(program)[1:], ["True"])
+
+    def test_a_loss_after_the_end_of_python_goes_to_standard_error(self):
+        program = self.launch(
+            sys.executable,
+            "-c",
+            "import atexit\natexit.register(lambda: publisher.send('a..b', 1))\n"
+            + PYTHON
+            + "GLib.log_set_handler('Headway', GLib.LogLevelFlags(0xfc), print)\n"
+            + f"publisher = Headway.Publisher(client=Headway.Client(uri={self.uri!r}), bus='b')",
+        )
+        self.assertEqual(program.wait_exit(), 0, program.err)
+        self.assertRegex("\n".join(program.err), f"1 {LOSS}")
 
     def test_a_publisher_that_is_dropped_reports_before_it_returns(self):
         program = self.with_logging(
