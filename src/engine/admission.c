@@ -160,12 +160,17 @@ qualify (HwEngine *self, const HwPrincipal *own)
   return hw_principal_table_intern (self->principals, name, NULL);
 }
 
+/* HTTP reads the events of a publish before it creates or joins their bus. */
 static gboolean
 is_shared (HwEngine *self, const char *bus)
 {
   const HwBusEntry *entry = g_hash_table_lookup (self->entries, bus);
 
-  return entry != NULL && entry->bus->log->is_shared;
+  if (entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED)
+    return self->limits.bus.storage == HW_STORAGE_CLUSTER;
+  if (entry->state == HW_BUS_ENTRY_OPENING)
+    return hw_log_is_in_cluster (entry->bus->log);
+  return entry->bus->log->is_shared;
 }
 
 HwPrincipal *

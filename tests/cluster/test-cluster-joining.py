@@ -48,6 +48,14 @@ class JoiningTest(ClusterCase):
         a.request("POST", "/bus/own/events", value)
         self.assertEqual(storage(a, "own"), "durable")
 
+    def test_the_publish_that_joins_a_bus_has_the_usual_principal(self):
+        for machine in self.preferring("a"), self.preferring("b"):
+            for _ in range(2):
+                machine.request("POST", "/bus/jobs/events", {"topic": "t", "data": 1})
+        events = machine.request("GET", "/bus/jobs/log?after=0")[1]["events"]
+        nodes = [event["principal"].partition("@")[2] for event in events]
+        self.assertEqual(nodes, ["a", "a", "b", "b"])
+
     def test_a_durable_bus_is_local_while_the_database_is_away(self):
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))

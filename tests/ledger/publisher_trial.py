@@ -136,7 +136,6 @@ class PublisherTrial:
             program.hand_over(AFTER)
             if not LIVES[program.cell.life].stays:
                 program.end_input()
-        self.read_log()
         for _ in range(PRESSES):
             self.await_sleep(interrupted)
             for program in interrupted:
