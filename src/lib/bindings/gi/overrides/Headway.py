@@ -418,7 +418,7 @@ def _wrap_constructor(cls: Any) -> None:
 atexit.register(lambda: None)
 # Python skips the exit handlers of C after an uncaught KeyboardInterrupt. Handlers that the program registers later run before this one.
 atexit.register(_module.Client.prepare_exit)
-_EXIT_THREAD = 'headway-exit'  # the package headway has such a thread too, and the two must not wait for each other
+_EXIT_THREAD = 'headway-exit'  # the package headway before 0.8 has such a thread too, and the two must not wait for each other
 
 
 def _end_child() -> None:
