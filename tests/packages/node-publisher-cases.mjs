@@ -287,9 +287,9 @@ export async function unsentEventsCauseAWarningAtExit(bus) {
 
 /**
  * Runs a program that has to end by itself, and returns its standard error. It must call report()
- * exactly once, which sends two events that are refused.
+ * exactly `times` times, each of which sends two events that are refused.
  */
-function runReporter(bus, code) {
+function runReporter(bus, code, times = 1) {
   const start = `const { Client } = require('headway-client');
     const create = (onWarning, onError) => new Client({ onWarning }).publisher('${bus}', { onError });
     let count = 0;
@@ -299,14 +299,25 @@ function runReporter(bus, code) {
       return Promise.all([publisher.send('*', 1), publisher.send('*', 2)]);
     }`;
   const { status, stdout, stderr } = spawnSync(process.execPath, ['--eval', start + code]);
-  assert.deepEqual([status, String(stdout)], [0, 'report;'], `${code}: ${stdout} ${stderr}`);
+  assert.deepEqual(
+    [status, String(stdout)],
+    [0, 'report;'.repeat(times)],
+    `${code}: ${stdout} ${stderr}`,
+  );
   return String(stderr);
 }
 
-export async function aReportThatFailsCausesNoFurtherReport(bus) {
+export async function onErrorHearsOnceMoreOfWhatItHasSent(bus) {
   for (const code of [
     `const p = create(undefined, () => report(p));`,
     `const p = create(undefined, () => new Promise(setImmediate).then(() => report(p)));`,
+    `const again = () => report(create(undefined, again)); const p = create(undefined, again);`,
+  ])
+    assert.match(runReporter(bus, `${code} p.send('*', 0);`, 3), /headway: .* failed/);
+}
+
+export async function aWarningThatFailsCausesNoFurtherReport(bus) {
+  for (const code of [
     `const p = create((text) => process.emitWarning(text));
     process.on('warning', () => report(create((text) => process.emitWarning(text))));`,
     `const p = create(); console.warn = () => report(create());`,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 import type { Destination } from './batch.js';
 import type { HeadwayError } from './errors.js';
-import { report } from './reports.js';
+import { DEPTH_MAX, report } from './reports.js';
 import type { PublisherOptions } from './types.js';
 
 const WARNING_INTERVAL_MS = 10_000;
@@ -22,17 +22,17 @@ export class Losses {
   #remark = '';
   #isQuiet = false;
 
-  constructor(to: Destination, onError?: PublisherOptions['onError']) {
+  constructor(to: Destination, onError: PublisherOptions['onError']) {
     this.#to = to;
     this.#onError = onError;
   }
 
   /** Of one event. The program's code runs a moment later, when the whole batch is settled. */
-  add(error: HeadwayError, isAwaited: boolean): void {
+  add(error: HeadwayError, isAwaited: boolean, depth: number): void {
     const onError = this.#onError;
-    if (onError) {
+    if (onError && depth < DEPTH_MAX) {
       Promise.resolve()
-        .then(() => report(() => onError(error)))
+        .then(() => report(() => onError(error), depth + 1))
         .catch((mishap: unknown) => this.#hold(error, `; onError has thrown ${String(mishap)}`));
     } else if (!isAwaited) this.#hold(error);
   }

@@ -6,7 +6,7 @@ import { checkData, TIMING } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError, refuseUnknown } from './errors.js';
 import { Losses, warnOfAllLosses } from './losses.js';
 import { Pipe } from './pipe.js';
-import { isReporting, warnDirectly } from './reports.js';
+import { getDepth, warnDirectly } from './reports.js';
 import { pollEvents, TIMER_MAX_MS } from './retry.js';
 import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
 import type { EventOptions, PipeOptions, Publisher, PublisherOptions } from './types.js';
@@ -67,7 +67,7 @@ export class BatchingPublisher implements Publisher {
     if (onError !== undefined && typeof onError !== 'function')
       throw new HeadwayError('invalid_option', 'onError must be a function');
     this.#losses = new Losses(to, onError);
-    this.#lostReports = new Losses({ ...to, warn: warnDirectly });
+    this.#lostReports = new Losses({ ...to, warn: warnDirectly }, onError);
     this.#to = to;
     if (!isExitWatched) process.on('exit', warnAtExit);
     isExitWatched = true;
@@ -140,7 +140,7 @@ export class BatchingPublisher implements Publisher {
 
   #add(topic: string, json: string, owner?: Pipe): Promise<void> | undefined {
     const bytes = Buffer.byteLength(json);
-    const entry = { serial: ++this.#serial, topic, json, bytes, isReport: isReporting(), owner };
+    const entry = { serial: ++this.#serial, topic, json, bytes, depth: getDepth(), owner };
     if (!this.#buffer.accepts(entry))
       throw new HeadwayError(
         'buffer_full',
@@ -201,14 +201,14 @@ export class BatchingPublisher implements Publisher {
       delete error.details.index;
       if (batch.length === 1) error.details.topic = batch[0]?.topic;
     }
-    for (const { owner, serial, isReport } of batch) {
+    for (const { owner, serial, depth } of batch) {
       if (owner !== undefined) {
         owner.settle(error);
         continue;
       }
       const waiting = [...this.#flushes].filter((flush) => flush.serial >= serial);
-      const losses = isReport ? this.#lostReports : this.#losses;
-      losses.add(error, waiting.length > 0);
+      const losses = depth > 0 ? this.#lostReports : this.#losses;
+      losses.add(error, waiting.length > 0, depth);
       for (const flush of waiting.length > 0 ? waiting : [this.#nextFlush]) {
         if (flush.error === undefined || error.inDoubt) flush.error = error;
       }

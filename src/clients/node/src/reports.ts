@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // A report is a call of the program's `onError` or `onWarning`, which may well publish. If the
 // failure of such an event were reported in the same way, the two would follow each other for ever.
+// The depth counts the reports that have led to the running code.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Console } from 'node:console';
 
@@ -11,12 +12,15 @@ import { Console } from 'node:console';
  */
 const LINGER_MS = 1000;
 
-const context = new AsyncLocalStorage<object>();
+/** A failure of an event that was sent at this depth runs no code of the program. */
+export const DEPTH_MAX = 2;
+
+const context = new AsyncLocalStorage<{ depth: number }>();
 const running = new Set<object | undefined>();
 
 /** Calls `callback` at once. */
-export async function report(callback: () => unknown): Promise<void> {
-  const identity = {};
+export async function report(callback: () => unknown, depth = DEPTH_MAX): Promise<void> {
+  const identity = { depth };
   running.add(identity);
   try {
     await context.run(identity, callback);
@@ -28,9 +32,9 @@ export async function report(callback: () => unknown): Promise<void> {
   }
 }
 
-/** Whether a report has led to the present call. */
-export function isReporting(): boolean {
-  return running.size > 0 && running.has(context.getStore());
+export function getDepth(): number {
+  const identity = context.getStore();
+  return identity !== undefined && running.has(identity) ? identity.depth : 0;
 }
 
 /** Runs no code of the program, which may have replaced the methods of the global console. */

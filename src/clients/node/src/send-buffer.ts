@@ -17,8 +17,8 @@ export interface Entry {
   topic: string;
   json: string;
   bytes: number;
-  /** It comes from `onError` or `onWarning`, so it must not cause another call of those. */
-  isReport: boolean;
+  /** Above 0, it comes from `onError` or `onWarning`; see reports.ts. */
+  depth: number;
   owner?: Owner;
 }
 
