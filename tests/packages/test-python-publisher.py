@@ -510,8 +510,8 @@ class Programs(flavors.Case):
                 pool.starmap(work, tasks)"""
         )
         topics = [batch.body[0]["topic"] for batch in self.proxy.seen("POST")]
-        self.assertEqual([*map(topics.count, ["first", "earlier", "third"])], [5, 5, 5])
-        self.assertLessEqual(max(map(topics.count, ["second", "fourth"])), 3)
+        self.assertEqual([*map(topics.count, ["first", "earlier", "third", "fourth"])], [5] * 4)
+        self.assertLessEqual(topics.count("second"), 3)
         self.assertEqual((errors, len(self.direct.history(self.bus))), ([], 15))
 
     def test_a_child_waits_for_the_work_of_an_executor_but_not_for_its_idle_threads(self):

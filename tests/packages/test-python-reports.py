@@ -224,6 +224,21 @@ class Others(Programs):
         )
         self.assertEqual("".join(warnings).count("at the end of each task"), 1)
 
+    def test_the_end_of_a_pool_cuts_off_no_report(self):
+        self.run_script(
+            """
+            import multiprocessing, time
+            headway._exit.EXIT_SECONDS = 3600
+            def on_error(error):
+                time.sleep(0.2)
+                headway.Client().publish(bus, "failed")
+            def work():
+                client.publisher(bus, on_error=on_error).send("*")
+            with multiprocessing.get_context("fork").Pool(1) as pool:
+                pool.apply(work)"""
+        )
+        self.assertEqual([event.topic for event in self.direct.history(self.bus)], ["failed"])
+
     def test_a_chain_of_failing_reports_ends_under_asyncio(self):
         for on_error, n_warnings in ("None", 2), ("publish", 0):
             warnings, errors = self.run_script(

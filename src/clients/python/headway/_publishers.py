@@ -10,14 +10,14 @@ from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterat
 
 from ._outbox import Entry, Pipe, encode_event
 from ._reports import depth, start_thread
-from ._senders import TaskSender, ThreadSender, exit_hook, note_flush
+from ._senders import TaskSender, ThreadSender, exit_hook, note_close
 from ._types import Duration, Error, job_cancellation, log, warn_once
 
 ITEMS_PER_TURN = 64  # after which a pipe lets other tasks run, even if its iterable never waits
 BLOCKING_MAX = 0.2  # seconds for which a plain iterator may hold up an event loop without a warning
 _UNSAFE = (
     'the last events for bus "%s" will be lost if this process is terminated, as at '
-    "the end of a pool; call flush() of the publisher at the end of each task"
+    "the end of a pool; call close() or flush() of the publisher at the end of each task"
 )
 _BLOCKING = (
     "the iterable of pipe() blocks the event loop, so its items are sent late; "
@@ -122,6 +122,7 @@ class Publisher:
             with _withdrawing_if_interrupted(entry):
                 self._sender.wait_for(lambda: is_last or self._outbox.has_room(entry))
             is_safe = self._sender.confirm(entry)
+        self._sender.await_reports()
         # The caller may be a log handler, in which case the thread has to wait for its return.
         if not is_safe and (thread := start_thread(log.warning, _UNSAFE, self._outbox.bus)):
             thread.join(1)
@@ -132,7 +133,6 @@ class Publisher:
         flush.
         """
         lock, losses = self._sender.lock, self._outbox.losses
-        note_flush(self._outbox)
         with losses.awaited(), lock:
             self._sender.patience = 0
             last = self._outbox.release_all()
@@ -145,6 +145,7 @@ class Publisher:
     def close(self) -> None:
         """Refuses further events, and then flushes."""
         self._outbox.is_closed = True
+        note_close(self._outbox)
         self.flush()
 
     def pipe(
@@ -219,7 +220,6 @@ class AsyncPublisher:
     async def flush(self) -> None:
         """Like Publisher.flush()."""
         self._sender.enter_loop()
-        note_flush(self._outbox)
         last = self._outbox.release_all()
         with self._outbox.losses.awaited():
             await self._sender.wait_for(lambda: self._outbox.is_settled(last))
@@ -229,6 +229,7 @@ class AsyncPublisher:
     async def close(self) -> None:
         """Like Publisher.close()."""
         self._outbox.is_closed = True
+        note_close(self._outbox)
         await self.flush()
 
     async def pipe(

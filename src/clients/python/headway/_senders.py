@@ -20,6 +20,7 @@ from ._exit import ExitHook, find_patience
 from ._losses import POLL, find_losses
 from ._outbox import Entry, Outbox
 from ._protocol import Answer, Request
+from ._reports import depth
 
 LINGER = 1  # seconds for which an idle thread waits for further events
 
@@ -27,8 +28,8 @@ Send = Callable[[Request], Answer]
 
 _senders: weakref.WeakSet[ThreadSender | TaskSender] = weakref.WeakSet()
 _heirs: list[ThreadSender] = []  # of publishers whose event loops have ended before the exit
-# The process ids and buses for which a worker of a pool has shown that it flushes.
-_flushed: set[tuple[int, str]] = set()
+# The process ids and buses for which a worker of a pool has closed a publisher.
+_closed: set[tuple[int, str]] = set()
 
 
 def _reset_if_inherited(sender: ThreadSender | TaskSender) -> None:
@@ -64,9 +65,9 @@ def _finish(deadline: float) -> None:
             losses.warn_at_exit()
 
 
-def note_flush(outbox: Outbox) -> None:
+def note_close(outbox: Outbox) -> None:
     if find_patience():
-        _flushed.add((outbox.pid, outbox.bus))
+        _closed.add((outbox.pid, outbox.bus))
 
 
 def _adopt(outbox: Outbox, send: Send) -> None:
@@ -98,7 +99,7 @@ class ThreadSender:
         self.news, self.progress = threading.Condition(self._lock), threading.Condition(self._lock)
         self.thread: object | None = None  # the ticket of the thread that sends
         # The seconds that confirm() has left.
-        self.patience: float | None = 0 if (os.getpid(), self.outbox.bus) in _flushed else None
+        self.patience: float | None = 0 if (os.getpid(), self.outbox.bus) in _closed else None
 
     @property
     def lock(self) -> threading.RLock:
@@ -136,6 +137,14 @@ class ThreadSender:
             return True
         self.patience -= time.monotonic() - began
         return self.patience > 0
+
+    def await_reports(self) -> None:
+        """Follows confirm() without the lock, because the end of the process cuts reports off too."""
+        while self.patience and self.patience > 0 and depth.get() == 0:
+            if self.outbox.losses.proceed_at_exit():
+                return
+            time.sleep(POLL)
+            self.patience -= POLL
 
     def proceed_at_exit(self, deadline: float) -> bool:
         """Returns whether all is done. Python 3.12 starts no thread then, so this one may send."""
