@@ -550,6 +550,24 @@ test_removed_value_does_not_return (void)
 }
 
 static void
+test_buffer_of_a_reader_of_values (void)
+{
+  g_auto (Model) m = model_new ();
+  g_autoptr (Reader) reader = reader_new ("alarm", TRUE);
+
+  reader->options.cursor = (HwCursor){ .wants_values = TRUE };
+  reader->options.route.budget_bytes = strlen ("alarm1");
+  subscribe (reader, &m);
+  take_all (reader, &m);
+  retain (&m, "sensor", "1");
+  retain (&m, "flooder", "null");
+  flood (&m, 2 * RING, 1);
+  take (reader, &m, G_MAXUINT);
+  g_assert_cmpuint (reader->n_gaps, >, 0);
+  g_assert_cmpuint (reader->n_events, ==, 0);
+}
+
+static void
 test_values_outlast_merged_losses (void)
 {
   g_auto (Model) m = model_new ();
@@ -639,6 +657,7 @@ main (int argc, char **argv)
   g_test_add_func ("/reserve/slow-readers", test_slow_readers);
   g_test_add_func ("/reserve/patterns-skip-the-reserve", test_patterns_skip_the_reserve);
   g_test_add_func ("/reserve/removed-value-does-not-return", test_removed_value_does_not_return);
+  g_test_add_func ("/reserve/removed-value-leaves-the-buffer", test_buffer_of_a_reader_of_values);
   g_test_add_func ("/reserve/values-outlast-merged-losses", test_values_outlast_merged_losses);
   g_test_add_func ("/reserve/last-counts-no-stale-value", test_last_counts_no_stale_value);
   g_test_add_func ("/reserve/shedding-takes-the-reserve-last",

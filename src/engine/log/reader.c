@@ -242,16 +242,22 @@ hw_log_reader_is_stale (const HwLogReader *self, const HwEvent *event)
 {
   const HwLog *log = self->log;
   const HwEvent *value;
+  guint64 first_id;
 
-  if (!self->accepts_holes || !hw_event_is_retained (event) ||
-      !hw_log_reader_reads_reserve (self) || event->id >= hw_log_get_ring_start (log))
+  if (!hw_event_is_retained (event))
+    return FALSE;
+  first_id = hw_log_get_first_id (log) > 0 ? hw_log_get_first_id (log) : log->last_id + 1;
+  if (event->id >= first_id)
     return FALSE;
   value = hw_values_get (log->values, hw_event_get_topic (event));
-  if (value == NULL && hw_value_is_removal (event))
+  if (value != NULL ? value->id == event->id : hw_value_is_removal (event))
     return FALSE;
+  /* A reader of values has to end with the right ones, so for it every doubt counts. */
+  if (!hw_log_reader_reads_reserve (self))
+    return self->patterns == NULL;
   /* The reader gets the present value too. */
-  if (value != NULL && (value->id == event->id || value->id >= hw_log_get_ring_start (log) ||
-                        hw_reserve_lookup (log->reserve, value->id) != NULL))
+  if (value != NULL &&
+      (value->id >= first_id || hw_reserve_lookup (log->reserve, value->id) != NULL))
     return FALSE;
   return hw_losses_get_floor (log->losses, (const char *[]){ hw_event_get_topic (event), NULL }) >
          event->id;
