@@ -509,8 +509,14 @@ finish_publishes (Lane *lane, gint64 start_us, GError **cause)
         deadline_us = MIN (g_get_monotonic_time () + patience_us, start_us + HW_FINAL_FLUSH_MAX_US);
     }
   n_lost = lane->n_failed + count_publishes (lane);
+  /* A later report counts them again, because the first may be among them. */
   for (GList *at = lane->jobs.head; at != NULL; at = at->next)
-    ((Job *) at->data)->is_given_up = TRUE;
+    {
+      Job *job = at->data;
+
+      n_lost += job->is_given_up && job->call->is_publish ? 1 : 0;
+      job->is_given_up = TRUE;
+    }
   if (*cause == NULL)
     *cause = g_steal_pointer (&lane->failure);
   g_clear_error (&lane->failure);

@@ -452,6 +452,13 @@ check_open (HeadwayPublisher *self, GError **error)
   return FALSE;
 }
 
+/* A worker of a pool is killed before a later failure could be reported. */
+static gboolean
+check_fork (HeadwayPublisher *self, GError **error)
+{
+  return hw_link_is_http (hw_link_of (self->client)) || hw_process_check_dbus (error);
+}
+
 /* Returns: (transfer full) (nullable): the outcome of a flush. */
 static GError *
 take_refusal (HeadwayPublisher *self)
@@ -600,17 +607,16 @@ count_events (HeadwayPublisher *self)
   return n;
 }
 
-/* Waits for the events that no call is left to report, and logs those that are lost. Each event
- * gets this once. */
+/* Waits for the events that no call is left to report, and logs those that are lost, unless it has
+ * done so already. A later report counts them again, because the first may be among them. */
 static void
 finish_events (HeadwayPublisher *self, gint64 start_us)
 {
   g_autoptr (GError) closed = NULL;
-  guint64 n_new = count_events (self) - self->n_at_exit;
   const GError *cause;
   guint64 n_lost;
 
-  if (n_new == 0)
+  if (count_events (self) == self->n_at_exit)
     return;
   do
     {
@@ -625,7 +631,7 @@ finish_events (HeadwayPublisher *self, gint64 start_us)
   if (cause == NULL && !hw_link_check (hw_link_of (self->client), &closed))
     cause = closed;
   if (n_lost > 0)
-    log_losses (self, G_LOG_LEVEL_WARNING, MIN (n_lost, n_new),
+    log_losses (self, G_LOG_LEVEL_WARNING, n_lost,
                 cause != NULL ? cause->message : hw_exit_describe_timeout ());
   /* The events that are left have reached the handlers in this report. */
   self->last_own = 0;
@@ -836,7 +842,7 @@ queue_draft (HeadwayPublisher *self,
         return FALSE;
       self->sent_us = g_get_monotonic_time ();
     }
-  if (!check_open (self, error))
+  if (!check_open (self, error) || (G_UNLIKELY (self->n_sent == 0) && !check_fork (self, error)))
     return FALSE;
   note_draft (self, draft);
   before = lines->len;

@@ -153,8 +153,8 @@ class Blocking(Programs):
             logging.error("")"""
         )
         self.assertEqual((len(warnings), len(errors)), (1, 1))
-        for text in warnings + errors:
-            self.assertIn("unsent at exit: 1 ", text)
+        self.assertIn("unsent at exit: 1 ", warnings[0])
+        self.assertIn("unsent at exit: 2 ", errors[0])
 
     def test_a_warning_that_was_held_back_until_the_exit_is_published(self):
         warnings, errors = self.run_script(

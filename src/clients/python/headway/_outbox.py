@@ -296,17 +296,21 @@ class Outbox:
         )
 
     def warn_of_unsent(self) -> None:
-        """What a warning of the exit has just sent is left to a call at a greater depth."""
-        count = len(self.holders) if depth.get() == 0 else 0
-        for entry in self.entries.copy():
-            if entry.is_wanted() and not entry.is_reported and entry.depth <= depth.get():
-                count, entry.is_reported = count + 1, True
-        if count:
+        """What a warning of the exit has just sent is left to a call at a greater depth.
+
+        That call counts the earlier events again, because their warning has not arrived.
+        """
+        unsent = [e for e in self.entries.copy() if e.is_wanted() and e.depth <= depth.get()]
+        n_held = len(self.holders) if depth.get() == 0 else 0
+        has_news = n_held > 0 or not all(entry.is_reported for entry in unsent)
+        for entry in unsent:
+            entry.is_reported = True
+        if has_news:
             log.warning(
                 'events for bus "%s" are unsent at exit: %d (%s); '
                 "to wait for them, call flush() or close() of the publisher",
                 self.bus,
-                count,
+                len(unsent) + n_held,
                 self.obstacle or "headwayd has not answered in time",
             )
 
