@@ -203,10 +203,10 @@ correct_delay (Call *self)
 
   hw_tasks_note_suspend (tasks, hw_clock_get_suspended_us ());
   skew_us = hw_tasks_get_skew_us (tasks, hw_clock_now ());
-  self->batch->is_delayed = FALSE;
+  self->batch->schedule.is_delayed = FALSE;
   if (skew_us == 0)
     return;
-  self->batch->at_ms += skew_us / 1000;
+  self->batch->schedule.at_ms += skew_us / 1000;
   body = self->mail.body;
   caller = g_variant_get_child_value (body, 0);
   self->mail.body =
@@ -219,7 +219,7 @@ send_call (Call *self)
 {
   const HwLeaderRow *row = &self->leader->member->row;
 
-  if (self->batch != NULL && self->batch->is_delayed)
+  if (self->batch != NULL && self->batch->schedule.is_delayed)
     correct_delay (self);
   self->mail.peer = g_strdup (row->session);
   self->mail.term = g_strdup (row->term);
@@ -638,7 +638,7 @@ hw_forwarder_receive (HwForwarder *self, const HwMail *mail)
   else if (mail->kind == HW_MAIL_SCHEDULED && call->batch != NULL &&
            hw_mail_has_type (mail, "(xb)"))
     {
-      g_variant_get (mail->body, "(xb)", &call->batch->at_ms, &call->batch->is_repetition);
+      g_variant_get (mail->body, "(xb)", &call->batch->schedule.at_ms, &call->batch->is_repetition);
       finish (NULL, NULL, call);
     }
   else if (hw_mail_has_type (mail, HW_REPLY_TYPE))

@@ -50,16 +50,16 @@ take_inbox_counts (HwEngine *engine, const PGresult *result)
   g_autoptr (GPtrArray) buses = hw_engine_list_awake (engine);
 
   for (guint i = 0; i < buses->len; i++)
-    ((HwBus *) buses->pdata[i])->log->n_inbox = ((HwBus *) buses->pdata[i])->log->n_inbox_refused =
-      0;
+    ((HwBus *) buses->pdata[i])->log->cluster.n_inbox =
+      ((HwBus *) buses->pdata[i])->log->cluster.n_inbox_refused = 0;
   for (HwAnswer at = { result, "inbox" }; hw_answer_next (&at);)
     {
       const HwBus *bus = hw_engine_lookup (engine, NULL, at.text, NULL);
 
       if (bus == NULL || !hw_log_is_in_cluster (bus->log))
         continue;
-      bus->log->n_inbox = at.id;
-      bus->log->n_inbox_refused = at.number;
+      bus->log->cluster.n_inbox = at.id;
+      bus->log->cluster.n_inbox_refused = at.number;
     }
 }
 
@@ -74,7 +74,7 @@ note_twin (HwMachine *machine, gboolean has_twin)
   machine->has_twin = has_twin;
   for (GList *at = machine->members.head; at != NULL; at = at->next)
     if (hw_log_is_in_cluster (((HwMember *) at->data)->log))
-      ((HwMember *) at->data)->log->conflict = has_twin ? "cluster-node" : NULL;
+      ((HwMember *) at->data)->log->cluster.conflict = has_twin ? "cluster-node" : NULL;
 }
 
 /* The database has read its clock between the question and the answer. The estimate changes only as

@@ -65,7 +65,7 @@ hw_ingester_await_pass (HwLeader *leader, HwRowKind kind)
 void
 hw_ingester_tick (HwLeader *leader)
 {
-  if (leader->member->log->n_inbox == 0 ||
+  if (leader->member->log->cluster.n_inbox == 0 ||
       g_get_monotonic_time () < leader->ingester.next_future_us)
     return;
   leader->ingester.next_future_us = g_get_monotonic_time () + FUTURE_US;
@@ -233,7 +233,7 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
 
   if (error == NULL && batch->first_id > 0 && self->lane->kind == HW_ROWS_READY)
     remember (&self->leader->ingester,
-              (HwInboxEvent){ batch->first_id, self->number, batch->transaction });
+              (HwInboxEvent){ batch->first_id, self->number, batch->cluster.transaction });
   if (error != NULL && !must_wait (self, error) && self->n_terms == self->leader->n_terms)
     set_aside (self, error);
   else
@@ -394,9 +394,9 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
     }
   hw_batch_add (batch, event);
   if (lane->kind == HW_ROWS_FUTURE)
-    batch->at_ms = g_ascii_strtoll (answer->facts, NULL, 10);
+    batch->schedule.at_ms = g_ascii_strtoll (answer->facts, NULL, 10);
   if (strlen (answer->facts) < answer->facts_length)
-    batch->transaction = g_ascii_strtoull (strchr (answer->facts, '\0') + 1, NULL, 10);
+    batch->cluster.transaction = g_ascii_strtoull (strchr (answer->facts, '\0') + 1, NULL, 10);
   import_role (&caller, engine, get_role (answer, lane->kind), event);
   yields = lane->kind == HW_ROWS_READY &&
            (must_yield (bus, event) || !hw_engine_check_handlers (engine, bus, batch, NULL));
@@ -413,7 +413,7 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
                            start_row (leader, lane, answer, g_steal_pointer (&batch)));
   else
     {
-      batch->ends_record = name_record (answer->id);
+      batch->schedule.ends_record = name_record (answer->id);
       batch->is_wanted = is_wanted;
       hw_engine_publish (engine, &caller, bus,
                          start_row (leader, lane, answer, g_steal_pointer (&batch)),

@@ -179,7 +179,7 @@ hw_leader_step_down (HwLeader *self)
     return;
   error = hw_leader_new_lost_error (self);
   member->term = NULL;
-  member->log->contact = NULL;
+  member->log->cluster.contact = NULL;
   g_clear_pointer (&self->term, g_free);
   self->n_terms++;
   self->step = HW_LEADER_NONE;
@@ -274,7 +274,7 @@ ask_load (HwLeader *self)
       if (!hw_member_has_caught_up (member, self->refresh))
         return NULL;
       hw_bus_unload (get_bus (self), NULL);
-      member->log->contact = &member->machine->contact;
+      member->log->cluster.contact = &member->machine->contact;
       hw_groups_pause (hw_bus_ensure_groups (get_bus (self)), NULL);
       g_clear_pointer (&self->loaded, g_free);
       self->step = HW_LEADER_LOADING;
@@ -502,7 +502,7 @@ build_commit (HwLeader *self, const char *term)
   HwQuery *query = hw_query_new (HW_QUERY_COMMIT, log);
   g_autofree char *released =
     g_strdup_printf ("{%s}", self->released->str + MIN (self->released->len, 1));
-  const guint64 ids[] = { self->term != NULL ? log->hold_id : 0, self->hold_id };
+  const guint64 ids[] = { self->term != NULL ? log->jobs.hold_id : 0, self->hold_id };
   g_autoptr (HwRecords) records =
                self->term != NULL && self->member->machine->revision >= HW_SCHEMA_REVISION_BUNDLES
                  ? hw_bundler_pack (&self->bundler, self->changes)
@@ -550,8 +550,8 @@ is_hold_behind (HwLeader *self, HwGroups *groups)
 {
   guint64 end_id;
 
-  if (self->member->log->hold_id == G_MAXUINT64 || self->hold_id == 0)
-    return (self->member->log->hold_id == G_MAXUINT64) != (self->hold_id == 0);
+  if (self->member->log->jobs.hold_id == G_MAXUINT64 || self->hold_id == 0)
+    return (self->member->log->jobs.hold_id == G_MAXUINT64) != (self->hold_id == 0);
   hw_groups_next_held (groups, self->hold_id, &end_id);
   return self->hold_id < end_id && !hw_log_reader_is_waiting (&self->cache.reader);
 }
@@ -569,11 +569,11 @@ ask_commit (HwLeader *self)
   self->member->machine->engine->tasks.now = hw_clock_now ();
   hw_groups_flush_now (bus->groups);
   self->wants_commit = FALSE;
-  if (bus->log->hold_id == G_MAXUINT64)
+  if (bus->log->jobs.hold_id == G_MAXUINT64)
     self->hold_id = 0;
   else if (!bus->is_closed)
     copy_held (self, bus->groups);
-  if (bus->log->hold_id < G_MAXUINT64)
+  if (bus->log->jobs.hold_id < G_MAXUINT64)
     self->hold_id = MAX (self->hold_id, 1);
   return build_commit (self, self->term);
 }

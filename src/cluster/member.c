@@ -148,16 +148,16 @@ hw_member_take_leader (HwMember *self, const PGresult *result)
 
   if (g_strcmp0 (backlogs, self->row.backlogs) != 0)
     {
-      g_clear_pointer (&log->backlogs, g_variant_unref);
-      log->unshared_id = 0;
+      g_clear_pointer (&log->cluster.backlogs, g_variant_unref);
+      log->cluster.unshared_id = 0;
       if (backlogs != NULL)
-        log->backlogs =
+        log->cluster.backlogs =
           g_variant_parse (G_VARIANT_TYPE (HW_BACKLOGS_TYPE), backlogs, NULL, NULL, NULL);
     }
   self->has_had_leader |= has_leader;
   clear_row (&self->row);
-  g_free (log->leader);
-  log->leader = g_strdup (has_leader ? words[2] : self->has_had_leader ? "" : NULL);
+  g_free (log->cluster.leader);
+  log->cluster.leader = g_strdup (has_leader ? words[2] : self->has_had_leader ? "" : NULL);
   self->row = has_leader ? (HwLeaderRow){ g_strdup (words[0]), g_strdup (words[1]),
                                           g_strdup (backlogs), at.id }
                          : (HwLeaderRow){ 0 };
@@ -189,7 +189,7 @@ static gboolean
 is_fenced (const HwAppend *append)
 {
   for (GList *at = append->entries.head; at != NULL; at = at->next)
-    if (((HwTurnsEntry *) at->data)->batch->ends_record != NULL)
+    if (((HwTurnsEntry *) at->data)->batch->schedule.ends_record != NULL)
       return TRUE;
   return FALSE;
 }
@@ -218,12 +218,12 @@ end_change (HwMember *self, const GError *error)
   HwStoreDone done = g_steal_pointer (&self->done);
 
   hw_log_reader_clear (&self->reader);
-  self->log->is_shared = self->log->options.storage == HW_STORAGE_CLUSTER;
+  self->log->cluster.is_shared = self->log->options.storage == HW_STORAGE_CLUSTER;
   self->must_enter = TRUE;
-  if (!self->log->is_shared && self->log->bus != NULL && self->log->bus->groups != NULL)
+  if (!self->log->cluster.is_shared && self->log->bus != NULL && self->log->bus->groups != NULL)
     hw_groups_unpause (self->log->bus->groups);
   if (self->step != HW_MEMBER_GONE)
-    self->step = self->log->is_shared ? HW_MEMBER_FOLLOWING : HW_MEMBER_DISCARDING;
+    self->step = self->log->cluster.is_shared ? HW_MEMBER_FOLLOWING : HW_MEMBER_DISCARDING;
   wake (self);
   done (error, self->user_data);
 }
@@ -325,7 +325,7 @@ find_refusal (HwMember *self, const PGresult *result, const HwBatch *batch)
 {
   GError *error = NULL;
 
-  if (batch->ends_record != NULL && hw_answer_has (result, "stale"))
+  if (batch->schedule.ends_record != NULL && hw_answer_has (result, "stale"))
     {
       self->is_in_doubt = TRUE;
       return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
@@ -366,7 +366,7 @@ answer_known_keys (HwMember *self, const PGresult *result)
 
       batch->is_repetition = find_key (result, "repeated", place, &batch->first_id);
       /* As on one machine, a due event goes without a key that is taken. */
-      if (batch->is_due && find_key (result, "reused", place, &(guint64){ 0 }))
+      if (batch->schedule.is_due && find_key (result, "reused", place, &(guint64){ 0 }))
         hw_keys_release (batch);
       else if (find_key (result, "reused", place, &batch->first_id))
         error =
@@ -440,7 +440,7 @@ hw_member_interrupt (HwMember *self, const GError *error)
       g_warning ("the new bus \"%s\" is local to this machine, because the database could not be "
                  "asked for a cluster bus of that name",
                  self->log->name);
-      self->log->conflict = HW_CONFLICT_UNCHECKED;
+      self->log->cluster.conflict = HW_CONFLICT_UNCHECKED;
       stay_local (self);
     }
   else if (self->step == HW_MEMBER_CREATING)
@@ -853,7 +853,7 @@ check_options (HwMember *self, const SharedBus *bus, GError **error)
       self->log->options.keep_bytes == HW_QUEUE_KEEP_BYTES)
     defaults.keep_bytes = HW_QUEUE_KEEP_BYTES;
   spec = find_difference (&self->log->options, &bus->options, &defaults);
-  self->log->has_other_options = spec != NULL;
+  self->log->cluster.has_other_options = spec != NULL;
   if (spec == NULL || self->log->options.may_join)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_BUS_EXISTS,
@@ -880,8 +880,8 @@ jump (HwMember *self, const SharedBus *bus, const PGresult *result)
   log->options = bus->options;
   log->origin_id = bus->origin_id;
   log->first_id = bus->first_id;
-  log->is_shared = TRUE;
-  log->lacks_values = self->must_jump = FALSE;
+  log->cluster.is_shared = TRUE;
+  log->cluster.lacks_values = self->must_jump = FALSE;
   self->is_in_doubt = TRUE;
   self->last_id = log->last_id;
   self->checksum = 0;

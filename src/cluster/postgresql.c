@@ -424,11 +424,11 @@ check_local_bus (HwCluster *self, const char *name, gboolean is_split)
   if (entry->state != HW_BUS_ENTRY_OPEN || entry->bus->is_closing ||
       find_member (self, log) != NULL)
     return TRUE;
-  if (is_split && g_strcmp0 (log->conflict, "cluster-bus") != 0)
+  if (is_split && g_strcmp0 (log->cluster.conflict, "cluster-bus") != 0)
     g_warning ("bus \"%s\" is local to this machine, and shares nothing with the cluster bus of "
                "that name; to join that, close it and create it with --storage=cluster",
                log->name);
-  log->conflict = is_split ? "cluster-bus" : NULL;
+  log->cluster.conflict = is_split ? "cluster-bus" : NULL;
   return is_split;
 }
 
@@ -687,7 +687,7 @@ static void
 on_bus_added (HwCluster *self, HwBus *bus)
 {
   hw_lookups_release (&self->lookups, bus->log->name);
-  if (bus->log->conflict != NULL || hw_log_is_in_cluster (bus->log))
+  if (bus->log->cluster.conflict != NULL || hw_log_is_in_cluster (bus->log))
     g_hash_table_add (self->suspects, g_strdup (bus->log->name));
   if (self->check_id == 0 || hw_log_is_in_cluster (bus->log) || bus->log->store == NULL)
     return;
@@ -981,8 +981,8 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
   g_autoptr (GPtrArray) logs = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_log_unref);
 
   self->machine.engine = self->lookups.engine = engine;
-  engine->router = &hw_coordinator_router;
-  engine->router_data = &self->coordinator;
+  engine->cluster.router = &hw_coordinator_router;
+  engine->cluster.router_data = &self->coordinator;
   g_signal_connect_object (engine, "bus-added", G_CALLBACK (on_bus_added), self, G_CONNECT_SWAPPED);
   if (self->check_id != 0)
     on_check (self);
@@ -999,7 +999,7 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
     {
       const HwLog *log = g_ptr_array_index (logs, i);
 
-      while (log->lacks_values && log->store_state == HW_STORE_OK)
+      while (log->cluster.lacks_values && log->store_state == HW_STORE_OK)
         g_main_context_iteration (NULL, TRUE);
     }
 }
@@ -1032,7 +1032,7 @@ hw_cluster_close (HwCluster *self)
   g_clear_handle_id (&self->tick_id, g_source_remove);
   g_clear_handle_id (&self->check_id, g_source_remove);
   if (self->machine.engine != NULL)
-    self->machine.engine->router = NULL;
+    self->machine.engine->cluster.router = NULL;
   self->machine.engine = NULL;
 }
 

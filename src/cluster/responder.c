@@ -180,7 +180,8 @@ on_scheduled (HwBatch *batch, const GError *error, gpointer self)
   if (error != NULL)
     on_reply (NULL, error, self);
   else
-    reply (self, HW_MAIL_SCHEDULED, g_variant_new ("(xb)", batch->at_ms, batch->is_repetition));
+    reply (self, HW_MAIL_SCHEDULED,
+           g_variant_new ("(xb)", batch->schedule.at_ms, batch->is_repetition));
 }
 
 static void
@@ -212,16 +213,16 @@ parse_batch (Request *self, GVariant *value)
   HwMember *member = self->leader->member;
 
   self->batch = hw_batch_new (1, on_scheduled, self);
-  self->batch->delivery = self->mail->number;
+  self->batch->cluster.delivery = self->mail->number;
   /* The event is a second copy of the mail. */
   charge (self, self->mail->body);
   if (!hw_scheduled_batch_deserialize (self->batch, value, member->machine->engine->principals,
                                        &self->error) ||
       /* The sender may be of a later version, which knows further expressions. */
-      (self->batch->cron != NULL &&
+      (self->batch->schedule.cron != NULL &&
        (!hw_schedule_check (self->batch, hw_clock_now (), &self->error) ||
         !hw_machine_check_calendars (member->machine, &self->error))) ||
-      self->batch->key == NULL || self->batch->replaces)
+      self->batch->key == NULL || self->batch->schedule.replaces)
     return;
   self->lookup =
     hw_key_lookup_add (&self->leader->keys, self->batch, hw_caller_get_account (&self->caller));

@@ -29,10 +29,10 @@ on_groups (const HwReply *reply, const GError *error, gpointer user_data)
   HwLog *log = leader->member->log;
 
   leader->is_surveyed = FALSE;
-  g_clear_pointer (&log->led_groups, g_array_unref);
+  g_clear_pointer (&log->cluster.led_groups, g_array_unref);
   if (reply == NULL)
     return;
-  log->led_groups = g_array_new (FALSE, FALSE, sizeof (HwGroupInfo));
+  log->cluster.led_groups = g_array_new (FALSE, FALSE, sizeof (HwGroupInfo));
   for (guint i = 0; reply->items != NULL && i < reply->items->len; i++)
     {
       const HwGroupInfo *group = &g_array_index (reply->items, HwGroupInfo, i);
@@ -43,7 +43,7 @@ on_groups (const HwReply *reply, const GError *error, gpointer user_data)
         .blocked = g_intern_string (group->blocked != NULL ? group->blocked : ""),
       };
 
-      g_array_append_val (log->led_groups, kept);
+      g_array_append_val (log->cluster.led_groups, kept);
     }
 }
 
@@ -73,11 +73,11 @@ hw_survey_tick (HwMachine *machine)
       HwMember *member = at->data;
       gint64 age_us = g_get_monotonic_time () - member->leader->survey_us;
       gboolean is_needed = machine->engine->stats != NULL && member->step == HW_MEMBER_FOLLOWING &&
-                           member->log->leader != NULL && !member->log->bus->is_closing &&
+                           member->log->cluster.leader != NULL && !member->log->bus->is_closing &&
                            member->leader->step != HW_LEADER_LEADING;
 
       if (!is_needed || (member->leader->is_surveyed && age_us >= SILENCE_US))
-        g_clear_pointer (&member->log->led_groups, g_array_unref);
+        g_clear_pointer (&member->log->cluster.led_groups, g_array_unref);
       else if (!member->leader->is_surveyed && age_us >= interval_us && n++ < SURVEYS_PER_TICK)
         ask (member->leader);
     }

@@ -557,7 +557,7 @@ open_state (HwDaemon *self, GError **error)
   self->engine =
     hw_engine_new (HAVE_POSTGRESQL ? HW_STORE (self->cluster) : HW_STORE (self->store));
   self->engine->budget->own_uid = (guint32) getuid ();
-  self->engine->load_zone = hw_zone_loader_start;
+  self->engine->schedule.load_zone = hw_zone_loader_start;
   restore_numbers (self);
   restore_tokens (self);
   self->journal = hw_journal_new (self->engine);

@@ -79,11 +79,11 @@ new_unpublished (const HwBatch *batch)
   GVariantBuilder builder;
 
   g_variant_builder_init (&builder, G_VARIANT_TYPE_VARDICT);
-  if (batch->at_ms != 0)
-    hw_dbus_add (&builder, "at", "t", (guint64) batch->at_ms);
+  if (batch->schedule.at_ms != 0)
+    hw_dbus_add (&builder, "at", "t", (guint64) batch->schedule.at_ms);
   if (batch->is_repetition)
     hw_dbus_add (&builder, "duplicate", "b", TRUE);
-  if (batch->is_volatile)
+  if (batch->schedule.is_volatile)
     hw_dbus_add (&builder, "in-memory", "b", TRUE);
   return g_variant_builder_end (&builder);
 }
@@ -104,8 +104,9 @@ on_done (HwBatch *batch, const GError *error, gpointer user_data)
   values[n++] = g_variant_new_uint64 (batch->first_id);
   if (pending->is_many)
     values[n++] = g_variant_new_uint32 (batch->events->len);
-  values[n++] = batch->is_repetition || batch->at_ms != 0 ? new_unpublished (batch)
-                                                          : get_value (pending->last, batch);
+  values[n++] = batch->is_repetition || batch->schedule.at_ms != 0
+                  ? new_unpublished (batch)
+                  : get_value (pending->last, batch);
   hw_dbus_call_return (pending->call, g_variant_new_tuple (values, n));
 }
 

@@ -151,7 +151,7 @@ may_report (HwEngine *engine, GVariant *reporter, const HwLog *target)
   gboolean is_allowed;
 
   g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
-  is_allowed = engine->schedule_host->restore_standing (engine, names, &caller, NULL) &&
+  is_allowed = engine->schedule.host->restore_standing (engine, names, &caller, NULL) &&
                hw_rights_check (&engine->rights, &caller, HW_RIGHT_PUBLISH, target->name,
                                 target->creator, NULL);
   g_clear_pointer (&caller.standing, hw_standing_unref);

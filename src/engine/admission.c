@@ -170,7 +170,7 @@ is_shared (HwEngine *self, const char *bus)
     return self->limits.bus.storage == HW_STORAGE_CLUSTER;
   if (entry->state == HW_BUS_ENTRY_OPENING)
     return hw_log_is_in_cluster (entry->bus->log);
-  return entry->bus->log->is_shared;
+  return entry->bus->log->cluster.is_shared;
 }
 
 HwPrincipal *
@@ -178,7 +178,7 @@ hw_admission_dup_alias (HwEngine *self, const HwCaller *caller, const HwBatch *b
 {
   g_autoptr (HwPrincipal) qualified = NULL;
 
-  if (batch->is_due || !needs_suffix (self, caller))
+  if (batch->schedule.is_due || !needs_suffix (self, caller))
     return NULL;
   qualified = qualify (self, caller->principal);
   if (hw_batch_get_principal (batch) == caller->principal)
@@ -514,7 +514,7 @@ check_move_of_group (HwEngine *self, const HwGroup *group, GError **error)
     return TRUE;
   g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
   may_move =
-    self->schedule_host->restore_standing (self, names, &caller, error) &&
+    self->schedule.host->restore_standing (self, names, &caller, error) &&
     hw_admission_check_cluster_reports (self, &caller, hw_group_get_options (group), error);
   g_clear_pointer (&caller.standing, hw_standing_unref);
   if (!may_move)

@@ -33,7 +33,7 @@ hw_bus_ensure_groups (HwBus *self)
     {
       hw_bus_wake (self);
       self->groups = hw_groups_new (self->log, self->tasks, self->metrics, &host);
-      self->log->dropping = on_dropping;
+      self->log->jobs.dropping = on_dropping;
     }
   return self->groups;
 }
@@ -153,11 +153,11 @@ hw_bus_unload (HwBus *self, const GError *error)
 
   if (self->hooks.unloaded != NULL)
     self->hooks.unloaded (self->hooks.data);
-  self->log->dropping = NULL;
+  self->log->jobs.dropping = NULL;
   if (groups != NULL)
     hw_groups_discard (groups, error);
-  self->log->hold_id = G_MAXUINT64;
-  self->log->unfinished_bytes = 0;
+  self->log->jobs.hold_id = G_MAXUINT64;
+  self->log->jobs.unfinished_bytes = 0;
 }
 
 gboolean

@@ -268,7 +268,7 @@ finish (HwBus *self, HwBatch *batch, const GError *error)
     count_refusal (self, batch, error);
   if (batch->has_values)
     hw_values_release (self->log->values, batch);
-  if (G_UNLIKELY (batch->is_reserved))
+  if (G_UNLIKELY (batch->jobs.is_reserved))
     hw_backlogs_reserve (self->log, batch, FALSE);
   hw_batch_finish (batch, error);
 }
@@ -458,7 +458,7 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
       HELD_MAX);
   if (G_UNLIKELY (self->groups != NULL) && !hw_groups_check_room (self->groups, batch, error))
     return FALSE;
-  if (G_UNLIKELY (self->log->is_shared) && self->groups == NULL &&
+  if (G_UNLIKELY (self->log->cluster.is_shared) && self->groups == NULL &&
       !hw_backlogs_check_room (self->log, batch, error))
     return FALSE;
   if (!batch->has_values)
@@ -766,7 +766,7 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
 
   if (!options->is_fetch && !check_room (self, options->is_session, error))
     return NULL;
-  if (options->cursor.wants_values && self->log->lacks_values)
+  if (options->cursor.wants_values && self->log->cluster.lacks_values)
     {
       g_propagate_error (error,
                          hw_error_new_unstored (HW_STORE_AWAY,
@@ -907,7 +907,7 @@ hw_bus_close (HwBus *self)
     {
       g_autoptr (GError) error = hw_bus_new_closed_error (self, " is closed");
 
-      self->log->dropping = NULL;
+      self->log->jobs.dropping = NULL;
       hw_groups_close (self->groups, error);
     }
   begin_change (self);
@@ -971,10 +971,10 @@ hw_bus_describe (const HwBus *self)
     .store_bytes = log->stored_bytes,
     .store_state = log->store_state,
     .n_subscribers = self->n_subscribers,
-    .leader = log->leader != NULL ? log->leader : "",
-    .n_inbox = log->n_inbox,
-    .n_inbox_refused = log->n_inbox_refused,
+    .leader = log->cluster.leader != NULL ? log->cluster.leader : "",
+    .n_inbox = log->cluster.n_inbox,
+    .n_inbox_refused = log->cluster.n_inbox_refused,
     .n_dropped_early = log->early_drops.count,
-    .conflict = log->conflict != NULL ? log->conflict : "",
+    .conflict = log->cluster.conflict != NULL ? log->cluster.conflict : "",
   };
 }

@@ -6,15 +6,16 @@
 #include "base/names.h"
 #include "engine/bus.h"
 #include "engine/caller.h"
+#include "engine/core-cluster.h"
+#include "engine/core-jobs.h"
+#include "engine/core-schedule.h"
 #include "engine/handlers/dispatcher.h"
 #include "engine/limits/rates.h"
 #include "engine/log/store.h"
 #include "engine/memory.h"
 #include "engine/rights.h"
-#include "engine/router.h"
 #include "engine/stats.h"
 #include "engine/timed/expiry.h"
-#include "engine/timed/schedule.h"
 #include "engine/watch/name-clashes.h"
 #include "engine/watch/security.h"
 
@@ -82,11 +83,8 @@ struct _HwEngine
    * store needs it for such handlers. */
   void (*save_handler) (
     const char *key, GVariant *record, HwStoreDone done, gpointer done_data, gpointer save_data);
-  gpointer save_data;     /* borrowed */
-  HwZoneLoader load_zone; /* nullable: calendar events can use only UTC */
-  const HwRouter *router; /* nullable: there are no cluster buses */
-  gpointer router_data;   /* borrowed */
-  HwLedger *sockets;      /* owned: descriptors that headwayd has open for its clients */
+  gpointer save_data; /* borrowed */
+  HwLedger *sockets;  /* owned: descriptors that headwayd has open for its clients */
 
   /* For the files of this folder. */
   HwNameClashes name_clashes;
@@ -100,7 +98,6 @@ struct _HwEngine
   GTree *by_name;         /* owned: the same, borrowed and sorted */
   HwLedger *creators;     /* owned: the number of buses for each `creator` of a log */
   HwHoldings bus_holders; /* the number of buses for each `holder` of an entry */
-  HwReplacements replacements;
   HwActivity activity;
   HwExpirySummary expired;
   HwExpirySummary unrestored;
@@ -109,13 +106,15 @@ struct _HwEngine
   HwTask reporting;
   GQueue work;    /* HwBus (owned): wants hw_bus_run() */
   HwStats *stats; /* owned, nullable: while the bus `headway` has readers */
-  const HwScheduleHost *schedule_host;
-  HwReportFunc report;
   guint last_number;
   gint64 now_us;     /* of the last call that told the time */
   char *ids_trouble; /* owned, nullable: why ids cannot be reserved */
   gboolean is_shut_down;
   gint64 shut_down_us;
+
+  HwEngineSchedule schedule;
+  HwEngineJobs jobs;
+  HwEngineCluster cluster;
 };
 
 typedef enum

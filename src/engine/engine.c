@@ -89,9 +89,9 @@ hw_engine_schedule (
 {
   hw_bus_use (bus, now);
   hw_registry_spend_memory (self, batch->weight, now);
-  batch->is_volatile = bus->log->options.storage == HW_STORAGE_MEMORY;
+  batch->schedule.is_volatile = bus->log->options.storage == HW_STORAGE_MEMORY;
   if (hw_router_is_needed (bus, caller))
-    self->router->schedule (self->router_data, caller, bus, batch);
+    self->cluster.router->schedule (self->cluster.router_data, caller, bus, batch);
   else
     hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
 }
@@ -124,7 +124,7 @@ hw_engine_publish (
       count_limit (self, bus, batch);
       refuse_batch (self, caller, bus, batch, error, now);
     }
-  else if (G_UNLIKELY (batch->at_ms != 0))
+  else if (G_UNLIKELY (batch->schedule.at_ms != 0))
     hw_engine_schedule (self, caller, bus, batch, now);
   /* A needless restore neither reaches the handlers nor needs room. */
   else if (G_UNLIKELY (batch->restores) && !hw_timed_is_restore_wanted (batch, bus->log))
@@ -177,7 +177,7 @@ hw_engine_get_wait_us (
                                      hw_rate_limiter_collect (self->limiter, batch), now);
   if (wait_us > 0)
     count_limit (self, bus, batch);
-  else if (batch->at_ms == 0)
+  else if (batch->schedule.at_ms == 0)
     wait_us = get_backlog_wait_us (self, caller, bus, batch);
   return wait_us;
 }
@@ -421,7 +421,7 @@ hw_engine_close (HwEngine *self, const HwCaller *caller, HwBus *bus, HwInstant n
       !check_open (bus, error))
     return FALSE;
   /* The bus would be back after the next start. */
-  if (bus->log->store_state != HW_STORE_OK && !bus->log->is_shared)
+  if (bus->log->store_state != HW_STORE_OK && !bus->log->cluster.is_shared)
     {
       g_propagate_error (error,
                          hw_error_new_unstored (bus->log->store_state, "the bus was not closed"));
@@ -538,8 +538,8 @@ static void
 review (HwEngine *self, const GQueue *holders, const GPtrArray *buses, HwInstant now)
 {
   hw_holders_review (holders, &self->rights, now);
-  if (self->router != NULL)
-    self->router->review (self->router_data);
+  if (self->cluster.router != NULL)
+    self->cluster.router->review (self->cluster.router_data);
   for (guint i = 0; buses != NULL && i < buses->len; i++)
     review_bus (self, g_ptr_array_index (buses, i));
 }
@@ -731,7 +731,7 @@ publish_reports (
 
   if (hw_log_is_in_cluster (source->log))
     {
-      self->router->report (self->router_data, source, target, batch);
+      self->cluster.router->report (self->cluster.router_data, source, target, batch);
       return;
     }
   g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
@@ -752,8 +752,8 @@ hw_engine_init (HwEngine *self)
     hw_engine_has_pre, hw_engine_check_handlers, publish_due
   };
 
-  self->schedule_host = &schedule_host;
-  self->report = publish_reports;
+  self->schedule.host = &schedule_host;
+  self->jobs.report = publish_reports;
   hw_limits_init (&self->limits);
   self->principals = hw_principal_table_new ();
   self->limiter = hw_rate_limiter_new ();

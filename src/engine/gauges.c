@@ -41,8 +41,8 @@ collect_bus (HwMetrics *metrics, HwBus *bus, HwInstant now)
 {
   g_autoptr (GPtrArray) subscriptions = hw_bus_list_subscriptions (bus);
 
-  hw_metrics_add (metrics, HW_METRIC_INBOX_WAITING, (gint64) bus->log->n_inbox);
-  hw_metrics_add (metrics, HW_METRIC_INBOX_REFUSED, (gint64) bus->log->n_inbox_refused);
+  hw_metrics_add (metrics, HW_METRIC_INBOX_WAITING, (gint64) bus->log->cluster.n_inbox);
+  hw_metrics_add (metrics, HW_METRIC_INBOX_REFUSED, (gint64) bus->log->cluster.n_inbox_refused);
   collect_jobs (metrics, bus, now);
   for (guint i = 0; i < subscriptions->len; i++)
     collect_subscription (metrics, g_ptr_array_index (subscriptions, i));

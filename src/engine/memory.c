@@ -105,7 +105,7 @@ measure_tables (const HwLog *log)
 static guint64
 measure_held (const HwLog *log)
 {
-  return log->held_bytes + (guint64) g_tree_nnodes (log->held) * EVENT_EXTRA;
+  return log->jobs.held_bytes + (guint64) g_tree_nnodes (log->jobs.held) * EVENT_EXTRA;
 }
 
 /* Held events are shed with the ring of their bus, after its last event. */

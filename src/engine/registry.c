@@ -200,7 +200,7 @@ add_entry (HwEngine *self, HwBus *bus)
     .left = on_reader_left,
     .next_number = on_next_number,
     .published = on_bus_published,
-    .report = self->report,
+    .report = self->jobs.report,
     .data = entry,
   };
 
@@ -540,7 +540,8 @@ on_bus_granted (HwBusEntry *entry)
     {
       Waiter *waiter = &g_array_index (waiters, Waiter, i);
       answer (waiter, bus,
-              (i > 0 || bus->log->has_other_options) && waiter->must_be_new ? exists : NULL);
+              (i > 0 || bus->log->cluster.has_other_options) && waiter->must_be_new ? exists
+                                                                                    : NULL);
     }
 }
 
@@ -950,7 +951,7 @@ hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
   if (tick_some (self, now))
     hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
   hw_expired_log (self, now.monotonic_us);
-  hw_replacements_tick (&self->replacements, now.monotonic_us);
+  hw_replacements_tick (&self->schedule.replacements, now.monotonic_us);
 }
 
 gboolean
@@ -1025,7 +1026,7 @@ hw_engine_shut_down (HwEngine *self)
     note_last_uses (self);
   self->is_shut_down = TRUE;
   hw_expired_log (self, self->now_us);
-  hw_replacements_flush (&self->replacements);
+  hw_replacements_flush (&self->schedule.replacements);
   stop_stats (self);
   /* These have nobody to tell, and nothing to drain. */
   for (GList *at = self->activity.resting.head; at != NULL; at = at->next)
@@ -1039,8 +1040,8 @@ hw_engine_shut_down (HwEngine *self)
       refuse_waiters (entry, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
       stop_bus (bus);
     }
-  if (self->router != NULL)
-    self->router->review (self->router_data);
+  if (self->cluster.router != NULL)
+    self->cluster.router->review (self->cluster.router_data);
 }
 
 gboolean

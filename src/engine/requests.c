@@ -389,7 +389,8 @@ hw_reply_to_cancel (HwReplyTo *self, HwInstant now)
   else if (self->query != NULL)
     hw_job_query_cancel (g_steal_pointer (&self->query));
   else if (self->routed != NULL)
-    self->engine->router->cancel (self->engine->router_data, g_steal_pointer (&self->routed));
+    self->engine->cluster.router->cancel (self->engine->cluster.router_data,
+                                          g_steal_pointer (&self->routed));
   else
     return FALSE;
   return TRUE;
@@ -399,7 +400,7 @@ void
 hw_reply_to_leave (HwReplyTo *self)
 {
   if (self->routed != NULL)
-    self->engine->router->leave (self->routed);
+    self->engine->cluster.router->leave (self->routed);
 }
 
 static gboolean
@@ -465,8 +466,8 @@ hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
     n_jobs += count_leases (buses->pdata[i], connection);
   for (guint i = 0; i < buses->len; i++)
     hw_bus_abandon_jobs (buses->pdata[i], connection, n_jobs > 1, now);
-  if (self->router != NULL)
-    self->router->abandon (self->router_data, connection);
+  if (self->cluster.router != NULL)
+    self->cluster.router->abandon (self->cluster.router_data, connection);
 }
 
 /* --- Selected jobs --------------------------------------------------------------------------- */
@@ -694,8 +695,8 @@ route (Call *self, GError **error)
       !hw_admission_check_cluster_reports (engine, self->caller, &self->request->options, error))
     return FALSE;
   self->reply_to->engine = engine;
-  routed = engine->router->request (engine->router_data, self->caller, self->bus, self->request,
-                                    on_answered, self->reply_to);
+  routed = engine->cluster.router->request (engine->cluster.router_data, self->caller, self->bus,
+                                            self->request, on_answered, self->reply_to);
   if (routed != NULL)
     self->reply_to->routed = routed;
   return TRUE;
@@ -816,7 +817,7 @@ hw_engine_request_close (HwEngine *self,
   const HwLog *log = bus->log;
   /* The groups of a new leader are paused until it has loaded them. */
   gboolean knows_reports =
-    log->leader == NULL ||
+    log->cluster.leader == NULL ||
     (hw_log_is_led_here (log) && bus->groups != NULL && !hw_groups_is_paused (bus->groups));
   gboolean may_have_reports = !knows_reports && log->store_state == HW_STORE_OK;
   g_autoptr (GError) error = NULL;

@@ -262,7 +262,7 @@ expect (
   g_variant_get (record, "((ub&s&s)^a&suu)", &caller.uid, &caller.may_all, &names, NULL, &patterns,
                  &options.priority, &options.timeout_ms);
   options.patterns = patterns;
-  if (!engine->schedule_host->restore_standing (engine, names, &caller, error))
+  if (!engine->schedule.host->restore_standing (engine, names, &caller, error))
     return NULL;
   hw_handler_options_set_owner (&options, &caller);
   if (hw_rights_check (&engine->rights, &caller, HW_RIGHT_DECIDE, bus->log->name, bus->log->creator,

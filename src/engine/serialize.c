@@ -41,11 +41,12 @@ hw_scheduled_batch_serialize (const HwBatch *self)
 {
   g_autofree char *event = hw_event_to_record (self->events->pdata[0], 0);
 
-  if (self->cron != NULL)
-    return g_variant_new (HW_CALENDAR_BATCH_TYPE, self->at_ms, self->every_ms, self->replaces,
-                          self->key, event, self->cron, self->time_zone);
-  return g_variant_new (HW_SCHEDULED_BATCH_TYPE, self->at_ms, self->every_ms, self->replaces,
-                        self->key, event);
+  if (self->schedule.cron != NULL)
+    return g_variant_new (HW_CALENDAR_BATCH_TYPE, self->schedule.at_ms, self->schedule.every_ms,
+                          self->schedule.replaces, self->key, event, self->schedule.cron,
+                          self->schedule.time_zone);
+  return g_variant_new (HW_SCHEDULED_BATCH_TYPE, self->schedule.at_ms, self->schedule.every_ms,
+                        self->schedule.replaces, self->key, event);
 }
 
 gboolean
@@ -58,11 +59,12 @@ hw_scheduled_batch_deserialize (HwBatch *self,
   HwEvent *event;
 
   if (g_variant_is_of_type (value, G_VARIANT_TYPE (HW_CALENDAR_BATCH_TYPE)))
-    g_variant_get (value, "(xxbms&sss)", &self->at_ms, &self->every_ms, &self->replaces, &self->key,
-                   &record, &self->cron, &self->time_zone);
+    g_variant_get (value, "(xxbms&sss)", &self->schedule.at_ms, &self->schedule.every_ms,
+                   &self->schedule.replaces, &self->key, &record, &self->schedule.cron,
+                   &self->schedule.time_zone);
   else
-    g_variant_get (value, "(xxbms&s)", &self->at_ms, &self->every_ms, &self->replaces, &self->key,
-                   &record);
+    g_variant_get (value, "(xxbms&s)", &self->schedule.at_ms, &self->schedule.every_ms,
+                   &self->schedule.replaces, &self->key, &record);
   event = hw_event_from_record (record, principals);
   if (event != NULL)
     hw_batch_add (self, event);

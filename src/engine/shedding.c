@@ -105,7 +105,7 @@ hw_shedding_put (HwShedding *self, HwRingPlace *ring, gint64 now_us)
   Account *account;
 
   hw_shedding_remove (self, ring);
-  if (bus->log->ring.length == 0 && bus->log->held_bytes == 0 &&
+  if (bus->log->ring.length == 0 && bus->log->jobs.held_bytes == 0 &&
       hw_reserve_next (bus->log->reserve, 0) == NULL)
     return;
   ring->bytes = self->measure (bus);

@@ -602,9 +602,9 @@ list_groups (const HwStats *self, HwBus *bus)
   guint n;
   HwGroup *const *groups = hw_bus_get_groups (bus, &n);
 
-  if (hw_log_is_in_cluster (log) && log->leader != NULL &&
+  if (hw_log_is_in_cluster (log) && log->cluster.leader != NULL &&
       (!hw_log_is_led_here (log) || hw_groups_is_paused (bus->groups)))
-    return log->led_groups != NULL ? g_array_ref (log->led_groups) : NULL;
+    return log->cluster.led_groups != NULL ? g_array_ref (log->cluster.led_groups) : NULL;
   list = g_array_new (FALSE, FALSE, sizeof (HwGroupInfo));
   for (guint i = 0; i < n; i++)
     g_array_append_vals (list, (HwGroupInfo[]){ hw_group_describe (groups[i], self->now) }, 1);

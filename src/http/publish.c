@@ -99,8 +99,8 @@ batch_done (HwBatch *batch, const GError *error, gpointer user_data)
       return;
     }
   json = g_string_sized_new (96);
-  if (batch->at_ms != 0)
-    append_schedule (g_string_append_c (json, '{'), request, batch->at_ms);
+  if (batch->schedule.at_ms != 0)
+    append_schedule (g_string_append_c (json, '{'), request, batch->schedule.at_ms);
   else if (publish->is_array)
     g_string_printf (json,
                      "{\"firstId\":%" G_GUINT64_FORMAT ",\"lastId\":%" G_GUINT64_FORMAT
@@ -109,7 +109,7 @@ batch_done (HwBatch *batch, const GError *error, gpointer user_data)
   else
     g_string_append (g_string_append (json, "{\"id\":"),
                      hw_digits_write_before (digits + HW_DIGITS_MAX, first_id));
-  if (batch->is_volatile)
+  if (batch->schedule.is_volatile)
     g_string_append (json, ",\"inMemory\":true");
   g_string_append (json, batch->is_repetition ? ",\"duplicate\":true}" : "}");
   hw_http_request_answer (request, 200, json);

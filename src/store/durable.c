@@ -259,7 +259,7 @@ hw_durable_release (HwDurable *self, HwLog *log, HwIdRange range)
   if (stored == NULL)
     return;
   hw_ranges_add (activate (self, stored)->released, range);
-  log->undeleted_id = MIN (log->undeleted_id, range.first_id);
+  log->jobs.undeleted_id = MIN (log->jobs.undeleted_id, range.first_id);
 }
 
 static gboolean
@@ -276,7 +276,8 @@ add_held_work (Stored *self)
   for (self->n_held_ids = 0; self->n_held_ids < self->held_ids->len; self->n_held_ids++)
     {
       const HwEvent *event =
-        g_tree_lookup (self->log->held, &g_array_index (self->held_ids, guint64, self->n_held_ids));
+        g_tree_lookup (self->log->jobs.held,
+                       &g_array_index (self->held_ids, guint64, self->n_held_ids));
 
       if (event != NULL)
         hw_rows_add_held (self->part->held_rows, self->head.number, event);
@@ -299,7 +300,7 @@ settle_held_work (Stored *self, gboolean is_committed)
     }
   if (!is_committed || self->log == NULL)
     return;
-  self->log->undeleted_id = hw_ranges_get_first (self->released);
+  self->log->jobs.undeleted_id = hw_ranges_get_first (self->released);
   /* A move to the disk may yet fail, so it releases its events by itself. */
   for (guint i = 0; i < part->held_rows->len && self->log->options.storage == HW_STORAGE_DURABLE;
        i++)
@@ -335,7 +336,7 @@ plan (const Stored *self)
       part.expired_us = self->log->expired_us;
     }
   if (self->log != NULL && !self->is_retired)
-    part.hold_id = self->log->hold_id;
+    part.hold_id = self->log->jobs.hold_id;
   part.must_sweep |= MIN (part.head.first_id, part.hold_id) > self->swept_id;
   return part;
 }
@@ -444,7 +445,7 @@ static guint64
 get_trimmable_bytes (const Stored *self)
 {
   guint64 bytes = hw_head_get_bytes (&self->head);
-  guint64 unfinished = self->log != NULL ? self->log->unfinished_bytes : 0;
+  guint64 unfinished = self->log != NULL ? self->log->jobs.unfinished_bytes : 0;
 
   return bytes - MIN (bytes, unfinished + unfinished / 64);
 }
@@ -454,7 +455,7 @@ static gboolean
 is_held (const Stored *self)
 {
   return get_trimmable_bytes (self) == 0 || (plan (self).hold_id < self->head.first_id &&
-                                             self->log->examined_id < self->head.first_id);
+                                             self->log->jobs.examined_id < self->head.first_id);
 }
 
 /* Estimates what a log takes in the file, where small rows take more than their envelopes. */

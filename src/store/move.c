@@ -25,8 +25,8 @@ begin (HwMove *self, HwDurable *durable)
   if (goes_to (self, HW_STORAGE_MEMORY))
     {
       self->ring_id = self->next_id - MIN (last_id, self->options.ring_size);
-      self->reader.reads_held = self->log->hold_id < G_MAXUINT64;
-      self->next_id = MIN (self->ring_id, self->log->hold_id);
+      self->reader.reads_held = self->log->jobs.hold_id < G_MAXUINT64;
+      self->next_id = MIN (self->ring_id, self->log->jobs.hold_id);
       self->held = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
     }
   if (goes_to (self, HW_STORAGE_DURABLE))

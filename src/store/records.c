@@ -168,8 +168,9 @@ void
 hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 first_id)
 {
   hw_keys_save (batch, first_id, hw_log_records_put_key, self);
-  if (batch->ends_record != NULL)
-    hw_log_records_put_attached (batch->ends_record, g_strdup (batch->next_record), self);
+  if (batch->schedule.ends_record != NULL)
+    hw_log_records_put_attached (batch->schedule.ends_record,
+                                 g_strdup (batch->schedule.next_record), self);
   for (guint i = 0; batch->has_values && i < batch->events->len; i++)
     if (hw_event_is_retained (g_ptr_array_index (batch->events, i)))
       put_value (self, g_ptr_array_index (batch->events, i), first_id + i, batch->account);

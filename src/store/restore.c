@@ -156,7 +156,7 @@ restore_shared (HwStateStore *self, HwEngine *engine, const char *name, const Hw
   const char *snapshot = g_tree_lookup (self->loaded, snapshot_name);
 
   log->granted_id = HW_ID_MAX;
-  log->is_shared = log->lacks_values = TRUE;
+  log->cluster.is_shared = log->cluster.lacks_values = TRUE;
   hw_log_set_first (log, log->start_id + 1);
   if (snapshot != NULL)
     hw_log_set_snapshot (log, snapshot, strlen (snapshot), HW_EVENT_CEILING, NULL);

@@ -48,7 +48,7 @@ static guint64
 measure (const HwBus *bus)
 {
   return bus->log->ring.bytes + hw_reserve_get_stats (bus->log->reserve).bytes +
-         bus->log->held_bytes;
+         bus->log->jobs.held_bytes;
 }
 
 static gboolean

@@ -51,7 +51,7 @@ store_reserve (HwStore *store, HwLog *log, guint64 up_to)
       up_to = HW_ID_MAX;
     }
   else
-    hw_marks_put (&self->marks, log, 0, log->is_shared ? log->last_id : up_to);
+    hw_marks_put (&self->marks, log, 0, log->cluster.is_shared ? log->last_id : up_to);
   hw_commits_reserve (self, log, up_to);
 }
 

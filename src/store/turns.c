@@ -104,7 +104,7 @@ ensure_line (Bus *bus, HwPrincipal *principal)
 static HwPrincipal *
 get_principal (const HwLog *log, const HwBatch *batch)
 {
-  return batch->is_due ? log->system : hw_batch_get_principal (batch);
+  return batch->schedule.is_due ? log->system : hw_batch_get_principal (batch);
 }
 
 static void

@@ -68,25 +68,28 @@ hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant no
     }
   if (self->every_ms > 0)
     {
-      batch->every_ms = self->every_ms;
-      batch->is_delayed |= batch->at_ms == 0;
-      batch->at_ms = batch->at_ms != 0 ? batch->at_ms : now.real_us / 1000 + self->every_ms;
-      batch->replaces = TRUE;
+      batch->schedule.every_ms = self->every_ms;
+      batch->schedule.is_delayed |= batch->schedule.at_ms == 0;
+      batch->schedule.at_ms =
+        batch->schedule.at_ms != 0 ? batch->schedule.at_ms : now.real_us / 1000 + self->every_ms;
+      batch->schedule.replaces = TRUE;
     }
-  if (self->cron != NULL && batch->cron == NULL)
+  if (self->cron != NULL && batch->schedule.cron == NULL)
     {
-      batch->cron = g_strdup (self->cron);
-      batch->time_zone = g_strdup (self->time_zone != NULL ? self->time_zone : HW_ZONE_UTC);
-      batch->at_ms = 1;
-      batch->replaces = TRUE;
+      batch->schedule.cron = g_strdup (self->cron);
+      batch->schedule.time_zone =
+        g_strdup (self->time_zone != NULL ? self->time_zone : HW_ZONE_UTC);
+      batch->schedule.at_ms = 1;
+      batch->schedule.replaces = TRUE;
     }
   if (self->delay_ms >= 0)
-    batch->at_ms = now.real_us / 1000 + self->delay_ms;
+    batch->schedule.at_ms = now.real_us / 1000 + self->delay_ms;
   /* In a batch, 0 means that it is not scheduled. */
   if (self->at_ms >= 0)
-    batch->at_ms = MAX (self->at_ms, 1);
-  batch->is_delayed = self->at_ms < 0 && (batch->is_delayed || self->delay_ms >= 0);
-  batch->replaces = batch->replaces || self->replaces;
+    batch->schedule.at_ms = MAX (self->at_ms, 1);
+  batch->schedule.is_delayed =
+    self->at_ms < 0 && (batch->schedule.is_delayed || self->delay_ms >= 0);
+  batch->schedule.replaces = batch->schedule.replaces || self->replaces;
   batch->restores = batch->restores || self->restores;
   batch->request = self->request;
   batch->is_independent = self->is_independent;

@@ -288,8 +288,8 @@ flight_done (HwBatch *batch, const GError *error, gpointer user_data)
   if (error == NULL && batch->is_skipped)
     error = self->store_error;
   flight->is_repetition = batch->is_repetition;
-  flight->at_ms = batch->at_ms;
-  flight->is_volatile = batch->is_volatile;
+  flight->at_ms = batch->schedule.at_ms;
+  flight->is_volatile = batch->schedule.is_volatile;
   if (error != NULL)
     flight_refuse (flight, 0, error, TRUE);
   if (error != NULL && self->refusal == HW_REFUSAL_CALLS)

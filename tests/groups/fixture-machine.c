@@ -216,11 +216,11 @@ add_batch (TestDisk *self, HwBatch *batch)
     return;
   for (guint i = 0; i < batch->events->len; i++)
     add_row (self, batch->events->pdata[i]);
-  if (batch->next_record != NULL)
-    g_tree_insert (self->records[HW_RECORD_OF_LOG], g_strdup (batch->ends_record),
-                   g_strdup (batch->next_record));
-  else if (batch->ends_record != NULL)
-    g_tree_remove (self->records[HW_RECORD_OF_LOG], batch->ends_record);
+  if (batch->schedule.next_record != NULL)
+    g_tree_insert (self->records[HW_RECORD_OF_LOG], g_strdup (batch->schedule.ends_record),
+                   g_strdup (batch->schedule.next_record));
+  else if (batch->schedule.ends_record != NULL)
+    g_tree_remove (self->records[HW_RECORD_OF_LOG], batch->schedule.ends_record);
 }
 
 static void
@@ -286,7 +286,7 @@ test_commit (TestMachine *machine)
     {
       while (self->bytes > self->log->options.keep_bytes)
         self->bytes -= g_array_index (self->sizes, gsize, self->first_id++);
-      for (; self->swept_id < MIN (self->first_id, self->log->hold_id); self->swept_id++)
+      for (; self->swept_id < MIN (self->first_id, self->log->jobs.hold_id); self->swept_id++)
         g_clear_pointer (&self->rows->pdata[self->swept_id], g_free);
       delete_released (self);
       hw_log_set_first (self->log, self->first_id);
@@ -441,13 +441,14 @@ save_ring (TestMachine *self, TestEnd end, guint n_kept)
       *disk->epoch = '\0';
       return;
     }
-  while (log->ring.length + (guint) g_tree_nnodes (log->held) > n_kept && hw_bus_shed (self->bus))
+  while (log->ring.length + (guint) g_tree_nnodes (log->jobs.held) > n_kept &&
+         hw_bus_shed (self->bus))
     continue;
   disk->first_id = log->last_id + 1 - log->ring.length;
   for (guint64 id = 1; id <= log->last_id; id++)
     {
       const HwEvent *event =
-        id < disk->first_id ? g_tree_lookup (log->held, &id) : hw_log_lookup (log, id);
+        id < disk->first_id ? g_tree_lookup (log->jobs.held, &id) : hw_log_lookup (log, id);
 
       disk->rows->pdata[id] = event != NULL ? hw_event_to_record (event, id) : NULL;
     }
@@ -587,7 +588,7 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
 {
   TestMachine *self = user_data;
 
-  self->at_ms = batch->at_ms;
+  self->at_ms = batch->schedule.at_ms;
   g_clear_error (&self->refusal);
   self->refusal = error != NULL ? g_error_copy (error) : NULL;
 }

@@ -416,7 +416,7 @@ schedule (Model *self)
   g_autofree char *principal = g_strdup_printf ("greedy-%u", roll (self, 100));
   HwBatch *batch = test_batch (&self->m, principal, "a", 1, 1);
 
-  batch->at_ms = self->m.now.real_us / 1000 + HW_SCHEDULE_MS_MAX;
+  batch->schedule.at_ms = self->m.now.real_us / 1000 + HW_SCHEDULE_MS_MAX;
   hw_engine_publish (self->m.engine, &self->greedy, self->m.bus, batch, self->m.now);
   end_change (self);
   self->n_scheduled += self->m.refusal == NULL;
@@ -541,7 +541,7 @@ check_backlog (Model *self)
         bytes += hw_event_get_size (event) + 1;
     }
   g_assert_cmpuint (hw_unfinished_get_backlog (&groups->unfinished, NULL), ==, bytes);
-  g_assert_cmpuint (groups->log->reserved.total, ==, 0);
+  g_assert_cmpuint (groups->log->jobs.reserved.total, ==, 0);
 }
 
 /* What exists is what was answered without an error, and all of it is charged and within limits. */
@@ -569,7 +569,7 @@ check_limits (Model *self)
   g_assert_cmpuint (hw_ledger_get (budget->memory, GREEDY_UID), <=,
                     engine->limits.memory_max_bytes / 3);
   g_assert_cmpuint (hw_budget_get_memory (budget) + self->m.bus->log->ring.bytes +
-                      self->m.bus->log->held_bytes,
+                      self->m.bus->log->jobs.held_bytes,
                     <=, engine->limits.memory_max_bytes);
   if (!hw_log_is_durable (self->m.bus->log))
     return;

@@ -54,7 +54,7 @@ test_replies (void)
   taken = test_take (&m, "g", NULL, 2);
   test_nack (&m, "g", &taken.jobs[0], (TestNack){ "ü\n", HW_UNSET, .is_final = TRUE });
   later = test_batch (&m, "p", "a", 1, 1);
-  later->at_ms = m.now.real_us / 1000 + 60000;
+  later->schedule.at_ms = m.now.real_us / 1000 + 60000;
   hw_engine_publish (m.engine, &m.caller, m.bus, later, m.now);
   test_settle (&m);
   assert_reply_survives (&m, HW_OPERATION_EXTEND, "g",

@@ -57,7 +57,7 @@ test_held_rows_stay (void)
   gint64 n_commits;
 
   log->options.keep_bytes = HW_KEEP_BYTES_MIN;
-  log->hold_id = 502;
+  log->jobs.hold_id = 502;
   while (log->first_id <= 2000)
     test_life_publish (&life, bus, 500);
   g_assert_cmpuint (read_first_id (log, FALSE), ==, log->first_id);
@@ -69,7 +69,7 @@ test_held_rows_stay (void)
   read_first_id (log, TRUE);
   g_assert_cmpint (test_life_count_commits (&life), ==, n_commits);
 
-  log->hold_id = G_MAXUINT64;
+  log->jobs.hold_id = G_MAXUINT64;
   commit (log);
   g_assert_cmpuint (read_first_id (log, TRUE), ==, log->first_id);
   test_life_end (&life);
@@ -107,7 +107,7 @@ test_released_events_go (void)
   g_autofree gboolean *is_released = NULL;
 
   log->options.keep_bytes = HW_KEEP_BYTES_MIN;
-  log->hold_id = 1;
+  log->jobs.hold_id = 1;
   while (log->first_id <= 2000)
     test_life_publish (&life, bus, 500);
   is_released = g_new0 (gboolean, log->first_id);

@@ -241,9 +241,9 @@ schedule (
 {
   HwBatch *batch = test_batch (m, principal, "a", 1, 1);
 
-  batch->at_ms = m->now.real_us / 1000 + delay_ms;
+  batch->schedule.at_ms = m->now.real_us / 1000 + delay_ms;
   batch->key = g_strdup (key);
-  batch->replaces = replaces;
+  batch->schedule.replaces = replaces;
   publish (m, batch);
 }
 
@@ -315,7 +315,7 @@ test_overdue_events_keep_their_order (void)
       g_autofree char *topic = g_strdup_printf ("t%u", i);
       HwBatch *batch = test_batch (&m, i < 700 || i % 2 == 0 ? "p" : "q", topic, 1, 1);
 
-      batch->at_ms = m.now.real_us / 1000 + i;
+      batch->schedule.at_ms = m.now.real_us / 1000 + i;
       publish (&m, batch);
     }
   jump (&m, HOUR_MS);
@@ -356,9 +356,9 @@ test_failed_commit_undoes_replacements (void)
     {
       HwBatch *batch = test_batch (&m, "later", "a", 1, 1);
 
-      batch->at_ms = 1;
+      batch->schedule.at_ms = 1;
       batch->key = g_strdup ("k");
-      batch->replaces = TRUE;
+      batch->schedule.replaces = TRUE;
       hw_engine_publish (m.engine, &m.caller, m.bus, batch, m.now);
     }
   test_run (&m);
@@ -505,9 +505,9 @@ test_failed_commit_undoes_advances (void)
   begin_advance (&m, "k", &requests[0]);
   begin_advance (&m, "k", &requests[1]);
   batch = test_batch (&m, "later", "a", 1, 1);
-  batch->at_ms = m.now.real_us / 1000 + 1000;
+  batch->schedule.at_ms = m.now.real_us / 1000 + 1000;
   batch->key = g_strdup ("k");
-  batch->replaces = TRUE;
+  batch->schedule.replaces = TRUE;
   hw_engine_publish (m.engine, &m.caller, m.bus, batch, m.now);
   begin_advance (&m, "k", &requests[2]);
   test_run (&m);
@@ -651,10 +651,10 @@ declare (TestMachine *m, const char *key, const char *topic, gint64 every_ms)
 {
   HwBatch *batch = test_batch (m, key != NULL ? key : "p", topic, 1, 1);
 
-  batch->at_ms = m->now.real_us / 1000 + every_ms;
-  batch->every_ms = every_ms;
+  batch->schedule.at_ms = m->now.real_us / 1000 + every_ms;
+  batch->schedule.every_ms = every_ms;
   batch->key = g_strdup (key);
-  batch->replaces = TRUE;
+  batch->schedule.replaces = TRUE;
   hw_engine_publish (m->engine, &m->caller, m->bus, batch, m->now);
 }
 
@@ -859,10 +859,10 @@ schedule_value (TestMachine *m, guint number, gsize size, const char *key, gint6
   HwBatch *batch = test_empty_batch (m);
 
   hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
-  batch->at_ms = m->now.real_us / 1000 + 1000;
+  batch->schedule.at_ms = m->now.real_us / 1000 + 1000;
   batch->key = g_strdup (key);
-  batch->every_ms = every_ms;
-  batch->replaces = every_ms > 0;
+  batch->schedule.every_ms = every_ms;
+  batch->schedule.replaces = every_ms > 0;
   publish (m, batch);
 }
 
@@ -935,7 +935,7 @@ schedule_on (TestMachine *m, const char *topic, const char *data, gboolean is_re
   HwBatch *batch = test_empty_batch (m);
 
   hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
-  batch->at_ms = m->now.real_us / 1000 + 1000;
+  batch->schedule.at_ms = m->now.real_us / 1000 + 1000;
   publish (m, batch);
   g_assert_no_error (m->refusal);
 }
@@ -1031,7 +1031,7 @@ test_recurrence_does_not_overtake_after_a_shortage (void)
 
   /* The queue has no room for this event, which holds back the later ones of its principal. */
   large = test_batch (&m, "p", "a", 1, 120000);
-  large->at_ms = m.now.real_us / 1000 + 500;
+  large->schedule.at_ms = m.now.real_us / 1000 + 500;
   publish (&m, large);
   schedule_on (&m, "t2", "2", TRUE);
   publish (&m, test_batch (&m, "p", "a", 4, 120000));

@@ -38,12 +38,12 @@ hw_batch_free (HwBatch *self)
   g_ptr_array_unref (self->events);
   g_clear_pointer (&self->judges, g_array_unref);
   g_clear_pointer (&self->presence, hw_presence_unref);
-  g_clear_pointer (&self->ends_record, g_free);
-  g_free (self->next_record);
-  if (G_UNLIKELY (self->cron != NULL))
+  g_clear_pointer (&self->schedule.ends_record, g_free);
+  g_free (self->schedule.next_record);
+  if (G_UNLIKELY (self->schedule.cron != NULL))
     {
-      g_free (self->cron);
-      g_free (self->time_zone);
+      g_free (self->schedule.cron);
+      g_free (self->schedule.time_zone);
     }
   g_free (self->key);
   g_free (self);

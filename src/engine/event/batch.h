@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "engine/event/batch-cluster.h"
+#include "engine/event/batch-jobs.h"
+#include "engine/event/batch-schedule.h"
 #include "engine/event/event.h"
 #include "engine/event/presence.h"
 
@@ -63,27 +66,10 @@ struct _HwBatch
   HwBatchDone done;     /* nullable */
   gpointer user_data;   /* of `done`, borrowed */
 
-  gboolean has_expiring; /* some value is transient or has a time to live */
-  HwPresence *presence;  /* owned, nullable: the connection that transient values end with */
-  /* Not 0: the one event is scheduled for this time, in milliseconds since 1970. `done` then finds
-   * no ids, but the time here. */
-  gint64 at_ms;
-  gboolean is_delayed; /* `at_ms` was computed from the wall clock of this machine */
-  gint64 every_ms;     /* not 0: it recurs with this period; requires `replaces` */
-  char *cron; /* owned, nullable: likewise at these times, from which the schedule sets `at_ms` */
-  char *time_zone;        /* owned, set with `cron` */
-  gboolean replaces;      /* the key names a scheduled event, which this one replaces */
+  gboolean has_expiring;  /* some value is transient or has a time to live */
+  HwPresence *presence;   /* owned, nullable: the connection that transient values end with */
   gboolean restores;      /* the one transient value yields to a value that is not transient */
   gboolean ignores_quota; /* a full bus takes it too */
-  char *ends_record;      /* owned, nullable: a record of the log that its commit deletes */
-  char *next_record;      /* owned, nullable: the text that this record gets instead */
-  guint64 transaction;    /* not 0: it was a row of an inbox, which this transaction has inserted */
-  guint64 delivery;       /* not 0: the number of the call that has brought it to the leader */
-  gboolean has_reports;   /* it frees more of the budget than it takes */
-  gboolean is_due;        /* it was scheduled, and keeps its order among all such batches */
-  /* Borrowed, nullable: a scheduled event that this one takes the place of. Its account has already
-   * paid for its key, and for its value. */
-  const HwEvent *prepaid;
   /* Nullable: asked at the moment that fixes the place of the batch in the log. Until then, the
    * store lets batches of other principals overtake it. FALSE sets `is_skipped`. */
   gboolean (*is_wanted) (HwBatch *self, HwLog *log);
@@ -97,15 +83,17 @@ struct _HwBatch
   HwOutcome outcome;
   guint next; /* index of the event to publish next */
   gint64 queued_us;
-  gboolean is_stored;   /* the store has committed it */
-  gboolean is_skipped;  /* it is answered without an error, but was not published */
-  gboolean is_volatile; /* it is scheduled on a bus in memory */
-  gboolean is_reserved; /* it counts as backlog, see hw_backlogs_reserve() */
+  gboolean is_stored;  /* the store has committed it */
+  gboolean is_skipped; /* it is answered without an error, but was not published */
 
   /* Of the log's keys. */
   gboolean is_repetition; /* nothing was published: the ids are those of the first time */
   gpointer claim;         /* nullable */
   void (*settled) (HwBatch *self, const GError *error); /* nullable: before `done` */
+
+  HwBatchSchedule schedule;
+  HwBatchJobs jobs;
+  HwBatchCluster cluster;
 };
 
 HwBatch *hw_batch_new (guint reserve, HwBatchDone done, gpointer user_data);
@@ -131,7 +119,8 @@ hw_batch_skip_if_unwanted (HwBatch *self, HwLog *log)
 static inline gboolean
 hw_batch_is_timed (const HwBatch *self)
 {
-  return self->has_expiring || self->at_ms != 0 || self->replaces || self->restores;
+  return self->has_expiring || self->schedule.at_ms != 0 || self->schedule.replaces ||
+         self->restores;
 }
 
 /* The principal who answers for a batch: that of its first event, because one caller has published

@@ -111,7 +111,7 @@ blame (const HwGroups *groups, const HwLog *log, GError **error)
   guint64 bytes;
 
   if (groups == NULL)
-    g_variant_get_child (log->backlogs, 1, "a{st}", &principals);
+    g_variant_get_child (log->cluster.backlogs, 1, "a{st}", &principals);
   while (principals != NULL && g_variant_iter_next (principals, "{&st}", &name, &bytes))
     hw_holdings_add (&shared, name, (gint64) bytes);
   return hw_holdings_blame (groups != NULL ? &groups->unfinished.principals : &shared,
@@ -137,23 +137,23 @@ check_event (
     {
       /* This many bytes may stay unshared for good, although their jobs are done. */
       guint64 slack = keep_bytes / STEP_DIVISOR;
-      g_autoptr (GVariant) principals = g_variant_get_child_value (log->backlogs, 1);
+      g_autoptr (GVariant) principals = g_variant_get_child_value (log->cluster.backlogs, 1);
 
       g_variant_lookup (principals, principal->name, "t", &backlog);
-      backlog += MAX (get_bytes (&log->unshared, principal), slack) - slack;
-      g_variant_get_child (log->backlogs, 0, "t", &all);
-      all += MAX (log->unshared.total, slack) - slack;
+      backlog += MAX (get_bytes (&log->cluster.unshared, principal), slack) - slack;
+      g_variant_get_child (log->cluster.backlogs, 0, "t", &all);
+      all += MAX (log->cluster.unshared.total, slack) - slack;
     }
-  backlog += get_bytes (&log->reserved, principal);
-  room = keep_bytes - MIN (keep_bytes, all + log->reserved.total);
-  if (backlog + total <= room ||
-      get_topic_backlog (groups, log->backlogs, event) + total + keep_bytes / PRINCIPALS_DIVISOR <=
-        room)
+  backlog += get_bytes (&log->jobs.reserved, principal);
+  room = keep_bytes - MIN (keep_bytes, all + log->jobs.reserved.total);
+  if (backlog + total <= room || get_topic_backlog (groups, log->cluster.backlogs, event) + total +
+                                     keep_bytes / PRINCIPALS_DIVISOR <=
+                                   room)
     return TRUE;
   if (groups != NULL)
     cause = explain (groups);
   else
-    g_variant_get_child (log->backlogs, 3, "s", &cause);
+    g_variant_get_child (log->cluster.backlogs, 3, "s", &cause);
   hw_refuse_for_now (error, HW_ERROR_BUS_FULL, (gint64) keep_bytes, RETRY_MS,
                      "bus \"%s\" is full for this publisher: %s; its backlog of "
                      "%" G_GUINT64_FORMAT " bytes plus the publish must fit into the "
@@ -168,7 +168,7 @@ check_budget (HwGroups *self, guint n, guint64 total, HwPriority priority, GErro
 {
   g_autoptr (GError) refusal = NULL;
 
-  if (!hw_groups_afford (self, hw_measure_unfinished (n, total + self->log->reserved.total),
+  if (!hw_groups_afford (self, hw_measure_unfinished (n, total + self->log->jobs.reserved.total),
                          priority, &refusal))
     g_prefix_error (&refusal, "its creator pays for its events: ");
   HW_FOR_EACH_GROUP (group, self)
@@ -210,7 +210,7 @@ check_room (HwGroups *self, const HwLog *log, const HwBatch *batch, GError **err
                                total, log->name, keep_bytes);
       return FALSE;
     }
-  for (guint i = 0; i < batch->events->len && (self != NULL || log->backlogs != NULL); i++)
+  for (guint i = 0; i < batch->events->len && (self != NULL || log->cluster.backlogs != NULL); i++)
     {
       const HwEvent *event = g_ptr_array_index (batch->events, i);
 
@@ -222,7 +222,7 @@ check_room (HwGroups *self, const HwLog *log, const HwBatch *batch, GError **err
     }
   return self == NULL ||
          check_budget (self, batch->events->len, total,
-                       batch->has_reports ? HW_PRIORITY_LEASE : HW_PRIORITY_BACKLOG, error);
+                       batch->jobs.has_reports ? HW_PRIORITY_LEASE : HW_PRIORITY_BACKLOG, error);
 }
 
 gboolean
@@ -234,17 +234,17 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
 static void
 count_unshared (HwLog *log)
 {
-  if (log->unshared_id == 0)
+  if (log->cluster.unshared_id == 0)
     {
-      g_clear_pointer (&log->unshared.bytes, g_hash_table_unref);
-      log->unshared.total = 0;
-      g_variant_get_child (log->backlogs, 5, "t", &log->unshared_id);
+      g_clear_pointer (&log->cluster.unshared.bytes, g_hash_table_unref);
+      log->cluster.unshared.total = 0;
+      g_variant_get_child (log->cluster.backlogs, 5, "t", &log->cluster.unshared_id);
     }
-  for (guint64 id = MAX (log->unshared_id + 1, log->ring.first_id);
+  for (guint64 id = MAX (log->cluster.unshared_id + 1, log->ring.first_id);
        log->ring.length > 0 && id <= log->last_id; id++)
-    add_bytes (&log->unshared, hw_log_lookup (log, id)->principal,
+    add_bytes (&log->cluster.unshared, hw_log_lookup (log, id)->principal,
                (gssize) hw_event_get_size (hw_log_lookup (log, id)) + 1);
-  log->unshared_id = MAX (log->unshared_id, log->last_id);
+  log->cluster.unshared_id = MAX (log->cluster.unshared_id, log->last_id);
 }
 
 gboolean
@@ -254,9 +254,9 @@ hw_backlogs_check_room (HwLog *log, const HwBatch *batch, GError **error)
 
   if (log->options.when_full != HW_WHEN_FULL_REFUSE || batch->ignores_quota)
     return TRUE;
-  if (log->backlogs != NULL)
+  if (log->cluster.backlogs != NULL)
     {
-      g_variant_get_child (log->backlogs, 4, "m&s", &refusal);
+      g_variant_get_child (log->cluster.backlogs, 4, "m&s", &refusal);
       count_unshared (log);
     }
   if (refusal == NULL)
@@ -318,13 +318,13 @@ hw_groups_share_backlogs (HwGroups *self)
 void
 hw_backlogs_reserve (HwLog *log, HwBatch *batch, gboolean is_reserved)
 {
-  batch->is_reserved = is_reserved;
+  batch->jobs.is_reserved = is_reserved;
   for (guint i = 0; i < batch->events->len; i++)
     {
       const HwEvent *event = g_ptr_array_index (batch->events, i);
       gssize size = (gssize) measure_new (event);
 
-      add_bytes (&log->reserved, event->principal, is_reserved ? size : -size);
+      add_bytes (&log->jobs.reserved, event->principal, is_reserved ? size : -size);
     }
 }
 

@@ -176,14 +176,14 @@ gboolean
 hw_groups_put_releases (HwGroups *self, guint64 examined_id)
 {
   HwLog *log = self->log;
-  guint n = self->is_durable && log->hold_id < examined_id ? self->flushes->released->len : 0;
+  guint n = self->is_durable && log->jobs.hold_id < examined_id ? self->flushes->released->len : 0;
 
   for (guint i = 0; i < n; i++)
     {
       HwIdRange range = g_array_index (self->flushes->released, HwIdRange, i);
 
-      if (range.first_id < log->hold_id)
-        range = (HwIdRange){ 1, MAX (range.last_id, log->hold_id - 1) };
+      if (range.first_id < log->jobs.hold_id)
+        range = (HwIdRange){ 1, MAX (range.last_id, log->jobs.hold_id - 1) };
       hw_store_release (log->store, log, range);
     }
   g_array_set_size (self->flushes->released, 0);

@@ -144,7 +144,7 @@ is_needed (const HwGroups *groups, const Chunk *chunk, guint64 ack_floor)
   if (chunk->n_pinned > 0)
     return TRUE;
   return end_id > ack_floor + 1 &&
-         (end_id > MIN (groups->held->examined_id, groups->log->undeleted_id) ||
+         (end_id > MIN (groups->held->examined_id, groups->log->jobs.undeleted_id) ||
           groups->flushes->released->len > 0 ||
           hw_unfinished_next (&groups->unfinished, chunk->record.number).id < end_id);
 }

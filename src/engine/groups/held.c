@@ -73,7 +73,7 @@ hw_groups_charge (HwGroups *self)
   cost.disk += (gint64) (self->refuses ? self->unfinished.n_runs : self->held->n_events) * ROW_DISK;
   cost.memory =
     (gint64) hw_unfinished_measure (&self->unfinished) + hw_ranking_measure (&self->ranking);
-  self->log->unfinished_bytes = self->refuses ? self->unfinished.bytes - self->held->bytes : 0;
+  self->log->jobs.unfinished_bytes = self->refuses ? self->unfinished.bytes - self->held->bytes : 0;
   hw_usage_charge (&self->log->usage, self->log->usage.creator,
                    hw_cost_subtract (cost, self->held->charged));
   self->held->charged = cost;

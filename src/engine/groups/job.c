@@ -128,7 +128,7 @@ static void fail (HwJob *self, const char *cause, const HwRequest *nack);
 static guint32
 get_outage_ms (const HwGroups *groups)
 {
-  return hw_log_is_led_here (groups->log) ? groups->log->contact->outage_ms : 0;
+  return hw_log_is_led_here (groups->log) ? groups->log->cluster.contact->outage_ms : 0;
 }
 
 /* Sets the timer again if the worker has had no chance to be in time. @min_ms: a shorter outage is
@@ -148,7 +148,7 @@ is_excused (HwJob *self, guint32 min_ms, HwInstant now)
     }
   else if (groups->is_paused ||
            (hw_log_is_led_here (groups->log) &&
-            now.monotonic_us - groups->log->contact->last_us >= HW_CONTACT_GAP_US))
+            now.monotonic_us - groups->log->cluster.contact->last_us >= HW_CONTACT_GAP_US))
     hw_tasks_add (groups->tasks, &self->task, now.monotonic_us + HW_CONTACT_GAP_US / 4,
                   self->task.run, self);
   else if (get_outage_ms (groups) - self->outage_ms > min_ms)

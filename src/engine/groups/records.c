@@ -196,7 +196,7 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
       put (name, print_job (job), user_data);
       hw_job_set_saved (job);
       /* The record that this one replaces may have had the only copy of the event. */
-      if (self->groups->is_durable && g_tree_lookup (log->held, &id) != NULL)
+      if (self->groups->is_durable && g_tree_lookup (log->jobs.held, &id) != NULL)
         hw_store_put_held (log->store, log, id);
     }
   hw_group_set_seen (self, self->position->next_id - 1);
@@ -279,12 +279,12 @@ gboolean
 hw_groups_put_changes (HwGroups *self)
 {
   HwLog *log = self->log;
-  guint64 former_id = log->hold_id;
+  guint64 former_id = log->jobs.hold_id;
   guint64 first_kept = hw_groups_get_first_kept (self);
   gboolean has_changes = FALSE;
   guint budget = G_MAXUINT;
 
-  log->hold_id = MIN (self->scan->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
+  log->jobs.hold_id = MIN (self->scan->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
   HW_FOR_EACH_GROUP (group, self)
     {
       const HwScanPosition *at = group->position;
@@ -303,14 +303,14 @@ hw_groups_put_changes (HwGroups *self)
           hw_group_set_seen (group, at->next_id - 1);
           has_changes = TRUE;
         }
-      log->hold_id = MIN (log->hold_id, MIN (at->seen_id + 1, at->next_id));
+      log->jobs.hold_id = MIN (log->jobs.hold_id, MIN (at->seen_id + 1, at->next_id));
       hw_group_charge (group);
     }
   has_changes |= self->is_durable && hw_groups_save_deletions (self, put_progress, self);
   hw_groups_charge (self);
-  log->examined_id = self->held->examined_id;
-  return hw_groups_put_releases (self, log->examined_id) || has_changes ||
-         (log->hold_id > former_id && former_id < first_kept);
+  log->jobs.examined_id = self->held->examined_id;
+  return hw_groups_put_releases (self, log->jobs.examined_id) || has_changes ||
+         (log->jobs.hold_id > former_id && former_id < first_kept);
 }
 
 gboolean

@@ -248,7 +248,7 @@ hw_group_send_reports (HwGroup *self)
     return;
   principal = hw_saved_caller_dup_principal (self->reporter, groups->log->system->table);
   batch = hw_batch_new (1, on_published, self);
-  batch->has_reports = TRUE;
+  batch->jobs.has_reports = TRUE;
   for (GTreeNode *at = g_tree_node_first (self->reports->waiting);
        at != NULL && reports->n_publishing < reports->batch_max &&
        batch->weight < BATCH_BYTES_MAX &&

@@ -473,7 +473,7 @@ hw_pending_check_required (HwDispatcher *dispatcher,
 static GError *
 create_denial (const HwBatch *batch, const char *reason)
 {
-  gboolean is_retried = batch->has_reports || batch->ends_record != NULL;
+  gboolean is_retried = batch->jobs.has_reports || batch->schedule.ends_record != NULL;
   GError *error = NULL;
 
   for (guint i = 0; is_retried && i < batch->judges->len && error == NULL; i++)

@@ -129,7 +129,7 @@ lookup (const HwLogCache *self, guint64 id)
   if (event == NULL && self->reader.accepts_holes)
     event = hw_reserve_lookup (self->reader.log->reserve, id);
   if (event == NULL && self->reader.reads_held)
-    event = g_tree_lookup (self->reader.log->held, &id);
+    event = g_tree_lookup (self->reader.log->jobs.held, &id);
   if (event == NULL && self->events != NULL)
     event = g_hash_table_lookup (self->events, &id);
   return event;

@@ -441,12 +441,12 @@ hw_keys_check_scheduled (HwKeys *self, HwBatch *batch, guint seconds, HwInstant 
 
   /* A publish that still waits may yet be refused. */
   if (key == NULL || key->first_id == 0 ||
-      is_expired (key, seconds, (HwInstant){ .real_us = batch->at_ms * 1000 }))
+      is_expired (key, seconds, (HwInstant){ .real_us = batch->schedule.at_ms * 1000 }))
     return TRUE;
   if (key->contents != hash_contents (batch, NULL))
     return refuse_reuse (batch, seconds, error);
   batch->is_repetition = TRUE;
-  batch->at_ms = key->real_us / 1000;
+  batch->schedule.at_ms = key->real_us / 1000;
   return TRUE;
 }
 
@@ -462,12 +462,12 @@ hw_keys_claim (
   hw_keys_expire (self, 2, seconds, now);
   key = find_valid_key (self, batch, seconds, now);
   if (key != NULL && key->contents != contents)
-    return batch->is_due || refuse_reuse (batch, seconds, error);
+    return batch->schedule.is_due || refuse_reuse (batch, seconds, error);
   if (key == NULL)
     key = find_key_of_alias (self, batch, alias, seconds, now);
   if (key == NULL)
     {
-      if (batch->prepaid == NULL && !check_budget (self, batch, error))
+      if (batch->schedule.prepaid == NULL && !check_budget (self, batch, error))
         return FALSE;
       make_room (self);
       batch->claim = add_key (self, principal, batch->key, batch->account, contents, now.real_us);

@@ -364,8 +364,8 @@ evict_first (HwLog *log, gboolean may_reserve)
 
   if (log->options.storage == HW_STORAGE_MEMORY)
     {
-      if (G_UNLIKELY (log->dropping != NULL) && log->bus != NULL)
-        log->dropping (log->bus, event);
+      if (G_UNLIKELY (log->jobs.dropping != NULL) && log->bus != NULL)
+        log->jobs.dropping (log->bus, event);
       retire (log, event, may_reserve);
     }
   ring_drop_first (&log->ring);
@@ -409,19 +409,19 @@ clear_events (HwLog *self)
 void
 hw_log_hold (HwLog *self, HwEvent *event)
 {
-  if (g_tree_lookup (self->held, &event->id) != NULL)
+  if (g_tree_lookup (self->jobs.held, &event->id) != NULL)
     return;
-  g_tree_insert (self->held, &event->id, hw_event_ref (event));
-  self->held_bytes += hw_event_get_size (event);
+  g_tree_insert (self->jobs.held, &event->id, hw_event_ref (event));
+  self->jobs.held_bytes += hw_event_get_size (event);
 }
 
 void
 hw_log_hold_all (HwLog *self, GTree *events, guint64 bytes)
 {
-  g_autoptr (GTree) former = self->held;
+  g_autoptr (GTree) former = self->jobs.held;
 
-  self->held = events;
-  self->held_bytes = bytes;
+  self->jobs.held = events;
+  self->jobs.held_bytes = bytes;
   for (GTreeNode *at = g_tree_node_first (former); at != NULL; at = g_tree_node_next (at))
     hw_log_hold (self, g_tree_node_value (at));
 }
@@ -429,7 +429,7 @@ hw_log_hold_all (HwLog *self, GTree *events, guint64 bytes)
 HwEvent *
 hw_log_next_held (const HwLog *self, guint64 id)
 {
-  return hw_id_tree_next (self->held, id);
+  return hw_id_tree_next (self->jobs.held, id);
 }
 
 void
@@ -439,8 +439,8 @@ hw_log_release (HwLog *self, HwIdRange range)
 
   while ((event = hw_log_next_held (self, range.first_id)) != NULL && event->id <= range.last_id)
     {
-      self->held_bytes -= hw_event_get_size (event);
-      g_tree_remove (self->held, &(guint64){ event->id });
+      self->jobs.held_bytes -= hw_event_get_size (event);
+      g_tree_remove (self->jobs.held, &(guint64){ event->id });
     }
 }
 
@@ -503,8 +503,8 @@ hw_log_new (const char *name,
   self->ages[0] = last_id + 1;
   self->granted_id = HW_ID_MAX;
   self->block_size = ID_BLOCK_MIN;
-  self->hold_id = self->undeleted_id = G_MAXUINT64;
-  self->held = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
+  self->jobs.hold_id = self->jobs.undeleted_id = G_MAXUINT64;
+  self->jobs.held = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
   return self;
 }
 
@@ -524,7 +524,7 @@ hw_log_unref (HwLog *self)
   clear_events (self);
   g_free (self->ring.events);
   g_clear_pointer (&self->ring.segments, g_tree_unref);
-  g_tree_unref (self->held);
+  g_tree_unref (self->jobs.held);
   hw_keys_free (self->keys);
   hw_values_free (self->values);
   hw_usage_refund (&self->usage, self->usage.creator,
@@ -533,11 +533,8 @@ hw_log_unref (HwLog *self)
   g_rc_box_release (self->pieces);
   hw_principal_unref (self->system);
   g_free (self->snapshot);
-  g_clear_pointer (&self->reserved.bytes, g_hash_table_unref);
-  g_clear_pointer (&self->unshared.bytes, g_hash_table_unref);
-  g_free (self->leader);
-  g_clear_pointer (&self->led_groups, g_array_unref);
-  g_clear_pointer (&self->backlogs, g_variant_unref);
+  g_clear_pointer (&self->jobs.reserved.bytes, g_hash_table_unref);
+  hw_log_cluster_clear (&self->cluster);
   g_free (self->name);
   g_free (self->expired_options);
   g_free (self);
@@ -641,17 +638,17 @@ hw_log_seed (HwLog *self, HwEvent *event)
 void
 hw_log_fill (HwLog *self, GPtrArray *events)
 {
-  void (*dropping) (HwBus * bus, HwEvent * event) = self->dropping;
+  void (*dropping) (HwBus * bus, HwEvent * event) = self->jobs.dropping;
   guint first = events->len;
   guint64 id = self->last_id;
 
   while (first > 0 && ((HwEvent *) g_ptr_array_index (events, first - 1))->id == id--)
     first--;
   clear_events (self);
-  self->dropping = NULL;
+  self->jobs.dropping = NULL;
   for (guint i = first; i < events->len; i++)
     ring_append (self, g_ptr_array_index (events, i));
-  self->dropping = dropping;
+  self->jobs.dropping = dropping;
 }
 
 void
@@ -683,7 +680,7 @@ hw_log_set_unstored (HwLog *self)
 {
   self->first_id = self->stored_bytes = 0;
   self->store_state = HW_STORE_OK;
-  self->is_shared = FALSE;
+  self->cluster.is_shared = FALSE;
   self->granted_id = self->last_id;
 }
 

@@ -7,7 +7,9 @@
 #include "base/position.h"
 #include "base/trees.h"
 #include "engine/event/event.h"
+#include "engine/log/cluster.h"
 #include "engine/log/early-drops.h"
+#include "engine/log/jobs.h"
 #include "engine/log/keys.h"
 #include "engine/log/lineage.h"
 #include "engine/log/reserve.h"
@@ -49,23 +51,6 @@ typedef struct
   guint64 last_id;
 } HwIdRange;
 
-/* How steadily this machine reaches the database of the cluster. Workers cannot extend their leases
- * during an outage, so that time does not count for them. */
-typedef struct
-{
-  gint64 last_us;    /* monotonic: of the last answer */
-  guint32 outage_ms; /* the sum of all longer gaps between answers; wraps around */
-} HwContact;
-
-#define HW_CONTACT_GAP_US (750 * G_TIME_SPAN_MILLISECOND)
-
-/* The size of some events, in all and for each principal. */
-typedef struct
-{
-  GHashTable *bytes; /* owned, nullable: HwPrincipal (owned) → bytes */
-  guint64 total;
-} HwBacklogs;
-
 /* Steps in which a quarter of the ring passes. */
 #define HW_LOG_AGES 4
 
@@ -74,8 +59,8 @@ typedef struct
  *
  * A log holds all that a bus remembers: options, epoch, last events, and the ids that it may use.
  * The bus owns it and appends to it. Subscriptions read it, each at its own pace. The store keeps
- * name, options, creator and last id over the end of the daemon. Everybody may read the members;
- * only the functions below and the store change them.
+ * name, options, creator and last id over the end of the daemon. Everybody may read the members,
+ * but only the files of this folder assign to them, apart from `jobs` and `cluster`.
  */
 struct _HwLog
 {
@@ -102,8 +87,6 @@ struct _HwLog
   guint64 old_id;
   guint64 ages[HW_LOG_AGES]; /* what `old_id` will be, the newest first: a sixteenth apart */
   guint64 age_bytes;         /* size of the events since the newest */
-  gboolean is_shared;        /* other machines append too, and may be ahead of this one */
-  gboolean lacks_values;     /* the store has not brought them yet */
   /* Owned, nullable: of the expired durable bus that this is, or is about to replace. */
   HwBusOptions *expired_options;
   HwStoreState store_state;
@@ -114,31 +97,8 @@ struct _HwLog
   guint64 expired_id;   /* the last of them that has left the log */
   HwEarlyDrops early_drops;
   HwPieces *pieces; /* owned GRcBox */
-  /* The log holds the events of unfinished jobs after retention has passed them. Only a reader with
-   * `reads_held` sees those. The store keeps all events from `hold_id` on until they are released.
-   * G_MAXUINT64: nothing is held. */
-  guint64 hold_id;
-  guint64 examined_id;      /* all events below this id are either needed or released */
-  guint64 undeleted_id;     /* the store has deleted the released events below this id */
-  GTree *held;              /* owned: id → HwEvent (owned): the held events that no store has */
-  guint64 held_bytes;       /* their size */
-  guint64 unfinished_bytes; /* the part of `stored_bytes` that a queue would have to hold */
   /* Reads of the store have been failing for several seconds. The store keeps retrying them. */
   gboolean is_unreadable;
-
-  HwBacklogs reserved; /* of a queue: on their way into the log */
-
-  /* Of a cluster bus. */
-  const HwContact *contact; /* borrowed; NULL unless this machine is the leader */
-  char *leader;             /* owned, nullable: the name of its machine; "" between leaders */
-  GVariant *backlogs;       /* owned, nullable: from hw_groups_share_backlogs() on that machine */
-  HwBacklogs unshared;      /* the later events, up to `unshared_id` */
-  guint64 unshared_id;      /* 0 once `backlogs` has changed */
-  guint64 n_inbox;          /* rows that wait in the inbox */
-  guint64 n_inbox_refused;
-  gboolean has_other_options; /* than those with which this machine has joined it */
-  GArray *led_groups;         /* owned, nullable: HwGroupInfo without names, from the leader */
-  const char *conflict; /* static, nullable: see the property Conflict; a local bus has it too */
 
   const HwLineage *lineage; /* borrowed from the engine; NULL without a state folder */
 
@@ -160,9 +120,9 @@ struct _HwLog
 
   HwBus *bus; /* borrowed, nullable: gets what the store has accepted or refused */
   void (*stored) (HwBus *bus, HwBatch *batch, const GError *error);
-  /* Nullable: called just before an append, expiry, seed, shedding or a limit removes @event
-   * from the ring of a memory bus. */
-  void (*dropping) (HwBus *bus, HwEvent *event);
+
+  HwLogJobs jobs;
+  HwLogCluster cluster;
 };
 
 /* The first event gets @last_id + 1. */
@@ -194,7 +154,7 @@ hw_log_is_in_cluster (const HwLog *self)
 static inline gboolean
 hw_log_is_led_here (const HwLog *self)
 {
-  return self->contact != NULL;
+  return self->cluster.contact != NULL;
 }
 
 /* Returns: the first id of the ring, or the next id if it is empty. */

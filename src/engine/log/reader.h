@@ -27,7 +27,7 @@ typedef struct
   guint64 first_id;    /* the store has lost the wanted events below this id */
   guint64 damaged_id;  /* the last id that hw_log_reader_next() skipped as damaged; 0: none */
   /* Set this after hw_log_reader_init() to ignore retention. The reader then gets every event that
-   * the store still has (see `hold_id` of HwLog), and only `first_id` says which ones are gone. */
+   * the store still has (see HwLogJobs), and only `first_id` says which ones are gone. */
   gboolean reads_held;
   /* Borrowed, nullable. Set this to read the reserve too, as far back as no event that matches
    * these patterns is lost. With `accepts_holes`, the reader gets all of the reserve. */

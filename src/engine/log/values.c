@@ -243,8 +243,8 @@ check_budget (
   HwCost growth = hw_cost_subtract (measure (event), measure (replaced));
 
   return hw_usage_check (self->budget, batch->account,
-                         hw_cost_subtract (growth, measure (batch->prepaid)),
-                         batch->is_due ? HW_PRIORITY_BACKLOG : HW_PRIORITY_NORMAL, error);
+                         hw_cost_subtract (growth, measure (batch->schedule.prepaid)),
+                         batch->schedule.is_due ? HW_PRIORITY_BACKLOG : HW_PRIORITY_NORMAL, error);
 }
 
 /* Reserves room for @event even if that exceeds a limit. @former: (out): see charge(). */

@@ -8,7 +8,7 @@
 guint64
 hw_replay_find_end (const HwLog *log, const HwCursor *cursor)
 {
-  if (log->is_shared && cursor->is_set && cursor->epoch != NULL &&
+  if (log->cluster.is_shared && cursor->is_set && cursor->epoch != NULL &&
       hw_epoch_equal (log->epoch, cursor->epoch))
     return MAX (log->last_id, cursor->last_event_id);
   return log->last_id;

@@ -333,9 +333,9 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       hold_back (self, hw_bus_is_full (self->bus, batch, NULL) ? item->queue : NULL, wait_us);
       return;
     }
-  batch->is_due = TRUE;
+  batch->schedule.is_due = TRUE;
   batch->account = hw_caller_get_account (&caller);
-  batch->prepaid = hw_schedule_entry_recurs (entry) ? NULL : entry->event;
+  batch->schedule.prepaid = hw_schedule_entry_recurs (entry) ? NULL : entry->event;
   /* Looking first spares the handlers, the metrics and the journal a refusal for each retry. */
   if (batch->has_values &&
       !hw_values_check (self->bus->log->values, batch, self->bus->limits, &error) &&
@@ -358,14 +358,14 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   batch->is_wanted = is_wanted;
   batch->key = entry->is_named ? NULL : g_strdup (entry->key);
   /* The store deletes the record in the commit that has the event, so a crash cannot repeat it. */
-  batch->ends_record = hw_schedule_entry_name (entry);
+  batch->schedule.ends_record = hw_schedule_entry_name (entry);
   if (hw_schedule_entry_recurs (entry))
     {
       HwScheduleEntry next = *entry;
 
       next.at_ms = attempt->next_ms =
         hw_schedule_entry_get_next_ms (entry, hw_schedule_note_time (self, now));
-      batch->next_record = hw_schedule_entry_print (&next);
+      batch->schedule.next_record = hw_schedule_entry_print (&next);
     }
   hw_timetable_set_flags (&self->timetable, item, HW_ITEM_PUBLISHING);
   g_queue_push_tail_link (&self->in_progress, &attempt->link);

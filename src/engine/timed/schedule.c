@@ -142,26 +142,28 @@ hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error)
 {
   const char *problem = NULL;
 
-  if (batch->cron != NULL && (!hw_cron_parse (&(HwCron){ 0 }, batch->cron, error) ||
-                              !hw_zone_check_name (batch->time_zone, error)))
+  if (batch->schedule.cron != NULL &&
+      (!hw_cron_parse (&(HwCron){ 0 }, batch->schedule.cron, error) ||
+       !hw_zone_check_name (batch->schedule.time_zone, error)))
     return FALSE;
-  if (batch->at_ms == 0)
+  if (batch->schedule.at_ms == 0)
     problem = "\"replace\" is for scheduled events; give a delay or a time as well";
-  else if ((batch->every_ms != 0 || batch->cron != NULL) && batch->key == NULL)
+  else if ((batch->schedule.every_ms != 0 || batch->schedule.cron != NULL) && batch->key == NULL)
     problem = "a recurring event requires a key, by which it can be replaced or cancelled";
-  else if (batch->every_ms != 0 &&
-           (batch->every_ms < HW_PERIOD_MS_MIN || batch->every_ms > HW_SCHEDULE_MS_MAX))
+  else if (batch->schedule.every_ms != 0 && (batch->schedule.every_ms < HW_PERIOD_MS_MIN ||
+                                             batch->schedule.every_ms > HW_SCHEDULE_MS_MAX))
     problem = "the period of a recurring event must be from one second to a year (366 days)";
-  else if (batch->replaces && batch->key == NULL)
+  else if (batch->schedule.replaces && batch->key == NULL)
     problem = "\"replace\" requires a key, which names the event to replace";
   else if (batch->events->len > 1 || batch->is_seed)
     problem = "a scheduled publish has exactly one event, which cannot be a seed event";
   else if (hw_event_is_transient (g_ptr_array_index (batch->events, 0)))
     problem = "a scheduled event cannot be transient; give it a time to live instead";
-  else if (batch->at_ms < 0 || batch->at_ms - now.real_us / 1000 > HW_SCHEDULE_MS_MAX)
+  else if (batch->schedule.at_ms < 0 ||
+           batch->schedule.at_ms - now.real_us / 1000 > HW_SCHEDULE_MS_MAX)
     problem = "an event can be scheduled at most a year (366 days) ahead; \"at\" counts "
               "milliseconds since 1970";
-  else if (batch->at_ms >= SECONDS_MIN && batch->at_ms < SECONDS_END)
+  else if (batch->schedule.at_ms >= SECONDS_MIN && batch->schedule.at_ms < SECONDS_END)
     problem = "\"at\" is a time in early 1970, and probably has the wrong unit; it counts "
               "milliseconds since 1970, not seconds";
   if (problem != NULL)
@@ -234,7 +236,7 @@ is_repetition (const HwEvent *old, const HwEvent *event)
 static gboolean
 check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError **error)
 {
-  if (batch->key == NULL || batch->replaces)
+  if (batch->key == NULL || batch->schedule.replaces)
     return TRUE;
   if (old == NULL)
     return hw_keys_check_scheduled (self->bus->log->keys, batch, self->bus->limits->key_seconds,
@@ -243,7 +245,7 @@ check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError *
                            ? hw_key_is_same_body (old->entry.event, batch->events->pdata[0])
                            : is_repetition (old->entry.event, batch->events->pdata[0]);
   if (batch->is_repetition)
-    batch->at_ms = old->entry.at_ms;
+    batch->schedule.at_ms = old->entry.at_ms;
   else
     g_set_error (error, HW_ERROR, HW_ERROR_KEY_REUSED,
                  "a different event is already scheduled with key \"%s\"; use \"replace\" to put "
@@ -259,7 +261,8 @@ keep_time (HwSchedule *self, HwScheduleEntry *entry, HwBatch *batch, const HwSch
   if (old == NULL || !hw_schedule_entry_recurs_like (entry, &old->entry) ||
       !is_repetition (old->entry.event, entry->event))
     return;
-  batch->at_ms = entry->at_ms = hw_schedule_get_rewound_ms (self, &old->entry, self->tasks->now);
+  batch->schedule.at_ms = entry->at_ms =
+    hw_schedule_get_rewound_ms (self, &old->entry, self->tasks->now);
   /* A replacement could lose or repeat the occurrence, whose outcome is not known yet. */
   batch->is_repetition = (old->flags & HW_ITEM_PUBLISHING) != 0;
 }
@@ -270,7 +273,7 @@ static gboolean
 is_last_run (HwSchedule *self, const HwScheduleItem *old, const HwBatch *batch)
 {
   return has_any_flag (old, HW_ITEM_PUBLISHING) &&
-         batch->at_ms * 1000 - hw_schedule_get_time (self, self->tasks->now).real_us >
+         batch->schedule.at_ms * 1000 - hw_schedule_get_time (self, self->tasks->now).real_us >
            self->bus->limits->key_seconds * G_TIME_SPAN_SECOND;
 }
 
@@ -298,12 +301,12 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
   entry->number = self->timetable.last_number + 1;
   /* An event that is being published was due before it could be replaced. */
   found = find (self, batch->key, &entry->owner, FALSE,
-                HW_ITEM_REMOVING | (batch->replaces ? HW_ITEM_PUBLISHING : 0));
+                HW_ITEM_REMOVING | (batch->schedule.replaces ? HW_ITEM_PUBLISHING : 0));
   if (found->len > 0 && is_last_run (self, found->pdata[0], batch))
     g_ptr_array_remove_index (found, 0);
   old = found->len > 0 ? found->pdata[found->len - 1] : NULL;
   if (entry->calendar != NULL && entry->calendar->zone->rules != NULL)
-    batch->at_ms = entry->at_ms =
+    batch->schedule.at_ms = entry->at_ms =
       hw_cron_get_next_ms (&entry->calendar->cron, entry->calendar->zone->rules,
                            hw_schedule_note_time (self, self->tasks->now).real_us / 1000);
   keep_time (self, entry, batch, old);
@@ -313,7 +316,7 @@ add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwScheduleEntry *
        (!check_size (self, batch, &error) || !check_capacity (self, entry, old, &error))))
     {
       /* A row is not refused, but waits in its inbox. */
-      if (batch->transaction == 0)
+      if (batch->cluster.transaction == 0)
         hw_security_monitor_add_refusal (self->bus->security, caller, self->bus->log->name, error,
                                          self->tasks->now);
       hw_batch_finish (batch, error);
@@ -403,19 +406,20 @@ on_zone_loaded (gpointer owner, HwInstant now)
 void
 hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwInstant now)
 {
-  HwScheduleEntry entry = { .at_ms = batch->at_ms,
+  HwScheduleEntry entry = { .at_ms = batch->schedule.at_ms,
                             .event = hw_event_ref (batch->events->pdata[0]),
                             .key = g_strdup (batch->key),
-                            .is_named = batch->replaces,
-                            .every_ms = batch->every_ms,
-                            .transaction = batch->transaction,
-                            .delivery = batch->delivery };
+                            .is_named = batch->schedule.replaces,
+                            .every_ms = batch->schedule.every_ms,
+                            .transaction = batch->cluster.transaction,
+                            .delivery = batch->cluster.delivery };
   Parked parked;
 
   self->tasks->now = now;
   hw_schedule_entry_set_caller (&entry, caller);
-  if (batch->cron != NULL)
-    hw_schedule_entry_set_calendar (&entry, batch->cron, batch->time_zone, &self->zones);
+  if (batch->schedule.cron != NULL)
+    hw_schedule_entry_set_calendar (&entry, batch->schedule.cron, batch->schedule.time_zone,
+                                    &self->zones);
   if (!awaits_zone (&entry) && self->parked.length == 0)
     {
       add (self, caller, batch, &entry);

@@ -27,7 +27,7 @@ hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **
                            "\"restore\" requires a single event with \"transient\"");
       return FALSE;
     }
-  if (batch->at_ms != 0 || batch->replaces)
+  if (batch->schedule.at_ms != 0 || batch->schedule.replaces)
     return hw_schedule_check (batch, now, error);
   if (batch->presence != NULL || !hw_batch_has_transient (batch))
     return TRUE;
@@ -87,8 +87,9 @@ hw_timed_ensure_schedule (HwBusEntry *entry)
 {
   hw_bus_wake (entry->bus);
   if (entry->schedule == NULL)
-    entry->schedule = hw_schedule_new (entry->engine->schedule_host, entry->engine, entry->bus,
-                                       entry->engine->load_zone, &entry->engine->replacements);
+    entry->schedule =
+      hw_schedule_new (entry->engine->schedule.host, entry->engine, entry->bus,
+                       entry->engine->schedule.load_zone, &entry->engine->schedule.replacements);
   return entry->schedule;
 }
 

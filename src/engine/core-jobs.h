@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/groups/groups.h"
+
+G_BEGIN_DECLS
+
+/* The part of the engine that only consumer groups need. */
+typedef struct
+{
+  HwReportFunc report;
+} HwEngineJobs;
+
+G_END_DECLS

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/event/event.h"
+
+G_BEGIN_DECLS
+
+/* The size of some events, in all and for each principal. */
+typedef struct
+{
+  GHashTable *bytes; /* owned, nullable: HwPrincipal (owned) → bytes */
+  guint64 total;
+} HwBacklogs;
+
+/**
+ * HwLogJobs:
+ *
+ * The part of a log that only consumer groups need, and that they and the store change.
+ *
+ * The log holds the events of unfinished jobs after retention has passed them. Only a reader with
+ * `reads_held` sees those.
+ */
+typedef struct
+{
+  /* The store keeps all events from this id on until they are released. G_MAXUINT64: nothing is
+   * held. */
+  guint64 hold_id;
+  guint64 examined_id;      /* all events below this id are either needed or released */
+  guint64 undeleted_id;     /* the store has deleted the released events below this id */
+  GTree *held;              /* owned: id → HwEvent (owned): the held events that no store has */
+  guint64 held_bytes;       /* their size */
+  guint64 unfinished_bytes; /* the part of `stored_bytes` that a queue would have to hold */
+  HwBacklogs reserved;      /* of a queue: on their way into the log */
+  /* Nullable: called just before an append, expiry, seed, shedding or a limit removes @event
+   * from the ring of a memory bus. */
+  void (*dropping) (HwBus *bus, HwEvent *event);
+} HwLogJobs;
+
+G_END_DECLS
