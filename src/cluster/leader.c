@@ -586,7 +586,7 @@ ask_import (HwLeader *self)
   HwBus *bus = get_bus (self);
   g_autoptr (GError) error = NULL;
 
-  if (self->has_copied_all || (bus->groups == NULL && !hw_timed_has_events (bus->hooks.data)) ||
+  if (self->has_copied_all || (bus->groups == NULL && !hw_timed_has_events (bus)) ||
       member->machine->is_outdated)
     {
       member->import = HW_IMPORT_DONE;

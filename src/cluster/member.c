@@ -401,7 +401,7 @@ pause_bus (HwMember *self, const char *cause)
 
   if (self->log->store_state == HW_STORE_OK)
     g_message ("bus \"%s\" cannot accept events: %s", self->log->name, cause);
-  self->log->store_state = HW_STORE_AWAY;
+  hw_log_note_outage (self->log, self->log->is_unreadable);
   self->is_in_doubt = TRUE;
   self->paused_until_us = g_get_monotonic_time () + PAUSE_US;
   refuse_all (self, error);
@@ -425,8 +425,7 @@ static void
 stay_local (HwMember *self)
 {
   self->step = HW_MEMBER_GONE;
-  self->log->is_reserving = self->log->options.may_join = FALSE;
-  hw_log_has_ids (self->log, 0, hw_clock_now ());
+  hw_log_stay_local (self->log, hw_clock_now ());
 }
 
 void
@@ -718,7 +717,7 @@ needs_leader (const HwMember *self)
     return FALSE;
   return options->storage == HW_STORAGE_CLUSTER &&
          (options->when_full == HW_WHEN_FULL_REFUSE || n_groups > 0 ||
-          hw_timed_has_events (self->log->bus->hooks.data));
+          hw_timed_has_events (self->log->bus));
 }
 
 static HwQuery *
@@ -877,11 +876,8 @@ jump (HwMember *self, const SharedBus *bus, const PGresult *result)
   hw_bus_skip (log->bus, bus->last_id);
   hw_values_clear (log->values);
   hw_answer_load_records (result, log);
-  log->options = bus->options;
-  log->origin_id = bus->origin_id;
-  log->first_id = bus->first_id;
-  log->cluster.is_shared = TRUE;
-  log->cluster.lacks_values = self->must_jump = FALSE;
+  hw_log_adopt_shared (log, &bus->options, bus->origin_id, bus->first_id);
+  self->must_jump = FALSE;
   self->is_in_doubt = TRUE;
   self->last_id = log->last_id;
   self->checksum = 0;
@@ -961,18 +957,15 @@ update_log (HwMember *self, const SharedBus *bus, const PGresult *result)
   self->must_enter &= self->asked != HW_QUERY_ENTER;
   if (find_difference (&log->options, &bus->options, &bus->options) != NULL)
     {
-      log->options = bus->options;
+      hw_log_configure (log, &bus->options);
       save_locally (self);
       hw_bus_apply_options (log->bus);
     }
   hw_member_take_leader (self, result);
   self->known_ask = self->n_asked;
   self->known_id = bus->last_id;
-  if (g_str_equal (bus->state, "open"))
-    log->store_state = HW_STORE_OK;
-  hw_log_set_first (log, bus->first_id);
-  log->stored_bytes = bus->bytes;
-  log->stored_us = bus->first_us;
+  hw_log_take_stored (log, bus->first_id, bus->bytes, bus->first_us,
+                      g_str_equal (bus->state, "open") ? HW_STORE_OK : log->store_state);
   publish_rows (self, bus, result);
 }
 
@@ -1066,7 +1059,7 @@ take_extension (HwMember *self, const PGresult *result)
   self->may_extend = hw_answer_has_inserted (result) && sequence == self->sent.sequence;
   if (!self->may_extend)
     return;
-  self->log->stored_bytes += self->sent.bytes;
+  hw_log_count_stored (self->log, self->sent.bytes);
   self->sent.first_id = self->sent.after + 1;
   publish_sent (self);
 }
@@ -1075,8 +1068,11 @@ take_extension (HwMember *self, const PGresult *result)
 static void
 take_lookup (HwMember *self, const PGresult *result)
 {
+  HwBusOptions joining = self->log->options;
+
+  joining.storage = HW_STORAGE_CLUSTER;
   if (hw_answer_has (result, "open"))
-    self->log->options.storage = HW_STORAGE_CLUSTER;
+    hw_log_configure (self->log, &joining);
   else
     stay_local (self);
 }
@@ -1085,11 +1081,10 @@ take_lookup (HwMember *self, const PGresult *result)
 static void
 give_up_joining (HwMember *self)
 {
-  const HwBusEntry *entry = self->log->bus->hooks.data;
   g_autoptr (GError) error = hw_error_new_closed (self->log->name);
 
   self->only_joins = FALSE;
-  if (entry->waiters->len == 1)
+  if (hw_engine_count_creators (self->machine->engine, self->log) == 1)
     hw_member_interrupt (self, error);
 }
 

@@ -154,8 +154,10 @@ set_trouble (HwCluster *self, const char *cause)
 
       if (log->options.storage != HW_STORAGE_CLUSTER)
         continue;
-      log->store_state = cause != NULL ? HW_STORE_AWAY : HW_STORE_OK;
-      log->is_unreadable = cause != NULL && g_get_monotonic_time () - self->trouble_us >= WAIT_US;
+      if (cause != NULL)
+        hw_log_note_outage (log, g_get_monotonic_time () - self->trouble_us >= WAIT_US);
+      else
+        hw_log_end_outage (log);
     }
 }
 

@@ -103,7 +103,7 @@ is_in_use (const HwBusEntry *entry)
   guint n_groups;
 
   hw_bus_get_groups (bus, &n_groups);
-  return bus->n_subscribers > 0 || n_groups > 0 || hw_timed_has_events (entry) ||
+  return bus->n_subscribers > 0 || n_groups > 0 || hw_timed_has_events (entry->bus) ||
          bus->change != NULL || bus->pending.length > 0 || bus->n_unstored > 0 ||
          hw_activity_has_handlers (entry) || gets_reports (entry) ||
          count_publishers (&entry->engine->activity, bus->log->name) > 0 ||

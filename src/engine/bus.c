@@ -88,7 +88,7 @@ hw_bus_finalize (GObject *object)
 {
   HwBus *self = HW_BUS (object);
 
-  self->log->bus = NULL;
+  hw_log_detach (self->log);
   g_clear_pointer (&self->groups, hw_groups_unref);
   g_array_unref (self->observers);
   g_ptr_array_unref (self->subscriptions);
@@ -136,8 +136,7 @@ hw_bus_new (const char *name,
   HwBus *self = g_object_new (HW_TYPE_BUS, NULL);
 
   self->log = hw_log_new (name, epoch, last_id, options, principals->system);
-  self->log->bus = self;
-  self->log->stored = on_stored;
+  hw_log_attach (self->log, self, on_stored);
   return self;
 }
 
@@ -588,7 +587,6 @@ shrink_ring (gpointer owner, HwInstant now)
 void
 hw_bus_apply_options (HwBus *self)
 {
-  hw_log_apply_options (self->log);
   hw_usage_configure (&self->log->usage, self->is_closed ? NULL : &self->log->options);
   configure_groups (self, &self->log->options);
 }
@@ -667,7 +665,7 @@ hw_bus_grant_ids (HwBus *self, guint64 up_to, HwInstant now)
 void
 hw_bus_refuse_ids (HwBus *self, const char *reason)
 {
-  self->log->is_reserving = FALSE;
+  hw_log_refuse_ids (self->log);
   if (hw_bus_get_waiting_since_us (self) > 0)
     bus_fail_pending (self, g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE, "bus \"%s\": %s",
                                          self->log->name, reason));
@@ -861,10 +859,7 @@ hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id)
 
   for (guint i = 0; i < subscriptions->len && is_other; i++)
     hw_subscription_end_with_bus (g_ptr_array_index (subscriptions, i), HW_CLOSED_STOP);
-  if (is_other || self->log->last_id < start_id)
-    hw_log_jump (self->log, start_id);
-  g_strlcpy (self->log->epoch, epoch, sizeof self->log->epoch);
-  self->log->start_id = start_id;
+  hw_log_enter_epoch (self->log, epoch, start_id);
 }
 
 /* --- Closing -------------------------------------------------------------------------------- */

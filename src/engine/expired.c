@@ -57,7 +57,7 @@ hw_expired_close (HwEngine *engine, HwBus *bus)
   g_info ("closing bus \"%s\", which has been unused for too long", log->name);
   if (log->options.storage == HW_STORAGE_DURABLE)
     {
-      log->expired_options = g_memdup2 (&log->options, sizeof log->options);
+      hw_log_mark_expired (log);
       summary_add (&engine->expired, g_strdup_printf ("\"%s\"", log->name));
     }
   hw_bus_close (bus);

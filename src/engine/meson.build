@@ -78,6 +78,7 @@ engine_lib = static_library('headway-engine', files(
     'log/postings.c',
     'log/reader.c',
     'log/reserve.c',
+    'log/transitions.c',
     'log/values.c',
     'match/filter.c',
     'match/gate.c',

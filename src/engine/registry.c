@@ -212,12 +212,8 @@ add_entry (HwEngine *self, HwBus *bus)
   self->n_awaited++;
   entry->awaited_us = self->now_us;
   entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
-  g_rc_box_release (bus->log->pieces);
-  bus->log->pieces = g_rc_box_acquire (self->pieces);
-  hw_usage_clear (&bus->log->usage);
   /* Looking at the numbers must not change them. */
-  hw_usage_init (&bus->log->usage, is_reserved (bus->log->name) ? NULL : self->budget);
-  hw_usage_set_name (&bus->log->usage, bus->log->name);
+  hw_log_join_engine (bus->log, self->pieces, is_reserved (bus->log->name) ? NULL : self->budget);
   bus->limits = &self->limits;
   bus->tasks = &self->tasks;
   bus->metrics = hw_metrics_ref (self->metrics);
@@ -336,8 +332,8 @@ start_stats (HwEngine *self, HwBus *bus, HwInstant now)
 
   /* Ring and values hold a whole round, however small the settings make those of other buses. */
   hw_limits_init (&defaults);
-  bus->log->options = defaults.bus;
-  bus->log->options.ring_size = MIN (2 * self->limits.max_buses + 1, HW_RING_SIZE_MAX);
+  defaults.bus.ring_size = MIN (2 * self->limits.max_buses + 1, HW_RING_SIZE_MAX);
+  hw_log_configure (bus->log, &defaults.bus);
   bus->limits = NULL;
   /* Looking at the numbers must not change them. */
   g_clear_pointer (&bus->metrics, hw_metrics_unref);
@@ -471,7 +467,7 @@ await_successor (HwEngine *self, HwBusEntry *entry, const HwLookup *lookup)
   entry->closed_id = lookup->closed_id;
   if (lookup->closed_id >= log->last_id)
     hw_bus_set_epoch (entry->bus, epoch, lookup->closed_id);
-  log->origin_id = 0;
+  hw_log_succeed_closed (log);
   /* hw_engine_run() removes it again if nobody subscribes. */
   on_bus_work (entry->bus, entry);
 }
@@ -533,7 +529,7 @@ on_bus_granted (HwBusEntry *entry)
                                            "bus \"%s\" already exists", bus->log->name);
 
   set_state (entry, HW_BUS_ENTRY_OPEN);
-  g_clear_pointer (&bus->log->expired_options, g_free);
+  hw_log_finish_creation (bus->log);
   hw_bus_open (bus, entry->engine->tasks.now);
   hw_engine_emit (entry->engine, HW_ENGINE_BUS_ADDED, bus);
   for (guint i = 0; i < waiters->len; i++)
@@ -575,11 +571,8 @@ create (HwBusEntry *entry, HwInstant now, const Waiter *waiter)
   HwLog *log = entry->bus->log;
 
   self->now_us = now.monotonic_us;
-  log->options = waiter->options;
-  /* A creation that fails gives them back to the store. */
-  g_free (log->expired_options);
-  log->expired_options = hw_store_dup_expired_options (self->store, log->name);
-  hw_log_set_creator (log, waiter->uid);
+  hw_log_begin_creation (log, &waiter->options, waiter->uid,
+                         hw_store_dup_expired_options (self->store, log->name));
   set_holder (entry, waiter->program);
   set_state (entry, HW_BUS_ENTRY_OPENING);
   entry->bus->last_used_us = now.monotonic_us;
@@ -778,15 +771,24 @@ hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error)
 {
   HwBusEntry *entry = hw_registry_find (self, log);
 
-  log->is_reserving = FALSE;
+  hw_log_refuse_ids (log);
   if (entry != NULL && entry->state == HW_BUS_ENTRY_OPENING)
     refuse_waiters (entry, error->code, error->message);
+}
+
+guint
+hw_engine_count_creators (HwEngine *self, const HwLog *log)
+{
+  const HwBusEntry *entry = hw_registry_find (self, log);
+
+  return entry != NULL ? entry->waiters->len : 0;
 }
 
 void
 hw_engine_note_missing (HwEngine *self, const char *name, const HwLookup *lookup, HwInstant now)
 {
   HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+  HwBusOptions options;
   HwBus *bus;
 
   if (entry == NULL || entry->state != HW_BUS_ENTRY_AWAITED ||
@@ -798,7 +800,9 @@ hw_engine_note_missing (HwEngine *self, const char *name, const HwLookup *lookup
     return;
   /* The bus is open only for its last event, which no store has to keep. */
   self->now_us = now.monotonic_us;
-  bus->log->options.storage = HW_STORAGE_MEMORY;
+  options = bus->log->options;
+  options.storage = HW_STORAGE_MEMORY;
+  hw_log_configure (bus->log, &options);
   on_bus_granted (entry);
   hw_bus_skip (bus, MAX (lookup->closed_id - 1, bus->log->last_id + lookup->n_events));
   hw_bus_start_closing (bus, now);

@@ -121,6 +121,8 @@ void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant
 void hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason);
 /* The store cannot keep the new bus of @log. Its makers get @error. */
 void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
+/* Returns: how many calls wait for the new bus of @log. */
+guint hw_engine_count_creators (HwEngine *self, const HwLog *log);
 /* The cluster has no bus @name. If it has had one while subscribers were waiting here, they get a
  * gap for its events, and then its end (decision 238). */
 void hw_engine_note_missing (HwEngine *self,

@@ -141,10 +141,8 @@ tell_log (const Stored *self, HwStoreState state)
   /* A full file can shorten the ring of a resting bus. */
   if (self->head.first_id > self->log->first_id && self->log->bus != NULL)
     hw_bus_wake (self->log->bus);
-  hw_log_set_first (self->log, self->head.first_id);
-  self->log->stored_bytes = hw_head_get_bytes (&self->head);
-  self->log->stored_us = self->head.first_us;
-  self->log->store_state = state;
+  hw_log_take_stored (self->log, self->head.first_id, hw_head_get_bytes (&self->head),
+                      self->head.first_us, state);
 }
 
 guint64

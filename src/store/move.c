@@ -184,11 +184,7 @@ hw_move_switch (HwMove *self)
     fill_memory (self);
   if (self->held_id > 0)
     release_held (self);
-  if (self->options.storage != HW_STORAGE_MEMORY)
-    log->granted_id = HW_ID_MAX;
-  log->options = self->options;
-  hw_log_apply_options (log);
-  hw_log_expire (log, hw_clock_now ());
+  hw_log_switch_storage (log, &self->options, hw_clock_now ());
   self->step = self->held_id > 0 ? HW_MOVE_RELEASING : HW_MOVE_SWITCHED;
 }
 

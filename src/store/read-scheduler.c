@@ -72,7 +72,7 @@ postpone (HwStateStore *self, const GError *error)
   if (read->failed_us == 0)
     read->failed_us = now_us;
   if (!hw_read_is_cancelled (read) && now_us - read->failed_us >= HW_STORE_WAIT_US)
-    read->log->is_unreadable = TRUE;
+    hw_log_fail_reads (read->log);
   hw_reads_postpone (&self->reads);
   if (self->reread_id == 0)
     self->reread_id = g_timeout_add (HW_STORE_RETRY_MS, read_again, self);
@@ -92,7 +92,7 @@ on_read (const GError *error, gpointer data)
     }
   if (self->reads.current->failed_us != 0)
     {
-      self->reads.current->log->is_unreadable = FALSE;
+      hw_log_resume_reads (self->reads.current->log);
       self->has_read_failed = self->reads.failed.length > 0;
     }
   if (hw_reads_has_any (&self->reads))
@@ -114,7 +114,7 @@ add_read (HwStateStore *self, HwRead *read)
 
   read->number = hw_durable_get_number (&self->durable, read->log);
   id = hw_reads_add (&self->reads, read);
-  read->log->is_unreadable = FALSE;
+  hw_log_resume_reads (read->log);
   read_next (self);
   return id;
 }

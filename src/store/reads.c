@@ -3,9 +3,6 @@
 
 #include "store/reads.h"
 
-/* After a restore, ids go on from the time in microseconds. */
-#define JUMP_ID_MIN G_GUINT64_CONSTANT (1000000000000000)
-
 typedef struct
 {
   GQueue waiting; /* HwRead (borrowed); never empty */
@@ -160,25 +157,13 @@ hw_reads_retry (HwReads *self)
     enqueue (self, g_queue_pop_head_link (&self->failed)->data);
 }
 
-/* The journal names damage once, however many readers meet it. A new epoch leaves a hole too. */
 static void
 warn_of_damage (const HwRead *read, const GPtrArray *events)
 {
-  HwLog *log = read->log;
-  guint64 first_id = MAX (MAX (read->after, log->damaged_id) + 1, log->first_id);
   guint64 last_id =
     events->len > 0 ? ((HwEvent *) g_ptr_array_index (events, 0))->id - 1 : read->last_id;
 
-  if (log->first_id == 0 || first_id > last_id || last_id == log->start_id)
-    return;
-  /* The start of an earlier epoch is not recorded, so any hole that ends at such an id may be one.
-   */
-  if (last_id < log->start_id && last_id >= JUMP_ID_MIN)
-    return;
-  log->damaged_id = last_id;
-  g_warning ("stored events %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
-             " of bus \"%s\" are damaged",
-             first_id, last_id, log->name);
+  hw_log_report_hole (read->log, read->after, last_id);
 }
 
 void

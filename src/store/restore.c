@@ -87,13 +87,13 @@ static HwLog *
 restore_log (HwEngine *engine, const char *name, const HwBusRecord *record, gboolean is_whole)
 {
   g_autofree char *new_epoch = is_whole ? NULL : hw_lineage_new_epoch (&engine->lineage, NULL);
+  /* Only a bus in memory has to reserve its ids. */
+  guint64 granted_id = record->options.storage == HW_STORAGE_MEMORY ? record->mark : HW_ID_MAX;
   HwBus *bus = hw_engine_restore (engine, name, is_whole ? record->epoch : new_epoch, record->mark,
-                                  record->mark, &record->options, record->creator, hw_clock_now ());
+                                  granted_id, &record->options, record->creator, hw_clock_now ());
 
-  if (is_whole)
-    bus->log->start_id = record->start_id;
-  bus->log->origin_id = record->origin_id;
-  bus->log->lineage = &engine->lineage;
+  hw_log_restore (bus->log, &engine->lineage, record->origin_id,
+                  is_whole ? record->start_id : record->mark);
   return bus->log;
 }
 
@@ -140,7 +140,6 @@ restore_durable (HwStateStore *self,
   record->options.storage = HW_STORAGE_DURABLE;
   record->mark = MAX (head.last_id, lacks_ids ? self->marks.floor : record->start_id);
   log = restore_log (engine, name, record, !lacks_ids);
-  log->granted_id = HW_ID_MAX;
   restore_mark (self, log, hw_durable_add (&self->durable, log, record->number), is_unchanged);
   hw_log_records_load (&(HwLogRecords){ self->loaded, record->number }, log);
   hw_log_expire (log, hw_clock_now ());
@@ -155,7 +154,6 @@ restore_shared (HwStateStore *self, HwEngine *engine, const char *name, const Hw
   g_autofree char *snapshot_name = g_strconcat ("snapshot/", name, NULL);
   const char *snapshot = g_tree_lookup (self->loaded, snapshot_name);
 
-  log->granted_id = HW_ID_MAX;
   log->cluster.is_shared = log->cluster.lacks_values = TRUE;
   hw_log_set_first (log, log->start_id + 1);
   if (snapshot != NULL)
@@ -280,14 +278,12 @@ on_bus_awaited (HwEngine *engine, HwBus *bus, HwStateStore *self)
 {
   const char *closed_epoch = hw_marks_get_closed_epoch (&self->marks, bus->log->name);
   g_autofree char *epoch = hw_lineage_new_epoch (&engine->lineage, closed_epoch);
+  gboolean is_new_name = !hw_marks_remembers (&self->marks, bus->log->name);
 
-  g_strlcpy (bus->log->epoch, epoch, sizeof bus->log->epoch);
-  bus->log->lineage = &engine->lineage;
-  if (!hw_marks_remembers (&self->marks, bus->log->name))
-    bus->log->origin_id = bus->log->last_id;
   /* Nothing else tells a reader that has only waited from one that has the old values. */
-  else if (closed_epoch == NULL && bus->log->last_id > 0)
-    hw_lineage_pin_epoch (bus->log->epoch, bus->log->name, bus->log->last_id);
+  if (!is_new_name && closed_epoch == NULL && bus->log->last_id > 0)
+    hw_lineage_pin_epoch (epoch, bus->log->name, bus->log->last_id);
+  hw_log_await (bus->log, &engine->lineage, epoch, is_new_name);
 }
 
 static void

@@ -276,7 +276,7 @@ disturb (Model *self)
       log->options.ring_size = 200 + pick (RING);
       log->options.ring_max_bytes = RING_BYTES / (1 + pick (2));
       log->options.ring_eviction = pick (5) > 0 ? HW_EVICTION_FAIR : HW_EVICTION_OLDEST;
-      hw_log_apply_options (log);
+      hw_log_configure (log, &log->options);
       while (log->ring.length > log->options.ring_size ||
              log->ring.bytes > log->options.ring_max_bytes)
         hw_log_drop_oldest (log);

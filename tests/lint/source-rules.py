@@ -38,6 +38,24 @@ def blocking(root):
     return matches(root, r'\b\w+_sync \(', paths)
 
 
+def log_assignments(root):
+    """A member that is a structure of its own, such as `usage`, may be passed to its functions."""
+    member = r'->(?!(?:jobs|cluster)\.)[\w.]+(?:\[[^]]*\])?'
+    for path in sources(root):
+        if not path.startswith('src/') or path.startswith(('src/engine/log/', 'src/cli/', 'src/lib/')):
+            continue
+        names = {'log', *re.findall(r'(?<!const )\bHwLog \*(\w+)', tap.read(root, path))}
+        log = rf'\b(?:{"|".join(sorted(names))})'
+        writers = r'(?:\+\+|--|\b(?:g_clear_\w+|g_steal_pointer|g_set_\w+|g_strlcpy|mem(?:cpy|move|set)) \(&?)'
+        yield from matches(root, rf'{log}{member}\s*(?:(?:[-+*/%|&^]|<<|>>)?=(?!=)|\+\+|--)'
+                                 rf'|{writers}[\w.>-]*?{log}{member}(?=[,;)\s])', [path])
+
+
+def entry_uses(root):
+    return matches(root, r'\bhooks\.data\b',
+                   [path for path in sources(root) if path.startswith('src/') and not path.startswith('src/engine/')])
+
+
 def marks(root):
     for path in sources(root) + tap.files_under(root, 'data', 'scripts', '.ci'):
         for number, line in enumerate(tap.read(root, path).split('\n'), 1):
@@ -96,6 +114,8 @@ def main(root):
     out = tap.Tap()
     out.check('there are sources to judge', [] if sources(root) else ['no C file under src'])
     out.check('nothing blocks outside start-up and the command line', blocking(root))
+    out.check('only engine/log assigns to a log, apart from its members jobs and cluster', log_assignments(root))
+    out.check('only the engine reads the entry of a bus', entry_uses(root))
     out.check('no goto', matches(root, r'\bgoto\b', sources(root)))
     out.check('no process-wide error exit: g_error', matches(root, r'\bg_error \(', [p for p in sources(root) if p.startswith('src/')]))
     out.check('unfinished work names its issue', marks(root))

@@ -279,11 +279,12 @@ hw_log_restore_reserve (HwLog *self, HwLosses *losses, GPtrArray *events)
 }
 
 void
-hw_log_apply_options (HwLog *self)
+hw_log_configure (HwLog *self, const HwBusOptions *options)
 {
   g_autoptr (HwReserve) former = NULL;
   HwEvent *event;
 
+  self->options = *options;
   if (self->options.storage != HW_STORAGE_MEMORY)
     hw_log_clear_reserve (self);
   if (self->reserve == NULL || hw_reserve_has_limits (self->reserve, &self->options))
@@ -853,6 +854,19 @@ hw_log_grant_ids (HwLog *self, guint64 up_to, HwInstant now)
     }
   self->block_start_id = self->last_id;
   self->block_start_us = now.monotonic_us;
+}
+
+void
+hw_log_refuse_ids (HwLog *self)
+{
+  self->is_reserving = FALSE;
+}
+
+void
+hw_log_stay_local (HwLog *self, HwInstant now)
+{
+  self->is_reserving = self->options.may_join = FALSE;
+  hw_log_has_ids (self, 0, now);
 }
 
 /* --- Events as records ---------------------------------------------------------------------- */

@@ -51,6 +51,8 @@ typedef struct
   guint64 last_id;
 } HwIdRange;
 
+typedef void (*HwLogStored) (HwBus *bus, HwBatch *batch, const GError *error);
+
 /* Steps in which a quarter of the ring passes. */
 #define HW_LOG_AGES 4
 
@@ -119,7 +121,7 @@ struct _HwLog
   gint64 block_start_us;
 
   HwBus *bus; /* borrowed, nullable: gets what the store has accepted or refused */
-  void (*stored) (HwBus *bus, HwBatch *batch, const GError *error);
+  HwLogStored stored;
 
   HwLogJobs jobs;
   HwLogCluster cluster;
@@ -134,8 +136,48 @@ HwLog *hw_log_new (const char *name,
 HwLog *hw_log_ref (HwLog *self);
 void hw_log_unref (HwLog *self);
 
+/* --- The life of a bus ----------------------------------------------------------------------- */
+
+/* @bus gets the answers of the store through @stored, until hw_log_detach(). */
+void hw_log_attach (HwLog *self, HwBus *bus, HwLogStored stored);
+void hw_log_detach (HwLog *self);
+/* Makes a new log share the bounds of its engine. @budget: (nullable). */
+void hw_log_join_engine (HwLog *self, HwPieces *pieces, HwBudget *budget);
+
+/* Gives the log of a bus that is only awaited its @epoch. @is_new_name: no earlier bus of its name
+ * is known. */
+void hw_log_await (HwLog *self, const HwLineage *lineage, const char *epoch, gboolean is_new_name);
+/* An earlier bus of its name has become known, so position 0 no longer stands for its origin. */
+void hw_log_succeed_closed (HwLog *self);
+/* Somebody creates the awaited bus. @expired_options: (transfer full) (nullable): of the bus that
+ * it replaces, which the store gets back unless hw_log_finish_creation() follows. */
+void hw_log_begin_creation (HwLog *self,
+                            const HwBusOptions *options,
+                            guint32 creator,
+                            HwBusOptions *expired_options);
+void hw_log_finish_creation (HwLog *self);
+/* The bus is closing for want of use, and its options are to outlast it. */
+void hw_log_mark_expired (HwLog *self);
+
+/* Continues the log of an earlier run. */
+void hw_log_restore (HwLog *self, const HwLineage *lineage, guint64 origin_id, guint64 start_id);
+/* Goes on in @epoch, which has begun after @start_id. A new epoch begins with an empty ring. */
+void hw_log_enter_epoch (HwLog *self, const char *epoch, guint64 start_id);
+/* Takes over what the cluster has stored about the bus. Precondition: it has its values. */
+void hw_log_adopt_shared (HwLog *self,
+                          const HwBusOptions *options,
+                          guint64 origin_id,
+                          guint64 first_id);
+
+/* Replaces `options`, and adapts the reserve to them. */
+void hw_log_configure (HwLog *self, const HwBusOptions *options);
+/* The same, once a store has committed @options and has the events. */
+void hw_log_switch_storage (HwLog *self, const HwBusOptions *options, HwInstant now);
+
 /* Sets `creator`, who also pays for the snapshot. */
 void hw_log_set_creator (HwLog *self, guint32 creator);
+
+/* --- Events ---------------------------------------------------------------------------------- */
 
 /* Whether a store has its events and records, here or in the cluster. */
 static inline gboolean
@@ -181,8 +223,6 @@ void hw_log_append (HwLog *self, HwEvent *event);
 gboolean hw_log_drop_oldest (HwLog *self);
 /* The same for want of memory, and then from the reserve. FALSE: both are empty. */
 gboolean hw_log_shed (HwLog *self);
-/* Adapts the reserve to changed `options`. */
-void hw_log_apply_options (HwLog *self);
 /* Counts every event before the ring as lost. */
 void hw_log_clear_reserve (HwLog *self);
 /* Brings back saved @losses, (transfer full), and the reserved @events of HwEvent, by id. */
@@ -218,6 +258,21 @@ gint64 hw_log_get_next_expiry_us (const HwLog *self, guint key_seconds);
 void hw_log_accepted (HwLog *self, HwBatch *batch);
 void hw_log_refused (HwLog *self, HwBatch *batch, const GError *error);
 
+/* The store has @bytes of events from @first_id on, the oldest of which is from @first_us. */
+void hw_log_take_stored (
+  HwLog *self, guint64 first_id, guint64 bytes, gint64 first_us, HwStoreState state);
+/* The store has taken further @bytes of events, and has removed none. */
+void hw_log_count_stored (HwLog *self, guint64 bytes);
+/* The store cannot be reached. @blocks_reads: readers have waited for too long. */
+void hw_log_note_outage (HwLog *self, gboolean blocks_reads);
+void hw_log_end_outage (HwLog *self);
+/* Reads have been failing for too long, until one succeeds or a new one begins. */
+void hw_log_fail_reads (HwLog *self);
+void hw_log_resume_reads (HwLog *self);
+/* A read has found no event after @after up to @last_id. Unless a new epoch has left that hole, the
+ * journal names the damage, once for all readers that meet it. */
+void hw_log_report_hole (HwLog *self, guint64 after, guint64 last_id);
+
 /* The first event that can be read, in the ring or on the disk; 0: there is none. */
 guint64 hw_log_get_first_id (const HwLog *self);
 /* When that event was published, in microseconds since 1970; 0: there is none. */
@@ -234,6 +289,10 @@ guint64 hw_log_skip (HwLog *self, GBytes *keys, guint64 id, guint *looks);
 gboolean hw_log_has_ids (HwLog *self, guint64 n, HwInstant now);
 /* The store has reserved ids up to @up_to. */
 void hw_log_grant_ids (HwLog *self, guint64 up_to, HwInstant now);
+/* The store has reserved no ids, so the next hw_log_has_ids() asks again. */
+void hw_log_refuse_ids (HwLog *self);
+/* A new bus with `may_join` has not found a cluster bus, and asks the local store for its ids. */
+void hw_log_stay_local (HwLog *self, HwInstant now);
 
 /* Sets what `snapshot=1` sends (decision 39). @text: (nullable): a JSON object of @length bytes.
  * Errors: INVALID_DATA if it is no object, TOO_LARGE over @max_bytes. */

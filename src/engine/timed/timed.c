@@ -53,9 +53,11 @@ hw_timed_is_restore_wanted (HwBatch *batch, HwLog *log)
 }
 
 gboolean
-hw_timed_has_events (const HwBusEntry *entry)
+hw_timed_has_events (const HwBus *bus)
 {
-  return hw_schedule_count (entry->schedule, FALSE) + hw_schedule_count (entry->schedule, TRUE) > 0;
+  const HwSchedule *schedule = hw_timed_get_schedule (bus);
+
+  return hw_schedule_count (schedule, FALSE) + hw_schedule_count (schedule, TRUE) > 0;
 }
 
 const HwSchedule *

@@ -14,7 +14,7 @@ gboolean hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, 
  * get a value that is not transient. */
 gboolean hw_timed_is_restore_wanted (HwBatch *batch, HwLog *log);
 /* Whether the bus has scheduled events, even if only refused ones. */
-gboolean hw_timed_has_events (const HwBusEntry *entry);
+gboolean hw_timed_has_events (const HwBus *bus);
 /* The scheduled events of @bus that wait. In a cluster, only the leader has them. */
 guint hw_timed_count_waiting (const HwBus *bus);
 /* Returns: (nullable). In a cluster, only the leader has one. */

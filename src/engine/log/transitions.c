@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The steps by which a log follows the life of its bus and the state of its store. */
+#include "config.h"
+
+#include "engine/log/log.h"
+
+/* After a restore, ids go on from the time in microseconds. */
+#define JUMP_ID_MIN G_GUINT64_CONSTANT (1000000000000000)
+
+/* --- The life of a bus ----------------------------------------------------------------------- */
+
+void
+hw_log_attach (HwLog *self, HwBus *bus, HwLogStored stored)
+{
+  self->bus = bus;
+  self->stored = stored;
+}
+
+void
+hw_log_detach (HwLog *self)
+{
+  hw_log_attach (self, NULL, NULL);
+}
+
+void
+hw_log_join_engine (HwLog *self, HwPieces *pieces, HwBudget *budget)
+{
+  g_rc_box_release (self->pieces);
+  self->pieces = g_rc_box_acquire (pieces);
+  hw_usage_clear (&self->usage);
+  hw_usage_init (&self->usage, budget);
+  hw_usage_set_name (&self->usage, self->name);
+}
+
+void
+hw_log_await (HwLog *self, const HwLineage *lineage, const char *epoch, gboolean is_new_name)
+{
+  g_strlcpy (self->epoch, epoch, sizeof self->epoch);
+  self->lineage = lineage;
+  if (is_new_name)
+    self->origin_id = self->last_id;
+}
+
+void
+hw_log_succeed_closed (HwLog *self)
+{
+  self->origin_id = 0;
+}
+
+void
+hw_log_begin_creation (HwLog *self,
+                       const HwBusOptions *options,
+                       guint32 creator,
+                       HwBusOptions *expired_options)
+{
+  self->options = *options;
+  g_free (self->expired_options);
+  self->expired_options = expired_options;
+  hw_log_set_creator (self, creator);
+}
+
+void
+hw_log_finish_creation (HwLog *self)
+{
+  g_clear_pointer (&self->expired_options, g_free);
+}
+
+void
+hw_log_mark_expired (HwLog *self)
+{
+  self->expired_options = g_memdup2 (&self->options, sizeof self->options);
+}
+
+void
+hw_log_restore (HwLog *self, const HwLineage *lineage, guint64 origin_id, guint64 start_id)
+{
+  self->lineage = lineage;
+  self->origin_id = origin_id;
+  self->start_id = start_id;
+}
+
+void
+hw_log_enter_epoch (HwLog *self, const char *epoch, guint64 start_id)
+{
+  if (!g_str_equal (self->epoch, epoch) || self->last_id < start_id)
+    hw_log_jump (self, start_id);
+  g_strlcpy (self->epoch, epoch, sizeof self->epoch);
+  self->start_id = start_id;
+}
+
+void
+hw_log_adopt_shared (HwLog *self, const HwBusOptions *options, guint64 origin_id, guint64 first_id)
+{
+  self->options = *options;
+  self->origin_id = origin_id;
+  self->first_id = first_id;
+  self->cluster.is_shared = TRUE;
+  self->cluster.lacks_values = FALSE;
+}
+
+void
+hw_log_switch_storage (HwLog *self, const HwBusOptions *options, HwInstant now)
+{
+  if (options->storage != HW_STORAGE_MEMORY)
+    self->granted_id = HW_ID_MAX;
+  hw_log_configure (self, options);
+  hw_log_expire (self, now);
+}
+
+/* --- The state of the store ------------------------------------------------------------------ */
+
+void
+hw_log_take_stored (
+  HwLog *self, guint64 first_id, guint64 bytes, gint64 first_us, HwStoreState state)
+{
+  hw_log_set_first (self, first_id);
+  self->stored_bytes = bytes;
+  self->stored_us = first_us;
+  self->store_state = state;
+}
+
+void
+hw_log_count_stored (HwLog *self, guint64 bytes)
+{
+  self->stored_bytes += bytes;
+}
+
+void
+hw_log_note_outage (HwLog *self, gboolean blocks_reads)
+{
+  self->store_state = HW_STORE_AWAY;
+  self->is_unreadable = blocks_reads;
+}
+
+void
+hw_log_end_outage (HwLog *self)
+{
+  self->store_state = HW_STORE_OK;
+  self->is_unreadable = FALSE;
+}
+
+void
+hw_log_fail_reads (HwLog *self)
+{
+  self->is_unreadable = TRUE;
+}
+
+void
+hw_log_resume_reads (HwLog *self)
+{
+  self->is_unreadable = FALSE;
+}
+
+void
+hw_log_report_hole (HwLog *self, guint64 after, guint64 last_id)
+{
+  guint64 first_id = MAX (MAX (after, self->damaged_id) + 1, self->first_id);
+
+  if (self->first_id == 0 || first_id > last_id || last_id == self->start_id)
+    return;
+  /* The start of an earlier epoch is not recorded, so any hole that ends at such an id may be one.
+   */
+  if (last_id < self->start_id && last_id >= JUMP_ID_MIN)
+    return;
+  self->damaged_id = last_id;
+  g_warning ("stored events %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
+             " of bus \"%s\" are damaged",
+             first_id, last_id, self->name);
+}
