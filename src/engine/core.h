@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The state that the files at the top of the engine share. They call each other in one direction:
- * engine.c, registry.c, activity.c, expired.c, admission.c, timed/timed.c, and then this file. */
+ * engine.c, registry-tick.c, registry-cluster.c, registry.c, activity.c, expired.c, admission.c,
+ * timed/timed.c, and then this file. */
 #pragma once
 
 #include "base/names.h"

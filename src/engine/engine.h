@@ -4,6 +4,8 @@
  * takes the caller, checks its permissions, and counts and reports refusals. */
 #pragma once
 
+#include "engine/registry-cluster.h"
+#include "engine/registry-tick.h"
 #include "engine/registry.h"
 
 G_BEGIN_DECLS

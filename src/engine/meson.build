@@ -98,6 +98,8 @@ engine_lib = static_library('headway-engine', files(
     'holders.c',
     'memory.c',
     'registry.c',
+    'registry-cluster.c',
+    'registry-tick.c',
     'requests.c',
     'required.c',
     'rights.c',

@@ -4,21 +4,12 @@
 #include "engine/registry.h"
 
 #include "base/error.h"
-#include "base/position.h"
 #include "engine/activity.h"
 #include "engine/event/topic.h"
 #include "engine/expired.h"
 #include "engine/timed/timed.h"
 
 #include <string.h>
-
-/* Publishes and new buses wait so long for ids (decision 4). */
-#define IDS_WAIT_US (5 * G_USEC_PER_SEC)
-
-#define EXPIRED_KEYS_PER_TICK 256
-
-/* A tick looks at this many buses, and leaves the others to hw_engine_run(). */
-#define VISITS_PER_TURN 256
 
 /* A call of hw_engine_create() or hw_engine_ensure(). */
 typedef struct
@@ -130,6 +121,12 @@ on_bus_work (HwBus *bus, gpointer data)
     hw_engine_emit (entry->engine, HW_ENGINE_WORK_PENDING, NULL);
 }
 
+void
+hw_registry_request_run (HwBusEntry *entry)
+{
+  on_bus_work (entry->bus, entry);
+}
+
 static void
 on_bus_closed (HwBus *bus, gpointer data)
 {
@@ -237,57 +234,26 @@ check_not_reserved (const char *name, GError **error)
   return FALSE;
 }
 
-static gboolean
-may_be_in_cluster (HwEngine *self, const char *name)
+gboolean
+hw_registry_may_be_in_cluster (HwEngine *self, const char *name)
 {
   return self->store != NULL && HW_STORE_GET_IFACE (self->store)->seek != NULL &&
          hw_store_check (self->store, &(HwBusOptions){ .storage = HW_STORAGE_CLUSTER }, NULL) &&
          !is_reserved (name) && hw_bus_name_check (name, strlen (name), NULL);
 }
 
-static gboolean
-may_seek (HwEngine *self, const char *name)
+gboolean
+hw_registry_may_seek (HwEngine *self, const char *name)
 {
   return self->limits.bus.storage == HW_STORAGE_CLUSTER && !self->is_shut_down &&
-         may_be_in_cluster (self, name);
-}
-
-/* Whether only the cluster can tell what a position of @epoch, (nullable), means. */
-static gboolean
-is_foreign_position (HwEngine *self, const char *name, const char *epoch)
-{
-  const HwBusEntry *entry;
-  const HwLog *log;
-
-  if (!hw_epoch_is_valid (epoch) || !may_be_in_cluster (self, name))
-    return FALSE;
-  entry = g_hash_table_lookup (self->entries, name);
-  if (entry == NULL)
-    return TRUE;
-  log = entry->bus->log;
-  if (entry->state >= HW_BUS_ENTRY_OPEN || hw_epoch_equal (log->epoch, epoch))
-    return FALSE;
-  return entry->state == HW_BUS_ENTRY_AWAITED || hw_log_is_in_cluster (log) ||
-         log->options.may_join;
+         hw_registry_may_be_in_cluster (self, name);
 }
 
 void
 hw_engine_seek (HwEngine *self, const char *name)
 {
-  if (may_seek (self, name))
+  if (hw_registry_may_seek (self, name))
     HW_STORE_GET_IFACE (self->store)->seek (self->store, name, NULL);
-}
-
-gboolean
-hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait)
-{
-  const HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
-
-  if (self->is_shut_down || (entry != NULL && entry->state >= HW_BUS_ENTRY_OPEN))
-    return FALSE;
-  return (may_seek (self, name) || is_foreign_position (self, name, wait->epoch)) &&
-         hw_engine_may_use (self, wait->caller, name) &&
-         HW_STORE_GET_IFACE (self->store)->seek (self->store, name, wait);
 }
 
 /* Precondition: @name has passed its check. */
@@ -340,8 +306,8 @@ start_stats (HwEngine *self, HwBus *bus, HwInstant now)
   self->stats = hw_stats_new (bus, self->dispatcher, now);
 }
 
-static void
-stop_stats (HwEngine *self)
+void
+hw_registry_stop_stats (HwEngine *self)
 {
   g_autoptr (GList) entries = self->stats != NULL ? g_hash_table_get_values (self->entries) : NULL;
 
@@ -352,14 +318,14 @@ stop_stats (HwEngine *self)
     hw_tally_forget_publishers (&((HwBusEntry *) at->data)->tally);
 }
 
-static void
-remove_if_unread (HwEngine *self, HwBusEntry *entry)
+void
+hw_registry_remove_if_unread (HwEngine *self, HwBusEntry *entry)
 {
   if (entry->bus->subscriptions->len > 0 || hw_activity_has_handlers (entry))
     return;
   hw_dispatcher_forget_bus (self->dispatcher, entry->bus, self->tasks.now);
   if (is_reserved (entry->bus->log->name))
-    stop_stats (self);
+    hw_registry_stop_stats (self);
   g_hash_table_remove (self->entries, entry->bus->log->name);
 }
 
@@ -420,9 +386,8 @@ admit_creator (HwEngine *self, const char *name, Waiter *waiter, HwInstant now, 
   return TRUE;
 }
 
-/* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
-static HwBusEntry *
-await (HwEngine *self, const char *name, HwInstant now)
+HwBusEntry *
+hw_registry_await (HwEngine *self, const char *name, HwInstant now)
 {
   g_autofree char *epoch = g_uuid_string_random ();
   guint64 mark = self->store != NULL ? hw_store_get_mark (self->store, name) : 0;
@@ -448,66 +413,13 @@ hw_engine_await (
     {
       if (!check_running (self, error))
         return NULL;
-      entry = await (self, name, now);
+      entry = hw_registry_await (self, name, now);
       if (is_reserved (name))
         start_stats (self, entry->bus, now);
       /* hw_engine_run() removes it again if nobody subscribes. */
       on_bus_work (entry->bus, entry);
     }
   return entry->bus;
-}
-
-/* The bus of @entry counts on from the closed one, also on a machine that never had that. */
-static void
-await_successor (HwEngine *self, HwBusEntry *entry, const HwLookup *lookup)
-{
-  HwLog *log = entry->bus->log;
-  g_autofree char *epoch = hw_lineage_new_epoch (&self->lineage, lookup->closed_epoch);
-
-  entry->closed_id = lookup->closed_id;
-  if (lookup->closed_id >= log->last_id)
-    hw_bus_set_epoch (entry->bus, epoch, lookup->closed_id);
-  hw_log_succeed_closed (log);
-  /* hw_engine_run() removes it again if nobody subscribes. */
-  on_bus_work (entry->bus, entry);
-}
-
-gboolean
-hw_engine_admit_reader (HwEngine *self,
-                        const HwCaller *caller,
-                        const char *name,
-                        const char *epoch,
-                        const HwLookup *lookup,
-                        HwInstant now,
-                        GError **error)
-{
-  if (lookup->outcome == HW_LOOKUP_MISSING)
-    {
-      HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
-
-      if (lookup->closed_id == 0 || self->is_shut_down)
-        return TRUE;
-      if (entry == NULL)
-        await_successor (self, await (self, name, now), lookup);
-      /* Others may have begun to wait while the database was silent. */
-      else if (entry->state == HW_BUS_ENTRY_AWAITED &&
-               lookup->closed_id > entry->bus->log->last_id && may_seek (self, name) &&
-               is_foreign_position (self, name, epoch))
-        await_successor (self, entry, lookup);
-      return TRUE;
-    }
-  /* A caller without any right gets its usual refusal. */
-  if (!is_foreign_position (self, name, epoch) || !hw_engine_may_use (self, caller, name))
-    return TRUE;
-  if (lookup->outcome == HW_LOOKUP_FOUND)
-    return HW_REFUSE (error, HW_ERROR_UNAVAILABLE,
-                      "this machine has not joined the cluster bus \"%s\" yet; to join it, create "
-                      "it here with --storage=cluster",
-                      name);
-  return HW_REFUSE (error, HW_ERROR_UNAVAILABLE,
-                    "this machine has no bus \"%s\", and cannot resume from a position until the "
-                    "database in the setting cluster says whether it has one",
-                    name);
 }
 
 /* Returns: (transfer full): the calls that wait for @entry. */
@@ -520,8 +432,8 @@ take_waiters (HwBusEntry *entry)
   return waiters;
 }
 
-static void
-on_bus_granted (HwBusEntry *entry)
+void
+hw_registry_open (HwBusEntry *entry)
 {
   g_autoptr (GArray) waiters = take_waiters (entry);
   HwBus *bus = entry->bus;
@@ -541,9 +453,8 @@ on_bus_granted (HwBusEntry *entry)
     }
 }
 
-/* A new bus goes, unless it has readers: these wait on. */
-static void
-refuse_waiters (HwBusEntry *entry, HwError code, const char *reason)
+void
+hw_registry_refuse_waiters (HwBusEntry *entry, HwError code, const char *reason)
 {
   g_autoptr (GArray) waiters = take_waiters (entry);
   HwEngine *self = entry->engine;
@@ -557,7 +468,7 @@ refuse_waiters (HwBusEntry *entry, HwError code, const char *reason)
       hw_log_set_unstored (entry->bus->log);
       clear_holder (entry);
       set_state (entry, HW_BUS_ENTRY_AWAITED);
-      remove_if_unread (self, entry);
+      hw_registry_remove_if_unread (self, entry);
     }
   for (guint i = 0; i < waiters->len; i++)
     answer (&g_array_index (waiters, Waiter, i), NULL, error);
@@ -579,7 +490,7 @@ create (HwBusEntry *entry, HwInstant now, const Waiter *waiter)
   add_waiter (entry, waiter);
   if (self->store == NULL)
     {
-      on_bus_granted (entry);
+      hw_registry_open (entry);
       return;
     }
   hw_log_set_store (log, self->store, log->last_id);
@@ -613,7 +524,7 @@ open_bus (HwEngine *self, const char *name, HwInstant now, Waiter *waiter)
     {
       if (admit_creator (self, name, waiter, now, &error))
         {
-          create (entry != NULL ? entry : await (self, name, now), now, waiter);
+          create (entry != NULL ? entry : hw_registry_await (self, name, now), now, waiter);
           return;
         }
       hw_security_monitor_add_error (self->security, waiter->uid & ~HW_CREATOR_WITHOUT_RIGHTS, NULL,
@@ -744,7 +655,7 @@ hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant now)
     return;
   hw_bus_grant_ids (entry->bus, up_to, now);
   if (entry->state == HW_BUS_ENTRY_OPENING)
-    on_bus_granted (entry);
+    hw_registry_open (entry);
 }
 
 void
@@ -763,7 +674,7 @@ hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason)
     return;
   hw_bus_refuse_ids (entry->bus, reason);
   if (entry->state == HW_BUS_ENTRY_OPENING)
-    refuse_waiters (entry, HW_ERROR_UNAVAILABLE, reason);
+    hw_registry_refuse_waiters (entry, HW_ERROR_UNAVAILABLE, reason);
 }
 
 void
@@ -773,7 +684,7 @@ hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error)
 
   hw_log_refuse_ids (log);
   if (entry != NULL && entry->state == HW_BUS_ENTRY_OPENING)
-    refuse_waiters (entry, error->code, error->message);
+    hw_registry_refuse_waiters (entry, error->code, error->message);
 }
 
 guint
@@ -782,30 +693,6 @@ hw_engine_count_creators (HwEngine *self, const HwLog *log)
   const HwBusEntry *entry = hw_registry_find (self, log);
 
   return entry != NULL ? entry->waiters->len : 0;
-}
-
-void
-hw_engine_note_missing (HwEngine *self, const char *name, const HwLookup *lookup, HwInstant now)
-{
-  HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
-  HwBusOptions options;
-  HwBus *bus;
-
-  if (entry == NULL || entry->state != HW_BUS_ENTRY_AWAITED ||
-      lookup->closed_id <= entry->closed_id)
-    return;
-  entry->closed_id = lookup->closed_id;
-  bus = entry->bus;
-  if (lookup->closed_us < entry->awaited_us || bus->subscriptions->len == 0)
-    return;
-  /* The bus is open only for its last event, which no store has to keep. */
-  self->now_us = now.monotonic_us;
-  options = bus->log->options;
-  options.storage = HW_STORAGE_MEMORY;
-  hw_log_configure (bus->log, &options);
-  on_bus_granted (entry);
-  hw_bus_skip (bus, MAX (lookup->closed_id - 1, bus->log->last_id + lookup->n_events));
-  hw_bus_start_closing (bus, now);
 }
 
 static gboolean
@@ -864,197 +751,18 @@ hw_engine_list_all (HwEngine *self)
   return list_buses (self, NULL, FALSE);
 }
 
-/* --- Running -------------------------------------------------------------------------------- */
-
-static gboolean
-is_drained (const HwBusEntry *entry)
-{
-  const HwBus *bus = entry->bus;
-
-  if (bus->n_unstored > 0 || bus->change != NULL ||
-      (bus->groups != NULL && !hw_groups_is_drained (bus->groups)))
-    return FALSE;
-  for (guint i = 0; i < bus->draining->len; i++)
-    if (hw_subscription_has_events (g_ptr_array_index (bus->draining, i)))
-      return FALSE;
-  return !hw_activity_has_handlers (entry);
-}
-
-static void
-remove_if_drained (HwEngine *self, HwBusEntry *entry, HwInstant now, gboolean is_window_over)
+void
+hw_registry_remove_closed (HwEngine *self, HwBusEntry *entry, HwInstant now)
 {
   g_autoptr (HwBus) bus = g_object_ref (entry->bus);
-  g_autoptr (GArray) waiters = NULL;
+  g_autoptr (GArray) waiters = take_waiters (entry);
 
-  /* The store still needs the marks of all buses when the daemon stops. */
-  if (self->is_shut_down || (!is_window_over && !is_drained (entry)))
-    return;
-  waiters = take_waiters (entry);
   hw_dispatcher_forget_bus (self->dispatcher, bus, now);
   g_hash_table_remove (self->entries, bus->log->name);
   hw_rate_limiter_forget_bus (self->limiter, bus);
   hw_engine_emit (self, HW_ENGINE_BUS_REMOVED, bus);
   for (guint i = 0; i < waiters->len; i++)
     open_bus (self, bus->log->name, now, &g_array_index (waiters, Waiter, i));
-}
-
-static void
-tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_window_us)
-{
-  gint64 waiting_us = hw_bus_get_waiting_since_us (entry->bus);
-  gint64 since_us = entry->state == HW_BUS_ENTRY_OPENING ? entry->since_us : waiting_us;
-
-  hw_log_expire (entry->bus->log, now);
-  hw_metrics_add (self->metrics, HW_METRIC_DROPPED_EARLY,
-                  (gint64) hw_early_drops_tick (entry->bus->log, &self->tasks, now));
-  hw_keys_expire (entry->bus->log->keys, EXPIRED_KEYS_PER_TICK, self->limits.key_seconds, now);
-  if (entry->bus->groups != NULL && !entry->bus->is_closed)
-    hw_groups_tick (entry->bus->groups, now);
-  if (entry->state == HW_BUS_ENTRY_DRAINING)
-    {
-      remove_if_drained (self, entry, now, now.monotonic_us - entry->since_us >= drain_window_us);
-      return;
-    }
-  /* Its last handler may have left. */
-  if (entry->state == HW_BUS_ENTRY_AWAITED && entry->bus->subscriptions->len == 0)
-    {
-      remove_if_unread (self, entry);
-      return;
-    }
-  if (since_us > 0 && now.monotonic_us - since_us >= IDS_WAIT_US)
-    {
-      g_autofree char *reason =
-        g_strdup_printf ("no event ids could be reserved within 5 seconds%s%s",
-                         self->ids_trouble != NULL ? ": " : "",
-                         self->ids_trouble != NULL ? self->ids_trouble : "");
-
-      hw_engine_ids_refused (self, entry->bus->log, reason);
-      return;
-    }
-  if (entry->schedule != NULL)
-    hw_schedule_tick (entry->schedule, now);
-  hw_activity_review (entry, now);
-}
-
-/* Returns: whether the present tick has further buses to look at. */
-static gboolean
-tick_some (HwEngine *self, HwInstant now)
-{
-  HwBusEntry *entry;
-
-  for (guint i = 0; i < VISITS_PER_TURN && (entry = hw_activity_next (self)) != NULL; i++)
-    tick_entry (self, entry, now, self->drain_window_us);
-  return self->activity.n_unvisited > 0;
-}
-
-void
-hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
-{
-  self->drain_window_us = drain_window_us;
-  hw_activity_tick (self, now);
-  if (tick_some (self, now))
-    hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
-  hw_expired_log (self, now.monotonic_us);
-  hw_replacements_tick (&self->schedule.replacements, now.monotonic_us);
-}
-
-gboolean
-hw_engine_run (HwEngine *self, HwInstant now)
-{
-  guint n = self->work.length;
-
-  self->now_us = now.monotonic_us;
-  for (; n > 0 && self->work.length > 0; n--)
-    {
-      g_autoptr (HwBus) bus = g_queue_pop_head (&self->work);
-      HwBusEntry *entry = g_hash_table_lookup (self->entries, bus->log->name);
-
-      if (entry == NULL || entry->bus != bus)
-        continue;
-      entry->has_work = FALSE;
-      if (entry->state == HW_BUS_ENTRY_AWAITED)
-        remove_if_unread (self, entry);
-      else if (entry->state == HW_BUS_ENTRY_DRAINING)
-        remove_if_drained (self, entry, now, FALSE);
-      else if (hw_bus_run (bus, now))
-        {
-          entry->has_work = TRUE;
-          g_queue_push_tail (&self->work, g_object_ref (bus));
-        }
-    }
-  hw_tasks_run (&self->tasks, now);
-  if (G_UNLIKELY (self->activity.n_unvisited > 0) && tick_some (self, now))
-    return TRUE;
-  return self->work.length > 0;
-}
-
-gboolean
-hw_engine_has_closing_bus (HwEngine *self)
-{
-  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
-    {
-      const HwBus *bus = ((HwBusEntry *) at->data)->bus;
-
-      if (bus->is_closing && !bus->is_closed)
-        return TRUE;
-    }
-  return FALSE;
-}
-
-/* A stop ends all subscribers and handlers, so the time of no use is not counted beyond it. */
-static void
-note_last_uses (HwEngine *self)
-{
-  self->shut_down_us = self->now_us;
-  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
-    self->shut_down_us = MAX (self->shut_down_us, ((HwBusEntry *) at->data)->bus->last_used_us);
-  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
-    hw_activity_note_use (at->data, (HwInstant){ .monotonic_us = self->shut_down_us });
-}
-
-static void
-stop_bus (HwBus *bus)
-{
-  /* The bus will be there again, so publishers hear UNAVAILABLE and not CLOSED. */
-  if (!bus->is_closing)
-    bus->is_stopping = TRUE;
-  hw_bus_close (bus);
-}
-
-void
-hw_engine_shut_down (HwEngine *self)
-{
-  g_autoptr (GList) entries = NULL;
-
-  if (!self->is_shut_down)
-    note_last_uses (self);
-  self->is_shut_down = TRUE;
-  hw_expired_log (self, self->now_us);
-  hw_replacements_flush (&self->schedule.replacements);
-  stop_stats (self);
-  /* These have nobody to tell, and nothing to drain. */
-  for (GList *at = self->activity.resting.head; at != NULL; at = at->next)
-    stop_bus (((HwBusEntry *) at->data)->bus);
-  entries = g_list_copy (self->activity.awake.head);
-  for (GList *at = entries; at != NULL; at = at->next)
-    {
-      HwBusEntry *entry = at->data;
-      g_autoptr (HwBus) bus = g_object_ref (entry->bus);
-
-      refuse_waiters (entry, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
-      stop_bus (bus);
-    }
-  if (self->cluster.router != NULL)
-    self->cluster.router->review (self->cluster.router_data);
-}
-
-gboolean
-hw_engine_is_drained (HwEngine *self)
-{
-  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
-    if (!is_drained (at->data))
-      return FALSE;
-  return TRUE;
 }
 
 void

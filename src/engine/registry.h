@@ -15,21 +15,6 @@ HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *nam
 /* A client has asked for the missing bus @name. Under the setting storage=cluster, the store joins
  * it soon if the cluster has it. */
 void hw_engine_seek (HwEngine *self, const char *name);
-/* The same for a request that reads @name, which may exist. Returns: TRUE if `done` of @wait will
- * be called, in a later turn and within two seconds, once the bus is open or known to be missing.
- * FALSE if there is nothing to wait for, or too many requests wait already. A request with
- * the position of another epoch waits whatever the setting `storage` is. */
-gboolean hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait);
-/* Call this in the turn that serves such a request, whether it has waited or not. @epoch:
- * (nullable): as in HwLookupWait. Returns: FALSE with UNAVAILABLE if the position may belong to a
- * cluster bus that this machine has not joined (decision 236). */
-gboolean hw_engine_admit_reader (HwEngine *self,
-                                 const HwCaller *caller,
-                                 const char *name,
-                                 const char *epoch,
-                                 const HwLookup *lookup,
-                                 HwInstant now,
-                                 GError **error);
 
 /**
  * hw_engine_await:
@@ -85,16 +70,6 @@ GPtrArray *hw_engine_list_all (HwEngine *self);
 /* The open buses that do not rest (activity.h), in no order. */
 GPtrArray *hw_engine_list_awake (HwEngine *self);
 
-/* Runs each bus with waiting publishes once, and goes on with the last tick. TRUE: call again. */
-gboolean hw_engine_run (HwEngine *self, HwInstant now);
-
-/* Whether a bus still waits for its last event. hw_engine_shut_down() would cut that short. */
-gboolean hw_engine_has_closing_bus (HwEngine *self);
-/* Closes all buses for the end of the daemon; readers may still drain them. New buses are refused
- * with UNAVAILABLE. The store keeps the closed ones for the next start. */
-void hw_engine_shut_down (HwEngine *self);
-/* TRUE if readers and handlers of closed buses have nothing left to do. */
-gboolean hw_engine_is_drained (HwEngine *self);
 /* The time to drain is over. Ends all handlers, which learn how many events they have missed. */
 void hw_engine_end_handlers (HwEngine *self);
 
@@ -123,12 +98,6 @@ void hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason);
 void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
 /* Returns: how many calls wait for the new bus of @log. */
 guint hw_engine_count_creators (HwEngine *self, const HwLog *log);
-/* The cluster has no bus @name. If it has had one while subscribers were waiting here, they get a
- * gap for its events, and then its end (decision 238). */
-void hw_engine_note_missing (HwEngine *self,
-                             const char *name,
-                             const HwLookup *lookup,
-                             HwInstant now);
 /* Says why the store cannot reserve ids at present; publishers hear it after 5 s. @reason:
  * (nullable): copied. */
 void hw_engine_set_ids_trouble (HwEngine *self, const char *reason);
@@ -138,8 +107,6 @@ void hw_engine_set_ids_trouble (HwEngine *self, const char *reason);
 void hw_registry_init (HwEngine *self);
 /* Removes all buses and their handlers. */
 void hw_registry_clear (HwEngine *self);
-/* The part of hw_engine_tick() that expires, drains and removes buses. */
-void hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us);
 
 void hw_registry_shed_memory (HwEngine *self, HwInstant now);
 
@@ -149,5 +116,20 @@ void hw_registry_spend_memory (HwEngine *self, gsize bytes, HwInstant now);
 HwBusEntry *hw_registry_find (HwEngine *self, const HwLog *log);
 /* Returns: (nullable): the open bus whose name comes next after @name. */
 HwBusEntry *hw_registry_find_next (HwEngine *self, const char *name);
+
+/* For registry-cluster.c and registry-tick.c. */
+gboolean hw_registry_may_be_in_cluster (HwEngine *self, const char *name);
+gboolean hw_registry_may_seek (HwEngine *self, const char *name);
+/* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
+HwBusEntry *hw_registry_await (HwEngine *self, const char *name, HwInstant now);
+/* Has hw_engine_run() look at @entry. */
+void hw_registry_request_run (HwBusEntry *entry);
+void hw_registry_stop_stats (HwEngine *self);
+void hw_registry_remove_if_unread (HwEngine *self, HwBusEntry *entry);
+/* A new bus goes, unless it has readers: these wait on. */
+void hw_registry_refuse_waiters (HwBusEntry *entry, HwError code, const char *reason);
+/* Frees the name of a closed bus for the calls that wait for it. */
+void hw_registry_remove_closed (HwEngine *self, HwBusEntry *entry, HwInstant now);
+void hw_registry_open (HwBusEntry *entry);
 
 G_END_DECLS
