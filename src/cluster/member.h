@@ -82,8 +82,8 @@ typedef struct
  * HwMember:
  *
  * This machine's part in one bus of the cluster. A member says which query it needs next, and
- * applies the answer to its log (decision 113). Counted by references; only member.c changes it,
- * except where it says otherwise.
+ * applies the answer to its log (decision 113). Counted by references; only its own files change
+ * it, except where it says otherwise.
  */
 typedef struct
 {
@@ -186,7 +186,13 @@ hw_member_activate (HwMember *self)
 }
 
 /* Has the member and its leader asked for a query. */
-void hw_member_wake (HwMember *self);
+static inline void
+hw_member_wake (HwMember *self)
+{
+  hw_member_activate (self);
+  if (self->step != HW_MEMBER_GONE)
+    hw_machine_wake (self->machine);
+}
 
 /* Returns: (nullable): that of the bus @name, if it is in the cluster. */
 static inline HwLeader *

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The parts of a member. member.c chooses the next query and passes on its answer. It calls the
+ * parts below, each of which calls only those before it. */
+#pragma once
+
+#include "cluster/member.h"
+
+G_BEGIN_DECLS
+
+/* An append takes no further batch once its events weigh so much. */
+#define HW_APPEND_BYTES (1024 * 1024)
+
+/* Follows the options of a bus in the database. Versions before 0.6 ignore it. */
+#define HW_ORIGIN_WORD " origin="
+
+/* The row of kind `bus` in an answer. */
+typedef struct
+{
+  char state[16];
+  char epoch[HW_EPOCH_MAX + 1];
+  guint64 start_id;
+  guint64 origin_id;
+  guint64 first_id;
+  guint64 last_id;
+  guint64 bytes;
+  gint64 first_us;
+  HwBusOptions options;
+} HwSharedBus;
+
+static inline void
+hw_leader_row_clear (HwLeaderRow *row)
+{
+  g_free (row->session);
+  g_free (row->term);
+  g_free (row->backlogs);
+}
+
+/* --- member-append.c -------------------------------------------------------------------------- */
+
+/* Fills @append, which is empty. FALSE: no batch waits. */
+gboolean hw_member_take_batches (HwMember *self, HwAppend *append);
+void hw_member_refuse_all (HwMember *self, const GError *error);
+/* The database works, but takes no events of this bus for now. */
+void hw_member_pause_bus (HwMember *self, const char *cause);
+/* @events: those of @rows. */
+HwQuery *hw_member_ask_append (HwMember *self,
+                               guint64 n,
+                               const GArray *rows,
+                               const GPtrArray *events,
+                               HwRecords *records,
+                               const char *new_state);
+HwQuery *hw_member_ask_publish (HwMember *self);
+/* Hands the accepted batches to the bus, once it has all events in front of them. */
+void hw_member_publish_sent (HwMember *self);
+/* The database has taken nothing, because it knew a key, the term is over, or the bus is full or
+ * not open. The batches that this does not answer make one new append with those of `next`. */
+void hw_member_answer_known_keys (HwMember *self, const PGresult *result);
+/* If the database has added no row, the batches stay, and the next query is a whole append. */
+void hw_member_take_extension (HwMember *self, const PGresult *result);
+
+/* --- member-follow.c -------------------------------------------------------------------------- */
+
+HwQuery *hw_member_ask_follow (HwMember *self);
+/* Options that the caller has left at their defaults take the values of the cluster. */
+gboolean hw_member_check_options (HwMember *self, const HwSharedBus *bus, GError **error);
+void hw_member_update_log (HwMember *self, const HwSharedBus *bus, const PGresult *result);
+gboolean hw_shared_bus_read (const PGresult *result, HwSharedBus *bus);
+
+/* --- member-move.c ---------------------------------------------------------------------------- */
+
+/* The storage that the log has now decides how the member goes on. @error: (nullable). */
+void hw_member_end_change (HwMember *self, const GError *error);
+void hw_member_switch_locally (HwMember *self);
+/* Returns: (nullable): NULL while the reader waits for the disk, or if the move has failed. */
+HwQuery *hw_member_ask_import (HwMember *self);
+gboolean hw_member_go_on_importing (HwMember *self, const HwSharedBus *bus, GError **error);
+
+G_END_DECLS
