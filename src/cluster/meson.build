@@ -32,6 +32,8 @@ cluster_lib = static_library('headway-cluster', files(
     'migration.c',
     'pooler.c',
     'postgresql.c',
+    'postgresql-connection.c',
+    'postgresql-queries.c',
     'query.c',
     'responder.c',
     'session.c',

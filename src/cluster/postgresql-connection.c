@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Keeps the connection to the database for as long as it is needed, reconnects, and refuses what
+ * has waited too long for that. */
+#include "config.h"
+
+#include "cluster/postgresql-private.h"
+
+#include "base/error.h"
+
+/* The cluster looks after deadlines at this interval. */
+#define TICK_MS 200
+
+/* The pause between attempts to connect doubles up to the first limit while publishers may be
+ * waiting, and up to the second otherwise. */
+#define BACKOFF_MIN_US  (100 * G_TIME_SPAN_MILLISECOND)
+#define BACKOFF_BUSY_US G_USEC_PER_SEC
+#define BACKOFF_IDLE_US (5 * G_USEC_PER_SEC)
+
+/* A publish waits this long for the database (decision 114). */
+#define WAIT_US (15 * G_USEC_PER_SEC)
+
+/* A database that answers nothing for this long counts as away. The engine waits longer for a new
+ * bus, so `create` gets the message from here. */
+#define SILENCE_US (4 * G_USEC_PER_SEC)
+
+/* The kernel of a server that hangs keeps the connection alive, while another may have taken over.
+ */
+#define HANG_US (20 * G_USEC_PER_SEC)
+
+/* Members save their last ids at this interval. */
+#define SAVE_US G_USEC_PER_SEC
+
+/* A read may be what breaks each connection. So publishers get this time before it is repeated. */
+#define REREAD_US G_USEC_PER_SEC
+
+/* --- The link --------------------------------------------------------------------------------- */
+
+void
+hw_cluster_set_trouble (HwCluster *self, const char *cause)
+{
+  if (cause != NULL)
+    hw_lookups_release (&self->lookups, NULL);
+  /* The check of local buses is not worth a warning. */
+  if (cause != NULL && self->machine.members.length == 0)
+    {
+      self->must_check = FALSE;
+      g_hash_table_remove_all (self->lookups.names);
+      return;
+    }
+  if (cause != NULL && self->machine.trouble == NULL)
+    {
+      g_warning ("cluster buses cannot accept events: %s (cluster_away)", cause);
+      self->trouble_us = self->wanted_us = g_get_monotonic_time ();
+    }
+  if (cause == NULL)
+    self->backoff_us = 0;
+  if (cause == NULL && self->machine.trouble != NULL && self->machine.members.length > 0)
+    g_message ("cluster buses accept events again");
+  g_clear_error (&self->machine.trouble);
+  if (cause != NULL)
+    self->machine.trouble = hw_error_new_unstored (HW_STORE_AWAY, cause);
+  hw_metrics_set (self->machine.engine->metrics, HW_METRIC_STORE_STATE + HW_STORE_AWAY,
+                  cause != NULL ? 1 : 0);
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    {
+      HwLog *log = ((HwMember *) at->data)->log;
+
+      if (log->options.storage != HW_STORAGE_CLUSTER)
+        continue;
+      if (cause != NULL)
+        hw_log_note_outage (log, g_get_monotonic_time () - self->trouble_us >= WAIT_US);
+      else
+        hw_log_end_outage (log);
+    }
+}
+
+static void
+forget_queries (HwCluster *self)
+{
+  hw_coordinator_end_session (&self->coordinator);
+  while (self->n_pending > 0)
+    g_clear_pointer (&self->pending[--self->n_pending].member, hw_member_unref);
+  self->has_read = self->has_new_schema = FALSE;
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    ((HwMember *) at->data)->must_enter = TRUE;
+}
+
+void
+hw_cluster_on_connected (gpointer data)
+{
+  HwCluster *self = data;
+
+  self->must_ask_all = TRUE;
+  /* A lookup may have been lost with the last connection. */
+  self->lookups.next_query_us = 0;
+  if (hw_link_get_identity (self->link) != NULL)
+    hw_lineage_set_cluster (&self->machine.engine->lineage, hw_link_get_identity (self->link));
+  self->machine.revision = hw_link_get_revision (self->link);
+  self->machine.is_outdated = self->machine.revision < HW_SCHEMA_REVISION_JOBS;
+  hw_cluster_wake (self);
+}
+
+void
+hw_cluster_interrupt (HwCluster *self, const char *cause)
+{
+  hw_cluster_set_trouble (self, cause);
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    hw_member_interrupt (at->data, self->machine.trouble);
+}
+
+void
+hw_cluster_on_lost (gpointer data, const GError *cause)
+{
+  HwCluster *self = data;
+
+  if (self->has_read)
+    self->next_read_us = g_get_monotonic_time () + REREAD_US;
+  self->lost_us = g_get_monotonic_time ();
+  self->backoff_us = CLAMP (2 * self->backoff_us, BACKOFF_MIN_US, BACKOFF_IDLE_US);
+  if (g_error_matches (cause, HW_ERROR, HW_ERROR_NO_SUCH_BUS))
+    hw_lookups_deny_all (&self->lookups);
+  forget_queries (self);
+  hw_cluster_interrupt (self, cause->message);
+}
+
+void
+hw_cluster_disconnect (HwCluster *self)
+{
+  hw_link_close (self->link);
+  forget_queries (self);
+}
+
+static void
+ensure_link (HwCluster *self)
+{
+  gint64 now_us = g_get_monotonic_time ();
+  gint64 limit_us = now_us - self->wanted_us < WAIT_US ? BACKOFF_BUSY_US : BACKOFF_IDLE_US;
+
+  if (*self->settings.address == '\0')
+    hw_cluster_interrupt (self, "the setting cluster is empty");
+  else if (now_us - self->lost_us >= MIN (self->backoff_us, limit_us))
+    hw_link_open (self->link, &self->settings);
+}
+
+/* --- Deadlines -------------------------------------------------------------------------------- */
+
+void
+hw_cluster_remove_gone (HwCluster *self)
+{
+  for (GList *at = self->machine.members.head, *next; at != NULL; at = next)
+    {
+      HwMember *member = at->data;
+
+      next = at->next;
+      if (member->step != HW_MEMBER_GONE)
+        continue;
+      if (g_hash_table_lookup (self->machine.by_name, member->log->name) == member)
+        g_hash_table_remove (self->machine.by_name, member->log->name);
+      g_queue_delete_link (&self->machine.members, at);
+      /* This machine has left a bus that it could not close, and that others must be able to lead.
+       */
+      if (member->row.session != NULL &&
+          g_strcmp0 (member->row.session, self->machine.session) == 0)
+        hw_coordinator_end_session (&self->coordinator);
+      hw_leader_step_down (member->leader);
+      hw_leader_fail_commits (member->leader);
+      hw_leader_unref (member->leader);
+      hw_member_unref (member);
+    }
+}
+
+static void
+refuse_overdue (HwCluster *self)
+{
+  gint64 queued_us = g_get_monotonic_time () - WAIT_US;
+
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    hw_member_refuse (at->data, queued_us, self->machine.trouble);
+  hw_turns_refuse (&self->machine.turns, queued_us, self->machine.trouble);
+}
+
+static void
+save_members (HwCluster *self)
+{
+  if (g_get_monotonic_time () < self->next_save_us)
+    return;
+  self->next_save_us = g_get_monotonic_time () + SAVE_US;
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    hw_member_save (at->data);
+}
+
+static gboolean
+on_tick (gpointer user_data)
+{
+  HwCluster *self = user_data;
+
+  hw_cluster_remove_gone (self);
+  if (self->machine.members.length == 0 && self->reads.current == NULL &&
+      !hw_reads_has_any (&self->reads) && !self->must_check &&
+      !hw_lookups_is_pending (&self->lookups))
+    {
+      hw_cluster_disconnect (self);
+      hw_cluster_set_trouble (self, NULL);
+      self->settings.may_migrate = FALSE;
+      self->tick_id = 0;
+      return G_SOURCE_REMOVE;
+    }
+  if (hw_link_get_wait_us (self->link) >= SILENCE_US)
+    hw_cluster_interrupt (
+      self, "the database in the setting cluster is not responding; it may be waiting "
+            "for a standby in its synchronous_standby_names");
+  if (hw_link_get_wait_us (self->link) >= HANG_US)
+    hw_cluster_disconnect (self);
+  if (self->has_new_schema && self->n_pending == 0)
+    hw_cluster_disconnect (self);
+  if (self->coordinator.heartbeat.has_expired)
+    {
+      hw_cluster_disconnect (self);
+      hw_cluster_interrupt (
+        self, "the heartbeat of this machine was late, so the others have given it up");
+    }
+  if (self->machine.trouble != NULL)
+    refuse_overdue (self);
+  hw_coordinator_tick (&self->coordinator, &self->settings);
+  if (!hw_forwarder_is_idle (&self->coordinator.forwarder))
+    self->wanted_us = g_get_monotonic_time ();
+  self->must_ask_all = TRUE;
+  save_members (self);
+  ensure_link (self);
+  hw_link_poll (self->link);
+  hw_cluster_wake (self);
+  return G_SOURCE_CONTINUE;
+}
+
+void
+hw_cluster_activate (HwCluster *self)
+{
+  self->wanted_us = g_get_monotonic_time ();
+  hw_cluster_wake (self);
+  if (self->tick_id != 0)
+    return;
+  self->next_look_us = 0;
+  self->tick_id = g_timeout_add (TICK_MS, on_tick, self);
+  if (*self->settings.address != '\0')
+    ensure_link (self);
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The parts of HwCluster. postgresql.c is the HwStore. It calls the parts below, each of which
+ * calls only those before it. */
+#pragma once
+
+#include "cluster/coordinator.h"
+#include "cluster/lookups.h"
+#include "cluster/postgresql.h"
+#include "store/reads.h"
+
+G_BEGIN_DECLS
+
+/* The cluster asks for news at this interval, in case it has missed a notification. */
+#define HW_CLUSTER_LOOK_US (30 * G_USEC_PER_SEC)
+
+/* While expired rows are left, the next batch of them is deleted after this pause. */
+#define HW_CLUSTER_SWEEP_US (200 * G_TIME_SPAN_MILLISECOND)
+
+/* A query under way. */
+typedef struct
+{
+  HwQueryKind kind;
+  HwMember *member; /* owned, nullable: waits for the answer */
+} HwPendingQuery;
+
+struct _HwCluster
+{
+  GObject parent_instance;
+
+  HwClusterSettings settings;
+  HwMachine machine;
+  HwLink *link; /* owned */
+  HwReads reads;
+  HwLookups lookups;
+  HwCoordinator coordinator;
+  HwPendingQuery
+    pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
+  guint n_pending;
+  gboolean has_read;     /* the last query on this connection was a read */
+  gboolean must_ask_all; /* also the members that are not active */
+  guint n_choices;
+  gboolean has_exchanged;  /* likewise */
+  gboolean has_new_schema; /* the administrator has migrated it, so the next connection can lead */
+  gint64 trouble_us;       /* when the database went away */
+  gint64 wanted_us;        /* the same, or when a client last asked for it since */
+  gint64 lost_us;          /* when the last connection or attempt failed */
+  gint64 backoff_us;
+  gint64 next_look_us;
+  gint64 begun_us; /* of the first query in `pending` */
+  gint64 next_read_us;
+  gint64 next_save_us;
+  guint tick_id;
+  guint check_id;
+  gboolean must_check;  /* whether a local bus has the name of a cluster bus */
+  GHashTable *suspects; /* owned: the names of the buses that may have a `conflict` */
+  char *node;           /* owned, nullable: the setting cluster-node */
+};
+
+static inline void
+hw_cluster_wake (HwCluster *self)
+{
+  hw_machine_wake (&self->machine);
+}
+
+/* Returns: (nullable): NULL if @log is not in the cluster. */
+static inline HwMember *
+hw_cluster_find_member (HwCluster *self, const HwLog *log)
+{
+  HwMember *member = g_hash_table_lookup (self->machine.by_name, log->name);
+
+  return member != NULL && member->log == log && member->step < HW_MEMBER_DISCARDING ? member
+                                                                                     : NULL;
+}
+
+/* --- postgresql-connection.c ------------------------------------------------------------------ */
+
+/* @cause: (nullable): NULL if the database is there. */
+void hw_cluster_set_trouble (HwCluster *self, const char *cause);
+void hw_cluster_on_connected (gpointer data);
+void hw_cluster_interrupt (HwCluster *self, const char *cause);
+void hw_cluster_on_lost (gpointer data, const GError *cause);
+void hw_cluster_disconnect (HwCluster *self);
+void hw_cluster_remove_gone (HwCluster *self);
+/* A machine without a bus of the cluster connects only to look at the names of those, and leaves
+ * the schema alone. */
+void hw_cluster_activate (HwCluster *self);
+
+/* --- postgresql-queries.c --------------------------------------------------------------------- */
+
+/* With many publishers, a second query may follow a short append at once (decision 118). */
+gboolean hw_cluster_may_send (HwCluster *self);
+void hw_cluster_on_work (gpointer self);
+void hw_cluster_on_notified (gpointer self, const char *text);
+void hw_cluster_on_answered (gpointer data, const PGresult *result, const GError *refusal);
+
+G_END_DECLS

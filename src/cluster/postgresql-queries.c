@@ -1,0 +1,357 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Chooses the next query for the one connection, and passes each answer to whoever has asked. */
+#include "config.h"
+
+#include "cluster/postgresql-private.h"
+
+#include "cluster/topics.h"
+
+#include <string.h>
+
+/* The main loop cannot wait for less than a millisecond, so it does not after a quicker commit. */
+#define GATHER_MIN_US 500
+
+/* --- The next query --------------------------------------------------------------------------- */
+
+/* Unlike hw_polled_set_due(), this postpones no turn that is due. */
+static void
+wake_at (HwCluster *self, gint64 at_us)
+{
+  if (self->machine.work.link.data == NULL)
+    hw_polled_set_due (&self->machine.work, at_us);
+}
+
+static HwQuery *
+ask_search (const HwRead *read)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_SEARCH, read->log);
+
+  hw_query_add_number (query, read->after);
+  hw_query_add_number (query, read->until_id);
+  hw_query_add_number (query, read->max_bytes);
+  hw_query_add_string (query, hw_topics_encode_patterns (read->keys), TRUE);
+  return query;
+}
+
+/* A read that a lost connection has interrupted is still the current one. */
+static HwQuery *
+ask_read (HwCluster *self)
+{
+  const HwRead *read;
+  HwQuery *query;
+
+  hw_reads_begin (&self->reads);
+  read = self->reads.current;
+  if (read == NULL || g_get_monotonic_time () < self->next_read_us)
+    return NULL;
+  if (read->keys != NULL && self->machine.revision >= HW_SCHEMA_REVISION_TOPICS)
+    return ask_search (read);
+  query =
+    hw_query_new (hw_log_is_led_here (read->log) ? HW_QUERY_READ_HELD : HW_QUERY_READ, read->log);
+  hw_query_add_number (query, read->after);
+  hw_query_add_number (query, G_MAXINT64);
+  hw_query_add_number (query, read->max_bytes);
+  return query;
+}
+
+static HwQuery *
+ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
+{
+  gint64 now_us = g_get_monotonic_time ();
+
+  for (guint n = self->machine.members.length; n > 0; n--)
+    {
+      HwMember *member = g_queue_peek_head (&self->machine.members);
+      HwQuery *query;
+
+      g_queue_push_tail_link (&self->machine.members,
+                              g_queue_pop_head_link (&self->machine.members));
+      if (!asks_all && now_us >= member->active_until_us)
+        continue;
+      query = member == self->pending[0].member ? hw_member_ask_ahead (member)
+                                                : hw_coordinator_ask (&self->coordinator, member);
+      if (query == NULL)
+        continue;
+      hw_member_activate (member);
+      *asker = g_rc_box_acquire (member);
+      return query;
+    }
+  self->must_ask_all &= !asks_all || self->n_pending > 0;
+  return NULL;
+}
+
+/* Idle buses cost the busy ones little time, and are taken over after those that callers wait for.
+ */
+static HwQuery *
+ask_members (HwCluster *self, HwMember **asker)
+{
+  HwQuery *query = ask_some (self, self->must_ask_all && ++self->n_choices % 4 == 0, asker);
+
+  return query == NULL && self->must_ask_all ? ask_some (self, TRUE, asker) : query;
+}
+
+/* A look writes, so a machine that is connected only for lookups does without it. */
+static gint64
+get_look_us (const HwCluster *self)
+{
+  return self->machine.members.length > 0 || self->must_check ? self->next_look_us : G_MAXINT64;
+}
+
+/* When a query is due that no event announces. Later ones are left to the next tick. */
+static gint64
+get_due_us (const HwCluster *self)
+{
+  gint64 due_us = MIN (get_look_us (self), hw_lookups_get_due_us (&self->lookups));
+
+  if (self->machine.session != NULL)
+    due_us = MIN (due_us, self->coordinator.mailbox.next_look_us);
+  return MIN (due_us, g_get_monotonic_time () + HW_CLUSTER_LOOK_US);
+}
+
+/* Mail, reads and members take turns, so that far replays hold up no publisher.
+ * @asker: (out) (transfer full): set if the query is a member's. */
+static HwQuery *
+choose_query (HwCluster *self, HwMember **asker)
+{
+  HwQuery *query = self->n_pending == 0 ? hw_heartbeat_ask (&self->coordinator.heartbeat) : NULL;
+
+  if (query != NULL)
+    return query;
+  if (g_get_monotonic_time () >= get_look_us (self))
+    {
+      self->next_look_us = g_get_monotonic_time () + HW_CLUSTER_LOOK_US;
+      return hw_query_new (HW_QUERY_LOOK, NULL);
+    }
+  if (g_get_monotonic_time () >= hw_lookups_get_due_us (&self->lookups))
+    return hw_lookups_ask (&self->lookups);
+  if (!self->has_exchanged)
+    query = hw_mailbox_ask (&self->coordinator.mailbox);
+  if (query == NULL && !self->has_read)
+    query = ask_read (self);
+  if (query == NULL)
+    query = ask_members (self, asker);
+  if (query == NULL)
+    query = ask_read (self);
+  return query != NULL ? query : hw_mailbox_ask (&self->coordinator.mailbox);
+}
+
+gboolean
+hw_cluster_may_send (HwCluster *self)
+{
+  if (self->n_pending == 0)
+    return hw_link_is_connected (self->link);
+  return self->n_pending == 1 && self->pending[0].kind == HW_QUERY_EXTEND &&
+         hw_turns_is_crowd_back (&self->machine.turns);
+}
+
+static void
+send_next (HwCluster *self)
+{
+  g_autoptr (HwQuery) query = NULL;
+  HwMember *asker = NULL;
+  gint64 start_us = hw_turns_get_start_us (&self->machine.turns);
+
+  if (start_us > g_get_monotonic_time ())
+    wake_at (self, start_us);
+  else if (hw_cluster_may_send (self) && (query = choose_query (self, &asker)) != NULL)
+    {
+      if (self->n_pending == 0)
+        self->begun_us = g_get_monotonic_time ();
+      self->pending[self->n_pending++] = (HwPendingQuery){ query->kind, asker };
+      self->has_exchanged = query->kind == HW_QUERY_EXCHANGE;
+      if (!self->has_exchanged)
+        self->has_read = query->kind == HW_QUERY_READ || query->kind == HW_QUERY_READ_HELD ||
+                         query->kind == HW_QUERY_SEARCH;
+      hw_link_send (self->link, query);
+    }
+  else if (self->n_pending == 0 && hw_link_is_connected (self->link))
+    wake_at (self, get_due_us (self));
+}
+
+void
+hw_cluster_on_work (gpointer self)
+{
+  hw_coordinator_run (&((HwCluster *) self)->coordinator);
+  send_next (self);
+}
+
+/* --- Answers ---------------------------------------------------------------------------------- */
+
+static void
+hear (HwCluster *self, const char *name, guint64 last_id)
+{
+  HwMember *member = g_hash_table_lookup (self->machine.by_name, name);
+
+  if (member != NULL)
+    hw_member_hear (member, last_id);
+}
+
+void
+hw_cluster_on_notified (gpointer self, const char *text)
+{
+  g_autofree char *name = g_strndup (text, strcspn (text, " "));
+  const char *id = text + strlen (name);
+
+  if (!hw_mailbox_hear (&((HwCluster *) self)->coordinator.mailbox, text))
+    hear (self, name, *id != '\0' ? g_ascii_strtoull (id, NULL, 10) : G_MAXUINT64);
+}
+
+/* The reader gets the rows up to the first hole. */
+static void
+take_read (HwCluster *self, const PGresult *result)
+{
+  HwRead *read = self->reads.current;
+  HwAnswer bus = { result, "bus" };
+  guint64 last_id = 0;
+
+  if (hw_answer_next (&bus) && read->log->options.storage == HW_STORAGE_CLUSTER)
+    hw_log_set_first (read->log, bus.number);
+  for (HwAnswer at = { result, "commit" }; hw_answer_next (&at);)
+    {
+      const HwRow *row = hw_answer_take_row (&at, read->rows);
+
+      if (row != NULL && read->rows->len > 1 && row->last_id - row->count != last_id)
+        g_array_set_size (read->rows, read->rows->len - 1);
+      else if (row != NULL || read->rows->len == 0)
+        last_id = at.id;
+    }
+  for (HwAnswer at = { result, "held" }; hw_answer_next (&at); last_id = at.id)
+    {
+      g_autoptr (HwEvent) event = hw_event_from_record (at.data, read->log->system->table);
+
+      if (event != NULL)
+        hw_rows_add_held (read->rows, 0, event);
+    }
+  /* The read goes on behind rows that are all damaged. */
+  if (read->rows->len == 0 && last_id > 0)
+    read->after = last_id;
+  else
+    hw_reads_finish (&self->reads);
+}
+
+/* A search ends in front of missing or damaged rows. If it gets nowhere, it is repeated as an
+ * ordinary read, which tells the reader of the gap. */
+static void
+take_search (HwCluster *self, const PGresult *result)
+{
+  HwRead *read = self->reads.current;
+  HwAnswer searched = { result, "searched" };
+  guint64 taken_id = 0;
+  gsize bytes = 0;
+
+  if (hw_answer_next (&searched) && searched.id > read->after)
+    read->searched_id = searched.id;
+  for (HwAnswer at = { result, "commit" }; hw_answer_next (&at); taken_id = at.id)
+    {
+      g_autoptr (GArray) whole = hw_rows_new ();
+      const HwRow *row = bytes <= read->max_bytes ? hw_answer_take_row (&at, whole) : NULL;
+
+      if (row == NULL)
+        {
+          read->searched_id = taken_id;
+          break;
+        }
+      bytes += hw_topics_select (read->rows, row, read->keys);
+    }
+  if (read->searched_id > 0)
+    hw_reads_finish (&self->reads);
+  else
+    g_clear_pointer (&read->keys, g_bytes_unref);
+}
+
+/* @is_split: whether the cluster has a bus @name. Returns: whether to check that name again. */
+static gboolean
+check_local_bus (HwCluster *self, const char *name, gboolean is_split)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->machine.engine->entries, name);
+  HwLog *log;
+
+  if (entry == NULL)
+    return FALSE;
+  log = entry->bus->log;
+  if (entry->state != HW_BUS_ENTRY_OPEN || entry->bus->is_closing ||
+      hw_cluster_find_member (self, log) != NULL)
+    return TRUE;
+  if (is_split && g_strcmp0 (log->cluster.conflict, "cluster-bus") != 0)
+    g_warning ("bus \"%s\" is local to this machine, and shares nothing with the cluster bus of "
+               "that name; to join that, close it and create it with --storage=cluster",
+               log->name);
+  log->cluster.conflict = is_split ? "cluster-bus" : NULL;
+  return is_split;
+}
+
+/* Each new local bus causes a look, so this must not visit all local buses. */
+static void
+check_local_buses (HwCluster *self, const PGresult *result)
+{
+  g_autoptr (GHashTable) shared = g_hash_table_new (g_str_hash, g_str_equal);
+  GHashTableIter iter;
+  gpointer name;
+
+  self->must_check = FALSE;
+  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
+    {
+      g_hash_table_add (shared, (gpointer) at.text);
+      g_hash_table_add (self->suspects, g_strdup (at.text));
+    }
+  g_hash_table_iter_init (&iter, self->suspects);
+  while (g_hash_table_iter_next (&iter, &name, NULL))
+    if (!check_local_bus (self, name, g_hash_table_contains (shared, name)))
+      g_hash_table_iter_remove (&iter);
+}
+
+static void
+take_look (HwCluster *self, const PGresult *result)
+{
+  HwAnswer schema = { result, "leads" };
+
+  check_local_buses (self, result);
+  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
+    {
+      const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
+      /* The database keeps what keep-seconds has passed until the leader knows of that. */
+      gboolean is_stale =
+        leader != NULL && leader->term != NULL && leader->member->log->first_id < at.number;
+
+      hear (self, at.text, is_stale ? G_MAXUINT64 : at.id);
+    }
+  /* The schema of version 0.3 answers without a number. */
+  self->has_new_schema = self->machine.revision < HW_SCHEMA_REVISION && hw_answer_next (&schema) &&
+                         MAX (schema.id, HW_SCHEMA_REVISION_JOBS) > self->machine.revision;
+  if (hw_answer_has (result, "more"))
+    self->next_look_us = MIN (self->next_look_us, g_get_monotonic_time () + HW_CLUSTER_SWEEP_US);
+}
+
+void
+hw_cluster_on_answered (gpointer data, const PGresult *result, const GError *refusal)
+{
+  HwCluster *self = data;
+  g_autoptr (HwMember) asker = self->pending[0].member;
+  HwQueryKind kind = self->pending[0].kind;
+  gint64 now_us = g_get_monotonic_time ();
+  gint64 took_us = now_us - self->begun_us;
+
+  self->pending[0] = self->pending[1];
+  self->pending[--self->n_pending].member = NULL;
+  if (self->machine.trouble != NULL && (asker != NULL || self->machine.members.length == 0))
+    hw_cluster_set_trouble (self, NULL);
+  if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
+    hw_turns_expect (&self->machine.turns, self->begun_us, now_us, GATHER_MIN_US);
+  self->begun_us = now_us;
+  if (asker != NULL)
+    hw_coordinator_take_answer (&self->coordinator, asker, kind, result, refusal);
+  else if (kind == HW_QUERY_READ || kind == HW_QUERY_READ_HELD)
+    take_read (self, result);
+  else if (kind == HW_QUERY_SEARCH)
+    take_search (self, result);
+  else if (kind == HW_QUERY_EXCHANGE)
+    hw_coordinator_take_exchange (&self->coordinator, result);
+  else if (kind == HW_QUERY_LOOK)
+    take_look (self, result);
+  else if (kind == HW_QUERY_FIND_BUSES)
+    hw_lookups_take_answer (&self->lookups, result, self->machine.by_name, took_us);
+  else
+    hw_heartbeat_take_answer (&self->coordinator.heartbeat, kind, result);
+  hw_heartbeat_note_contact (&self->coordinator.heartbeat);
+  hw_cluster_wake (self);
+}
