@@ -46,4 +46,9 @@ char **hw_cli_select_buses (HeadwayClient *client,
                             gboolean needs_jobs,
                             GError **error);
 
+/* Calls headway_client_create_bus() or headway_client_set_storage(), also for a headwayd that knows
+ * neither the storage `persistent` nor `local`. @options: (transfer floating). */
+gboolean hw_cli_put_bus (
+  HeadwayClient *client, const char *bus, GVariant *options, gboolean exists, GError **error);
+
 G_END_DECLS

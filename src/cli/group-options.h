@@ -40,11 +40,6 @@ GVariant *hw_cli_group_options_collect (const HwCliGroupOptions *self,
 /* Returns: (transfer floating): the bus options that `create --queue` stands for. */
 GVariant *hw_cli_create_queue_options (void);
 
-/* Calls headway_client_create_bus() or headway_client_set_storage(), also for a headwayd that knows
- * neither the storage `persistent` nor `local`. @options: (transfer floating). */
-gboolean hw_cli_put_bus (
-  HeadwayClient *client, const char *bus, GVariant *options, gboolean exists, GError **error);
-
 /* Creates @bus as a queue if it is missing. A lack of permission is left to the next call. */
 gboolean hw_cli_ensure_queue (HeadwayClient *client, const char *bus, GError **error);
 /* Creates a missing @bus unless @options select only some of its events, and says if @group is
