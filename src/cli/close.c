@@ -4,9 +4,9 @@
 
 #include "base/json-slice.h"
 #include "cli/dbus.h"
-#include "cli/group.h"
-#include "cli/run/disk.h"
-#include "cli/run/queue.h"
+#include "cli/jobs/group.h"
+#include "cli/jobs/run/disk.h"
+#include "cli/jobs/run/queue.h"
 
 #include <glib/gi18n.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 
 #include "base/limits.h"
 #include "cli/dbus.h"
-#include "cli/group-options.h"
 #include "cli/info.h"
+#include "cli/jobs/group-options.h"
 
 #include <glib/gi18n.h>
 #include <string.h>

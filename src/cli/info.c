@@ -8,7 +8,7 @@
 #include "base/operations.h"
 #include "base/zone.h"
 #include "cli/dbus.h"
-#include "cli/group.h"
+#include "cli/jobs/group.h"
 
 #include <glib/gi18n.h>
 #include <string.h>

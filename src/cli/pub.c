@@ -12,13 +12,13 @@
 #include "base/line-buffer.h"
 #include "base/operations.h"
 #include "base/text.h"
-#include "cli/calendar.h"
 #include "cli/dbus.h"
-#include "cli/group-options.h"
 #include "cli/input.h"
+#include "cli/jobs/calendar.h"
+#include "cli/jobs/group-options.h"
+#include "cli/jobs/unmatched.h"
+#include "cli/jobs/wait.h"
 #include "cli/stop-signals.h"
-#include "cli/unmatched.h"
-#include "cli/wait.h"
 
 #include <errno.h>
 #include <glib-unix.h>

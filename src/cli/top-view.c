@@ -7,8 +7,8 @@
 
 #include "base/json.h"
 #include "base/limits.h"
-#include "cli/group.h"
 #include "cli/info.h"
+#include "cli/jobs/group.h"
 
 #include <glib/gi18n.h>
 #include <json-glib/json-glib.h>

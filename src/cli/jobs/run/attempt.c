@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/jobs/run/attempt.h"
+
+#include "cli/cli.h"
+#include "cli/jobs/run/output.h"
+#include "cli/jobs/run/times.h"
+
+void
+hw_run_job_begin (HwRunJob *job)
+{
+  HwRunMark *mark = &job->row.mark;
+
+  if (mark->n_starts > 0)
+    {
+      hw_run_output_remove (job);
+      hw_run_times_save (job, (HwRunTimes){ 0 });
+    }
+  mark->n_starts = mark->n_starts % G_MAXUINT16 + 1;
+  mark->n_failures = (guint16) hw_run_mark_count_failures (mark);
+  mark->state = HW_RUN_STARTED;
+}
+
+void
+hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code, guint attempts)
+{
+  HwRunMark *mark = &job->row.mark;
+  gboolean has_failed = cause != HW_RUN_EXITED || code != 0;
+  g_autoptr (GError) error = NULL;
+
+  mark->cause = (guint8) cause;
+  mark->code = (guint16) code;
+  mark->state = has_failed ? HW_RUN_FAILED : HW_RUN_SUCCEEDED;
+  /* A command that has filled the disk gets no further attempt, which would fill it again. */
+  if (has_failed && cause != HW_RUN_CANCELLED && cause != HW_RUN_NO_ROOM &&
+      ++mark->n_failures % HW_RUN_HAS_OUTPUT < attempts)
+    {
+      mark->state = HW_RUN_QUEUED;
+      mark->n_failures = (guint16) hw_run_mark_count_failures (mark);
+    }
+  if (!hw_run_job_save_mark (job, &error))
+    hw_cli_say ("%s", error->message);
+}

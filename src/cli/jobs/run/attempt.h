@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What the beginning and the end of an attempt change in the mark of a job. */
+#pragma once
+
+#include "cli/jobs/run/record.h"
+
+G_BEGIN_DECLS
+
+/* Counts a start in the mark of @job, without saving the mark, and removes the output and the times
+ * of the previous start. */
+void hw_run_job_begin (HwRunJob *job);
+/* Records the end of an attempt in the mark. The job is queued again if it has some of its
+ * @attempts left. */
+void hw_run_job_conclude (HwRunJob *job, HwRunCause cause, int code, guint attempts);
+
+G_END_DECLS

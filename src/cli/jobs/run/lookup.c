@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/jobs/run/lookup.h"
+
+#include "cli/dbus.h"
+#include "cli/jobs/run/times.h"
+
+#include <glib/gi18n.h>
+
+static gboolean
+is_missing (HwCli *cli, const char *name)
+{
+  g_autoptr (GError) error = NULL;
+  G_GNUC_UNUSED g_autoptr (GVariant) bus = headway_client_describe_bus (hw_cli_get_client (cli),
+                                                                        name, NULL, &error);
+
+  return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS);
+}
+
+void
+hw_run_complete_words (HwCli *cli, char ***words)
+{
+  const char *first = (*words)[0];
+  g_autoptr (GStrvBuilder) all = NULL;
+
+  if (first == NULL || !g_regex_match_simple ("^[0-9]+(-[0-9]+)?$", first, 0, 0) ||
+      !is_missing (cli, first) || is_missing (cli, HW_RUN_QUEUE))
+    return;
+  all = g_strv_builder_new ();
+  g_strv_builder_add (all, HW_RUN_QUEUE);
+  g_strv_builder_addv (all, (const char **) *words);
+  g_strfreev (*words);
+  *words = g_strv_builder_end (all);
+}
+
+/* Returns: (transfer full) (nullable): the signal or nonzero status that ended the command, as
+ * text. */
+static char *
+describe_exit (const HwRunMark *mark)
+{
+  if (mark->cause == HW_RUN_KILLED)
+    return g_strdup_printf (_ ("signal %u"), mark->code);
+  return mark->cause == HW_RUN_EXITED && mark->code != 0 ? g_strdup_printf ("%u", mark->code)
+                                                         : NULL;
+}
+
+GVariant *
+hw_run_complete_job (HwRunQueue *queue, GVariant *listed)
+{
+  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (listed);
+  g_autoptr (HwRunJob) job = NULL;
+  g_autofree char *exit = NULL;
+  HwRunTimes times;
+
+  if (!hw_cli_dbus_has_text (listed, "group", HW_RUN_GROUP) || hw_run_is_unfinished (listed))
+    return g_variant_ref (listed);
+  times = hw_run_times_load (queue, hw_cli_dbus_get_number (listed, "id"));
+  if (times.started_us > 0)
+    g_variant_dict_insert (&dict, "started-at", "x", times.started_us);
+  if (times.duration_us > 0)
+    g_variant_dict_insert (&dict, "duration-us", "x", times.duration_us);
+  if (hw_cli_dbus_has_text (listed, "state", "failed") &&
+      (job = hw_run_queue_load_listed (queue, listed)) != NULL &&
+      (exit = describe_exit (&job->row.mark)) != NULL)
+    g_variant_dict_insert (&dict, "exit", "s", exit);
+  return g_variant_ref_sink (g_variant_dict_end (&dict));
+}
+
+void
+hw_run_append_details (HwCli *cli, const char *bus, GVariant *listed, GString *text)
+{
+  g_autofree char *group = hw_cli_dbus_dup_text (listed, "group");
+  g_autoptr (HwRunQueue) queue =
+               g_str_equal (group, HW_RUN_GROUP) ? hw_run_queue_find (cli, bus) : NULL;
+  g_autoptr (HwRunJob) job = queue != NULL ? hw_run_queue_load_listed (queue, listed) : NULL;
+  g_auto (HwRunCommand) command = { 0 };
+  g_autofree char *folder = NULL;
+
+  if (job == NULL || !hw_run_record_read_command (job->record, &command, NULL))
+    return;
+  folder = hw_cli_neutralise (command.folder, -1);
+  g_string_append_printf (text, _ ("folder     %s\noutput     headway output %s %s\n"), folder, bus,
+                          HW_CLI_NUMBER (job->row.id));
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The output of one start of a job. To keep both streams apart and in order, the file consists of
+ * chunks. Each chunk follows a guint32 that is twice its length, plus 1 for standard error. A
+ * command that prints nothing has no file. The file is not synced, so it ends with an empty chunk
+ * of standard error, by which a reader can tell whether a power cut has truncated it. */
+#pragma once
+
+#include "cli/jobs/run/queue.h"
+
+G_BEGIN_DECLS
+
+/* Appends to the output of the latest start. @fd: -1 at first; see hw_run_output_close().
+ * @stream: STDOUT_FILENO or STDERR_FILENO. Returns: 0, an errno, or -1 if that would use the
+ * reserve of the disk. */
+int hw_run_output_append (
+  const HwRunJob *job, int *fd, int stream, const char *bytes, gsize length);
+/* Writes the final chunk and closes @fd. Returns: 0 or an errno. */
+int hw_run_output_close (int fd);
+gboolean hw_run_output_exists (const HwRunJob *job);
+void hw_run_output_remove (const HwRunJob *job);
+
+/* How far hw_run_output_copy() has got. A zeroed cursor is at the start of the output. */
+typedef struct
+{
+  int skipped; /* the stream that is left out, or 0 */
+  guint16 n_starts;
+  guint64 offset;
+  guint32 n_left; /* unread bytes of the current chunk */
+  int stream;
+  gboolean is_in_line; /* the last byte was not a newline */
+} HwRunCursor;
+
+/* Copies the output after @cursor to the standard output and standard error of this process. The
+ * error is G_FILE_ERROR_PIPE if a pipe was closed, and G_FILE_ERROR_INTR after a signal. */
+gboolean hw_run_output_copy (const HwRunJob *job, HwRunCursor *cursor, GError **error);
+/* Fails if a part of the output is missing. @is_finished: headwayd lists the job as finished. */
+gboolean hw_run_output_check (const HwRunJob *job, gboolean is_finished, GError **error);
+
+G_END_DECLS

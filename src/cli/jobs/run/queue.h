@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A queue of commands is a bus with one group, and the directory NAME@EPOCH with its records. That
+ * directory is also the proof that `headway run` has created the bus: whoever else creates one has
+ * every permission on it. */
+#pragma once
+
+#include "cli/cli.h"
+#include "cli/jobs/run/record.h"
+
+G_BEGIN_DECLS
+
+/* The live page knows this name too. */
+#define HW_RUN_GROUP        "headway-run"
+#define HW_RUN_QUEUE        "run"
+#define HW_RUN_BATCH_QUEUE  "batch"
+#define HW_RUN_PARALLEL_MAX 256
+/* The worker counts the attempts of each command. Those of the group only bound how often a job
+ * comes back after its worker or its lease was lost. */
+#define HW_RUN_GROUP_ATTEMPTS 1000
+
+typedef struct
+{
+  HwCli *cli; /* borrowed, outlives self, as does the next */
+  HeadwayClient *client;
+  char *name; /* owned, as is the next */
+  char *folder;
+  gboolean is_restored;        /* from a backup, so `folder` is that of an earlier epoch */
+  guint n_restarts;            /* of the worker, since one was last seen running */
+  gboolean has_obstacle;       /* the user was told of a pause or a full disk */
+  gboolean has_started_worker; /* this process has started a worker */
+} HwRunQueue;
+
+/* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */
+gboolean hw_run_check_address (const HwCli *cli, GError **error);
+/* Returns: (transfer full): $XDG_STATE_HOME, or its default if that is not absolute. */
+char *hw_run_dup_state_home (void);
+/* Returns: (transfer full) (nullable): the directory of all queues, which need not exist. */
+char *hw_run_dup_root (GError **error);
+/* Returns: (transfer full) (nullable): the directories of all queues, also of closed ones. */
+GPtrArray *hw_run_list_folders (GError **error);
+/* Returns: (transfer full): the name of the queue of such a directory. */
+char *hw_run_dup_name_of_folder (const char *folder);
+
+/* Returns: (transfer full) (nullable): the existing queue @name. The error is
+ * HEADWAY_ERROR_NO_SUCH_BUS if there is no such bus, and HW_CLI_ERROR_FAILED if the bus is not a
+ * queue of commands. */
+HwRunQueue *hw_run_queue_open (HwCli *cli, const char *name, GError **error);
+/* Returns: (transfer full) (nullable): NULL if @bus is not a queue of commands of this user. */
+HwRunQueue *hw_run_queue_find (HwCli *cli, const char *bus);
+/* Opens the queue, and creates its bus, directory and group if they are missing. @parallel: the new
+ * limit of running jobs. With 0, an existing group keeps its limit and a new one gets @initial. */
+HwRunQueue *hw_run_queue_ensure (
+  HwCli *cli, const char *name, guint parallel, guint initial, GError **error);
+void hw_run_queue_free (HwRunQueue *self);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRunQueue, hw_run_queue_free)
+
+/* Waits for the lock under which queues are created and their limits change. Returns: a descriptor
+ * that holds it until it is closed, or -1. */
+int hw_run_queue_lock (HwRunQueue *self, GError **error);
+gboolean hw_run_queue_set_limit (HwRunQueue *self, guint limit, GError **error);
+/* Returns: how many jobs of the queue may run at once, or 1 if headwayd does not tell. */
+guint hw_run_queue_fetch_limit (HwRunQueue *self);
+
+/* Whether the bus is known to have been closed, even if there is a new one of its name. */
+gboolean hw_run_queue_is_closed (HwRunQueue *self);
+/* Fails with HW_CLI_ERROR_FAILED if the bus or its group is known to be gone. */
+gboolean hw_run_queue_check (HwRunQueue *self, GError **error);
+/* Creates the directory of the queue again after it was deleted, unless the bus is gone too. */
+gboolean hw_run_queue_repair (HwRunQueue *self);
+/* Removes all files of a queue that has been closed. */
+void hw_run_queue_remove (HwRunQueue *self);
+/* Returns: 1 if the queue has an unfinished job, 0 if not, or -1 on error. @topic: (nullable): only
+ * jobs with this topic count. */
+int hw_run_queue_is_busy (HwRunQueue *self, const char *topic, GError **error);
+/* Whether @listed, a job of headway_client_list_jobs(), is waiting, running or retrying. */
+gboolean hw_run_is_unfinished (GVariant *listed);
+/* Loads the row of @listed, a job of headway_client_list_jobs(). Returns: (transfer full)
+ * (nullable). */
+HwRunJob *hw_run_queue_load_listed (HwRunQueue *self, GVariant *listed);
+/* Loads the row of the job @id, even if the bus has dropped its event. Returns: (transfer full)
+ * (nullable). */
+HwRunJob *hw_run_queue_find_job (HwRunQueue *self, guint64 id, GError **error);
+
+G_END_DECLS

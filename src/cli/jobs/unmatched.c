@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/jobs/unmatched.h"
+
+#include "cli/dbus.h"
+#include "cli/jobs/group-options.h"
+
+#include <glib/gi18n.h>
+
+GVariant *
+hw_cli_list_queue_groups (HwCli *cli, const char *bus)
+{
+  g_autoptr (GVariant) info =
+               headway_client_describe_bus (hw_cli_get_client (cli), bus, NULL, NULL);
+  g_autofree char *when_full = info != NULL ? hw_cli_dbus_dup_text (info, "when-full") : NULL;
+  g_autofree char *storage = info != NULL ? hw_cli_dbus_dup_text (info, "storage") : NULL;
+  g_autoptr (GVariant) groups = NULL;
+
+  /* A cluster without a leader accepts events, but would keep this request waiting. */
+  if (g_strcmp0 (when_full, "refuse") == 0 &&
+      (g_strcmp0 (storage, "cluster") != 0 || g_variant_lookup (info, "leader", "&s", NULL)))
+    groups = hw_cli_peek_groups (hw_cli_get_client (cli), bus);
+  return groups != NULL && g_variant_n_children (groups) > 0 ? g_steal_pointer (&groups) : NULL;
+}
+
+static gboolean
+matches_pattern (const char *pattern, const char *topic)
+{
+  for (gboolean is_first = TRUE;; is_first = FALSE)
+    {
+      gsize n_wanted = strcspn (pattern, "."), n_found = strcspn (topic, ".");
+      gboolean is_wildcard = n_wanted == 1 && *pattern == '*';
+
+      if (!is_wildcard && (n_wanted != n_found || strncmp (pattern, topic, n_found) != 0))
+        return FALSE;
+      if (pattern[n_wanted] == '\0' || topic[n_found] == '\0')
+        return pattern[n_wanted] == '\0' && (topic[n_found] == '\0' || (is_wildcard && !is_first));
+      pattern += n_wanted + 1;
+      topic += n_found + 1;
+    }
+}
+
+static gboolean
+takes (GVariant *group, const char *topic, const char *type)
+{
+  g_autofree const char **patterns = NULL;
+  g_autofree const char **types = NULL;
+  gboolean is_matched;
+
+  g_variant_lookup (group, "topics", "^a&s", &patterns);
+  g_variant_lookup (group, "types", "^a&s", &types);
+  is_matched = patterns == NULL || *patterns == NULL;
+  for (const char **at = patterns; !is_matched && *at != NULL; at++)
+    is_matched = matches_pattern (*at, topic);
+  return is_matched && (types == NULL || *types == NULL || g_strv_contains (types, type));
+}
+
+gboolean
+hw_cli_groups_take (GVariant *groups, const char *topic, const char *type)
+{
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+
+      if (takes (group, topic, type))
+        return TRUE;
+    }
+  return FALSE;
+}
+
+static gboolean
+sees_all_groups (HwCli *cli, const char *bus)
+{
+  g_autoptr (GVariant) reply =
+               hw_cli_call_manager (cli, "Explain", g_variant_new ("(ssss)", "", "work", bus, ""),
+                                    NULL);
+  gboolean is_allowed = FALSE;
+
+  if (reply != NULL)
+    g_variant_get (reply, "(b&s)", &is_allowed, NULL);
+  return is_allowed;
+}
+
+void
+hw_cli_warn_if_unmatched (HwCli *cli, const char *bus, GVariant **groups, HeadwayEvent *event)
+{
+  const char *type =
+    headway_event_get_event_type (event) != NULL ? headway_event_get_event_type (event) : "message";
+  const char *topic =
+    headway_event_get_topic (event) != NULL ? headway_event_get_topic (event) : type;
+
+  if (*groups == NULL || hw_cli_groups_take (*groups, topic, type))
+    return;
+  if (sees_all_groups (cli, bus))
+    hw_cli_say (_ ("no group of queue \"%s\" takes the topic \"%s\" with the type \"%s\", so such "
+                   "an event is not a job; see \"headway group list %s --json\""),
+                bus, topic, type, bus);
+  g_clear_pointer (groups, g_variant_unref);
+}

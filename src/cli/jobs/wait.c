@@ -1,0 +1,795 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* `headway wait`, and the second half of `pub --wait`. */
+#include "config.h"
+
+#include "cli/jobs/wait.h"
+
+#include "base/operations.h"
+#include "cli/dbus.h"
+#include "cli/jobs/group-options.h"
+#include "cli/jobs/group.h"
+#include "cli/jobs/job-view.h"
+#include "cli/jobs/progress-bar.h"
+#include "cli/jobs/run/launcher.h"
+#include "cli/jobs/run/lookup.h"
+#include "cli/jobs/run/resume.h"
+#include "cli/jobs/unclaimed.h"
+#include "cli/printer.h"
+
+#include <glib/gi18n.h>
+#include <unistd.h>
+
+/* Results are printed after each step, and only those of one step are in memory. */
+#define IDS_PER_STEP 256
+/* The bar counts the jobs of later ids as waiting. */
+#define IDS_PER_BAR 1024
+#define REDRAW_MS   500
+
+typedef struct
+{
+  guint64 n_done;
+  guint64 n_failed;
+  guint64 n_cancelled; /* or lost */
+  guint64 n_running;
+  guint64 n_retrying;
+  guint64 n_waiting;
+} Counts;
+
+typedef struct
+{
+  HeadwayClient *client; /* borrowed, outlives self, as do the next two */
+  const char *bus;
+  const char *group;  /* nullable */
+  gint64 deadline_us; /* 0: none */
+  gboolean prints_results;
+  GString *obstacles; /* borrowed, outlives self: those that the user has been told */
+
+  GVariant *groups; /* borrowed, nullable: their counters at the start of a wait without ids */
+  gsize n_ids;
+  gsize n_passed; /* ids of earlier steps */
+  Counts passed;  /* their jobs */
+  HwCliBar bar;
+  HwCliUnclaimed *unclaimed; /* borrowed, nullable: NULL once the bus has a group */
+  HwRunQueue *commands;      /* borrowed, nullable: the bus, if `headway run` has made it */
+  gboolean has_given_up;
+  gboolean has_reservation; /* the user has been told of something that only --strict counts */
+  int status;
+} Wait;
+
+/* @ids: (nullable). Returns: (transfer full). */
+static GVariant *
+create_selector (const Wait *self, const guint64 *ids, gsize n_ids, const char *states)
+{
+  g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (NULL);
+
+  if (self->group != NULL)
+    g_variant_dict_insert (&selector, "group", "s", self->group);
+  if (ids != NULL)
+    g_variant_dict_insert_value (&selector, "ids", hw_cli_ids_to_variant (ids, n_ids));
+  if (states != NULL)
+    g_variant_dict_insert_value (&selector, "states", g_variant_new_strv (&states, 1));
+  return g_variant_ref_sink (g_variant_dict_end (&selector));
+}
+
+/* @states: (nullable): with commas. Returns: (transfer full) (nullable). */
+static GVariant *
+list (const Wait *self, const guint64 *ids, gsize n_ids, const char *states, GError **error)
+{
+  g_autoptr (GVariant) selector = create_selector (self, ids, n_ids, states);
+
+  return headway_client_list_jobs (self->client, self->bus, selector, NULL, error);
+}
+
+/* Returns: (transfer full) (nullable): the groups that the caller may see. */
+static GVariant *
+list_groups (const Wait *self)
+{
+  return headway_client_list_groups (self->client, self->bus, NULL, NULL);
+}
+
+static gboolean
+has_state (GVariant *job, const char *state)
+{
+  return hw_cli_dbus_has_text (job, "state", state);
+}
+
+/* --- The progress bar ------------------------------------------------------------------------ */
+
+static void
+count_job (Counts *counts, GVariant *job)
+{
+  if (has_state (job, "done"))
+    counts->n_done++;
+  else if (has_state (job, "failed"))
+    counts->n_failed++;
+  else if (has_state (job, "running"))
+    counts->n_running++;
+  else if (has_state (job, "retrying"))
+    counts->n_retrying++;
+  else if (has_state (job, "waiting"))
+    counts->n_waiting++;
+  else
+    counts->n_cancelled++;
+}
+
+static void
+draw_bar (Wait *self, Counts counts)
+{
+  guint64 n_finished = counts.n_done + counts.n_failed + counts.n_cancelled;
+  g_autoptr (GString) text = g_string_new (NULL);
+
+  g_string_printf (text, _ ("%s done, %s failed, %s running, %s retrying, %s waiting"),
+                   HW_CLI_NUMBER (counts.n_done), HW_CLI_NUMBER (counts.n_failed),
+                   HW_CLI_NUMBER (counts.n_running), HW_CLI_NUMBER (counts.n_retrying),
+                   HW_CLI_NUMBER (counts.n_waiting));
+  if (counts.n_cancelled > 0)
+    g_string_append_printf (text, _ (", %s cancelled"), HW_CLI_NUMBER (counts.n_cancelled));
+  hw_cli_bar_draw (&self->bar, n_finished,
+                   n_finished + counts.n_running + counts.n_retrying + counts.n_waiting, text->str);
+}
+
+/* How much a counter has grown since the start. */
+static guint64
+count_new (const Wait *self, GVariant *groups, const char *key)
+{
+  guint64 now = hw_cli_groups_sum (groups, self->group, key);
+
+  return now - MIN (now, hw_cli_groups_sum (self->groups, self->group, key));
+}
+
+/* @text: (nullable). */
+static void
+say_once (Wait *self, const char *text)
+{
+  if (text == NULL || strstr (self->obstacles->str, text) != NULL)
+    return;
+  hw_cli_bar_clear (&self->bar);
+  hw_cli_say ("%s", text);
+  g_string_append (self->obstacles, text);
+}
+
+/* Says why jobs do not finish. A limit comes and goes, so each cause is named only once. */
+static void
+explain (Wait *self, GVariant *groups)
+{
+  g_autofree char *obstacles = hw_cli_groups_dup_obstacles (groups, self->group);
+  g_autofree char *retrying = g_strdup_printf (
+    _ ("jobs are retrying after a failed attempt; \"headway jobs %s --state=retrying\" shows why"),
+    self->bus);
+  g_autofree char *postponed = g_strdup_printf (
+    self->commands != NULL
+      ? _ ("commands are held back; \"headway jobs %s\" shows what they wait for")
+      : _ ("a worker has postponed jobs; \"headway jobs %s --state=retrying\" shows until when"),
+    self->bus);
+
+  if (self->commands == NULL || !self->commands->has_obstacle)
+    say_once (self, obstacles);
+  if (groups != NULL && hw_cli_groups_sum (groups, self->group, "postponed") > 0)
+    say_once (self, postponed);
+  if (groups != NULL && hw_cli_groups_sum (groups, self->group, "retrying") >
+                          hw_cli_groups_sum (groups, self->group, "postponed"))
+    say_once (self, retrying);
+}
+
+/* Says so if the first of @jobs, (nullable), waits for the first group. Returns: its id, or else 0.
+ */
+static guint64
+find_unclaimed (Wait *self, GVariant *jobs)
+{
+  g_autoptr (GVariant) job = jobs != NULL && g_variant_n_children (jobs) > 0
+                               ? g_variant_get_child_value (jobs, 0)
+                               : NULL;
+  g_autofree char *text = hw_cli_groups_dup_missing (self->bus, job);
+
+  if (text == NULL)
+    return 0;
+  say_once (self, text);
+  return hw_cli_dbus_get_number (job, "id");
+}
+
+/* While headwayd is away, the bar stays as it is. @ids: (nullable): those that have not passed. */
+static void
+show_progress (Wait *self, const guint64 *ids)
+{
+  gsize n_listed = MIN (self->n_ids - self->n_passed, IDS_PER_BAR);
+  g_autoptr (GVariant) jobs = ids != NULL ? list (self, ids, n_listed, NULL, NULL) : NULL;
+  g_autoptr (GVariant) groups = list_groups (self);
+  Counts counts = self->passed;
+
+  counts.n_waiting += self->n_ids - self->n_passed - n_listed;
+  for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+    {
+      g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+
+      count_job (&counts, job);
+    }
+  explain (self, groups);
+  find_unclaimed (self, jobs);
+  if (jobs != NULL)
+    draw_bar (self, counts);
+  else if (groups != NULL && self->groups != NULL && g_variant_n_children (groups) > 0)
+    draw_bar (self,
+              (Counts){ count_new (self, groups, "done"), count_new (self, groups, "failed"),
+                        count_new (self, groups, "cancelled") + count_new (self, groups, "lost"),
+                        hw_cli_groups_sum (groups, self->group, "in-flight"),
+                        hw_cli_groups_sum (groups, self->group, "retrying"),
+                        hw_cli_groups_sum (groups, self->group, "waiting") });
+}
+
+/* --- Waiting --------------------------------------------------------------------------------- */
+
+/* @ids: (nullable). Returns: (transfer full) (nullable): the jobs; NULL after a message. */
+static GVariant *
+await (Wait *self, const guint64 *ids, gsize n_ids)
+{
+  g_autoptr (GVariant) selector = create_selector (self, ids, n_ids, NULL);
+  gboolean shows_bar = hw_cli_bar_is_wanted ();
+
+  for (;;)
+    {
+      gint64 left_ms =
+        self->deadline_us > 0 ? MAX (self->deadline_us - g_get_monotonic_time (), 0) / 1000 : -1;
+      gboolean is_last = (!shows_bar && self->unclaimed == NULL && self->commands == NULL) ||
+                         (left_ms >= 0 && left_ms <= REDRAW_MS);
+      g_autoptr (GError) error = NULL;
+      GVariant *jobs =
+        headway_client_wait_for_jobs (self->client, self->bus, selector,
+                                      is_last ? (int) left_ms : REDRAW_MS, NULL, &error);
+      gboolean is_late = g_error_matches (error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT);
+
+      if (is_late && !is_last && self->commands != NULL)
+        {
+          g_clear_error (&error);
+          hw_cli_bar_clear (&self->bar);
+          is_late = hw_run_supervise_worker (self->commands, &error);
+        }
+      if (is_late && !is_last)
+        {
+          if (self->unclaimed != NULL && !hw_cli_unclaimed_update (self->unclaimed))
+            self->unclaimed = NULL;
+          if (shows_bar)
+            show_progress (self, ids);
+          continue;
+        }
+      hw_cli_bar_clear (&self->bar);
+      self->has_given_up = error != NULL;
+      if (error != NULL)
+        self->status = hw_cli_fail (error);
+      if (is_late)
+        {
+          g_autoptr (GVariant) groups = list_groups (self);
+
+          explain (self, groups);
+          self->status = HW_CLI_EXIT_TIMEOUT;
+        }
+      return jobs;
+    }
+}
+
+static void
+say_reason (const char *id, const char *group, const char *reason)
+{
+  g_auto (GStrv) lines = g_strsplit (*reason != '\0' ? reason : "?", "\n", -1);
+
+  hw_cli_say (_ ("job %s of group \"%s\" failed: %s"), id, group, lines[0]);
+  for (char **line = lines + 1; *line != NULL; line++)
+    hw_cli_say ("  %s", *line);
+}
+
+static void
+report (Wait *self, GVariant *job)
+{
+  const char *id = HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"));
+  g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
+  g_autofree char *reason = hw_cli_dbus_dup_text (job, "reason");
+  g_autoptr (GString) text = g_string_new (NULL);
+  const char *result;
+  gboolean is_expired;
+
+  count_job (&self->passed, job);
+  if (has_state (job, "failed"))
+    say_reason (id, group, reason);
+  else if (has_state (job, "cancelled"))
+    hw_cli_say (_ ("job %s of group \"%s\" was cancelled"), id, group);
+  else if (!has_state (job, "done"))
+    hw_cli_say (_ ("the outcome of job %s is no longer known"), id);
+  else if (self->prints_results && g_variant_lookup (job, "result-expired", "b", &is_expired))
+    hw_cli_say (_ ("job %s is done, but its result is no longer kept"), id);
+  else if (self->prints_results && g_variant_lookup (job, "result", "&s", &result))
+    hw_cli_printer_append_data (text, result, isatty (STDOUT_FILENO));
+  if (hw_cli_print (text->str, text->len) != HW_CLI_EXIT_OK || !has_state (job, "done"))
+    self->status = HW_CLI_EXIT_FAILED;
+}
+
+/* Reports in the order of @ids. An event has a job in each group that takes it. */
+static void
+report_all (Wait *self, const guint64 *ids, gsize n_ids, GVariant *list)
+{
+  g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+  g_autofree guint64 *found = g_new (guint64, g_variant_n_children (list));
+
+  hw_cli_jobs_add (jobs, list);
+  for (guint k = 0; k < jobs->len; k++)
+    found[k] = hw_cli_dbus_get_number (jobs->pdata[k], "id");
+  for (gsize i = 0; i < n_ids; i++)
+    {
+      guint n_jobs = 0;
+
+      for (guint k = 0; k < jobs->len; k++)
+        if (found[k] == ids[i])
+          {
+            report (self, jobs->pdata[k]);
+            n_jobs++;
+          }
+      if (n_jobs > 0)
+        continue;
+      hw_cli_say (_ ("no group of bus \"%s\" has a job for event %s"), self->bus,
+                  HW_CLI_NUMBER (ids[i]));
+      self->status = HW_CLI_EXIT_FAILED;
+    }
+}
+
+static int
+await_ids (Wait *self, const guint64 *ids, gsize n_ids)
+{
+  self->n_ids = n_ids;
+  for (self->n_passed = 0; self->n_passed < n_ids; self->n_passed += IDS_PER_STEP)
+    {
+      gsize n = MIN (n_ids - self->n_passed, IDS_PER_STEP);
+      g_autoptr (GVariant) jobs = await (self, ids + self->n_passed, n);
+
+      if (jobs == NULL)
+        break;
+      report_all (self, ids + self->n_passed, n, jobs);
+    }
+  return self->status;
+}
+
+int
+hw_cli_print_results (
+  HwCli *cli, const char *bus, const guint64 *ids, gsize n_ids, gint64 timeout_ms)
+{
+  g_autoptr (GString) obstacles = g_string_new (NULL);
+  Wait self = { hw_cli_get_client (cli), bus, .prints_results = TRUE, .obstacles = obstacles };
+
+  if (timeout_ms >= 0)
+    self.deadline_us = g_get_monotonic_time () + timeout_ms * 1000;
+  return await_ids (&self, ids, n_ids);
+}
+
+/* --- Whole groups ---------------------------------------------------------------------------- */
+
+/* Returns: (transfer full) (nullable): the first of @items whose @key is @name, or with NULL is not
+ * empty. */
+static GVariant *
+find_named (GVariant *items, const char *key, const char *name)
+{
+  for (gsize i = 0; items != NULL && i < g_variant_n_children (items); i++)
+    {
+      g_autoptr (GVariant) item = g_variant_get_child_value (items, i);
+      g_autofree char *found = hw_cli_dbus_dup_text (item, key);
+
+      if (name != NULL ? g_str_equal (found, name) : *found != '\0')
+        return g_steal_pointer (&item);
+    }
+  return NULL;
+}
+
+/* Returns: (transfer full) (nullable): NULL if the caller may not read it. */
+static GVariant *
+describe_bus (const Wait *self)
+{
+  return headway_client_describe_bus (self->client, self->bus, NULL, NULL);
+}
+
+/* @bus: (nullable). Returns: (transfer full) (nullable). */
+static char *
+dup_epoch (GVariant *bus)
+{
+  return bus != NULL ? hw_cli_dbus_dup_text (bus, "epoch") : NULL;
+}
+
+/* Returns: the number of jobs that @group has ever had. */
+static guint64
+count_all (GVariant *group)
+{
+  static const char *const keys[] = { "waiting", "in-flight", "retrying", "done",
+                                      "failed",  "cancelled", "lost" };
+  guint64 n_jobs = 0;
+
+  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
+    n_jobs += hw_cli_dbus_get_number (group, keys[i]);
+  return n_jobs;
+}
+
+/* Says so if none of @groups has ever had a job. Returns: whether it did. */
+static gboolean
+report_unmatched (const Wait *self, GVariant *groups)
+{
+  if (g_variant_n_children (groups) == 0)
+    return FALSE;
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+
+      if (count_all (group) > 0)
+        return FALSE;
+    }
+  hw_cli_say (
+    _ ("no group of bus \"%s\" has had a job for its events; check the patterns and --from"),
+    self->bus);
+  return TRUE;
+}
+
+/* Whether the counters of a group have a gap. `lost-unknown` stays set, so a further loss shows
+ * only in a smaller total. The total alone proves nothing, because `waiting` can be an estimate. */
+static gboolean
+has_gap (GVariant *before, GVariant *now)
+{
+  gboolean was_unknown = FALSE, is_unknown = FALSE;
+
+  g_variant_lookup (before, "lost-unknown", "b", &was_unknown);
+  g_variant_lookup (now, "lost-unknown", "b", &is_unknown);
+  return (is_unknown && (!was_unknown || count_all (now) < count_all (before))) ||
+         hw_cli_dbus_get_number (now, "done") < hw_cli_dbus_get_number (before, "done");
+}
+
+/* Jobs that were cancelled or lost are in no list, but in the counters. @start: (nullable): the bus
+ * at the start. @was_unclaimed: whether its events were waiting for the first group. */
+static void
+report_counters (Wait *self, GVariant *start, gboolean was_unclaimed)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, &error);
+  g_autoptr (GVariant) bus = describe_bus (self);
+  g_autofree char *epoch = dup_epoch (start);
+  g_autofree char *new_epoch = dup_epoch (bus);
+  guint64 n_cancelled = groups != NULL ? count_new (self, groups, "cancelled") : 0;
+  guint64 n_lost = groups != NULL ? count_new (self, groups, "lost") : 0;
+  gboolean had_events =
+    was_unclaimed || (start != NULL && hw_cli_dbus_get_number (start, "first-event-id") > 0);
+
+  if (groups == NULL)
+    self->status = hw_cli_fail (error);
+  else if (had_events && g_strcmp0 (epoch, new_epoch) == 0 && report_unmatched (self, groups))
+    {
+      self->has_reservation = TRUE;
+      self->status = was_unclaimed ? HW_CLI_EXIT_FAILED : self->status;
+    }
+  for (gsize i = 0; groups != NULL && i < g_variant_n_children (self->groups); i++)
+    {
+      g_autoptr (GVariant) before = g_variant_get_child_value (self->groups, i);
+      g_autofree char *name = hw_cli_dbus_dup_text (before, "name");
+      g_autoptr (GVariant) now = find_named (groups, "name", name);
+
+      if ((self->group != NULL && !g_str_equal (name, self->group)) ||
+          (now != NULL && !has_gap (before, now) &&
+           (epoch == NULL || g_strcmp0 (epoch, new_epoch) == 0)))
+        continue;
+      hw_cli_say (
+        now == NULL
+          ? _ ("group \"%s\" was deleted, so its jobs may not be done")
+          : _ ("the jobs of group \"%s\" may not all be done, because headwayd has crashed or its "
+               "state may have been restored"),
+        name);
+      self->status = HW_CLI_EXIT_FAILED;
+    }
+  if (n_cancelled + n_lost == 0)
+    return;
+  hw_cli_say (_ ("not all jobs were done (cancelled: %s, lost: %s)"), HW_CLI_NUMBER (n_cancelled),
+              HW_CLI_NUMBER (n_lost));
+  self->status = HW_CLI_EXIT_FAILED;
+}
+
+/* Waits for the unfinished jobs by id, until none is left. */
+static void
+await_listed (Wait *self)
+{
+  while (!self->has_given_up)
+    {
+      g_autoptr (GError) error = NULL;
+      g_autoptr (GVariant) jobs = list (self, NULL, 0, "waiting,running,retrying", &error);
+      g_autofree guint64 *ids = jobs != NULL ? g_new (guint64, g_variant_n_children (jobs)) : NULL;
+      gsize n_ids = 0;
+
+      if (jobs == NULL)
+        self->status = hw_cli_fail (error);
+      for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+        {
+          g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+
+          ids[n_ids] = hw_cli_dbus_get_number (job, "id");
+          n_ids += n_ids == 0 || ids[n_ids] != ids[n_ids - 1] ? 1 : 0;
+        }
+      if (n_ids == 0)
+        return;
+      await_ids (self, ids, n_ids);
+    }
+}
+
+static gint64
+get_failed_at (GVariant *job)
+{
+  gint64 time_us = 0;
+
+  g_variant_lookup (job, "finished-at", "x", &time_us);
+  return time_us;
+}
+
+/* No group counts what the bus has lost before the first worker came. A caller that may not read
+ * the counters looks for its cancelled jobs. @id: the oldest that was waiting for that worker. */
+static void
+report_unclaimed (Wait *self, guint64 id, GVariant *start)
+{
+  g_autoptr (GVariant) bus = describe_bus (self);
+  g_autofree char *epoch = dup_epoch (start);
+  g_autofree char *new_epoch = dup_epoch (bus);
+  g_autoptr (GVariant) oldest = list (self, &id, 1, NULL, NULL);
+  g_autoptr (GVariant) job = find_named (oldest, "group", NULL);
+  g_autoptr (GVariant) groups = list_groups (self);
+  g_autoptr (GVariant) visible = find_named (groups, "name", NULL);
+  g_autoptr (GVariant) cancelled = visible == NULL ? list (self, NULL, 0, "cancelled", NULL) : NULL;
+
+  if (g_strcmp0 (epoch, new_epoch) != 0 ||
+      (job == NULL && (bus == NULL || hw_cli_group_count_dropped (bus) >= id)))
+    {
+      hw_cli_say (_ ("bus \"%s\" has lost events that no worker had taken; a queue keeps them"),
+                  self->bus);
+      self->status = HW_CLI_EXIT_FAILED;
+    }
+  for (gsize i = 0; cancelled != NULL && i < g_variant_n_children (cancelled); i++)
+    {
+      g_autoptr (GVariant) own = g_variant_get_child_value (cancelled, i);
+
+      report (self, own);
+    }
+}
+
+/* Like list(), but waits for the database and the leader of a cluster bus. A daemon that is
+ * unreachable at the start is an error, because it may be the wrong one. Returns NULL after a
+ * message. */
+static GVariant *
+list_at_start (Wait *self, const guint64 *ids, gsize n_ids, const char *states)
+{
+  for (;; g_usleep (REDRAW_MS * 1000))
+    {
+      g_autoptr (GVariant) bus = describe_bus (self);
+      g_autofree char *state = bus != NULL ? hw_cli_dbus_dup_text (bus, "store-state") : NULL;
+      g_autoptr (GError) error = NULL;
+      GVariant *jobs =
+        g_strcmp0 (state, "cluster_away") != 0 ? list (self, ids, n_ids, states, &error) : NULL;
+
+      if (jobs != NULL)
+        return jobs;
+      if (error != NULL && !hw_cli_is_deferral (error))
+        self->status = hw_cli_fail (error);
+      else
+        say_once (self, error != NULL ? error->message
+                                      : _ ("the database is unavailable; waiting for it"));
+      if (self->status == HW_CLI_EXIT_OK && self->deadline_us > 0 &&
+          g_get_monotonic_time () >= self->deadline_us)
+        self->status = HW_CLI_EXIT_TIMEOUT;
+      if (self->status != HW_CLI_EXIT_OK)
+        return NULL;
+    }
+}
+
+/* A dead letter is new if it is younger than all earlier ones, which needs no common clock. For a
+ * caller that may not read the counters, the outcomes of its unfinished jobs take their place.
+ * @before: the dead letters at the start. */
+static int
+await_groups (Wait *self, GVariant *before)
+{
+  g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+  g_autoptr (GVariant) start = describe_bus (self);
+  g_autoptr (GVariant) groups = list_groups (self);
+  g_autoptr (GVariant) visible = find_named (groups, "name", self->group);
+  g_autoptr (GVariant) first =
+               visible == NULL
+                 ? headway_client_list_jobs (self->client, self->bus,
+                                             g_variant_new_parsed ("{'limit': <@u 1>}"), NULL, NULL)
+                 : NULL;
+  g_autoptr (GVariant) after = NULL;
+  g_autoptr (HwCliUnclaimed) unclaimed =
+               hw_cli_unclaimed_new (self->client, self->bus, self->deadline_us);
+  guint64 unclaimed_id, n_older = 0;
+  gint64 last_failure_us = 0;
+
+  hw_cli_jobs_add (jobs, before);
+  for (guint i = 0; i < jobs->len; i++)
+    last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
+  if (first != NULL && hw_cli_unclaimed_update (unclaimed))
+    self->unclaimed = unclaimed;
+  unclaimed_id = find_unclaimed (self, first);
+  /* Ids also begin above 1 on a bus that has replaced a closed one, so the ring must be full. */
+  if (unclaimed_id > 0 && start != NULL &&
+      hw_cli_dbus_get_number (start, "last-event-id") - hw_cli_group_count_dropped (start) ==
+        hw_cli_dbus_get_number (start, "ring-size"))
+    hw_cli_group_say_dropped (self->bus, start);
+  if (visible != NULL || (unclaimed_id > 0 && groups != NULL))
+    self->groups = groups;
+  else
+    await_listed (self);
+  after = self->status == HW_CLI_EXIT_OK ? await (self, NULL, 0) : NULL;
+  self->unclaimed = NULL;
+  if (after == NULL)
+    return self->status;
+  g_ptr_array_set_size (jobs, 0);
+  hw_cli_jobs_add (jobs, after);
+  for (guint i = 0; i < jobs->len; i++)
+    if (get_failed_at (jobs->pdata[i]) > last_failure_us)
+      report (self, jobs->pdata[i]);
+    else
+      n_older++;
+  hw_cli_groups_say_failed (self->bus, n_older);
+  self->has_reservation = hw_cli_unclaimed_report (unclaimed) || n_older > 0;
+  if (self->groups != NULL)
+    report_counters (self, start, unclaimed_id > 0);
+  if (self->groups != NULL && unclaimed_id > 0)
+    report_unclaimed (self, unclaimed_id, start);
+  return self->status;
+}
+
+/* --- The command ----------------------------------------------------------------------------- */
+
+typedef struct
+{
+  char **words; /* owned: the bus, then ids */
+  char *group;  /* owned, nullable, as are the next two */
+  char **topics;
+  char *timeout_text;
+  guint64 timeout_ms;
+  gboolean is_strict;
+  GArray *ids; /* borrowed, outlives self */
+} Options;
+
+static gboolean
+check_options (HwCli *cli, gpointer user_data, GError **error)
+{
+  Options *options = user_data;
+
+  hw_run_complete_words (cli, &options->words);
+  if (options->topics != NULL && options->words[1] != NULL)
+    return hw_cli_refuse (error, _ ("expected either ID or --topic"));
+  return hw_cli_parse_ids (options->words + 1, options->ids, error) &&
+         hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
+                               &options->timeout_ms, error);
+}
+
+static int
+await_given (Wait *self, GVariant *first, const Options *options)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) failed = NULL;
+
+  find_unclaimed (self, first);
+  await_ids (self, (guint64 *) (gpointer) options->ids->data, options->ids->len);
+  if (self->status != HW_CLI_EXIT_OK || !options->is_strict)
+    return self->status;
+  failed = list (self, NULL, 0, "failed", &error);
+  if (failed == NULL)
+    return hw_cli_fail (error);
+  hw_cli_groups_say_failed (self->bus, g_variant_n_children (failed));
+  self->has_reservation = g_variant_n_children (failed) > 0;
+  return HW_CLI_EXIT_OK;
+}
+
+/* `run --continue` cancels a job when it gives its item to a new one. */
+static gboolean
+is_replaced (Wait *self, GVariant *listed)
+{
+  gboolean may_be = self->commands != NULL && hw_cli_dbus_has_text (listed, "state", "cancelled");
+  g_autoptr (HwRunJob) job = may_be ? hw_run_queue_load_listed (self->commands, listed) : NULL;
+
+  return may_be && job == NULL;
+}
+
+/* Waits for the jobs on @topics in the order of their ids, including those that come meanwhile. */
+static int
+await_topics (Wait *self, char **topics)
+{
+  guint64 ids[IDS_PER_BAR];
+  guint64 after_id = 0;
+
+  while (!self->has_given_up)
+    {
+      g_autoptr (GVariant) base = create_selector (self, NULL, 0, NULL);
+      g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (base);
+      g_autoptr (GError) error = NULL;
+      g_autoptr (GVariant) jobs = NULL;
+      gsize n_ids = 0;
+
+      g_variant_dict_insert (&selector, "topics", "^as", topics);
+      g_variant_dict_insert (&selector, "states", "^as", hw_job_status_names);
+      g_variant_dict_insert (&selector, "after", "s", HW_CLI_NUMBER (after_id));
+      g_variant_dict_insert (&selector, "limit", "u", IDS_PER_BAR);
+      jobs = headway_client_list_jobs (self->client, self->bus, g_variant_dict_end (&selector),
+                                       NULL, &error);
+      if (jobs == NULL)
+        return hw_cli_fail (error);
+      for (gsize i = 0; i < g_variant_n_children (jobs); i++)
+        {
+          g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+
+          if (hw_cli_dbus_get_number (job, "id") != after_id && !is_replaced (self, job))
+            ids[n_ids++] = hw_cli_dbus_get_number (job, "id");
+          after_id = hw_cli_dbus_get_number (job, "id");
+        }
+      if (g_variant_n_children (jobs) == 0)
+        break;
+      if (n_ids > 0)
+        await_ids (self, ids, n_ids);
+    }
+  if (after_id > 0)
+    return self->status;
+  hw_cli_say (_ ("bus \"%s\" has no job on these topics"), self->bus);
+  return HW_CLI_EXIT_FAILED;
+}
+
+static int
+run (HwCli *cli, gpointer user_data)
+{
+  const Options *options = user_data;
+  const guint64 *ids = (guint64 *) (gpointer) options->ids->data;
+  g_autoptr (GString) obstacles = g_string_new (NULL);
+  Wait self = { hw_cli_get_client (cli), options->words[0], options->group,
+                .obstacles = obstacles };
+  g_autoptr (GVariant) first = NULL;
+  g_autoptr (HwRunQueue) commands = NULL;
+  int status;
+
+  if (options->timeout_text != NULL)
+    self.deadline_us = g_get_monotonic_time () + (gint64) options->timeout_ms * 1000;
+  first = options->ids->len > 0 ? list_at_start (&self, ids, 1, NULL)
+                                : list_at_start (&self, NULL, 0, "failed");
+  if (first == NULL)
+    return self.status;
+  self.commands = commands = hw_run_queue_find (cli, self.bus);
+  /* If that fails, so does the next look. */
+  if (commands != NULL)
+    hw_run_resume_queue (commands, NULL);
+  if (options->topics != NULL)
+    status = await_topics (&self, options->topics);
+  else if (options->ids->len == 0)
+    status = await_groups (&self, first);
+  else
+    status = await_given (&self, first, options);
+  if (status != HW_CLI_EXIT_OK || !self.has_reservation)
+    return status;
+  if (options->is_strict)
+    return HW_CLI_EXIT_FAILED;
+  hw_cli_say (_ ("the exit status is 0 all the same; with --strict it is 1"));
+  return HW_CLI_EXIT_OK;
+}
+
+int
+hw_cli_wait (HwCli *cli, char **argv)
+{
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
+  Options options = { .ids = ids };
+  const HwCliSyntax syntax = {
+    "wait",
+    "BUS [ID...]",
+    _ ("Wait until these jobs are finished, or until a bus has no unfinished job."),
+    _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout. "
+       "Without ID, jobs that had already failed or been cancelled do not count; see --strict.\n"
+       "An ID can also be a range, such as 409-410."),
+    1,
+    G_MAXUINT,
+    check_options,
+    &options,
+  };
+  const GOptionEntry entries[] = {
+    { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),
+      N_ ("GROUP") },
+    { "topic", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options.topics,
+      N_ ("Only jobs whose topic matches PATTERN; may be repeated"), N_ ("PATTERN") },
+    { "strict", 0, 0, G_OPTION_ARG_NONE, &options.is_strict,
+      N_ ("Also fail while the bus has a failed job, or if its first group skips events") },
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
+      N_ ("Give up after DURATION (default: no limit)"), N_ ("DURATION") },
+    { NULL },
+  };
+
+  return hw_cli_run (cli, &syntax, entries, argv, &options.words, run);
+}
