@@ -30,7 +30,7 @@ struct _HwCall
   gboolean is_retried;     /* the call or its owner asks again if the connection breaks */
   gboolean reports_full;   /* the caller itself waits while headwayd is full */
   char *key;               /* owned, nullable: of a publish */
-  HwOperationId operation; /* of lib/operations.c */
+  HwOperationId operation; /* of lib/jobs/operations.c */
   GVariant *request;       /* owned, nullable: the `a{sv}` of that operation */
   gboolean needs_newer;    /* an older headwayd would not know its route or an option */
   GCancellable *gate;      /* owned, nullable: the call is not sent before this is cancelled */

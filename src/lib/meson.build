@@ -1,27 +1,23 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # libheadway, the public client library. docs/architecture.md says how its files work together.
-lib_public_sources = files(
+subdir('jobs')
+lib_public_sources = lib_jobs_public_sources + files(
   'client-admin.c',
   'client-backup.c',
-  'client-groups.c',
-  'client-jobs.c',
-  'client-schedule.c',
   'client.c',
   'enums.c',
   'error.c',
   'flatpak.c',
   'event.c',
   'handler.c',
-  'job.c',
   'poller.c',
   'publisher.c',
   'request.c',
   'subscription.c',
   'topic-list.c',
   'topic.c',
-  'worker.c',
 )
-lib_sources = lib_public_sources + files(
+lib_sources = lib_public_sources + lib_jobs_private_sources + files(
   'activation.c',
   'advice.c',
   'call.c',
@@ -36,12 +32,10 @@ lib_sources = lib_public_sources + files(
   'http-outlet.c',
   'http.c',
   'lanes.c',
-  'leases.c',
   'line-window.c',
   'link.c',
   'methods.c',
   'metrics-text.c',
-  'operations.c',
   'process.c',
   'properties.c',
   'pump.c',
@@ -50,7 +44,6 @@ lib_sources = lib_public_sources + files(
   'seen.c',
   'shortcut.c',
   'sse-parser.c',
-  'stop-signals.c',
   'traffic.c',
   'transient.c',
   'values.c',

@@ -5,15 +5,15 @@
  * change the state; step() acts on it. */
 #include "config.h"
 
-#include "lib/leases.h"
+#include "lib/jobs/leases.h"
 
 #include "lib/advice.h"
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/exit.h"
-#include "lib/operations.h"
+#include "lib/jobs/operations.h"
+#include "lib/jobs/stop-signals.h"
 #include "lib/report.h"
-#include "lib/stop-signals.h"
 
 #include <glib/gi18n-lib.h>
 

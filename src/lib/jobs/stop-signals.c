@@ -3,7 +3,7 @@
  * ended it must not kill a program that is cleaning up. It removes itself at the next signal. */
 #include "config.h"
 
-#include "lib/stop-signals.h"
+#include "lib/jobs/stop-signals.h"
 
 #include "lib/process.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "lib/leases.h"
+#include "lib/jobs/leases.h"
 
 G_BEGIN_DECLS
 

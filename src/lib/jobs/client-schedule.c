@@ -4,7 +4,7 @@
 
 #include "lib/client.h"
 #include "lib/error.h"
-#include "lib/operations.h"
+#include "lib/jobs/operations.h"
 
 #include <glib/gi18n-lib.h>
 

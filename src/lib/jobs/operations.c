@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "lib/operations.h"
+#include "lib/jobs/operations.h"
 
 #include "base/fields-json.h"
 #include "lib/error.h"

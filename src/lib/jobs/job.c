@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "lib/job.h"
+#include "lib/jobs/job.h"
 
 #include "base/json.h"
 #include "lib/error.h"
-#include "lib/operations.h"
+#include "lib/jobs/operations.h"
 #include "lib/properties.h"
 
 #include <glib/gi18n-lib.h>

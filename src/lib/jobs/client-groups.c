@@ -3,8 +3,8 @@
 #include "config.h"
 
 #include "lib/client.h"
-#include "lib/job.h"
-#include "lib/operations.h"
+#include "lib/jobs/job.h"
+#include "lib/jobs/operations.h"
 
 static HwCall *
 create_list_failed (const char *bus, const char *group, guint64 after_id)

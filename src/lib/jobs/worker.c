@@ -6,7 +6,7 @@
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/event.h"
-#include "lib/job.h"
+#include "lib/jobs/job.h"
 #include "lib/properties.h"
 
 #include <glib/gi18n-lib.h>
