@@ -96,6 +96,8 @@ hw_draft_is_transient_value (const HeadwayEvent *draft)
   return draft->retain && draft->transient && !hw_json_text_is_null (draft->data);
 }
 
+/* Copies the flags, the time to live, the period and the priority. */
+void hw_draft_copy_options (HeadwayEvent *self, const HeadwayEvent *other);
 /* Returns: (transfer full): a copy with @key (nullable). */
 HeadwayEvent *hw_draft_copy (const HeadwayEvent *draft, const char *key);
 /* The same for a value that is being published now, and may have to be restored later. */

@@ -8,6 +8,7 @@ lib_public_sources = lib_jobs_public_sources + files(
   'enums.c',
   'error.c',
   'flatpak.c',
+  'event-wire.c',
   'event.c',
   'handler.c',
   'poller.c',

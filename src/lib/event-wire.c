@@ -1,0 +1,572 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* An event has three forms on the wire: a tuple on D-Bus, the envelope, and the
+ * object that publishers send. */
+#include "config.h"
+
+#include "base/error.h"
+#include "base/json.h"
+#include "base/limits.h"
+#include "base/names.h"
+#include "lib/error.h"
+#include "lib/event.h"
+
+#include <glib/gi18n-lib.h>
+
+/* --- Reading -------------------------------------------------------------------------------- */
+
+/* `null` means the same as an empty text. */
+static gboolean
+read_text (char **text, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  g_free (*text);
+  *text = hw_json_slice_is (value, "null") ? g_strdup ("") : hw_json_slice_dup_string (value);
+  return *text != NULL ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                            _ ("the member %.*s must be a string"), (int) name.length, name.text);
+}
+
+static gboolean
+read_flag (gboolean *flag, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  *flag = hw_json_slice_is (value, "true");
+  return *flag || hw_json_slice_is (value, "false") ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                            _ ("the member %.*s must be true or false"), (int) name.length,
+                            name.text);
+}
+
+static gboolean
+read_number (guint64 *number, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  return (hw_json_slice_get_uint64 (value, number) && *number <= G_MAXINT64 / 1000) ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                            _ ("the member %.*s must be a whole number of milliseconds"),
+                            (int) name.length, name.text);
+}
+
+/* Whether @at_us is a present time in a coarser unit. It is in 1970 then, so the event would be
+ * published at once. */
+static gboolean
+has_wrong_unit (gint64 at_us)
+{
+  return (at_us >= 1000000000 && at_us < 10000000000) ||
+         (at_us >= 1000000000000 && at_us < 10000000000000);
+}
+
+/* As a property 0 means "not set", so a time of 0 becomes the next earliest one. */
+static gboolean
+read_time (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  gboolean is_delay = hw_json_slice_is (name, "\"delayMs\"");
+  guint64 time_ms;
+
+  if (!read_number (&time_ms, name, value, error))
+    return FALSE;
+  if (is_delay)
+    self->delay_ms = MAX (time_ms, 1);
+  else if (has_wrong_unit ((gint64) time_ms * 1000))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                              _ ("\"at\" is in milliseconds since 1970, not in seconds"));
+  else
+    self->at = (gint64) MAX (time_ms, 1) * 1000;
+  return TRUE;
+}
+
+static gboolean
+read_json (char **text, HwJsonSlice value)
+{
+  g_free (*text);
+  *text = g_strndup (value.text, value.length);
+  return TRUE;
+}
+
+static gboolean
+parse_priority (HwJsonSlice value, int *priority)
+{
+  const char *digit = value.text + (*value.text == '-' ? 1 : 0);
+
+  if (digit + 1 != value.text + value.length)
+    return FALSE;
+  *priority = (digit > value.text ? -1 : 1) * g_ascii_digit_value (*digit);
+  return TRUE;
+}
+
+static gboolean
+read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  if (hw_json_slice_is (name, "\"v\"") || hw_json_slice_is (name, "\"id\"") ||
+      hw_json_slice_is (name, "\"seq\""))
+    return TRUE;
+  if (hw_json_slice_is (name, "\"data\""))
+    return read_json (&self->data, value);
+  if (hw_json_slice_is (name, "\"_meta\""))
+    return read_json (&self->meta, value);
+  if (hw_json_slice_is (name, "\"topic\""))
+    return read_text (&self->topic, name, value, error);
+  if (hw_json_slice_is (name, "\"type\""))
+    return read_text (&self->event_type, name, value, error);
+  if (hw_json_slice_is (name, "\"principal\""))
+    return read_text (&self->principal, name, value, error);
+  if (hw_json_slice_is (name, "\"originatorClientId\""))
+    return read_text (&self->originator, name, value, error);
+  if (hw_json_slice_is (name, "\"key\""))
+    return read_text (&self->key, name, value, error);
+  if (hw_json_slice_is (name, "\"retain\""))
+    return read_flag (&self->retain, name, value, error);
+  if (hw_json_slice_is (name, "\"final\""))
+    return read_flag (&self->final, name, value, error);
+  if (hw_json_slice_is (name, "\"transient\""))
+    return read_flag (&self->transient, name, value, error);
+  if (hw_json_slice_is (name, "\"replace\""))
+    return read_flag (&self->replace, name, value, error);
+  if (hw_json_slice_is (name, "\"ttlMs\""))
+    return read_number (&self->ttl_ms, name, value, error) &&
+           (self->ttl_ms > 0 || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                                                   _ ("the member \"ttlMs\" must be at least 1")));
+  if (hw_json_slice_is (name, "\"everyMs\""))
+    return read_number (&self->every_ms, name, value, error) &&
+           (self->every_ms > 0 ||
+            hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                               _ ("the member \"everyMs\" must be at least 1000")));
+  if (hw_json_slice_is (name, "\"cron\""))
+    return read_text (&self->cron, name, value, error);
+  if (hw_json_slice_is (name, "\"timeZone\""))
+    return read_text (&self->time_zone, name, value, error);
+  if (hw_json_slice_is (name, "\"priority\""))
+    return parse_priority (value, &self->priority) ||
+           hw_failure_refuse (
+             error, HEADWAY_ERROR_INVALID_OPTION,
+             _ ("the member \"priority\" is %.*s; expected a whole number from -9 to 9"),
+             (int) value.length, value.text);
+  if (hw_json_slice_is (name, "\"delayMs\"") || hw_json_slice_is (name, "\"at\""))
+    return read_time (self, name, value, error);
+  return hw_failure_refuse (
+    error, HEADWAY_ERROR_INVALID_DATA,
+    _ ("unknown member %.*s in an event; put your own members inside \"data\""), (int) name.length,
+    name.text);
+}
+
+static void
+fill (char **text, const char *otherwise)
+{
+  if (*text == NULL)
+    *text = g_strdup (otherwise);
+}
+
+static int
+read_priority (const char *meta)
+{
+  HwJsonSlice value;
+  int priority = 0;
+
+  if (meta != NULL && strstr (meta, "jobPriority") != NULL &&
+      hw_json_slice_get_member (hw_json_slice_of (meta), "jobPriority", &value))
+    parse_priority (value, &priority);
+  return priority;
+}
+
+static gint64
+read_timestamp (const char *meta)
+{
+  HwJsonSlice value;
+  guint64 whole;
+  double milliseconds;
+
+  if (meta == NULL ||
+      !hw_json_slice_get_member (hw_json_slice_of (meta), "serverTimestamp", &value))
+    return 0;
+  milliseconds =
+    hw_json_slice_get_uint64 (value, &whole) ? (double) whole : g_ascii_strtod (value.text, NULL);
+  return milliseconds > -1e14 && milliseconds < 1e14 ? (gint64) (milliseconds * 1000) : 0;
+}
+
+static gboolean
+is_utf8 (HwJsonSlice json)
+{
+  guint64 bits = 0, word;
+  gsize i = 0;
+
+  for (; i + sizeof word <= json.length; i += sizeof word)
+    {
+      memcpy (&word, json.text + i, sizeof word);
+      bits |= word;
+    }
+  /* Most envelopes are ASCII, and GLib looks at each byte. */
+  if ((bits & G_GUINT64_CONSTANT (0x8080808080808080)) != 0)
+    i = 0;
+  return g_utf8_validate_len (json.text + i, json.length - i, NULL);
+}
+
+/* Copies @value to *@room, and moves that behind the copy. */
+static char *
+keep_json (char **room, HwJsonSlice value)
+{
+  char *text = memcpy (*room, value.text, value.length);
+
+  text[value.length] = '\0';
+  *room += value.length + 1;
+  return text;
+}
+
+static char *
+keep_text (char **room, HwJsonSlice value)
+{
+  g_autofree char *decoded = NULL;
+
+  if (*value.text == '"' && memchr (value.text, '\\', value.length) == NULL)
+    return keep_json (room, (HwJsonSlice){ value.text + 1, value.length - 2 });
+  decoded = hw_json_slice_dup_string (value);
+  return keep_json (room, hw_json_slice_of (decoded != NULL ? decoded : ""));
+}
+
+static void
+keep_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, char **room)
+{
+  if (hw_json_slice_is (name, "\"id\"") && hw_json_slice_get_uint64 (value, &self->resume_id))
+    self->id = self->id != 0 ? self->id : self->resume_id;
+  else if (hw_json_slice_is (name, "\"resumeId\""))
+    hw_json_slice_get_uint64 (value, &self->resume_id);
+  else if (hw_json_slice_is (name, "\"seq\""))
+    hw_json_slice_get_uint64 (value, &self->id);
+  else if (hw_json_slice_is (name, "\"data\""))
+    self->data = keep_json (room, value);
+  else if (hw_json_slice_is (name, "\"_meta\""))
+    self->meta = keep_json (room, value);
+  else if (hw_json_slice_is (name, "\"topic\""))
+    self->topic = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"type\""))
+    self->event_type = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"principal\""))
+    self->principal = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"originatorClientId\""))
+    self->originator = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"retain\""))
+    self->retain = hw_json_slice_is (value, "true");
+}
+
+/* All members together are no longer than the envelope, so twice its size holds both. */
+HeadwayEvent *
+hw_received_from_envelope (HwJsonSlice json)
+{
+  HeadwayEvent *self = g_object_new (HEADWAY_TYPE_EVENT, NULL);
+  g_autofree char *repaired =
+    is_utf8 (json) ? NULL : g_utf8_make_valid (json.text, (gssize) json.length);
+  HwJsonSliceIter iter;
+  HwJsonSlice name, value;
+  char *room, *empty;
+
+  if (repaired != NULL)
+    json = hw_json_slice_of (repaired);
+  room = g_malloc (2 * json.length + 1);
+  self->is_received = TRUE;
+  self->envelope = keep_json (&room, json);
+  /* Missing members point at the NUL of the envelope. */
+  self->topic = self->event_type = self->principal = self->data = empty = room - 1;
+  hw_json_slice_iter_init (&iter, json);
+  while (hw_json_slice_iter_next (&iter, &name, &value))
+    keep_member (self, name, value, &room);
+  self->timestamp = read_timestamp (self->meta);
+  self->priority = read_priority (self->meta);
+  /* The envelope leaves out a topic that equals the type. */
+  if (self->topic == empty && self->id != 0)
+    self->topic = self->event_type;
+  return self;
+}
+
+HeadwayEvent *
+hw_received_from_variant (GVariant *tuple, gboolean is_routed)
+{
+  HeadwayEvent *self = headway_event_new (NULL, NULL);
+  g_autoptr (GVariant) extra = NULL;
+
+  g_variant_get (tuple, "(tsssxs@a{sv})", &self->id, &self->topic, &self->event_type,
+                 &self->principal, &self->timestamp, &self->data, &extra);
+  self->is_received = TRUE;
+  self->is_routed = is_routed;
+  self->resume_id = is_routed ? 0 : self->id;
+  self->timestamp -= self->timestamp % 1000;
+  g_variant_lookup (extra, "client", "s", &self->originator);
+  g_variant_lookup (extra, "retain", "b", &self->retain);
+  g_variant_lookup (extra, "resume-id", "t", &self->resume_id);
+  if (!g_variant_lookup (extra, "meta", "s", &self->meta))
+    self->meta =
+      g_strdup_printf ("{\"serverTimestamp\":%" G_GINT64_FORMAT "}", self->timestamp / 1000);
+  self->priority = read_priority (self->meta);
+  return self;
+}
+
+static gboolean
+read_draft (HeadwayEvent *self, const char *json, GError **error)
+{
+  HwJsonSliceIter iter;
+  HwJsonSlice name, value;
+  g_autoptr (GError) cause = NULL;
+
+  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (json)) &&
+      json[strspn (json, " \t\r\n")] == '{' &&
+      !hw_json_validate (json, strlen (json), HW_JSON_DEPTH_MAX + 1, NULL, &cause))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("invalid JSON at byte %u"),
+                              (guint) hw_error_get_details (cause)->position);
+  if (!iter.is_object)
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("expected a JSON object"));
+  while (hw_json_slice_iter_next (&iter, &name, &value))
+    if (!read_member (self, name, value, error))
+      return FALSE;
+  return self->data != NULL || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                                                  _ ("the member \"data\" is missing"));
+}
+
+/**
+ * headway_event_new_from_json:
+ * @json: a JSON object in the format that `POST /bus/{bus}/events` accepts
+ * @defaults: (nullable): supplies the topic, type, principal, originator, flags and times that
+ * @json omits
+ * @error: return location for an error
+ *
+ * Creates an event for publishing from its JSON form. The members `id`, `seq` and `v` are ignored,
+ * so the output of [method@Headway.Event.to_json] can be published again.
+ *
+ * Returns: (transfer full): the event
+ */
+HeadwayEvent *
+headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **error)
+{
+  g_autoptr (HeadwayEvent) self = headway_event_new (NULL, NULL);
+
+  g_return_val_if_fail (json != NULL, NULL);
+
+  if (defaults != NULL)
+    hw_draft_copy_options (self, defaults);
+  if (!read_draft (self, json, error))
+    return NULL;
+  /* The copy of a published event keeps its priority. */
+  if (read_priority (self->meta) != 0 &&
+      !hw_json_slice_get_member (hw_json_slice_of (json), "priority", &(HwJsonSlice){ 0 }))
+    self->priority = read_priority (self->meta);
+  if (defaults != NULL)
+    {
+      if (!hw_draft_is_scheduled (self))
+        fill (&self->cron, defaults->cron);
+      if (self->cron != NULL)
+        fill (&self->time_zone, defaults->time_zone);
+      if (self->delay_ms == 0 && self->at == 0 && self->cron == NULL)
+        {
+          self->delay_ms = defaults->delay_ms;
+          self->at = defaults->at;
+        }
+      fill (&self->topic, defaults->topic);
+      fill (&self->event_type, defaults->event_type);
+      fill (&self->principal, defaults->principal);
+      fill (&self->originator, defaults->originator);
+    }
+  fill (&self->topic, self->event_type);
+  return g_steal_pointer (&self);
+}
+
+/* --- Writing -------------------------------------------------------------------------------- */
+
+/* The functions of GString cost more than the short pieces that an event is made of. */
+static inline void
+append (GString *json, const char *text, gsize length)
+{
+  if (json->len + length >= json->allocated_len)
+    {
+      g_string_append_len (json, text, (gssize) length);
+      return;
+    }
+  memcpy (json->str + json->len, text, length);
+  json->len += length;
+  json->str[json->len] = '\0';
+}
+
+/* @start: the member up to its value. @text: (nullable). */
+static inline void
+append_text (GString *json, const char *start, const char *text)
+{
+  if (text == NULL)
+    return;
+  append (json, start, strlen (start));
+  hw_json_append_string (json, text, strlen (text));
+}
+
+/* A line end between two tokens becomes a blank. */
+static inline void
+append_json (GString *json, const char *start, const char *text)
+{
+  gsize from = json->len;
+
+  if (text == NULL)
+    return;
+  append (json, start, strlen (start));
+  append (json, text, strlen (text));
+  if (strpbrk (text, "\r\n") != NULL)
+    g_strdelimit (json->str + from, "\r\n", ' ');
+}
+
+static void
+append_envelope (HeadwayEvent *self, GString *json)
+{
+  const char *type = headway_event_get_event_type (self);
+
+  g_string_append_c (json, '{');
+  if (self->resume_id != 0)
+    g_string_append_printf (json, "\"%s\":%" G_GUINT64_FORMAT ",",
+                            self->id != 0 ? "id" : "resumeId", self->resume_id);
+  if (self->id != 0 && self->is_routed)
+    g_string_append_printf (json, "\"seq\":%" G_GUINT64_FORMAT ",", self->id);
+  append_text (json, "\"v\":1,\"type\":", type);
+  append_json (json, ",\"data\":", self->data);
+  if (g_strcmp0 (self->topic, "") != 0 && g_strcmp0 (self->topic, type) != 0)
+    append_text (json, ",\"topic\":", self->topic);
+  if (g_strcmp0 (self->principal, "") != 0)
+    append_text (json, ",\"principal\":", self->principal);
+  append_text (json, ",\"originatorClientId\":", self->originator);
+  append_json (json, ",\"retain\":", self->retain ? "true" : NULL);
+  append_json (json, ",\"_meta\":", self->meta);
+  g_string_append_c (json, '}');
+}
+
+/**
+ * headway_event_to_json:
+ * @self: an event
+ *
+ * Serializes the event on one line, as the JSON envelope that subscribers receive over HTTP.
+ *
+ * Returns: (transfer full): the envelope
+ */
+char *
+headway_event_to_json (HeadwayEvent *self)
+{
+  GString *json;
+
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  if (self->envelope != NULL)
+    return g_strdup (self->envelope);
+  json = g_string_new (NULL);
+  append_envelope (self, json);
+  return g_string_free (json, FALSE);
+}
+
+static gboolean
+check_json (const char *text, GError **error)
+{
+  g_autoptr (GError) failure = NULL;
+
+  if (G_LIKELY (hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, NULL, &failure)))
+    return TRUE;
+  if (g_ascii_isalpha (*text))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                              _ ("%s; a JSON string needs double quotes"), failure->message);
+  return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, "%s", failure->message);
+}
+
+static inline gboolean
+check_text (const char *name, const char *text, HeadwayError code, GError **error)
+{
+  return text == NULL || g_utf8_validate (text, -1, NULL) ||
+         hw_failure_refuse (error, code, _ ("\"%s\" of the event is not valid UTF-8"), name);
+}
+
+gboolean
+hw_draft_check (const HeadwayEvent *draft, GError **error)
+{
+  if (draft->topic == NULL && draft->event_type == NULL)
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                              _ ("an event needs a topic or a type"));
+  if (draft->key != NULL && draft->key[strspn (draft->key, HW_KEY_CHARACTERS)] != '\0')
+    return hw_failure_refuse (
+      error, HEADWAY_ERROR_INVALID_OPTION,
+      _ ("a key may contain only the characters A-Z a-z 0-9 . _ : @ / + = -"));
+  if (has_wrong_unit (draft->at))
+    return hw_failure_refuse (
+      error, HEADWAY_ERROR_INVALID_OPTION,
+      _ ("\"at\" is in microseconds since 1970, not in seconds or milliseconds"));
+  return check_json (draft->data != NULL ? draft->data : "", error) &&
+         (draft->meta == NULL || check_json (draft->meta, error)) &&
+         check_text ("topic", draft->topic, HEADWAY_ERROR_INVALID_TOPIC, error) &&
+         check_text ("event-type", draft->event_type, HEADWAY_ERROR_INVALID_TYPE, error) &&
+         check_text ("principal", draft->principal, HEADWAY_ERROR_INVALID_PRINCIPAL, error) &&
+         check_text ("cron", draft->cron, HEADWAY_ERROR_INVALID_OPTION, error) &&
+         check_text ("time-zone", draft->time_zone, HEADWAY_ERROR_INVALID_OPTION, error) &&
+         check_text ("originator", draft->originator, HEADWAY_ERROR_INVALID_OPTION, error);
+}
+
+/* Rounds up, so that an event is never early. */
+static guint64
+get_at_ms (const HeadwayEvent *draft)
+{
+  return draft->at == 0 ? 0 : ((guint64) MAX (draft->at, 1) + 999) / 1000;
+}
+
+static inline void
+append_number (GString *json, const char *name, guint64 number)
+{
+  if (number > 0)
+    g_string_append_printf (json, ",\"%s\":%" G_GUINT64_FORMAT, name, number);
+}
+
+void
+hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json)
+{
+  append_json (json, "{\"data\":", draft->data);
+  append_text (json, ",\"topic\":", draft->topic);
+  append_text (json, ",\"type\":", draft->event_type);
+  append_text (json, ",\"principal\":", draft->principal);
+  append_text (json, ",\"originatorClientId\":", draft->originator);
+  append_text (json, ",\"key\":", key);
+  append_json (json, ",\"retain\":", draft->retain ? "true" : NULL);
+  append_json (json, ",\"final\":", draft->final ? "true" : NULL);
+  append_json (json, ",\"transient\":", draft->transient ? "true" : NULL);
+  append_json (json, ",\"replace\":", draft->replace ? "true" : NULL);
+  append_json (json, ",\"restore\":", draft->restore ? "true" : NULL);
+  append_number (json, "ttlMs", draft->ttl_ms);
+  append_number (json, "delayMs", draft->delay_ms);
+  append_number (json, "at", get_at_ms (draft));
+  append_number (json, "everyMs", draft->every_ms);
+  append_text (json, ",\"cron\":", draft->cron);
+  append_text (json, ",\"timeZone\":", draft->time_zone);
+  if (draft->priority != 0)
+    g_string_append_printf (json, ",\"priority\":%d", draft->priority);
+  append_json (json, ",\"_meta\":", draft->meta);
+  g_string_append_c (json, '}');
+}
+
+GVariant *
+hw_draft_to_variant (const HeadwayEvent *draft, const char *key)
+{
+  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (NULL);
+  const char *const texts[][2] = { { "type", draft->event_type },
+                                   { "principal", draft->principal },
+                                   { "client", draft->originator },
+                                   { "meta", draft->meta },
+                                   { "cron", draft->cron },
+                                   { "time-zone", draft->time_zone },
+                                   { "key", key } };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
+    if (texts[i][1] != NULL)
+      g_variant_dict_insert (&options, texts[i][0], "s", texts[i][1]);
+  if (draft->retain)
+    g_variant_dict_insert (&options, "retain", "b", TRUE);
+  if (draft->final)
+    g_variant_dict_insert (&options, "final", "b", TRUE);
+  if (draft->transient)
+    g_variant_dict_insert (&options, "transient", "b", TRUE);
+  if (draft->replace)
+    g_variant_dict_insert (&options, "replace", "b", TRUE);
+  if (draft->restore)
+    g_variant_dict_insert (&options, "restore", "b", TRUE);
+  if (draft->ttl_ms > 0)
+    g_variant_dict_insert (&options, "ttl-ms", "t", draft->ttl_ms);
+  if (draft->delay_ms > 0)
+    g_variant_dict_insert (&options, "delay-ms", "t", draft->delay_ms);
+  if (draft->at != 0)
+    g_variant_dict_insert (&options, "at", "t", get_at_ms (draft));
+  if (draft->every_ms > 0)
+    g_variant_dict_insert (&options, "every-ms", "t", draft->every_ms);
+  if (draft->priority != 0)
+    g_variant_dict_insert (&options, "priority", "i", draft->priority);
+  return g_variant_new ("(ss@a{sv})", hw_draft_get_topic (draft), draft->data,
+                        g_variant_dict_end (&options));
+}
