@@ -270,3 +270,14 @@ hw_secret_verify (const char *ticket, const char *key, const char *type)
   bytes = decode (content + 1, (gsize) (signature - content - 1));
   return g_variant_ref_sink (g_variant_new_from_bytes (G_VARIANT_TYPE (type), bytes, FALSE));
 }
+
+gboolean
+hw_secret_check_length (const char *what, const char *text, gsize max, GError **error)
+{
+  if (strlen (text) <= max)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max,
+                           "%s would be %zu bytes long, but the limit is %zu; use fewer topics",
+                           what, strlen (text), max);
+  return FALSE;
+}

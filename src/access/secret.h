@@ -21,6 +21,8 @@ gboolean hw_secret_is_like_one (const char *text);
 char *hw_secret_redact (const char *text, gsize length_min, const char *known);
 /* Compares in a time that says nothing about where the two differ. */
 gboolean hw_secret_equal (const char *secret, const char *given);
+/* Fails with TOO_LARGE if @text, a ticket or the rights of a token, has more than @max bytes. */
+gboolean hw_secret_check_length (const char *what, const char *text, gsize max, GError **error);
 
 /* Reads the token or key in the file @path. Without one it does as hw_secret_write_token(), but a
  * missing file gets @initial, (nullable), if that is given. */

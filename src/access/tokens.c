@@ -3,44 +3,26 @@
 
 #include "access/tokens.h"
 
-#include "access/origin.h"
+#include "access/lifetime.h"
 #include "access/rules.h"
 #include "access/secret.h"
+#include "access/tickets.h"
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/timers.h"
-#include "base/units.h"
-#include "engine/event/topic.h"
 
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#define KEY_FILE      "ticket-key"
-#define PAGE_KEY_FILE "page-key"
-#define OWN_NAME      ""
+#define OWN_NAME ""
 
 /* Tokens of one maker. The list of all tokens has to fit into one answer. */
 #define TOKENS_MAX          64
 #define TOKENS_OF_OWNER_MAX 4096
 #define RIGHTS_LENGTH_MAX   1024
 
-/* Proxies refuse request lines of more than 8 KiB. */
-#define TICKET_LENGTH_MAX  4096
-#define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
-/* The ticket of a user has his groups, and no list shows it to the administrator. */
-#define USER_TICKET_DAYS_MAX 7
-#define LIFETIME_DAYS_MAX    36500
-
-/* An expiry that is nearer than two ticks gets a timer. Those within one step share it. */
-#define SOON_US (2 * G_USEC_PER_SEC)
-#define STEP_MS 100
-
 /* Expiry, lifetime, digest, rights, names of the maker, id. Format 3 lacks the id. */
 #define RECORD_TYPE   "(xxssast)"
 #define RECORD_TYPE_3 "(xxssas)"
-/* Expiry, bus, topics, origin, names of the maker; no names where the token itself has made it. */
-#define TICKET_TYPE "(xsassas)"
 
 typedef struct
 {
@@ -53,16 +35,6 @@ typedef struct
   gboolean is_saving;
 } Token;
 
-typedef struct
-{
-  HwStanding *standing; /* owned */
-  HwStanding *signer;   /* owned: of the token with which the ticket ends */
-  char *origin;         /* owned */
-  gint64 expires_us;    /* since 1970 */
-  HwTimers *expiries;   /* borrowed */
-  HwTimer expiry;
-} Ticket;
-
 struct _HwTokens
 {
   GObject parent_instance;
@@ -70,20 +42,17 @@ struct _HwTokens
   HwEngine *engine;      /* owned */
   HwTokenSave save;      /* nullable */
   gpointer save_data;    /* borrowed */
-  char *key;             /* owned: signs tickets, together with the digest of their token */
-  char *page_key;        /* owned: the same for the tickets of the live page */
   char *own_file;        /* owned, nullable */
   GTree *by_name;        /* owned: name (borrowed) → Token (owned) */
   GHashTable *by_digest; /* owned: digest (borrowed) → Token (borrowed) */
   GHashTable *declared; /* owned: digest (borrowed) → Token (owned), which is in neither of those */
-  GHashTable *tickets; /* owned: digest of the text (owned) → Ticket (owned), while in use */
-  HwTimers expiries;   /* of `tickets`, in microseconds since 1970 */
+  HwTickets *tickets;   /* owned */
   guint timer_id;
 };
 
 G_DEFINE_FINAL_TYPE (HwTokens, hw_tokens, G_TYPE_OBJECT)
 
-/* --- Tokens and tickets in memory ------------------------------------------------------------ */
+/* --- Tokens in memory ------------------------------------------------------------------------- */
 
 static void
 token_free (Token *token)
@@ -122,87 +91,13 @@ token_new (const char *name, const char *rights, char **maker, GError **error)
                                                                        : NULL;
 }
 
-static void
-ticket_free (Ticket *ticket)
+/* @token: (nullable). */
+static HwTicketSigner
+as_signer (const Token *token)
 {
-  hw_timers_unset (ticket->expiries, &ticket->expiry);
-  hw_standing_unref (ticket->standing);
-  hw_standing_unref (ticket->signer);
-  g_free (ticket->origin);
-  g_free (ticket);
-}
-
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (Ticket, ticket_free)
-
-/* Returns: (transfer full). A backup has the digests but not the key, so it opens nothing. */
-static char *
-make_key (HwTokens *self, const Token *signer, gboolean is_for_page)
-{
-  return g_strconcat (is_for_page ? self->page_key : self->key, signer->digest, NULL);
-}
-
-/* The matcher relies on checked patterns, even if the key has leaked. */
-static gboolean
-is_sound (const Ticket *ticket)
-{
-  g_autoptr (HwFilter) filter =
-               hw_filter_new ((const char *const *) ticket->standing->grant.topics, NULL, NULL);
-
-  return filter != NULL && (*ticket->origin == '\0' || hw_origin_check (ticket->origin, NULL));
-}
-
-/* Each key vouches only for its own kind of ticket, which an empty origin marks as one of the live
- * page. Returns: (transfer full) (nullable). */
-static GVariant *
-verify (HwTokens *self, const char *text, const Token *signer)
-{
-  for (int is_for_page = FALSE; is_for_page <= TRUE; is_for_page++)
-    {
-      g_autofree char *key = make_key (self, signer, is_for_page);
-      g_autoptr (GVariant) content = hw_secret_verify (text, key, TICKET_TYPE);
-      const char *origin;
-
-      if (content == NULL)
-        continue;
-      g_variant_get_child (content, 3, "&s", &origin);
-      if ((*origin == '\0') == is_for_page)
-        return g_steal_pointer (&content);
-    }
-  return NULL;
-}
-
-/* Returns: (transfer full) (nullable): NULL unless @signer has signed @text. */
-static Ticket *
-ticket_new (HwTokens *self, const char *text, const Token *signer)
-{
-  g_autoptr (GVariant) content = verify (self, text, signer);
-  g_autoptr (Ticket) ticket = NULL;
-  g_auto (GStrv) maker = NULL;
-  HwStanding *issuer;
-  HwGrant grant = { 0 };
-
-  if (content == NULL)
-    return NULL;
-  ticket = g_new0 (Ticket, 1);
-  g_variant_get (content, "(xs^ass^as)", &ticket->expires_us, &grant.bus, &grant.topics,
-                 &ticket->origin, &maker);
-  ticket->expiries = &self->expiries;
-  ticket->expiry.owner = ticket;
-  if (ticket->expires_us != 0)
-    hw_timers_set (&self->expiries, &ticket->expiry, ticket->expires_us);
-  /* Only headwayd's own token vouches for the names of others.
-   */
-  if (maker[0] != NULL && g_str_equal (signer->name, OWN_NAME))
-    issuer = hw_standing_new (g_steal_pointer (&maker));
-  else
-    issuer = hw_standing_ref (signer->standing);
-  ticket->signer = hw_standing_ref (signer->standing);
-  ticket->standing = hw_standing_new (g_strdupv (issuer->names));
-  ticket->standing->issuer = issuer;
-  ticket->standing->proof = *ticket->origin != '\0' ? HW_PROOF_TICKET : HW_PROOF_PAGE_TICKET;
-  grant.verbs = *ticket->origin != '\0' ? 1u << HW_VERB_SUBSCRIBE : (1u << HW_N_VERBS) - 1;
-  ticket->standing->grant = grant;
-  return is_sound (ticket) ? g_steal_pointer (&ticket) : NULL;
+  if (token == NULL)
+    return (HwTicketSigner){ 0 };
+  return (HwTicketSigner){ token->name, token->digest, token->standing };
 }
 
 /* @caller: (nullable). */
@@ -220,24 +115,13 @@ tell_journal (const char *name, const char *change, const HwCaller *caller)
 
 static void on_timer (gpointer user_data);
 
-/* Returns whether the expiry has come, and starts the timer if it is near. @expires_us: 0: never.
- */
-static gboolean
-watch_expiry (HwTokens *self, gint64 expires_us)
-{
-  gint64 now_us = g_get_real_time ();
-
-  if (expires_us > now_us && expires_us < now_us + SOON_US && self->timer_id == 0)
-    self->timer_id = g_timeout_add_once (STEP_MS, on_timer, self);
-  return expires_us != 0 && expires_us <= now_us;
-}
-
 /* The next two return whether the validity has changed. */
 
 static gboolean
 update_token (HwTokens *self, Token *token)
 {
-  if (token->standing->validity != HW_VALID || !watch_expiry (self, token->expires_us))
+  if (token->standing->validity != HW_VALID ||
+      !hw_lifetime_watch (token->expires_us, &self->timer_id, on_timer, self))
     return FALSE;
   token->standing->validity = HW_EXPIRED;
   tell_journal (token->name, "expired", NULL);
@@ -257,56 +141,16 @@ update_tokens (HwTokens *self)
   return has_change;
 }
 
-/* Ends the readers of @ticket if it has ended. */
-static void
-update_ticket (HwTokens *self, Ticket *ticket)
-{
-  if (ticket->standing->validity != HW_VALID)
-    return;
-  ticket->standing->validity =
-    watch_expiry (self, ticket->expires_us) ? HW_EXPIRED : ticket->signer->validity;
-  if (ticket->standing->validity != HW_VALID && ticket->standing->ref_count > 1)
-    hw_engine_review_ticket (self->engine, ticket->standing, hw_clock_now ());
-}
-
-static void
-expire_tickets (HwTokens *self)
-{
-  HwTimer *next;
-
-  while ((next = hw_timers_peek (&self->expiries)) != NULL && watch_expiry (self, next->at_us))
-    {
-      Ticket *ticket = next->owner;
-
-      if (ticket->standing->validity == HW_VALID)
-        update_ticket (self, ticket);
-      else
-        hw_timers_unset (&self->expiries, next);
-    }
-}
-
 /* Brings all validities up to date, ends the readers of what has ended, and forgets unused tickets.
  * @has_change: a token has ended. */
 static void
 sweep (HwTokens *self, gboolean has_change)
 {
-  GHashTableIter iter;
-  gpointer value;
-
   has_change = update_tokens (self) || has_change;
-  g_hash_table_iter_init (&iter, self->tickets);
-  while (g_hash_table_iter_next (&iter, NULL, &value))
-    {
-      Ticket *ticket = value;
-
-      if (ticket->standing->ref_count == 1)
-        g_hash_table_iter_remove (&iter);
-      else if (ticket->standing->validity == HW_VALID)
-        ticket->standing->validity = ticket->signer->validity;
-    }
+  hw_tickets_sweep (self->tickets);
   if (has_change)
     hw_engine_review_rights (self->engine, hw_clock_now ());
-  expire_tickets (self);
+  hw_tickets_expire (self->tickets);
 }
 
 static void
@@ -317,8 +161,6 @@ on_timer (gpointer user_data)
   self->timer_id = 0;
   if (update_tokens (self))
     sweep (self, TRUE);
-  else
-    expire_tickets (self);
 }
 
 void
@@ -372,35 +214,24 @@ find_declared (HwTokens *self, const char *name)
   return NULL;
 }
 
-/* A ticket names its signer, but several secrets can have that name. Returns: (transfer full)
- * (nullable). */
-static Ticket *
-read_ticket (HwTokens *self, const char *text)
+/* A ticket names its signer, but several secrets can have that name. Returns: FALSE if none of them
+ * has signed @text. */
+static gboolean
+add_ticket (HwTokens *self, const char *text, const char *digest)
 {
   g_autofree char *name = hw_secret_get_signer (text);
   Token *local = name != NULL ? refresh (self, g_tree_lookup (self->by_name, name)) : NULL;
-  Ticket *ticket = local != NULL ? ticket_new (self, text, local) : NULL;
   GHashTableIter iter;
   gpointer token;
 
+  if (local != NULL && hw_tickets_add (self->tickets, as_signer (local), text, digest))
+    return TRUE;
   g_hash_table_iter_init (&iter, self->declared);
-  while (name != NULL && ticket == NULL && g_hash_table_iter_next (&iter, NULL, &token))
-    if (g_str_equal (((Token *) token)->name, name))
-      ticket = ticket_new (self, text, token);
-  return ticket;
-}
-
-/* Returns: (transfer none) (nullable). */
-static Ticket *
-find_ticket (HwTokens *self, const char *text, const char *digest)
-{
-  Ticket *ticket = g_hash_table_lookup (self->tickets, digest);
-
-  if (ticket == NULL && (ticket = read_ticket (self, text)) != NULL)
-    g_hash_table_insert (self->tickets, g_strdup (digest), ticket);
-  if (ticket != NULL)
-    update_ticket (self, ticket);
-  return ticket;
+  while (name != NULL && g_hash_table_iter_next (&iter, NULL, &token))
+    if (g_str_equal (((Token *) token)->name, name) &&
+        hw_tickets_add (self->tickets, as_signer (token), text, digest))
+      return TRUE;
+  return FALSE;
 }
 
 HwStanding *
@@ -412,12 +243,15 @@ hw_tokens_identify (HwTokens *self, const char *text, const char **origin)
     hw_token_is_generated (text) ? g_hash_table_lookup (self->declared, digest) : NULL;
   Token *token =
     declared != NULL ? declared : refresh (self, g_hash_table_lookup (self->by_digest, digest));
-  Ticket *ticket = token == NULL ? find_ticket (self, text, digest) : NULL;
+  HwStanding *standing;
 
-  *origin = ticket != NULL ? ticket->origin : NULL;
-  if (ticket != NULL)
-    return ticket->standing;
-  return token != NULL ? token->standing : NULL;
+  *origin = NULL;
+  if (token != NULL)
+    return token->standing;
+  standing = hw_tickets_lookup (self->tickets, digest, origin);
+  if (standing == NULL && add_ticket (self, text, digest))
+    standing = hw_tickets_lookup (self->tickets, digest, origin);
+  return standing;
 }
 
 static HwStanding *
@@ -437,38 +271,6 @@ hw_tokens_lookup (HwTokens *self, const char *name)
 }
 
 /* --- Checks ---------------------------------------------------------------------------------- */
-
-/* An empty @text leaves @lifetime_us as it is. */
-static gboolean
-parse_lifetime (const char *text, gint64 *lifetime_us, GError **error)
-{
-  gint64 given_us;
-
-  if (*text == '\0')
-    return TRUE;
-  if (hw_duration_parse (text, 0, &given_us) && given_us >= G_TIME_SPAN_SECOND &&
-      given_us <= LIFETIME_DAYS_MAX * G_TIME_SPAN_DAY)
-    {
-      *lifetime_us = given_us;
-      return TRUE;
-    }
-  g_set_error (
-    error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-    "invalid value for \"expires\"; expected a duration from 1s to %dd, such as 30m, 12h or 90d",
-    LIFETIME_DAYS_MAX);
-  return FALSE;
-}
-
-static gboolean
-check_length (const char *what, const char *text, gsize max, GError **error)
-{
-  if (strlen (text) <= max)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max,
-                           "%s would be %zu bytes long, but the limit is %zu; use fewer topics",
-                           what, strlen (text), max);
-  return FALSE;
-}
 
 /* Whether @caller may create tokens for the buses of @grant, and do all that it allows. */
 static gboolean
@@ -654,11 +456,11 @@ hw_tokens_create (HwTokens *self,
                     (caller->standing->proof == HW_PROOF_TOKEN && caller->may_all));
 
   if (hw_token_name_check (name, &error) &&
-      check_length ("the permissions", rights, RIGHTS_LENGTH_MAX, &error))
+      hw_secret_check_length ("the permissions", rights, RIGHTS_LENGTH_MAX, &error))
     token = token_new (name, rights, caller->standing->names, &error);
   if (token != NULL)
     token->standing->token_id = (guint64) g_get_real_time ();
-  if (token != NULL && parse_lifetime (expires, &token->lifetime_us, &error) &&
+  if (token != NULL && hw_lifetime_parse (expires, &token->lifetime_us, &error) &&
       check_grant (self, caller, &token->standing->grant, &error) &&
       check_undeclared (self, name, &error) && check_room (self, caller, name, &error))
     issue (self, caller, g_steal_pointer (&token), done, user_data);
@@ -707,7 +509,7 @@ hw_tokens_renew (HwTokens *self,
       return;
     }
   old = find_to_change (self, caller, name, &error);
-  if (old == NULL || !parse_lifetime (expires, &old->lifetime_us, &error))
+  if (old == NULL || !hw_lifetime_parse (expires, &old->lifetime_us, &error))
     {
       done (NULL, error, user_data);
       return;
@@ -798,47 +600,6 @@ hw_tokens_list (HwTokens *self, const HwCaller *caller)
 
 /* --- Tickets --------------------------------------------------------------------------------- */
 
-/* The token of @caller signs. For a local process headwayd's own token does. */
-static char *
-sign (HwTokens *self,
-      const HwCaller *caller,
-      const char *bus,
-      const char *const *topics,
-      const char *origin,
-      gint64 lifetime_us,
-      GError **error)
-{
-  const HwStanding *maker = caller->standing;
-  gboolean has_token = g_str_has_prefix (maker->names[0], HW_TOKEN_NAME_PREFIX);
-  const Token *signer = find_signer (self, maker);
-  char *no_names[] = { NULL };
-  g_autofree char *key = NULL;
-  g_autofree char *text = NULL;
-
-  if (maker->proof == HW_PROOF_TICKET ||
-      (maker->proof == HW_PROOF_PAGE_TICKET && *origin != '\0') || maker->validity != HW_VALID)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
-                           "only a valid token or a local process can request a ticket");
-      return NULL;
-    }
-  if (!has_token && !caller->may_all && lifetime_us > USER_TICKET_DAYS_MAX * G_TIME_SPAN_DAY)
-    {
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "a ticket created by a user is valid for at most %dd; create it with a token if "
-                   "it must last longer",
-                   USER_TICKET_DAYS_MAX);
-      return NULL;
-    }
-  key = make_key (self, signer, *origin == '\0');
-  text =
-    hw_secret_sign (signer->name, key,
-                    g_variant_new ("(xs^ass^as)", g_get_real_time () + lifetime_us, bus, topics,
-                                   origin, has_token || caller->may_all ? no_names : maker->names));
-  return check_length ("the ticket", text, TICKET_LENGTH_MAX, error) ? g_steal_pointer (&text)
-                                                                     : NULL;
-}
-
 char *
 hw_tokens_issue_ticket (HwTokens *self,
                         const HwCaller *caller,
@@ -848,18 +609,8 @@ hw_tokens_issue_ticket (HwTokens *self,
                         const char *expires,
                         GError **error)
 {
-  g_autoptr (HwFilter) filter = hw_filter_new (topics, NULL, error);
-  gint64 lifetime_us = TICKET_LIFETIME_US;
-
-  if (filter == NULL || !hw_bus_name_check (bus, strlen (bus), error) ||
-      !hw_origin_check (origin, error) || !parse_lifetime (expires, &lifetime_us, error) ||
-      !hw_engine_check_right (self->engine, caller, bus, HW_RIGHT_SUBSCRIBE, hw_clock_now (),
-                              error))
-    return NULL;
-  for (guint i = 0; topics[i] != NULL; i++)
-    if (!hw_engine_check_topic (self->engine, caller, HW_VERB_SUBSCRIBE, bus, topics[i], error))
-      return NULL;
-  return sign (self, caller, bus, topics, origin, lifetime_us, error);
+  return hw_tickets_issue (self->tickets, as_signer (find_signer (self, caller->standing)), caller,
+                           bus, topics, origin, expires, error);
 }
 
 char *
@@ -868,19 +619,15 @@ hw_tokens_issue_page_ticket (HwTokens *self,
                              gint64 lifetime_us,
                              GError **error)
 {
-  static const char *const every_topic[] = { NULL };
-
-  return sign (self, caller, "*", every_topic, "", lifetime_us, error);
+  return hw_tickets_issue_for_page (self->tickets, as_signer (find_signer (self, caller->standing)),
+                                    caller, lifetime_us, error);
 }
 
 char *
 hw_tokens_prove (HwTokens *self, const char *stub, const char *challenge)
 {
-  g_autofree char *key = make_key (self, g_tree_lookup (self->by_name, OWN_NAME), TRUE);
-  g_autofree char *ticket = hw_secret_complete (stub, key);
-  g_autofree char *text = g_strconcat (ticket, " ", challenge, NULL);
-
-  return hw_secret_digest (text);
+  return hw_tickets_prove (self->tickets, as_signer (g_tree_lookup (self->by_name, OWN_NAME)), stub,
+                           challenge);
 }
 
 /* --- Construction ---------------------------------------------------------------------------- */
@@ -952,63 +699,7 @@ hw_tokens_declare (HwTokens *self, GHashTable *wanted)
 void
 hw_tokens_set_keys (HwTokens *self, const char *key, const char *page_key)
 {
-  gboolean has_ended = FALSE;
-  GHashTableIter iter;
-  gpointer value;
-
-  g_hash_table_iter_init (&iter, self->tickets);
-  while (g_hash_table_iter_next (&iter, NULL, &value))
-    {
-      Ticket *ticket = value;
-
-      if (*ticket->origin != '\0' ? g_str_equal (key, self->key)
-                                  : g_str_equal (page_key, self->page_key))
-        continue;
-      ticket->standing->validity = HW_REVOKED;
-      g_hash_table_iter_remove (&iter);
-      has_ended = TRUE;
-    }
-  g_free (self->key);
-  g_free (self->page_key);
-  self->key = g_strdup (key);
-  self->page_key = g_strdup (page_key);
-  if (has_ended)
-    hw_engine_review_rights (self->engine, hw_clock_now ());
-}
-
-/* TRUE in case of doubt. */
-static gboolean
-is_same_file (const char *path, const char *other_path)
-{
-  struct stat one, other;
-
-  return stat (path, &one) < 0 || stat (other_path, &other) < 0 ||
-         (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
-}
-
-gboolean
-hw_tokens_read_keys (HwTokens *self,
-                     const char *runtime_dir,
-                     const char *state_dir,
-                     const char *key_file,
-                     GError **error)
-{
-  g_autofree char *path = g_build_filename (state_dir, KEY_FILE, NULL);
-  g_autofree char *page_path = g_build_filename (runtime_dir, PAGE_KEY_FILE, NULL);
-  /* Version 0.1 signs both kinds with this one. Both keys start from it, so that an upgrade ends no
-   * ticket. It is then removed, so that deleting a key does not bring the old one back. */
-  g_autofree char *old_path = g_build_filename (runtime_dir, KEY_FILE, NULL);
-  g_autofree char *old = hw_secret_read (old_path, NULL);
-  g_autofree char *key =
-    key_file != NULL ? hw_secret_read (key_file, error) : hw_secret_ensure (path, old, error);
-  g_autofree char *page_key = key != NULL ? hw_secret_ensure (page_path, old, error) : NULL;
-
-  if (page_key == NULL)
-    return FALSE;
-  if (old != NULL && !is_same_file (old_path, key_file != NULL ? key_file : path))
-    unlink (old_path);
-  hw_tokens_set_keys (self, key, page_key);
-  return TRUE;
+  hw_tickets_set_keys (self->tickets, key, page_key);
 }
 
 void
@@ -1043,13 +734,10 @@ hw_tokens_finalize (GObject *object)
   HwTokens *self = HW_TOKENS (object);
 
   g_clear_handle_id (&self->timer_id, g_source_remove);
-  g_hash_table_unref (self->tickets);
-  g_clear_pointer (&self->expiries.heap, g_ptr_array_unref);
+  hw_tickets_free (self->tickets);
   g_hash_table_unref (self->by_digest);
   g_hash_table_unref (self->declared);
   g_tree_unref (self->by_name);
-  g_free (self->key);
-  g_free (self->page_key);
   g_free (self->own_file);
   self->engine->find_token = NULL;
   g_object_unref (self->engine);
@@ -1075,8 +763,6 @@ hw_tokens_init (HwTokens *self)
   self->by_digest = g_hash_table_new (g_str_hash, g_str_equal);
   self->declared =
     g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) token_free);
-  self->tickets =
-    g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) ticket_free);
 }
 
 HwTokens *
@@ -1088,8 +774,7 @@ hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
   self->engine = g_object_ref (engine);
   engine->find_token = find_token;
   engine->tokens = self;
-  self->key = hw_token_generate ();
-  self->page_key = hw_token_generate ();
+  self->tickets = hw_tickets_new (engine);
   self->save = save;
   self->save_data = user_data;
   /* Without a token file, a token that nobody knows signs the tickets of local processes. */

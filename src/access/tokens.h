@@ -31,19 +31,6 @@ void hw_tokens_restore (HwTokens *self, const char *name, GVariant *record);
 void hw_tokens_declare (HwTokens *self, GHashTable *wanted);
 /* Replaces both random keys of tickets. */
 void hw_tokens_set_keys (HwTokens *self, const char *key, const char *page_key);
-/**
- * hw_tokens_read_keys:
- * @key_file: (nullable): the setting `ticket-key-file`, which is only read
- *
- * Reads or creates the two keys that sign tickets. That of the live page is in @runtime_dir, so its
- * tickets end at a reboot. The other one is in @key_file, or else in @state_dir. May be called
- * again: the tickets of a key that has changed end. On failure both keys stay as they are.
- */
-gboolean hw_tokens_read_keys (HwTokens *self,
-                              const char *runtime_dir,
-                              const char *state_dir,
-                              const char *key_file,
-                              GError **error);
 /* Makes @token that of headwayd's own user. An earlier one ends, with its streams and tickets. */
 void hw_tokens_set_own (HwTokens *self, const char *token);
 /* The same with the token in the file @path; writes a new one where there is none. */

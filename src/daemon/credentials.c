@@ -3,6 +3,7 @@
 
 #include "daemon/credentials.h"
 
+#include "access/key-files.h"
 #include "access/secret.h"
 #include "access/tokens.h"
 #include "daemon/settings-watch.h"
@@ -97,8 +98,8 @@ read_tls (HwCredentials *self, const HwSettings *settings, GError **error)
 static gboolean
 read_keys (HwCredentials *self, const HwSettings *settings, GError **error)
 {
-  return hw_tokens_read_keys (self->http->tokens, self->options->runtime_dir,
-                              self->options->state_dir, get_key_file (settings), error);
+  return hw_key_files_read (self->http->tokens, self->options->runtime_dir,
+                            self->options->state_dir, get_key_file (settings), error);
 }
 
 /* The token of the last run stays valid, so that clients survive a restart. A file that was named

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "access/key-files.h"
+
+#include "access/secret.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define KEY_FILE      "ticket-key"
+#define PAGE_KEY_FILE "page-key"
+
+/* TRUE in case of doubt. */
+static gboolean
+is_same_file (const char *path, const char *other_path)
+{
+  struct stat one, other;
+
+  return stat (path, &one) < 0 || stat (other_path, &other) < 0 ||
+         (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
+}
+
+gboolean
+hw_key_files_read (HwTokens *tokens,
+                   const char *runtime_dir,
+                   const char *state_dir,
+                   const char *key_file,
+                   GError **error)
+{
+  g_autofree char *path = g_build_filename (state_dir, KEY_FILE, NULL);
+  g_autofree char *page_path = g_build_filename (runtime_dir, PAGE_KEY_FILE, NULL);
+  /* Version 0.1 signs both kinds with this one. Both keys start from it, so that an upgrade ends no
+   * ticket. It is then removed, so that deleting a key does not bring the old one back. */
+  g_autofree char *old_path = g_build_filename (runtime_dir, KEY_FILE, NULL);
+  g_autofree char *old = hw_secret_read (old_path, NULL);
+  g_autofree char *key =
+    key_file != NULL ? hw_secret_read (key_file, error) : hw_secret_ensure (path, old, error);
+  g_autofree char *page_key = key != NULL ? hw_secret_ensure (page_path, old, error) : NULL;
+
+  if (page_key == NULL)
+    return FALSE;
+  if (old != NULL && !is_same_file (old_path, key_file != NULL ? key_file : path))
+    unlink (old_path);
+  hw_tokens_set_keys (tokens, key, page_key);
+  return TRUE;
+}

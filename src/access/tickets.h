@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/engine.h"
+
+G_BEGIN_DECLS
+
+/* The keys that sign tickets, and the tickets that are in use. HwTokens owns this, and finds the
+ * signer for each call. */
+typedef struct _HwTickets HwTickets;
+
+/* The token that signs a ticket, and with which the ticket ends. All members are borrowed. */
+typedef struct
+{
+  const char *name; /* "" for the token of headwayd's own user */
+  const char *digest;
+  HwStanding *standing;
+} HwTicketSigner;
+
+/* Starts with random keys. @engine: borrowed, outlives the result. */
+HwTickets *hw_tickets_new (HwEngine *engine);
+void hw_tickets_free (HwTickets *self);
+/* The tickets of a key that has changed end. */
+void hw_tickets_set_keys (HwTickets *self, const char *key, const char *page_key);
+
+/* Keeps the ticket @text under its @digest. Returns: FALSE unless @signer has signed it. */
+gboolean hw_tickets_add (HwTickets *self,
+                         HwTicketSigner signer,
+                         const char *text,
+                         const char *digest);
+/* @origin: (out) (transfer none): set only if the ticket is found. Returns: (transfer none)
+ * (nullable): the standing of a ticket that was added, with its validity up to date. */
+HwStanding *hw_tickets_lookup (HwTickets *self, const char *digest, const char **origin);
+/* Forgets unused tickets, and gives the others the validity of their signer. If a signer has ended,
+ * the caller has to review the rights of all readers afterwards. */
+void hw_tickets_sweep (HwTickets *self);
+/* Ends the tickets that have expired, and their readers. */
+void hw_tickets_expire (HwTickets *self);
+
+/* tokens.h describes these three. @signer may be empty if the standing of @caller has ended. */
+char *hw_tickets_issue (HwTickets *self,
+                        HwTicketSigner signer,
+                        const HwCaller *caller,
+                        const char *bus,
+                        const char *const *topics,
+                        const char *origin,
+                        const char *expires,
+                        GError **error);
+char *hw_tickets_issue_for_page (HwTickets *self,
+                                 HwTicketSigner signer,
+                                 const HwCaller *caller,
+                                 gint64 lifetime_us,
+                                 GError **error);
+char *hw_tickets_prove (HwTickets *self,
+                        HwTicketSigner signer,
+                        const char *stub,
+                        const char *challenge);
+
+G_END_DECLS
