@@ -5,7 +5,6 @@
 
 #include "access/tokens.h"
 #include "base/clock.h"
-#include "base/json.h"
 #include "base/names.h"
 #include "cluster/postgresql.h"
 #include "daemon/credentials.h"
@@ -24,6 +23,7 @@
 #include "daemon/zone-loader.h"
 #include "dbus/service.h"
 #include "engine/required.h"
+#include "http/json-answer.h"
 #include "http/listener.h"
 #include "http/page.h"
 #include "http/server.h"
@@ -751,18 +751,17 @@ static void
 print_ready_line (HwDaemon *self)
 {
   g_auto (GStrv) uris = self->http != NULL ? hw_http_server_get_uris (self->http) : NULL;
-  g_autoptr (GString) line = g_string_new ("{");
+  g_autoptr (JsonObject) ready = json_object_new ();
+  g_autoptr (GString) line = NULL;
   const char *path = self->http_settings.token_file;
 
   if (self->service != NULL)
-    g_string_append (line, "\"dbus\":\"" HW_DBUS_NAME "\",");
-  g_string_append (line, "\"http\":[");
-  for (guint i = 0; uris != NULL && uris[i] != NULL; i++)
-    hw_json_append_string (g_string_append (line, i > 0 ? "," : ""), uris[i], strlen (uris[i]));
-  g_string_append_c (line, ']');
+    json_object_set_string_member (ready, "dbus", HW_DBUS_NAME);
+  hw_json_answer_set_strv (ready, "http", (const char *const *) uris);
   if (path != NULL)
-    hw_json_append_string (g_string_append (line, ",\"tokenFile\":"), path, strlen (path));
-  g_print ("%s}\n", line->str);
+    json_object_set_string_member (ready, "tokenFile", path);
+  line = hw_json_answer_format (ready);
+  g_print ("%s\n", line->str);
   fflush (stdout);
 }
 

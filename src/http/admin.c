@@ -7,27 +7,14 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "http/backup.h"
-
-#include <string.h>
+#include "http/json-answer.h"
 
 #define BODY_BYTES_MAX ((gsize) 16 * 1024)
-
-/* Returns: @json. */
-static GString *
-append_member (GString *json, const char *name, const char *text)
-{
-  g_autofree char *valid = g_utf8_make_valid (text, -1);
-
-  g_string_append_printf (json, "%s\"%s\":", json->str[json->len - 1] == '{' ? "" : ",", name);
-  hw_json_append_string (json, valid, strlen (valid));
-  return json;
-}
 
 static void
 respond_with (HwHttpRequest *request, guint status, const char *name, const char *text)
 {
-  hw_http_request_answer (request, status,
-                          g_string_append_c (append_member (g_string_new ("{"), name, text), '}'));
+  hw_http_request_answer (request, status, hw_json_answer_format_text (name, text));
 }
 
 /* --- Tokens --------------------------------------------------------------------------------- */
@@ -65,7 +52,7 @@ serve_list (HwHttpRequest *request, GError **error)
 {
   g_autoptr (GVariant) list =
                g_variant_ref_sink (hw_tokens_list (get_tokens (request), &request->caller));
-  GString *json = g_string_new ("[");
+  g_autoptr (JsonArray) tokens = json_array_new ();
   const char *name, *rights, *owner;
   GVariantIter iter;
   gint64 expires_us;
@@ -73,16 +60,18 @@ serve_list (HwHttpRequest *request, GError **error)
   g_variant_iter_init (&iter, list);
   while (g_variant_iter_next (&iter, "(&s&s&sx)", &name, &rights, &owner, &expires_us))
     {
-      g_string_append (json, json->len > 1 ? ",{" : "{");
-      append_member (json, "name", name);
-      append_member (json, "rights", rights);
-      append_member (json, "owner", owner);
+      JsonObject *token = json_object_new ();
+
+      hw_json_answer_set_text (token, "name", name);
+      hw_json_answer_set_text (token, "rights", rights);
+      hw_json_answer_set_text (token, "owner", owner);
       if (expires_us > 0)
-        g_string_append_printf (json, ",\"expiresAt\":%" G_GINT64_FORMAT "}", expires_us / 1000);
+        json_object_set_int_member (token, "expiresAt", expires_us / 1000);
       else
-        g_string_append (json, ",\"expiresAt\":null}");
+        json_object_set_null_member (token, "expiresAt");
+      json_array_add_object_element (tokens, token);
     }
-  hw_http_request_answer (request, 200, g_string_append_c (json, ']'));
+  hw_http_request_answer (request, 200, hw_json_answer_format_array (tokens));
   return TRUE;
 }
 
@@ -153,14 +142,13 @@ static gboolean
 serve_count (HwHttpRequest *request, GError **error)
 {
   g_autofree char *name = dup_name (request);
-  GString *json;
+  g_autoptr (JsonObject) answer = json_object_new ();
   guint count;
 
   if (!hw_tokens_count_scheduled (get_tokens (request), &request->caller, name, &count, error))
     return FALSE;
-  json = g_string_new (NULL);
-  g_string_printf (json, "{\"count\":%u}", count);
-  hw_http_request_answer (request, 200, json);
+  json_object_set_int_member (answer, "count", count);
+  hw_http_request_answer (request, 200, hw_json_answer_format (answer));
   return TRUE;
 }
 
@@ -200,8 +188,8 @@ serve_access (HwHttpRequest *request, GError **error)
 {
   const char *words[G_N_ELEMENTS (question)];
   g_autofree char *text = NULL;
+  g_autoptr (JsonObject) answer = json_object_new ();
   gboolean is_allowed;
-  GString *json;
 
   for (guint i = 0; question[i] != NULL; i++)
     {
@@ -213,9 +201,9 @@ serve_access (HwHttpRequest *request, GError **error)
                      words[1], words[2], words[3], &is_allowed, error);
   if (text == NULL)
     return FALSE;
-  json = g_string_new (is_allowed ? "{\"allowed\":true" : "{\"allowed\":false");
-  hw_http_request_answer (request, 200,
-                          g_string_append_c (append_member (json, "text", text), '}'));
+  json_object_set_boolean_member (answer, "allowed", is_allowed);
+  hw_json_answer_set_text (answer, "text", text);
+  hw_http_request_answer (request, 200, hw_json_answer_format (answer));
   return TRUE;
 }
 

@@ -15,6 +15,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'entrance.c',
     'events.c',
     'header.c',
+    'json-answer.c',
     'lines.c',
     'listener.c',
     'log.c',
@@ -36,10 +37,10 @@ http_lib = static_library('headway-http', page_resource, files(
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [wire_dep, soup_dep],
+  dependencies: [wire_dep, json_dep, soup_dep],
 )
 http_dep = declare_dependency(
   link_with: http_lib,
   include_directories: [root_inc, src_inc],
-  dependencies: [wire_dep, soup_dep],
+  dependencies: [wire_dep, json_dep, soup_dep],
 )

@@ -4,9 +4,8 @@
 #include "http/page.h"
 
 #include "base/clock.h"
+#include "http/json-answer.h"
 #include "http/page-resource.h"
-
-#include <string.h>
 
 #define CODE_PATH          "/page/code"
 #define PROOF_PATH         "/page/proof"
@@ -91,17 +90,6 @@ hw_http_page_create_code (HwHttpContext *context, const HwCaller *caller, GError
                        g_get_monotonic_time ());
 }
 
-/* @text: (nullable): any bytes. */
-static void
-append_member (GString *json, const char *name, const char *text)
-{
-  g_autofree char *valid = g_utf8_make_valid (text != NULL ? text : "", -1);
-
-  g_string_append_printf (json, "\"%s\":", name);
-  hw_json_append_string (json, valid, strlen (valid));
-  g_string_append_c (json, ',');
-}
-
 /* Returns: (transfer full): a name for the listener at which @request has come in. */
 static char *
 name_listener (const HwHttpRequest *request)
@@ -138,16 +126,16 @@ static void
 answer_ticket (HwHttpRequest *request, const char *ticket)
 {
   g_autofree char *listener = name_listener (request);
-  GString *json = g_string_new ("{");
+  g_autoptr (JsonObject) answer = json_object_new ();
+  const char *socket_path = request->context->socket_path;
 
-  append_member (json, "ticket", ticket);
-  append_member (json, "listener", listener);
-  append_member (json, "host", g_get_host_name ());
-  append_member (json, "socket", request->context->socket_path);
-  g_string_append_printf (json, "\"system\":%s}",
-                          request->context->settings.is_session ? "false" : "true");
+  hw_json_answer_set_text (answer, "ticket", ticket);
+  hw_json_answer_set_text (answer, "listener", listener);
+  hw_json_answer_set_text (answer, "host", g_get_host_name ());
+  hw_json_answer_set_text (answer, "socket", socket_path != NULL ? socket_path : "");
+  json_object_set_boolean_member (answer, "system", !request->context->settings.is_session);
   hw_http_request_add_header (request, "Cache-Control", "no-store");
-  hw_http_request_answer (request, 200, json);
+  hw_http_request_answer (request, 200, hw_json_answer_format (answer));
 }
 
 static void

@@ -15,6 +15,7 @@
 #include "http/admin.h"
 #include "http/dialect.h"
 #include "http/events.h"
+#include "http/json-answer.h"
 #include "http/log.h"
 #include "http/operations.h"
 #include "http/page.h"
@@ -339,21 +340,29 @@ handle_snapshot (HwHttpRequest *request)
 
 /* --- The server ----------------------------------------------------------------------------- */
 
-static void
-append_limits (GString *json, const HwLimits *limits, const HwHttpSettings *settings)
+/* Returns: (transfer full). */
+static JsonObject *
+describe_limits (const HwLimits *limits, const HwHttpSettings *settings)
 {
-  g_string_append_printf (
-    json,
-    ",\"limits\":{\"maxSubscribers\":%u,\"maxSessionSubscribers\":%u"
-    ",\"maxQueued\":%d,\"maxQueuedLeast\":%d,\"maxQueuedMost\":%d"
-    ",\"maxQueuedBytes\":%" G_GUINT64_FORMAT ",\"ringSize\":%u,\"ringMaxBytes\":%" G_GUINT64_FORMAT
-    ",\"eventMaxBytes\":%" G_GUINT64_FORMAT ",\"batchMaxEvents\":%d,\"batchMaxBytes\":%d"
-    ",\"maxBuses\":%u,\"maxConnections\":%u,\"heartbeatMs\":%u,\"writerIdleTimeoutMs\":%u}",
-    limits->bus.max_subscribers, hw_bus_get_session_limit (&limits->bus), HW_MAX_QUEUED_DEFAULT,
-    HW_HTTP_MAX_QUEUED_LEAST, HW_HTTP_MAX_QUEUED_MOST, limits->bus.max_queued_bytes,
-    limits->bus.ring_size, limits->bus.ring_max_bytes, limits->event_max_bytes, HW_BATCH_EVENTS_MAX,
-    HW_BATCH_BYTES_MAX, limits->max_buses, settings->max_connections, settings->heartbeat_ms,
-    settings->writer_idle_timeout_ms);
+  JsonObject *object = json_object_new ();
+
+  json_object_set_int_member (object, "maxSubscribers", limits->bus.max_subscribers);
+  json_object_set_int_member (object, "maxSessionSubscribers",
+                              hw_bus_get_session_limit (&limits->bus));
+  json_object_set_int_member (object, "maxQueued", HW_MAX_QUEUED_DEFAULT);
+  json_object_set_int_member (object, "maxQueuedLeast", HW_HTTP_MAX_QUEUED_LEAST);
+  json_object_set_int_member (object, "maxQueuedMost", HW_HTTP_MAX_QUEUED_MOST);
+  json_object_set_int_member (object, "maxQueuedBytes", (gint64) limits->bus.max_queued_bytes);
+  json_object_set_int_member (object, "ringSize", limits->bus.ring_size);
+  json_object_set_int_member (object, "ringMaxBytes", (gint64) limits->bus.ring_max_bytes);
+  json_object_set_int_member (object, "eventMaxBytes", (gint64) limits->event_max_bytes);
+  json_object_set_int_member (object, "batchMaxEvents", HW_BATCH_EVENTS_MAX);
+  json_object_set_int_member (object, "batchMaxBytes", HW_BATCH_BYTES_MAX);
+  json_object_set_int_member (object, "maxBuses", limits->max_buses);
+  json_object_set_int_member (object, "maxConnections", settings->max_connections);
+  json_object_set_int_member (object, "heartbeatMs", settings->heartbeat_ms);
+  json_object_set_int_member (object, "writerIdleTimeoutMs", settings->writer_idle_timeout_ms);
+  return object;
 }
 
 static void
@@ -362,18 +371,22 @@ answer_capabilities (HwHttpRequest *request)
   const HwHttpSettings *settings = &request->context->settings;
   const HwLimits *limits = &request->context->engine->limits;
   g_auto (GStrv) features = hw_names_dup_features (limits, settings->writer_idle_timeout_ms > 0);
-  GString *json = g_string_new (
-    "{\"v\":1,\"protocolVersions\":{\"current\":\"v1\",\"supported\":[\"v1\"]},\"features\":[");
+  g_autoptr (JsonObject) answer = json_object_new ();
+  JsonObject *versions = json_object_new ();
+  JsonObject *server = json_object_new ();
 
-  for (guint i = 0; features[i] != NULL; i++)
-    g_string_append_printf (json, "%s\"%s\"", i > 0 ? "," : "", features[i]);
-  g_string_append (
-    json,
-    "],\"transports\":[\"rest\"],\"server\":{\"name\":\"headway\",\"version\":\"" PACKAGE_VERSION
-    "\"}");
-  append_limits (json, limits, settings);
-  g_string_append_c (json, '}');
-  hw_http_request_answer (request, 200, json);
+  json_object_set_string_member (versions, "current", "v1");
+  hw_json_answer_set_strv (versions, "supported", (const char *const[]){ "v1", NULL });
+  json_object_set_string_member (server, "name", "headway");
+  json_object_set_string_member (server, "version", PACKAGE_VERSION);
+
+  json_object_set_int_member (answer, "v", 1);
+  json_object_set_object_member (answer, "protocolVersions", versions);
+  hw_json_answer_set_strv (answer, "features", (const char *const *) features);
+  hw_json_answer_set_strv (answer, "transports", (const char *const[]){ "rest", NULL });
+  json_object_set_object_member (answer, "server", server);
+  json_object_set_object_member (answer, "limits", describe_limits (limits, settings));
+  hw_http_request_answer (request, 200, hw_json_answer_format (answer));
 }
 
 static void

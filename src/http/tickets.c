@@ -3,6 +3,8 @@
 
 #include "http/tickets.h"
 
+#include "http/json-answer.h"
+
 #define BODY_BYTES_MAX (16 * 1024)
 
 /* The members of the body. */
@@ -31,7 +33,6 @@ on_body (HwHttpRequest *request)
   g_autoptr (GPtrArray) strings =
                hw_http_request_parse_body (request, fields, &order, NULL, &error);
   g_autofree char *ticket = NULL;
-  GString *json;
 
   if (strings != NULL)
     ticket = hw_tokens_issue_ticket (request->context->settings.tokens, &request->caller, order.bus,
@@ -43,10 +44,8 @@ on_body (HwHttpRequest *request)
       hw_http_request_answer_error (request, error);
       return;
     }
-  json = g_string_new (NULL);
-  g_string_printf (json, "{\"ticket\":\"%s\"}", ticket);
   hw_http_request_add_header (request, "Cache-Control", "no-store");
-  hw_http_request_answer (request, 200, json);
+  hw_http_request_answer (request, 200, hw_json_answer_format_text ("ticket", ticket));
 }
 
 void

@@ -7,11 +7,14 @@ import os
 import resource
 import socket
 import sqlite3
+import tempfile
+import urllib.parse
 
 from daemon_case import DaemonCase, main
 from support import long, needs
 
 ORIGIN = "https://app.example"
+CONTROLS = "".join(map(chr, [*range(1, 0x20), 0x7F, 0x85]))
 PRIVILEGED = (
     ("GET", "/tokens"),
     ("POST", "/tokens"),
@@ -202,6 +205,45 @@ class FullServerTest(AdminCase):
         self.assertIn(b"max-subscribers", streams[1].read())
         self.ask("PATCH", "/bus/b", {"maxSubscribers": 2})
         self.assertIsNone(self.get("/bus/b/events", **own).headers["Retry-After"])
+
+
+class ControlCharacterTest(AdminCase):
+    """json.loads() refuses a control character that is not escaped."""
+
+    def test_paths_are_escaped_in_the_ready_line_and_in_answers(self):
+        folder = f'{self.enterContext(tempfile.TemporaryDirectory())}/{CONTROLS}"\\\x1f\x1f'
+        self.headwayd = self.daemon(arguments=["--no-dbus", "--runtime-dir", folder])
+        self.assertIn(f"unix:{folder}/http.sock", self.headwayd.ready["http"])
+        self.assertEqual(self.headwayd.ready["tokenFile"], f"{folder}/token")
+        self.assertEqual(self.ask("GET", "/token"), {"tokenFile": f"{folder}/token"})
+        code = self.ask("POST", "/page/link")["link"].partition("#")[2]
+        page = self.ask("POST", f"/page/code?code={code}", Authorization=None)
+        self.assertEqual(page["socket"], f"{folder}/http.sock")
+
+    def test_a_question_about_access_gets_valid_json(self):
+        for character in CONTROLS:
+            query = urllib.parse.urlencode({"who": f"prog:0:a{character}z"})
+            text = self.ask("GET", f"/access?{query}&verb=publish&bus=b")["text"]
+            self.assertIn(f"prog:0:a{character}z", text)
+            for name in "who", "verb", "bus", "topic":
+                question = {"who": "prog:0:a", "verb": "publish", "bus": "b", "topic": "t"}
+                question[name] += f"{character}z"
+                answer = self.headwayd.http("GET", f"/access?{urllib.parse.urlencode(question)}")
+                self.assertIn("text" if answer.status == 200 else "error", answer.json())
+
+    def test_a_token_is_refused_or_listed_as_it_was_given(self):
+        accepted = {}
+        for number, character in enumerate(CONTROLS):
+            for name, rights in (
+                (f"name{character}", "publish b"),
+                (f"bus{number}", f"publish b{character}"),
+                (f"topic{number}", f"publish b t{character}"),
+            ):
+                answer = self.headwayd.http("POST", "/tokens", {"name": name, "rights": rights})
+                if "token" in answer.json():
+                    accepted[name] = rights
+        self.assertIn("publish b\n", accepted.values())
+        self.assertEqual({t["name"]: t["rights"] for t in self.ask("GET", "/tokens")}, accepted)
 
 
 @long
