@@ -69,7 +69,7 @@ build_block (const HwHttpHeader *header)
 
 /* --- The response ---------------------------------------------------------------------------- */
 
-/* A subscriber whose events SoupServer wrote would take ten times the memory. */
+/* SoupServer's part ends with the header: the hub writes the events of all streams. */
 static void
 steal (SoupServerMessage *message)
 {

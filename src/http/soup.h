@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Serves the subscribe routes with a SoupServer. It has no timeouts and no limit on connections, so
- * it reads only requests that have passed the checks of the connection and the entrance, and works
- * on memory instead of the socket. */
+/* Serves the subscribe routes with a SoupServer. It reads only requests that have passed the checks
+ * of the connection and the entrance, and works on memory instead of the socket (decision 191). */
 #pragma once
 
 #include "http/request.h"

@@ -6,8 +6,7 @@
 
 G_BEGIN_DECLS
 
-/* The server side of TLS on a non-blocking socket. This uses GnuTLS directly, because GIO runs each
- * handshake in a thread of its shared pool, which a few clients that stall would exhaust. */
+/* The server side of TLS on a non-blocking socket, with GnuTLS instead of GIO (decision 191). */
 
 /* A certificate chain with its key. Sessions keep the identity that they started with. */
 typedef struct _HwTlsIdentity HwTlsIdentity;

@@ -49,7 +49,7 @@ foreach name, timeout : {
   )
 endforeach
 
-# The same routes, served by SoupServer on an https:// listener.
+# The same tests on an https:// listener.
 foreach name, suite : {
   'input': 'integration',
   'entrance': 'integration',
