@@ -19,6 +19,7 @@ engine_lib = static_library('headway-engine', files(
     'fairness/fair-queues.c',
     'fairness/gap.c',
     'fairness/loss-tally.c',
+    'fairness/principal-queue.c',
     'fairness/route.c',
     'fairness/scheduler.c',
     'groups/capacity.c',

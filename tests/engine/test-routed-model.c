@@ -58,7 +58,7 @@ gap_count (const HwGap *gap)
   return gap != NULL ? gap->count : 0;
 }
 
-static HwPrincipalQueue *
+static HwRouteQueue *
 find_queue (const HwRoute *route, const HwPrincipal *principal)
 {
   if (route->overflow != NULL && g_hash_table_contains (route->overflowed, principal))
@@ -67,7 +67,7 @@ find_queue (const HwRoute *route, const HwPrincipal *principal)
 }
 
 static void
-check_queue (Run *run, HwPrincipalQueue *queue, guint64 *untold)
+check_queue (Run *run, HwRouteQueue *queue, guint64 *untold)
 {
   HwRoute *route = &run->route;
   guint64 bytes = 0, spared = 0, lost = gap_count (queue->gap), last = 0;
@@ -94,7 +94,7 @@ check_queue (Run *run, HwPrincipalQueue *queue, guint64 *untold)
   g_assert_cmpuint (queue->weight.spared_bytes, ==, spared);
   g_assert_true (queue->ordinary == ordinary);
   g_assert_cmpuint (queue->untold, ==, lost);
-  g_assert_cmpuint (queue->turn.deficit, <, run->cost_max + run->quantum_max);
+  g_assert_cmpuint (queue->parent_instance.deficit, <, run->cost_max + run->quantum_max);
   *untold += lost;
 }
 
@@ -131,7 +131,7 @@ check_route (Run *run)
 
   for (GList *link = route->scheduler.ring.head; link != NULL; link = link->next)
     {
-      HwPrincipalQueue *queue = link->data;
+      HwRouteQueue *queue = link->data;
 
       check_queue (run, queue, &untold);
       bytes += queue->weight.bytes;
@@ -159,11 +159,11 @@ check_model (Run *run)
   for (guint i = 0; i < run->model.ring->len; i++)
     {
       const ModelQueue *expected = g_ptr_array_index (run->model.ring, i);
-      HwPrincipalQueue *queue = g_list_nth_data (run->route.scheduler.ring.head, i);
+      HwRouteQueue *queue = g_list_nth_data (run->route.scheduler.ring.head, i);
 
       g_assert_cmpint (number_of (run, queue->principal), ==, expected->principal);
-      g_assert_cmpuint (queue->turn.deficit, ==, expected->deficit);
-      g_assert_cmpint (queue->turn.is_in_turn, ==, expected->is_in_turn);
+      g_assert_cmpuint (queue->parent_instance.deficit, ==, expected->deficit);
+      g_assert_cmpint (queue->parent_instance.is_in_turn, ==, expected->is_in_turn);
     }
 }
 

@@ -27,7 +27,7 @@
 typedef struct
 {
   HwScheduler scheduler;
-  HwPrincipalQueue queues[QUEUES_MAX];
+  HwRouteQueue *queues[QUEUES_MAX]; /* owned */
   HwQueueNode nodes[NODES_MAX];
   guint n_nodes;
 } Ring;
@@ -38,7 +38,26 @@ ring_init (Ring *ring)
   ring->scheduler = (HwScheduler){ 0 };
   ring->n_nodes = 0;
   for (guint i = 0; i < QUEUES_MAX; i++)
-    queue_init (&ring->queues[i], NULL);
+    ring->queues[i] = g_object_new (hw_route_queue_get_type (), NULL);
+}
+
+static void
+ring_clear (Ring *ring)
+{
+  for (guint i = 0; i < QUEUES_MAX; i++)
+    g_clear_object (&ring->queues[i]);
+}
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Ring, ring_clear)
+
+static char
+ring_get_letter (const Ring *ring, const HwRouteQueue *queue)
+{
+  guint i = 0;
+
+  while (ring->queues[i] != queue)
+    i++;
+  return (char) ('A' + i);
 }
 
 static void
@@ -48,9 +67,9 @@ ring_push (Ring *ring, guint queue, gsize cost)
 
   g_assert_cmpuint (ring->n_nodes, <=, NODES_MAX);
   *node = (HwQueueNode){ .cost = cost };
-  queue_push (&ring->queues[queue], node);
-  if (ring->queues[queue].fifo.length == 1)
-    hw_scheduler_add (&ring->scheduler, &ring->queues[queue].turn);
+  queue_push (ring->queues[queue], node);
+  if (ring->queues[queue]->fifo.length == 1)
+    hw_scheduler_add (&ring->scheduler, &ring->queues[queue]->parent_instance);
 }
 
 /* The queues in the order in which a call serves them, as letters. */
@@ -59,17 +78,17 @@ ring_serve (Ring *ring, guint64 quantum, guint64 budget, guint max)
 {
   GString *text = g_string_new (NULL);
   HwSchedulerCall call = { .quantum = quantum, .budget = budget };
-  HwPrincipalQueue *queue;
+  HwRouteQueue *queue;
 
   while (text->len < max &&
-         (queue = (HwPrincipalQueue *) hw_scheduler_next (&ring->scheduler, &call)) != NULL)
+         (queue = (HwRouteQueue *) hw_scheduler_next (&ring->scheduler, &call)) != NULL)
     {
       HwQueueNode *node = queue_head (queue);
 
-      g_assert_true (hw_scheduler_next (&ring->scheduler, &call) == &queue->turn);
+      g_assert_true (hw_scheduler_next (&ring->scheduler, &call) == &queue->parent_instance);
       queue_remove (queue, node);
       hw_scheduler_emitted (&ring->scheduler, &call, node->cost, queue->fifo.length == 0);
-      g_string_append_c (text, (char) ('A' + (queue - ring->queues)));
+      g_string_append_c (text, ring_get_letter (ring, queue));
     }
   return g_string_free (text, FALSE);
 }
@@ -80,7 +99,7 @@ ring_order (Ring *ring)
   GString *text = g_string_new (NULL);
 
   for (GList *link = ring->scheduler.ring.head; link != NULL; link = link->next)
-    g_string_append_c (text, (char) ('A' + ((HwPrincipalQueue *) link->data - ring->queues)));
+    g_string_append_c (text, ring_get_letter (ring, link->data));
   return g_string_free (text, FALSE);
 }
 
@@ -119,7 +138,7 @@ test_quantum (void)
 static void
 test_blocked_drains_add_nothing (void)
 {
-  Ring ring;
+  g_auto (Ring) ring = { 0 };
 
   ring_init (&ring);
   for (guint i = 0; i < 3; i++)
@@ -134,7 +153,7 @@ test_blocked_drains_add_nothing (void)
 
       g_assert_null (hw_scheduler_next (&ring.scheduler, &call));
       for (guint k = 0; k < 3; k++)
-        g_assert_cmpuint (ring.queues[k].turn.deficit, <=, 5000 + 4096);
+        g_assert_cmpuint (ring.queues[k]->parent_instance.deficit, <=, 5000 + 4096);
     }
   assert_text (ring_serve (&ring, 4096, G_MAXUINT64, 10), "ABC");
 }
@@ -143,7 +162,7 @@ test_blocked_drains_add_nothing (void)
 static void
 test_order_after_suspension (void)
 {
-  Ring ring;
+  g_auto (Ring) ring = { 0 };
 
   ring_init (&ring);
   ring_push (&ring, 3, 10);
@@ -153,16 +172,16 @@ test_order_after_suspension (void)
   /* D goes out; A and C do not fit the 90 that are left; B's head exceeds its deficit twice. */
   assert_text (ring_serve (&ring, 300, 100, 10), "D");
   assert_text (ring_order (&ring), "ACB");
-  g_assert_true (ring.queues[0].turn.is_in_turn);
-  g_assert_false (ring.queues[1].turn.is_in_turn);
-  g_assert_true (ring.queues[2].turn.is_in_turn);
+  g_assert_true (ring.queues[0]->parent_instance.is_in_turn);
+  g_assert_false (ring.queues[1]->parent_instance.is_in_turn);
+  g_assert_true (ring.queues[2]->parent_instance.is_in_turn);
   assert_text (ring_serve (&ring, 300, G_MAXUINT64, 10), "ACB");
 }
 
 static void
 test_turn_is_kept (void)
 {
-  Ring ring;
+  g_auto (Ring) ring = { 0 };
 
   ring_init (&ring);
   for (guint i = 0; i < 4; i++)
@@ -179,7 +198,7 @@ test_turn_is_kept (void)
 static void
 test_budget_reached_in_turn (void)
 {
-  Ring ring;
+  g_auto (Ring) ring = { 0 };
 
   ring_init (&ring);
   for (guint i = 0; i < 4; i++)
@@ -196,7 +215,7 @@ test_budget_reached_in_turn (void)
 static void
 test_first_is_always_sent (void)
 {
-  Ring ring;
+  g_auto (Ring) ring = { 0 };
 
   ring_init (&ring);
   ring_push (&ring, 0, 100000);

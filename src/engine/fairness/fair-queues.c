@@ -13,6 +13,10 @@
 /* Stale ids that one push removes from one lane, so that a publish does bounded work. */
 #define TRIM_MAX 32
 
+/* The pool keeps only this many queues while no event waits. Their memory is not counted then,
+ * because a subscriber that has read everything must not be ended for lack of memory. */
+#define IDLE_POOL_MAX 8
+
 /* A lane is a sequence of events in id order. Memory is always taken from its oldest held event,
  * so all ids in `backlog` precede all events in `held`. */
 typedef struct
@@ -29,10 +33,11 @@ enum
   N_LANES
 };
 
-/* A queue exists exactly while it has an event. */
+/* The principal queue of HwFairQueues, which own it. */
 typedef struct
 {
-  HwTurn turn;
+  HwPrincipalQueue parent_instance;
+
   HwPrincipal *principal; /* owned, nullable: NULL for a shared queue */
   guint slot;             /* of a shared queue */
   Lane lanes[N_LANES];
@@ -41,17 +46,23 @@ typedef struct
   guint64 first_id;     /* of the gap or the next event */
   GSequenceIter *place; /* in `by_first_id` */
   GList sweep;
-} Queue;
+} HwFairQueue;
+
+typedef HwPrincipalQueueClass HwFairQueueClass;
+
+static GType hw_fair_queue_get_type (void);
+G_DEFINE_FINAL_TYPE (HwFairQueue, hw_fair_queue, HW_TYPE_PRINCIPAL_QUEUE)
 
 struct _HwFairQueues
 {
   HwRouteOptions options;
   HwGapReason reason;
   HwScheduler scheduler;
-  GHashTable *queues; /* owned: HwPrincipal → Queue */
-  Queue *shared[SHARED_QUEUES];
-  GSequence *by_first_id; /* owned: Queue */
-  GQueue sweep;           /* Queue: the first is trimmed next */
+  GHashTable *queues; /* owned: HwPrincipal → HwFairQueue */
+  HwFairQueue *shared[SHARED_QUEUES];
+  GSequence *by_first_id; /* owned: HwFairQueue */
+  GQueue sweep;           /* HwFairQueue: the first is trimmed next */
+  HwQueuePool pool;
   HwWeights weights;
   HwGap *gap; /* owned, nullable: of queues that are gone */
   HwFairStats stats;
@@ -70,7 +81,7 @@ lane_first_id (const Lane *self)
 }
 
 static Lane *
-next_lane (Queue *queue)
+next_lane (HwFairQueue *queue)
 {
   gboolean is_spared =
     lane_first_id (&queue->lanes[SPARED]) < lane_first_id (&queue->lanes[ORDINARY]);
@@ -79,51 +90,98 @@ next_lane (Queue *queue)
 }
 
 static guint
-count_held (const Queue *queue)
+count_held (const HwFairQueue *queue)
 {
   return queue->lanes[ORDINARY].held.length + queue->lanes[SPARED].held.length;
 }
 
 static guint64
-count_events (const Queue *queue)
+count_events (const HwFairQueue *queue)
 {
   return count_held (queue) + queue->lanes[ORDINARY].backlog.length +
          queue->lanes[SPARED].backlog.length;
 }
 
+static HwPrincipalStat
+get_stat (const HwPrincipalQueue *principal_queue)
+{
+  const HwFairQueue *queue = (const HwFairQueue *) principal_queue;
+
+  return (HwPrincipalStat){
+    .principal = queue->principal,
+    .events = (guint) MIN (count_events (queue), G_MAXUINT),
+    .bytes = queue->weight.bytes,
+    .lost = queue->gap != NULL ? queue->gap->count : 0,
+    .oldest_id = queue->weight.first_id,
+  };
+}
+
+static void
+clear_queue (HwFairQueue *queue)
+{
+  for (guint i = 0; i < N_LANES; i++)
+    {
+      hw_backlog_clear (&queue->lanes[i].backlog);
+      g_queue_clear_full (&queue->lanes[i].held, (GDestroyNotify) hw_event_unref);
+    }
+  g_clear_pointer (&queue->gap, hw_gap_free);
+  g_clear_pointer (&queue->principal, hw_principal_unref);
+}
+
+static void
+finalize_queue (GObject *object)
+{
+  clear_queue ((HwFairQueue *) object);
+  G_OBJECT_CLASS (hw_fair_queue_parent_class)->finalize (object);
+}
+
+static void
+hw_fair_queue_class_init (HwFairQueueClass *klass)
+{
+  G_OBJECT_CLASS (klass)->finalize = finalize_queue;
+  klass->get_stat = get_stat;
+}
+
+static void
+hw_fair_queue_init (HwFairQueue *queue)
+{
+  queue->sweep.data = queue;
+}
+
 static int
 compare_first_ids (gconstpointer a, gconstpointer b, gpointer user_data)
 {
-  guint64 first = ((const Queue *) a)->first_id;
-  guint64 second = ((const Queue *) b)->first_id;
+  guint64 first = ((const HwFairQueue *) a)->first_id;
+  guint64 second = ((const HwFairQueue *) b)->first_id;
 
   return (first > second) - (first < second);
 }
 
-static Queue *
+static HwFairQueue *
 add_queue (HwFairQueues *self, const HwEvent *first, HwPrincipalClass class)
 {
-  Queue *queue = g_new0 (Queue, 1);
+  HwFairQueue *queue = hw_queue_pool_take (&self->pool);
 
-  queue->turn.class = class;
-  queue->turn.cost = hw_event_get_cost (first);
-  hw_scheduler_add (&self->scheduler, &queue->turn);
+  if (queue == NULL)
+    queue = g_object_new (hw_fair_queue_get_type (), NULL);
+  queue->parent_instance.class = class;
+  queue->parent_instance.cost = hw_event_get_cost (first);
+  hw_scheduler_add (&self->scheduler, &queue->parent_instance);
   hw_weight_init (&queue->weight, queue);
   /* Ids only grow, so the new queue sorts last. */
   queue->first_id = queue->weight.first_id = first->id;
   queue->place = g_sequence_append (self->by_first_id, queue);
-  queue->sweep.data = queue;
   g_queue_push_tail_link (&self->sweep, &queue->sweep);
   return queue;
 }
 
 /* A principal keeps using a shared queue while that exists, or its events could overtake each
  * other. */
-static Queue *
+static HwFairQueue *
 ensure_queue (HwFairQueues *self, const HwEvent *event)
 {
   HwPrincipal *principal = event->principal;
-  Queue *queue = g_hash_table_lookup (self->queues, principal);
+  HwFairQueue *queue = g_hash_table_lookup (self->queues, principal);
   guint slot;
 
   if (queue != NULL)
@@ -143,22 +201,9 @@ ensure_queue (HwFairQueues *self, const HwEvent *event)
   return queue;
 }
 
-static void
-free_queue (Queue *queue)
-{
-  for (guint i = 0; i < N_LANES; i++)
-    {
-      hw_backlog_clear (&queue->lanes[i].backlog);
-      g_queue_clear_full (&queue->lanes[i].held, (GDestroyNotify) hw_event_unref);
-    }
-  g_clear_pointer (&queue->gap, hw_gap_free);
-  g_clear_pointer (&queue->principal, hw_principal_unref);
-  g_free (queue);
-}
-
 /* Precondition: @queue is empty and has left the scheduler. */
 static void
-remove_queue (HwFairQueues *self, Queue *queue)
+remove_queue (HwFairQueues *self, HwFairQueue *queue)
 {
   self->gap = hw_gap_merge (self->gap, g_steal_pointer (&queue->gap));
   if (queue->principal != NULL)
@@ -167,16 +212,19 @@ remove_queue (HwFairQueues *self, Queue *queue)
     self->shared[queue->slot] = NULL;
   g_sequence_remove (queue->place);
   g_queue_unlink (&self->sweep, &queue->sweep);
-  free_queue (queue);
+  clear_queue (queue);
+  hw_queue_pool_add (&self->pool, &queue->parent_instance);
+  if (self->scheduler.ring.length == 0)
+    hw_queue_pool_trim (&self->pool, IDLE_POOL_MAX);
 }
 
 /* Call this when the front of @queue has changed. Precondition: it has an event. */
 static void
-update_front (Queue *queue)
+update_front (HwFairQueue *queue)
 {
   Lane *lane = next_lane (queue);
 
-  queue->turn.cost =
+  queue->parent_instance.cost =
     lane->backlog.length > 0 ? lane->backlog.first.size : hw_event_get_cost (lane->held.head->data);
   queue->weight.first_id = lane_first_id (lane);
   queue->first_id =
@@ -204,7 +252,7 @@ pop_backlog (HwFairQueues *self, Lane *lane)
 }
 
 static void
-hold (HwFairQueues *self, Queue *queue, HwEvent *event)
+hold (HwFairQueues *self, HwFairQueue *queue, HwEvent *event)
 {
   gsize cost = hw_event_get_cost (event);
   gboolean is_spared = hw_event_is_final (event) &&
@@ -220,7 +268,7 @@ hold (HwFairQueues *self, Queue *queue, HwEvent *event)
 
 /* Returns: (transfer full): the oldest held event of @lane. */
 static HwEvent *
-release (HwFairQueues *self, Queue *queue, Lane *lane)
+release (HwFairQueues *self, HwFairQueue *queue, Lane *lane)
 {
   HwEvent *event = g_queue_pop_head (&lane->held);
   gsize cost = hw_event_get_cost (event);
@@ -234,7 +282,7 @@ release (HwFairQueues *self, Queue *queue, Lane *lane)
 }
 
 static void
-spill_lane (HwFairQueues *self, Queue *queue, Lane *lane)
+spill_lane (HwFairQueues *self, HwFairQueue *queue, Lane *lane)
 {
   g_autoptr (HwEvent) event = release (self, queue, lane);
 
@@ -243,25 +291,25 @@ spill_lane (HwFairQueues *self, Queue *queue, Lane *lane)
 
 /* Leaves the oldest held event of @queue to the log, a `final` one only if there is no other. */
 static void
-spill (HwFairQueues *self, Queue *queue)
+spill (HwFairQueues *self, HwFairQueue *queue)
 {
   spill_lane (self, queue,
               &queue->lanes[queue->lanes[ORDINARY].held.length > 0 ? ORDINARY : SPARED]);
 }
 
 /* Only queues above an equal share of the budget give up memory, as with eviction `fair`. */
-static Queue *
+static HwFairQueue *
 find_heaviest (HwFairQueues *self)
 {
   guint64 share =
     MIN (self->options.budget_bytes, self->stats.held_bytes - 1) / self->scheduler.ring.length;
-  Queue *queue = hw_weights_get_heaviest (&self->weights, share, NULL, TRUE);
+  HwFairQueue *queue = hw_weights_get_heaviest (&self->weights, share, NULL, TRUE);
 
   return queue != NULL ? queue : hw_weights_get_heaviest (&self->weights, share, NULL, FALSE);
 }
 
 static void
-keep_limits (HwFairQueues *self, Queue *sender)
+keep_limits (HwFairQueues *self, HwFairQueue *sender)
 {
   const HwRouteOptions *options = &self->options;
 
@@ -279,7 +327,7 @@ keep_limits (HwFairQueues *self, Queue *sender)
 
 /* Moves the first id of the backlog of @lane into the gap of @queue. */
 static void
-lose_first (HwFairQueues *self, Queue *queue, Lane *lane)
+lose_first (HwFairQueues *self, HwFairQueue *queue, Lane *lane)
 {
   HwBacklogEntry entry = lane->backlog.first;
   HwGap *gap = queue->gap;
@@ -297,21 +345,21 @@ lose_first (HwFairQueues *self, Queue *queue, Lane *lane)
   gap->bytes += entry.size;
   pop_backlog (self, lane);
   self->stats.count--;
-  self->stats.lost[queue->turn.class]++;
+  self->stats.lost[queue->parent_instance.class]++;
   if (queue->principal != NULL)
     hw_loss_tally_add (&self->lost_from, queue->principal);
 }
 
 /* Call this after losses. @queue may be gone afterwards. */
 static void
-settle (HwFairQueues *self, Queue *queue)
+settle (HwFairQueues *self, HwFairQueue *queue)
 {
   if (count_events (queue) > 0)
     {
       update_front (queue);
       return;
     }
-  hw_scheduler_remove (&self->scheduler, &queue->turn);
+  hw_scheduler_remove (&self->scheduler, &queue->parent_instance);
   remove_queue (self, queue);
 }
 
@@ -324,7 +372,7 @@ begins_with_loss (const HwBacklog *backlog, const HwFairLog *log)
 
 /* Without this, the ids would grow without bound while the subscriber does not read. */
 static void
-trim (HwFairQueues *self, Queue *queue, const HwFairLog *log)
+trim (HwFairQueues *self, HwFairQueue *queue, const HwFairLog *log)
 {
   guint64 count = self->stats.count;
 
@@ -353,7 +401,8 @@ void
 hw_fair_queues_free (HwFairQueues *self)
 {
   while (self->sweep.length > 0)
-    free_queue (g_queue_pop_head_link (&self->sweep)->data);
+    g_object_unref (g_queue_pop_head_link (&self->sweep)->data);
+  hw_queue_pool_trim (&self->pool, 0);
   g_hash_table_unref (self->queues);
   g_sequence_free (self->by_first_id);
   g_clear_pointer (&self->gap, hw_gap_free);
@@ -364,7 +413,7 @@ hw_fair_queues_free (HwFairQueues *self)
 void
 hw_fair_queues_push (HwFairQueues *self, HwEvent *event, const HwFairLog *log)
 {
-  Queue *queue = ensure_queue (self, event);
+  HwFairQueue *queue = ensure_queue (self, event);
   GList *other;
 
   self->stats.count++;
@@ -400,12 +449,12 @@ hw_fair_queues_begin (const HwFairQueues *self,
 HwFairNext
 hw_fair_queues_next (HwFairQueues *self, HwSchedulerCall *call)
 {
-  Queue *queue;
+  HwFairQueue *queue;
   Lane *lane;
 
   if (self->gap != NULL)
     return (HwFairNext){ .has_gap = TRUE };
-  queue = (Queue *) hw_scheduler_next (&self->scheduler, call);
+  queue = (HwFairQueue *) hw_scheduler_next (&self->scheduler, call);
   if (queue == NULL)
     return (HwFairNext){ 0 };
   lane = next_lane (queue);
@@ -423,7 +472,7 @@ hw_fair_queues_pop_gap (HwFairQueues *self, const HwSchedulerCall *call)
 
   if (gap == NULL)
     {
-      Queue *queue = call->at->data;
+      HwFairQueue *queue = call->at->data;
 
       gap = g_steal_pointer (&queue->gap);
       update_front (queue);
@@ -434,7 +483,7 @@ hw_fair_queues_pop_gap (HwFairQueues *self, const HwSchedulerCall *call)
 void
 hw_fair_queues_pop_event (HwFairQueues *self, HwSchedulerCall *call)
 {
-  Queue *queue = call->at->data;
+  HwFairQueue *queue = call->at->data;
   Lane *lane = next_lane (queue);
   gboolean is_last = count_events (queue) == 1;
 
@@ -443,7 +492,7 @@ hw_fair_queues_pop_event (HwFairQueues *self, HwSchedulerCall *call)
   else
     hw_event_unref (release (self, queue, lane));
   self->stats.count--;
-  hw_scheduler_emitted (&self->scheduler, call, queue->turn.cost, is_last);
+  hw_scheduler_emitted (&self->scheduler, call, queue->parent_instance.cost, is_last);
   if (is_last)
     remove_queue (self, queue);
   else
@@ -453,7 +502,7 @@ hw_fair_queues_pop_event (HwFairQueues *self, HwSchedulerCall *call)
 void
 hw_fair_queues_lose_event (HwFairQueues *self, const HwSchedulerCall *call)
 {
-  Queue *queue = call->at->data;
+  HwFairQueue *queue = call->at->data;
   Lane *lane = next_lane (queue);
 
   if (lane->backlog.length == 0)
@@ -477,7 +526,7 @@ hw_fair_queues_get_resume_id (const HwFairQueues *self, guint64 last_id)
     last_id = MIN (last_id, self->gap->place.id - 1);
   if (self->stats.count > 0)
     {
-      const Queue *oldest = g_sequence_get (g_sequence_get_begin_iter (self->by_first_id));
+      const HwFairQueue *oldest = g_sequence_get (g_sequence_get_begin_iter (self->by_first_id));
 
       last_id = MIN (last_id, oldest->first_id - 1);
     }
@@ -490,7 +539,8 @@ hw_fair_queues_get_stats (const HwFairQueues *self)
   HwFairStats stats = self->stats;
 
   stats.n_queues = self->scheduler.ring.length;
-  stats.index_bytes += stats.n_queues * sizeof (Queue);
+  if (stats.n_queues > 0)
+    stats.index_bytes += (stats.n_queues + self->pool.length) * sizeof (HwFairQueue);
   memcpy (stats.starved, self->scheduler.starved, sizeof stats.starved);
   return stats;
 }
@@ -504,31 +554,5 @@ hw_fair_queues_get_loss_tally (const HwFairQueues *self)
 void
 hw_fair_queues_list_principals (const HwFairQueues *self, GArray *stats)
 {
-  HwPrincipal *of_gap = self->gap != NULL ? self->gap->principal : NULL;
-
-  /* A principal may have lost all its events, and have no queue any more. */
-  if (of_gap != NULL && !g_hash_table_contains (self->queues, of_gap))
-    {
-      HwPrincipalStat stat = { .principal = hw_principal_ref (of_gap), .lost = self->gap->count };
-
-      g_array_append_val (stats, stat);
-    }
-  for (const GList *link = self->scheduler.ring.head; link != NULL; link = link->next)
-    {
-      const Queue *queue = link->data;
-      HwPrincipalStat stat = {
-        .principal = queue->principal,
-        .events = (guint) MIN (count_events (queue), G_MAXUINT),
-        .bytes = queue->weight.bytes,
-        .lost = queue->gap != NULL ? queue->gap->count : 0,
-        .oldest_id = queue->weight.first_id,
-      };
-
-      if (stat.principal == NULL)
-        continue;
-      if (stat.principal == of_gap)
-        stat.lost += self->gap->count;
-      hw_principal_ref (stat.principal);
-      g_array_append_val (stats, stat);
-    }
+  hw_scheduler_list_principals (&self->scheduler, self->gap, stats);
 }

@@ -20,7 +20,7 @@ typedef struct
   guint64 count;       /* events that wait */
   guint64 held;        /* of these are in memory */
   guint64 held_bytes;  /* their cost */
-  guint64 index_bytes; /* memory of the queues and their ids */
+  guint64 index_bytes; /* memory of the queues, their ids and the pool; 0 if no event waits */
   guint n_queues;
   guint64 lost[HW_N_PRINCIPAL_CLASSES];
   guint64 starved[HW_N_PRINCIPAL_CLASSES];

@@ -14,9 +14,8 @@
  * is none, the queue has the gap; if the queue is gone, the route. Each of them has at most one
  * gap, so the events that wait bound the number of gaps. */
 
-/* Free nodes and queues that wait for the next burst. */
-#define FREE_NODES_MAX  256
-#define FREE_QUEUES_MAX 64
+/* Free nodes that wait for the next burst. */
+#define FREE_NODES_MAX 256
 
 /* --- Options -------------------------------------------------------------------------------- */
 
@@ -63,32 +62,51 @@ low_water_replace (HwLowWater *self, HwPlace *old, HwPlace *place)
 
 /* --- The queue of a principal --------------------------------------------------------------- */
 
+typedef HwPrincipalQueueClass HwRouteQueueClass;
+
+static GType hw_route_queue_get_type (void);
+G_DEFINE_FINAL_TYPE (HwRouteQueue, hw_route_queue, HW_TYPE_PRINCIPAL_QUEUE)
+
 static inline HwQueueNode *
-queue_head (const HwPrincipalQueue *self)
+queue_head (const HwRouteQueue *self)
 {
   return self->fifo.head->data;
 }
 
-/* @principal: (nullable). */
-static void
-queue_init (HwPrincipalQueue *self, HwPrincipal *principal)
+static HwPrincipalStat
+queue_get_stat (const HwPrincipalQueue *queue)
 {
-  *self = (HwPrincipalQueue){
-    .principal = principal,
-    .turn.class = principal != NULL ? principal->class : HW_PRINCIPAL_USER,
+  const HwRouteQueue *self = (const HwRouteQueue *) queue;
+
+  return (HwPrincipalStat){
+    .principal = self->principal,
+    .events = self->fifo.length,
+    .bytes = self->weight.bytes,
+    .lost = self->untold,
+    .oldest_id = queue_head (self)->place.id,
   };
-  hw_weight_init (&self->weight, self);
+}
+
+static void
+hw_route_queue_class_init (HwRouteQueueClass *klass)
+{
+  klass->get_stat = queue_get_stat;
+}
+
+static void
+hw_route_queue_init (HwRouteQueue *self)
+{
 }
 
 /* Appends @node, whose event, cost and is_spared are set. */
 static void
-queue_push (HwPrincipalQueue *self, HwQueueNode *node)
+queue_push (HwRouteQueue *self, HwQueueNode *node)
 {
   node->queue = self;
   node->fifo.data = node;
   hw_queue_push (&self->fifo, &node->fifo);
   if (self->fifo.length == 1)
-    self->turn.cost = node->cost;
+    self->parent_instance.cost = node->cost;
   self->weight.bytes += node->cost;
   if (node->is_spared)
     self->weight.spared_bytes += node->cost;
@@ -98,7 +116,7 @@ queue_push (HwPrincipalQueue *self, HwQueueNode *node)
 
 /* Removes @node from any position. */
 static void
-queue_remove (HwPrincipalQueue *self, HwQueueNode *node)
+queue_remove (HwRouteQueue *self, HwQueueNode *node)
 {
   /* `ordinary` only moves towards the end, so the loop passes each spared event once. */
   if (self->ordinary == &node->fifo)
@@ -107,7 +125,7 @@ queue_remove (HwPrincipalQueue *self, HwQueueNode *node)
     while (self->ordinary != NULL && ((HwQueueNode *) self->ordinary->data)->is_spared);
   hw_queue_unlink (&self->fifo, &node->fifo);
   if (self->fifo.length > 0)
-    self->turn.cost = queue_head (self)->cost;
+    self->parent_instance.cost = queue_head (self)->cost;
   self->weight.bytes -= node->cost;
   if (node->is_spared)
     self->weight.spared_bytes -= node->cost;
@@ -122,7 +140,7 @@ queue_remove (HwPrincipalQueue *self, HwQueueNode *node)
 typedef struct _HwPrincipalMapSlot
 {
   const HwPrincipal *principal; /* NULL: free */
-  HwPrincipalQueue *queue;
+  HwRouteQueue *queue;
 } Slot;
 
 /* The multiplication spreads addresses, whose low bits are equal and whose neighbours would
@@ -155,7 +173,7 @@ map_find (const HwPrincipalMap *self, const HwPrincipal *principal)
 }
 
 /* Returns: (nullable). */
-static HwPrincipalQueue *
+static HwRouteQueue *
 map_lookup (const HwPrincipalMap *self, const HwPrincipal *principal)
 {
   return self->slots != NULL ? self->slots[map_find (self, principal)].queue : NULL;
@@ -177,7 +195,7 @@ map_resize (HwPrincipalMap *self, gsize n_slots)
 
 /* Returns where the queue of @principal stands, until the map changes. The caller replaces a NULL
  * there by a new queue. @principal: lives at least until map_remove(). */
-static HwPrincipalQueue **
+static HwRouteQueue **
 map_place (HwPrincipalMap *self, const HwPrincipal *principal)
 {
   Slot *slot;
@@ -259,40 +277,30 @@ node_free (HwRoute *self, HwQueueNode *node)
   self->n_free_nodes++;
 }
 
-static HwPrincipalQueue *
+/* @principal: (nullable). */
+static HwRouteQueue *
 queue_new (HwRoute *self, HwPrincipal *principal)
 {
-  GList *link = self->free_queues;
-  HwPrincipalQueue *queue;
+  HwRouteQueue *queue = hw_queue_pool_take (&self->free_queues);
 
-  if (link == NULL)
-    queue = g_new (HwPrincipalQueue, 1);
-  else
-    {
-      self->free_queues = link->next;
-      self->n_free_queues--;
-      queue = link->data;
-    }
-  queue_init (queue, principal);
-  hw_scheduler_add (&self->scheduler, &queue->turn);
+  if (queue == NULL)
+    queue = g_object_new (hw_route_queue_get_type (), NULL);
+  queue->parent_instance.class = principal != NULL ? principal->class : HW_PRINCIPAL_USER;
+  queue->principal = principal;
+  queue->untold = 0;
+  hw_weight_init (&queue->weight, queue);
+  hw_scheduler_add (&self->scheduler, &queue->parent_instance);
   return queue;
 }
 
 static void
-queue_free (HwRoute *self, HwPrincipalQueue *queue)
+queue_free (HwRoute *self, HwRouteQueue *queue)
 {
   g_assert (queue->fifo.length == 0 && queue->gap == NULL);
-  if (self->n_free_queues == FREE_QUEUES_MAX)
-    {
-      g_free (queue);
-      return;
-    }
-  queue->turn.link = (GList){ .data = queue, .next = self->free_queues };
-  self->free_queues = &queue->turn.link;
-  self->n_free_queues++;
+  hw_queue_pool_add (&self->free_queues, &queue->parent_instance);
 }
 
-static HwPrincipalQueue *
+static HwRouteQueue *
 lookup (const HwRoute *self, const HwPrincipal *principal)
 {
   if (self->overflow != NULL && g_hash_table_contains (self->overflowed, principal))
@@ -302,16 +310,16 @@ lookup (const HwRoute *self, const HwPrincipal *principal)
 
 /* A principal uses the overflow queue as long as one of its events waits there. Otherwise its next
  * event would overtake them. */
-static HwPrincipalQueue *
+static HwRouteQueue *
 ensure_queue (HwRoute *self, HwPrincipal *principal)
 {
-  HwPrincipalQueue *queue;
+  HwRouteQueue *queue;
 
   if (self->overflow != NULL && g_hash_table_contains (self->overflowed, principal))
     return self->overflow;
   if (self->queues.length < self->options.principals)
     {
-      HwPrincipalQueue **place = map_place (&self->queues, principal);
+      HwRouteQueue **place = map_place (&self->queues, principal);
 
       if (*place == NULL)
         *place = queue_new (self, principal);
@@ -380,7 +388,7 @@ count_loss (HwRoute *self, const HwEvent *event, HwGapReason reason)
 
 /* Precondition: @queue is empty and has left the scheduler. The route takes over its gap. */
 static void
-remove_queue (HwRoute *self, HwPrincipalQueue *queue)
+remove_queue (HwRoute *self, HwRouteQueue *queue)
 {
   if (queue->gap != NULL)
     put_gap (self, &self->gap, g_steal_pointer (&queue->gap));
@@ -396,7 +404,7 @@ remove_queue (HwRoute *self, HwPrincipalQueue *queue)
 static void
 unlink_node (HwRoute *self, HwQueueNode *node)
 {
-  HwPrincipalQueue *queue = node->queue;
+  HwRouteQueue *queue = node->queue;
 
   queue_remove (queue, node);
   hw_queue_unlink (node->is_spared ? &self->spared : &self->ordinary, &node->arrival);
@@ -416,7 +424,7 @@ unlink_node (HwRoute *self, HwQueueNode *node)
 static void
 lose (HwRoute *self, HwQueueNode *node, HwGapReason reason, const HwEvent *event)
 {
-  HwPrincipalQueue *queue = node->queue;
+  HwRouteQueue *queue = node->queue;
   GList *next = node->fifo.next;
   gboolean is_gone;
   HwGap **slot;
@@ -425,7 +433,7 @@ lose (HwRoute *self, HwQueueNode *node, HwGapReason reason, const HwEvent *event
   is_gone = queue->fifo.length == 0;
   if (is_gone)
     {
-      hw_scheduler_remove (&self->scheduler, &queue->turn);
+      hw_scheduler_remove (&self->scheduler, &queue->parent_instance);
       slot = &self->gap;
     }
   else
@@ -456,7 +464,7 @@ lose (HwRoute *self, HwQueueNode *node, HwGapReason reason, const HwEvent *event
 static void
 refuse (HwRoute *self, HwEvent *event, HwGapReason reason)
 {
-  HwPrincipalQueue *queue = lookup (self, event->principal);
+  HwRouteQueue *queue = lookup (self, event->principal);
   HwGap **slot = queue != NULL ? &queue->gap : &self->gap;
 
   if (queue != NULL)
@@ -496,7 +504,7 @@ oldest_of_all (const HwRoute *self)
 }
 
 static HwQueueNode *
-oldest_of (const HwPrincipalQueue *queue)
+oldest_of (const HwRouteQueue *queue)
 {
   const GList *link = queue->ordinary != NULL ? queue->ordinary : queue->fifo.head;
 
@@ -505,14 +513,14 @@ oldest_of (const HwPrincipalQueue *queue)
 
 /* Principals that share the budget. @sender: (nullable): NULL if he has no queue yet. */
 static guint
-count_shares (const HwRoute *self, const HwPrincipalQueue *sender)
+count_shares (const HwRoute *self, const HwRouteQueue *sender)
 {
   return self->scheduler.ring.length + (sender == NULL ? 1 : 0);
 }
 
 /* TRUE: the sender is heavier than @other (nullable), with the new event in his @sender_bytes. */
 static gboolean
-sender_pays (const HwPrincipalQueue *sender, guint64 sender_bytes, const HwPrincipalQueue *other)
+sender_pays (const HwRouteQueue *sender, guint64 sender_bytes, const HwRouteQueue *other)
 {
   if (other == NULL || sender_bytes != other->weight.bytes)
     return other == NULL || sender_bytes > other->weight.bytes;
@@ -521,12 +529,12 @@ sender_pays (const HwPrincipalQueue *sender, guint64 sender_bytes, const HwPrinc
 
 /* Returns: (nullable): NULL: only the new event itself is over its share. */
 static HwQueueNode *
-fair_victim (HwRoute *self, const HwPrincipalQueue *sender, gsize cost)
+fair_victim (HwRoute *self, const HwRouteQueue *sender, gsize cost)
 {
   const HwWeight *own = sender != NULL ? &sender->weight : NULL;
   guint64 share = self->options.budget_bytes / count_shares (self, sender);
   guint64 sender_bytes = (own != NULL ? own->bytes : 0) + cost;
-  HwPrincipalQueue *other = hw_weights_get_heaviest (self->weights, share, own, TRUE);
+  HwRouteQueue *other = hw_weights_get_heaviest (self->weights, share, own, TRUE);
 
   if (own != NULL && sender_bytes > share && sender_pays (sender, sender_bytes, other))
     {
@@ -541,7 +549,7 @@ fair_victim (HwRoute *self, const HwPrincipalQueue *sender, gsize cost)
 }
 
 static HwQueueNode *
-victim_of_budget (HwRoute *self, const HwPrincipalQueue *sender, gsize cost)
+victim_of_budget (HwRoute *self, const HwRouteQueue *sender, gsize cost)
 {
   if (self->options.eviction == HW_EVICTION_FAIR)
     return fair_victim (self, sender, cost);
@@ -550,7 +558,7 @@ victim_of_budget (HwRoute *self, const HwPrincipalQueue *sender, gsize cost)
 
 /* With `fair`, a sender that holds more than an equal share of the events loses one of his own. */
 static HwQueueNode *
-victim_of_count (HwRoute *self, const HwPrincipalQueue *sender)
+victim_of_count (HwRoute *self, const HwRouteQueue *sender)
 {
   if (self->options.eviction == HW_EVICTION_FAIR && sender != NULL &&
       sender->fifo.length >= self->options.messages / count_shares (self, sender))
@@ -567,7 +575,7 @@ make_room (HwRoute *self, const HwEvent *event, guint *n_evicted)
   while (is_over_budget (self, cost) || self->count >= self->options.messages)
     {
       gboolean is_budget = is_over_budget (self, cost);
-      const HwPrincipalQueue *sender = lookup (self, event->principal);
+      const HwRouteQueue *sender = lookup (self, event->principal);
       HwQueueNode *victim =
         is_budget ? victim_of_budget (self, sender, cost) : victim_of_count (self, sender);
 
@@ -582,7 +590,7 @@ make_room (HwRoute *self, const HwEvent *event, guint *n_evicted)
 /* --- Adding --------------------------------------------------------------------------------- */
 
 static gboolean
-is_spared (const HwRoute *self, const HwPrincipalQueue *queue, const HwEvent *event)
+is_spared (const HwRoute *self, const HwRouteQueue *queue, const HwEvent *event)
 {
   return hw_event_is_final (event) &&
          queue->weight.spared_bytes + hw_event_get_cost (event) <= self->options.budget_bytes / 8;
@@ -592,7 +600,7 @@ static HwQueueNode *
 push (HwRoute *self, HwEvent *event)
 {
   HwPrincipal *principal = event->principal;
-  HwPrincipalQueue *queue = ensure_queue (self, principal);
+  HwRouteQueue *queue = ensure_queue (self, principal);
   HwQueueNode *node = node_new (self);
 
   node->event = hw_event_ref (event);
@@ -619,7 +627,7 @@ push (HwRoute *self, HwEvent *event)
 static void
 keep_principal_cap (HwRoute *self, HwQueueNode *newest, guint *n_evicted)
 {
-  HwPrincipalQueue *queue = newest->queue;
+  HwRouteQueue *queue = newest->queue;
   HwQueueNode *victim;
 
   if (queue->fifo.length <= self->options.principal_messages)
@@ -662,12 +670,12 @@ hw_route_begin (const HwRoute *self, guint64 budget, guint64 served, gboolean ha
 HwRouteNext
 hw_route_next (HwRoute *self, HwSchedulerCall *call)
 {
-  HwPrincipalQueue *queue;
+  HwRouteQueue *queue;
   HwQueueNode *node;
 
   if (self->gap != NULL)
     return (HwRouteNext){ .gap = self->gap };
-  queue = (HwPrincipalQueue *) hw_scheduler_next (&self->scheduler, call);
+  queue = (HwRouteQueue *) hw_scheduler_next (&self->scheduler, call);
   if (queue == NULL)
     return (HwRouteNext){ NULL };
   node = queue_head (queue);
@@ -683,7 +691,7 @@ hw_route_pop_gap (HwRoute *self, HwSchedulerCall *call)
 
   if (gap == NULL)
     {
-      HwPrincipalQueue *queue = call->at->data;
+      HwRouteQueue *queue = call->at->data;
 
       gap = g_steal_pointer (&queue_head (queue)->gap);
       queue->untold -= gap->count;
@@ -695,7 +703,7 @@ hw_route_pop_gap (HwRoute *self, HwSchedulerCall *call)
 HwEvent *
 hw_route_pop_event (HwRoute *self, HwSchedulerCall *call)
 {
-  HwPrincipalQueue *queue = call->at->data;
+  HwRouteQueue *queue = call->at->data;
   HwQueueNode *node = queue_head (queue);
   HwEvent *event = node->event;
 
@@ -740,34 +748,9 @@ list_overflow (const HwRoute *self, GArray *stats)
 void
 hw_route_list_principals (const HwRoute *self, GArray *stats)
 {
-  gboolean is_told = self->gap == NULL || self->gap->principal == NULL;
-
-  for (GList *link = self->scheduler.ring.head; link != NULL; link = link->next)
-    {
-      HwPrincipalQueue *queue = link->data;
-      HwPrincipalStat stat = { queue->principal, queue->fifo.length, queue->weight.bytes,
-                               queue->untold, 0 };
-
-      if (queue->principal == NULL)
-        continue;
-      stat.oldest_id = queue_head (queue)->place.id;
-      hw_principal_ref (stat.principal);
-      if (!is_told && self->gap->principal == queue->principal)
-        {
-          stat.lost += self->gap->count;
-          is_told = TRUE;
-        }
-      g_array_append_val (stats, stat);
-    }
   if (self->overflow != NULL)
     list_overflow (self, stats);
-  /* A principal may have lost all its events, and have no queue any more. */
-  if (!is_told)
-    {
-      HwPrincipalStat stat = { hw_principal_ref (self->gap->principal), 0, 0, self->gap->count, 0 };
-
-      g_array_append_val (stats, stat);
-    }
+  hw_scheduler_list_principals (&self->scheduler, self->gap, stats);
 }
 
 /* --- Clearing ------------------------------------------------------------------------------- */
@@ -779,14 +762,14 @@ hw_route_drop (HwRoute *self)
 
   while ((link = self->scheduler.ring.head) != NULL)
     {
-      HwPrincipalQueue *queue = link->data;
+      HwRouteQueue *queue = link->data;
       HwQueueNode *node = queue_head (queue);
 
       g_clear_pointer (&node->gap, hw_gap_free);
       unlink_node (self, node);
       if (queue->fifo.length == 0)
         {
-          hw_scheduler_remove (&self->scheduler, &queue->turn);
+          hw_scheduler_remove (&self->scheduler, &queue->parent_instance);
           g_clear_pointer (&queue->gap, hw_gap_free);
           remove_queue (self, queue);
         }
@@ -808,14 +791,8 @@ hw_route_clear (HwRoute *self)
       self->free_nodes = self->free_nodes->next;
       g_free (node);
     }
-  while (self->free_queues != NULL)
-    {
-      HwPrincipalQueue *queue = self->free_queues->data;
-
-      self->free_queues = self->free_queues->next;
-      g_free (queue);
-    }
-  self->n_free_nodes = self->n_free_queues = 0;
+  self->n_free_nodes = 0;
+  hw_queue_pool_trim (&self->free_queues, 0);
   map_clear (&self->queues);
   hw_loss_tally_clear (&self->lost_from);
   g_clear_pointer (&self->overflowed, g_hash_table_unref);

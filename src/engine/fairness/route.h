@@ -25,16 +25,6 @@ typedef struct
 
 void hw_route_options_init (HwRouteOptions *self, const HwLimits *limits);
 
-/* How one principal stands in a route. */
-typedef struct
-{
-  HwPrincipal *principal; /* owned by the array */
-  guint events;
-  guint64 bytes;     /* cost */
-  guint64 lost;      /* events that the reader has not been told of */
-  guint64 oldest_id; /* 0: no event waits */
-} HwPrincipalStat;
-
 /* An answer about principals has at most so many entries. */
 #define HW_PRINCIPALS_LISTED 1000
 
@@ -49,7 +39,7 @@ typedef struct
                                                     queue */
 } HwRouteStats;
 
-typedef struct _HwPrincipalQueue HwPrincipalQueue;
+typedef struct _HwRouteQueue HwRouteQueue;
 
 /* An event that waits in a route. The links are part of the node, so no move allocates memory. */
 typedef struct
@@ -57,23 +47,22 @@ typedef struct
   GList fifo;    /* in its queue; `data` is the node, as in `arrival` */
   GList arrival; /* in the route's list of ordinary or of spared events */
   HwPlace place;
-  HwPrincipalQueue *queue; /* borrowed: it holds the node */
-  HwEvent *event;          /* owned */
-  HwGap *gap;              /* owned, nullable: lost before this event, and told just before it */
+  HwRouteQueue *queue; /* borrowed: it holds the node */
+  HwEvent *event;      /* owned */
+  HwGap *gap;          /* owned, nullable: lost before this event, and told just before it */
   gsize cost;
   gboolean is_spared; /* flagged `final`, and within the bound of the flag */
 } HwQueueNode;
 
 /**
- * HwPrincipalQueue:
+ * HwRouteQueue:
  *
- * A queue holds the events of one principal that wait in a route, first in, first out. The
- * scheduler keeps the turn of the queue here too. A queue exists exactly while it holds an event.
- * Plain, owned by its route, because queues come and go with single events.
+ * The principal queue of a route, which holds its events first in, first out. Owned by its route.
  */
-struct _HwPrincipalQueue
+struct _HwRouteQueue
 {
-  HwTurn turn;
+  HwPrincipalQueue parent_instance;
+
   GQueue fifo;            /* HwQueueNode, by id */
   HwPrincipal *principal; /* borrowed from its events, nullable: NULL for the overflow queue */
   GList *ordinary;        /* link in `fifo` of the first event that eviction does not spare */
@@ -121,9 +110,9 @@ typedef struct
 typedef struct
 {
   HwRouteOptions options;
-  HwPrincipalMap queues;      /* owned queues of one principal each */
-  HwPrincipalQueue *overflow; /* owned, nullable: shared by principals that found no free queue */
-  GHashTable *overflowed;     /* owned, nullable: HwPrincipal (borrowed) → events in `overflow` */
+  HwPrincipalMap queues;  /* owned queues of one principal each */
+  HwRouteQueue *overflow; /* owned, nullable: shared by principals that found no free queue */
+  GHashTable *overflowed; /* owned, nullable: HwPrincipal (borrowed) → events in `overflow` */
   HwScheduler scheduler;
   HwWeights *weights; /* owned, nullable: eviction `fair` only */
   GQueue ordinary;    /* HwQueueNode by `arrival`, in the order of ids: eviction takes the first */
@@ -137,10 +126,9 @@ typedef struct
   guint64 losses[HW_N_GAP_REASONS][HW_N_PRINCIPAL_CLASSES];
   guint64 shared_losses[HW_N_PRINCIPAL_CLASSES];
   HwLossTally lost_from;
-  GList *free_nodes;  /* HwQueueNode by `fifo`, single links */
-  GList *free_queues; /* HwPrincipalQueue by `turn`, single links */
+  GList *free_nodes; /* HwQueueNode by `fifo`, single links */
   guint n_free_nodes;
-  guint n_free_queues;
+  HwQueuePool free_queues;
 } HwRoute;
 
 void hw_route_init (HwRoute *self, const HwRouteOptions *options);

@@ -17,16 +17,15 @@
  * call the queue that comes next (decision 27) is in front already. */
 
 void
-hw_scheduler_add (HwScheduler *self, HwTurn *queue)
+hw_scheduler_add (HwScheduler *self, HwPrincipalQueue *queue)
 {
-  queue->link.data = queue;
   queue->deficit = 0;
   queue->is_in_turn = FALSE;
   hw_queue_push (&self->ring, &queue->link);
 }
 
 void
-hw_scheduler_remove (HwScheduler *self, HwTurn *queue)
+hw_scheduler_remove (HwScheduler *self, HwPrincipalQueue *queue)
 {
   hw_queue_unlink (&self->ring, &queue->link);
 }
@@ -53,7 +52,7 @@ end_visit (HwSchedulerCall *call, GList *next)
 }
 
 static void
-end_turn (HwScheduler *self, HwSchedulerCall *call, HwTurn *queue)
+end_turn (HwScheduler *self, HwSchedulerCall *call, HwPrincipalQueue *queue)
 {
   GList *next = queue->link.next;
 
@@ -65,14 +64,14 @@ end_turn (HwScheduler *self, HwSchedulerCall *call, HwTurn *queue)
   end_visit (call, next);
 }
 
-HwTurn *
+HwPrincipalQueue *
 hw_scheduler_next (HwScheduler *self, HwSchedulerCall *call)
 {
   if (call->has_emitted && call->served >= call->budget)
     return NULL;
   while (call->visits_left > 0 || begin_round (self, call))
     {
-      HwTurn *queue = call->at->data;
+      HwPrincipalQueue *queue = call->at->data;
       gsize cost = queue->cost;
       gsize charge = MAX (cost, call->least_charge);
 
@@ -97,7 +96,7 @@ hw_scheduler_next (HwScheduler *self, HwSchedulerCall *call)
 void
 hw_scheduler_emitted (HwScheduler *self, HwSchedulerCall *call, gsize cost, gboolean is_last)
 {
-  HwTurn *queue = call->at->data;
+  HwPrincipalQueue *queue = call->at->data;
 
   queue->deficit -= MAX (cost, call->least_charge);
   call->served += cost;
@@ -125,4 +124,32 @@ hw_scheduler_begin (const HwScheduler *self,
     .served = served,
     .has_emitted = has_emitted,
   };
+}
+
+void
+hw_scheduler_list_principals (const HwScheduler *self, const HwGap *gap, GArray *stats)
+{
+  gboolean is_gap_listed = gap == NULL || gap->principal == NULL;
+
+  for (const GList *link = self->ring.head; link != NULL; link = link->next)
+    {
+      HwPrincipalStat stat = hw_principal_queue_get_stat (link->data);
+
+      if (stat.principal == NULL)
+        continue;
+      if (!is_gap_listed && gap->principal == stat.principal)
+        {
+          stat.lost += gap->count;
+          is_gap_listed = TRUE;
+        }
+      hw_principal_ref (stat.principal);
+      g_array_append_val (stats, stat);
+    }
+  /* A principal may have lost all its events, and have no queue any more. */
+  if (!is_gap_listed)
+    {
+      HwPrincipalStat stat = { .principal = hw_principal_ref (gap->principal), .lost = gap->count };
+
+      g_array_append_val (stats, stat);
+    }
 }

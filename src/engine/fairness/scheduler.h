@@ -1,20 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/event/principal.h"
+#include "engine/fairness/gap.h"
+#include "engine/fairness/principal-queue.h"
 
 G_BEGIN_DECLS
-
-/* A queue as the scheduler sees it. This is the first member of the queue, whose owner keeps `cost`
- * and `class` current. */
-typedef struct
-{
-  GList link;      /* `data` is the turn itself */
-  gsize cost;      /* of the next event */
-  guint64 deficit; /* bytes that it may still send in its turn */
-  gboolean is_in_turn;
-  HwPrincipalClass class;
-} HwTurn;
 
 /**
  * HwScheduler:
@@ -26,7 +16,7 @@ typedef struct
  */
 typedef struct
 {
-  GQueue ring;                             /* HwTurn (borrowed); the front is served next */
+  GQueue ring; /* HwPrincipalQueue (borrowed); the front is served next */
   guint64 starved[HW_N_PRINCIPAL_CLASSES]; /* turns that sent nothing, because the head was larger
                                               than the deficit */
 } HwScheduler;
@@ -48,9 +38,9 @@ typedef struct
 } HwSchedulerCall;
 
 /* Puts a queue that has its first event at the back. */
-void hw_scheduler_add (HwScheduler *self, HwTurn *queue);
+void hw_scheduler_add (HwScheduler *self, HwPrincipalQueue *queue);
 /* Precondition: no call is in progress. @queue loses its turn and its deficit. */
-void hw_scheduler_remove (HwScheduler *self, HwTurn *queue);
+void hw_scheduler_remove (HwScheduler *self, HwPrincipalQueue *queue);
 
 /* Begins a call. With a @budget, a turn adds an equal part of it, but at least @quantum. */
 HwSchedulerCall hw_scheduler_begin (const HwScheduler *self,
@@ -61,8 +51,12 @@ HwSchedulerCall hw_scheduler_begin (const HwScheduler *self,
                                     gboolean has_emitted);
 /* Returns: (nullable): the queue whose event comes next; NULL ends the call. The answer stays the
  * same until hw_scheduler_emitted(). */
-HwTurn *hw_scheduler_next (HwScheduler *self, HwSchedulerCall *call);
+HwPrincipalQueue *hw_scheduler_next (HwScheduler *self, HwSchedulerCall *call);
 /* That event, of @cost, has left its queue. @is_last: the queue is empty, and leaves too. */
 void hw_scheduler_emitted (HwScheduler *self, HwSchedulerCall *call, gsize cost, gboolean is_last);
+
+/* Appends a HwPrincipalStat to @stats for each principal that has its own queue, and for that of
+ * @gap. @gap: (nullable): of queues that are gone. */
+void hw_scheduler_list_principals (const HwScheduler *self, const HwGap *gap, GArray *stats);
 
 G_END_DECLS

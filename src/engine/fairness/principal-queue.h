@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/event/principal.h"
+
+#include <glib-object.h>
+
+G_BEGIN_DECLS
+
+/* How one principal stands in a subscription. */
+typedef struct
+{
+  HwPrincipal *principal; /* owned by the array */
+  guint events;
+  guint64 bytes;     /* cost */
+  guint64 lost;      /* events that the reader has not been told of */
+  guint64 oldest_id; /* 0: no event waits */
+} HwPrincipalStat;
+
+/**
+ * HwPrincipalQueue:
+ *
+ * The events of one principal that wait in a subscription, or of several principals that found no
+ * queue of their own. This abstract class has what the scheduler needs. Its subclasses HwRouteQueue
+ * and HwFairQueue store the events, and keep `cost` and `class` current. A queue is in a scheduler
+ * exactly while it has an event, and goes to the pool of its owner afterwards.
+ */
+typedef struct
+{
+  GObject parent_instance;
+
+  GList link;      /* in the scheduler or the pool; `data` is the queue itself */
+  gsize cost;      /* of the next event */
+  guint64 deficit; /* bytes that it may still send in its turn */
+  gboolean is_in_turn;
+  HwPrincipalClass class;
+} HwPrincipalQueue;
+
+typedef struct
+{
+  GObjectClass parent_class;
+
+  /* The principal is borrowed, and NULL for a shared queue. Precondition: @self has an event. */
+  HwPrincipalStat (*get_stat) (const HwPrincipalQueue *self);
+} HwPrincipalQueueClass;
+
+#define HW_TYPE_PRINCIPAL_QUEUE (hw_principal_queue_get_type ())
+GType hw_principal_queue_get_type (void);
+
+HwPrincipalStat hw_principal_queue_get_stat (const HwPrincipalQueue *self);
+
+#define HW_QUEUE_POOL_MAX 64
+
+/**
+ * HwQueuePool:
+ *
+ * Up to HW_QUEUE_POOL_MAX emptied queues of one class. Queues come and go with single events, and
+ * creating an object costs four times as much as routing an event. All zeros is empty. Plain,
+ * embedded in the owner of the queues.
+ */
+typedef struct
+{
+  GList *first; /* HwPrincipalQueue (owned) by `link`, single links */
+  guint length;
+} HwQueuePool;
+
+/* Returns: (transfer full) (nullable): a queue with the members that it had when it was added. */
+gpointer hw_queue_pool_take (HwQueuePool *self);
+/* @queue: (transfer full): is empty, and in no scheduler. A full pool frees it. */
+void hw_queue_pool_add (HwQueuePool *self, HwPrincipalQueue *queue);
+/* Frees all but @length queues. */
+void hw_queue_pool_trim (HwQueuePool *self, guint length);
+
+G_END_DECLS
