@@ -325,64 +325,148 @@ cancel (HwGroup *group, guint64 id, const HwEvent *event)
     hw_job_level_cancel (level, id, topic);
 }
 
+/* The current id in one group. */
+typedef struct
+{
+  HwGroup *group;     /* borrowed, nullable: only in a list of jobs */
+  HwJobStatus status; /* a guess until select_job() */
+  HwEvent *event;     /* borrowed, nullable */
+  HwWalkStatus step;  /* how the walk continues if the job is not selected */
+} Candidate;
+
+/* Whether the job can be selected, as far as that is known without its event. */
+static gboolean
+is_candidate (const HwJobQuery *self, const HwGroup *group, HwJobStatus status)
+{
+  if (status == HW_STATUS_OPEN ? group != NULL && !may_be_selected (self, group)
+                               : !is_selected (self, status))
+    return FALSE;
+  if (is_of_other_principal (self, group))
+    return FALSE;
+  return status != HW_STATUS_RETRYING || !is_skipped_retry (self, group);
+}
+
+/* Completes @job, and reads its event if the selection or the operation needs it. @work: (inout).
+ * Returns: whether the job is selected. */
+static gboolean
+select_job (HwJobQuery *self, Candidate *job, gboolean needs_event, int *work, GError **error)
+{
+  HwGroup *group = job->group;
+  const HwJobWatch *watch = self->phase == HW_QUERY_WALKING ? find_watch (self, group) : NULL;
+
+  if (needs_event || job->status == HW_STATUS_OPEN || hw_selection_is_narrowed (&self->selection) ||
+      hw_query_is_tracked (self, group))
+    {
+      *work -= HW_EVENT_WORK;
+      if (!load_event (self, &job->event))
+        {
+          job->step =
+            hw_log_reader_check (&self->cache->reader, error) ? HW_WALK_READING : HW_WALK_END;
+          return FALSE;
+        }
+    }
+  if (group != NULL)
+    job->status = hw_group_get_status (group, self->id, job->event);
+  else
+    job->status = job->event != NULL ? HW_STATUS_WAITING : HW_STATUS_UNKNOWN;
+  if (job->status == HW_STATUS_UNKNOWN && watch != NULL && watch->status >= HW_STATUS_DONE)
+    job->status = watch->status;
+  if (!is_selected (self, job->status))
+    return FALSE;
+  return watch != NULL || matches (self, group,
+                                   job->event != NULL ? hw_origin_of_event (job->event)
+                                                      : hw_group_find_origin (group, self->id));
+}
+
+/* Like select_job(), for an operation that changes the job. */
+static gboolean
+select_job_to_change (HwJobQuery *self, Candidate *job, int *work, GError **error)
+{
+  HwGroup *group = job->group;
+  guint reports_max = HW_CANCEL_REPORTS_MAX * (self->selection.ids != NULL ? 2 : 1);
+
+  g_assert (group != NULL);
+  if (job->status == HW_STATUS_FAILED && hw_query_is_tracked (self, group))
+    return FALSE;
+  if (group->reports->n_cancelled > 0 &&
+      (group->reports->n_cancelled > reports_max ||
+       !hw_group_afford (group, HW_COST_TEXTS, 1, 0, HW_PRIORITY_BACKLOG, NULL)))
+    {
+      job->step = await_reports (group, error);
+      return FALSE;
+    }
+  return select_job (self, job, hw_group_reports (group), work, error);
+}
+
+static void
+count_change (HwJobQuery *self, const Candidate *job, int *work)
+{
+  self->reply.count++;
+  *work -= job->status == HW_STATUS_WAITING ? 1 : RECORD_WORK;
+}
+
+static HwWalkStatus
+watch_job (HwJobQuery *self, Candidate *job, int *work, GError **error)
+{
+  if (!select_job (self, job, FALSE, work, error))
+    return job->step;
+  return add_watch (self, job->group, error) ? HW_WALK_ON : HW_WALK_END;
+}
+
+static HwWalkStatus
+list_job (HwJobQuery *self, Candidate *job, int *work, GError **error)
+{
+  if (!select_job (self, job, TRUE, work, error))
+    return job->step;
+  g_assert (job->group != NULL || self->operation == HW_OPERATION_LIST_JOBS);
+  /* A dead letter of this older list always has its event. */
+  if (self->operation == HW_OPERATION_LIST_FAILED && job->event == NULL)
+    hw_job_lose (hw_job_find (job->group, self->id));
+  else
+    self->reply.has_more = !add_item (self, job->group, job->status, job->event);
+  (*work)--;
+  return self->reply.has_more ? HW_WALK_END : HW_WALK_ON;
+}
+
+static HwWalkStatus
+retry_job (HwJobQuery *self, Candidate *job, int *work, GError **error)
+{
+  if (!select_job_to_change (self, job, work, error))
+    return job->step;
+  if (hw_job_retry (hw_job_find (job->group, self->id)))
+    count_change (self, job, work);
+  return HW_WALK_ON;
+}
+
+static HwWalkStatus
+cancel_job (HwJobQuery *self, Candidate *job, int *work, GError **error)
+{
+  if (!select_job_to_change (self, job, work, error))
+    return job->step;
+  cancel (job->group, self->id, job->event);
+  count_change (self, job, work);
+  return HW_WALK_ON;
+}
+
 /* Acts on the current id in @group, (nullable), if that job is selected. @work: (inout). */
 static HwWalkStatus
 visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
 {
-  HwJobStatus status = group != NULL ? hw_group_guess_status (group, self->id) : HW_STATUS_OPEN;
-  const HwJobWatch *watch = self->phase == HW_QUERY_WALKING ? find_watch (self, group) : NULL;
-  gboolean shows = self->phase == HW_QUERY_WALKING && hw_query_is_list (self);
-  HwEvent *event = NULL;
+  Candidate job = {
+    .group = group,
+    .status = group != NULL ? hw_group_guess_status (group, self->id) : HW_STATUS_OPEN,
+    .step = HW_WALK_ON,
+  };
 
-  if (status == HW_STATUS_OPEN ? group != NULL && !may_be_selected (self, group)
-                               : !is_selected (self, status))
-    return HW_WALK_ON;
-  if (is_of_other_principal (self, group) ||
-      (status == HW_STATUS_RETRYING && is_skipped_retry (self, group)) ||
-      (!hw_query_is_list (self) && status == HW_STATUS_FAILED && hw_query_is_tracked (self, group)))
-    return HW_WALK_ON;
-  if (group != NULL && !hw_query_is_list (self) && group->reports->n_cancelled > 0 &&
-      (group->reports->n_cancelled >
-         HW_CANCEL_REPORTS_MAX * (self->selection.ids != NULL ? 2 : 1) ||
-       !hw_group_afford (group, HW_COST_TEXTS, 1, 0, HW_PRIORITY_BACKLOG, NULL)))
-    return await_reports (group, error);
-  if (status == HW_STATUS_OPEN || shows || hw_selection_is_narrowed (&self->selection) ||
-      hw_query_is_tracked (self, group) || (!hw_query_is_list (self) && hw_group_reports (group)))
-    {
-      *work -= HW_EVENT_WORK;
-      if (!load_event (self, &event))
-        return hw_log_reader_check (&self->cache->reader, error) ? HW_WALK_READING : HW_WALK_END;
-    }
-  if (group != NULL)
-    status = hw_group_get_status (group, self->id, event);
-  else
-    status = event != NULL ? HW_STATUS_WAITING : HW_STATUS_UNKNOWN;
-  if (status == HW_STATUS_UNKNOWN && watch != NULL && watch->status >= HW_STATUS_DONE)
-    status = watch->status;
-  if (!is_selected (self, status) ||
-      (watch == NULL && !matches (self, group,
-                                  event != NULL ? hw_origin_of_event (event)
-                                                : hw_group_find_origin (group, self->id))))
+  if (!is_candidate (self, group, job.status))
     return HW_WALK_ON;
   if (self->phase == HW_QUERY_WATCHING)
-    return add_watch (self, group, error) ? HW_WALK_ON : HW_WALK_END;
-  g_assert (group != NULL || self->operation == HW_OPERATION_LIST_JOBS);
-  /* A dead letter of this older list always has its event. */
-  if (self->operation == HW_OPERATION_LIST_FAILED && event == NULL)
-    hw_job_lose (hw_job_find (group, self->id));
-  else if (shows)
-    self->reply.has_more = !add_item (self, group, status, event);
-  else if (self->operation == HW_OPERATION_RETRY_JOBS ||
-           self->operation == HW_OPERATION_RETRY_FAILED)
-    {
-      if (!hw_job_retry (hw_job_find (group, self->id)))
-        return HW_WALK_ON;
-    }
-  else
-    cancel (group, self->id, event);
-  self->reply.count += shows ? 0 : 1;
-  *work -= shows || status == HW_STATUS_WAITING ? 1 : RECORD_WORK;
-  return self->reply.has_more ? HW_WALK_END : HW_WALK_ON;
+    return watch_job (self, &job, work, error);
+  if (hw_query_is_list (self))
+    return list_job (self, &job, work, error);
+  if (self->operation == HW_OPERATION_RETRY_JOBS || self->operation == HW_OPERATION_RETRY_FAILED)
+    return retry_job (self, &job, work, error);
+  return cancel_job (self, &job, work, error);
 }
 
 HwWalkStatus
