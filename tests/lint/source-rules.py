@@ -14,6 +14,26 @@ WITH_SPDX = ('.c', '.h', '.cpp', '.hpp', '.go', '.py', '.sh', '.build', '.xml', 
 WITH_SPDX_NAMES = {'Makefile', 'meson_options.txt', 'packages.txt', 'installed-files.txt', 'LINGUAS', 'run', 'headway'}
 FOLDERS = ('.ci', 'data', 'docs', 'po', 'scripts', 'src', 'tests')
 
+LOG_ASSIGNMENTS = (
+    'self->bus->log->last_id = 1;',
+    'log->options.ring_size += 1;',
+    'log->ages[i]--;',
+    '++bus->log->last_id;',
+    'get_log (self)->first_id = 0;',
+    'self->old_log->first_id = 0;',
+    '((HwLog *) data)->first_id = 0;',
+    '(*log).first_id = 0;',
+    '*log = *other;',
+    'g_autoptr (HwLog) other = NULL; other->first_id = 0;',
+    'HwLog *const other = data; other->first_id = 0;',
+    'read_number (text, &bus->log->last_id);',
+    'read_number (text, &log->options.ring_size);',
+    'g_clear_pointer (&log->snapshot, g_free);',
+    'g_queue_clear (&log->commits);',
+    'hw_bus_options_set (&bus->log->options, spec, 1);',
+    'g_strlcpy (log->epoch, epoch, size);',
+)
+
 
 def sources(root):
     return [path for path in tap.files_under(root, 'src', 'tests') if path.endswith(('.c', '.h'))]
@@ -38,17 +58,33 @@ def blocking(root):
     return matches(root, r'\b\w+_sync \(', paths)
 
 
+def log_assignment_pattern(code):
+    """A member that is a structure of its own, such as `usage`, may be passed to its functions.
+    `options` and `snapshot_json` may be passed to those that read them."""
+    declared = re.findall(r'(?<!const )(?:\bHwLog \*(?:const )?|\(HwLog\) )(\w+)', code)
+    name = rf'\b(?:{"|".join([r"(?:[a-z_]+_)?log", *sorted(set(declared))])})\b'
+    path = r'(?:[\w.]|->)*?'
+    log = rf'(?:{name}(?: \([^()]*\))?|\(\(HwLog \*\) [^()]*\))'
+    arrow = rf'(?:{log}->|\(\*{path}{name}\)\.)(?!(?:jobs|cluster)\.)'
+    member = rf'{arrow}(?:[\w.]|\[[^]]*\])+(?![\w.[-])'
+    writer = r'\b(?:g_clear_\w+|g_strlc(?:py|at)|g_snprintf|mem(?:cpy|move|set)|\w+_(?:set|parse|init)\w*) \('
+    return '|'.join([
+        rf'{arrow}(?:[\w.]|\[[^]]*\])+\s*(?:(?:[-+*/%|&^]|<<|>>)?=(?!=)|\+\+|--)',
+        rf'(?:\+\+|--){path}{member}',
+        rf'(?m:^) *\*{path}{name} =(?!=)(?= [*(])',
+        rf'&{path}{arrow}(?!(?:jobs|cluster|usage|early_drops|options|snapshot_json)\b[^.])[\w.]+(?![\w.-])',
+        rf'{writer}(?:&{path}{arrow}(?:options|snapshot_json)|{path}{arrow}(?:epoch|ages))\b',
+    ])
+
+
 def log_assignments(root):
-    """A member that is a structure of its own, such as `usage`, may be passed to its functions."""
-    member = r'->(?!(?:jobs|cluster)\.)[\w.]+(?:\[[^]]*\])?'
     for path in sources(root):
-        if not path.startswith('src/') or path.startswith(('src/engine/log/', 'src/cli/', 'src/lib/')):
-            continue
-        names = {'log', *re.findall(r'(?<!const )\bHwLog \*(\w+)', tap.read(root, path))}
-        log = rf'\b(?:{"|".join(sorted(names))})'
-        writers = r'(?:\+\+|--|\b(?:g_clear_\w+|g_steal_pointer|g_set_\w+|g_strlcpy|mem(?:cpy|move|set)) \(&?)'
-        yield from matches(root, rf'{log}{member}\s*(?:(?:[-+*/%|&^]|<<|>>)?=(?!=)|\+\+|--)'
-                                 rf'|{writers}[\w.>-]*?{log}{member}(?=[,;)\s])', [path])
+        if path.startswith('src/') and not path.startswith(('src/engine/log/', 'src/cli/', 'src/lib/')):
+            yield from matches(root, log_assignment_pattern(tap.read(root, path)), [path])
+
+
+def unnoticed_log_assignments():
+    return [code for code in LOG_ASSIGNMENTS if not re.search(log_assignment_pattern(code), code)]
 
 
 def entry_uses(root):
@@ -115,6 +151,7 @@ def main(root):
     out.check('there are sources to judge', [] if sources(root) else ['no C file under src'])
     out.check('nothing blocks outside start-up and the command line', blocking(root))
     out.check('only engine/log assigns to a log, apart from its members jobs and cluster', log_assignments(root))
+    out.check('that rule notices each form of assignment', unnoticed_log_assignments())
     out.check('only the engine reads the entry of a bus', entry_uses(root))
     out.check('no goto', matches(root, r'\bgoto\b', sources(root)))
     out.check('no process-wide error exit: g_error', matches(root, r'\bg_error \(', [p for p in sources(root) if p.startswith('src/')]))
