@@ -234,14 +234,6 @@ void hw_log_seed (HwLog *self, HwEvent *event);
 /* Replaces the ring by @events of HwEvent, as far back as their ids run on to the last id. */
 void hw_log_fill (HwLog *self, GPtrArray *events);
 
-/* Keeps @event in `held` until hw_log_release(). */
-void hw_log_hold (HwLog *self, HwEvent *event);
-/* The same for an id tree of @events, (transfer full), whose size is @bytes. */
-void hw_log_hold_all (HwLog *self, GTree *events, guint64 bytes);
-void hw_log_release (HwLog *self, HwIdRange range);
-/* Returns: (transfer none) (nullable): the first event in `held` from @id on. */
-HwEvent *hw_log_next_held (const HwLog *self, guint64 id);
-
 /* Goes on behind @last_id, with an empty ring. */
 void hw_log_jump (HwLog *self, guint64 last_id);
 /* The store keeps no event below @first_id. */
@@ -312,6 +304,16 @@ char *hw_event_to_record (const HwEvent *event, guint64 id);
 HwEvent *hw_event_from_record (const char *text, HwPrincipalTable *principals);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLog, hw_log_unref)
+
+/* --- For jobs and the schedule --------------------------------------------------------------- */
+
+/* Keeps @event in `jobs.held` until hw_log_release(). */
+void hw_log_hold (HwLog *self, HwEvent *event);
+/* The same for an id tree of @events, (transfer full), whose size is @bytes. */
+void hw_log_hold_all (HwLog *self, GTree *events, guint64 bytes);
+void hw_log_release (HwLog *self, HwIdRange range);
+/* Returns: (transfer none) (nullable): the first event in `jobs.held` from @id on. */
+HwEvent *hw_log_next_held (const HwLog *self, guint64 id);
 
 /* Returns: @now on the clock that the due times and retries of @self follow. */
 static inline HwInstant
