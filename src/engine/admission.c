@@ -299,7 +299,7 @@ hw_admission_check_handler (HwEngine *self,
   HwShare share = { "handlers", "the limit per bus", HW_HANDLERS_PER_BUS_MAX };
 
   if (caller->may_all || handlers == NULL ||
-      hw_dispatcher_has_place_for (self->dispatcher, bus, options))
+      hw_dispatcher_find_replaced (self->dispatcher, bus, options) != NULL)
     return TRUE;
   share.all = handlers->len + 1;
   share.own = hw_holders_count (handlers, caller) + 1;

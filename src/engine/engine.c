@@ -259,6 +259,46 @@ check_open (HwBus *bus, GError **error)
   return FALSE;
 }
 
+/* A bus keeps the limit with which it was created, so the setting of that name would not help. */
+static void
+advise_higher_limit (const HwBus *bus, GError *refusal)
+{
+  g_autofree char *cause = NULL;
+
+  if (refusal->code != HW_ERROR_SUBSCRIBER_LIMIT)
+    return;
+  cause = refusal->message;
+  refusal->message =
+    g_strdup_printf ("%s; raise the limit with \"headway set %s --max-subscribers=NUMBER\"", cause,
+                     bus->log->name);
+}
+
+/* Counts the memory first if that is due, so that no reader is ended before it is handed out. */
+static gboolean
+admit_filter (HwEngine *self,
+              const HwCaller *caller,
+              gsize charge,
+              gboolean may_end,
+              HwError code,
+              HwInstant now,
+              GError **error)
+{
+  if (charge == 0)
+    return TRUE;
+  hw_registry_spend_memory (self, 0, now);
+  if (hw_memory_admit_filter (&self->memory, hw_caller_get_account (caller), charge, may_end))
+    {
+      self->memory.credit -= (gint64) charge;
+      return TRUE;
+    }
+  hw_set_error_with_limit (error, code, (gint64) self->limits.memory_max_bytes,
+                           "these patterns need %" G_GSIZE_FORMAT
+                           " bytes of memory, and the limit of %" G_GUINT64_FORMAT
+                           " has been reached (memory-max-bytes); use fewer or shorter patterns",
+                           charge, self->limits.memory_max_bytes);
+  return FALSE;
+}
+
 static HwSubscription *
 subscribe (HwEngine *self,
            const HwCaller *caller,
@@ -282,11 +322,19 @@ subscribe (HwEngine *self,
   if (refusal == NULL && options->wants_snapshot && !caller->may_all)
     hw_rights_check (&self->rights, caller, HW_RIGHT_READ_ALL, bus->log->name, bus->log->creator,
                      &refusal);
-  if (!hw_admission_record (self, caller, bus->log->name, HW_VERB_SUBSCRIBE, refusal, now, error) ||
-      !hw_admission_check_subscriber (self, caller, bus, options, error))
+  if (!hw_admission_record (self, caller, bus->log->name, HW_VERB_SUBSCRIBE, refusal, now, error))
     return NULL;
+  if (!hw_admission_check_subscriber (self, caller, bus, options, error))
+    {
+      advise_higher_limit (bus, *error);
+      return NULL;
+    }
   /* The history of a closed bus stays readable. */
   if (!options->is_fetch && !check_open (bus, error))
+    return NULL;
+  if (owned.filter != NULL &&
+      !admit_filter (self, caller, hw_filter_size_get_charge (owned.filter->size), TRUE,
+                     HW_ERROR_SUBSCRIBER_LIMIT, now, error))
     return NULL;
   owned.uid = caller->uid;
   owned.account = hw_caller_get_account (caller);
@@ -294,7 +342,23 @@ subscribe (HwEngine *self,
   subscription = hw_bus_subscribe (bus, &owned, now, error);
   if (subscription != NULL)
     hw_holders_add (self->holders, subscription, caller);
+  else
+    advise_higher_limit (bus, *error);
   return subscription;
+}
+
+/* A required handler that returns has its memory already. */
+static gsize
+charge_handler (HwEngine *self, HwBus *bus, const HwHandlerOptions *options)
+{
+  HwHandler *replaced = hw_dispatcher_find_replaced (self->dispatcher, bus, options);
+  gsize charge = hw_filter_size_get_charge (
+    options->filter != NULL ? options->filter->size : hw_filter_size_of (options->patterns, NULL));
+
+  if (replaced == NULL)
+    return charge;
+  return charge -
+         MIN (charge, hw_filter_size_get_charge (hw_handler_get_info (replaced).filter->size));
 }
 
 static HwHandler *
@@ -325,6 +389,9 @@ register_handler (HwEngine *self,
   if (!hw_admission_record (self, caller, bus->log->name, HW_VERB_SUBSCRIBE, refusal, now, error) ||
       !hw_admission_check_handler (self, caller, bus, &owned, error) ||
       (options->is_required && !hw_required_check (self, caller, bus, options, error)))
+    return NULL;
+  if (!admit_filter (self, caller, charge_handler (self, bus, &owned),
+                     options->phase == HW_PHASE_POST, HW_ERROR_QUOTA_EXCEEDED, now, error))
     return NULL;
   handler = hw_handler_new (self->dispatcher, bus, &owned, transport, user_data, now, error);
   if (handler == NULL)
@@ -360,17 +427,6 @@ hw_engine_set_last_number (HwEngine *self, guint number)
   self->last_number = self->dispatcher->last_number = number;
 }
 
-/* A bus keeps the limit with which it was created, so the setting of that name would not help. */
-static void
-advise_higher_limit (const HwBus *bus, GError *refusal)
-{
-  g_autofree char *cause = refusal->message;
-
-  refusal->message =
-    g_strdup_printf ("%s; raise the limit with \"headway set %s --max-subscribers=NUMBER\"", cause,
-                     bus->log->name);
-}
-
 HwSubscription *
 hw_engine_subscribe (HwEngine *self,
                      const HwCaller *caller,
@@ -384,8 +440,6 @@ hw_engine_subscribe (HwEngine *self,
 
   if (subscription != NULL)
     return subscription;
-  if (g_error_matches (refusal, HW_ERROR, HW_ERROR_SUBSCRIBER_LIMIT))
-    advise_higher_limit (bus, refusal);
   hw_holders_blame (self->holders, bus, FALSE, &refusal);
   refuse (self, caller, bus, refusal, now, error);
   return NULL;

@@ -14,6 +14,7 @@ hw_holders_new (void)
 
   self->numbered = g_hash_table_new (NULL, NULL);
   self->ledgers = g_hash_table_new (NULL, NULL);
+  self->filters = hw_ledger_new ();
   return self;
 }
 
@@ -22,6 +23,7 @@ holders_clear (gpointer data)
 {
   g_hash_table_unref (((HwHolders *) data)->numbered);
   g_hash_table_unref (((HwHolders *) data)->ledgers);
+  hw_ledger_unref (((HwHolders *) data)->filters);
 }
 
 void
@@ -50,6 +52,7 @@ holder_free (gpointer data)
   if (holder->place != NULL && holder->claim.ledger->total == 1)
     g_hash_table_remove (holder->holders->ledgers, holder->place);
   hw_claim_clear (&holder->claim);
+  hw_ledger_add (holder->holders->filters, holder->account, -(gssize) holder->filter_charge);
   hw_holders_unref (holder->holders);
   g_clear_pointer (&holder->standing, hw_standing_unref);
   g_free (holder);
@@ -99,6 +102,10 @@ hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller)
     claim_place (holder, hw_handler_get_info (object).bus, caller->principal);
   else if (holder->number > 0)
     claim_place (holder, HW_SUBSCRIPTION (object)->log, caller->principal);
+  holder->filter_charge =
+    hw_filter_size_get_charge (HW_IS_HANDLER (object) ? hw_handler_get_info (object).filter->size
+                                                      : HW_SUBSCRIPTION (object)->filter->size);
+  hw_ledger_add (self->filters, holder->account, (gssize) holder->filter_charge);
   g_object_set_data_full (object, HOLDER_KEY, holder, holder_free);
 }
 

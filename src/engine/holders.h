@@ -18,6 +18,7 @@ typedef struct
   GQueue all;           /* HwHolder (borrowed): each leaves with its object */
   GHashTable *numbered; /* owned: number → HwSubscription (borrowed); a fetch has none */
   GHashTable *ledgers;  /* owned: `place` of a holder → HwLedger (borrowed from the claims) */
+  HwLedger *filters;    /* owned: the charges of their filters; see HwFilterSize */
 } HwHolders;
 
 typedef struct
@@ -31,6 +32,7 @@ typedef struct
   guint number;        /* of a subscription in `numbered`; else 0 */
   gconstpointer place; /* never followed: the log of a subscription, or the bus of a handler */
   HwClaim claim;       /* in the ledger of that place; a fetch has none */
+  gsize filter_charge; /* in `filters` */
 } HwHolder;
 
 HwHolders *hw_holders_new (void);

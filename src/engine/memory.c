@@ -24,6 +24,11 @@
  * jobs and scheduled events. */
 #define BUDGET_PART 8
 
+/* The filters of an account may displace the events of others up to this part of the limit, as its
+ * state may, and those of all accounts up to the second part. */
+#define OWN_FILTERS_PART 16
+#define ALL_FILTERS_PART 4
+
 /* Free pages go back to the kernel whenever so many bytes have been shed. */
 #define TRIM_BYTES (16 * 1024 * 1024)
 
@@ -244,6 +249,41 @@ count_queues (HwMemory *self, Census *census, guint64 rest)
     }
 }
 
+/* Returns: the bytes of the filter of @object. @may_end: (out): whether that would free them. */
+static guint64
+measure_filter (gpointer object, gboolean *may_end)
+{
+  const HwSubscription *subscription = object;
+
+  if (HW_IS_HANDLER (object))
+    {
+      HwHandlerInfo info = hw_handler_get_info (object);
+
+      *may_end = info.index != NULL && info.phase == HW_PHASE_POST;
+      return hw_topic_index_measure_filter (info.index, info.filter);
+    }
+  *may_end = !subscription->is_ended;
+  return hw_topic_index_measure_filter (*may_end ? subscription->bus->index : NULL,
+                                        subscription->filter);
+}
+
+static void
+count_filters (HwMemory *self, Census *census)
+{
+  if (self->holders->filters->total == 0)
+    return;
+  for (GList *at = self->holders->all.head; at != NULL; at = at->next)
+    {
+      const HwHolder *holder = at->data;
+      gboolean may_end = FALSE;
+      guint64 bytes = holder->filter_charge > 0 ? measure_filter (holder->object, &may_end) : 0;
+
+      census->bytes[HW_MEMORY_QUEUES] += bytes;
+      if (may_end)
+        holdings_add (&census->queues, holder->object, holder->account, bytes);
+    }
+}
+
 /* --- Shedding -------------------------------------------------------------------------------- */
 
 /* Returns: the largest sum of one account, which is @account then. */
@@ -337,9 +377,10 @@ static void
 shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
 {
   const HwBudget *budget = self->budget;
-  /* Whoever has made the budget grow pays for that with history of its own. */
-  guint64 debt =
-    hw_budget_get_memory (budget) - MIN (hw_budget_get_memory (budget), self->budget_bytes);
+  guint64 max = self->limits->memory_max_bytes;
+  /* Whoever has made the budget or the filters grow pays for that with history of its own. */
+  guint64 debt = self->filter_debt + hw_budget_get_memory (budget) -
+                 MIN (hw_budget_get_memory (budget), self->budget_bytes);
 
   for (guint step = 0; step < STEPS_MAX && excess > 0; step++)
     {
@@ -347,9 +388,10 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
       guint64 in_rings = hw_shedding_find_heaviest (&self->rings, &of_rings);
       gsize in_queues = find_heaviest (&census->queues, &of_queues);
       gboolean is_debt = debt > 0 && hw_shedding_weigh (&self->rings, budget->debtor) > 0;
-      /* The end of a reader is worse than a gap, so small queues are left alone too. */
-      gboolean is_queue =
-        !is_debt && in_queues > MAX (in_rings, self->limits->memory_max_bytes / 16);
+      /* The end of a reader is worse than a gap, so small queues are left alone while they are few.
+       */
+      gboolean is_queue = !is_debt && in_queues > in_rings &&
+                          (in_queues > max / 16 || census->queues.sums->total > max / 2);
       guint64 *bytes = &census->bytes[is_queue ? HW_MEMORY_QUEUES : HW_MEMORY_RINGS];
       guint64 freed;
 
@@ -388,6 +430,14 @@ sum_up_others (const HwMemory *self, const Census *census)
          census->bytes[HW_MEMORY_QUEUES] + census->bytes[HW_MEMORY_BODIES];
 }
 
+static guint64
+sum_up (const HwMemory *self, const Census *census)
+{
+  return sum_up_others (self, census) +
+         MAX (census->bytes[HW_MEMORY_VALUES] + census->bytes[HW_MEMORY_STATE],
+              self->limits->memory_max_bytes / BUDGET_PART);
+}
+
 void
 hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
 {
@@ -399,8 +449,8 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   self->credit = (gint64) CLAMP (max / CREDIT_PART, CREDIT_MIN, CREDIT_MAX);
   hw_shedding_set_limit (&self->rings, max, n_buses);
   count_queues (self, &census, count_buses (self, &census));
-  needed = sum_up_others (self, &census) +
-           MAX (census.bytes[HW_MEMORY_VALUES] + census.bytes[HW_MEMORY_STATE], max / BUDGET_PART);
+  count_filters (self, &census);
+  needed = sum_up (self, &census);
   if (needed > max)
     shed (self, &census, needed - max, now);
   for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
@@ -408,6 +458,8 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   self->budget_bytes = hw_budget_get_memory (budget);
   budget->memory_left = max - MIN (max, sum_up_others (self, &census));
   budget->debtor = HW_UID_NOBODY;
+  self->free_bytes = max - MIN (max, sum_up (self, &census));
+  self->filter_debt = 0;
   hw_ledger_unref (budget->history);
   budget->history = hw_shedding_weigh_all (&self->rings);
   holdings_clear (&census.queues);
@@ -418,6 +470,27 @@ guint64
 hw_memory_estimate (const HwMemory *self)
 {
   return self->principals->event_bytes + hw_budget_get_memory (self->budget) + self->bodies->total;
+}
+
+gboolean
+hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean may_end)
+{
+  const HwLedger *filters = self->holders->filters;
+  guint64 max = self->limits->memory_max_bytes;
+  guint64 lack = charge - MIN (charge, self->free_bytes);
+
+  if (!may_end && filters->total + charge > max / 2)
+    return FALSE;
+  if (lack > 0 && self->filter_debt + lack <= hw_ledger_get (self->budget->history, account))
+    {
+      self->filter_debt += lack;
+      self->budget->debtor = account;
+    }
+  else if (lack > 0 && (hw_ledger_get (filters, account) + charge > max / OWN_FILTERS_PART ||
+                        filters->total + charge > max / ALL_FILTERS_PART))
+    return FALSE;
+  self->free_bytes -= charge - lack;
+  return TRUE;
 }
 
 /* --- Memory that nothing sheds --------------------------------------------------------------- */

@@ -41,10 +41,12 @@ typedef struct
   HwHolders *holders;
   HwMetrics *metrics;
   HwSecurityMonitor *security;
-  HwLedger *bodies;   /* owned: bytes of bodies and lines that are coming in */
-  gsize budget_bytes; /* of the budget at the last count */
-  gint64 credit;      /* bytes that may be published before the next hw_memory_shed() */
-  guint64 untrimmed;  /* bytes shed since free pages last went back to the kernel */
+  HwLedger *bodies;    /* owned: bytes of bodies and lines that are coming in */
+  gsize budget_bytes;  /* of the budget at the last count */
+  gint64 credit;       /* bytes that may be published before the next hw_memory_shed() */
+  guint64 untrimmed;   /* bytes shed since free pages last went back to the kernel */
+  guint64 free_bytes;  /* at the last count, less the filters that were admitted since */
+  guint64 filter_debt; /* what those have taken beyond it */
   HwShedding rings;
   guint64 counts[HW_N_COUNTS]; /* the sums over all buses */
 } HwMemory;
@@ -63,6 +65,10 @@ void hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now);
 
 /* Returns: roughly the bytes in use, in constant time. */
 guint64 hw_memory_estimate (const HwMemory *self);
+
+/* Whether @account may add a filter with @charge, which is not 0. @may_end: shedding can end its
+ * reader. */
+gboolean hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean may_end);
 
 /* Makes @claim one of @bytes of a body. FALSE: the bodies of @caller, or all, have too many. */
 gboolean hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes);

@@ -135,7 +135,8 @@ check_room (HwBus *bus, const HwHandlerSet *set, const HwHandlerOptions *options
       g_set_error (error, HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", bus->log->name);
       return FALSE;
     }
-  if (n >= HW_HANDLERS_PER_BUS_MAX && !hw_dispatcher_has_place_for (set->dispatcher, bus, options))
+  if (n >= HW_HANDLERS_PER_BUS_MAX &&
+      hw_dispatcher_find_replaced (set->dispatcher, bus, options) == NULL)
     {
       hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, HW_HANDLERS_PER_BUS_MAX,
                                "bus \"%s\" already has %u handlers; the limit is %d",
@@ -145,19 +146,19 @@ check_room (HwBus *bus, const HwHandlerSet *set, const HwHandlerOptions *options
   return TRUE;
 }
 
-gboolean
-hw_dispatcher_has_place_for (HwDispatcher *self, HwBus *bus, const HwHandlerOptions *options)
+HwHandler *
+hw_dispatcher_find_replaced (HwDispatcher *self, HwBus *bus, const HwHandlerOptions *options)
 {
   const GPtrArray *handlers = hw_dispatcher_get_handlers (self, bus);
 
   for (guint i = 0; handlers != NULL && i < handlers->len; i++)
     {
-      const HwHandler *handler = g_ptr_array_index (handlers, i);
+      HwHandler *handler = g_ptr_array_index (handlers, i);
 
       if (handler->account == options->account && hw_handler_is_replaced_by (handler, options))
-        return TRUE;
+        return handler;
     }
-  return FALSE;
+  return NULL;
 }
 
 static void

@@ -211,6 +211,8 @@ typedef struct
 {
   HwBus *bus;
   guint number;
+  const HwFilter *filter;
+  const HwTopicIndex *index; /* nullable: has the filter */
   const char *const *patterns;
   guint priority;
   HwPhase phase;
@@ -380,11 +382,11 @@ void hw_dispatcher_tick (HwDispatcher *self, HwInstant now);
 /* The handlers of @bus that have not ended, in order of registration. (element-type HwHandler)
  * (transfer none) (nullable): NULL: there never was one. */
 const GPtrArray *hw_dispatcher_get_handlers (HwDispatcher *self, HwBus *bus);
-/* Whether a handler with @options would replace an absent one of its account, and so needs no room.
- */
-gboolean hw_dispatcher_has_place_for (HwDispatcher *self,
-                                      HwBus *bus,
-                                      const HwHandlerOptions *options);
+/* Returns: (nullable): the absent handler of its account that one with @options would replace, so
+ * that it needs no room. */
+HwHandler *hw_dispatcher_find_replaced (HwDispatcher *self,
+                                        HwBus *bus,
+                                        const HwHandlerOptions *options);
 /* Brings the gauges up to date. */
 void hw_dispatcher_collect (HwDispatcher *self);
 

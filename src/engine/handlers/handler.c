@@ -214,6 +214,8 @@ hw_handler_get_info (HwHandler *self)
   return (HwHandlerInfo){
     .bus = self->bus,
     .number = self->number,
+    .filter = self->filter,
+    .index = self->is_matching ? self->set->indexes[self->phase] : NULL,
     .patterns = self->filter->patterns,
     .priority = self->priority,
     .phase = self->phase,

@@ -8,6 +8,10 @@
 
 #include <string.h>
 
+/* Beside its characters, a text has a block of the allocator, a pointer in the filter and one in
+ * the index. */
+#define TEXT_BYTES 64
+
 typedef gboolean (*CheckFunc) (const char *text, gsize length, GError **error);
 
 static char **
@@ -45,6 +49,25 @@ check_type (const char *text, gsize length, GError **error)
   return FALSE;
 }
 
+HwFilterSize
+hw_filter_size_of (const char *const *patterns, const char *const *types)
+{
+  HwFilterSize size = { 0 };
+
+  for (guint i = 0; types != NULL && i < HW_TYPES_MAX && types[i] != NULL; i++)
+    size.own += TEXT_BYTES + (guint) strnlen (types[i], HW_TYPE_MAX);
+  for (guint i = 0; patterns != NULL && i < HW_PATTERNS_MAX && patterns[i] != NULL; i++)
+    {
+      guint length = (guint) strnlen (patterns[i], HW_TOPIC_MAX);
+
+      size.own += TEXT_BYTES + length;
+      size.nodes += HW_FILTER_NODE_BYTES + length;
+      for (guint at = 0; at < length; at++)
+        size.nodes += patterns[i][at] == '.' ? HW_FILTER_NODE_BYTES : 0;
+    }
+  return size;
+}
+
 HwFilter *
 hw_filter_new (const char *const *patterns, const char *const *types, GError **error)
 {
@@ -63,6 +86,7 @@ hw_filter_new (const char *const *patterns, const char *const *types, GError **e
   self->ref_count = 1;
   self->patterns = (const char *const *) g_steal_pointer (&checked_patterns);
   self->types = (const char *const *) g_steal_pointer (&checked_types);
+  self->size = hw_filter_size_of (self->patterns, self->types);
   return self;
 }
 
@@ -74,6 +98,7 @@ hw_filter_new_within (const HwFilter *self, const char *const *patterns)
 
   *filter = (HwFilter){ 1, (const char *const *) g_strdupv ((char **) patterns),
                         (const char *const *) types };
+  filter->size = hw_filter_size_of (filter->patterns, filter->types);
   return filter;
 }
 

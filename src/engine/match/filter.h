@@ -7,6 +7,29 @@ G_BEGIN_DECLS
 
 /* Which events a reader wants: HwFilter by topic and type, HwScope by publisher. */
 
+/* Bytes of memory, roughly. */
+typedef struct
+{
+  guint own;   /* of the texts */
+  guint nodes; /* in a topic index, if no other filter shares any of them */
+} HwFilterSize;
+
+/* A node of a topic index with its slots, beside the text of its segment. */
+#define HW_FILTER_NODE_BYTES 168
+
+/* A filter up to this size belongs to the fixed memory of its reader, and is never refused. */
+#define HW_FILTER_SMALL_BYTES 4096
+
+/* Both arguments are (nullable), and need not have passed their checks. */
+HwFilterSize hw_filter_size_of (const char *const *patterns, const char *const *types);
+
+/* Returns: the most that a filter of this size counts toward memory-max-bytes. */
+static inline gsize
+hw_filter_size_get_charge (HwFilterSize self)
+{
+  return self.own + self.nodes > HW_FILTER_SMALL_BYTES ? self.own + self.nodes : 0;
+}
+
 /**
  * HwFilter:
  *
@@ -18,6 +41,7 @@ struct _HwFilter
   guint ref_count;
   const char *const *patterns; /* owned, ended by NULL */
   const char *const *types;    /* owned, ended by NULL */
+  HwFilterSize size;
 };
 
 /* Copies both arguments, which are (nullable) and ended by NULL. Returns: (nullable): NULL with

@@ -59,6 +59,8 @@ struct _HwTopicIndex
   guint n_literals;
   guint n_nodes;
   guint n_values;
+  gsize bytes;          /* of the nodes */
+  gsize unshared_bytes; /* the same, if no filters shared any */
   guint64 key;
   ValueList everything; /* values that want every topic */
 };
@@ -209,6 +211,7 @@ node_new (HwTopicIndex *self, Node *parent, const Segment *segment)
     {
       node->hash = hash_path (parent, segment->hash);
       self->n_nodes++;
+      self->bytes += HW_FILTER_NODE_BYTES + node->length;
     }
 
   return node;
@@ -301,6 +304,7 @@ prune (HwTopicIndex *self, Node *node)
         parent->star = NULL;
       else
         unplace (self, node);
+      self->bytes -= HW_FILTER_NODE_BYTES + node->length;
       node_free (node);
       self->n_nodes--;
       node = parent;
@@ -487,6 +491,7 @@ is_repeated (const char *const *patterns, guint index)
 void
 hw_topic_index_add_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
 {
+  self->unshared_bytes += filter->size.nodes;
   const char *const *patterns = filter->patterns;
 
   if (patterns[0] == NULL)
@@ -499,6 +504,7 @@ hw_topic_index_add_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
 void
 hw_topic_index_remove_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
 {
+  self->unshared_bytes -= filter->size.nodes;
   const char *const *patterns = filter->patterns;
 
   if (patterns[0] == NULL)
@@ -580,4 +586,13 @@ guint
 hw_topic_index_size (HwTopicIndex *self)
 {
   return self->n_values + self->everything.length;
+}
+
+gsize
+hw_topic_index_measure_filter (const HwTopicIndex *self, const HwFilter *filter)
+{
+  if (self == NULL || self->unshared_bytes == 0)
+    return filter->size.own;
+  return filter->size.own +
+         (gsize) ((guint64) filter->size.nodes * self->bytes / self->unshared_bytes);
 }

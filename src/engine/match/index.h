@@ -25,6 +25,10 @@ void hw_topic_index_remove_filter (HwTopicIndex *self, HwFilter *filter, gpointe
  * @matches. */
 void hw_topic_index_match (HwTopicIndex *self, const char *topic, GPtrArray *matches);
 
+/* Returns: the bytes of @filter, with its part of the nodes. @self: (nullable): NULL unless it has
+ * @filter. */
+gsize hw_topic_index_measure_filter (const HwTopicIndex *self, const HwFilter *filter);
+
 /* How many pairs of a pattern and a value are stored. */
 guint hw_topic_index_size (HwTopicIndex *self);
 
