@@ -563,6 +563,7 @@ open_state (HwDaemon *self, GError **error)
   self->journal = hw_journal_new (self->engine);
   self->engine_loop = hw_loop_new (self->engine);
   self->hub = hw_stream_hub_new ();
+  hw_stream_hub_attach (self->hub, self->engine);
   hw_metrics_set (self->engine->metrics, HW_METRIC_VERSION, 1);
   hw_metrics_set (self->engine->metrics, HW_METRIC_START_TIME, g_get_real_time () / G_USEC_PER_SEC);
   g_signal_connect_object (self->engine, "collect-metrics", G_CALLBACK (on_collect_metrics), self,

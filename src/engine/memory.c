@@ -29,6 +29,11 @@
 #define OWN_FILTERS_PART 16
 #define ALL_FILTERS_PART 4
 
+/* A stream that has been blocked for less may be a healthy one in a crowd. It is ended only if the
+ * excess is above this part of the limit, which the room of the budget usually covers. */
+#define GRACE_US   (5 * G_TIME_SPAN_SECOND)
+#define GRACE_PART 16
+
 /* Free pages go back to the kernel whenever so many bytes have been shed. */
 #define TRIM_BYTES (16 * 1024 * 1024)
 
@@ -36,10 +41,10 @@
  * accounts. */
 #define EVENT_EXTRA (sizeof (HwEvent) + 16)
 
-/* The queue of a subscription or handler. */
+/* The queue or the filter of a subscription or handler, or all blocked streams of an account. */
 typedef struct
 {
-  gpointer object; /* owned: a HwSubscription or HwHandler */
+  gpointer object; /* owned: a HwSubscription or HwHandler; NULL for streams */
   guint32 account;
   guint64 bytes;
 } Holding;
@@ -68,7 +73,7 @@ holdings_new (void)
 static void
 holdings_add (Holdings *self, gpointer object, guint32 account, guint64 bytes)
 {
-  Holding holding = { g_object_ref (object), account, bytes };
+  Holding holding = { object != NULL ? g_object_ref (object) : NULL, account, bytes };
 
   g_array_append_val (self->list, holding);
   hw_ledger_add (self->sums, account, (gssize) bytes);
@@ -85,7 +90,7 @@ static void
 holdings_clear (Holdings *self)
 {
   for (guint i = 0; i < self->list->len; i++)
-    g_object_unref (g_array_index (self->list, Holding, i).object);
+    g_clear_object (&g_array_index (self->list, Holding, i).object);
   g_array_unref (self->list);
   hw_ledger_unref (self->sums);
 }
@@ -124,6 +129,7 @@ void
 hw_memory_init (HwMemory *self)
 {
   self->bodies = hw_ledger_new ();
+  self->frames = hw_ledger_new ();
   hw_shedding_init (&self->rings, measure_bus);
 }
 
@@ -131,6 +137,7 @@ void
 hw_memory_clear (HwMemory *self)
 {
   g_clear_pointer (&self->bodies, hw_ledger_unref);
+  g_clear_pointer (&self->frames, hw_ledger_unref);
   hw_shedding_clear (&self->rings);
 }
 
@@ -284,6 +291,23 @@ count_filters (HwMemory *self, Census *census)
     }
 }
 
+static void
+count_frames (HwMemory *self, Census *census)
+{
+  GHashTableIter iter;
+  gpointer account, bytes;
+
+  hw_ledger_unref (self->frames);
+  self->frames = hw_ledger_new ();
+  self->is_tight = FALSE;
+  if (self->streams != NULL)
+    self->streams->count (self->streams_data, self->frames);
+  census->bytes[HW_MEMORY_QUEUES] += self->frames->total;
+  g_hash_table_iter_init (&iter, self->frames->amounts);
+  while (g_hash_table_iter_next (&iter, &account, &bytes))
+    holdings_add (&census->queues, NULL, GPOINTER_TO_UINT (account), GPOINTER_TO_SIZE (bytes));
+}
+
 /* --- Shedding -------------------------------------------------------------------------------- */
 
 /* Returns: the largest sum of one account, which is @account then. */
@@ -362,14 +386,24 @@ shed_rings (HwMemory *self, guint32 account, guint64 excess, HwInstant now)
 }
 
 static guint64
-shed_queue (HwMemory *self, Holdings *queues, guint32 account, HwInstant now)
+shed_queue (HwMemory *self, Holdings *queues, guint32 account, guint64 excess, HwInstant now)
 {
   Holding *holding = find_largest (queues, account);
   guint64 freed = holding->bytes;
 
-  hw_holders_end (holding->object, HW_CLOSED_LIMIT, now);
+  if (holding->object != NULL)
+    hw_holders_end (holding->object, HW_CLOSED_LIMIT, now);
+  else
+    {
+      gboolean is_urgent = excess > self->limits->memory_max_bytes / GRACE_PART;
+
+      self->is_tight = TRUE;
+      freed = self->streams->end (self->streams_data, account,
+                                  is_urgent ? G_MAXINT64 : now.monotonic_us - GRACE_US);
+    }
   holdings_lower (queues, holding, freed);
-  report_shed (self, account, NULL, now);
+  if (freed > 0)
+    report_shed (self, account, NULL, now);
   return freed;
 }
 
@@ -398,9 +432,11 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
       if (!is_queue && in_rings == 0)
         return;
       if (is_queue)
-        freed = shed_queue (self, &census->queues, of_queues, now);
+        freed = shed_queue (self, &census->queues, of_queues, excess, now);
       else
         freed = shed_rings (self, is_debt ? budget->debtor : of_rings, excess, now);
+      if (is_queue && freed == 0)
+        return;
       debt -= MIN (debt, freed);
       hw_metrics_add (self->metrics, HW_METRIC_MEMORY_SHED_BYTES, (gint64) freed);
       *bytes -= MIN (*bytes, freed);
@@ -450,6 +486,7 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   hw_shedding_set_limit (&self->rings, max, n_buses);
   count_queues (self, &census, count_buses (self, &census));
   count_filters (self, &census);
+  count_frames (self, &census);
   needed = sum_up (self, &census);
   if (needed > max)
     shed (self, &census, needed - max, now);
@@ -469,7 +506,8 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
 guint64
 hw_memory_estimate (const HwMemory *self)
 {
-  return self->principals->event_bytes + hw_budget_get_memory (self->budget) + self->bodies->total;
+  return self->principals->event_bytes + hw_budget_get_memory (self->budget) + self->bodies->total +
+         self->holders->filters->total + self->frames->total;
 }
 
 gboolean
@@ -478,10 +516,14 @@ hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean 
   const HwLedger *filters = self->holders->filters;
   guint64 max = self->limits->memory_max_bytes;
   guint64 lack = charge - MIN (charge, self->free_bytes);
+  guint64 own = hw_ledger_get (self->budget->history, account);
 
+  /* Above this part, shedding takes blocked streams. */
+  if (hw_ledger_get (self->frames, account) > max / 16)
+    own += hw_ledger_get (self->frames, account) - max / 16;
   if (!may_end && filters->total + charge > max / 2)
     return FALSE;
-  if (lack > 0 && self->filter_debt + lack <= hw_ledger_get (self->budget->history, account))
+  if (lack > 0 && self->filter_debt + lack <= own)
     {
       self->filter_debt += lack;
       self->budget->debtor = account;

@@ -26,6 +26,17 @@ typedef struct
   guint64 counts[HW_N_COUNTS];
 } HwBusMemory;
 
+/* The streams that hold frames, because their sockets are full. Each function gets `streams_data`.
+ */
+typedef struct
+{
+  /* Adds the bytes of each to @sums. A shared frame is divided among its holders. */
+  void (*count) (gpointer data, HwLedger *sums);
+  /* Ends a stream of @account that has been blocked since @until_us or longer. Returns: its bytes,
+   * or 0 if there is none. */
+  guint64 (*end) (gpointer data, guint32 account, gint64 until_us);
+} HwBlockedStreams;
+
 /**
  * HwMemory:
  *
@@ -47,6 +58,10 @@ typedef struct
   guint64 untrimmed;   /* bytes shed since free pages last went back to the kernel */
   guint64 free_bytes;  /* at the last count, less the filters that were admitted since */
   guint64 filter_debt; /* what those have taken beyond it */
+  const HwBlockedStreams *streams; /* nullable */
+  gpointer streams_data;           /* borrowed */
+  HwLedger *frames;                /* owned: of those streams, at the last count */
+  gboolean is_tight;               /* that count has wanted memory from them */
   HwShedding rings;
   guint64 counts[HW_N_COUNTS]; /* the sums over all buses */
 } HwMemory;
@@ -69,6 +84,13 @@ guint64 hw_memory_estimate (const HwMemory *self);
 /* Whether @account may add a filter with @charge, which is not 0. @may_end: shedding can end its
  * reader. */
 gboolean hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean may_end);
+
+/* Whether the streams of @account have to hold back large frames for now. */
+static inline gboolean
+hw_memory_is_tight (const HwMemory *self, guint32 account)
+{
+  return self->is_tight && hw_ledger_get (self->frames, account) > 0;
+}
 
 /* Makes @claim one of @bytes of a body. FALSE: the bodies of @caller, or all, have too many. */
 gboolean hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes);

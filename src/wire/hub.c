@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "wire/blocked.h"
 #include "wire/frame.h"
 
 #include <errno.h>
@@ -37,6 +38,7 @@
 
 /* Heartbeats may be this late, so that one wake-up serves the readers that came together. */
 #define HEARTBEAT_SLACK_US (20 * 1000)
+#define RETRY_TICK_US      (100 * 1000)
 #define DRAIN_TICK_US      (100 * 1000)
 
 struct _HwStreamHub
@@ -52,6 +54,7 @@ struct _HwStreamHub
   gint64 idle_timeout_us; /* 0: none */
   gint64 next_idle_check_us;
   gint64 next_drain_tick_us;
+  gint64 next_retry_us;
 
   guint n_pairs;
 };
@@ -190,6 +193,8 @@ next_due_us (HwStreamHub *self)
     due_us = MIN (due_us, self->next_idle_check_us);
   if (self->pool.draining.length > 0)
     due_us = MIN (due_us, self->next_drain_tick_us);
+  if (self->pool.has_delayed)
+    due_us = MIN (due_us, self->next_retry_us);
   return due_us;
 }
 
@@ -254,6 +259,28 @@ check_draining (HwStreamHub *self, gint64 now_us)
       if (is_overdue (self, writer, now_us) && writer->state != HW_WRITER_GONE)
         hw_stream_writer_expire (writer);
     }
+}
+
+/* Has the memory counted anew, and lets the writers that have held back an event try again. */
+static void
+retry_delayed (HwStreamHub *self, gint64 now_us)
+{
+  GQueue *lists[] = { &self->pool.open, &self->pool.draining };
+
+  if (!self->pool.has_delayed || now_us < self->next_retry_us)
+    return;
+
+  self->next_retry_us = now_us + RETRY_TICK_US;
+  self->pool.has_delayed = FALSE;
+  hw_registry_shed_memory (self->pool.engine, hw_clock_now ());
+  for (gsize i = 0; i < G_N_ELEMENTS (lists); i++)
+    for (GList *l = lists[i]->head; l != NULL; l = l->next)
+      {
+        HwStreamWriter *writer = l->data;
+
+        if (writer->is_pulling && !writer->is_blocked)
+          hw_stream_writer_mark_dirty (writer);
+      }
 }
 
 /* --- The flush ------------------------------------------------------------------------------ */
@@ -389,6 +416,7 @@ watch_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
   beat (self, now_us);
   check_idle (self, now_us);
   check_draining (self, now_us);
+  retry_delayed (self, now_us);
   give_turns (self, &self->pool.urgent);
   if (is_flush_overdue (self, now_us))
     flush (self);
@@ -423,6 +451,8 @@ hw_stream_hub_dispose (GObject *object)
          (writer = g_queue_peek_head (&self->pool.draining)) != NULL ||
          (writer = g_queue_peek_head (&self->pool.lingering)) != NULL)
     remove_writer (self, writer, TRUE);
+  if (self->pool.engine != NULL)
+    self->pool.engine->memory.streams = NULL;
   if (self->watch_source != NULL)
     g_source_destroy (self->watch_source);
   if (self->flush_source != NULL)
@@ -465,6 +495,14 @@ HwStreamHub *
 hw_stream_hub_new (void)
 {
   return g_object_new (HW_TYPE_STREAM_HUB, NULL);
+}
+
+void
+hw_stream_hub_attach (HwStreamHub *self, HwEngine *engine)
+{
+  self->pool.engine = g_object_ref (engine);
+  engine->memory.streams = &hw_stream_pool_blocked;
+  engine->memory.streams_data = &self->pool;
 }
 
 static int

@@ -16,6 +16,8 @@ G_DECLARE_FINAL_TYPE (HwStreamHub, hw_stream_hub, HW, STREAM_HUB, GObject)
  * and drain windows.
  */
 HwStreamHub *hw_stream_hub_new (void);
+/* Makes the frames of blocked streams count toward the memory-max-bytes of @engine. */
+void hw_stream_hub_attach (HwStreamHub *self, HwEngine *engine);
 
 /* In milliseconds; 0 turns the first two off, and ends streams at once. Open streams heed a change
  * immediately. */

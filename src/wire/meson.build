@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Formats and sockets that D-Bus and HTTP share.
 wire_lib = static_library('headway-wire', files(
+    'blocked.c',
     'data-frame.c',
     'frame.c',
     'hub.c',

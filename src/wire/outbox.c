@@ -28,6 +28,23 @@ hw_stream_outbox_clear (HwStreamOutbox *self)
   self->offset = 0;
 }
 
+gsize
+hw_stream_outbox_measure (const HwStreamOutbox *self, guint first)
+{
+  gsize sum = 0;
+
+  for (guint i = first; i < self->count; i++)
+    {
+      const HwFrame *frame = self->frames[i], *rest = frame->rest;
+      gsize bytes = sizeof *frame + frame->length;
+
+      if (rest != NULL)
+        bytes = bytes - (rest->length - frame->rest_offset) + rest->length / rest->ref;
+      sum += bytes / frame->ref + 1;
+    }
+  return sum;
+}
+
 void
 hw_stream_outbox_keep_begun (HwStreamOutbox *self)
 {

@@ -63,6 +63,10 @@ hw_stream_outbox_append (HwStreamOutbox *self, HwFrame *frame)
 
 void hw_stream_outbox_clear (HwStreamOutbox *self);
 
+/* Returns: the bytes of memory of the frames from the index @first on. A frame is divided among all
+ * that hold it. */
+gsize hw_stream_outbox_measure (const HwStreamOutbox *self, guint first);
+
 /* Drops all frames but the first. Precondition: that one is partly written. */
 void hw_stream_outbox_keep_begun (HwStreamOutbox *self);
 

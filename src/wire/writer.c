@@ -30,6 +30,11 @@
 #define FAIR_PORTION         (HW_FAIR_AHEAD / 2)
 #define ORPHANS_DRAINING_MAX 1024
 
+/* An outbox up to this size belongs to the fixed memory of a stream. A portion of this many bytes
+ * of events fits into it in every format. */
+#define SMALL_OUTBOX_BYTES  (16 * 1024)
+#define SMALL_PORTION_BYTES 4096
+
 #define RETRY_MS 3000
 /* After a stop, at least CROWD_MIN readers are asked to return at this rate. Fewer fit into any
  * listen queue. */
@@ -84,6 +89,7 @@ hw_stream_pool_clear (HwStreamPool *self)
   frames_clear (&self->frames[FALSE]);
   frames_clear (&self->frames[TRUE]);
   hw_frame_cache_free (self->data_cache);
+  g_clear_object (&self->engine);
   if (self->epoll_fd >= 0)
     close (self->epoll_fd);
 }
@@ -218,6 +224,23 @@ reason_of_errno (int code)
                                                           : HW_STREAM_CLOSE_SOCKET_ERROR;
 }
 
+static void
+enter_blocked (HwStreamWriter *self, gint64 now_us)
+{
+  if (self->blocked_link.data != NULL || self->outbox.bytes <= SMALL_OUTBOX_BYTES)
+    return;
+  self->blocked_link.data = self;
+  self->blocked_us = now_us;
+  g_queue_push_tail_link (&self->pool->blocked, &self->blocked_link);
+}
+
+static void
+leave_blocked (HwStreamWriter *self)
+{
+  if (g_steal_pointer (&self->blocked_link.data) != NULL)
+    g_queue_unlink (&self->pool->blocked, &self->blocked_link);
+}
+
 /* Writes the outbox. Afterwards the outbox is empty, or the writer is blocked or gone. */
 static void
 write_out (HwStreamWriter *self, gint64 now_us)
@@ -242,6 +265,7 @@ write_out (HwStreamWriter *self, gint64 now_us)
         self->last_write_us = now_us;
       self->is_blocked = TRUE;
       stats->blocked++;
+      enter_blocked (self, now_us);
       watch (self, self->interest | EPOLLOUT);
       break;
     case HW_STREAM_WRITE_FAILED:
@@ -362,6 +386,7 @@ hw_stream_writer_new (HwStreamPool *pool,
   self->opened_us = now_us;
   self->last_write_us = now_us;
   self->fd = fd;
+  self->account = subscription->account;
   self->format = format;
   if (format != HW_STREAM_FORMAT_SESSION_CHUNKED && format != HW_STREAM_FORMAT_SESSION)
     self->epoch = subscription->log->epoch;
@@ -406,21 +431,28 @@ push_rest (HwStreamWriter *self)
   self->pool->stats.bytes += written;
 }
 
-void
-hw_stream_writer_free (HwStreamWriter *self, gboolean is_reset)
+static void
+drop_frames (HwStreamWriter *self, gboolean is_reset)
 {
   struct linger reset = { 1, 0 };
 
+  leave_blocked (self);
+  push_rest (self);
+  if (is_reset || self->outbox.count > 0)
+    setsockopt (self->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  hw_stream_outbox_clear (&self->outbox);
+}
+
+void
+hw_stream_writer_free (HwStreamWriter *self, gboolean is_reset)
+{
   if (self->is_dirty)
     g_queue_unlink (self->is_urgent ? &self->pool->urgent : &self->pool->dirty, &self->dirty_link);
   g_queue_unlink (self->list, &self->link);
   drop_subscription (self);
-  push_rest (self);
-  if (is_reset || self->outbox.count > 0)
-    setsockopt (self->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  drop_frames (self, is_reset);
   g_clear_pointer (&self->outbox.tls, hw_tls_free);
   close (self->fd);
-  hw_stream_outbox_clear (&self->outbox);
   if (self->released != NULL)
     self->released (self->released_data);
   g_free (self->event_name);
@@ -545,14 +577,27 @@ append_pulled (HwStreamWriter *self, HwFrame *frame, HwDelivery *delivery)
   hw_event_unref (delivery->event);
 }
 
-/* Takes one portion from the subscription and writes it. */
-static void
+static inline gboolean
+is_memory_tight (const HwStreamWriter *self)
+{
+  const HwEngine *engine = self->pool->engine;
+
+  return engine != NULL && hw_memory_is_tight (&engine->memory, self->account);
+}
+
+/* Takes one portion from the subscription and writes it. FALSE: its next event has to wait. */
+static gboolean
 pull_portion (HwStreamWriter *self, HwInstant now)
 {
   HwDelivery deliveries[HW_DISPATCH_EVENTS];
   guint max_events = self->is_fair ? FAIR_PORTION : HW_DISPATCH_EVENTS;
-  guint n = hw_subscription_take (self->subscription, now, max_events, HW_STREAM_OUTBOX_BYTES,
-                                  G_MAXUINT64, deliveries);
+  gsize too_large = 0;
+  guint n =
+    G_UNLIKELY (is_memory_tight (self))
+      ? hw_subscription_take_within (self->subscription, now, max_events, SMALL_PORTION_BYTES,
+                                     G_MAXUINT64, deliveries, &too_large)
+      : hw_subscription_take (self->subscription, now, max_events, HW_STREAM_OUTBOX_BYTES,
+                              G_MAXUINT64, deliveries);
 
   /* The outbox is empty here, so all events fit. */
   G_STATIC_ASSERT (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
@@ -568,6 +613,7 @@ pull_portion (HwStreamWriter *self, HwInstant now)
       self->is_blocked = TRUE;
       watch (self, self->interest | EPOLLOUT);
     }
+  return n > 0 || too_large == 0;
 }
 
 static void
@@ -575,7 +621,11 @@ pull (HwStreamWriter *self, HwInstant now)
 {
   for (guint i = 0; i < PULL_PORTIONS; i++)
     {
-      pull_portion (self, now);
+      if (!pull_portion (self, now))
+        {
+          self->pool->has_delayed = TRUE;
+          return;
+        }
       if (self->state == HW_WRITER_GONE || self->is_blocked ||
           !hw_subscription_is_ready (self->subscription))
         break;
@@ -620,7 +670,13 @@ hw_stream_writer_turn (HwStreamWriter *self, HwInstant now)
   if (self->owes_heartbeat)
     hw_stream_writer_beat (self);
   if (self->is_pulling && self->state < HW_WRITER_OVER && self->outbox.count == 0)
-    pull (self, now);
+    {
+      pull (self, now);
+      /* This can end any blocked writer, also this one. */
+      if (self->blocked_link.data != NULL && self->pool->engine != NULL)
+        hw_registry_spend_memory (self->pool->engine, hw_stream_outbox_measure (&self->outbox, 0),
+                                  now);
+    }
   if ((self->state == HW_WRITER_OVER || self->state == HW_WRITER_LINGERING) &&
       self->outbox.count == 0)
     shut (self);
@@ -697,6 +753,25 @@ hw_stream_writer_expire (HwStreamWriter *self)
 }
 
 void
+hw_stream_writer_shed (HwStreamWriter *self, gboolean keeps_begun)
+{
+  if (self->state == HW_WRITER_OPEN)
+    begin_drain (self, g_get_monotonic_time ());
+  drop_subscription (self);
+  self->reason = HW_STREAM_CLOSE_EVENT_BUS_EVICTED;
+  self->is_pulling = self->is_finite = FALSE;
+  if (self->state < HW_WRITER_OVER)
+    self->state = HW_WRITER_OVER;
+  if (keeps_begun && self->outbox.offset > 0)
+    hw_stream_outbox_keep_begun (&self->outbox);
+  else
+    {
+      drop_frames (self, FALSE);
+      set_gone (self, self->reason);
+    }
+}
+
+void
 hw_stream_writer_disown (HwStreamWriter *self)
 {
   self->may_linger = FALSE;
@@ -760,6 +835,12 @@ hw_stream_writer_handle (HwStreamWriter *self, guint32 events, HwInstant now)
   if ((events & EPOLLOUT) != 0 && self->is_blocked && self->state != HW_WRITER_GONE)
     {
       self->is_blocked = FALSE;
+      /* Only a writer that gets rid of all its frames loses its place among the blocked ones. */
+      if (self->blocked_link.data != NULL)
+        write_out (self, now.monotonic_us);
+      if (self->is_blocked)
+        return;
+      leave_blocked (self);
       watch (self, self->interest & ~(guint32) EPOLLOUT);
       hw_stream_writer_mark_dirty (self);
     }

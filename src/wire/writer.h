@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/reading/subscription.h"
-#include "engine/watch/metrics.h"
+#include "engine/engine.h"
 #include "wire/outbox.h"
 
 G_BEGIN_DECLS
@@ -47,6 +46,7 @@ typedef struct
   GQueue lingering; /* HwStreamWriter (owned): no clock ends them */
   GQueue dirty;     /* HwStreamWriter (borrowed): want a turn once the main loop is idle */
   GQueue urgent;    /* HwStreamWriter (borrowed): want the next turn, because events wait */
+  GQueue blocked;   /* HwStreamWriter (borrowed): with many unwritten bytes, the longest first */
   gint64 dirty_since_us;
   guint dirty_turns; /* turns of the main loop since then */
   gint64 drain_window_us;
@@ -55,7 +55,9 @@ typedef struct
   HwStreamJoint joints[2][HW_N_STREAM_FORMATS]; /* the second ones are of routed streams */
   HwStreamStats stats;
   HwFrameCache *data_cache; /* owned: the events of `format=data` */
-  guint crowd; /* the most streams that a stop has found since the last one was opened */
+  guint crowd;          /* the most streams that a stop has found since the last one was opened */
+  HwEngine *engine;     /* owned, nullable: counts the frames of `blocked` */
+  gboolean has_delayed; /* a writer has held back a large event for lack of memory */
 } HwStreamPool;
 
 /* States follow each other in this order. Some may be skipped. */
@@ -114,7 +116,10 @@ typedef struct
   guint stray_bytes;
   gboolean is_finite; /* history only: drains for as long as its reader makes progress */
   HwStreamCloseReason reason;
-  char *event_name; /* owned, nullable: replaces the topics of `format=data` */
+  guint32 account;
+  GList blocked_link; /* in `blocked` while `data` is set */
+  gint64 blocked_us;  /* since when */
+  char *event_name;   /* owned, nullable: replaces the topics of `format=data` */
 } HwStreamWriter;
 
 void hw_stream_pool_init (HwStreamPool *self);
@@ -171,6 +176,9 @@ void hw_stream_writer_evict_idle (HwStreamWriter *self, gint64 idle_ms, gint64 t
  * frame to write. Without chunks its reader could not tell half a frame from the end. Such a writer
  * lingers until the reader has taken the rest, or has closed its end. */
 void hw_stream_writer_expire (HwStreamWriter *self);
+/* Ends the stream for lack of memory, and drops its frames. With @keeps_begun, the reader still
+ * gets the rest of a frame that is begun. It is told nothing, and resumes from its last event. */
+void hw_stream_writer_shed (HwStreamWriter *self, gboolean keeps_begun);
 /* The owner of a socket pair has left, so nobody is charged for it any more. The writer does not
  * linger, and ends at once while too many others drain. */
 void hw_stream_writer_disown (HwStreamWriter *self);
