@@ -4,6 +4,8 @@
 #include "engine/memory.h"
 
 #include "engine/handlers/dispatcher.h"
+#include "engine/match/index.h"
+#include "engine/reading/catch-up.h"
 
 #include <malloc.h>
 
@@ -206,7 +208,7 @@ measure_queue (gpointer object, guint64 *nodes)
 {
   HwSubscription *subscription = object;
   HwSubscriptionStats stats;
-  guint64 held, own;
+  guint64 snapshot, held, own;
 
   if (HW_IS_HANDLER (object))
     {
@@ -217,15 +219,17 @@ measure_queue (gpointer object, guint64 *nodes)
       return info.phase == HW_PHASE_POST ? info.pending_bytes : 0;
     }
   stats = hw_subscription_get_stats (subscription);
+  snapshot =
+    subscription->opening != NULL ? hw_catch_up_get_snapshot_bytes (subscription->opening) : 0;
   if (stats.queued_bytes == 0 && stats.index_bytes == 0)
-    return 0;
+    return snapshot;
   held = stats.queued - stats.queued_in_log;
   own = stats.index_bytes +
         held * (subscription->mode == HW_MODE_ROUTED ? sizeof (HwQueueNode) : sizeof (HwEvent *));
   *nodes += own;
   if (stats.lag <= subscription->log->ring.length && !subscription->is_ended)
-    return own;
-  return own + stats.queued_bytes + held * EVENT_EXTRA;
+    return snapshot + own;
+  return snapshot + own + stats.queued_bytes + held * EVENT_EXTRA;
 }
 
 /* @rest: from count_buses(); the lists of the queues are added to it. */

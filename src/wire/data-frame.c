@@ -98,7 +98,7 @@ hw_data_frame_new_headed (
 }
 
 HwFrame *
-hw_data_frame_new_notice (const HwFrame *ordinary, const HwEvent *event)
+hw_data_frame_new_notice (HwFrame *ordinary, const HwEvent *event)
 {
   g_autoptr (GString) body = g_string_new (NULL);
   struct iovec pieces[HW_FRAME_PIECES];
@@ -106,6 +106,8 @@ hw_data_frame_new_notice (const HwFrame *ordinary, const HwEvent *event)
   HwFrame *frame;
 
   g_string_printf (body, "event: " NOTICE_PREFIX "%s\n", hw_event_get_type (event));
+  if (event->id == 0 && hw_event_is_large (event))
+    return hw_frame_new_sharing (ordinary, body->str, body->len, 0);
   for (guint i = 0; i < n; i++)
     g_string_append_len (body, pieces[i].iov_base, (gssize) pieces[i].iov_len);
   frame = hw_frame_new_text (body->str, body->len);

@@ -17,6 +17,6 @@ HwFrame *hw_data_frame_new_headed (
   HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch, const char *name);
 
 /* Adds the name to @ordinary, the frame of a notice or of `session_closed`. (transfer full) */
-HwFrame *hw_data_frame_new_notice (const HwFrame *ordinary, const HwEvent *event);
+HwFrame *hw_data_frame_new_notice (HwFrame *ordinary, const HwEvent *event);
 
 G_END_DECLS

@@ -125,6 +125,8 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
   if (event->id > 0)
     self->rest_offset =
       self->line_offset + (gsize) ((const char *) memchr (to, ',', envelope_length) - to);
+  else
+    self->rest_offset = self->body_offset;
   to += envelope_length;
   if (mark_length > 0)
     to = write_bytes (to - 1, RETAIN_MARK "}", mark_length + 1);
@@ -248,8 +250,6 @@ hw_frame_free (HwFrame *self)
  * emptied cache costs at most a second building of some frames. */
 #define BYTES_MAX (2 * 1024 * 1024)
 
-#define LARGE_EVENT_BYTES ((gsize) 16 * 1024)
-
 typedef struct
 {
   HwEvent *event;  /* owned, nullable */
@@ -334,12 +334,6 @@ make_room (HwFrameCache *self, Slot *slot, const HwFrame *frame)
     hw_frame_cache_clear (self);
 }
 
-static inline gboolean
-is_large (const HwEvent *event)
-{
-  return hw_event_get_size (event) >= LARGE_EVENT_BYTES;
-}
-
 /* Equal for all copies of a stored event. @epoch: (nullable). */
 static char *
 dup_large_key (const HwEvent *event, const char *epoch)
@@ -357,7 +351,7 @@ hw_frame_cache_find (HwFrameCache *self, const HwEvent *event, const char *epoch
 
   if (slot->event == event)
     return hw_frame_ref (slot->frame);
-  if (!is_large (event))
+  if (!hw_event_is_large (event))
     return NULL;
   key = dup_large_key (event, epoch);
   frame = g_hash_table_lookup (self->large, key);
@@ -388,7 +382,7 @@ share_large (HwFrameCache *self, const HwEvent *event, const char *epoch, HwFram
 static inline HwFrame *
 add (HwFrameCache *self, Slot *slot, HwEvent *event, const char *epoch, HwFrame *frame)
 {
-  if (G_UNLIKELY (is_large (event)))
+  if (G_UNLIKELY (hw_event_is_large (event)))
     frame = share_large (self, event, epoch, frame);
   self->built++;
   make_room (self, slot, frame);
@@ -420,8 +414,9 @@ look_up (HwFrameCache *self, HwEvent *event, guint64 resume_id, const char *epoc
 {
   g_autoptr (HwFrame) shared = NULL;
 
-  /* Notices and resumed streams concern one reader each. */
-  if (event->id == 0 || (resume_id != event->id && !is_large (event)))
+  /* Notices and resumed streams concern one reader each, but readers share a large snapshot. */
+  if (hw_event_is_large (event) ? event->id == 0 && resume_id > 0
+                                : event->id == 0 || resume_id != event->id)
     return hw_frame_new (event, resume_id, epoch);
 
   shared = get_shared (self, event, epoch);

@@ -47,7 +47,8 @@ hw_stream_format_is_chunked (HwStreamFormat format)
  * @body_length: bytes of the SSE frame, with @rest
  * @line_offset: first byte of the envelope in @bytes; 0: the frame holds no envelope
  * @rest: (nullable): owned: the frame whose bytes from @rest_offset on follow @bytes
- * @rest_offset: what follows the id in the envelope of an event that has one, or its plain data
+ * @rest_offset: what follows the id in the envelope of an event that has one, its plain data, or
+ *   the whole SSE frame of a notice
  * @entry: (nullable): owned: lets its cache find a large frame for as long as it lives
  *
  * The bytes of one event for all its readers: a chunk of HTTP/1.1 around an SSE frame around the

@@ -195,6 +195,13 @@ hw_event_get_size (const HwEvent *self)
   return self->size;
 }
 
+/* Whether its readers share one copy of it, even if that takes a look-up. */
+static inline gboolean
+hw_event_is_large (const HwEvent *self)
+{
+  return hw_event_get_size (self) >= (gsize) 16 * 1024;
+}
+
 /* Bytes that @self takes in memory or on a disk, roughly. */
 static inline gsize
 hw_event_get_weight (const HwEvent *self)

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "engine/event/batch.h"
+#include "engine/event/notice.h"
 #include "engine/log/postings.h"
 #include "engine/log/store.h"
 
@@ -533,6 +534,7 @@ hw_log_unref (HwLog *self)
   hw_usage_clear (&self->usage);
   g_rc_box_release (self->pieces);
   hw_principal_unref (self->system);
+  g_clear_pointer (&self->snapshot_notice, hw_event_unref);
   g_free (self->snapshot);
   g_clear_pointer (&self->jobs.reserved.bytes, g_hash_table_unref);
   hw_log_cluster_clear (&self->cluster);
@@ -691,6 +693,9 @@ hw_log_expire (HwLog *self, HwInstant now)
   gint64 keep_us = (gint64) self->options.keep_seconds * G_USEC_PER_SEC;
   HwRing *ring = &self->ring;
 
+  if (self->snapshot_notice != NULL &&
+      ABS (now.real_us - hw_event_get_timestamp (self->snapshot_notice)) >= G_USEC_PER_SEC)
+    g_clear_pointer (&self->snapshot_notice, hw_event_unref);
   self->expired_us = keep_us > 0 ? now.real_us - keep_us : 0;
   while (keep_us > 0 && ring->length > 0 &&
          hw_event_get_timestamp (ring->events[ring->head]) <= self->expired_us)
@@ -936,10 +941,25 @@ hw_log_set_snapshot (HwLog *self, const char *text, gsize length, guint64 max_by
   hw_usage_refund (&self->usage, self->usage.creator,
                    hw_measure_snapshot (self->snapshot_json.length));
   hw_usage_charge (&self->usage, self->usage.creator, hw_measure_snapshot (json.length));
+  g_clear_pointer (&self->snapshot_notice, hw_event_unref);
   g_free (self->snapshot);
   self->snapshot = g_steal_pointer (&copy);
   self->snapshot_json = json;
   if (self->store != NULL)
     hw_store_save_snapshot (self->store, self);
   return TRUE;
+}
+
+HwEvent *
+hw_log_ref_snapshot_notice (HwLog *self, HwInstant now)
+{
+  HwEvent *notice;
+
+  if (self->snapshot_notice != NULL)
+    return hw_event_ref (self->snapshot_notice);
+  notice = hw_notice_snapshot (self->name, self->snapshot != NULL ? &self->snapshot_json : NULL,
+                               self->system, now);
+  if (hw_event_is_large (notice))
+    self->snapshot_notice = hw_event_ref (notice);
+  return notice;
 }

@@ -112,6 +112,7 @@ struct _HwLog
 
   char *snapshot; /* owned, nullable: a JSON object */
   HwJson snapshot_json;
+  HwEvent *snapshot_notice; /* owned, nullable: a large one of the last second */
 
   HwStore *store;        /* weak, nullable: every id may be used */
   guint64 granted_id;    /* the last id that may be used */
@@ -290,6 +291,9 @@ void hw_log_stay_local (HwLog *self, HwInstant now);
  * Errors: INVALID_DATA if it is no object, TOO_LARGE over @max_bytes. */
 gboolean hw_log_set_snapshot (
   HwLog *self, const char *text, gsize length, guint64 max_bytes, GError **error);
+
+/* Returns: (transfer full): `session_snapshot`. Readers that come together share a large one. */
+HwEvent *hw_log_ref_snapshot_notice (HwLog *self, HwInstant now);
 
 static inline HwCost
 hw_measure_snapshot (gsize length)

@@ -51,7 +51,6 @@ HwCatchUp *
 hw_catch_up_new (HwSubscription *subscription, const HwSubscribeOptions *options, HwInstant now)
 {
   gboolean has_replay = options->cursor.is_set || options->cursor.wants_values;
-  const HwLog *log = subscription->log;
   HwCatchUp *self;
 
   if (!has_replay && !options->wants_snapshot)
@@ -65,9 +64,7 @@ hw_catch_up_new (HwSubscription *subscription, const HwSubscribeOptions *options
   if (has_replay)
     init_replay (self, subscription, options);
   if (options->wants_snapshot)
-    self->snapshot =
-      hw_notice_snapshot (log->name, log->snapshot != NULL ? &log->snapshot_json : NULL,
-                          log->system, now);
+    self->snapshot = hw_log_ref_snapshot_notice (subscription->log, now);
   return self;
 }
 
@@ -237,7 +234,8 @@ take_replay_complete (HwCatchUp *self, HwTake *take)
   return TRUE;
 }
 
-/* The snapshot has the data of the moment of subscribing, and the timestamp of its delivery. */
+/* The snapshot has the data of the moment of subscribing, and the timestamp of its delivery. A
+ * large one keeps its timestamp, so that its readers can share it. */
 static gboolean
 take_snapshot (HwCatchUp *self, HwTake *take)
 {
@@ -246,6 +244,11 @@ take_snapshot (HwCatchUp *self, HwTake *take)
 
   if (!hw_take_fits_synthetic (take, hw_event_get_size (self->snapshot)))
     return FALSE;
+  if (hw_event_is_large (self->snapshot))
+    {
+      hw_take_add_synthetic (take, g_steal_pointer (&self->snapshot), 0);
+      return TRUE;
+    }
   data = hw_event_get_data (self->snapshot, &length);
   hw_take_add_synthetic (take,
                          hw_event_new_synthetic (hw_event_get_type (self->snapshot), data, length,
@@ -274,4 +277,11 @@ guint64
 hw_catch_up_get_index_bytes (const HwCatchUp *self)
 {
   return self->queues != NULL ? hw_fair_queues_get_stats (self->queues).index_bytes : 0;
+}
+
+guint64
+hw_catch_up_get_snapshot_bytes (const HwCatchUp *self)
+{
+  return self->snapshot != NULL ? hw_event_get_size (self->snapshot) / self->snapshot->ref_count
+                                : 0;
 }

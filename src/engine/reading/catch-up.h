@@ -22,5 +22,7 @@ gboolean hw_catch_up_take (HwCatchUp *self, HwTake *take);
 guint64 hw_catch_up_get_end_id (const HwCatchUp *self);
 /* The memory that a fair replay needs for the ids of its events. */
 guint64 hw_catch_up_get_index_bytes (const HwCatchUp *self);
+/* Returns: its part of the memory of the snapshot that it has yet to deliver. */
+guint64 hw_catch_up_get_snapshot_bytes (const HwCatchUp *self);
 
 G_END_DECLS
