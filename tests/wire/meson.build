@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/wire.
-foreach name : ['outbox', 'frame-cache', 'pair', 'writer', 'json-body', 'line-publisher', 'frame']
+foreach name : ['blocked', 'outbox', 'frame-cache', 'pair', 'writer', 'json-body', 'line-publisher', 'frame']
   test('wire-' + name,
     executable('test-wire-' + name, 'test-' + name + '.c', dependencies: wire_dep),
     protocol: 'tap',
