@@ -117,6 +117,7 @@ export const GERMAN = {
   '1 slow subscriber': '1 langsamer Abonnent',
   '% behind': '% im Rückstand',
   '% lost': '% verloren',
+  'memory: %': 'Speicher: %',
   '% lost at %': '% verloren um %',
   'all from %': 'alle von %',
   '% from %': '% von %',
@@ -247,9 +248,9 @@ function translate(root) {
 
 const eventRate = events => events === 1 ? t('1 event/s') : t('% events/s', events)
 
-function byteRate(bytes) {
+function byteSize(bytes) {
   const power = Math.min(3, Math.floor(Math.log2(bytes || 1) / 10))
-  return `${number(+(bytes / 1024 ** power).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB'][power]}/s`
+  return `${number(+(bytes / 1024 ** power).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB'][power]}`
 }
 
 // The word and the tone for each state of a reader or handler.
@@ -522,7 +523,8 @@ function endRound(totals) {
   showConnection(t('live'), 'good')
   write($('totals'), join(eventRate(totals.events),
     totals.behind === 1 ? t('1 slow subscriber') : t('% slow subscribers', totals.behind),
-    t('% lost', totals.lost)))
+    t('% lost', totals.lost),
+    t('memory: %', `${byteSize(totals.memoryBytes)} / ${byteSize(totals.memoryMaxBytes)}`)))
   showView(reports.length > 0 ? 'board' : 'empty')
   if (reports.length === 0) return showFirstLines()
   showFindings()
@@ -660,7 +662,7 @@ function showParties({bus, principals, readers, departed, handlers}) {
   showRows($('principals'), principals.map(row => ({
     key: keyOf(bus, row),
     name: nameOf(row),
-    detail: join(byteRate(row.bytes), row.queued && t('% queued', row.queued)),
+    detail: join(`${byteSize(row.bytes)}/s`, row.queued && t('% queued', row.queued)),
     state: row.floods ? [row.limited ? t('rate-limited') : t('flooding'), 'warn'] : null,
     figure: `${number(row.events)}/s`,
     choose: row.more ? null : () => filterByPrincipal(nameOf(row)),

@@ -589,6 +589,19 @@ add_title (GPtrArray *lines, JsonObject *totals, guint width)
   hw_cli_top_view_add_note (lines, title, width);
 }
 
+/* An older headwayd does not report its memory. */
+static void
+add_memory (GPtrArray *lines, JsonObject *totals, guint width)
+{
+  g_autofree char *used = format_bytes (totals, "memoryBytes");
+  g_autofree char *max = format_bytes (totals, "memoryMaxBytes");
+  g_autofree char *text =
+    g_strdup_printf (_ ("Memory: %s of %s bytes (memory-max-bytes)"), used, max);
+
+  if (get_number (totals, "memoryMaxBytes") > 0)
+    hw_cli_top_view_add_note (lines, text, width);
+}
+
 static void
 add_hidden (GPtrArray *lines, guint count, guint width)
 {
@@ -667,7 +680,10 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
       if (i + 1 < reports->len)
         add_report (tables, json_node_get_object (report));
       else
-        add_title (lines, json_node_get_object (report), width);
+        {
+          add_title (lines, json_node_get_object (report), width);
+          add_memory (lines, json_node_get_object (report), width);
+        }
     }
   add_tables (lines, tables, width, height, colour);
   for (guint i = 0; i < N_TABLES; i++)

@@ -701,12 +701,18 @@ hw_stats_end_round (HwStats *self)
 {
   g_autoptr (GString) json = g_string_new ("{");
   g_autoptr (GList) closed = g_hash_table_get_keys (self->stale_topics);
+  guint64 memory_bytes = 0;
 
   for (GList *at = closed; at != NULL; at = at->next)
     publish (self, at->data, "null");
   g_clear_pointer (&self->stale_topics, g_hash_table_unref);
   add_number (json, "buses", g_hash_table_size (self->topics));
   add_sums (self, json, &self->totals);
+  for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
+    memory_bytes +=
+      (guint64) hw_metrics_get (self->dispatcher->metrics, HW_METRIC_MEMORY_BYTES + kind);
+  add_number (json, "memoryBytes", memory_bytes);
+  add_number (json, "memoryMaxBytes", self->dispatcher->limits->memory_max_bytes);
   close_with (json, "}");
   publish (self, HW_STATS_TOTALS, json->str);
 }

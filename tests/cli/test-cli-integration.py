@@ -323,7 +323,8 @@ class Top(Case):
 
     def test_nothing_is_there(self):
         out = self.run_headway("top", "--once")[0]
-        self.assertRegex(out, r"\AHeadway: 0 events/s and 0 bytes/s published; buses: 0, subscriptions: 0\n\nBUS ")
+        self.assertRegex(out, r"\AHeadway: 0 events/s and 0 bytes/s published; buses: 0, subscriptions: 0\n"
+                              r"Memory: [0-9.]+K? of 512.0M bytes \(memory-max-bytes\)\n\nBUS ")
 
 
 class HttpCommands(Commands):

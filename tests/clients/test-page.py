@@ -90,6 +90,7 @@ class PageCase(BrowserCase):
 class EntranceTest(PageCase):
     def test_the_link_works_once_and_the_tab_goes_on(self):
         self.open_page()
+        self.page.wait_text('#totals', r'memory: [\d.]+ (B|KiB) / 512 MiB$')
         self.assertNotIn('#', self.page.run('location.href'))
         ticket = self.page.run('JSON.parse(sessionStorage.instance).ticket')
         self.page.load(self.link.partition('#')[0])

@@ -132,11 +132,13 @@ test_round (Fixture *f, gconstpointer data)
   pass_ms (f, 499);
   g_assert_cmpstr (f->round->str, ==, "");
   pass_ms (f, 1);
-  g_assert_cmpstr (f->round->str, ==,
-                   "stats.my_2enews {'bus':'my.news','storage':'memory','lastId':0,'ringBytes':0,"
-                   "'principals':[],'readers':[],'departed':[],'handlers':[],"
-                   "'events':0,'bytes':0,'subscribers':0,'behind':0,'lost':0}\n"
-                   "totals {'buses':1,'events':0,'bytes':0,'subscribers':0,'behind':0,'lost':0}\n");
+  assert_has (f, "stats.my_2enews {'bus':'my.news','storage':'memory','lastId':0,'ringBytes':0,"
+                 "'principals':[],'readers':[],'departed':[],'handlers':[],"
+                 "'events':0,'bytes':0,'subscribers':0,'behind':0,'lost':0}\n"
+                 "totals {'buses':1,'events':0,'bytes':0,'subscribers':0,'behind':0,'lost':0,"
+                 "'memoryBytes':");
+  g_assert_true (g_str_has_prefix (f->round->str, "stats.my_2enews "));
+  g_assert_true (g_str_has_suffix (f->round->str, ",'memoryMaxBytes':536870912}\n"));
 }
 
 static void
