@@ -169,8 +169,8 @@ hw_line_buffer_give_back (HwLineBuffer *self)
 void
 hw_line_buffer_trim (HwLineBuffer *self)
 {
-  if (self->start < self->end)
-    return;
-  g_clear_pointer (&self->bytes, g_free);
-  self->size = self->start = self->searched = self->end = self->last_start = 0;
+  tidy (self);
+  self->size = self->end;
+  self->last_start = 0;
+  self->bytes = g_realloc (self->bytes, self->size);
 }

@@ -72,7 +72,7 @@ HwLineKind hw_line_buffer_next (HwLineBuffer *self, gsize max, const char **text
 void hw_line_buffer_give_back (HwLineBuffer *self);
 /* Whether further bytes wait behind the next line. */
 gboolean hw_line_buffer_has_several (const HwLineBuffer *self);
-/* Frees the memory if no bytes wait. */
+/* Frees the memory that no waiting byte needs. */
 void hw_line_buffer_trim (HwLineBuffer *self);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwLineBuffer, hw_line_buffer_clear)

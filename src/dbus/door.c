@@ -18,6 +18,9 @@
 /* Bytes that the arguments of a call may have, unless its method allows more. */
 #define CALL_BYTES_MAX (1024 * 1024)
 
+/* Freeing smaller arguments while their call waits would gain too little. */
+#define KEPT_BYTES_MAX 2048
+
 /* The system bus disconnects the sender of a message over 32 MiB, and a message takes more bytes on
  * the wire than in a GVariant. */
 #define REPLY_BYTES_MAX (20 * 1024 * 1024)
@@ -228,6 +231,26 @@ hw_dbus_object_check_reader (HwDBusObject *self, const HwDBusPeer *peer, GError 
   return check_access (self, peer, TRUE, error);
 }
 
+/* A message that has come in is locked, so a new one with its header takes its place. */
+static void
+handle_large (HwDBusCall *call, const HwDBusMethod *method)
+{
+  method->handle (g_rc_box_acquire (call));
+  if (call->message != NULL && call->arguments == NULL)
+    {
+      g_autoptr (GDBusMessage) whole = call->message;
+      g_autofree guchar *fields = g_dbus_message_get_header_fields (whole);
+
+      call->message = g_dbus_message_new ();
+      g_dbus_message_set_flags (call->message, g_dbus_message_get_flags (whole));
+      g_dbus_message_set_serial (call->message, g_dbus_message_get_serial (whole));
+      for (guint i = 0; fields[i] != G_DBUS_MESSAGE_HEADER_FIELD_INVALID; i++)
+        g_dbus_message_set_header (call->message, fields[i],
+                                   g_dbus_message_get_header (whole, fields[i]));
+    }
+  g_rc_box_release (call);
+}
+
 void
 hw_dbus_call_handle (HwDBusCall *call)
 {
@@ -272,6 +295,8 @@ hw_dbus_call_handle (HwDBusCall *call)
     hw_dbus_call_fail (call, error);
   else if (self->is_shut_down && method->method->begins)
     hw_dbus_call_refuse (call, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+  else if (bytes > KEPT_BYTES_MAX)
+    handle_large (call, method->method);
   else
     method->method->handle (call);
 }
@@ -279,7 +304,7 @@ hw_dbus_call_handle (HwDBusCall *call)
 static void
 handle (HwDBusPeer *peer, GDBusMessage *message, gpointer user_data)
 {
-  HwDBusCall *call = g_new (HwDBusCall, 1);
+  HwDBusCall *call = g_rc_box_new (HwDBusCall);
 
   *call = (HwDBusCall){ hw_dbus_door_ref (user_data), hw_dbus_peer_ref (peer), NULL, message,
                         g_dbus_message_get_body (message) };
@@ -523,11 +548,11 @@ answer (HwDBusCall *self, const char *error_name, GVariant *body, GUnixFDList *f
                             error_name);
   hw_dbus_peer_answer (self->peer, self->door->connection, hw_dbus_peer_get_serial (self->message),
                        error_name, body, fds);
-  g_object_unref (self->message);
+  g_clear_object (&self->message);
   g_clear_pointer (&self->object, hw_dbus_object_unref);
   hw_dbus_peer_unref (self->peer);
   hw_dbus_door_unref (self->door);
-  g_free (self);
+  g_rc_box_release (self);
 }
 
 void

@@ -45,7 +45,8 @@ typedef struct
  * @object: (nullable): NULL where a standard interface is called at a path without an object
  * @arguments: a tuple of the types that the interface declares
  *
- * A method call that is being handled. The answer frees it.
+ * A method call that is being handled. The answer frees it. A method that answers later, and needs
+ * @arguments no longer after it has returned, sets them to NULL so that they can be freed.
  */
 typedef struct
 {

@@ -36,6 +36,7 @@ typedef struct
   HwHandler *handler; /* owned, nullable until it is registered */
   HwCallee *callee;   /* owned: the connection of the owner */
   HwCalleeHandler entry;
+  gsize call_slack;
   GHashTable
     *calls; /* HwHandlerCall (borrowed from the value) → Question (borrowed: GDBus has it) */
   guint64 n_reported; /* losses that a call has told */
@@ -181,7 +182,7 @@ transport_call (HwHandler *handler, HwHandlerCall *call, gpointer user_data)
 {
   Registration *self = user_data;
   HwEvent *event = call->event;
-  HwCalleeCall owed = { .bytes = hw_event_get_size (event) + CALL_SLACK };
+  HwCalleeCall owed = { .bytes = hw_event_get_size (event) + self->call_slack };
   HwInstant now = hw_clock_now ();
   Question *question;
 
@@ -280,7 +281,7 @@ transport_get_room (const HwPrincipal *principal, gsize size, gpointer user_data
 {
   Registration *self = user_data;
 
-  return hw_callee_get_room (self->callee, &self->entry, principal, size + CALL_SLACK);
+  return hw_callee_get_room (self->callee, &self->entry, principal, size + self->call_slack);
 }
 
 static void
@@ -379,6 +380,7 @@ registration_new (HwDBusCall *call, const char *called_path, guint parallel)
   self->bus_path = g_strdup (g_dbus_message_get_path (call->message));
   self->callee = hw_callee_get (call->door->callees, call->peer->name, &call->peer->caller);
   self->entry.owed_max = parallel;
+  self->call_slack = MAX (CALL_SLACK, strlen (called_path));
   self->calls = g_hash_table_new (NULL, NULL);
   g_queue_init (&self->waiting);
   return self;
@@ -451,6 +453,7 @@ hw_dbus_register_handler (HwDBusCall *call, HwBus *bus)
   hw_handler_options_init (&options);
   options.patterns = patterns;
   options.name = called_path;
+  options.path_bytes = 2 * (guint) strlen (called_path);
   options.origin = call->peer;
   if (!read_options (&options, &parallel, arguments, &error) ||
       (options.phase == HW_PHASE_PRE &&

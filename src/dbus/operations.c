@@ -120,34 +120,13 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 /* --- Takes that end early -------------------------------------------------------------------- */
 
 static void
-ignore_reply (const HwReply *reply, const GError *error, gpointer user_data)
-{
-  g_free (user_data);
-}
-
-/* Jobs that the caller has never seen must not lose an attempt. */
-static void
 give_back (Pending *self)
 {
   g_autoptr (GArray) jobs = g_steal_pointer (&self->taken.items);
-  g_autofree const char **receipts = NULL;
-  g_autoptr (GVariant) dict = NULL;
-  g_auto (HwRequest) request = { 0 };
-  HwReplyTo *reply_to;
 
-  if (hw_reply_to_cancel (&self->reply_to, hw_clock_now ()))
-    return;
-  receipts = g_new0 (const char *, jobs->len + 1);
-  for (guint i = 0; i < jobs->len; i++)
-    receipts[i] = g_array_index (jobs, HwLeasedJob, i).receipt;
-  dict =
-    g_variant_ref_sink (g_variant_new_parsed ("{'receipts': <%^as>, 'release': <true>}", receipts));
-  hw_request_init (&request, HW_OPERATION_NACK, self->group);
-  hw_fields_parse (dict, hw_operations[HW_OPERATION_NACK].request, &request, &request.given, NULL);
-  reply_to = g_new (HwReplyTo, 1);
-  *reply_to = (HwReplyTo){ ignore_reply, reply_to };
-  hw_engine_request (self->call->door->engine, &self->call->peer->caller, self->bus, &request,
-                     hw_clock_now (), reply_to);
+  if (!hw_reply_to_cancel (&self->reply_to, hw_clock_now ()))
+    hw_engine_release_jobs (self->call->door->engine, &self->call->peer->caller, self->bus,
+                            self->group, jobs, hw_clock_now ());
 }
 
 static void
@@ -384,7 +363,10 @@ hw_dbus_operation_serve (HwDBusCall *call, HwBus *bus, const char *group)
   else if (!parse_arguments (call->arguments, &request, &error))
     hw_dbus_call_fail (call, error);
   else
-    ask (call, bus, &request, NULL);
+    {
+      call->arguments = NULL;
+      ask (call, bus, &request, NULL);
+    }
 }
 
 void

@@ -244,6 +244,7 @@ publish (Pending *pending, HwBus *bus, HwBatch *batch, HwInstant now, GError *er
   if (call->peer->counts[HW_DBUS_CHARGE_PUBLISH] >= HW_DBUS_BACKLOG_CALLS)
     bytes = MAX (bytes, g_variant_get_size (call->arguments));
   batch->origin = call->peer;
+  call->arguments = NULL;
   if (error == NULL && hw_dbus_charge_take (&pending->charge, call->peer, HW_DBUS_CHARGE_PUBLISH,
                                             bytes, NULL, &error))
     {

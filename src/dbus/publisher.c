@@ -18,6 +18,11 @@
 
 /* Bytes of answers that may wait for the client; beyond these no further line is taken from it. */
 #define ANSWERS_MAX (64 * 1024)
+/* Fewer may wait once the bodies, lines and answers of the account take this many bytes. */
+#define CROWDED_BYTES       (4 * 1024 * 1024)
+#define CROWDED_ANSWERS_MAX 4096
+/* A larger buffer for them is freed once it is empty. */
+#define IDLE_ANSWERS_BYTES (8 * 1024)
 /* Most publishers send little, so their buffer is small until a read fills it. */
 #define FIRST_READ_BYTES 512
 #define READ_BYTES       (64 * 1024)
@@ -39,11 +44,11 @@ typedef struct
   GList link;             /* in `publishers` of the door */
   HwLinePublisher *lines; /* owned */
   HwClaim socket;
-  HwClaim input; /* bytes of a line that is not complete */
+  HwClaim unsent; /* bytes of `answers` */
+  HwClaim input;  /* bytes of a line that is not complete */
 
   int fd;           /* owned */
   GString *answers; /* owned */
-  gsize sent;       /* bytes of `answers` */
   gsize left_bytes; /* still to read, at most, of a client that has left */
   gboolean has_left;
   gboolean sends_much;
@@ -59,17 +64,14 @@ typedef struct
 
 /* --- Answers -------------------------------------------------------------------------------- */
 
-static gsize
-get_unsent (Publisher *self)
-{
-  return self->answers->len - self->sent;
-}
-
 static void
 drop_answers (Publisher *self)
 {
   g_string_truncate (self->answers, 0);
-  self->sent = 0;
+  if (self->answers->allocated_len <= IDLE_ANSWERS_BYTES)
+    return;
+  g_string_free (self->answers, TRUE);
+  self->answers = g_string_new (NULL);
 }
 
 /* Sends as much as the socket takes. If the client has closed its end, its lines are still
@@ -77,10 +79,10 @@ drop_answers (Publisher *self)
 static void
 flush (Publisher *self)
 {
-  while (get_unsent (self) > 0)
+  while (self->answers->len > 0)
     {
-      gssize n = send (self->fd, self->answers->str + self->sent, get_unsent (self),
-                       MSG_NOSIGNAL | MSG_DONTWAIT);
+      gssize n =
+        send (self->fd, self->answers->str, self->answers->len, MSG_NOSIGNAL | MSG_DONTWAIT);
 
       if (n < 0 && errno == EINTR)
         continue;
@@ -91,7 +93,7 @@ flush (Publisher *self)
           self->is_deaf = TRUE;
           break;
         }
-      self->sent += (gsize) n;
+      g_string_erase (self->answers, 0, n);
     }
   drop_answers (self);
 }
@@ -144,20 +146,31 @@ read_input (HwLinePublisher *lines, gpointer user_data)
   return TRUE;
 }
 
+static gsize
+get_answers_max (Publisher *self)
+{
+  return self->answers->len >= CROWDED_ANSWERS_MAX &&
+             hw_ledger_get (self->door->engine->memory.bodies,
+                            hw_caller_get_account (&self->peer->caller)) > CROWDED_BYTES
+           ? CROWDED_ANSWERS_MAX
+           : ANSWERS_MAX;
+}
+
 static gboolean
 has_room (gpointer user_data)
 {
   Publisher *self = user_data;
+  gsize max = get_answers_max (self);
 
-  if (get_unsent (self) >= ANSWERS_MAX)
+  if (self->answers->len >= max)
     flush (self);
   /* Lines of a client that has left do not wait until it reads. */
-  if (get_unsent (self) >= ANSWERS_MAX && self->has_left)
+  if (self->answers->len >= max && self->has_left)
     {
       self->is_deaf = TRUE;
       drop_answers (self);
     }
-  self->is_full = get_unsent (self) >= ANSWERS_MAX;
+  self->is_full = self->answers->len >= max;
   return !self->is_full;
 }
 
@@ -254,12 +267,15 @@ close_socket (int fd)
   close (fd);
 }
 
-/* Lines that wait count as bodies do over HTTP. Beyond their bound the socket ends. */
+/* Lines and answers that wait count as bodies do over HTTP. Beyond their bound the socket ends. */
 static void
 charge_input (Publisher *self)
 {
   const HwLineBuffer *input = hw_line_publisher_get_input (self->lines);
 
+  if (self->answers->len != self->unsent.amount)
+    hw_claim_set (&self->unsent, self->door->engine->memory.bodies,
+                  hw_caller_get_account (&self->peer->caller), self->answers->len);
   if (!self->is_over && !hw_memory_claim_body (&self->door->engine->memory, &self->peer->caller,
                                                &self->input, input->end - input->start))
     {
@@ -283,6 +299,7 @@ publisher_close (Publisher *self)
   close_socket (self->fd);
   hw_claim_clear (&self->socket);
   hw_claim_clear (&self->input);
+  hw_claim_clear (&self->unsent);
   g_string_free (self->answers, TRUE);
   hw_dbus_peer_unref (self->peer);
   hw_dbus_door_unref (self->door);
@@ -301,7 +318,7 @@ turn_done (gpointer user_data, HwLinesState state)
       g_string_append (self->answers, "{\"end\":true}\n");
     }
   flush (self);
-  if (state == HW_LINES_FINISHED && (get_unsent (self) == 0 || self->has_left))
+  if (state == HW_LINES_FINISHED && (self->answers->len == 0 || self->has_left))
     {
       publisher_close (self);
       return;
@@ -310,7 +327,7 @@ turn_done (gpointer user_data, HwLinesState state)
     charge_input (self);
   if (state == HW_LINES_HUNGRY || state == HW_LINES_BUSY)
     condition |= G_IO_IN;
-  if (get_unsent (self) > 0 || self->is_full)
+  if (self->answers->len > 0 || self->is_full)
     condition |= G_IO_OUT;
   hw_polled_watch (hw_line_publisher_get_polled (self->lines), condition);
 }

@@ -136,6 +136,7 @@ hw_dbus_receive_new (HwSubscription *subscription,
 
   self->subscription = g_object_ref (subscription);
   self->call = call;
+  call->arguments = NULL;
   self->max_cost = max_cost;
   self->timeout_ms = timeout_ms;
   self->done = done;

@@ -11,6 +11,9 @@
 
 #define BODIES_BYTES_MAX (64 * 1024 * 1024)
 
+/* Waiting lines of this cost belong to the fixed memory of their connection. */
+#define SMALL_FLIGHT_BYTES 4096
+
 /* A count comes after this part of the limit has been published. */
 #define CREDIT_PART 128
 #define CREDIT_MIN  (64 * 1024)
@@ -131,6 +134,7 @@ void
 hw_memory_init (HwMemory *self)
 {
   self->bodies = hw_ledger_new ();
+  self->flights = hw_ledger_new ();
   self->frames = hw_ledger_new ();
   hw_shedding_init (&self->rings, measure_bus);
 }
@@ -139,6 +143,7 @@ void
 hw_memory_clear (HwMemory *self)
 {
   g_clear_pointer (&self->bodies, hw_ledger_unref);
+  g_clear_pointer (&self->flights, hw_ledger_unref);
   g_clear_pointer (&self->frames, hw_ledger_unref);
   hw_shedding_clear (&self->rings);
 }
@@ -553,5 +558,22 @@ hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gs
        (!caller->may_all && share.own > share.max / 4)))
     return FALSE;
   hw_claim_set (claim, self->bodies, account, bytes);
+  return TRUE;
+}
+
+gboolean
+hw_memory_claim_flight (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes)
+{
+  guint32 account = hw_caller_get_account (caller);
+  guint64 max = self->limits->memory_max_bytes;
+  HwShare share = { 0 };
+
+  if (bytes <= MAX (claim->amount, SMALL_FLIGHT_BYTES))
+    return TRUE;
+  hw_claim_foresee (claim, self->flights, account, bytes, &share);
+  if (share.all > max / 2 && share.own > MAX (bytes, max / 16))
+    return FALSE;
+  self->credit -= (gint64) (bytes - claim->amount);
+  hw_claim_set (claim, self->flights, account, bytes);
   return TRUE;
 }

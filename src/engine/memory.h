@@ -53,6 +53,7 @@ typedef struct
   HwMetrics *metrics;
   HwSecurityMonitor *security;
   HwLedger *bodies;    /* owned: bytes of bodies and lines that are coming in */
+  HwLedger *flights;   /* owned: bytes of lines that wait for their turn; they count as events */
   gsize budget_bytes;  /* of the budget at the last count */
   gint64 credit;       /* bytes that may be published before the next hw_memory_shed() */
   guint64 untrimmed;   /* bytes shed since free pages last went back to the kernel */
@@ -94,5 +95,12 @@ hw_memory_is_tight (const HwMemory *self, guint32 account)
 
 /* Makes @claim one of @bytes of a body. FALSE: the bodies of @caller, or all, have too many. */
 gboolean hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes);
+
+/* The same for lines that wait for the rates or for room before handlers. FALSE: such lines take
+ * half of the memory, and @caller has more than a small part of them. */
+gboolean hw_memory_claim_flight (HwMemory *self,
+                                 const HwCaller *caller,
+                                 HwClaim *claim,
+                                 gsize bytes);
 
 G_END_DECLS

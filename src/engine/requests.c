@@ -766,6 +766,35 @@ hw_engine_request (HwEngine *self,
     reply_to->func (NULL, error, reply_to->user_data);
 }
 
+static void
+ignore_reply (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  g_free (user_data);
+}
+
+void
+hw_engine_release_jobs (HwEngine *self,
+                        const HwCaller *caller,
+                        HwBus *bus,
+                        const char *group,
+                        const GArray *jobs,
+                        HwInstant now)
+{
+  g_autofree const char **receipts = g_new0 (const char *, jobs->len + 1);
+  g_autoptr (GVariant) dict = NULL;
+  g_auto (HwRequest) request = { 0 };
+  HwReplyTo *reply_to = g_new (HwReplyTo, 1);
+
+  for (guint i = 0; i < jobs->len; i++)
+    receipts[i] = g_array_index (jobs, HwLeasedJob, i).receipt;
+  dict =
+    g_variant_ref_sink (g_variant_new_parsed ("{'receipts': <%^as>, 'release': <true>}", receipts));
+  hw_request_init (&request, HW_OPERATION_NACK, group);
+  hw_fields_parse (dict, hw_operations[HW_OPERATION_NACK].request, &request, &request.given, NULL);
+  *reply_to = (HwReplyTo){ ignore_reply, reply_to };
+  hw_engine_request (self, caller, bus, &request, now, reply_to);
+}
+
 /* --- Closing a bus --------------------------------------------------------------------------- */
 
 /* A close that is permitted, and waits for reports. */

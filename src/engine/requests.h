@@ -28,6 +28,15 @@ void hw_engine_request (HwEngine *self,
                         HwInstant now,
                         HwReplyTo *reply_to);
 
+/* Gives back the @jobs (HwLeasedJob) of a take. Jobs that the caller has never seen must not lose
+ * an attempt. */
+void hw_engine_release_jobs (HwEngine *self,
+                             const HwCaller *caller,
+                             HwBus *bus,
+                             const char *group,
+                             const GArray *jobs,
+                             HwInstant now);
+
 /* Like hw_engine_close(), but lets the groups of the bus send their waiting reports first. @done is
  * called exactly once, maybe before this returns. */
 void hw_engine_request_close (HwEngine *self,

@@ -229,5 +229,6 @@ hw_http_lines_read (HwHttpRequest *request)
   self->request = request;
   self->publisher = hw_line_publisher_new (&options, &publisher_class, self);
   hw_http_request_set_data (request, self, lines_free);
+  hw_http_request_forget_query (request);
   hw_http_request_read (request, &lines_class);
 }

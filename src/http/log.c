@@ -8,6 +8,7 @@
 #include "base/poller.h"
 #include "base/position.h"
 #include "base/units.h"
+#include "http/connection.h"
 #include "http/reading.h"
 #include "wire/frame.h"
 
@@ -36,6 +37,7 @@ typedef struct
   GString *gaps;                /* owned: elements of an array */
   guint64 room;                 /* events that still fit */
   guint64 next_id;              /* the following page starts after this */
+  HwClaim unread;               /* the events count as an unread answer between turns */
   gint64 wait_until_us;
   gboolean is_caught_up; /* the stored events have all been read */
   gboolean is_full;      /* another event matches, but does not fit */
@@ -55,6 +57,7 @@ page_free (gpointer data)
       g_object_unref (self->subscription);
     }
   hw_polled_clear (&self->polled);
+  hw_claim_clear (&self->unread);
   g_string_free (self->events, TRUE);
   g_string_free (self->gaps, TRUE);
   g_free (self);
@@ -136,6 +139,7 @@ respond (Page *self)
 {
   GString *json;
 
+  hw_claim_clear (&self->unread);
   if (self->is_revoked)
     {
       hw_http_request_answer_text (self->request, 403, "not_authorized",
@@ -154,6 +158,22 @@ respond (Page *self)
   hw_http_request_answer (self->request, 200, json);
 }
 
+/* FALSE: the page cannot be kept until the next turn. */
+static gboolean
+claim_events (Page *self, GError **error)
+{
+  HwHttpRequest *request = self->request;
+
+  if (self->events->len <= HW_HTTP_SMALL_ANSWER_MAX)
+    return TRUE;
+  hw_claim_clear (&self->unread);
+  if (!hw_http_request_check_unread (request, self->events->len, error))
+    return FALSE;
+  hw_claim_set (&self->unread, request->context->unread, hw_caller_get_account (&request->caller),
+                self->events->len);
+  return TRUE;
+}
+
 static void
 take_turn (gpointer data)
 {
@@ -170,6 +190,8 @@ take_turn (gpointer data)
   if (self->is_full || self->is_closed || hw_subscription_is_finished (self->subscription) ||
       (self->is_caught_up && !is_awaited))
     respond (self);
+  else if (!claim_events (self, &error))
+    hw_http_request_answer_error (self->request, error);
   else if (is_ready)
     hw_polled_set_due (&self->polled, 0);
   else if (self->is_caught_up)
@@ -267,6 +289,7 @@ begin_page (HwHttpRequest *request)
   self->subscription = subscribe (request, &reading.options);
   if (self->subscription == NULL)
     return;
+  hw_http_request_forget_query (request);
   hw_subscription_attach (self->subscription, &self->sink, NULL);
   take_turn (self);
 }

@@ -38,6 +38,27 @@ call_free (gpointer data)
   g_free (self);
 }
 
+/* Returns: whether the jobs of @reply, an answer to a take, go back to their group, because the
+ * caller leaves too many answers unread. */
+static gboolean
+give_back_unread (HwHttpRequest *request, const HwReply *reply)
+{
+  HwEngine *engine = request->context->engine;
+  g_autofree char *group = NULL;
+  gsize bytes = 0;
+  HwBus *bus;
+
+  for (guint i = 0; reply->items != NULL && i < reply->items->len; i++)
+    bytes += hw_event_get_size (g_array_index (reply->items, HwLeasedJob, i).event);
+  if (hw_http_request_check_unread (request, bytes, NULL))
+    return FALSE;
+  group = hw_http_request_dup_segment (request, GROUP_SEGMENT);
+  bus = hw_engine_lookup (engine, NULL, request->bus_name->str, NULL);
+  if (bus != NULL)
+    hw_engine_release_jobs (engine, &request->caller, bus, group, reply->items, hw_clock_now ());
+  return TRUE;
+}
+
 static void
 on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
@@ -54,8 +75,12 @@ on_reply (const HwReply *reply, const GError *error, gpointer user_data)
     hw_http_request_answer (request, 204, NULL);
   else
     {
+      HwReply told = *reply;
+
+      if (call->id == HW_OPERATION_TAKE && give_back_unread (request, reply))
+        told.items = NULL;
       json = g_string_new (NULL);
-      hw_fields_append_json (json, fields, reply, &format);
+      hw_fields_append_json (json, fields, &told, &format);
       hw_http_request_answer (request, reply->is_created ? 201 : 200, json);
     }
 }
@@ -106,6 +131,7 @@ serve (HwHttpRequest *request)
     (HwReplyTo){ on_reply, is_long_poll (call) ? request : hw_http_request_ref (request) };
   hw_engine_request (request->context->engine, &request->caller, bus, &decoded, hw_clock_now (),
                      &call->reply_to);
+  hw_http_request_forget_query (request);
 }
 
 static const HwHttpRequestClass *

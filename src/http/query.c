@@ -14,22 +14,38 @@
 
 typedef struct
 {
-  char *key;   /* owned, nullable: not text */
-  char *value; /* owned, nullable */
+  const char *key;   /* nullable: not text */
+  const char *value; /* nullable */
+  gsize end;         /* in `texts` */
 } Parameter;
 
+/* No UTF-8 has this byte. */
+#define NO_TEXT "\xff"
+
+/* A query may have thousands of parameters, so they share one block. */
 struct _HwHttpQuery
 {
-  GArray *parameters; /* Parameter */
+  GString *texts; /* a key, NUL, a value and NUL for each; NO_TEXT stands for NULL */
 };
 
-static void
-parameter_clear (gpointer data)
+static const char *
+read_text (const HwHttpQuery *self, gsize *at)
 {
-  Parameter *parameter = data;
+  const char *text = self->texts->str + *at;
 
-  g_free (parameter->key);
-  g_free (parameter->value);
+  *at += strlen (text) + 1;
+  return *text != NO_TEXT[0] ? text : NULL;
+}
+
+/* @parameter: (inout): all zeros before the first. */
+static gboolean
+read_next (const HwHttpQuery *self, Parameter *parameter)
+{
+  if (parameter->end == self->texts->len)
+    return FALSE;
+  parameter->key = read_text (self, &parameter->end);
+  parameter->value = read_text (self, &parameter->end);
+  return TRUE;
 }
 
 /* g_utf8_validate_len() of GLib 2.74 stops at U+0000, which is allowed here. */
@@ -88,16 +104,22 @@ decode (const char *text, gsize length)
   return g_string_free (g_steal_pointer (&decoded), FALSE);
 }
 
+/* @text: (transfer full) (nullable). */
+static void
+add_text (HwHttpQuery *self, char *text)
+{
+  g_string_append_c (g_string_append (self->texts, text != NULL ? text : NO_TEXT), '\0');
+  g_free (text);
+}
+
 static void
 add_parameter (HwHttpQuery *self, const char *text, gsize length)
 {
   const char *equals = memchr (text, '=', length);
   gsize key_length = equals != NULL ? (gsize) (equals - text) : length;
-  Parameter parameter = { decode (text, key_length), NULL };
 
-  if (equals != NULL)
-    parameter.value = decode (equals + 1, length - key_length - 1);
-  g_array_append_val (self->parameters, parameter);
+  add_text (self, decode (text, key_length));
+  add_text (self, equals != NULL ? decode (equals + 1, length - key_length - 1) : NULL);
 }
 
 HwHttpQuery *
@@ -105,8 +127,7 @@ hw_http_query_new (const char *query)
 {
   HwHttpQuery *self = g_new0 (HwHttpQuery, 1);
 
-  self->parameters = g_array_new (FALSE, FALSE, sizeof (Parameter));
-  g_array_set_clear_func (self->parameters, parameter_clear);
+  self->texts = g_string_new (NULL);
   while (query != NULL && *query != '\0')
     {
       gsize length = strcspn (query, "&");
@@ -121,7 +142,7 @@ hw_http_query_new (const char *query)
 void
 hw_http_query_free (HwHttpQuery *self)
 {
-  g_array_unref (self->parameters);
+  g_string_free (self->texts, TRUE);
   g_free (self);
 }
 
@@ -130,9 +151,9 @@ hw_http_query_count (const HwHttpQuery *self, const char *key)
 {
   guint n = 0;
 
-  for (guint i = 0; i < self->parameters->len; i++)
+  for (Parameter parameter = { 0 }; read_next (self, &parameter);)
     {
-      if (g_strcmp0 (g_array_index (self->parameters, Parameter, i).key, key) == 0)
+      if (g_strcmp0 (parameter.key, key) == 0)
         n++;
     }
   return n;
@@ -141,12 +162,10 @@ hw_http_query_count (const HwHttpQuery *self, const char *key)
 const char *
 hw_http_query_get (const HwHttpQuery *self, const char *key, guint nth)
 {
-  for (guint i = 0; i < self->parameters->len; i++)
+  for (Parameter parameter = { 0 }; read_next (self, &parameter);)
     {
-      const Parameter *parameter = &g_array_index (self->parameters, Parameter, i);
-
-      if (g_strcmp0 (parameter->key, key) == 0 && nth-- == 0)
-        return parameter->value;
+      if (g_strcmp0 (parameter.key, key) == 0 && nth-- == 0)
+        return parameter.value;
     }
   return NULL;
 }
@@ -175,12 +194,10 @@ parse_list (const HwHttpQuery *self, const HwField *field, gpointer values, GErr
   g_autoptr (GPtrArray) texts = g_ptr_array_new ();
   g_auto (GVariantBuilder) ids = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("at"));
 
-  for (guint i = 0; i < self->parameters->len; i++)
+  for (Parameter parameter = { 0 }; read_next (self, &parameter);)
     {
-      const Parameter *parameter = &g_array_index (self->parameters, Parameter, i);
-
-      if (g_strcmp0 (parameter->key, name) == 0)
-        g_ptr_array_add (texts, parameter->value != NULL ? parameter->value : (char *) "");
+      if (g_strcmp0 (parameter.key, name) == 0)
+        g_ptr_array_add (texts, (char *) (parameter.value != NULL ? parameter.value : ""));
     }
   if (texts->len == 0 || !hw_field_check_range (field, name, texts->len, error))
     return texts->len > 0;
@@ -257,9 +274,9 @@ hw_http_query_get_wait (const HwHttpQuery *self, gint64 *wait_us, GError **error
 const char *
 hw_http_query_find_unknown (const HwHttpQuery *self, const char *const *known)
 {
-  for (guint i = 0; i < self->parameters->len; i++)
+  for (Parameter parameter = { 0 }; read_next (self, &parameter);)
     {
-      const char *key = g_array_index (self->parameters, Parameter, i).key;
+      const char *key = parameter.key;
 
       if (key == NULL)
         return "";

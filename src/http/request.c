@@ -27,6 +27,9 @@
  */
 #define BODY_BYTES_FIRST (8 * 1024)
 
+/* More than any route has. The last segment takes the rest of the path. */
+#define SEGMENTS_MAX 32
+
 /* Bytes of an error message that the journal shows. */
 #define SHOWN_MAX 300
 
@@ -111,7 +114,7 @@ split_path (const char *path)
   if (length > 0 && path[length - 1] == '/')
     length--;
   trimmed = g_strndup (path, length);
-  return g_strsplit (trimmed, "/", -1);
+  return g_strsplit (trimmed, "/", SEGMENTS_MAX);
 }
 
 gboolean
@@ -132,6 +135,14 @@ hw_http_request_parse (HwHttpRequest *self,
   self->dialect = hw_http_dialect_get (self->segments[0]);
   self->query = hw_http_query_new (self->header.query);
   return TRUE;
+}
+
+void
+hw_http_request_forget_query (HwHttpRequest *self)
+{
+  g_clear_pointer (&self->query, hw_http_query_free);
+  g_clear_pointer (&self->header.query, g_free);
+  g_clear_pointer (&self->header.block, g_free);
 }
 
 gboolean
@@ -618,15 +629,14 @@ hw_http_request_answer_file (HwHttpRequest *self,
   hw_http_request_answer_raw (self, head);
 }
 
-/* Only a request that has changed nothing can be refused when its answer is ready. */
-static gboolean
-check_unread (const HwHttpRequest *self, gsize length, GError **error)
+gboolean
+hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **error)
 {
   const HwLedger *unread = self->context->unread;
   HwShare share = { "bytes of unread answers", "the limit for HTTP", UNREAD_BYTES_MAX,
                     unread->total };
 
-  if (length <= HW_HTTP_SMALL_ANSWER_MAX || !hw_http_request_is_method (self, "GET"))
+  if (length <= HW_HTTP_SMALL_ANSWER_MAX)
     return TRUE;
   share.own = hw_ledger_get (unread, hw_caller_get_account (&self->caller));
   return share.own < UNREAD_BYTES_MIN ||
@@ -644,7 +654,9 @@ hw_http_request_answer_as (HwHttpRequest *self,
   g_autoptr (GError) error = NULL;
   GString *answer;
 
-  if (status == SOUP_STATUS_OK && !check_unread (self, length, &error))
+  /* Only a request that has changed nothing can be refused when its answer is ready. */
+  if (status == SOUP_STATUS_OK && hw_http_request_is_method (self, "GET") &&
+      !hw_http_request_check_unread (self, length, &error))
     {
       g_string_free (body, TRUE);
       hw_http_request_answer_error (self, error);

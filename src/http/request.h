@@ -82,6 +82,12 @@ void hw_http_request_unref (gpointer self);
 /* Sets the state of the route, and frees any previous one. */
 void hw_http_request_set_data (HwHttpRequest *self, gpointer data, GDestroyNotify free_data);
 
+/* Frees `query` and the text of the header block, for a route that waits long and has read them. */
+void hw_http_request_forget_query (HwHttpRequest *self);
+
+/* Whether the unread answers of the caller leave room for one of @length bytes. */
+gboolean hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **error);
+
 /* TRUE while somebody waits for the answer. */
 gboolean hw_http_request_is_open (const HwHttpRequest *self);
 gboolean hw_http_request_is_method (const HwHttpRequest *self, const char *method);

@@ -25,8 +25,9 @@
 #define FLIGHT_BYTES (WINDOW_BYTES / 4)
 /* A flight takes at most this fraction of a bus that refuses events when it is full. */
 #define FLIGHTS_PER_QUEUE 16
-/* An empty input that is larger than this gives its memory back. */
-#define IDLE_INPUT_BYTES (128 * 1024)
+/* A larger input that is mostly empty gives its memory back, at most once in TRIM_US. */
+#define IDLE_INPUT_BYTES 4096
+#define TRIM_US          (50 * G_TIME_SPAN_MILLISECOND)
 
 typedef struct _Flight Flight;
 
@@ -72,7 +73,8 @@ struct _HwLinePublisher
 
   HwPolled polled; /* cleared by hw_line_publisher_free() */
   HwLineBuffer input;
-  guint budget; /* lines that this turn may still take */
+  gint64 trim_us; /* the earliest time to trim it again */
+  guint budget;   /* lines that this turn may still take */
 
   GQueue flights; /* Flight (owned), in the order of their lines */
   guint n_lines;  /* of all flights */
@@ -86,6 +88,7 @@ struct _HwLinePublisher
   guint held_lines;    /* lines of `held` that have started already, each in its own batch */
   guint held_events;   /* events of those lines */
   gint64 due_us;       /* when `held` tries again */
+  HwClaim held_cost;
 
   gboolean has_bus;   /* the bus was open once */
   gboolean keeps_bus; /* from expiring */
@@ -345,9 +348,11 @@ get_wait_us (HwLinePublisher *self, const HwBatch *batch, HwInstant now)
 
 /* FALSE: the engine publishes or refuses it now. */
 static gboolean
-has_to_wait (HwLinePublisher *self, gint64 wait_us)
+has_to_wait (HwLinePublisher *self, const Flight *flight, gint64 wait_us)
 {
-  return wait_us > 0 && wait_us != HW_RATE_NEVER && !self->refuses_over_rate;
+  return wait_us > 0 && wait_us != HW_RATE_NEVER && !self->refuses_over_rate &&
+         hw_memory_claim_flight (&self->engine->memory, self->maker.caller, &self->held_cost,
+                                 flight->cost);
 }
 
 /* @batch: (transfer full): continues in @wait_us, behind the first @n_lines and their @n_events. */
@@ -391,7 +396,7 @@ publish_singly (
       single->origin = self->origin;
       hw_batch_add (single, hw_event_ref (g_ptr_array_index (batch->events, n_events)));
       wait_us = get_wait_us (self, single, now);
-      if (has_to_wait (self, wait_us))
+      if (has_to_wait (self, flight, wait_us))
         {
           hold (self, flight, g_steal_pointer (&owned), i, n_events, wait_us);
           return;
@@ -419,7 +424,7 @@ publish (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
   if (self->refusal == HW_REFUSAL_CALLS && self->flights.length > 1)
     batch->is_wanted = follows_no_refusal;
   wait_us = self->refusal == HW_REFUSAL_CALLS ? 0 : get_wait_us (self, batch, now);
-  if (has_to_wait (self, wait_us))
+  if (has_to_wait (self, flight, wait_us))
     hold (self, flight, batch, 0, 0, wait_us);
   else if (is_divisible && wait_us > 0)
     publish_singly (self, flight, batch, 0, 0);
@@ -746,11 +751,38 @@ get_state (HwLinePublisher *self, gboolean has_more)
   return has_window (self) || is_gathering (self) ? HW_LINES_HUNGRY : HW_LINES_WAITING;
 }
 
+/* Returns: when it has to be called again, or -1. */
+static gint64
+trim_input (HwLinePublisher *self)
+{
+  HwLineBuffer *input = &self->input;
+  gint64 now_us;
+
+  if (input->size <= MAX (IDLE_INPUT_BYTES, 2 * (input->end - input->start)))
+    return -1;
+  now_us = g_get_monotonic_time ();
+  if (now_us < self->trim_us)
+    return self->trim_us;
+  self->trim_us = now_us + TRIM_US;
+  hw_line_buffer_trim (input);
+  return -1;
+}
+
+/* Returns: when the next turn is due without any news, or -1. */
+static gint64
+prepare_pause (HwLinePublisher *self)
+{
+  gint64 trim_us = trim_input (self);
+
+  if (self->held == NULL || self->is_opening)
+    return trim_us;
+  return trim_us < 0 ? self->due_us : MIN (trim_us, self->due_us);
+}
+
 void
 hw_line_publisher_run (HwLinePublisher *self)
 {
   gboolean has_more = TRUE;
-  gboolean has_due;
 
   publisher_ref (self);
   self->is_running = TRUE;
@@ -761,13 +793,9 @@ hw_line_publisher_run (HwLinePublisher *self)
     has_more = step (self);
   self->is_running = FALSE;
 
-  has_due = self->held != NULL && !self->is_opening;
-  if (has_more)
-    wake (self);
-  else
-    hw_polled_set_due (&self->polled, has_due ? self->due_us : -1);
-  if (!has_more && self->input.size > IDLE_INPUT_BYTES)
-    hw_line_buffer_trim (&self->input);
+  if (self->held == NULL)
+    hw_claim_clear (&self->held_cost);
+  hw_polled_set_due (&self->polled, has_more ? 0 : prepare_pause (self));
   self->klass->turn_done (self->user_data, get_state (self, has_more));
   publisher_unref (self);
 }
@@ -821,6 +849,7 @@ hw_line_publisher_free (HwLinePublisher *self)
 
   hw_polled_clear (&self->polled);
   g_clear_pointer (&self->held_batch, hw_batch_free);
+  hw_claim_clear (&self->held_cost);
   g_clear_pointer (&self->presence, hw_presence_end);
   g_clear_weak_pointer (&self->bus);
   if (self->keeps_bus)

@@ -168,6 +168,7 @@ test_trim (void)
 
   check (&buffer, "a\nb", "1=a");
   hw_line_buffer_trim (&buffer);
+  g_assert_cmpuint (buffer.size, ==, 1);
   check (&buffer, "\n", "2=b");
   hw_line_buffer_trim (&buffer);
   g_assert_null (buffer.bytes);

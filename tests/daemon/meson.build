@@ -33,12 +33,12 @@ if get_option('b_sanitize') == 'none'
   disk_env = test_env
   disk_env.set('HEADWAY_FAILING_DISK', failing_disk.full_path())
   programs += {'daemon-disk': disk_env}
-  # A sanitizer needs memory of its own, and this program measures memory.
-  programs += {'daemon-slow': test_env}
+  # A sanitizer needs memory of its own, and these programs measure memory.
+  programs += {'daemon-buffers': test_env, 'daemon-slow': test_env}
 endif
 
 suites = {'daemon-disk': slow_integration, 'daemon-watch': slow_integration}
-foreach name : ['access', 'addresses', 'declared', 'group-metrics', 'handlers', 'page', 'shares', 'start', 'tokens', 'wear']
+foreach name : ['access', 'addresses', 'buffers', 'declared', 'group-metrics', 'handlers', 'page', 'shares', 'start', 'tokens', 'wear']
   suites += {'daemon-' + name: extended_integration}
 endforeach
 foreach name, env : programs

@@ -124,6 +124,7 @@ typedef struct
   HwPrincipal *program;
   gconstpointer origin;
   HwExempt exempt;
+  guint path_bytes; /* kept to say where the handler is; they count with its filter */
 } HwHandlerOptions;
 
 void hw_handler_options_init (HwHandlerOptions *options);

@@ -327,6 +327,7 @@ hw_handler_create (const HwHandlerOptions *options, GError **error)
     }
   self = g_object_new (HW_TYPE_HANDLER, NULL);
   self->filter = g_steal_pointer (&filter);
+  self->filter->size.own += options->path_bytes;
   self->name = g_ref_string_new (options->name != NULL ? options->name : "");
   self->is_named = options->is_named;
   self->is_required = options->is_required;

@@ -624,6 +624,23 @@ must_wait (HwHandlerSet *set, const HwBatch *batch, const HwExemption *exemption
   return FALSE;
 }
 
+/* Nothing sheds publishes that wait. Once they take half of the memory, a user with @n of them that
+ * cost @bytes may have one, or a small part. @more: of @bytes, and not in the accounts yet. */
+static gboolean
+fits_memory (const HwDispatcher *dispatcher, guint n, guint64 bytes, guint64 more)
+{
+  guint64 max = dispatcher->limits->memory_max_bytes, all = more;
+  GHashTableIter iter;
+  gpointer account;
+
+  if (n == 1 || bytes <= max / 16)
+    return TRUE;
+  g_hash_table_iter_init (&iter, dispatcher->accounts);
+  while (g_hash_table_iter_next (&iter, NULL, &account))
+    all += ((Account *) account)->bytes;
+  return all <= max / 2;
+}
+
 static gboolean
 check_room (HwPending *self, GError **error)
 {
@@ -641,6 +658,13 @@ check_room (HwPending *self, GError **error)
                    "is %d publishes and %d bytes",
                    line->entries.length - 1, line->principal->name, HW_PENDING_MAX,
                    HW_PENDING_BYTES_MAX);
+      return FALSE;
+    }
+  if (!fits_memory (self->set->dispatcher, account->n, account->bytes, 0))
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                           "the publishes that are waiting for handlers already take half of "
+                           "memory-max-bytes; try again later");
       return FALSE;
     }
   if (account->n <= HW_PENDING_UID_MAX && account->bytes <= HW_PENDING_UID_BYTES_MAX)
@@ -683,7 +707,8 @@ hw_pending_has_room (HwDispatcher *dispatcher,
         return FALSE;
     }
   return (account->n < HW_PENDING_UID_MAX &&
-          account->bytes + batch->cost <= HW_PENDING_UID_BYTES_MAX) ||
+          account->bytes + batch->cost <= HW_PENDING_UID_BYTES_MAX &&
+          fits_memory (dispatcher, account->n + 1, account->bytes + batch->cost, batch->cost)) ||
          !must_wait (set, batch, exemption);
 }
 
