@@ -404,9 +404,6 @@ register_handler (Registration *self, HwBus *bus, const HwHandlerOptions *option
   if (!hw_dbus_charge_take (&self->charge, self->owner, HW_DBUS_CHARGE_HANDLER, 0, on_owner_left,
                             error))
     return FALSE;
-  /* A long path is admitted by the last count of memory, so a count that is due comes first. */
-  if (options->path_bytes > HW_FILTER_SMALL_BYTES && door->engine->memory.credit <= 0)
-    hw_engine_collect (door->engine);
   self->handler = hw_engine_register (door->engine, &self->owner->caller, bus, options, &transport,
                                       self, now, error);
   if (self->handler == NULL)

@@ -288,26 +288,6 @@ hw_admission_check_subscriber (HwEngine *self,
          (!options->is_session || check_subscriber_share (&sessions, bus->sessions, caller, error));
 }
 
-/* A long path takes memory as a large filter does. */
-static gboolean
-check_path (HwEngine *self, const HwHandlerOptions *options, GError **error)
-{
-  gsize charge = hw_filter_size_get_charge ((HwFilterSize){ .own = options->path_bytes });
-
-  if (charge == 0)
-    return TRUE;
-  self->memory.credit -= (gint64) charge;
-  if (hw_memory_admit_filter (&self->memory, options->account, charge,
-                              options->phase == HW_PHASE_POST))
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) self->limits.memory_max_bytes,
-                           "this object path needs %" G_GSIZE_FORMAT
-                           " bytes of memory, and the limit of %" G_GUINT64_FORMAT
-                           " has been reached (memory-max-bytes); use a shorter path",
-                           charge, self->limits.memory_max_bytes);
-  return FALSE;
-}
-
 gboolean
 hw_admission_check_handler (HwEngine *self,
                             const HwCaller *caller,
@@ -315,12 +295,9 @@ hw_admission_check_handler (HwEngine *self,
                             const HwHandlerOptions *options,
                             GError **error)
 {
-  const GPtrArray *handlers;
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
   HwShare share = { "handlers", "the limit per bus", HW_HANDLERS_PER_BUS_MAX };
 
-  if (!check_path (self, options, error))
-    return FALSE;
-  handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
   if (caller->may_all || handlers == NULL ||
       hw_dispatcher_find_replaced (self->dispatcher, bus, options) != NULL)
     return TRUE;

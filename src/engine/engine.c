@@ -292,9 +292,9 @@ admit_filter (HwEngine *self,
       return TRUE;
     }
   hw_set_error_with_limit (error, code, (gint64) self->limits.memory_max_bytes,
-                           "these patterns need %" G_GSIZE_FORMAT
+                           "the patterns or the object path need %" G_GSIZE_FORMAT
                            " bytes of memory, and the limit of %" G_GUINT64_FORMAT
-                           " has been reached (memory-max-bytes); use fewer or shorter patterns",
+                           " has been reached (memory-max-bytes); use fewer or shorter ones",
                            charge, self->limits.memory_max_bytes);
   return FALSE;
 }
@@ -352,9 +352,12 @@ static gsize
 charge_handler (HwEngine *self, HwBus *bus, const HwHandlerOptions *options)
 {
   HwHandler *replaced = hw_dispatcher_find_replaced (self->dispatcher, bus, options);
-  gsize charge = hw_filter_size_get_charge (
-    options->filter != NULL ? options->filter->size : hw_filter_size_of (options->patterns, NULL));
+  HwFilterSize size =
+    options->filter != NULL ? options->filter->size : hw_filter_size_of (options->patterns, NULL);
+  gsize charge;
 
+  size.own += options->path_bytes;
+  charge = hw_filter_size_get_charge (size);
   if (replaced == NULL)
     return charge;
   return charge -
