@@ -20,6 +20,13 @@
  * string there has a length and is aligned. */
 #define ELEMENT_BYTES 32
 
+/* The held calls of all connections. An account with less than a quarter of the first limit can go
+ * on up to the second. So can root, and a peer that is not known yet. */
+#define HELD_BYTES_MAX    ((gsize) 64 * 1024 * 1024)
+#define HELD_RESERVED_MAX ((gsize) 96 * 1024 * 1024)
+/* So much belongs to the fixed memory of a connection. */
+#define HELD_SMALL_BYTES (8 * 1024)
+
 /* A call that waits until its peer is known, or has read its answers. */
 typedef struct
 {
@@ -40,6 +47,7 @@ struct _HwDBusPeers
   HwDBusHandle handle;
   gpointer user_data;        /* borrowed, outlives self */
   GHashTable *peers;         /* unique name (borrowed from the peer) → HwDBusPeer (owned) */
+  HwLedger *held;            /* owned: the memory of held calls */
   GCancellable *cancellable; /* owned: of all questions to the message bus */
   guint watch;               /* subscription to NameOwnerChanged */
 };
@@ -353,6 +361,15 @@ can_handle_next (HwDBusPeer *peer)
   return next != NULL && !must_wait (peer, next->message);
 }
 
+static void
+claim_held (HwDBusPeer *peer)
+{
+  hw_claim_clear (&peer->held_memory);
+  if (peer->held.length > 0 && peer->peers != NULL)
+    hw_claim_set (&peer->held_memory, peer->peers->held, hw_caller_get_account (&peer->caller),
+                  peer->held_bytes + (gsize) peer->held.length * HW_DBUS_BACKLOG_OVERHEAD);
+}
+
 /* Returns: (transfer full). */
 static GDBusMessage *
 pop_held (HwDBusPeer *peer)
@@ -360,6 +377,7 @@ pop_held (HwDBusPeer *peer)
   g_autofree HeldCall *call = g_queue_pop_head (&peer->held);
 
   peer->held_bytes -= call->bytes;
+  claim_held (peer);
   return call->message;
 }
 
@@ -467,6 +485,18 @@ on_late_to_refuse (HwDBusWaiter *waiter)
   g_array_set_size (HW_DBUS_OWNER (waiter, HwDBusPeer, refused_waiter)->refused, 0);
 }
 
+static gboolean
+fits_all_held (HwDBusPeer *peer, gsize bytes)
+{
+  const HwLedger *held = peer->peers->held;
+  gsize own = hw_ledger_get (held, hw_caller_get_account (&peer->caller));
+  gboolean may_use_reserve =
+    !peer->is_known || peer->caller.may_all || own + bytes <= HELD_BYTES_MAX / 4;
+
+  return peer->held_memory.amount + bytes <= HELD_SMALL_BYTES ||
+         held->total + bytes <= (may_use_reserve ? HELD_RESERVED_MAX : HELD_BYTES_MAX);
+}
+
 /* A peer cannot help waiting to be identified, so its first calls may be many. */
 static gboolean
 can_hold (HwDBusPeer *peer, gsize bytes)
@@ -475,7 +505,7 @@ can_hold (HwDBusPeer *peer, gsize bytes)
 
   if (has_unread && peer->held.length >= HW_DBUS_BACKLOG_CALLS)
     return FALSE;
-  return fits_backlog (peer->held.length, peer->held_bytes, bytes);
+  return fits_backlog (peer->held.length, peer->held_bytes, bytes) && fits_all_held (peer, bytes);
 }
 
 static void
@@ -495,6 +525,7 @@ hold (HwDBusPeer *peer, GDBusMessage *message)
       *call = (HeldCall){ message, bytes, g_get_monotonic_time () };
       peer->held_bytes += bytes;
       g_queue_push_tail (&peer->held, call);
+      claim_held (peer);
       return;
     }
   detail =
@@ -810,6 +841,7 @@ hw_dbus_peers_finalize (GObject *object)
   HwDBusPeers *self = HW_DBUS_PEERS (object);
 
   g_hash_table_unref (self->peers);
+  hw_ledger_unref (self->held);
   g_object_unref (self->meter);
   g_object_unref (self->cancellable);
   g_object_unref (self->connection);
@@ -831,6 +863,7 @@ static void
 hw_dbus_peers_init (HwDBusPeers *self)
 {
   self->peers = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, peer_forget);
+  self->held = hw_ledger_new ();
   self->cancellable = g_cancellable_new ();
 }
 

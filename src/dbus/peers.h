@@ -62,6 +62,7 @@ typedef struct
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */
   GQueue held;        /* HeldCall (owned) */
   guint64 held_bytes;
+  HwClaim held_memory; /* with the overhead of each call */
   gboolean is_leaving; /* its connection is gone, but some of its calls are still held */
   guint release;       /* source: handles the next held calls */
   GArray *refused;     /* owned: guint32: serials of calls that are to be refused */
