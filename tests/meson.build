@@ -115,5 +115,6 @@ subdir('system')
 subdir('platforms')
 # Under sanitizers nothing is worth measuring.
 if get_option('b_sanitize') == 'none'
+  subdir('memory')
   subdir('bench')
 endif

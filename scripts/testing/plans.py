@@ -13,6 +13,7 @@ LONG_AREAS = {
     "clients": {"bench", "cli", "clients", "frameworks", "lib", "packages"},
     "celery": {"celery"},
     "ledger": {"ledger"},
+    "memory": {"memory"},
     "system": {"portability", "system"},
     "platforms": {"platforms"},
 }
@@ -78,6 +79,7 @@ PARTS: dict[str, Callable[[], list[Program]]] = {
     "clients": lambda: long_tests("clients"),
     "celery": lambda: long_tests("celery"),
     "ledger": lambda: long_tests("ledger"),
+    "memory": lambda: long_tests("memory"),
     "system": lambda: long_tests("system"),
     "sanitized-daemon": lambda: sanitized_tests(of_clients=False),
     "sanitized-clients": lambda: sanitized_tests(of_clients=True),
