@@ -16,8 +16,6 @@ FIXED = {
     # A subscription, handler, monitor or waiting call.
     "D-Bus object": 8 * KIB,
     "publisher socket": 128 * KIB,
-    # The calls of a connection that goes on sending while it leaves its replies unread.
-    "D-Bus backlog": 32 * MIB,
     "bus": 6 * KIB,
 }
 
@@ -25,4 +23,5 @@ FIXED = {
 POOLS = {
     "request bodies": 16 * MIB,
     "unread HTTP answers": 64 * MIB,
+    "queued calls": 64 * MIB,
 }

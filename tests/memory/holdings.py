@@ -445,9 +445,8 @@ def queued_calls(scene: Scene) -> None:
     if scene.is_first:
         scene.feed()
     connection = scene.bus(1, 0)
-    scene.opened["D-Bus backlog"] += 1
     connection.send(SITE_PATH, "Bus.Fetch", "tua{sv}", 0, 1, {}, times=12)
-    connection.send(SITE_PATH, "Bus.Publish", "ssa{sv}", "t", f'"{"x" * LARGE}"', {}, times=128)
+    connection.send(SITE_PATH, "Bus.Publish", "ssa{sv}", "t", f'"{"x" * LARGE}"', {}, times=24)
     leave_unread(scene, connection)
 
 
@@ -592,5 +591,7 @@ HOLDINGS = [
         sample=STALLED,
     ),
     Holding("publisher_with_unread_replies", "dbus", publisher(b"x\n" * 4000), 256 * KIB),
-    Holding("queued_calls", "dbus", queued_calls, 64 * MIB, paces=WITH_DATA),
+    Holding(
+        "queued_calls", "dbus", queued_calls, 24 * MIB, pools=("queued calls",), paces=WITH_DATA
+    ),
 ]
