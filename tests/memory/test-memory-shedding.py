@@ -5,12 +5,15 @@
 from __future__ import annotations
 
 import json
+import pathlib
+import re
 import selectors
 import socket
+import unittest
 from collections.abc import Callable
 from typing import Any
 
-from bound import KIB, MIB
+from bound import FIXED, KIB, MIB, WORKING_MEMORY
 from callers import SITE, Application, Caller, Ticket, Token, User
 from daemon_harness import PATIENCE, GLib, Stream, main, path_of_bus, summary, wait_until
 from memory_case import (
@@ -272,6 +275,20 @@ class Metric(MemoryCase):
         self.begin(Token, 512 * MIB)
         self.stall_at_dropped_events(10, 10)
         self.assert_reported(9 * LARGE, 14 * LARGE)
+
+
+class StatedBound(unittest.TestCase):
+    def test_the_manual_has_it_and_the_system_unit_allows_it(self) -> None:
+        root = pathlib.Path(__file__).resolve().parents[2]
+        manual = (root / "docs/limits.md").read_text()
+        unit = (root / "data/systemd/headwayd.system.service.in").read_text()
+        fixed = [int(n) * KIB for n in re.findall(r"(?m)^\| each .* \| (\d+) KiB \|$", manual)]
+        pools = [int(n) * MIB for n in re.findall(r"(?m)^\| the pool .* \| (\d+) MiB \|$", manual)]
+        self.assertEqual(fixed, list(FIXED.values()))
+        self.assertIn(f"{WORKING_MEMORY // MIB} MiB of working memory", manual)
+        bound = 512 * MIB + WORKING_MEMORY + sum(pools)
+        bound += 16384 * (FIXED["HTTP request"] + FIXED["bus"])
+        self.assertGreater(int(re.findall(r"MemoryMax=(\d+)G", unit)[0]) * 1024 * MIB, bound)
 
 
 if __name__ == "__main__":
