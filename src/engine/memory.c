@@ -97,7 +97,7 @@ holdings_clear (Holdings *self)
   for (guint i = 0; i < self->list->len; i++)
     g_clear_object (&g_array_index (self->list, Holding, i).object);
   g_array_unref (self->list);
-  hw_ledger_unref (self->sums);
+  g_clear_pointer (&self->sums, hw_ledger_unref);
 }
 
 /* Of the ring and the reserve, as the next function. */
@@ -136,6 +136,7 @@ hw_memory_init (HwMemory *self)
   self->bodies = hw_ledger_new ();
   self->flights = hw_ledger_new ();
   self->frames = hw_ledger_new ();
+  self->held = hw_ledger_new ();
   hw_shedding_init (&self->rings, measure_bus);
 }
 
@@ -145,6 +146,7 @@ hw_memory_clear (HwMemory *self)
   g_clear_pointer (&self->bodies, hw_ledger_unref);
   g_clear_pointer (&self->flights, hw_ledger_unref);
   g_clear_pointer (&self->frames, hw_ledger_unref);
+  g_clear_pointer (&self->held, hw_ledger_unref);
   hw_shedding_clear (&self->rings);
 }
 
@@ -308,7 +310,7 @@ count_frames (HwMemory *self, Census *census)
 
   hw_ledger_unref (self->frames);
   self->frames = hw_ledger_new ();
-  self->is_tight = FALSE;
+  self->wanted_bytes = 0;
   if (self->streams != NULL)
     self->streams->count (self->streams_data, self->frames);
   census->bytes[HW_MEMORY_QUEUES] += self->frames->total;
@@ -406,7 +408,7 @@ shed_queue (HwMemory *self, Holdings *queues, guint32 account, guint64 excess, H
     {
       gboolean is_urgent = excess > self->limits->memory_max_bytes / GRACE_PART;
 
-      self->is_tight = TRUE;
+      self->wanted_bytes = hw_ledger_get (queues->sums, account);
       freed = self->streams->end (self->streams_data, account,
                                   is_urgent ? G_MAXINT64 : now.monotonic_us - GRACE_US);
     }
@@ -508,6 +510,8 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   self->filter_debt = 0;
   hw_ledger_unref (budget->history);
   budget->history = hw_shedding_weigh_all (&self->rings);
+  hw_ledger_unref (self->held);
+  self->held = g_steal_pointer (&census.queues.sums);
   holdings_clear (&census.queues);
   trim (self);
 }

@@ -62,7 +62,8 @@ typedef struct
   const HwBlockedStreams *streams; /* nullable */
   gpointer streams_data;           /* borrowed */
   HwLedger *frames;                /* owned: of those streams, at the last count */
-  gboolean is_tight;               /* that count has wanted memory from them */
+  HwLedger *held;                  /* owned: the same with the queues and filters */
+  gsize wanted_bytes; /* in `held`, of the last account whose streams that count wanted; 0: none */
   HwShedding rings;
   guint64 counts[HW_N_COUNTS]; /* the sums over all buses */
 } HwMemory;
@@ -86,11 +87,13 @@ guint64 hw_memory_estimate (const HwMemory *self);
  * reader. */
 gboolean hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean may_end);
 
-/* Whether the streams of @account have to hold back large frames for now. */
+/* Whether the streams of @account have to hold back large frames for now. An account that holds
+ * much less than the one that has to pay is not held up by it. */
 static inline gboolean
 hw_memory_is_tight (const HwMemory *self, guint32 account)
 {
-  return self->is_tight && hw_ledger_get (self->frames, account) > 0;
+  return self->wanted_bytes > 0 && hw_ledger_get (self->frames, account) > 0 &&
+         hw_ledger_get (self->held, account) >= self->wanted_bytes / 2;
 }
 
 /* Makes @claim one of @bytes of a body. FALSE: the bodies of @caller, or all, have too many. */

@@ -211,6 +211,25 @@ test_tight_account_delays_only_large_events (Fixture *self, gconstpointer data)
     read_all (own, &length);
 }
 
+static void
+test_tight_account_delays_no_smaller_one (Fixture *self, gconstpointer data)
+{
+  gsize length;
+
+  publish (self, 2 * LARGE - 1);
+  open_at (self, 1, 1);
+  publish (self, LARGE / 2);
+  open_at (self, 2, 2);
+  /* The limit sinks until the memory is just above it. */
+  self->engine->limits.memory_max_bytes = 6000 * 1000;
+  while (count (self, 1) > 0 && !hw_memory_is_tight (&self->engine->memory, 1))
+    self->engine->limits.memory_max_bytes -= 50 * 1000;
+  g_assert_cmpuint (count (self, 2), >, 0);
+  g_assert_true (hw_memory_is_tight (&self->engine->memory, 1));
+  read_all (open_at (self, 2, 2), &length);
+  g_assert_cmpuint (length, >, LARGE / 2);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -220,5 +239,6 @@ main (int argc, char **argv)
   ADD ("longest-blocked-of-the-account-ends", test_longest_blocked_of_the_account_ends);
   ADD ("begun-frame-goes-last", test_begun_frame_goes_last);
   ADD ("tight-account-delays-only-large-events", test_tight_account_delays_only_large_events);
+  ADD ("tight-account-delays-no-smaller-one", test_tight_account_delays_no_smaller_one);
   return g_test_run ();
 }
