@@ -109,10 +109,10 @@ end (Fixture *self, guint32 account, gint64 until_us)
 }
 
 /* Returns: the last byte that the stream has now. @length: (out): of all. */
-static char
+static guchar
 read_all (const Stream *stream, gsize *length)
 {
-  char buffer[4096], last = '\0';
+  guchar buffer[4096], last = '\0';
   gssize n;
 
   for (*length = 0; run_hub (), (n = recv (stream->fd, buffer, sizeof buffer, MSG_DONTWAIT)) > 0;)
