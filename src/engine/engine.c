@@ -347,21 +347,25 @@ subscribe (HwEngine *self,
   return subscription;
 }
 
-/* A required handler that returns has its memory already. */
+/* A required handler that returns has its memory already. One that was loaded has no path yet, and
+ * an ordinary path must not keep it out. */
 static gsize
 charge_handler (HwEngine *self, HwBus *bus, const HwHandlerOptions *options)
 {
   HwHandler *replaced = hw_dispatcher_find_replaced (self->dispatcher, bus, options);
   HwFilterSize size =
     options->filter != NULL ? options->filter->size : hw_filter_size_of (options->patterns, NULL);
+  const HwFilter *old = replaced != NULL ? hw_handler_get_info (replaced).filter : NULL;
   gsize charge;
 
   size.own += options->path_bytes;
   charge = hw_filter_size_get_charge (size);
-  if (replaced == NULL)
+  if (old == NULL)
     return charge;
-  return charge -
-         MIN (charge, hw_filter_size_get_charge (hw_handler_get_info (replaced).filter->size));
+  if (options->path_bytes <= HW_FILTER_SMALL_BYTES && options->patterns != NULL &&
+      g_strv_equal (options->patterns, old->patterns))
+    return 0;
+  return charge - MIN (charge, hw_filter_size_get_charge (old->size));
 }
 
 static HwHandler *
