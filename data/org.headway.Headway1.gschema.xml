@@ -54,7 +54,7 @@
       <range min="1" max="9007199254740991"/>
       <default>536870912</default>
       <summary>Memory limit for all buses</summary>
-      <description>Total memory for the events, retained values, jobs, scheduled events, keys, buffers and request bodies of all buses. Above this limit, the user who uses the most memory loses events, first the oldest of large buses, and then all of the buses that have been unused longest. Takes effect immediately.</description>
+      <description>Total memory for the events, retained values, jobs, scheduled events, keys, patterns, buffers and request bodies of all buses. Above this limit, the user who uses the most memory loses events, first the oldest of large buses, and then all of the buses that have been unused longest. Subscriptions of that user that hold much memory can be closed. Takes effect immediately.</description>
     </key>
 
     <key name="values-max" type="u">

@@ -35,9 +35,11 @@
 #define ALL_FILTERS_PART 4
 
 /* A stream that has been blocked for less may be a healthy one in a crowd. It is ended only if the
- * excess is above this part of the limit, which the room of the budget usually covers. */
-#define GRACE_US   (5 * G_TIME_SPAN_SECOND)
-#define GRACE_PART 16
+ * excess is above this part of the limit, which the room of the budget usually covers. With a low
+ * limit, one large event and its frames would exceed that part alone. */
+#define GRACE_US        (5 * G_TIME_SPAN_SECOND)
+#define GRACE_PART      16
+#define GRACE_BYTES_MIN (4 * 1024 * 1024)
 
 /* Free pages go back to the kernel whenever so many bytes have been shed. */
 #define TRIM_BYTES (16 * 1024 * 1024)
@@ -97,7 +99,7 @@ holdings_clear (Holdings *self)
   for (guint i = 0; i < self->list->len; i++)
     g_clear_object (&g_array_index (self->list, Holding, i).object);
   g_array_unref (self->list);
-  g_clear_pointer (&self->sums, hw_ledger_unref);
+  hw_ledger_unref (self->sums);
 }
 
 /* Of the ring and the reserve, as the next function. */
@@ -319,6 +321,19 @@ count_frames (HwMemory *self, Census *census)
     holdings_add (&census->queues, NULL, GPOINTER_TO_UINT (account), GPOINTER_TO_SIZE (bytes));
 }
 
+static void
+remember_holdings (HwMemory *self, const Holdings *queues)
+{
+  GHashTableIter iter;
+  gpointer account, bytes;
+
+  hw_ledger_unref (self->held);
+  self->held = hw_ledger_new ();
+  g_hash_table_iter_init (&iter, queues->sums->amounts);
+  while (g_hash_table_iter_next (&iter, &account, &bytes))
+    hw_ledger_add (self->held, GPOINTER_TO_UINT (account), (gssize) GPOINTER_TO_SIZE (bytes));
+}
+
 /* --- Shedding -------------------------------------------------------------------------------- */
 
 /* Returns: the largest sum of one account, which is @account then. */
@@ -396,8 +411,10 @@ shed_rings (HwMemory *self, guint32 account, guint64 excess, HwInstant now)
   return sum;
 }
 
+/* Streams that are spared will soon drain or end, so their bytes leave @excess, (inout), at once.
+ * Somebody else pays only for what remains. */
 static guint64
-shed_queue (HwMemory *self, Holdings *queues, guint32 account, guint64 excess, HwInstant now)
+shed_queue (HwMemory *self, Holdings *queues, guint32 account, guint64 *excess, HwInstant now)
 {
   Holding *holding = find_largest (queues, account);
   guint64 freed = holding->bytes;
@@ -406,15 +423,18 @@ shed_queue (HwMemory *self, Holdings *queues, guint32 account, guint64 excess, H
     hw_holders_end (holding->object, HW_CLOSED_LIMIT, now);
   else
     {
-      gboolean is_urgent = excess > self->limits->memory_max_bytes / GRACE_PART;
+      gboolean is_urgent =
+        *excess > MAX (self->limits->memory_max_bytes / GRACE_PART, GRACE_BYTES_MIN);
 
-      self->wanted_bytes = hw_ledger_get (queues->sums, account);
+      self->wanted_bytes = hw_ledger_get (self->held, account);
       freed = self->streams->end (self->streams_data, account,
                                   is_urgent ? G_MAXINT64 : now.monotonic_us - GRACE_US);
     }
-  holdings_lower (queues, holding, freed);
   if (freed > 0)
     report_shed (self, account, NULL, now);
+  else
+    *excess -= MIN (*excess, holding->bytes);
+  holdings_lower (queues, holding, freed > 0 ? freed : holding->bytes);
   return freed;
 }
 
@@ -443,11 +463,9 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
       if (!is_queue && in_rings == 0)
         return;
       if (is_queue)
-        freed = shed_queue (self, &census->queues, of_queues, excess, now);
+        freed = shed_queue (self, &census->queues, of_queues, &excess, now);
       else
         freed = shed_rings (self, is_debt ? budget->debtor : of_rings, excess, now);
-      if (is_queue && freed == 0)
-        return;
       debt -= MIN (debt, freed);
       hw_metrics_add (self->metrics, HW_METRIC_MEMORY_SHED_BYTES, (gint64) freed);
       *bytes -= MIN (*bytes, freed);
@@ -498,6 +516,7 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   count_queues (self, &census, count_buses (self, &census));
   count_filters (self, &census);
   count_frames (self, &census);
+  remember_holdings (self, &census.queues);
   needed = sum_up (self, &census);
   if (needed > max)
     shed (self, &census, needed - max, now);
@@ -510,8 +529,6 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   self->filter_debt = 0;
   hw_ledger_unref (budget->history);
   budget->history = hw_shedding_weigh_all (&self->rings);
-  hw_ledger_unref (self->held);
-  self->held = g_steal_pointer (&census.queues.sums);
   holdings_clear (&census.queues);
   trim (self);
 }

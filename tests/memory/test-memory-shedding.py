@@ -84,6 +84,19 @@ class Filters(MemoryCase):
         for page in pages:
             self.assertEqual(summary(page.read_frames(2)), "position #1")
 
+    def test_readers_that_keep_up_stay_while_filters_fill_the_memory(self) -> None:
+        self.begin(Token, LIMIT)
+        readers = [self.subscribe(self.caller), self.subscribe(self.caller, "format=data")]
+        for number in range(LIMIT // FILTER_BYTES):
+            if self.reported_memory() > LIMIT * 3 // 4:
+                break
+            self.subscribe(self.caller, *large_filter(number))
+        for number in range(1, 7):
+            self.writer.publish(LARGE_TEXT)
+            for reader in readers:
+                while len(reader.body) < number * LARGE:
+                    self.assertTrue(reader.read(), f"cut within event {number}")
+
     def test_stored_guards_load_with_a_lower_limit(self) -> None:
         self.begin(User, 256 * MIB)
         self.writer.ask("PATCH", f"/bus/{SITE}", {"storage": "durable"})
