@@ -286,7 +286,9 @@ class ReturnTest(SessionsCase):
         self.assertEqual(self.publish("s2", **first), "durable")
         self.assertEqual(self.publish("s3", **second), "durable")
         self.assertEqual(self.publish("s-ring", **second), "durable")
-        self.assertRegex(self.daemon.errors(), 'cannot restore .*"s2": no room is reserved for keep')
+        self.assertRegex(
+            self.daemon.errors(), 'cannot restore .*"s2": no room is reserved for keep'
+        )
         self.assertEqual(self.do("GET", "/bus/s2")["keepBytes"], 20 << 20)
         self.assertNotIn("ring-size is", self.daemon.errors())
         self.assert_clean(self.daemon)

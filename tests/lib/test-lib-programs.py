@@ -185,7 +185,8 @@ class Programs(Case):
             import warnings; warnings.filterwarnings('ignore', '.*multi-threaded, use of fork')
             if os.fork() == 0:
                 for call in (lambda: client.publish('c', 't', 1), lambda: Headway.Client(uri=client.uri).publish('c', 't', 1),
-                             lambda: (publisher.send('t', 1), client.uri.startswith('http') and publisher.flush()), events.next, worker.next):
+                             lambda: (publisher.send('t', 1), client.uri.startswith('http') and publisher.flush()),
+                             events.next, worker.next):
                     try: call(); print('works')
                     except Headway.Error as error: print('told' if 'fork()' in error.message else error.message)
                 sys.exit()
