@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the Python package and the overrides need of their dependencies beyond the documentation."""
 import ast
+import inspect
+import multiprocessing.process
 import pathlib
 import unittest
 import unittest.mock
@@ -33,13 +35,17 @@ def is_private(name):
 
 
 class Names(unittest.TestCase):
-    def test_only_one_file_uses_private_names(self):
+    def test_private_names_stay_where_they_are_checked(self):
         users = {
-            path.name
+            path.name: names
             for path in [*PACKAGE.rglob("*.py"), OVERRIDES]
-            if set(filter(is_private, list_foreign_names(path))) - DOCUMENTED
+            if (names := set(filter(is_private, list_foreign_names(path))) - DOCUMENTED)
         }
-        self.assertEqual(users, {"_private.py"})
+        self.assertEqual(set(users), {"_private.py", "_exit.py"})
+        self.assertEqual(users["_exit.py"], {"_shutdown"})
+
+    def test_a_child_of_multiprocessing_waits_for_its_threads_as_the_exit_hook_does(self):
+        self.assertIn("threading._shutdown()", inspect.getsource(multiprocessing.process))
 
     def test_no_private_member_of_celery_is_overridden(self):
         for cls in Backend, Transport, _transport.Channel, _transport.Message:
