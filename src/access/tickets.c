@@ -16,7 +16,7 @@
 /* Proxies refuse request lines of more than 8 KiB. */
 #define TICKET_LENGTH_MAX  4096
 #define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
-/* The ticket of a user has his groups, and no list shows it to the administrator. */
+/* A user's ticket keeps the groups that the user had, and administrators cannot list it. */
 #define USER_TICKET_DAYS_MAX 7
 
 /* Expiry, bus, topics, origin, names of the maker; no names where the token itself has made it. */

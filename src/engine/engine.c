@@ -287,10 +287,7 @@ admit_filter (HwEngine *self,
     return TRUE;
   hw_registry_spend_memory (self, 0, now);
   if (hw_memory_admit_filter (&self->memory, hw_caller_get_account (caller), charge, may_end))
-    {
-      self->memory.credit -= (gint64) charge;
-      return TRUE;
-    }
+    return TRUE;
   hw_set_error_with_limit (error, code, (gint64) self->limits.memory_max_bytes,
                            "the patterns or the object path need %" G_GSIZE_FORMAT
                            " bytes of memory, and the limit of %" G_GUINT64_FORMAT

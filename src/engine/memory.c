@@ -29,6 +29,11 @@
  * jobs and scheduled events. */
 #define BUDGET_PART 8
 
+/* Shedding leaves the queues of an account alone up to this part of the limit, while those of all
+ * accounts stay below the second part. */
+#define OWN_QUEUES_PART 16
+#define ALL_QUEUES_PART 2
+
 /* The filters of an account may displace the events of others up to this part of the limit, as its
  * state may, and those of all accounts up to the second part. */
 #define OWN_FILTERS_PART 16
@@ -455,8 +460,9 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
       gboolean is_debt = debt > 0 && hw_shedding_weigh (&self->rings, budget->debtor) > 0;
       /* The end of a reader is worse than a gap, so small queues are left alone while they are few.
        */
-      gboolean is_queue = !is_debt && in_queues > in_rings &&
-                          (in_queues > max / 16 || census->queues.sums->total > max / 2);
+      gboolean is_queue =
+        !is_debt && in_queues > in_rings &&
+        (in_queues > max / OWN_QUEUES_PART || census->queues.sums->total > max / ALL_QUEUES_PART);
       guint64 *bytes = &census->bytes[is_queue ? HW_MEMORY_QUEUES : HW_MEMORY_RINGS];
       guint64 freed;
 
@@ -546,11 +552,11 @@ hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean 
   const HwLedger *filters = self->holders->filters;
   guint64 max = self->limits->memory_max_bytes;
   guint64 lack = charge - MIN (charge, self->free_bytes);
-  guint64 own = hw_ledger_get (self->budget->history, account);
+  guint64 frames = hw_ledger_get (self->frames, account);
+  /* What shedding can take from the account itself. */
+  guint64 own =
+    hw_ledger_get (self->budget->history, account) + frames - MIN (frames, max / OWN_QUEUES_PART);
 
-  /* Above this part, shedding takes blocked streams. */
-  if (hw_ledger_get (self->frames, account) > max / 16)
-    own += hw_ledger_get (self->frames, account) - max / 16;
   if (!may_end && filters->total + charge > max / 2)
     return FALSE;
   if (lack > 0 && self->filter_debt + lack <= own)
@@ -562,6 +568,7 @@ hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean 
                         filters->total + charge > max / ALL_FILTERS_PART))
     return FALSE;
   self->free_bytes -= charge - lack;
+  self->credit -= (gint64) charge;
   return TRUE;
 }
 

@@ -491,9 +491,9 @@ is_repeated (const char *const *patterns, guint index)
 void
 hw_topic_index_add_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
 {
-  self->unshared_bytes += filter->size.nodes;
   const char *const *patterns = filter->patterns;
 
+  self->unshared_bytes += filter->size.nodes;
   if (patterns[0] == NULL)
     value_list_add (&self->everything, value);
   for (guint i = 0; patterns[i] != NULL; i++)
@@ -504,9 +504,9 @@ hw_topic_index_add_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
 void
 hw_topic_index_remove_filter (HwTopicIndex *self, HwFilter *filter, gpointer value)
 {
-  self->unshared_bytes -= filter->size.nodes;
   const char *const *patterns = filter->patterns;
 
+  self->unshared_bytes -= filter->size.nodes;
   if (patterns[0] == NULL)
     value_list_remove (&self->everything, value);
   for (guint i = 0; patterns[i] != NULL; i++)
