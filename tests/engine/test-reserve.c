@@ -85,6 +85,15 @@ is_kept (const Model *self, guint64 id)
          hw_reserve_lookup (self->log->reserve, id) != NULL;
 }
 
+static gboolean
+is_former_value (const Model *self, guint64 id)
+{
+  const HwEvent *event = self->events->pdata[id - 1];
+  const HwEvent *value = hw_values_get (self->log->values, hw_event_get_topic (event));
+
+  return hw_event_is_retained (event) && (value == NULL || value->id != id);
+}
+
 /* --- Readers --------------------------------------------------------------------------------- */
 
 typedef struct
@@ -190,7 +199,7 @@ check_position (Reader *self, const Model *model, guint64 position)
       {
         g_assert_true (self->is_in_gap[id] || id < self->truncated_id);
         g_assert_false (self->options.uses_log && is_kept (model, id) &&
-                        !hw_event_is_retained (model->events->pdata[id - 1]));
+                        !is_former_value (model, id));
       }
   self->position = position;
 }
