@@ -117,6 +117,8 @@ hw_daemon_dispose (GObject *object)
   g_clear_object (&self->hub);
   g_clear_pointer (&self->engine_loop, hw_loop_free);
   g_clear_pointer (&self->journal, hw_journal_free);
+  if (self->engine != NULL)
+    self->engine->memory.counted = NULL;
   g_clear_object (&self->engine);
   g_clear_object (&self->cluster);
   g_clear_object (&self->store);
@@ -303,22 +305,18 @@ check_left (HwDaemon *self, HwInstant now)
 
 /* --- Ticks ---------------------------------------------------------------------------------- */
 
-/* Returns: bytes in RAM; 0 where /proc does not tell. */
-static gint64
-get_resident_bytes (void)
+static void
+on_memory_counted (gpointer user_data)
 {
-  g_autofree char *text = NULL;
-  long pages = 0;
+  HwDaemon *self = user_data;
 
-  if (g_file_get_contents ("/proc/self/statm", &text, NULL, NULL))
-    sscanf (text, "%*s %ld", &pages);
-  return pages * sysconf (_SC_PAGESIZE);
+  hw_trimmer_enforce (&self->trimmer, self->engine->limits.memory_max_bytes);
 }
 
 static void
 on_collect_metrics (HwEngine *engine, HwDaemon *self)
 {
-  hw_metrics_set (engine->metrics, HW_METRIC_RESIDENT_BYTES, get_resident_bytes ());
+  hw_metrics_set (engine->metrics, HW_METRIC_RESIDENT_BYTES, (gint64) hw_trimmer_get_resident_bytes (NULL));
   if (self->http_settings.tls != NULL)
     hw_metrics_set (engine->metrics, HW_METRIC_CERTIFICATE_EXPIRY,
                     hw_tls_identity_get_expiry (self->http_settings.tls));
@@ -557,6 +555,8 @@ open_state (HwDaemon *self, GError **error)
   self->engine =
     hw_engine_new (HAVE_POSTGRESQL ? HW_STORE (self->cluster) : HW_STORE (self->store));
   self->engine->budget->own_uid = (guint32) getuid ();
+  self->engine->memory.counted = on_memory_counted;
+  self->engine->memory.counted_data = self;
   self->engine->schedule.load_zone = hw_zone_loader_start;
   restore_numbers (self);
   restore_tokens (self);

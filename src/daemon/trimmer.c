@@ -17,6 +17,9 @@
 /* A busy headwayd needs the pages again at once, and pays a page fault for each. */
 #define PAUSE_TICKS 5
 
+/* Beyond its limit, headwayd trims whenever it has grown by so much. */
+#define GROWTH_MAX ((guint64) 16 * 1024 * 1024)
+
 gboolean
 hw_trimmer_advance (HwTrimmer *self, guint64 used, guint64 faulted)
 {
@@ -40,5 +43,41 @@ hw_trimmer_tick (HwTrimmer *self, guint64 used)
   getrusage (RUSAGE_SELF, &usage);
   if (hw_trimmer_advance (self, used, (guint64) usage.ru_minflt * (guint64) sysconf (_SC_PAGESIZE)))
     malloc_trim (0);
+#endif
+}
+
+guint64
+hw_trimmer_get_resident_bytes (guint64 *anonymous)
+{
+  guint64 page_bytes = (guint64) sysconf (_SC_PAGESIZE), pages[3] = { 0 };
+  g_autofree char *text = NULL;
+  char *next = g_file_get_contents ("/proc/self/statm", &text, NULL, NULL) ? text : NULL;
+
+  /* The size, the resident pages, and those of them that files back. */
+  for (guint i = 0; next != NULL && i < G_N_ELEMENTS (pages); i++)
+    pages[i] = g_ascii_strtoull (next, &next, 10);
+  if (anonymous != NULL)
+    *anonymous = (pages[1] - MIN (pages[1], pages[2])) * page_bytes;
+  return pages[1] * page_bytes;
+}
+
+gboolean
+hw_trimmer_exceeds (HwTrimmer *self, guint64 anonymous, guint64 max_bytes)
+{
+  self->lowest = MIN (self->lowest, anonymous);
+  return anonymous > max_bytes && anonymous - self->lowest >= GROWTH_MAX;
+}
+
+void
+hw_trimmer_enforce (HwTrimmer *self, guint64 max_bytes)
+{
+#ifdef __GLIBC__
+  guint64 anonymous;
+
+  hw_trimmer_get_resident_bytes (&anonymous);
+  if (!hw_trimmer_exceeds (self, anonymous, max_bytes))
+    return;
+  malloc_trim (0);
+  hw_trimmer_get_resident_bytes (&self->lowest);
 #endif
 }

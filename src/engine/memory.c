@@ -7,8 +7,6 @@
 #include "engine/match/index.h"
 #include "engine/reading/catch-up.h"
 
-#include <malloc.h>
-
 #define BODIES_BYTES_MAX (64 * 1024 * 1024)
 
 /* Waiting lines of this cost belong to the fixed memory of their connection. */
@@ -45,9 +43,6 @@
 #define GRACE_US        (5 * G_TIME_SPAN_SECOND)
 #define GRACE_PART      16
 #define GRACE_BYTES_MIN (4 * 1024 * 1024)
-
-/* Free pages go back to the kernel whenever so many bytes have been shed. */
-#define TRIM_BYTES (16 * 1024 * 1024)
 
 /* Bytes of an event beside its envelope, roughly. The estimate only divides the exact sum among the
  * accounts. */
@@ -475,21 +470,8 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
       debt -= MIN (debt, freed);
       hw_metrics_add (self->metrics, HW_METRIC_MEMORY_SHED_BYTES, (gint64) freed);
       *bytes -= MIN (*bytes, freed);
-      self->untrimmed += freed;
       excess -= MIN (excess, freed);
     }
-}
-
-/* Large events cannot use the holes that small ones leave, and glibc would keep these for ever. */
-static void
-trim (HwMemory *self)
-{
-  if (self->untrimmed < TRIM_BYTES)
-    return;
-  self->untrimmed = 0;
-#ifdef __GLIBC__
-  malloc_trim (0);
-#endif
 }
 
 /* Returns: the memory that the budget cannot have. The credit counts envelopes, and the smallest
@@ -536,7 +518,8 @@ hw_memory_shed (HwMemory *self, guint n_buses, HwInstant now)
   hw_ledger_unref (budget->history);
   budget->history = hw_shedding_weigh_all (&self->rings);
   holdings_clear (&census.queues);
-  trim (self);
+  if (self->counted != NULL)
+    self->counted (self->counted_data);
 }
 
 guint64

@@ -56,11 +56,12 @@ typedef struct
   HwLedger *flights;   /* owned: bytes of lines that wait for their turn; they count as events */
   gsize budget_bytes;  /* of the budget at the last count */
   gint64 credit;       /* bytes that may be published before the next hw_memory_shed() */
-  guint64 untrimmed;   /* bytes shed since free pages last went back to the kernel */
   guint64 free_bytes;  /* at the last count, less the filters that were admitted since */
   guint64 filter_debt; /* what those have taken beyond it */
   const HwBlockedStreams *streams; /* nullable */
   gpointer streams_data;           /* borrowed */
+  void (*counted) (gpointer data); /* nullable: called after each hw_memory_shed() */
+  gpointer counted_data;           /* borrowed */
   HwLedger *frames;                /* owned: of those streams, at the last count */
   HwLedger *held;                  /* owned: the same with the queues and filters */
   gsize wanted_bytes; /* in `held`, of the last account whose streams that count wanted; 0: none */

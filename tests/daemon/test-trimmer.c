@@ -52,6 +52,20 @@ test_pauses_under_load (void)
   g_assert_cmpuint (count_trims (&trimmer, 0, 1200), ==, 1);
 }
 
+static void
+test_at_once_beyond_the_limit (void)
+{
+  HwTrimmer trimmer = { 0 };
+
+  g_assert_false (hw_trimmer_exceeds (&trimmer, 512 * MIB, 512 * MIB));
+  g_assert_true (hw_trimmer_exceeds (&trimmer, 513 * MIB, 512 * MIB));
+  /* The trim has gained nothing, because the fixed pools are in use. */
+  trimmer.lowest = 600 * MIB;
+  g_assert_false (hw_trimmer_exceeds (&trimmer, 615 * MIB, 512 * MIB));
+  g_assert_false (hw_trimmer_exceeds (&trimmer, 550 * MIB, 512 * MIB));
+  g_assert_true (hw_trimmer_exceeds (&trimmer, 566 * MIB, 512 * MIB));
+}
+
 int
 main (int argc, char **argv)
 {
@@ -60,5 +74,6 @@ main (int argc, char **argv)
   g_test_add_func ("/trimmer/flood-between-two-ticks", test_flood_between_two_ticks);
   g_test_add_func ("/trimmer/huge-pages-cause-few-faults", test_huge_pages_cause_few_faults);
   g_test_add_func ("/trimmer/pauses-under-load", test_pauses_under_load);
+  g_test_add_func ("/trimmer/at-once-beyond-the-limit", test_at_once_beyond_the_limit);
   return g_test_run ();
 }

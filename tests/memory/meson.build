@@ -13,6 +13,8 @@ endforeach
 foreach caller : ['ticket', 'token', 'application', 'user']
   caller_env = long_env
   caller_env.set('HEADWAY_CALLER', caller)
+  # Filling gigabytes of new and freed memory would take a third of the time.
+  caller_env.set('MALLOC_PERTURB_', '0')
   test('memory-bound-' + caller + '-long', python,
     args: files('test-memory-bound.py'),
     env: caller_env,
