@@ -16,7 +16,7 @@ typedef struct
   guint64 taken;   /* bytes in use at the last trim, and all that were added since */
   guint64 faulted; /* at the last tick */
   guint pause;     /* ticks until the next trim may come */
-  guint64 lowest; /* anonymous memory since the last trim at the limit */
+  guint64 lowest;  /* anonymous memory since the last trim at the limit */
 } HwTrimmer;
 
 /* Trims if that is due. Does nothing without glibc. @used: the bytes in use, roughly. */
