@@ -182,6 +182,17 @@ hw_engine_get_wait_us (
   return wait_us;
 }
 
+gint64
+hw_engine_get_yield_us (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now)
+{
+  gint64 wait_us = hw_rate_limiter_yield_us (self->limiter, &self->limits, caller->uid, batch, now);
+
+  if (wait_us > 0)
+    count_limit (self, bus, batch);
+  return wait_us;
+}
+
 gboolean
 hw_engine_check_rates (HwEngine *self,
                        const HwCaller *caller,

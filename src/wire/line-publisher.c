@@ -25,6 +25,8 @@
 #define FLIGHT_BYTES (WINDOW_BYTES / 4)
 /* A flight takes at most this fraction of a bus that refuses events when it is full. */
 #define FLIGHTS_PER_QUEUE 16
+/* A flight leaves half of the burst of its user to calls for so long, or they could starve it. */
+#define YIELD_US (2 * G_TIME_SPAN_SECOND)
 /* A larger input that is mostly empty gives its memory back, at most once in TRIM_US. */
 #define IDLE_INPUT_BYTES 4096
 #define TRIM_US          (50 * G_TIME_SPAN_MILLISECOND)
@@ -48,6 +50,7 @@ struct _Flight
   guint lines_max;
   guint n_pending; /* batches, and the wait for the bus or the rates */
   guint64 cost;
+  gint64 started_us;
   gint64 at_ms;           /* not 0: its one event is scheduled */
   gboolean is_repetition; /* its one event has a key that was used before */
   gboolean is_volatile;   /* see HwBatch */
@@ -346,13 +349,24 @@ get_wait_us (HwLinePublisher *self, const HwBatch *batch, HwInstant now)
   return hw_engine_get_wait_us (self->engine, self->maker.caller, self->bus, batch, now);
 }
 
-/* FALSE: the engine publishes or refuses it now. */
-static gboolean
-has_to_wait (HwLinePublisher *self, const Flight *flight, gint64 wait_us)
+/* Waiting streams would take each byte of the rates of their user as it appears, so they also wait
+ * while half of that burst is used. @wait_us: from get_wait_us(). Returns: how long to hold @batch;
+ * 0: the engine publishes or refuses it now. */
+static gint64
+get_hold_us (
+  HwLinePublisher *self, const Flight *flight, const HwBatch *batch, gint64 wait_us, HwInstant now)
 {
-  return wait_us > 0 && wait_us != HW_RATE_NEVER && !self->refuses_over_rate &&
-         hw_memory_claim_flight (&self->engine->memory, self->maker.caller, &self->held_cost,
-                                 flight->cost);
+  HwEngine *engine = self->engine;
+
+  if (wait_us == HW_RATE_NEVER || self->refuses_over_rate)
+    return 0;
+  if (wait_us == 0 && self->refusal != HW_REFUSAL_CALLS &&
+      now.monotonic_us - flight->started_us < YIELD_US)
+    wait_us = hw_engine_get_yield_us (engine, self->maker.caller, self->bus, batch, now);
+  if (wait_us == 0 ||
+      !hw_memory_claim_flight (&engine->memory, self->maker.caller, &self->held_cost, flight->cost))
+    return 0;
+  return wait_us;
 }
 
 /* @batch: (transfer full): continues in @wait_us, behind the first @n_lines and their @n_events. */
@@ -395,8 +409,8 @@ publish_singly (
       single = hw_batch_new (1, line_done, line);
       single->origin = self->origin;
       hw_batch_add (single, hw_event_ref (g_ptr_array_index (batch->events, n_events)));
-      wait_us = get_wait_us (self, single, now);
-      if (has_to_wait (self, flight, wait_us))
+      wait_us = get_hold_us (self, flight, single, get_wait_us (self, single, now), now);
+      if (wait_us > 0)
         {
           hold (self, flight, g_steal_pointer (&owned), i, n_events, wait_us);
           return;
@@ -411,7 +425,7 @@ static void
 publish (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
 {
   gboolean is_divisible = batch->events->len > 1 && self->refusal != HW_REFUSAL_ENDS;
-  gint64 wait_us;
+  gint64 wait_us, hold_us;
 
   /* Handlers and the quota of values may refuse a single line. The rates may pass a part. */
   if (self->bus == NULL ||
@@ -424,8 +438,9 @@ publish (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
   if (self->refusal == HW_REFUSAL_CALLS && self->flights.length > 1)
     batch->is_wanted = follows_no_refusal;
   wait_us = self->refusal == HW_REFUSAL_CALLS ? 0 : get_wait_us (self, batch, now);
-  if (has_to_wait (self, flight, wait_us))
-    hold (self, flight, batch, 0, 0, wait_us);
+  hold_us = get_hold_us (self, flight, batch, wait_us, now);
+  if (hold_us > 0)
+    hold (self, flight, batch, 0, 0, hold_us);
   else if (is_divisible && wait_us > 0)
     publish_singly (self, flight, batch, 0, 0);
   else
@@ -465,6 +480,7 @@ static void
 start (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
 {
   begin_pending (flight);
+  flight->started_us = now.monotonic_us;
   if (batch != NULL && self->has_bus)
     publish (self, flight, batch, now);
   else if (batch != NULL)

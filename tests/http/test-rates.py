@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Rates of publishers, metrics and security events over HTTP (decisions 44, 47, 48)."""
 
+import concurrent.futures
 import importlib.util
 import os
 import signal
@@ -123,6 +124,28 @@ def ndjson_waits_until_it_may():
         assert 0.9 < took < timing.limit(10), took
         values, _ = metrics(server)
         assert values[("headway_publish_rejected_total", "rate")] == 0
+
+
+@test
+def streams_leave_half_of_the_burst_of_their_user_to_calls():
+    with limited(principal_bytes_per_second=MIB, uid_bytes_per_second=10 * MIB) as server:
+        lines = (b'{"topic":"t","data":"' + b"x" * 10_000 + b'"}\n') * 300
+
+        def send(number):
+            with server.connect() as peer:
+                peer.sendall(server.head("POST", f"/session/import{number}/events",
+                                         [("Content-Type", "application/x-ndjson"), ("Content-Length", len(lines))]) + lines)
+                return read_answer(peer).json["count"]
+
+        def count_published():
+            return sum(n for key, n in metrics(server)[0].items() if key[0] == "headway_events_published_total")
+
+        with concurrent.futures.ThreadPoolExecutor(12) as pool:
+            counts = pool.map(send, range(12))
+            server.wait_for(lambda: count_published() > 1500)
+            for _ in range(4):
+                assert post(server, event(200_000)).status == 200
+            assert list(counts) == [300] * 12
 
 
 @test

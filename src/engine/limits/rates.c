@@ -680,6 +680,29 @@ hw_rate_limiter_wait_us (HwRateLimiter *self,
   return (gint64) (obstacle.wait_ns / NS_PER_US) + (obstacle.wait_ns % NS_PER_US != 0 ? 1 : 0);
 }
 
+static guint64
+wait_for_half_ns (const Gcra *gcra, guint64 now_ns, guint64 amount, guint64 rate)
+{
+  return rate > 1 ? gcra_wait_ns (gcra, now_ns, MIN (amount, rate / 2), rate, rate / 2) : 0;
+}
+
+gint64
+hw_rate_limiter_yield_us (
+  HwRateLimiter *self, const HwLimits *limits, guint32 uid, const HwBatch *batch, HwInstant now)
+{
+  const Quota *quota = quota_table_lookup (self->uids, NULL, GUINT_TO_POINTER (uid));
+  guint64 bytes_ns, events_ns;
+
+  if (quota == NULL)
+    return 0;
+  advance (self, now);
+  bytes_ns =
+    wait_for_half_ns (&quota->bytes, self->now_ns, batch->cost, limits->uid_bytes_per_second);
+  events_ns = wait_for_half_ns (&quota->events, self->now_ns, batch->events->len,
+                                limits->uid_events_per_second);
+  return (gint64) ((MAX (bytes_ns, events_ns) + NS_PER_US - 1) / NS_PER_US);
+}
+
 /* --- Batches -------------------------------------------------------------------------------- */
 
 static HwCharge *

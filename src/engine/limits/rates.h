@@ -88,6 +88,11 @@ gint64 hw_rate_limiter_wait_us (HwRateLimiter *self,
                                 HwCharges charges,
                                 HwInstant now);
 
+/* Microseconds until @batch fits into the first half of the burst of @uid, or until none of that
+ * burst is used if it is larger. */
+gint64 hw_rate_limiter_yield_us (
+  HwRateLimiter *self, const HwLimits *limits, guint32 uid, const HwBatch *batch, HwInstant now);
+
 /* Drops idle keys among the @n charged longest ago, and as many users. Each charge looks at two;
  * this is for times when nobody publishes. */
 void hw_rate_limiter_reclaim (HwRateLimiter *self, guint n, HwInstant now);
