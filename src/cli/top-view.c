@@ -603,6 +603,21 @@ add_memory (GPtrArray *lines, JsonObject *totals, guint width)
 }
 
 static void
+add_backlog (GPtrArray *lines, JsonObject *totals, guint width)
+{
+  JsonNode *backlog = get_member (totals, "dbusBacklog", JSON_NODE_OBJECT);
+  g_autofree char *name = NULL;
+  g_autofree char *text = NULL;
+
+  if (backlog == NULL)
+    return;
+  name = dup_principal (json_node_get_object (backlog));
+  text = g_strdup_printf (_ ("%s floods D-Bus: %s of its calls are waiting"), name,
+                          HW_CLI_NUMBER (get_number (json_node_get_object (backlog), "calls")));
+  hw_cli_top_view_add_note (lines, text, width);
+}
+
+static void
 add_hidden (GPtrArray *lines, guint count, guint width)
 {
   g_autofree char *text = g_strdup_printf (ngettext ("… %u more", "… %u more", count), count);
@@ -683,6 +698,7 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
         {
           add_title (lines, json_node_get_object (report), width);
           add_memory (lines, json_node_get_object (report), width);
+          add_backlog (lines, json_node_get_object (report), width);
         }
     }
   add_tables (lines, tables, width, height, colour);

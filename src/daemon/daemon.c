@@ -10,6 +10,7 @@
 #include "daemon/credentials.h"
 #include "daemon/journal.h"
 #include "daemon/loop.h"
+#include "daemon/message-bus.h"
 #include "daemon/name-holder.h"
 #include "daemon/object-numbers.h"
 #include "daemon/page-address.h"
@@ -50,8 +51,13 @@
 #define HANDLER_RECORDS "handler"
 #define TOKEN_RECORDS   "token"
 
+/* The answer of org.freedesktop.DBus.RequestName that grants the name. */
+#define PRIMARY_OWNER 1
+
 /* Calls that came before headwayd gave up its name have so long to be handled. */
 #define LEAVE_US G_USEC_PER_SEC
+/* If the name was taken from it, that time begins when the backlog is done, or after this. */
+#define BACKLOG_US (10 * G_USEC_PER_SEC)
 /* A stop waits so long for buses that are closing. */
 #define CLOSE_US (3 * G_USEC_PER_SEC)
 /* After that, the old headwayd drains its readers, deletes closed buses and saves the rest. */
@@ -76,17 +82,17 @@ struct _HwDaemon
   HwStreamHub *hub;                /* owned: of all streams */
   HwHttpServer *http;              /* owned, nullable: --no-http */
   HwHttpSettings http_settings;    /* its strings are owned */
-  GDBusConnection *connection;     /* owned, nullable: --no-dbus */
+  HwDBusConnection *connection;    /* owned, nullable: --no-dbus */
   HwDBusService *service;          /* owned, nullable: the same */
   HwObjectNumbers *numbers;        /* owned, nullable: the same */
   HwNameHolder *holder;            /* owned, nullable: while --replace takes over */
   GMainLoop *loop;                 /* owned */
   HwTrimmer trimmer;
-  guint owner_id;
   guint tick_id;
   gint64 idle_since_us;
   guint64 n_uses;  /* count_uses() at that time */
   gint64 leave_us; /* when headwayd gave up its name; 0: not yet */
+  gint64 lost_us;  /* when the name or the message bus was taken from it; 0: neither was */
   gint64 stop_us;  /* when readers must have drained; 0: the daemon still serves */
   int status;
   gboolean has_tcp;         /* addresses that nobody serves when headwayd has left */
@@ -102,13 +108,11 @@ hw_daemon_dispose (GObject *object)
 {
   HwDaemon *self = HW_DAEMON (object);
 
-  /* GLib would try to release a name that another instance has, and warn. */
-  if (self->has_lost_name)
-    g_dbus_connection_close_sync (self->connection, NULL, NULL);
-  g_clear_handle_id (&self->owner_id, g_bus_unown_name);
   g_clear_handle_id (&self->tick_id, g_source_remove);
   g_clear_object (&self->holder);
   g_clear_object (&self->service);
+  if (self->connection != NULL)
+    hw_dbus_connection_close (self->connection);
   g_clear_pointer (&self->numbers, hw_object_numbers_free);
   g_clear_object (&self->http);
   g_clear_pointer (&self->credentials, hw_credentials_free);
@@ -298,8 +302,11 @@ check_left (HwDaemon *self, HwInstant now)
 
   if (self->engine != NULL && hw_engine_has_closing_bus (self->engine) && waited_us < CLOSE_US)
     return;
-  if (!self->has_name || (self->has_lost_name && !hw_dbus_service_has_calls (self->service)) ||
-      waited_us >= LEAVE_US)
+  if (self->lost_us > 0 && now.monotonic_us - self->lost_us < BACKLOG_US &&
+      hw_dbus_service_has_backlog (self->service))
+    self->leave_us = now.monotonic_us;
+  else if (!self->has_name || (self->has_lost_name && !hw_dbus_service_has_calls (self->service)) ||
+           waited_us >= LEAVE_US)
     shut_down (self);
 }
 
@@ -316,7 +323,8 @@ on_memory_counted (gpointer user_data)
 static void
 on_collect_metrics (HwEngine *engine, HwDaemon *self)
 {
-  hw_metrics_set (engine->metrics, HW_METRIC_RESIDENT_BYTES, (gint64) hw_trimmer_get_resident_bytes (NULL));
+  hw_metrics_set (engine->metrics, HW_METRIC_RESIDENT_BYTES,
+                  (gint64) hw_trimmer_get_resident_bytes (NULL));
   if (self->http_settings.tls != NULL)
     hw_metrics_set (engine->metrics, HW_METRIC_CERTIFICATE_EXPIRY,
                     hw_tls_identity_get_expiry (self->http_settings.tls));
@@ -414,6 +422,8 @@ on_tick (gpointer user_data)
   if (self->numbers != NULL)
     hw_object_numbers_tick (self->numbers);
   apply_descriptor_limit (self);
+  if (self->service != NULL)
+    hw_dbus_service_tick (self->service);
   hw_engine_tick (self->engine, now, self->http_settings.drain_window_ms * (gint64) 1000);
   hw_trimmer_tick (&self->trimmer, estimate_used_bytes (self));
   check_idle (self, now);
@@ -428,7 +438,7 @@ replace_running (HwDaemon *self, const char *message_bus, GError **error)
 {
   g_auto (GStrv) addresses = hw_daemon_options_list_addresses (self->options, self->settings);
 
-  if (!hw_takeover_check (self->connection, self->options, addresses, error))
+  if (!hw_takeover_check (message_bus, self->options, addresses, error))
     return FALSE;
   self->holder = hw_name_holder_new (message_bus, HW_DBUS_NAME, error);
   return self->holder != NULL;
@@ -465,11 +475,7 @@ open_bus (HwDaemon *self, GError **error)
     return TRUE;
   address = dup_bus_address (self, error);
   if (address != NULL)
-    self->connection =
-      g_dbus_connection_new_for_address_sync (address,
-                                              G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT |
-                                                G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION,
-                                              NULL, NULL, error);
+    self->connection = hw_message_bus_connect (address, error);
   if (self->connection == NULL)
     {
       g_prefix_error (error, "%s: ",
@@ -774,10 +780,8 @@ tell_ready (HwDaemon *self)
 }
 
 static void
-on_name_acquired (GDBusConnection *connection, const char *name, gpointer user_data)
+on_name_acquired (HwDaemon *self)
 {
-  HwDaemon *self = user_data;
-
   self->has_name = TRUE;
   if (self->holder != NULL)
     hw_name_holder_finish (self->holder, self->engine->security);
@@ -786,16 +790,15 @@ on_name_acquired (GDBusConnection *connection, const char *name, gpointer user_d
 }
 
 static void
-on_name_lost (GDBusConnection *connection, const char *name, gpointer user_data)
+on_name_lost (HwDaemon *self)
 {
-  HwDaemon *self = user_data;
-  gboolean is_closed = g_dbus_connection_is_closed (self->connection);
+  gboolean is_closed = hw_dbus_connection_is_closed (self->connection);
 
   if (!self->has_name && !is_closed)
     {
       g_autofree char *message =
         g_strdup_printf (_ ("another instance owns the D-Bus name %s; use --replace to replace it"),
-                         name);
+                         HW_DBUS_NAME);
 
       hw_service_manager_tell_failure (message);
       self->status = 1;
@@ -810,24 +813,50 @@ on_name_lost (GDBusConnection *connection, const char *name, gpointer user_data)
         self->status = 1;
     }
   else if (self->leave_us == 0)
-    g_message ("lost the D-Bus name %s, exiting", name);
+    g_message ("lost the D-Bus name %s, exiting", HW_DBUS_NAME);
+  if (self->leave_us == 0 && self->has_name)
+    self->lost_us = g_get_monotonic_time ();
   self->has_lost_name = self->has_name;
   hw_daemon_stop (self);
 }
 
-int
-hw_daemon_run (HwDaemon *self)
+static void
+on_name_requested (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
+{
+  HwDaemon *self = user_data;
+  guint32 result = 0;
+
+  if (reply != NULL)
+    g_variant_get (reply, "(u)", &result);
+  if (result == PRIMARY_OWNER)
+    on_name_acquired (self);
+  else if (self->leave_us == 0)
+    on_name_lost (self);
+}
+
+static void
+request_name (HwDaemon *self)
 {
   GBusNameOwnerFlags flags =
     G_BUS_NAME_OWNER_FLAGS_ALLOW_REPLACEMENT | G_BUS_NAME_OWNER_FLAGS_DO_NOT_QUEUE;
 
   if (self->holder != NULL)
     flags |= G_BUS_NAME_OWNER_FLAGS_REPLACE;
+  g_signal_connect_object (self->connection, "name-lost", G_CALLBACK (on_name_lost), self,
+                           G_CONNECT_SWAPPED);
+  g_signal_connect_object (self->connection, "closed", G_CALLBACK (on_name_lost), self,
+                           G_CONNECT_SWAPPED);
+  hw_dbus_connection_ask (self->connection, "RequestName",
+                          g_variant_new ("(su)", HW_DBUS_NAME, flags), on_name_requested, self);
+}
+
+int
+hw_daemon_run (HwDaemon *self)
+{
   self->idle_since_us = g_get_monotonic_time ();
   self->tick_id = g_timeout_add_seconds (1, on_tick, self);
   if (self->connection != NULL)
-    self->owner_id = g_bus_own_name_on_connection (self->connection, HW_DBUS_NAME, flags,
-                                                   on_name_acquired, on_name_lost, self, NULL);
+    request_name (self);
   else
     tell_ready (self);
   g_main_loop_run (self->loop);
@@ -835,8 +864,8 @@ hw_daemon_run (HwDaemon *self)
   if (self->engine != NULL)
     hw_engine_end_handlers (self->engine);
   /* Callers still wait for answers that the connection has not sent. */
-  if (self->connection != NULL && !g_dbus_connection_is_closed (self->connection))
-    g_dbus_connection_flush_sync (self->connection, NULL, NULL);
+  if (self->connection != NULL)
+    hw_dbus_connection_flush (self->connection);
   set_autostart (self, !self->has_no_schedule);
   close_store (self);
   return self->status;
@@ -855,10 +884,8 @@ hw_daemon_stop (HwDaemon *self)
   if (!self->has_name)
     check_left (self, hw_clock_now ());
   else if (!self->has_lost_name)
-    g_dbus_connection_call (self->connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
-                            HW_DBUS_DRIVER_INTERFACE, "ReleaseName",
-                            g_variant_new ("(s)", HW_DBUS_NAME), NULL, G_DBUS_CALL_FLAGS_NONE, -1,
-                            NULL, NULL, NULL);
+    hw_dbus_connection_ask (self->connection, "ReleaseName", g_variant_new ("(s)", HW_DBUS_NAME),
+                            NULL, NULL);
   g_clear_handle_id (&self->tick_id, g_source_remove);
   self->tick_id = g_timeout_add (20, on_tick, self);
 }

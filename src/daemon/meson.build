@@ -7,6 +7,7 @@ daemon_lib = static_library('headway-daemon', files(
     'daemon.c',
     'journal.c',
     'loop.c',
+    'message-bus.c',
     'name-holder.c',
     'object-numbers.c',
     'options.c',

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/names.h"
+#include "daemon/message-bus.h"
 #include "dbus/dropped.h"
 
 /* org.freedesktop.DBus.RequestName */
@@ -128,11 +129,7 @@ hold (const char *address, const char *name, const Purpose *purpose, GError **er
   g_autoptr (HwNameHolder) self = g_object_new (HW_TYPE_NAME_HOLDER, NULL);
   g_autoptr (GVariant) reply = NULL;
 
-  self->connection =
-    g_dbus_connection_new_for_address_sync (address,
-                                            G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT |
-                                              G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION,
-                                            NULL, NULL, error);
+  self->connection = hw_message_bus_connect_gdbus (address, error);
   if (self->connection == NULL)
     return NULL;
   self->filter = g_new0 (Filter, 1);

@@ -4,6 +4,7 @@
 #include "daemon/takeover.h"
 
 #include "base/names.h"
+#include "daemon/message-bus.h"
 #include "http/listener.h"
 
 #include <errno.h>
@@ -140,16 +141,17 @@ check_socket (const char *path, guint32 running, GError **error)
 }
 
 gboolean
-hw_takeover_check (GDBusConnection *connection,
+hw_takeover_check (const char *message_bus,
                    const HwDaemonOptions *options,
                    char **addresses,
                    GError **error)
 {
-  guint32 running = find_running (connection);
+  g_autoptr (GDBusConnection) connection = hw_message_bus_connect_gdbus (message_bus, error);
+  guint32 running = connection != NULL ? find_running (connection) : 0;
   g_auto (GStrv) uris = NULL;
 
   if (running == 0)
-    return TRUE;
+    return connection != NULL;
   if (!check_folder (options->state_dir, error) || !check_folder (options->runtime_dir, error) ||
       (options->has_http && !check_socket (options->http_socket, running, error)))
     return FALSE;

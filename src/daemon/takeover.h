@@ -9,14 +9,14 @@ G_BEGIN_DECLS
 
 /**
  * hw_takeover_check:
- * @connection: to the message bus
+ * @message_bus: its address
  * @options: name the folders and the Unix socket
  * @addresses: TCP addresses to listen at
  *
  * For `--replace`: whether a new instance could listen once the running one has stopped. Nothing
  * is stopped yet, so a refusal hurts nobody. Blocks, during start only.
  */
-gboolean hw_takeover_check (GDBusConnection *connection,
+gboolean hw_takeover_check (const char *message_bus,
                             const HwDaemonOptions *options,
                             char **addresses,
                             GError **error);

@@ -41,7 +41,6 @@ hw_callees_new (void)
   HwCallees *self = g_rc_box_new0 (HwCallees);
 
   self->callees = g_hash_table_new (g_str_hash, g_str_equal);
-  self->cancellable = g_cancellable_new ();
   return self;
 }
 
@@ -52,19 +51,12 @@ callees_clear (gpointer data)
 
   g_assert (g_hash_table_size (self->callees) == 0);
   g_hash_table_unref (self->callees);
-  g_object_unref (self->cancellable);
 }
 
 void
 hw_callees_unref (HwCallees *self)
 {
   g_rc_box_release_full (self, callees_clear);
-}
-
-void
-hw_callees_stop (HwCallees *self)
-{
-  g_cancellable_cancel (self->cancellable);
 }
 
 /* How many answers one connection may owe once @n_more further ones are overdue. */

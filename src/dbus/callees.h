@@ -25,14 +25,13 @@ typedef struct _HwCallee HwCallee;
  * @owed: calls without an answer
  * @overdue: how many of these the engine has given up
  *
- * The connections whose handlers we call, and the answers that they owe. Neither GDBus nor the
- * message bus bounds what waits for a connection that does not read. The message bus counts each
+ * The connections whose handlers we call, and the answers that they owe. The message bus does not
+ * bound what waits for a connection that does not read. It counts each
  * missing answer until the connection leaves. Reference-counted.
  */
 typedef struct
 {
-  GHashTable *callees;       /* owned */
-  GCancellable *cancellable; /* owned */
+  GHashTable *callees; /* owned */
   guint owed;
   guint overdue;
   guint64 owed_bytes;
@@ -40,8 +39,6 @@ typedef struct
 
 HwCallees *hw_callees_new (void);
 void hw_callees_unref (HwCallees *self);
-/* Waits for no further answer. Idempotent. */
-void hw_callees_stop (HwCallees *self);
 
 /**
  * HwCalleeHandler:

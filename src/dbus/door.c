@@ -231,23 +231,12 @@ hw_dbus_object_check_reader (HwDBusObject *self, const HwDBusPeer *peer, GError 
   return check_access (self, peer, TRUE, error);
 }
 
-/* A message that has come in is locked, so a new one with its header takes its place. */
 static void
 handle_large (HwDBusCall *call, const HwDBusMethod *method)
 {
   method->handle (g_rc_box_acquire (call));
   if (call->message != NULL && call->arguments == NULL)
-    {
-      g_autoptr (GDBusMessage) whole = call->message;
-      g_autofree guchar *fields = g_dbus_message_get_header_fields (whole);
-
-      call->message = g_dbus_message_new ();
-      g_dbus_message_set_flags (call->message, g_dbus_message_get_flags (whole));
-      g_dbus_message_set_serial (call->message, g_dbus_message_get_serial (whole));
-      for (guint i = 0; fields[i] != G_DBUS_MESSAGE_HEADER_FIELD_INVALID; i++)
-        g_dbus_message_set_header (call->message, fields[i],
-                                   g_dbus_message_get_header (whole, fields[i]));
-    }
+    g_dbus_message_set_body (call->message, NULL);
   g_rc_box_release (call);
 }
 
@@ -321,7 +310,7 @@ handle (HwDBusPeer *peer, GDBusMessage *message, gpointer user_data)
 /* --- Construction and closing --------------------------------------------------------------- */
 
 HwDBusDoor *
-hw_dbus_door_new (GDBusConnection *connection,
+hw_dbus_door_new (HwDBusConnection *connection,
                   HwEngine *engine,
                   HwStreamHub *hub,
                   HwTokens *tokens,
@@ -376,9 +365,10 @@ hw_dbus_door_unref (HwDBusDoor *self)
 void
 hw_dbus_door_open (HwDBusDoor *self)
 {
-  g_return_if_fail (self->inbox == NULL);
+  g_return_if_fail (!self->is_open);
 
-  self->inbox = hw_dbus_inbox_new (self->connection, self->peers);
+  self->is_open = TRUE;
+  hw_dbus_peers_open (self->peers);
 }
 
 void
@@ -407,10 +397,9 @@ hw_dbus_door_close (HwDBusDoor *self)
   gpointer object;
 
   self->is_shut_down = TRUE;
-  g_clear_pointer (&self->inbox, hw_dbus_inbox_close);
+  self->is_open = FALSE;
   /* Ends what peers have here, which holds the door. */
   hw_dbus_peers_clear (self->peers);
-  hw_callees_stop (self->callees);
   for (g_hash_table_iter_init (&iter, self->objects); g_hash_table_iter_next (&iter, NULL, &object);
        g_hash_table_iter_init (&iter, self->objects))
     hw_dbus_door_remove (self, object);
@@ -497,8 +486,8 @@ describe_in_public (HwDBusObject *self)
 static void
 announce (HwDBusObject *object, const char *signal, GVariant *arguments)
 {
-  g_dbus_connection_emit_signal (object->door->connection, NULL, HW_DBUS_PATH,
-                                 HW_DBUS_OBJECT_MANAGER_INTERFACE, signal, arguments, NULL);
+  hw_dbus_connection_emit (object->door->connection, NULL, HW_DBUS_PATH,
+                           HW_DBUS_OBJECT_MANAGER_INTERFACE, signal, arguments);
 }
 
 void
@@ -508,7 +497,7 @@ hw_dbus_door_add (HwDBusDoor *self, gpointer object, char *path)
 
   added->path = path;
   g_hash_table_insert (self->objects, path, added);
-  if (added->interface->is_managed && self->inbox != NULL)
+  if (added->interface->is_managed && self->is_open)
     announce (added, "InterfacesAdded",
               g_variant_new ("(o@a{sa{sv}})", path, describe_in_public (added)));
 }

@@ -4,8 +4,8 @@
 #include "access/tokens.h"
 #include "base/error.h"
 #include "dbus/callees.h"
-#include "dbus/inbox.h"
 #include "dbus/peers.h"
+#include "dbus/signals.h"
 #include "engine/engine.h"
 #include "wire/hub.h"
 
@@ -132,33 +132,34 @@ struct _HwDBusInterface
  * @is_shut_down: methods that begin something are refused
  * @linger_ms: how long an ended subscription stays that nobody reads out
  *
- * The one way from the message bus to our objects, and what these share. HwDBusInbox takes each
- * method call off GDBus, and HwDBusPeers puts the calls of each sender in order. The door then
+ * The one way from the message bus to our objects, and what these share. HwDBusPeers brings
+ * the calls of each sender in order. The door then
  * finds the function for `interface.member`, checks the arguments, and calls it. Reference-counted.
  */
 struct _HwDBusDoor
 {
-  GDBusConnection *connection; /* owned */
-  HwEngine *engine;            /* owned */
-  HwStreamHub *hub;            /* owned */
-  HwTokens *tokens;            /* owned */
-  HwDBusPeers *peers;          /* owned */
-  HwCallees *callees;          /* owned */
-  GHashTable *methods;         /* owned: `interface.member` (owned) → Method (owned) */
-  GHashTable *objects;         /* owned: object path (borrowed) → HwDBusObject (owned) */
+  HwDBusConnection *connection; /* owned */
+  HwEngine *engine;             /* owned */
+  HwStreamHub *hub;             /* owned */
+  HwTokens *tokens;             /* owned */
+  HwDBusPeers *peers;           /* owned */
+  HwCallees *callees;           /* owned */
+  GHashTable *methods;          /* owned: `interface.member` (owned) → Method (owned) */
+  GHashTable *objects;          /* owned: object path (borrowed) → HwDBusObject (owned) */
   GQueue publishers;
   GQueue takes;
   HwDBusObject *(*find_object) (HwDBusDoor *self, const HwDBusPeer *peer, const char *path);
   HwDBusWatches *watches;
-  char *machine_id;   /* owned, nullable: of dbus/standard */
-  HwDBusInbox *inbox; /* owned, NULL while the door is closed */
-  guint64 n_calls;    /* since the start, including refused ones */
+  HwDBusSignalBody last_signal;
+  char *machine_id; /* owned, nullable: of dbus/standard */
+  guint64 n_calls;  /* since the start, including refused ones */
+  gboolean is_open;
   gboolean is_shut_down;
   gboolean is_session;
   guint linger_ms;
 };
 
-HwDBusDoor *hw_dbus_door_new (GDBusConnection *connection,
+HwDBusDoor *hw_dbus_door_new (HwDBusConnection *connection,
                               HwEngine *engine,
                               HwStreamHub *hub,
                               HwTokens *tokens,

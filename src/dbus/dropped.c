@@ -9,26 +9,50 @@
 
 #include <string.h>
 
+static gboolean
+applies (GDBusMessageFlags flags, const char *member)
+{
+  return (flags & G_DBUS_MESSAGE_FLAGS_NO_REPLY_EXPECTED) != 0 &&
+         (g_str_equal (member, "Publish") || g_str_equal (member, "PublishMany"));
+}
+
 gboolean
 hw_dbus_dropped_applies (GDBusMessage *message)
 {
-  const char *member = g_dbus_message_get_member (message);
-
-  return (g_dbus_message_get_flags (message) & G_DBUS_MESSAGE_FLAGS_NO_REPLY_EXPECTED) != 0 &&
-         (g_str_equal (member, "Publish") || g_str_equal (member, "PublishMany"));
+  return applies (g_dbus_message_get_flags (message), g_dbus_message_get_member (message));
 }
 
 /* Returns: (transfer full) (nullable): a valid name, which is safe to log. */
 static char *
-find_bus (GDBusMessage *message)
+find_bus (const HwDBusHeader *call)
 {
-  g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (message));
+  g_autofree char *name = hw_dbus_path_to_bus (call->path);
 
-  if (name == NULL && g_str_equal (g_dbus_message_get_signature (message), "sss"))
-    g_variant_get_child (g_dbus_message_get_body (message), 0, "s", &name);
+  if (name == NULL && g_strcmp0 (call->signature, "sss") == 0)
+    name = g_strdup (call->first_string);
   if (name == NULL || !hw_bus_name_check (name, strlen (name), NULL))
     return NULL;
   return g_steal_pointer (&name);
+}
+
+void
+hw_dbus_dropped_report_header (HwSecurityMonitor *security,
+                               const HwCaller *caller,
+                               const HwDBusHeader *call,
+                               const char *error_name)
+{
+  g_autofree char *bus = NULL;
+  g_autofree char *detail = NULL;
+
+  if (!applies (call->flags, call->member))
+    return;
+  bus = find_bus (call);
+  /* The text of the error is left out, because it may quote the event. */
+  detail = g_strdup_printf ("connection %s wanted no reply, and would have got %s", call->sender,
+                            error_name);
+  hw_security_monitor_add_limit (security, HW_SECURITY_PUBLISH_DROPPED, caller->uid,
+                                 caller->principal != NULL ? caller->principal->name : NULL, bus,
+                                 detail, hw_clock_now ());
 }
 
 void
@@ -37,16 +61,14 @@ hw_dbus_dropped_report (HwSecurityMonitor *security,
                         GDBusMessage *message,
                         const char *error_name)
 {
-  g_autofree char *bus = NULL;
-  g_autofree char *detail = NULL;
+  const HwDBusHeader call = {
+    .flags = g_dbus_message_get_flags (message),
+    .sender = g_dbus_message_get_sender (message),
+    .path = g_dbus_message_get_path (message),
+    .member = g_dbus_message_get_member (message),
+    .signature = g_dbus_message_get_signature (message),
+    .first_string = g_dbus_message_get_arg0 (message),
+  };
 
-  if (!hw_dbus_dropped_applies (message))
-    return;
-  bus = find_bus (message);
-  /* The text of the error is left out, because it may quote the event. */
-  detail = g_strdup_printf ("connection %s wanted no reply, and would have got %s",
-                            g_dbus_message_get_sender (message), error_name);
-  hw_security_monitor_add_limit (security, HW_SECURITY_PUBLISH_DROPPED, caller->uid,
-                                 caller->principal != NULL ? caller->principal->name : NULL, bus,
-                                 detail, hw_clock_now ());
+  hw_dbus_dropped_report_header (security, caller, &call, error_name);
 }

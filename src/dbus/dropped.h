@@ -3,9 +3,8 @@
  * journal and the metrics are its only trace. */
 #pragma once
 
+#include "dbus/blob.h"
 #include "engine/watch/security.h"
-
-#include <gio/gio.h>
 
 G_BEGIN_DECLS
 
@@ -17,5 +16,10 @@ void hw_dbus_dropped_report (HwSecurityMonitor *security,
                              const HwCaller *caller,
                              GDBusMessage *message,
                              const char *error_name);
+/* The same for a call that has not been parsed. */
+void hw_dbus_dropped_report_header (HwSecurityMonitor *security,
+                                    const HwCaller *caller,
+                                    const HwDBusHeader *call,
+                                    const char *error_name);
 
 G_END_DECLS

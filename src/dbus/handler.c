@@ -37,8 +37,7 @@ typedef struct
   HwCallee *callee;   /* owned: the connection of the owner */
   HwCalleeHandler entry;
   gsize call_slack;
-  GHashTable
-    *calls; /* HwHandlerCall (borrowed from the value) → Question (borrowed: GDBus has it) */
+  GHashTable *calls;  /* HwHandlerCall (borrowed from the value) → Question (borrowed) */
   guint64 n_reported; /* losses that a call has told */
   GQueue waiting;     /* PendingUnregister (owned): calls that wait until the handler has ended */
   HwDBusCall *registering; /* owned, nullable: waits until a required handler is stored */
@@ -97,7 +96,8 @@ give_back_answered (HwHandlerCall *call, GVariant *reply, HwInstant now)
   hw_handler_call_finish (call, verdict, data, strlen (data), now);
 }
 
-/* FALSE if the error is of GDBus or the message bus, and the application may have read nothing. */
+/* FALSE if the error is of our connection or the message bus, and the application may have read
+ * nothing. */
 static gboolean
 is_of_application (const char *error_name)
 {
@@ -115,15 +115,13 @@ is_of_application (const char *error_name)
 }
 
 static void
-on_answer (GObject *source, GAsyncResult *result, gpointer user_data)
+on_answer (GVariant *reply, GUnixFDList *fds, const GError *failure, gpointer user_data)
 {
   g_autofree Question *question = user_data;
   Registration *self = question->self;
   HwHandlerCall *call = question->call;
   g_autoptr (HwPrincipal) principal = question->owed.principal;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
+  g_autoptr (GError) error = failure != NULL ? g_error_copy (failure) : NULL;
   g_autofree char *name = error != NULL ? g_dbus_error_get_remote_error (error) : NULL;
   HwInstant now = hw_clock_now ();
 
@@ -176,7 +174,7 @@ new_context (Registration *self, HwHandlerCall *call)
   return g_variant_builder_end (&builder);
 }
 
-/* GDBus has no timeout here, because the engine has the deadlines. */
+/* The call has no timeout, because the engine has the deadlines. */
 static void
 transport_call (HwHandler *handler, HwHandlerCall *call, gpointer user_data)
 {
@@ -194,12 +192,12 @@ transport_call (HwHandler *handler, HwHandlerCall *call, gpointer user_data)
   question = g_new (Question, 1);
   *question = (Question){ hw_dbus_object_ref (self), call, call->is_copy, owed };
   g_hash_table_insert (self->calls, call, question);
-  g_dbus_connection_call (self->object.door->connection, self->owner->name, self->called_path,
-                          HANDLER_INTERFACE, "HandleEvent",
-                          g_variant_new ("(@" HW_VARIANT_EVENT "@a{sv})",
-                                         hw_variant_new_event (event, 0), new_context (self, call)),
-                          NULL, G_DBUS_CALL_FLAGS_NO_AUTO_START, G_MAXINT,
-                          self->object.door->callees->cancellable, on_answer, question);
+  hw_dbus_connection_call (self->object.door->connection, self->owner->name, self->called_path,
+                           HANDLER_INTERFACE, "HandleEvent",
+                           g_variant_new ("(@" HW_VARIANT_EVENT "@a{sv})",
+                                          hw_variant_new_event (event, 0),
+                                          new_context (self, call)),
+                           on_answer, question);
 }
 
 /* The engine has the call back at once. The application still owes the answer. */
@@ -224,9 +222,9 @@ tell_revoked (Registration *self)
 {
   const char *names[] = { self->object.interface->info->name, NULL };
 
-  g_dbus_connection_emit_signal (self->object.door->connection, self->owner->name, HW_DBUS_PATH,
-                                 HW_DBUS_OBJECT_MANAGER_INTERFACE, "InterfacesRemoved",
-                                 g_variant_new ("(o^as)", self->object.path, names), NULL);
+  hw_dbus_connection_emit (self->object.door->connection, self->owner->name, HW_DBUS_PATH,
+                           HW_DBUS_OBJECT_MANAGER_INTERFACE, "InterfacesRemoved",
+                           g_variant_new ("(o^as)", self->object.path, names));
 }
 
 static void
@@ -267,9 +265,9 @@ transport_ended (HwHandler *handler, gpointer user_data)
   HwHandlerInfo info = hw_handler_get_info (handler);
 
   if (info.dropped > self->n_reported && !self->owner->has_left)
-    g_dbus_connection_emit_signal (self->object.door->connection, self->owner->name,
-                                   self->object.path, HW_DBUS_REGISTRATION_INTERFACE, "Lost",
-                                   g_variant_new ("(t)", info.dropped - self->n_reported), NULL);
+    hw_dbus_connection_emit (self->object.door->connection, self->owner->name, self->object.path,
+                             HW_DBUS_REGISTRATION_INTERFACE, "Lost",
+                             g_variant_new ("(t)", info.dropped - self->n_reported));
   if (info.is_revoked && self->owner != NULL)
     tell_revoked (self);
   transport_detached (self);
@@ -289,9 +287,8 @@ transport_skipped (gpointer user_data)
 {
   Registration *self = user_data;
 
-  g_dbus_connection_emit_signal (self->object.door->connection, self->owner->name,
-                                 self->object.path, HW_DBUS_REGISTRATION_INTERFACE, "Skipped", NULL,
-                                 NULL);
+  hw_dbus_connection_emit (self->object.door->connection, self->owner->name, self->object.path,
+                           HW_DBUS_REGISTRATION_INTERFACE, "Skipped", NULL);
 }
 
 static const HwHandlerTransport transport = { transport_call,    transport_abandon,

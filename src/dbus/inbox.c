@@ -3,245 +3,206 @@
 
 #include "dbus/inbox.h"
 
-#include <gio/gunixfdlist.h>
+#include "base/names.h"
 
-/* Calls for which the main loop is woken once. With more, callers and headwayd take turns and wait
- * for each other. */
-#define BATCH_CALLS 8
+#include <gio/gunixfdmessage.h>
+#include <sys/socket.h>
 
-/* Calls that may be on their way. At these bounds the worker stops reading, and the message bus
- * holds further calls. */
-#define CALLS_MAX 1024
-#define BYTES_MAX (32 * 1024 * 1024)
-/* The worker waits no longer for a main loop that is stuck or has ended. */
-#define WAIT_US G_TIME_SPAN_SECOND
+#define READ_BYTES (64 * 1024)
+/* The thread stops reading while so much waits for the main loop. */
+#define BYTES_MAX ((gsize) 4 * 1024 * 1024)
 
-/* Threads that close the descriptors of peers. */
-#define CLOSERS_MAX 16
-
-/* Calls that reach the main loop together. */
-typedef struct
-{
-  HwDBusInbox *inbox; /* owned */
-  guint n;
-  gsize bytes;
-  GDBusMessage *messages[BATCH_CALLS]; /* owned */
-} Batch;
-
-/* Reference-counted: by its owner, the filter, and all sources. */
 struct _HwDBusInbox
 {
-  GDBusConnection *connection; /* borrowed, for the main thread */
-  guint filter;
+  GSocket *socket;       /* owned */
   GMainContext *context; /* owned: of the main loop */
+  GThread *thread;       /* owned */
 
   /* For the main thread. */
-  HwDBusPeers *peers; /* borrowed, NULL once the inbox is closed */
+  GQueue taken; /* HwDBusBlob (owned) */
 
-  /* For the worker thread. */
-  Batch *batch;         /* owned, nullable: the open one */
-  gboolean is_draining; /* on_drained() will be called */
+  /* For the other thread. */
+  HwDBusCutter cutter;
+  GQueue fd_lists; /* GUnixFDList (owned): one for each begun message that has descriptors */
 
   /* For both, under the lock. */
   GMutex lock;
-  GCond taken; /* the main loop has taken calls */
-  guint calls; /* on their way */
+  GCond changed;
+  GQueue blobs; /* HwDBusBlob (owned) */
   gsize bytes;
-  gboolean is_stuck; /* the worker has waited in vain */
+  gboolean is_freed;
+  gboolean has_ended;
+  int has_news; /* atomic: a blob or the end */
 };
 
 static void
-inbox_clear (gpointer data)
+clear_blobs (GQueue *blobs)
+{
+  while (!g_queue_is_empty (blobs))
+    hw_dbus_blob_free (g_queue_pop_head_link (blobs)->data);
+}
+
+/* --- In the thread -------------------------------------------------------------------------- */
+
+/* A message bus writes the descriptors of a message together with its first byte. Returns: the
+ * number of bytes; 0 at the end. */
+static gsize
+receive (HwDBusInbox *self, GInputVector *buffer)
+{
+  g_autofree GSocketControlMessage **controls = NULL;
+  g_autoptr (GError) error = NULL;
+  int n_controls = 0, flags = 0;
+  guint n_lists = self->fd_lists.length;
+  gssize n;
+
+  do
+    {
+      g_clear_error (&error);
+      g_socket_condition_wait (self->socket, G_IO_IN, NULL, NULL);
+      n = g_socket_receive_message (self->socket, NULL, buffer, 1, &controls, &n_controls, &flags,
+                                    NULL, &error);
+    }
+  while (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK));
+  for (int i = 0; i < n_controls; i++)
+    {
+      g_autoptr (GSocketControlMessage) control = controls[i];
+
+      if (G_IS_UNIX_FD_MESSAGE (control))
+        g_queue_push_tail (&self->fd_lists,
+                           g_object_ref (g_unix_fd_message_get_fd_list ((gpointer) control)));
+    }
+  /* A message whose descriptors the kernel has dropped must not get those of the next one. */
+  if ((flags & MSG_CTRUNC) != 0 && self->fd_lists.length == n_lists)
+    g_queue_push_tail (&self->fd_lists, g_unix_fd_list_new ());
+  return (gsize) MAX (n, 0);
+}
+
+/* Gives @blob its descriptors, if headwayd has a use for them. FALSE: it is malformed. */
+static gboolean
+complete (HwDBusInbox *self, HwDBusBlob *blob, gint64 now_us)
+{
+  HwDBusHeader header;
+
+  if (!hw_dbus_blob_read_header (blob, &header))
+    return FALSE;
+  blob->arrival_us = now_us;
+  if (header.n_fds > 0)
+    blob->fds = g_queue_pop_head (&self->fd_lists);
+  if (blob->fds != NULL && g_strcmp0 (header.member, "Backup") != 0 &&
+      g_strcmp0 (header.sender, HW_DBUS_DRIVER_NAME) != 0)
+    g_clear_pointer (&blob->fds, hw_dbus_close_fds);
+  return TRUE;
+}
+
+/* Passes @blobs to the main loop, and waits for room. Returns: whether to read on. */
+static gboolean
+hand_over (HwDBusInbox *self, GQueue *blobs, gboolean is_last)
+{
+  gint64 now_us = g_get_monotonic_time ();
+  gboolean had_news;
+
+  g_mutex_lock (&self->lock);
+  while (!g_queue_is_empty (blobs) && complete (self, g_queue_peek_head (blobs), now_us))
+    {
+      self->bytes += hw_dbus_blob_weigh (g_queue_peek_head (blobs));
+      g_queue_push_tail_link (&self->blobs, g_queue_pop_head_link (blobs));
+    }
+  is_last |= !g_queue_is_empty (blobs) || self->is_freed;
+  self->has_ended = is_last;
+  had_news = g_atomic_int_exchange (&self->has_news, TRUE);
+  g_cond_signal (&self->changed);
+  g_mutex_unlock (&self->lock);
+  if (!had_news)
+    g_main_context_wakeup (self->context);
+
+  g_mutex_lock (&self->lock);
+  while (self->bytes >= BYTES_MAX && !self->is_freed)
+    g_cond_wait (&self->changed, &self->lock);
+  g_mutex_unlock (&self->lock);
+  return !is_last;
+}
+
+static gpointer
+run (gpointer data)
 {
   HwDBusInbox *self = data;
+  g_autofree guint8 *bytes = g_malloc (READ_BYTES);
+  GQueue blobs = G_QUEUE_INIT;
+  gboolean goes_on = TRUE;
 
-  g_main_context_unref (self->context);
-  g_cond_clear (&self->taken);
-  g_mutex_clear (&self->lock);
-}
+  while (goes_on)
+    {
+      gsize n = receive (self, &(GInputVector){ bytes, READ_BYTES });
 
-static void
-inbox_unref (gpointer data)
-{
-  g_atomic_rc_box_release_full (data, inbox_clear);
-}
-
-static void
-batch_free (gpointer data)
-{
-  Batch *batch = data;
-
-  for (guint i = 0; i < batch->n; i++)
-    g_clear_object (&batch->messages[i]);
-  inbox_unref (batch->inbox);
-  g_free (batch);
-}
-
-static void
-attach (GMainContext *context, int priority, GSourceFunc func, gpointer data, GDestroyNotify free)
-{
-  g_autoptr (GSource) source = g_idle_source_new ();
-
-  g_source_set_priority (source, priority);
-  g_source_set_callback (source, func, data, free);
-  g_source_attach (source, context);
+      goes_on = n > 0 && hw_dbus_cutter_feed (&self->cutter, bytes, n, &blobs);
+      if (!goes_on || !g_queue_is_empty (&blobs))
+        goes_on = hand_over (self, &blobs, !goes_on);
+    }
+  clear_blobs (&blobs);
+  return NULL;
 }
 
 /* --- In the main thread --------------------------------------------------------------------- */
 
-static gboolean
-on_batch (gpointer user_data)
+gboolean
+hw_dbus_inbox_is_ready (HwDBusInbox *self)
 {
-  Batch *batch = user_data;
-  HwDBusInbox *self = batch->inbox;
+  return !g_queue_is_empty (&self->taken) || g_atomic_int_get (&self->has_news);
+}
 
+void
+hw_dbus_inbox_wait (HwDBusInbox *self)
+{
   g_mutex_lock (&self->lock);
-  self->calls -= batch->n;
-  self->bytes -= batch->bytes;
-  self->is_stuck = FALSE;
-  g_cond_signal (&self->taken);
+  while (!hw_dbus_inbox_is_ready (self))
+    g_cond_wait (&self->changed, &self->lock);
   g_mutex_unlock (&self->lock);
-
-  for (guint i = 0; i < batch->n && self->peers != NULL; i++)
-    hw_dbus_peers_admit (self->peers, g_steal_pointer (&batch->messages[i]));
-  return G_SOURCE_REMOVE;
 }
 
-/* --- In the worker thread ------------------------------------------------------------------- */
-
-/* Brings the open batch to the main loop. */
-static void
-hand_over (HwDBusInbox *self)
+HwDBusBlob *
+hw_dbus_inbox_pop (HwDBusInbox *self)
 {
-  if (self->batch != NULL)
-    attach (self->context, G_PRIORITY_DEFAULT, on_batch, g_steal_pointer (&self->batch),
-            batch_free);
-}
-
-/* The worker has read all that the message bus has sent. */
-static gboolean
-on_drained (gpointer user_data)
-{
-  HwDBusInbox *self = user_data;
-
-  self->is_draining = FALSE;
-  hand_over (self);
-  return G_SOURCE_REMOVE;
-}
-
-static void
-wait_for_room (HwDBusInbox *self, gsize bytes)
-{
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
-  gint64 until_us = 0;
-
-  while (self->calls > 0 && !self->is_stuck &&
-         (self->calls >= CALLS_MAX || self->bytes + bytes > BYTES_MAX))
+  if (g_queue_is_empty (&self->taken))
     {
-      hand_over (self);
-      if (until_us == 0)
-        until_us = g_get_monotonic_time () + WAIT_US;
-      self->is_stuck = !g_cond_wait_until (&self->taken, &self->lock, until_us);
+      g_mutex_lock (&self->lock);
+      self->taken = self->blobs;
+      g_queue_init (&self->blobs);
+      self->bytes = 0;
+      g_atomic_int_set (&self->has_news, self->has_ended);
+      g_cond_signal (&self->changed);
+      g_mutex_unlock (&self->lock);
     }
-  self->calls++;
-  self->bytes += bytes;
+  return g_queue_is_empty (&self->taken) ? NULL : g_queue_pop_head_link (&self->taken)->data;
 }
-
-static void
-put (HwDBusInbox *self, GDBusMessage *message)
-{
-  GVariant *body = g_dbus_message_get_body (message);
-  gsize bytes = body != NULL ? g_variant_get_size (body) : 0;
-
-  wait_for_room (self, bytes);
-  if (self->batch == NULL)
-    {
-      self->batch = g_new0 (Batch, 1);
-      self->batch->inbox = g_atomic_rc_box_acquire (self);
-    }
-  self->batch->messages[self->batch->n++] = message;
-  self->batch->bytes += bytes;
-  if (self->batch->n == BATCH_CALLS)
-    hand_over (self);
-  else if (!self->is_draining)
-    {
-      self->is_draining = TRUE;
-      attach (g_main_context_get_thread_default (), G_PRIORITY_DEFAULT_IDLE, on_drained,
-              g_atomic_rc_box_acquire (self), inbox_unref);
-    }
-}
-
-static void
-close_fds (gpointer fds, gpointer user_data)
-{
-  g_object_unref (fds);
-}
-
-static void
-close_fds_elsewhere (gpointer fds)
-{
-  static GThreadPool *closers;
-
-  if (g_once_init_enter (&closers))
-    g_once_init_leave (&closers, g_thread_pool_new (close_fds, NULL, CLOSERS_MAX, FALSE, NULL));
-  g_thread_pool_push (closers, fds, NULL);
-}
-
-/* Any peer can send a descriptor whose last close blocks, such as a socket that lingers or a file
- * of FUSE. So whoever frees @message does not close it. */
-static void
-keep_fds (GDBusMessage *message)
-{
-  GUnixFDList *fds = g_dbus_message_get_unix_fd_list (message);
-
-  if (fds != NULL)
-    g_object_set_data_full (G_OBJECT (message), "headway-fds", g_object_ref (fds),
-                            close_fds_elsewhere);
-}
-
-static GDBusMessage *
-on_message (GDBusConnection *connection,
-            GDBusMessage *message,
-            gboolean is_incoming,
-            gpointer user_data)
-{
-  HwDBusInbox *self = user_data;
-
-  if (!is_incoming)
-    return message;
-  keep_fds (message);
-  if (g_dbus_message_get_message_type (message) == G_DBUS_MESSAGE_TYPE_METHOD_CALL &&
-      g_dbus_message_get_sender (message) != NULL)
-    {
-      put (self, message);
-      return NULL;
-    }
-  /* Signals and answers stay with GDBus, and must not overtake the calls before them. */
-  hand_over (self);
-  return message;
-}
-
-/* --- Construction --------------------------------------------------------------------------- */
 
 HwDBusInbox *
-hw_dbus_inbox_new (GDBusConnection *connection, HwDBusPeers *peers)
+hw_dbus_inbox_new (GSocket *socket)
 {
-  HwDBusInbox *self = g_atomic_rc_box_new0 (HwDBusInbox);
+  HwDBusInbox *self = g_new0 (HwDBusInbox, 1);
 
-  self->connection = connection;
+  self->socket = g_object_ref (socket);
   self->context = g_main_context_ref_thread_default ();
-  self->peers = peers;
   g_mutex_init (&self->lock);
-  g_cond_init (&self->taken);
-  self->filter = g_dbus_connection_add_filter (connection, on_message,
-                                               g_atomic_rc_box_acquire (self), inbox_unref);
+  g_cond_init (&self->changed);
+  self->thread = g_thread_new ("headway-dbus", run, self);
   return self;
 }
 
 void
-hw_dbus_inbox_close (HwDBusInbox *self)
+hw_dbus_inbox_free (HwDBusInbox *self)
 {
-  g_dbus_connection_remove_filter (self->connection, self->filter);
-  self->peers = NULL;
-  inbox_unref (self);
+  g_mutex_lock (&self->lock);
+  self->is_freed = TRUE;
+  g_cond_signal (&self->changed);
+  g_mutex_unlock (&self->lock);
+  g_thread_join (self->thread);
+  clear_blobs (&self->taken);
+  clear_blobs (&self->blobs);
+  g_clear_pointer (&self->cutter.blob, hw_dbus_blob_free);
+  g_queue_clear_full (&self->fd_lists, hw_dbus_close_fds);
+  g_cond_clear (&self->changed);
+  g_mutex_clear (&self->lock);
+  g_main_context_unref (self->context);
+  g_object_unref (self->socket);
+  g_free (self);
 }

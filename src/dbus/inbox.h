@@ -1,27 +1,29 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "dbus/peers.h"
+#include "dbus/blob.h"
 
 G_BEGIN_DECLS
-
-typedef struct _HwDBusInbox HwDBusInbox;
 
 /**
  * HwDBusInbox:
  *
- * Takes each method call off GDBus, and brings it to the main loop. GDBus would answer many calls
- * by itself, such as reads of properties. headwayd could then neither count the answers nor bound
- * the calls.
- *
- * This is the only code that runs in the worker thread of GDBus. The worker wakes the main loop
- * once for several calls, because a wake-up costs as much as a call.
+ * A thread that reads from the message bus and cuts the input into blobs. It does nothing else,
+ * because dbus-broker slows no sender down, and disconnects a receiver that falls behind. Each of
+ * its blobs has a readable header.
  */
+typedef struct _HwDBusInbox HwDBusInbox;
 
-/* Brings calls to hw_dbus_peers_admit() from now on, in the default main context of the thread.
- * @peers: borrowed until hw_dbus_inbox_close(). */
-HwDBusInbox *hw_dbus_inbox_new (GDBusConnection *connection, HwDBusPeers *peers);
-/* Takes no further calls, and frees @self once the worker thread is done with it. */
-void hw_dbus_inbox_close (HwDBusInbox *self);
+/* The thread wakes the default main context of the caller. @socket: does not block. */
+HwDBusInbox *hw_dbus_inbox_new (GSocket *socket);
+/* Precondition: the socket has been shut down. */
+void hw_dbus_inbox_free (HwDBusInbox *self);
+
+/* Whether hw_dbus_inbox_pop() has a blob or the end to tell. */
+gboolean hw_dbus_inbox_is_ready (HwDBusInbox *self);
+/* Blocks until it is ready. */
+void hw_dbus_inbox_wait (HwDBusInbox *self);
+/* Precondition: it is ready. Returns: (transfer full) (nullable): NULL at the end of the input. */
+HwDBusBlob *hw_dbus_inbox_pop (HwDBusInbox *self);
 
 G_END_DECLS

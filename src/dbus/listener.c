@@ -46,12 +46,10 @@ choose (Search *self, const char *name)
 }
 
 static void
-on_process_id (GObject *source, GAsyncResult *result, gpointer user_data)
+on_process_id (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
   Search *self = user_data;
   const char *name = g_ptr_array_steal_index (self->candidates, self->candidates->len - 1);
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, NULL);
   guint32 pid = 0;
 
   if (reply != NULL)
@@ -69,11 +67,9 @@ compare_names (gconstpointer a, gconstpointer b)
 }
 
 static void
-on_names (GObject *source, GAsyncResult *result, gpointer user_data)
+on_names (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
   Search *self = user_data;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, NULL);
   g_autofree const char **names = NULL;
 
   if (reply != NULL)
@@ -88,18 +84,6 @@ on_names (GObject *source, GAsyncResult *result, gpointer user_data)
       }
   g_ptr_array_sort (self->candidates, compare_names);
   g_timeout_add (self->candidates->len > 0 ? 0 : CONNECT_PAUSE_MS, step, self);
-}
-
-static void
-ask (Search *self,
-     const char *method,
-     GVariant *arguments,
-     const char *reply_type,
-     GAsyncReadyCallback callback)
-{
-  g_dbus_connection_call (self->call->door->connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
-                          HW_DBUS_DRIVER_INTERFACE, method, arguments, G_VARIANT_TYPE (reply_type),
-                          G_DBUS_CALL_FLAGS_NONE, -1, NULL, callback, self);
 }
 
 /* Returns: whether it has answered the call. */
@@ -140,10 +124,11 @@ step (gpointer user_data)
   else if (self->listener != NULL)
     g_timeout_add (IDENTIFY_PAUSE_MS, step, self);
   else if (names->len > 0)
-    ask (self, "GetConnectionUnixProcessID", g_variant_new ("(s)", names->pdata[names->len - 1]),
-         "(u)", on_process_id);
+    hw_dbus_connection_ask (self->call->door->connection, "GetConnectionUnixProcessID",
+                            g_variant_new ("(s)", names->pdata[names->len - 1]), on_process_id,
+                            self);
   else
-    ask (self, "ListNames", NULL, "(as)", on_names);
+    hw_dbus_connection_ask (self->call->door->connection, "ListNames", NULL, on_names, self);
   return G_SOURCE_REMOVE;
 }
 

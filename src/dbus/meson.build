@@ -19,8 +19,11 @@ foreach part, output : { 'header': 'info.h', 'body': 'info.c' }
 endforeach
 
 dbus_lib = static_library('headway-dbus', dbus_info, files(
+    'backlog.c',
+    'blob.c',
     'bus.c',
     'callees.c',
+    'connection.c',
     'door.c',
     'dropped.c',
     'group.c',

@@ -26,11 +26,6 @@
  * 2048 connections of a system bus can add 8 MiB in this way. Every error fits. */
 #define LAST_RESORT_REPLY (4 * 1024)
 
-/* Bytes in this process that the message bus has not read: beyond these, large answers wait. */
-#define OUTPUT_MAX (2 * 1024 * 1024)
-/* Bytes of a message in this process beside its arguments, until it is written. */
-#define MESSAGE_BYTES 1024
-
 /* The system dbus-daemon stops reading from a connection while it holds 64 of its descriptors
  * (max_incoming_unix_fds). A user may fill half of what the others leave of FDS_MAX. Beyond
  * FDS_OF_USER each of its connections gets only one, so that one stalled client blocks no other. */
@@ -40,9 +35,8 @@
  * headwayd. */
 #define FDS_OF_BROKER_PEER 512
 
-/* Unread bytes of one peer, or of our own output, for which the meter asks at once. */
-#define ASK_BYTES  (1024 * 1024)
-#define ASK_OUTPUT (512 * 1024)
+/* Unread bytes of one peer for which the meter asks at once. */
+#define ASK_BYTES (1024 * 1024)
 /* Between two questions about one peer. The pause doubles while the peer reads nothing. */
 #define PAUSE_FIRST_US (10 * G_TIME_SPAN_MILLISECOND)
 #define PAUSE_MAX_US   G_TIME_SPAN_SECOND
@@ -72,17 +66,14 @@ struct _HwDBusMeter
 {
   GObject parent_instance;
 
-  GDBusConnection *connection; /* owned */
-  GCancellable *cancellable;   /* owned: of all questions */
-  GHashTable *accounts;        /* unique name (borrowed) → HwDBusAccount (borrowed) */
-  GQueue waiting;              /* HwDBusAccount (borrowed): those with waiters, next first */
-  guint64 unread;              /* of all accounts */
-  guint64 output;              /* bytes handed to GDBus so far */
-  guint64 output_gone;         /* of these, those that the message bus has read */
-  guint64 unread_fds;          /* of all accounts */
-  GHashTable *users;           /* uid → HwDBusUser (owned) */
+  HwDBusConnection *connection; /* owned */
+  GHashTable *accounts;         /* unique name (borrowed) → HwDBusAccount (borrowed) */
+  GQueue waiting;               /* HwDBusAccount (borrowed): those with waiters, next first */
+  guint64 unread;               /* of all accounts */
+  guint64 unread_fds;           /* of all accounts */
+  GHashTable *users;            /* uid → HwDBusUser (owned) */
   gboolean is_system;
-  gboolean is_output_asked;
+  gboolean is_stopped;
   gboolean has_warned;
   Evidence evidence;
   GHashTable *survey; /* owned: name (borrowed) → Question (owned), which one GetStats() answers */
@@ -95,10 +86,9 @@ struct _HwDBusMeter
 typedef struct
 {
   HwDBusMeter *self; /* owned */
-  char *name;        /* owned, nullable: of the peer; NULL: about our own output */
+  char *name;        /* owned, nullable: of the peer; NULL: a survey */
   guint64 sent;      /* value of the account when the question was asked */
   guint64 fds_sent;  /* likewise */
-  guint64 output;
   Evidence evidence;
 } Question;
 
@@ -162,12 +152,6 @@ get_small_reply (HwDBusMeter *self)
   return self->unread < RESERVE_MAX ? SMALL_REPLY : LAST_RESORT_REPLY;
 }
 
-static gboolean
-is_output_full (HwDBusMeter *self)
-{
-  return self->output - self->output_gone >= OUTPUT_MAX;
-}
-
 gboolean
 hw_dbus_account_is_held (HwDBusAccount *self)
 {
@@ -184,7 +168,8 @@ hw_dbus_account_get_room (HwDBusAccount *self, gsize first_bytes)
   if (self->meter == NULL)
     return G_MAXSIZE;
   room = get_allowance (self);
-  if (is_output_full (self->meter) || hw_dbus_account_get_unread (self) >= room)
+  if (hw_dbus_connection_is_full (self->meter->connection) ||
+      hw_dbus_account_get_unread (self) >= room)
     room = 0;
   small = get_small_reply (self->meter);
   if (room <= small && first_bytes <= small && has_reserve (self, UNREAD_MIN))
@@ -273,11 +258,10 @@ call (Question *question,
       const char *interface,
       const char *method,
       GVariant *parameters,
-      GAsyncReadyCallback callback)
+      HwDBusAnswerFunc callback)
 {
-  g_dbus_connection_call (question->self->connection, name, HW_DBUS_DRIVER_PATH, interface, method,
-                          parameters, NULL, G_DBUS_CALL_FLAGS_NO_AUTO_START, G_MAXINT,
-                          question->self->cancellable, callback, question);
+  hw_dbus_connection_call (question->self->connection, name, HW_DBUS_DRIVER_PATH, interface, method,
+                           parameters, callback, question);
 }
 
 static Question *
@@ -289,44 +273,8 @@ question_new (HwDBusMeter *self, HwDBusAccount *account)
   question->name = account != NULL ? g_strdup (account->name) : NULL;
   question->sent = account != NULL ? account->sent : 0;
   question->fds_sent = account != NULL ? account->fds_sent : 0;
-  question->output = self->output;
   question->evidence = self->evidence;
   return question;
-}
-
-static void ask_output (HwDBusMeter *self);
-
-static void
-note_output (HwDBusMeter *self, guint64 output)
-{
-  self->output_gone = MAX (self->output_gone, output);
-  if (self->output - self->output_gone >= ASK_OUTPUT)
-    ask_output (self);
-}
-
-static void
-on_driver_answer (GObject *source, GAsyncResult *result, gpointer user_data)
-{
-  g_autoptr (Question) question = user_data;
-  HwDBusMeter *self = question->self;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, NULL);
-
-  self->is_output_asked = FALSE;
-  if (g_cancellable_is_cancelled (self->cancellable) || reply == NULL)
-    return;
-  note_output (self, question->output);
-  run (self);
-}
-
-static void
-ask_output (HwDBusMeter *self)
-{
-  if (self->is_output_asked || g_cancellable_is_cancelled (self->cancellable))
-    return;
-  self->is_output_asked = TRUE;
-  call (question_new (self, NULL), HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_INTERFACE, "GetId", NULL,
-        on_driver_answer);
 }
 
 /* When to ask about @account next; -1: never. */
@@ -445,7 +393,6 @@ note_answer (const Question *question, gint64 left, guint fds_left)
 {
   HwDBusAccount *account = g_hash_table_lookup (question->self->accounts, question->name);
 
-  note_output (question->self, question->output);
   if (account == NULL)
     return;
   account->is_asked = FALSE;
@@ -460,16 +407,13 @@ note_answer (const Question *question, gint64 left, guint fds_left)
 }
 
 static void
-on_peer_answer (GObject *source, GAsyncResult *result, gpointer user_data)
+on_peer_answer (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
   g_autoptr (Question) question = user_data;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
   guint fds_left = 0;
   gint64 left;
 
-  if (g_cancellable_is_cancelled (question->self->cancellable))
+  if (question->self->is_stopped)
     return;
   left = get_left (question, reply, error, &fds_left);
   note_answer (question, left, fds_left);
@@ -508,17 +452,14 @@ leave_unanswered (gpointer name, gpointer question, gpointer user_data)
 }
 
 static void
-on_survey_answer (GObject *source, GAsyncResult *result, gpointer user_data)
+on_survey_answer (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
   g_autoptr (Question) question = user_data;
   HwDBusMeter *self = question->self;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
   g_autoptr (GVariant) stats = get_stats (reply);
   g_autoptr (GVariant) peers = NULL;
 
-  if (g_cancellable_is_cancelled (self->cancellable))
+  if (self->is_stopped)
     {
       g_hash_table_remove_all (self->survey);
       return;
@@ -685,9 +626,6 @@ hw_dbus_account_send (HwDBusAccount *self, gsize bytes)
     return;
   self->sent += bytes;
   add_unread (self, (gint64) bytes);
-  self->meter->output += bytes + MESSAGE_BYTES;
-  if (self->meter->output - self->meter->output_gone >= ASK_OUTPUT)
-    ask_output (self->meter);
   /* The first unread byte is the earliest reason to ask. */
   if (self->sent - self->read == bytes)
     self->ask_us = MAX (self->ask_us, g_get_monotonic_time ());
@@ -781,7 +719,7 @@ hw_dbus_waiter_cancel (HwDBusWaiter *self)
 void
 hw_dbus_meter_stop (HwDBusMeter *self)
 {
-  g_cancellable_cancel (self->cancellable);
+  self->is_stopped = TRUE;
   g_source_set_ready_time (self->tick, -1);
   g_clear_handle_id (&self->run, g_source_remove);
 }
@@ -798,7 +736,6 @@ hw_dbus_meter_finalize (GObject *object)
   g_hash_table_unref (self->accounts);
   g_hash_table_unref (self->users);
   g_hash_table_unref (self->survey);
-  g_object_unref (self->cancellable);
   g_object_unref (self->connection);
   G_OBJECT_CLASS (hw_dbus_meter_parent_class)->finalize (object);
 }
@@ -824,7 +761,6 @@ hw_dbus_meter_init (HwDBusMeter *self)
   self->users = g_hash_table_new_full (NULL, NULL, NULL, g_free);
   self->survey =
     g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) question_free);
-  self->cancellable = g_cancellable_new ();
   g_queue_init (&self->waiting);
   self->tick = g_source_new (&tick_funcs, sizeof (GSource));
   g_source_set_static_name (self->tick, "headway unread replies");
@@ -833,11 +769,12 @@ hw_dbus_meter_init (HwDBusMeter *self)
 }
 
 HwDBusMeter *
-hw_dbus_meter_new (GDBusConnection *connection, gboolean is_system)
+hw_dbus_meter_new (HwDBusConnection *connection, gboolean is_system)
 {
   HwDBusMeter *self = g_object_new (HW_DBUS_TYPE_METER, NULL);
 
   self->connection = g_object_ref (connection);
   self->is_system = is_system;
+  g_signal_connect_object (connection, "writable", G_CALLBACK (run), self, G_CONNECT_SWAPPED);
   return self;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include <gio/gio.h>
+#include "dbus/connection.h"
 
 G_BEGIN_DECLS
 
@@ -65,8 +65,8 @@ struct _HwDBusWaiter
 /**
  * HwDBusMeter:
  *
- * Counts the answers that peers have not read. GDBus and the message bus take whatever we send,
- * without bound. A message bus whose own bound is reached stops reading us, for all peers.
+ * Counts the answers that peers have not read. The message bus takes whatever we send, without a
+ * bound for each peer. A message bus whose own bound is reached stops reading us, for all peers.
  *
  * The statistics of the message bus tell what a peer has read. Where it tells none, the peer must
  * answer a Ping() behind its answers. Programs without a main loop do not.
@@ -74,7 +74,7 @@ struct _HwDBusWaiter
  * @is_system: whether several users share the message bus, which then has a low limit on unread
  *   file descriptors
  */
-HwDBusMeter *hw_dbus_meter_new (GDBusConnection *connection, gboolean is_system);
+HwDBusMeter *hw_dbus_meter_new (HwDBusConnection *connection, gboolean is_system);
 /* Asks no further questions, and calls no waiter. */
 void hw_dbus_meter_stop (HwDBusMeter *self);
 void hw_dbus_meter_add (HwDBusMeter *self, HwDBusAccount *account, const char *name);
@@ -94,9 +94,9 @@ gboolean hw_dbus_account_has_fd_room (HwDBusAccount *self);
 gboolean hw_dbus_account_can_take (HwDBusAccount *self, gsize bytes);
 /* An answer that is being put together has grown by @bytes, which may be negative. */
 void hw_dbus_account_collect (HwDBusAccount *self, gssize bytes);
-/* GDBus has got @bytes for the peer. */
+/* @bytes have been sent to the peer. */
 void hw_dbus_account_send (HwDBusAccount *self, gsize bytes);
-/* GDBus has got a file descriptor for the peer. */
+/* A file descriptor has been sent to the peer. */
 void hw_dbus_account_send_fd (HwDBusAccount *self);
 /* The peer says that it has read all up to @sent, a former value of the account. Counts only where
  * the message bus tells no statistics, because a peer can lie. */

@@ -159,7 +159,7 @@ check_listener (HwDBusCall *call, const HwDBusPeer *listener, HwBus *bus, GError
   if (bus->is_closing)
     return HW_REFUSE (error, HW_ERROR_CLOSED, "bus \"%s\" is closed", bus->log->name);
   /* Such a monitor would never end, and so prevent the idle exit. */
-  if (g_str_equal (listener->name, g_dbus_connection_get_unique_name (call->door->connection)))
+  if (g_str_equal (listener->name, hw_dbus_connection_get_name (call->door->connection)))
     return HW_REFUSE (error, HW_ERROR_INVALID_OPTION,
                       "the listener is headwayd itself; name the program that shows the signals");
   /* The applications of several users can share an account. */

@@ -212,11 +212,11 @@ worker_free (Worker *self)
 }
 
 static void
-on_departure_checked (GObject *source, GAsyncResult *result, gpointer user_data)
+on_departure_checked (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
   Worker *self = user_data;
 
-  if (!self->door->is_shut_down && !g_dbus_connection_is_closed (self->door->connection))
+  if (!self->door->is_shut_down && !hw_dbus_connection_is_closed (self->door->connection))
     hw_engine_abandon_jobs (self->door->engine, self->peer->name, hw_clock_now ());
   worker_free (self);
 }
@@ -237,9 +237,7 @@ on_worker_left (HwDBusCharge *charge)
     }
   /* A stopping dbus-daemon reports that peers have left, although they may reconnect with their
    * jobs. By then it answers no call. */
-  g_dbus_connection_call (self->door->connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
-                          HW_DBUS_DRIVER_INTERFACE, "GetId", NULL, NULL, G_DBUS_CALL_FLAGS_NONE, -1,
-                          NULL, on_departure_checked, self);
+  hw_dbus_connection_ask (self->door->connection, "GetId", NULL, on_departure_checked, self);
 }
 
 /* Has the jobs of the sender of @call given back when it disconnects. */

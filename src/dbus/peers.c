@@ -20,36 +20,22 @@
  * string there has a length and is aligned. */
 #define ELEMENT_BYTES 32
 
-/* The held calls of all connections. An account with less than a quarter of the first limit can go
- * on up to the second. So can root, and a peer that is not known yet. */
-#define HELD_BYTES_MAX    ((gsize) 64 * 1024 * 1024)
-#define HELD_RESERVED_MAX ((gsize) 96 * 1024 * 1024)
-/* So much belongs to the fixed memory of a connection. */
-#define HELD_SMALL_BYTES (8 * 1024)
-
-/* A call that waits until its peer is known, or has read its answers. */
-typedef struct
-{
-  GDBusMessage *message; /* owned */
-  gsize bytes;
-  gint64 since_us;
-} HeldCall;
+/* Calls that have waited in vain and are refused in one turn of the main loop. */
+#define LATE_MAX 4096
 
 struct _HwDBusPeers
 {
   GObject parent_instance;
 
-  GDBusConnection *connection;  /* owned */
+  HwDBusConnection *connection; /* owned */
   HwDBusMeter *meter;           /* owned */
   HwPrincipalTable *principals; /* owned */
   HwSecurityMonitor *security;  /* owned */
   gboolean is_session;
   HwDBusHandle handle;
-  gpointer user_data;        /* borrowed, outlives self */
-  GHashTable *peers;         /* unique name (borrowed from the peer) → HwDBusPeer (owned) */
-  HwLedger *held;            /* owned: the memory of held calls */
-  GCancellable *cancellable; /* owned: of all questions to the message bus */
-  guint watch;               /* subscription to NameOwnerChanged */
+  gpointer user_data;     /* borrowed, outlives self */
+  GHashTable *peers;      /* unique name (borrowed from the peer) → HwDBusPeer (owned) */
+  HwDBusBacklog *backlog; /* owned, NULL unless calls are taken */
 };
 
 G_DEFINE_FINAL_TYPE (HwDBusPeers, hw_dbus_peers, G_TYPE_OBJECT)
@@ -183,7 +169,6 @@ hw_dbus_peer_new (const char *name)
   self->caller.uid = HW_UID_NOBODY;
   g_queue_init (&self->charges);
   g_queue_init (&self->promises);
-  g_queue_init (&self->held);
   self->refused = g_array_new (FALSE, FALSE, sizeof (guint32));
   return self;
 }
@@ -199,7 +184,7 @@ peer_clear (gpointer data)
 {
   HwDBusPeer *self = data;
 
-  g_assert (g_queue_is_empty (&self->charges) && g_queue_is_empty (&self->held));
+  g_assert (g_queue_is_empty (&self->charges) && hw_dbus_queue_is_empty (&self->queue));
   g_array_unref (self->refused);
   hw_caller_clear (&self->caller);
   g_free (self->name);
@@ -274,7 +259,7 @@ estimate_wire_size (GVariant *body)
 
 void
 hw_dbus_peer_answer (HwDBusPeer *self,
-                     GDBusConnection *connection,
+                     HwDBusConnection *connection,
                      guint32 serial,
                      const char *error_name,
                      GVariant *body,
@@ -283,7 +268,7 @@ hw_dbus_peer_answer (HwDBusPeer *self,
   g_autoptr (GVariant) owned = body != NULL ? g_variant_ref_sink (body) : NULL;
   g_autoptr (GDBusMessage) message = NULL;
 
-  if (serial == 0)
+  if (serial == 0 || self->is_leaving)
     return;
   message = g_dbus_message_new ();
   g_dbus_message_set_message_type (message, error_name != NULL ? G_DBUS_MESSAGE_TYPE_ERROR
@@ -301,8 +286,7 @@ hw_dbus_peer_answer (HwDBusPeer *self,
       hw_dbus_account_send_fd (&self->account);
     }
   hw_dbus_account_send (&self->account, estimate_wire_size (body));
-  /* Sending fails only where the message bus is gone. */
-  g_dbus_connection_send_message (connection, message, G_DBUS_SEND_MESSAGE_FLAGS_NONE, NULL, NULL);
+  hw_dbus_connection_send (connection, message);
 }
 
 gboolean
@@ -316,8 +300,7 @@ hw_dbus_peer_emit (
       hw_dbus_account_get_room (&self->account, bytes) == 0)
     return FALSE;
   hw_dbus_account_send (&self->account, bytes);
-  g_dbus_connection_emit_signal (self->peers->connection, self->name, path, interface, member, body,
-                                 NULL);
+  hw_dbus_connection_emit (self->peers->connection, self->name, path, interface, member, body);
   return TRUE;
 }
 
@@ -329,126 +312,17 @@ refuse (HwDBusPeer *peer, guint32 serial, HwError code, const char *text)
                        g_variant_new ("(s)", text), NULL);
 }
 
-static void
-report_dropped (HwDBusPeer *peer, GDBusMessage *message, HwError code)
+/* Counts @call if it is a publish that wants no reply. Returns: the serial to answer it by, or 0.
+ */
+static guint32
+report_dropped (HwDBusPeer *peer, const HwDBusBlob *call, HwError code)
 {
-  hw_dbus_dropped_report (peer->peers->security, &peer->caller, message,
-                          hw_error_table[code].dbus_name);
-}
+  HwDBusHeader header;
 
-/* --- Held calls ----------------------------------------------------------------------------- */
-
-static gboolean
-returns_fd (GDBusMessage *message)
-{
-  const char *member = g_dbus_message_get_member (message);
-
-  return g_str_equal (member, "OpenStream") || g_str_equal (member, "OpenPublisher");
-}
-
-static gboolean
-must_wait (HwDBusPeer *peer, GDBusMessage *message)
-{
-  return hw_dbus_account_is_held (&peer->account) ||
-         (returns_fd (message) && !hw_dbus_account_has_fd_room (&peer->account));
-}
-
-static gboolean
-can_handle_next (HwDBusPeer *peer)
-{
-  HeldCall *next = g_queue_peek_head (&peer->held);
-
-  return next != NULL && !must_wait (peer, next->message);
-}
-
-static void
-claim_held (HwDBusPeer *peer)
-{
-  hw_claim_clear (&peer->held_memory);
-  if (peer->held.length > 0 && peer->peers != NULL)
-    hw_claim_set (&peer->held_memory, peer->peers->held, hw_caller_get_account (&peer->caller),
-                  peer->held_bytes + (gsize) peer->held.length * HW_DBUS_BACKLOG_OVERHEAD);
-}
-
-/* Returns: (transfer full). */
-static GDBusMessage *
-pop_held (HwDBusPeer *peer)
-{
-  g_autofree HeldCall *call = g_queue_pop_head (&peer->held);
-
-  peer->held_bytes -= call->bytes;
-  claim_held (peer);
-  return call->message;
-}
-
-static void
-handle_next (HwDBusPeer *peer)
-{
-  peer->peers->handle (peer, pop_held (peer), peer->peers->user_data);
-}
-
-static void
-drop_held (HwDBusPeer *peer)
-{
-  while (!g_queue_is_empty (&peer->held))
-    {
-      g_autoptr (GDBusMessage) message = pop_held (peer);
-
-      report_dropped (peer, message, HW_ERROR_UNAVAILABLE);
-      refuse (peer, hw_dbus_peer_get_serial (message), HW_ERROR_UNAVAILABLE,
-              "the call was dropped before it was handled");
-    }
-}
-
-/* Held calls go one by one, each in its turn among the answers of all peers. */
-static void
-wait_for_room (HwDBusPeer *peer)
-{
-  HeldCall *next = g_queue_peek_head (&peer->held);
-
-  if (next == NULL)
-    return;
-  peer->held_waiter.needs_fd = returns_fd (next->message);
-  hw_dbus_waiter_wait (&peer->held_waiter, &peer->account, 0, next->since_us);
-}
-
-static void
-on_room (HwDBusWaiter *waiter)
-{
-  HwDBusPeer *peer = HW_DBUS_OWNER (waiter, HwDBusPeer, held_waiter);
-
-  handle_next (peer);
-  wait_for_room (peer);
-}
-
-static void
-on_late (HwDBusWaiter *waiter)
-{
-  HwDBusPeer *peer = HW_DBUS_OWNER (waiter, HwDBusPeer, held_waiter);
-  g_autoptr (GDBusMessage) message = pop_held (peer);
-  gboolean lacks_fd = waiter->needs_fd && !hw_dbus_account_has_fd_room (&peer->account);
-  g_autoptr (GError) error = lacks_fd ? hw_dbus_account_new_fd_error (&peer->account)
-                                      : hw_dbus_account_new_error (&peer->account);
-
-  hw_dbus_peer_report (peer, error);
-  report_dropped (peer, message, HW_ERROR_QUOTA_EXCEEDED);
-  refuse (peer, hw_dbus_peer_get_serial (message), HW_ERROR_QUOTA_EXCEEDED, error->message);
-  wait_for_room (peer);
-}
-
-/* The peer cannot leave meanwhile, because the loop tells that in another turn. */
-static gboolean
-release_held (gpointer user_data)
-{
-  HwDBusPeer *peer = user_data;
-
-  for (guint i = 0; i < HW_DISPATCH_EVENTS && can_handle_next (peer); i++)
-    handle_next (peer);
-  if (can_handle_next (peer))
-    return G_SOURCE_CONTINUE;
-  peer->release = 0;
-  wait_for_room (peer);
-  return G_SOURCE_REMOVE;
+  hw_dbus_blob_read_header (call, &header);
+  hw_dbus_dropped_report_header (peer->peers->security, &peer->caller, &header,
+                                 hw_error_table[code].dbus_name);
+  return (header.flags & G_DBUS_MESSAGE_FLAGS_NO_REPLY_EXPECTED) != 0 ? 0 : header.serial;
 }
 
 /* --- Refused calls -------------------------------------------------------------------------- */
@@ -466,10 +340,10 @@ on_room_to_refuse (HwDBusWaiter *waiter)
   HwDBusPeer *peer = HW_DBUS_OWNER (waiter, HwDBusPeer, refused_waiter);
   guint n = MIN (peer->refused->len, HW_DISPATCH_EVENTS);
   g_autofree char *text =
-    g_strdup_printf ("too many calls are already queued: the limit is %d bytes, and %d calls "
-                     "behind unread replies; connection %s must first wait for its replies, and "
-                     "has %" G_GUINT64_FORMAT " bytes of unread replies",
-                     HW_DBUS_BACKLOG_BYTES, HW_DBUS_BACKLOG_CALLS, peer->name,
+    g_strdup_printf ("too many calls are already queued: the limit is %d bytes, or less while "
+                     "other connections have many; connection %s must first wait for its replies, "
+                     "and has %" G_GUINT64_FORMAT " bytes of unread replies",
+                     HW_DBUS_BACKLOG_BYTES, peer->name,
                      hw_dbus_account_get_unread (&peer->account));
 
   for (guint i = 0; i < n; i++)
@@ -485,59 +359,117 @@ on_late_to_refuse (HwDBusWaiter *waiter)
   g_array_set_size (HW_DBUS_OWNER (waiter, HwDBusPeer, refused_waiter)->refused, 0);
 }
 
-static gboolean
-fits_all_held (HwDBusPeer *peer, gsize bytes)
+/* The caller then calls wait_to_refuse(). */
+static void
+refuse_later (HwDBusPeer *peer, const HwDBusBlob *call)
 {
-  const HwLedger *held = peer->peers->held;
-  gsize own = hw_ledger_get (held, hw_caller_get_account (&peer->caller));
-  gboolean may_use_reserve =
-    !peer->is_known || peer->caller.may_all || own + bytes <= HELD_BYTES_MAX / 4;
+  guint32 serial = report_dropped (peer, call, HW_ERROR_QUOTA_EXCEEDED);
 
-  return peer->held_memory.amount + bytes <= HELD_SMALL_BYTES ||
-         held->total + bytes <= (may_use_reserve ? HELD_RESERVED_MAX : HELD_BYTES_MAX);
-}
-
-/* A peer cannot help waiting to be identified, so its first calls may be many. */
-static gboolean
-can_hold (HwDBusPeer *peer, gsize bytes)
-{
-  gboolean has_unread = peer->is_known && peer->release == 0;
-
-  if (has_unread && peer->held.length >= HW_DBUS_BACKLOG_CALLS)
-    return FALSE;
-  return fits_backlog (peer->held.length, peer->held_bytes, bytes) && fits_all_held (peer, bytes);
+  if (serial != 0 && peer->refused->len < REFUSED_MAX)
+    g_array_append_val (peer->refused, serial);
 }
 
 static void
-hold (HwDBusPeer *peer, GDBusMessage *message)
+on_refused (HwDBusQueue *queue, const HwDBusBlob *call, const GError *error)
 {
-  GVariant *body = g_dbus_message_get_body (message);
-  /* D-Bus limits the length of all names except the path. */
-  gsize bytes =
-    strlen (g_dbus_message_get_path (message)) + (body != NULL ? g_variant_get_size (body) : 0);
-  guint32 serial = hw_dbus_peer_get_serial (message);
+  HwDBusPeer *peer = HW_DBUS_OWNER (queue, HwDBusPeer, queue);
+  const HwPrincipal *principal = peer->caller.principal;
   g_autofree char *detail = NULL;
-  HeldCall *call;
 
-  if (can_hold (peer, bytes))
+  /* The text of the error is left out, because it may quote the whole message. */
+  if (error != NULL)
     {
-      call = g_new (HeldCall, 1);
-      *call = (HeldCall){ message, bytes, g_get_monotonic_time () };
-      peer->held_bytes += bytes;
-      g_queue_push_tail (&peer->held, call);
-      claim_held (peer);
+      refuse (peer, report_dropped (peer, call, HW_ERROR_INVALID_DATA), HW_ERROR_INVALID_DATA,
+              "the call is not a D-Bus message that GDBus can read");
       return;
     }
-  detail =
-    g_strdup_printf ("%u calls (%" G_GUINT64_FORMAT " bytes) of connection %s are already queued",
-                     peer->held.length, peer->held_bytes, peer->name);
+  detail = g_strdup_printf ("%u calls (%zu bytes) of connection %s are already queued",
+                            queue->blobs.length, queue->bytes, peer->name);
   hw_security_monitor_add_limit (peer->peers->security, HW_SECURITY_QUOTA_EXCEEDED,
-                                 peer->caller.uid, NULL, NULL, detail, hw_clock_now ());
-  report_dropped (peer, message, HW_ERROR_QUOTA_EXCEEDED);
-  if (serial != 0 && peer->refused->len < REFUSED_MAX)
-    g_array_append_val (peer->refused, serial);
-  g_object_unref (message);
+                                 peer->caller.uid, principal != NULL ? principal->name : NULL, NULL,
+                                 detail, hw_clock_now ());
+  refuse_later (peer, call);
   wait_to_refuse (peer);
+}
+
+/* --- Held calls ----------------------------------------------------------------------------- */
+
+static gboolean
+returns_fd (const HwDBusBlob *call)
+{
+  HwDBusHeader header;
+
+  hw_dbus_blob_read_header (call, &header);
+  return g_str_equal (header.member, "OpenStream") || g_str_equal (header.member, "OpenPublisher");
+}
+
+/* Held calls go one by one, each in its turn among the answers of all peers. */
+static gboolean
+may_go (HwDBusQueue *queue, const HwDBusBlob *call)
+{
+  HwDBusPeer *peer = HW_DBUS_OWNER (queue, HwDBusPeer, queue);
+
+  if (!peer->is_known || peer->is_leaving)
+    return peer->is_known;
+  if (!hw_dbus_account_is_held (&peer->account) &&
+      (hw_dbus_account_has_fd_room (&peer->account) || !returns_fd (call)))
+    return TRUE;
+  peer->held_waiter.needs_fd = returns_fd (call);
+  hw_dbus_waiter_wait (&peer->held_waiter, &peer->account, 0, call->arrival_us);
+  return FALSE;
+}
+
+static void
+on_call (HwDBusQueue *queue, GDBusMessage *call)
+{
+  HwDBusPeer *peer = HW_DBUS_OWNER (queue, HwDBusPeer, queue);
+
+  peer->peers->handle (peer, call, peer->peers->user_data);
+}
+
+static void
+drop_held (HwDBusPeer *peer)
+{
+  HwDBusBlob *call;
+
+  hw_dbus_waiter_cancel (&peer->held_waiter);
+  while ((call = hw_dbus_queue_drop (&peer->queue)) != NULL)
+    {
+      refuse (peer, report_dropped (peer, call, HW_ERROR_UNAVAILABLE), HW_ERROR_UNAVAILABLE,
+              "the call was dropped before it was handled");
+      hw_dbus_blob_free (call);
+    }
+}
+
+static void
+on_room (HwDBusWaiter *waiter)
+{
+  hw_dbus_queue_step (&HW_DBUS_OWNER (waiter, HwDBusPeer, held_waiter)->queue);
+}
+
+/* The errors for a long backlog would take the room of all peers, so they wait until it reads. */
+static void
+on_late (HwDBusWaiter *waiter)
+{
+  HwDBusPeer *peer = HW_DBUS_OWNER (waiter, HwDBusPeer, held_waiter);
+  gboolean lacks_fd = waiter->needs_fd && !hw_dbus_account_has_fd_room (&peer->account);
+  g_autoptr (GError) error = lacks_fd ? hw_dbus_account_new_fd_error (&peer->account)
+                                      : hw_dbus_account_new_error (&peer->account);
+  guint n_excess = MAX (peer->queue.blobs.length, HW_DBUS_BACKLOG_CALLS) - HW_DBUS_BACKLOG_CALLS;
+
+  hw_dbus_peer_report (peer, error);
+  for (guint i = 0; i < CLAMP (n_excess, 1, LATE_MAX); i++)
+    {
+      g_autoptr (HwDBusBlob) call = hw_dbus_queue_drop (&peer->queue);
+
+      if (call != NULL && n_excess > 0)
+        refuse_later (peer, call);
+      else if (call != NULL)
+        refuse (peer, report_dropped (peer, call, HW_ERROR_QUOTA_EXCEEDED), HW_ERROR_QUOTA_EXCEEDED,
+                error->message);
+    }
+  wait_to_refuse (peer);
+  hw_dbus_queue_wake (&peer->queue);
 }
 
 /* --- Coming and leaving --------------------------------------------------------------------- */
@@ -556,7 +488,7 @@ static void
 identify_ended (HwDBusPeer *peer)
 {
   HwDBusPeers *self = peer->peers;
-  guint32 uid = peer->caller.uid != HW_UID_NOBODY ? peer->caller.uid : (guint32) getuid ();
+  guint32 uid = (guint32) getuid ();
   g_autoptr (HwStanding) standing = hw_identity_of_ended (uid, self->is_session);
 
   if (standing != NULL)
@@ -568,11 +500,10 @@ peer_forget (gpointer data)
 {
   HwDBusPeer *peer = data;
 
-  g_clear_handle_id (&peer->release, g_source_remove);
-  hw_dbus_waiter_cancel (&peer->held_waiter);
   hw_dbus_waiter_cancel (&peer->refused_waiter);
   hw_dbus_peer_leave (peer);
   drop_held (peer);
+  hw_dbus_queue_close (&peer->queue);
   peer->peers = NULL;
   hw_dbus_peer_unref (peer);
 }
@@ -587,51 +518,58 @@ forget (HwDBusPeers *self, const char *name)
     peer_forget (peer);
 }
 
-/* A call must not vanish because its sender was quick. A turn handles as many calls as the inbox
- * brings, so that the calls of connections that are gone do not pile up. */
-static gboolean
-release_last (gpointer user_data)
+/* If the message bus has not told the user of a peer, its next call asks again. */
+static void
+on_drained (HwDBusQueue *queue)
 {
-  HwDBusPeer *peer = user_data;
+  HwDBusPeer *peer = HW_DBUS_OWNER (queue, HwDBusPeer, queue);
 
-  for (guint i = 0; i < HW_DBUS_BACKLOG_CALLS && !g_queue_is_empty (&peer->held); i++)
-    handle_next (peer);
-  if (!g_queue_is_empty (&peer->held))
-    return G_SOURCE_CONTINUE;
-  peer->release = 0;
-  forget (peer->peers, peer->name);
-  return G_SOURCE_REMOVE;
+  if (peer->is_leaving || (peer->is_known && peer->caller.uid == HW_UID_NOBODY))
+    forget (peer->peers, peer->name);
 }
 
-/* Forgets @peer, (nullable), once its held calls are handled. */
+/* Forgets @peer once its calls are handled. A call must not vanish because its sender was quick. */
 static void
 begin_leaving (HwDBusPeer *peer)
 {
-  if (peer == NULL || peer->is_leaving)
-    return;
   peer->is_leaving = TRUE;
-  g_clear_handle_id (&peer->release, g_source_remove);
   hw_dbus_waiter_cancel (&peer->held_waiter);
-  hw_dbus_waiter_cancel (&peer->refused_waiter);
-  if (!peer->is_known && !g_queue_is_empty (&peer->held))
-    identify_ended (peer);
-  if (release_last (peer) == G_SOURCE_CONTINUE)
-    peer->release = g_idle_add_full (G_PRIORITY_DEFAULT, release_last, peer, NULL);
+  hw_dbus_queue_wake (&peer->queue);
+  if (hw_dbus_queue_is_empty (&peer->queue))
+    on_drained (&peer->queue);
 }
+
+/* Root and our own user have no quota, so each of their connections stands alone. */
+static void
+release (HwDBusPeer *peer)
+{
+  peer->is_known = TRUE;
+  if (!peer->caller.may_all)
+    hw_dbus_queue_join (&peer->queue, hw_caller_get_account (&peer->caller));
+  hw_dbus_queue_wake (&peer->queue);
+}
+
+static void
+question_free (Question *question)
+{
+  hw_dbus_peer_unref (question->peer);
+  g_object_unref (question->self);
+  g_free (question);
+}
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (Question, question_free)
 
 static void
 on_identity (HwStanding *standing, gpointer user_data)
 {
-  g_autofree Question *question = user_data;
-  g_autoptr (HwDBusPeers) self = question->self;
-  g_autoptr (HwDBusPeer) peer = question->peer;
+  g_autoptr (Question) question = user_data;
+  HwDBusPeer *peer = question->peer;
 
-  if (peer->has_left || peer->is_leaving)
+  if (peer->has_left)
     return;
   if (standing != NULL)
-    hw_caller_init_user (&peer->caller, question->process.uid, standing, self->principals);
-  peer->is_known = TRUE;
-  peer->release = g_idle_add_full (G_PRIORITY_DEFAULT, release_held, peer, NULL);
+    hw_caller_init_user (&peer->caller, question->process.uid, standing, peer->peers->principals);
+  release (peer);
 }
 
 /* Returns: FALSE if the message bus tells no user. */
@@ -650,53 +588,39 @@ read_credentials (GVariant *reply, GUnixFDList *fds, HwProcess *process)
 }
 
 static void
-on_credentials (GObject *source, GAsyncResult *result, gpointer user_data)
+on_credentials (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
-  Question *question = user_data;
+  g_autoptr (Question) question = user_data;
   HwDBusPeer *peer = question->peer;
-  g_autoptr (GUnixFDList) fds = NULL;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_with_unix_fd_list_finish (G_DBUS_CONNECTION (source), &fds,
-                                                                result, &error);
 
+  if (peer->has_left)
+    return;
   if (reply != NULL && read_credentials (reply, fds, &question->process))
     {
       peer->caller.uid = question->process.uid;
       hw_dbus_account_set_user (&peer->account, question->process.uid);
       hw_identity_find (&question->process, question->self->is_session, on_identity, question);
+      g_steal_pointer (&question);
       return;
     }
-  if (!peer->has_left && !peer->is_leaving)
-    {
-      g_debug ("no user behind %s: %s", peer->name, error != NULL ? error->message : "not told");
-      /* Only a peer that has left may get its identity from identify_ended(). The calls of a peer
-       * that the message bus hides are refused. */
-      peer->is_known = !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER);
-      begin_leaving (peer);
-    }
-  hw_dbus_peer_unref (peer);
-  g_object_unref (question->self);
-  g_free (question);
+  g_debug ("no user behind %s: %s", peer->name, error != NULL ? error->message : "not told");
+  /* Only a peer that has left may get its identity from identify_ended(). The calls of a peer that
+   * the message bus hides are refused. */
+  peer->is_leaving |= g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER);
+  if (peer->is_leaving)
+    identify_ended (peer);
+  release (peer);
+  if (hw_dbus_queue_is_empty (&peer->queue))
+    on_drained (&peer->queue);
 }
 
 static void
-on_name_owner_changed (GDBusConnection *connection,
-                       const char *sender,
-                       const char *path,
-                       const char *interface,
-                       const char *signal,
-                       GVariant *parameters,
-                       gpointer user_data)
+on_peer_left (HwDBusPeers *self, const char *name)
 {
-  const char *name;
-  const char *new_owner;
+  HwDBusPeer *peer = g_hash_table_lookup (self->peers, name);
 
-  if (!g_variant_is_of_type (parameters, G_VARIANT_TYPE ("(sss)")))
-    return;
-  g_variant_get (parameters, "(&s&s&s)", &name, NULL, &new_owner);
-  if (*new_owner == '\0')
-    begin_leaving (g_hash_table_lookup (HW_DBUS_PEERS (user_data)->peers, name));
+  if (peer != NULL)
+    begin_leaving (peer);
 }
 
 static HwDBusPeer *
@@ -709,15 +633,13 @@ meet (HwDBusPeers *self, const char *name)
   peer->held_waiter = (HwDBusWaiter){ .go = on_room, .expire = on_late };
   peer->refused_waiter = (HwDBusWaiter){ .go = on_room_to_refuse, .expire = on_late_to_refuse };
   hw_dbus_meter_add (self->meter, &peer->account, peer->name);
+  hw_dbus_queue_init (&peer->queue, self->backlog);
   /* A Flatpak calls only through its proxy, whose /proc/PID/root we can always read. */
   *question = (Question){ g_object_ref (self),
                           hw_dbus_peer_ref (peer),
                           { .fd = -1, .seen_us = hw_identity_now_us (), .may_hide = TRUE } };
-  g_dbus_connection_call_with_unix_fd_list (self->connection, HW_DBUS_DRIVER_NAME,
-                                            HW_DBUS_DRIVER_PATH, HW_DBUS_DRIVER_INTERFACE,
-                                            "GetConnectionCredentials", g_variant_new ("(s)", name),
-                                            G_VARIANT_TYPE ("(a{sv})"), G_DBUS_CALL_FLAGS_NONE, -1,
-                                            NULL, self->cancellable, on_credentials, question);
+  hw_dbus_connection_ask (self->connection, "GetConnectionCredentials", g_variant_new ("(s)", name),
+                          on_credentials, question);
   g_hash_table_insert (self->peers, peer->name, peer);
   return peer;
 }
@@ -730,23 +652,14 @@ hw_dbus_peers_ensure (HwDBusPeers *self, const char *name)
   return peer != NULL ? peer : meet (self, name);
 }
 
-void
-hw_dbus_peers_admit (HwDBusPeers *self, GDBusMessage *message)
+static HwDBusQueue *
+find_queue (const char *name, gboolean calls, gpointer user_data)
 {
-  HwDBusPeer *peer = hw_dbus_peers_ensure (self, g_dbus_message_get_sender (message));
+  HwDBusPeers *self = user_data;
+  HwDBusPeer *peer =
+    calls ? hw_dbus_peers_ensure (self, name) : g_hash_table_lookup (self->peers, name);
 
-  if (peer->is_known && peer->release == 0 && g_queue_is_empty (&peer->held) &&
-      !must_wait (peer, message))
-    {
-      self->handle (peer, message, self->user_data);
-      return;
-    }
-  /* The inbox brings more calls in a turn than release_held() handles. */
-  if (peer->is_known && peer->release != 0 && can_handle_next (peer))
-    handle_next (peer);
-  hold (peer, message);
-  if (peer->is_known && peer->release == 0)
-    wait_for_room (peer);
+  return peer != NULL ? &peer->queue : NULL;
 }
 
 /* --- All peers ------------------------------------------------------------------------------ */
@@ -762,7 +675,7 @@ hw_dbus_peers_is_idle (HwDBusPeers *self)
     {
       HwDBusPeer *peer = value;
 
-      if (!g_queue_is_empty (&peer->held) ||
+      if (!hw_dbus_queue_is_empty (&peer->queue) ||
           peer->charges.length >
             peer->counts[HW_DBUS_CHARGE_WATCHER] + peer->counts[HW_DBUS_CHARGE_SHORTCUT] ||
           peer->presence != NULL)
@@ -782,10 +695,37 @@ hw_dbus_peers_has_calls (HwDBusPeers *self)
     {
       HwDBusPeer *peer = value;
 
-      if (!g_queue_is_empty (&peer->held) || peer->counts[HW_DBUS_CHARGE_PUBLISH] > 0)
+      if (!hw_dbus_queue_is_empty (&peer->queue) || peer->counts[HW_DBUS_CHARGE_PUBLISH] > 0)
         return TRUE;
     }
   return FALSE;
+}
+
+gboolean
+hw_dbus_peers_has_backlog (HwDBusPeers *self)
+{
+  return hw_dbus_backlog_is_busy (self->backlog);
+}
+
+const HwDBusPeer *
+hw_dbus_peers_find_flooder (HwDBusPeers *self)
+{
+  const HwDBusPeer *flooder = NULL;
+  guint most = HW_DBUS_BACKLOG_CALLS;
+  GHashTableIter iter;
+  gpointer value;
+
+  g_hash_table_iter_init (&iter, self->peers);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    {
+      const HwDBusPeer *peer = value;
+
+      if (peer->queue.blobs.length <= most)
+        continue;
+      most = peer->queue.blobs.length;
+      flooder = peer;
+    }
+  return flooder;
 }
 
 guint
@@ -805,10 +745,8 @@ hw_dbus_peers_end_held (HwDBusPeers *self)
     {
       HwDBusPeer *peer = value;
 
-      if (!peer->is_known || peer->release != 0)
-        continue;
-      hw_dbus_waiter_cancel (&peer->held_waiter);
-      drop_held (peer);
+      if (peer->held_waiter.account != NULL)
+        drop_held (peer);
     }
 }
 
@@ -818,14 +756,22 @@ hw_dbus_peers_clear (HwDBusPeers *self)
   GHashTableIter iter;
   gpointer name;
 
-  g_cancellable_cancel (self->cancellable);
-  if (self->watch != 0)
-    g_dbus_connection_signal_unsubscribe (self->connection, self->watch);
-  self->watch = 0;
+  if (self->backlog == NULL)
+    return;
+  hw_dbus_backlog_stop (self->backlog);
   hw_dbus_meter_stop (self->meter);
   for (g_hash_table_iter_init (&iter, self->peers); g_hash_table_iter_next (&iter, &name, NULL);
        g_hash_table_iter_init (&iter, self->peers))
     forget (self, name);
+  g_clear_pointer (&self->backlog, hw_dbus_backlog_free);
+}
+
+void
+hw_dbus_peers_open (HwDBusPeers *self)
+{
+  static const HwDBusBacklogFuncs funcs = { find_queue, may_go, on_call, on_refused, on_drained };
+
+  self->backlog = hw_dbus_backlog_new (self->connection, &funcs, self);
 }
 
 static void
@@ -841,9 +787,7 @@ hw_dbus_peers_finalize (GObject *object)
   HwDBusPeers *self = HW_DBUS_PEERS (object);
 
   g_hash_table_unref (self->peers);
-  hw_ledger_unref (self->held);
   g_object_unref (self->meter);
-  g_object_unref (self->cancellable);
   g_object_unref (self->connection);
   hw_principal_table_unref (self->principals);
   hw_security_monitor_unref (self->security);
@@ -863,12 +807,10 @@ static void
 hw_dbus_peers_init (HwDBusPeers *self)
 {
   self->peers = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, peer_forget);
-  self->held = hw_ledger_new ();
-  self->cancellable = g_cancellable_new ();
 }
 
 HwDBusPeers *
-hw_dbus_peers_new (GDBusConnection *connection,
+hw_dbus_peers_new (HwDBusConnection *connection,
                    gboolean is_session,
                    HwPrincipalTable *principals,
                    HwSecurityMonitor *security,
@@ -884,12 +826,8 @@ hw_dbus_peers_new (GDBusConnection *connection,
   self->security = hw_security_monitor_ref (security);
   self->handle = handle;
   self->user_data = user_data;
-  /* A single match rule serves all peers, because a system message bus allows only 512. A peer that
-   * has left before meet() is noticed by on_credentials(). */
-  self->watch =
-    g_dbus_connection_signal_subscribe (connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_INTERFACE,
-                                        "NameOwnerChanged", HW_DBUS_DRIVER_PATH, NULL,
-                                        G_DBUS_SIGNAL_FLAGS_NONE, on_name_owner_changed, self,
-                                        NULL);
+  /* A peer that has left before meet() is noticed by on_credentials(). */
+  g_signal_connect_object (connection, "peer-left", G_CALLBACK (on_peer_left), self,
+                           G_CONNECT_SWAPPED);
   return self;
 }

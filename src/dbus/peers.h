@@ -2,14 +2,14 @@
 #pragma once
 
 #include "access/caller.h"
+#include "dbus/backlog.h"
 #include "dbus/meter.h"
 #include "engine/event/presence.h"
 
 G_BEGIN_DECLS
 
-/* The size limit for the held calls of a peer, and separately for its pending publishes. Each call
- * beyond the first HW_DBUS_BACKLOG_CALLS also counts for the memory that an empty one takes. */
-#define HW_DBUS_BACKLOG_BYTES    (32 * 1024 * 1024)
+/* The pending publishes of a peer may have HW_DBUS_BACKLOG_BYTES too. Each beyond the first
+ * HW_DBUS_BACKLOG_CALLS also counts for the memory that an empty one takes. */
 #define HW_DBUS_BACKLOG_CALLS    1024
 #define HW_DBUS_BACKLOG_OVERHEAD 2048
 
@@ -60,11 +60,8 @@ typedef struct
 
   /* For HwDBusPeers alone. */
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */
-  GQueue held;        /* HeldCall (owned) */
-  guint64 held_bytes;
-  HwClaim held_memory; /* with the overhead of each call */
-  gboolean is_leaving; /* its connection is gone, but some of its calls are still held */
-  guint release;       /* source: handles the next held calls */
+  HwDBusQueue queue;
+  gboolean is_leaving; /* its connection is gone, but some of its calls still wait */
   GArray *refused;     /* owned: guint32: serials of calls that are to be refused */
   HwDBusWaiter held_waiter;
   HwDBusWaiter refused_waiter;
@@ -109,7 +106,7 @@ guint32 hw_dbus_peer_get_serial (GDBusMessage *message);
  * Answers a call of the peer, and charges its account for the answer.
  */
 void hw_dbus_peer_answer (HwDBusPeer *self,
-                          GDBusConnection *connection,
+                          HwDBusConnection *connection,
                           guint32 serial,
                           const char *error_name,
                           GVariant *body,
@@ -143,12 +140,12 @@ typedef void (*HwDBusHandle) (HwDBusPeer *peer, GDBusMessage *message, gpointer 
  * The peers by name. At the first call of a connection, HwDBusPeers asks the message bus for its
  * process, looks for the name of that, and watches the connection until it leaves.
  *
- * @handle gets the calls of a peer in the order in which they were sent. They are held until the
- * peer is known, and while it leaves too much unread (HwDBusMeter). Those that are still
- * held when the peer leaves come then, under the name that
- * hw_identity_of_ended() gives if it is not known.
+ * @handle gets the calls of a peer in the order in which they were sent, each in its turn
+ * (HwDBusBacklog). They are held until the peer is known, and while it leaves too much unread
+ * (HwDBusMeter). Those of a peer that has left still come, under the name that
+ * hw_identity_of_ended() gives if it left too soon.
  */
-HwDBusPeers *hw_dbus_peers_new (GDBusConnection *connection,
+HwDBusPeers *hw_dbus_peers_new (HwDBusConnection *connection,
                                 gboolean is_session,
                                 HwPrincipalTable *principals,
                                 HwSecurityMonitor *security,
@@ -159,19 +156,23 @@ HwDBusPeers *hw_dbus_peers_new (GDBusConnection *connection,
  * called before. Later it either `is_known` or `has_left`. */
 HwDBusPeer *hw_dbus_peers_ensure (HwDBusPeers *self, const char *name);
 
-/* Handles @message, (transfer full), a call that has just come in, now or in its turn. */
-void hw_dbus_peers_admit (HwDBusPeers *self, GDBusMessage *message);
+/* Takes calls from now on. */
+void hw_dbus_peers_open (HwDBusPeers *self);
 
 /* TRUE if no peer has anything here. */
 gboolean hw_dbus_peers_is_idle (HwDBusPeers *self);
 /* Whether a peer has a call or a publish that waits for its turn. */
 gboolean hw_dbus_peers_has_calls (HwDBusPeers *self);
+/* Whether a call waits for nothing but its turn. */
+gboolean hw_dbus_peers_has_backlog (HwDBusPeers *self);
+/* Returns: (nullable): the peer with the most waiting calls, if those are many. */
+const HwDBusPeer *hw_dbus_peers_find_flooder (HwDBusPeers *self);
 guint hw_dbus_peers_get_size (HwDBusPeers *self);
 
-/* Refuses the held calls of known peers. */
+/* Refuses the calls that wait until their peer reads. */
 void hw_dbus_peers_end_held (HwDBusPeers *self);
 
-/* Forgets all peers, as if they had left. */
+/* Takes no further calls, and forgets all peers as if they had left. */
 void hw_dbus_peers_clear (HwDBusPeers *self);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwDBusPeer, hw_dbus_peer_unref)

@@ -421,14 +421,12 @@ check_format (const char *format, GError **error)
 static gboolean
 check_open (HwDBusDoor *door, HwBus *bus, GError **error)
 {
-  GDBusCapabilityFlags capabilities = g_dbus_connection_get_capabilities (door->connection);
-
   if (bus->is_closing)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", bus->log->name);
       return FALSE;
     }
-  if ((capabilities & G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING) == 0)
+  if (!hw_dbus_connection_can_pass_fds (door->connection))
     {
       g_set_error_literal (
         error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,

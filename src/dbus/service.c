@@ -345,7 +345,7 @@ find_object (HwDBusDoor *door, const HwDBusPeer *peer, const char *path)
 }
 
 HwDBusService *
-hw_dbus_service_new (GDBusConnection *connection,
+hw_dbus_service_new (HwDBusConnection *connection,
                      HwEngine *engine,
                      HwStreamHub *hub,
                      HwTokens *tokens,
@@ -435,6 +435,22 @@ gboolean
 hw_dbus_service_has_calls (HwDBusService *self)
 {
   return hw_dbus_peers_has_calls (self->door->peers);
+}
+
+gboolean
+hw_dbus_service_has_backlog (HwDBusService *self)
+{
+  return hw_dbus_peers_has_backlog (self->door->peers);
+}
+
+void
+hw_dbus_service_tick (HwDBusService *self)
+{
+  HwStats *stats = self->door->engine->stats;
+  const HwDBusPeer *peer = stats != NULL ? hw_dbus_peers_find_flooder (self->door->peers) : NULL;
+
+  if (peer != NULL)
+    hw_stats_note_backlog (stats, peer->caller.principal, peer->queue.blobs.length);
 }
 
 void

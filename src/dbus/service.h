@@ -41,7 +41,7 @@ G_DECLARE_FINAL_TYPE (HwDBusService, hw_dbus_service, HW_DBUS, SERVICE, GObject)
  * goes. The service does not own the name. The daemon requests the name after
  * hw_dbus_service_export().
  */
-HwDBusService *hw_dbus_service_new (GDBusConnection *connection,
+HwDBusService *hw_dbus_service_new (HwDBusConnection *connection,
                                     HwEngine *engine,
                                     HwStreamHub *hub,
                                     HwTokens *tokens,
@@ -61,6 +61,12 @@ guint64 hw_dbus_service_get_n_calls (HwDBusService *self);
 
 /* Whether calls wait here that have not been handled, or publishes that have not been decided. */
 gboolean hw_dbus_service_has_calls (HwDBusService *self);
+
+/* Whether calls wait for nothing but their turn. */
+gboolean hw_dbus_service_has_backlog (HwDBusService *self);
+
+/* Before each tick of the engine: tells it who floods the connection. */
+void hw_dbus_service_tick (HwDBusService *self);
 
 /* From now on, calls that begin something new get Unavailable. Pending calls of Receive() and
  * Fetch() get what there is, else Closed. Subscriptions can still be read out, without waiting.

@@ -8,9 +8,14 @@
 #include "base/names.h"
 #include "dbus/variant.h"
 
+#include <string.h>
+
 /* Unacknowledged signals, and their event size. */
 #define WINDOW_MAX       1024
 #define WINDOW_BYTES_MAX (256 * 1024)
+
+/* A larger body is not kept for the next subscription. */
+#define SHARED_BYTES_MAX (64 * 1024)
 
 /* A signal that is not acknowledged. */
 typedef struct
@@ -21,10 +26,12 @@ typedef struct
 
 struct _HwDBusSignals
 {
-  GDBusConnection *connection;  /* owned */
+  HwDBusConnection *connection; /* owned */
   HwSubscription *subscription; /* owned */
   HwDBusPeer *peer;             /* owned */
   char *path;                   /* owned */
+  HwDBusSignalBody *last;       /* borrowed, outlives self */
+  GBytes *header;               /* owned, nullable: of an earlier signal */
   guint window;                 /* 0: off */
   Sent *sent;                   /* owned, nullable: by sequence modulo the window */
   guint64 sequence;             /* of the last that was sent */
@@ -40,7 +47,8 @@ static void on_room (HwDBusWaiter *waiter);
 static void on_late (HwDBusWaiter *waiter);
 
 HwDBusSignals *
-hw_dbus_signals_new (GDBusConnection *connection,
+hw_dbus_signals_new (HwDBusConnection *connection,
+                     HwDBusSignalBody *last,
                      HwSubscription *subscription,
                      HwDBusPeer *peer,
                      const char *path,
@@ -53,6 +61,7 @@ hw_dbus_signals_new (GDBusConnection *connection,
   self->subscription = g_object_ref (subscription);
   self->peer = hw_dbus_peer_ref (peer);
   self->path = g_strdup (path);
+  self->last = last;
   self->waiter.go = on_room;
   self->waiter.expire = on_late;
   self->done = done;
@@ -60,10 +69,19 @@ hw_dbus_signals_new (GDBusConnection *connection,
   return self;
 }
 
+static void
+clear_body (HwDBusSignalBody *body)
+{
+  g_clear_pointer (&body->event, hw_event_unref);
+  g_clear_pointer (&body->bytes, g_bytes_unref);
+}
+
 void
 hw_dbus_signals_free (HwDBusSignals *self)
 {
   hw_dbus_signals_stop (self);
+  clear_body (self->last);
+  g_clear_pointer (&self->header, g_bytes_unref);
   g_object_unref (self->connection);
   g_object_unref (self->subscription);
   hw_dbus_peer_unref (self->peer);
@@ -86,23 +104,60 @@ get_window_room (HwDBusSignals *self)
   return self->bytes < WINDOW_BYTES_MAX ? WINDOW_BYTES_MAX - self->bytes : 0;
 }
 
+/* Sets the header, and the last body. */
+static void
+serialize (HwDBusSignals *self, HwEvent *event, guint64 resume_id)
+{
+  g_autoptr (GDBusMessage) message =
+               g_dbus_message_new_signal (self->path, HW_DBUS_SUBSCRIPTION_INTERFACE, "Event");
+  GVariant *arguments[] = { g_variant_new_uint64 (0), hw_variant_new_event (event, resume_id) };
+  g_autoptr (GBytes) whole = NULL;
+  guint8 *bytes;
+  guint32 body_size;
+  gsize size;
+
+  g_dbus_message_set_destination (message, self->peer->name);
+  g_dbus_message_set_body (message, g_variant_new_tuple (arguments, G_N_ELEMENTS (arguments)));
+  bytes = g_dbus_message_to_blob (message, &size, G_DBUS_CAPABILITY_FLAGS_NONE, NULL);
+  whole = g_bytes_new_take (bytes, size);
+  memcpy (&body_size, bytes + HW_DBUS_BODY_SIZE_OFFSET, sizeof body_size);
+  if (self->header == NULL)
+    self->header = g_bytes_new (bytes, size - body_size);
+  clear_body (self->last);
+  *self->last = (HwDBusSignalBody){ hw_event_ref (event), resume_id,
+                                    g_bytes_new_from_bytes (whole, size - body_size, body_size) };
+}
+
+/* Serializing takes most of the time of a signal. Those of one subscription have the same header,
+ * and those of one event the same body, except for its first argument. */
 static void
 send (HwDBusSignals *self, HwEvent *event, guint64 resume_id)
 {
   gboolean has_resume_id =
     self->subscription->mode == HW_MODE_ROUTED || hw_event_is_synthetic (event);
+  guint64 shown_id = has_resume_id ? resume_id : 0;
   guint64 sequence = ++self->sequence;
-  GVariant *parameters =
-    g_variant_new ("(t@" HW_VARIANT_EVENT ")", sequence,
-                   hw_variant_new_event (event, has_resume_id ? resume_id : 0));
+  gsize header_size;
+  guint32 body_size;
+  guint8 *bytes;
 
-  hw_dbus_account_send (&self->peer->account, g_variant_get_size (parameters) + HW_DBUS_CALL_BYTES);
+  if (self->header == NULL || self->last->event != event || self->last->resume_id != shown_id)
+    serialize (self, event, shown_id);
+  header_size = g_bytes_get_size (self->header);
+  body_size = (guint32) g_bytes_get_size (self->last->bytes);
+  bytes = g_malloc (header_size + body_size);
+  memcpy (bytes, g_bytes_get_data (self->header, NULL), header_size);
+  memcpy (bytes + HW_DBUS_BODY_SIZE_OFFSET, &body_size, sizeof body_size);
+  memcpy (bytes + header_size, g_bytes_get_data (self->last->bytes, NULL), body_size);
+  memcpy (bytes + header_size, &sequence, sizeof sequence);
+  hw_dbus_connection_send_bytes (self->connection, bytes, header_size + body_size);
+  if (body_size > SHARED_BYTES_MAX)
+    clear_body (self->last);
+
+  hw_dbus_account_send (&self->peer->account, body_size + HW_DBUS_CALL_BYTES);
   self->bytes += hw_event_get_size (event);
   self->sent[sequence % self->window] =
     (Sent){ hw_event_get_size (event), self->peer->account.sent };
-  /* Sending fails only where the message bus is gone. */
-  g_dbus_connection_emit_signal (self->connection, self->peer->name, self->path,
-                                 HW_DBUS_SUBSCRIPTION_INTERFACE, "Event", parameters, NULL);
 }
 
 /* FALSE: there is no event or no room now. Either will wake the signals. */

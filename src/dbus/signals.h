@@ -8,6 +8,15 @@
 
 G_BEGIN_DECLS
 
+/* The body of the last signal of any subscription. Zeroed at first, and empty again when the last
+ * HwDBusSignals is freed. */
+typedef struct
+{
+  HwEvent *event; /* owned, nullable */
+  guint64 resume_id;
+  GBytes *bytes; /* owned, nullable */
+} HwDBusSignalBody;
+
 typedef struct _HwDBusSignals HwDBusSignals;
 
 /* The subscription has ended, and all its events are acknowledged. The callback may free @self. */
@@ -22,7 +31,8 @@ typedef void (*HwDBusSignalsDone) (HwDBusSignals *self, gpointer user_data);
  *
  * @path: object path of the subscription, copied
  */
-HwDBusSignals *hw_dbus_signals_new (GDBusConnection *connection,
+HwDBusSignals *hw_dbus_signals_new (HwDBusConnection *connection,
+                                    HwDBusSignalBody *last,
                                     HwSubscription *subscription,
                                     HwDBusPeer *peer,
                                     const char *path,

@@ -6,8 +6,7 @@
 G_BEGIN_DECLS
 
 /* Teaches @door the standard interfaces of D-Bus for all objects: Properties, Introspectable, Peer,
- * and the ObjectManager of the buses. GDBus would answer their calls by itself, and charge nobody.
- */
+ * and the ObjectManager of the buses. */
 void hw_dbus_standard_install (HwDBusDoor *door);
 
 G_END_DECLS

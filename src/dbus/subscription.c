@@ -355,7 +355,6 @@ static gboolean
 read_stream_arguments (HwDBusCall *call, HwStreamFormat *format, GError **error)
 {
   static const HwField none[] = { { NULL } };
-  GDBusCapabilityFlags capabilities = g_dbus_connection_get_capabilities (call->door->connection);
   g_autoptr (GVariant) options = NULL;
   g_autofree char *shown = NULL;
   const char *word;
@@ -371,7 +370,7 @@ read_stream_arguments (HwDBusCall *call, HwStreamFormat *format, GError **error)
   *format = *word == 's' ? HW_STREAM_FORMAT_SSE : HW_STREAM_FORMAT_NDJSON;
   if (!hw_fields_parse (options, none, NULL, NULL, error))
     return FALSE;
-  if ((capabilities & G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING) != 0)
+  if (hw_dbus_connection_can_pass_fds (call->door->connection))
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
                "this message bus cannot pass file descriptors; use Receive() or HTTP instead");
@@ -646,8 +645,8 @@ begin (Reading *self, HwSubscription *subscription)
   char *path = hw_dbus_path_of_subscription (subscription->number);
 
   self->subscription = subscription;
-  self->signals =
-    hw_dbus_signals_new (door->connection, subscription, self->owner, path, on_signals_done, self);
+  self->signals = hw_dbus_signals_new (door->connection, &door->last_signal, subscription,
+                                       self->owner, path, on_signals_done, self);
   hw_subscription_attach (subscription, &self->sink, NULL);
   hw_dbus_door_add (door, self, path);
   if (hw_subscription_is_ready (subscription))

@@ -75,6 +75,8 @@ struct _HwStats
   Sums totals;              /* of the round */
   GHashTable *topics;       /* owned set of strings: the reports of this round */
   GHashTable *stale_topics; /* owned, during a round: those of the last one, until renewed */
+  HwPrincipal *flooder;     /* owned, nullable: has the backlog */
+  guint n_backlog;          /* calls; 0: none for this round */
 };
 
 /* --- Counting ------------------------------------------------------------------------------- */
@@ -697,6 +699,24 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_scheduled)
 }
 
 void
+hw_stats_note_backlog (HwStats *self, HwPrincipal *principal, guint n_calls)
+{
+  g_clear_pointer (&self->flooder, hw_principal_unref);
+  self->flooder = principal != NULL ? hw_principal_ref (principal) : NULL;
+  self->n_backlog = n_calls;
+}
+
+static void
+add_backlog (HwStats *self, GString *json)
+{
+  g_string_append (json, "\"dbusBacklog\":");
+  open_row (json, self->flooder, 0);
+  add_number (json, "calls", self->n_backlog);
+  close_with (json, "},");
+  hw_stats_note_backlog (self, NULL, 0);
+}
+
+void
 hw_stats_end_round (HwStats *self)
 {
   g_autoptr (GString) json = g_string_new ("{");
@@ -713,6 +733,8 @@ hw_stats_end_round (HwStats *self)
       (guint64) hw_metrics_get (self->dispatcher->metrics, HW_METRIC_MEMORY_BYTES + kind);
   add_number (json, "memoryBytes", memory_bytes);
   add_number (json, "memoryMaxBytes", self->dispatcher->limits->memory_max_bytes);
+  if (self->n_backlog > 0)
+    add_backlog (self, json);
   close_with (json, "}");
   publish (self, HW_STATS_TOTALS, json->str);
 }
@@ -734,5 +756,6 @@ hw_stats_free (HwStats *self)
 {
   g_clear_pointer (&self->stale_topics, g_hash_table_unref);
   g_hash_table_unref (self->topics);
+  g_clear_pointer (&self->flooder, hw_principal_unref);
   g_free (self);
 }

@@ -201,6 +201,30 @@ send_sd_bus (const char *data)
   check (sd_bus_flush (message_bus), "flush");
 }
 
+#define PUBLISH HW_DBUS_NAME, HW_DBUS_BUS_PREFIX BUS, HW_DBUS_BUS_INTERFACE, "Publish"
+
+static void
+send_call (const char *data)
+{
+  check (sd_bus_call_method (message_bus, PUBLISH, NULL, NULL, "ssa{sv}", "t", data, 0), "publish");
+}
+
+static void
+send_unawaited (const char *data)
+{
+  check (sd_bus_call_method_async (message_bus, NULL, PUBLISH, NULL, NULL, "ssa{sv}", "t", data, 0),
+         "publish");
+  check (sd_bus_flush (message_bus), "flush");
+}
+
+static void
+flush_unawaited (void)
+{
+  check (sd_bus_call_method (message_bus, HW_DBUS_NAME, HW_DBUS_PATH, "org.freedesktop.DBus.Peer",
+                             "Ping", NULL, NULL, ""),
+         "ping");
+}
+
 static void
 run_sd_bus (void)
 {
@@ -363,6 +387,8 @@ static const Way ways[] = {
   { "publisher", open_publisher, send_publisher, flush_publisher, NULL },
   { "gdbus", open_gdbus, send_gdbus, NULL, read_gdbus },
   { "sd-bus", open_sd_bus, send_sd_bus, NULL, read_sd_bus },
+  { "call", open_sd_bus, send_call, NULL, NULL },
+  { "unawaited", open_sd_bus, send_unawaited, flush_unawaited, NULL },
   { "start-signals", open_sd_bus, NULL, NULL, read_headway_signals },
   { "redis", open_redis, send_redis, flush_redis, read_redis },
   { "xadd", open_redis, send_xadd, NULL, NULL },

@@ -16,8 +16,11 @@ import os
 import select
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
+
+from gi.repository import Gio, GLib
 
 from contenders import Failed, Missing, pinned, tool
 from defaults import processor_seconds
@@ -28,6 +31,7 @@ from timed import Numbers, Scale
 PATIENCE = 120
 WARMING = 10
 BURST = 10_000  # within the default rate limit
+FLOOD = 60_000
 # with the module that each needs
 PYTHON_WAYS = {"pygobject": "gi", "package": "httpx", "redis-py": "redis"}
 Client = subprocess.Popen[bytes]
@@ -115,3 +119,26 @@ class Run:
             if not readers and (stored := server.count_stored()) != total:
                 raise Failed(f"{stored} of {total} events were stored")
         return {"cpu_us": sum(costs.values()), **costs}
+
+
+def wait_behind_flood(server: Callable[[], Any], scale: Scale) -> Numbers:
+    """The longest wait of a publish to another bus, while a loop awaits no replies."""
+    flags = Gio.DBusConnectionFlags
+    quiet = "org.headway.Headway1", "/org/headway/Headway1", "org.headway.Headway1.Manager"
+    arguments = GLib.Variant("(sss)", ("quiet", "t", "1"))
+    waits = []
+    with server() as running, start_client(running, "publish", "unawaited", 0) as flooder:
+        connection = Gio.DBusConnection.new_for_address_sync(
+            running.address, flags.AUTHENTICATION_CLIENT | flags.MESSAGE_BUS_CONNECTION, None, None
+        )
+        connection.call_sync(*quiet, "Publish", arguments, None, 0, -1, None)
+        deliver(flooder, [], WARMING)
+        assert flooder.stdin is not None
+        flooder.stdin.write(b"%d\n" % scale.count(FLOOD))
+        while not waits or not select.select([flooder.stdout], [], [], 0.002)[0]:
+            began = time.monotonic()
+            connection.call_sync(*quiet, "Publish", arguments, None, 0, -1, None)
+            waits.append(time.monotonic() - began)
+        expect(flooder, "done")
+        connection.close_sync(None)
+    return {"longest_ms": max(waits) * 1000}

@@ -295,6 +295,7 @@ class Headway(OnBus):
 
     addresses = ('127.0.0.1:0',)
     rules = HEADWAY_RULES
+    path = ''  # of another headwayd
 
     def __init__(self, protocol='event-post', query='', options=None, **config):
         super().__init__()
@@ -313,7 +314,7 @@ class Headway(OnBus):
     def start_daemon(self, *wrapper):
         config = self.write('config', '[headway]\n' + ''.join(f'{key}={value}\n' for key, value in self.config.items()) + self.rules)
         self.runtime = os.path.join(self.folder, 'run')
-        self.daemon = self.run(*wrapper, os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
+        self.daemon = self.run(*wrapper, self.path or os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
                                f'--state-dir={self.folder}/state', f'--runtime-dir={self.runtime}', *(f'--http-address={address}' for address in self.addresses))
         self.ready = ready = json.loads(self.first_line(self.daemon))
         self.port = int(next(uri for uri in ready['http'] if uri.startswith('http://')).rstrip('/').rpartition(':')[2])

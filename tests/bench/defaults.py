@@ -7,7 +7,7 @@ import sys
 import time
 from collections.abc import Iterable
 
-from contenders import PATIENCE, REDIS_CONFIG, Contender, Failed, Redis, program
+from contenders import PATIENCE, REDIS_CONFIG, Contender, Failed, Missing, OnBus, Redis, program
 from durable import Durable, SyncedRedis
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
@@ -64,6 +64,20 @@ class DefaultHeadway(Broker, Durable):
         if done.returncode != 0:
             raise Failed(done.stderr)
         return done.stdout.strip()
+
+
+class DefaultHeadwayOnDaemon(DefaultHeadway):
+    def start_bus(self) -> None:
+        OnBus.start_bus(self)
+        os.sched_setaffinity(self.processes[-1].pid, map(int, Durable.cores.split(",")))
+
+
+class FormerHeadway(DefaultHeadway):
+    def start(self) -> None:
+        self.path = os.environ.get("HEADWAYD_FORMER", "")
+        if not self.path:
+            raise Missing("HEADWAYD_FORMER does not name the headwayd of an earlier release")
+        super().start()
 
 
 class LocalRedis(Redis):

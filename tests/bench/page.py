@@ -120,6 +120,17 @@ SUMMARY = [
     ),
     Figure("The same without the flood", "fairness-flood", "p50_us", "µs", "alone"),
     *(
+        Figure(
+            f"Longest wait of a call behind 60 000 others, on {name}",
+            "dbus-flood",
+            "longest_ms",
+            "ms",
+            name,
+        )
+        for name in ("dbus-daemon", "dbus-broker")
+    ),
+    Figure("CPU time of one awaited `Publish` from sd-bus", "cost-call", "cpu_us", "µs", "headway"),
+    *(
         Figure(work, f"cost-{row}", "cpu_us", "µs", ours, [peers])
         for work, row, ours, peers in COSTS
     ),

@@ -6,6 +6,7 @@ take turns, so that their ratios mean something. A goal compares what ran in the
 the summary (page.py) needs run only with --all.
 """
 import dataclasses
+import functools
 import re
 import subprocess
 from collections.abc import Callable
@@ -29,7 +30,7 @@ import python_jobs
 import topics
 import web
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, REDIS_KINDS, SERVER_CORE, generate, pinned, tool
-from defaults import Broker, DefaultHeadway, LocalRedis, LocalSyncedRedis
+from defaults import Broker, DefaultHeadway, DefaultHeadwayOnDaemon, FormerHeadway, LocalRedis, LocalSyncedRedis
 from timed import HEADLINE_ROUNDS, Scale
 
 MIB = 2**20
@@ -206,6 +207,12 @@ def call_rows():
               {'gdbus': run(Broker, 'gdbus', 'gdbus', **paced)},
               {'start-signals': run(DefaultHeadway, 'library', 'start-signals', **paced),
                'sd-bus': run(Broker, 'sd-bus', 'sd-bus', **paced)})
+    yield Row('cost-call', 'one awaited `Publish` from sd-bus',
+              {'headway': run(DefaultHeadway, 'call', **paced), 'former': run(FormerHeadway, 'call', **paced)},
+              ('cpu_us', 'publisher_us', 'servers_us'))
+    floods = {'dbus-broker': DefaultHeadway, 'dbus-daemon': DefaultHeadwayOnDaemon, 'former': FormerHeadway}
+    yield Row('dbus-flood', 'a quiet call behind 60 000 that await no reply',
+              {name: functools.partial(calls.wait_behind_flood, server) for name, server in floods.items()}, ('longest_ms',))
     yield row('burst', 'a burst of `publish_async()`', 0.25, run(DefaultHeadway, 'async', 'library'),
               {'gdbus': run(Broker, 'gdbus', 'gdbus')})
     yield row('pygobject', '`publish()` in PyGObject', 2, run(DefaultHeadway, 'pygobject', 'library', **paced),

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/names.h"
 #include "daemon/loop.h"
+#include "daemon/message-bus.h"
 #include "dbus/service.h"
 
 #include <stdio.h>
@@ -294,14 +295,14 @@ on_stdin (GIOChannel *channel, GIOCondition condition, gpointer user_data)
 }
 
 static void
-on_name_acquired (GDBusConnection *connection, const char *name, gpointer user_data)
+on_name_acquired (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
   g_print ("ready\n");
   fflush (stdout);
 }
 
 static void
-run (GDBusConnection *connection,
+run (HwDBusConnection *connection,
      HwRules *rules,
      gboolean is_session,
      int linger_ms,
@@ -323,7 +324,6 @@ run (GDBusConnection *connection,
   Server self = { loop, table, hub, service, store };
   /* A tick visits every bus, so with very many it keeps the pace of headwayd. */
   guint tick = g_timeout_add (max_buses > 1024 ? 1000 : 20, on_tick, &self);
-  guint name;
 
   store->table = table;
   hw_engine_set_rules (table, hw_rules_decide, rules);
@@ -340,14 +340,16 @@ run (GDBusConnection *connection,
     hw_dbus_service_get_door (service)->linger_ms = linger_ms;
   export_test_object (&self, node->interfaces[0]);
   hw_dbus_service_export (service);
-  name = g_bus_own_name_on_connection (connection, HW_DBUS_NAME, G_BUS_NAME_OWNER_FLAGS_NONE,
-                                       on_name_acquired, NULL, NULL, NULL);
+  hw_dbus_connection_ask (connection, "RequestName", g_variant_new ("(su)", HW_DBUS_NAME, 0),
+                          on_name_acquired, NULL);
   g_io_add_watch (channel, G_IO_IN | G_IO_HUP, on_stdin, &self);
   g_signal_connect_swapped (connection, "closed", G_CALLBACK (g_main_loop_quit), loop);
   g_main_loop_run (loop);
 
   g_signal_handlers_disconnect_by_func (connection, g_main_loop_quit, loop);
-  g_bus_unown_name (name);
+  hw_engine_end_handlers (table);
+  g_clear_object (&service);
+  hw_dbus_connection_close (connection);
   g_source_remove (tick);
 }
 
@@ -380,18 +382,17 @@ main (int argc, char *argv[])
     { NULL },
   };
   g_autoptr (GOptionContext) context = g_option_context_new (NULL);
-  g_autoptr (GDBusConnection) connection = NULL;
+  g_autoptr (HwDBusConnection) connection = NULL;
   g_autoptr (GError) error = NULL;
 
   g_option_context_add_main_entries (context, entries, NULL);
   if (g_option_context_parse (context, &argc, &argv, &error))
-    connection = g_bus_get_sync (G_BUS_TYPE_SESSION, NULL, &error);
+    connection = hw_message_bus_connect (g_getenv ("DBUS_SESSION_BUS_ADDRESS"), &error);
   if (connection == NULL)
     {
       g_printerr ("%s\n", error->message);
       return 1;
     }
-  g_dbus_connection_set_exit_on_close (connection, FALSE);
   rules = make_rules (lines);
   run (connection, rules, !is_system, linger_ms, max_buses, !no_auto_create);
   return 0;

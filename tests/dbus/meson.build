@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 dbus_test_server = executable('dbus-test-server', 'dbus-test-server.c', dependencies: daemon_dep)
 
-foreach name : ['options', 'path', 'peer', 'variant']
+foreach name : ['blob', 'options', 'path', 'peer', 'variant']
   test('dbus-' + name,
     executable('test-dbus-' + name, 'test-' + name + '.c', dependencies: dbus_dep),
     protocol: 'tap',
@@ -98,7 +98,7 @@ proxy_env.set('HEADWAY_PROXY_CLIENT', proxy_client.full_path())
 dbus_broker_env = proxy_env
 dbus_broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
 
-foreach name : ['dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-publish-text', 'dbus-watches']
+foreach name : ['dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-publish-text', 'dbus-turns', 'dbus-watches']
   variants = {'': proxy_env, '-dbus-broker': dbus_broker_env}
   if name != 'dbus-publish-text'
     variants += {'-long': long_dbus_env}
@@ -106,7 +106,7 @@ foreach name : ['dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-publish-t
   foreach suffix, variables : variants
     test(name + suffix, python,
       args: files('test-' + name + '.py'),
-      depends: [daemon_files, proxy_client],
+      depends: [daemon_files, command_files, proxy_client],
       protocol: 'tap',
       suite: {'': extended_integration, '-dbus-broker': slow_extended_integration, '-long': 'long'}[suffix],
       env: variables,

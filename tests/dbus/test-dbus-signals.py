@@ -212,6 +212,21 @@ def one_reader_at_a_time(server, name):
 # --- Who gets them
 
 @suite.test
+def readers_of_one_event_have_their_own_sequences(server, name):
+    bus = server.client().bus(name)
+    early = Reader(bus.subscribe(), 8)
+    bus.publish()
+    late = Reader(bus.of(server.client()).subscribe(), 8)
+    texts = ['"' + 'x' * size + '"' for size in (1, 70_000, 300)]
+    for text in texts:
+        bus.publish(data=text)
+    early.exactly(4)
+    late.exactly(3)
+    same(early.events[1:], late.events)
+    same([event[5] for event in late.events], texts)
+
+
+@suite.test
 def signals_go_to_the_owner_alone(server, name):
     client, other = server.client(), server.client()
     bus = client.bus(name)

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Connects to the message bus. Both functions block, so they serve only the start. */
+#pragma once
+
+#include "dbus/connection.h"
+
+G_BEGIN_DECLS
+
+/* Returns: (transfer full) (nullable): the connection for the service. */
+HwDBusConnection *hw_message_bus_connect (const char *address, GError **error);
+/* Returns: (transfer full) (nullable): a further one, for blocking calls. */
+GDBusConnection *hw_message_bus_connect_gdbus (const char *address, GError **error);
+
+G_END_DECLS

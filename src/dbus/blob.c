@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "dbus/blob.h"
+
+#include <string.h>
+
+/* The structure, and what malloc() adds. */
+#define OVERHEAD_BYTES 64
+#define FD_BYTES       ((gsize) 1024 * 1024)
+
+/* The nesting that the D-Bus specification allows. */
+#define DEPTH_MAX 64
+
+/* Threads that close the descriptors of peers. */
+#define CLOSERS_MAX 16
+
+/* --- Blobs ---------------------------------------------------------------------------------- */
+
+static HwDBusBlob *
+blob_new (guint8 *start)
+{
+  gssize size = g_dbus_message_bytes_needed (start, HW_DBUS_START_BYTES, NULL);
+  HwDBusBlob *self;
+
+  if (size < HW_DBUS_START_BYTES)
+    return NULL;
+  self = g_malloc (sizeof *self + (gsize) size);
+  *self = (HwDBusBlob){ .link.data = self, .size = (guint32) size };
+  memcpy (self->data, start, HW_DBUS_START_BYTES);
+  return self;
+}
+
+gboolean
+hw_dbus_cutter_feed (HwDBusCutter *self, const guint8 *bytes, gsize length, GQueue *blobs)
+{
+  for (const guint8 *end = bytes + length; bytes < end;)
+    {
+      gsize size = self->blob != NULL ? self->blob->size : HW_DBUS_START_BYTES;
+      gsize n = MIN ((gsize) (end - bytes), size - self->filled);
+
+      memcpy ((self->blob != NULL ? self->blob->data : self->start) + self->filled, bytes, n);
+      bytes += n;
+      self->filled += n;
+      if (self->filled < size)
+        break;
+      if (self->blob == NULL)
+        self->blob = blob_new (self->start);
+      if (self->blob == NULL)
+        return FALSE;
+      if (self->filled < self->blob->size)
+        continue;
+      g_queue_push_tail_link (blobs, &self->blob->link);
+      *self = (HwDBusCutter){ 0 };
+    }
+  return TRUE;
+}
+
+static void
+close_fds (gpointer fds, gpointer user_data)
+{
+  g_object_unref (fds);
+}
+
+void
+hw_dbus_close_fds (gpointer fds)
+{
+  static GThreadPool *closers;
+
+  if (g_once_init_enter (&closers))
+    g_once_init_leave (&closers, g_thread_pool_new (close_fds, NULL, CLOSERS_MAX, FALSE, NULL));
+  g_thread_pool_push (closers, fds, NULL);
+}
+
+void
+hw_dbus_blob_free (HwDBusBlob *self)
+{
+  g_clear_pointer (&self->fds, hw_dbus_close_fds);
+  g_free (self);
+}
+
+gsize
+hw_dbus_blob_weigh (const HwDBusBlob *self)
+{
+  gsize n_fds = self->fds != NULL ? (gsize) g_unix_fd_list_get_length (self->fds) : 0;
+
+  return OVERHEAD_BYTES + self->size + n_fds * FD_BYTES;
+}
+
+GDBusMessage *
+hw_dbus_blob_parse (HwDBusBlob *self, GError **error)
+{
+  GDBusMessage *message =
+    g_dbus_message_new_from_blob (self->data, self->size, G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING,
+                                  error);
+
+  if (message == NULL || self->fds == NULL)
+    return message;
+  g_dbus_message_set_unix_fd_list (message, self->fds);
+  /* This reference is the last, so whoever frees the message does not close them. */
+  g_object_set_data_full (G_OBJECT (message), "headway-fds", g_object_ref (self->fds),
+                          hw_dbus_close_fds);
+  g_clear_object (&self->fds);
+  return message;
+}
+
+/* --- Headers -------------------------------------------------------------------------------- */
+
+/* A position in a blob. Once it has failed, it reads zeros and empty strings. */
+typedef struct
+{
+  const guint8 *data;
+  gsize at;
+  gsize end;
+  gboolean has_failed;
+} Cursor;
+
+/* Returns: (nullable): the next @size bytes. */
+static const guint8 *
+take (Cursor *self, gsize alignment, guint64 size)
+{
+  gsize start = (self->at + alignment - 1) & ~(alignment - 1);
+
+  self->has_failed |= start + size > self->end;
+  if (self->has_failed)
+    return NULL;
+  self->at = start + (gsize) size;
+  return self->data + start;
+}
+
+static guint8
+read_byte (Cursor *self)
+{
+  const guint8 *byte = take (self, 1, 1);
+
+  return byte != NULL ? *byte : 0;
+}
+
+static guint32
+read_uint32 (Cursor *self)
+{
+  const guint8 *bytes = take (self, 4, 4);
+  guint32 value = 0;
+
+  if (bytes != NULL)
+    memcpy (&value, bytes, sizeof value);
+  return *self->data == G_DBUS_MESSAGE_BYTE_ORDER_BIG_ENDIAN ? GUINT32_FROM_BE (value)
+                                                             : GUINT32_FROM_LE (value);
+}
+
+/* @type: `s`, `o` or `g`. */
+static const char *
+read_string (Cursor *self, char type)
+{
+  guint64 length = type == 'g' ? read_byte (self) : read_uint32 (self);
+  const char *text = (const char *) take (self, 1, length + 1);
+
+  self->has_failed |= text != NULL && text[length] != '\0';
+  return self->has_failed ? "" : text;
+}
+
+static gsize
+get_alignment (char type)
+{
+  if (strchr ("ygv", type) != NULL)
+    return 1;
+  if (strchr ("nq", type) != NULL)
+    return 2;
+  return strchr ("biuhsoa", type) != NULL ? 4 : 8;
+}
+
+/* Skips a value of the first type in @signature. Returns: the rest of that. */
+static const char *
+skip (Cursor *self, const char *signature, guint depth) /* NOLINT(misc-no-recursion): bounded */
+{
+  const char *rest = NULL;
+  char type = *signature;
+
+  self->has_failed |= depth > DEPTH_MAX || !g_variant_type_string_scan (signature, NULL, &rest);
+  if (self->has_failed)
+    return "";
+  if (type == 's' || type == 'o' || type == 'g')
+    read_string (self, type);
+  else if (type == 'v')
+    skip (self, read_string (self, 'g'), depth + 1);
+  else if (type == 'a')
+    take (self, get_alignment (signature[1]), read_uint32 (self));
+  else if (type != '(' && type != '{')
+    take (self, get_alignment (type), get_alignment (type));
+  else
+    for (take (self, 8, 0), signature++; !self->has_failed && signature < rest - 1;)
+      signature = skip (self, signature, depth + 1);
+  return rest;
+}
+
+static void
+read_field (Cursor *self, HwDBusHeader *header)
+{
+  guint8 code = take (self, 8, 0) != NULL ? read_byte (self) : 0;
+  const char *type = read_string (self, 'g');
+
+  if (code == G_DBUS_MESSAGE_HEADER_FIELD_SENDER && *type == 's')
+    header->sender = read_string (self, *type);
+  else if (code == G_DBUS_MESSAGE_HEADER_FIELD_PATH && *type == 'o')
+    header->path = read_string (self, *type);
+  else if (code == G_DBUS_MESSAGE_HEADER_FIELD_MEMBER && *type == 's')
+    header->member = read_string (self, *type);
+  else if (code == G_DBUS_MESSAGE_HEADER_FIELD_SIGNATURE && *type == 'g')
+    header->signature = read_string (self, *type);
+  else if (code == G_DBUS_MESSAGE_HEADER_FIELD_REPLY_SERIAL && *type == 'u')
+    header->reply_serial = read_uint32 (self);
+  else if (code == G_DBUS_MESSAGE_HEADER_FIELD_NUM_UNIX_FDS && *type == 'u')
+    header->n_fds = read_uint32 (self);
+  else
+    skip (self, type, 0);
+}
+
+gboolean
+hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header)
+{
+  Cursor cursor = { .data = self->data, .at = HW_DBUS_SERIAL_OFFSET, .end = self->size };
+  guint64 fields_end;
+
+  *header = (HwDBusHeader){ .type = self->data[1], .flags = self->data[2] };
+  header->serial = read_uint32 (&cursor);
+  fields_end = HW_DBUS_START_BYTES + (guint64) read_uint32 (&cursor);
+  while (!cursor.has_failed && cursor.at < fields_end)
+    read_field (&cursor, header);
+  if (header->signature != NULL && *header->signature == 's' && take (&cursor, 8, 0) != NULL)
+    header->first_string = read_string (&cursor, 's');
+  if (header->type == G_DBUS_MESSAGE_TYPE_METHOD_CALL || header->type == G_DBUS_MESSAGE_TYPE_SIGNAL)
+    cursor.has_failed |= header->path == NULL || header->member == NULL;
+  return !cursor.has_failed;
+}
