@@ -612,7 +612,7 @@ add_backlog (GPtrArray *lines, JsonObject *totals, guint width)
   if (backlog == NULL)
     return;
   name = dup_principal (json_node_get_object (backlog));
-  text = g_strdup_printf (_ ("%s floods D-Bus: %s of its calls are waiting"), name,
+  text = g_strdup_printf (_ ("%s floods D-Bus: %s calls of one connection are waiting"), name,
                           HW_CLI_NUMBER (get_number (json_node_get_object (backlog), "calls")));
   hw_cli_top_view_add_note (lines, text, width);
 }

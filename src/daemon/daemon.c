@@ -56,7 +56,7 @@
 
 /* Calls that came before headwayd gave up its name have so long to be handled. */
 #define LEAVE_US G_USEC_PER_SEC
-/* If the name was taken from it, that time begins when the backlog is done, or after this. */
+/* That time begins when the backlog of calls is done, or after this. */
 #define BACKLOG_US (10 * G_USEC_PER_SEC)
 /* A stop waits so long for buses that are closing. */
 #define CLOSE_US (3 * G_USEC_PER_SEC)
@@ -90,10 +90,10 @@ struct _HwDaemon
   HwTrimmer trimmer;
   guint tick_id;
   gint64 idle_since_us;
-  guint64 n_uses;  /* count_uses() at that time */
-  gint64 leave_us; /* when headwayd gave up its name; 0: not yet */
-  gint64 lost_us;  /* when the name or the message bus was taken from it; 0: neither was */
-  gint64 stop_us;  /* when readers must have drained; 0: the daemon still serves */
+  guint64 n_uses;    /* count_uses() at that time */
+  gint64 leave_us;   /* when headwayd gave up its name; 0: not yet */
+  gint64 backlog_us; /* until when that time may be put off */
+  gint64 stop_us;    /* when readers must have drained; 0: the daemon still serves */
   int status;
   gboolean has_tcp;         /* addresses that nobody serves when headwayd has left */
   gboolean has_no_schedule; /* when it stopped */
@@ -302,7 +302,7 @@ check_left (HwDaemon *self, HwInstant now)
 
   if (self->engine != NULL && hw_engine_has_closing_bus (self->engine) && waited_us < CLOSE_US)
     return;
-  if (self->lost_us > 0 && now.monotonic_us - self->lost_us < BACKLOG_US &&
+  if (self->has_name && now.monotonic_us < self->backlog_us &&
       hw_dbus_service_has_backlog (self->service))
     self->leave_us = now.monotonic_us;
   else if (!self->has_name || (self->has_lost_name && !hw_dbus_service_has_calls (self->service)) ||
@@ -814,8 +814,6 @@ on_name_lost (HwDaemon *self)
     }
   else if (self->leave_us == 0)
     g_message ("lost the D-Bus name %s, exiting", HW_DBUS_NAME);
-  if (self->leave_us == 0 && self->has_name)
-    self->lost_us = g_get_monotonic_time ();
   self->has_lost_name = self->has_name;
   hw_daemon_stop (self);
 }
@@ -877,6 +875,7 @@ hw_daemon_stop (HwDaemon *self)
   if (self->leave_us > 0)
     return;
   self->leave_us = g_get_monotonic_time ();
+  self->backlog_us = self->leave_us + BACKLOG_US;
   hw_service_manager_notify ("STOPPING=1");
   /* Where systemd holds the socket, new connections wait there for the next headwayd. */
   if (self->http != NULL)

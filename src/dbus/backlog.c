@@ -8,6 +8,11 @@
 
 /* So much belongs to the fixed memory of a connection. */
 #define SMALL_BYTES ((gsize) 8 * 1024)
+/* The first call of a connection has to wait for its identification, so it may go beyond the total
+ * by this. */
+#define FIRST_CALLS_BYTES ((gsize) 32 * 1024 * 1024)
+/* One account can occupy only one of these threads. */
+#define PARSERS 2
 /* Parsing can take half a microsecond for each byte. */
 #define LARGE_BYTES (32 * 1024)
 
@@ -15,6 +20,8 @@
  * as many from the queues, but begins none of either kind after the time. */
 #define SORTED_MAX 4096
 #define SLICE_US   (2 * G_TIME_SPAN_MILLISECOND)
+/* After so much work, one turn is left to sources of a lower priority, which write to streams. */
+#define BUSY_US (4 * G_TIME_SPAN_MILLISECOND)
 
 /* What the queues of one account share. Reference-counted. */
 struct _HwDBusTurn
@@ -22,7 +29,7 @@ struct _HwDBusTurn
   GHashTable *table; /* borrowed, nullable: has it under `account` */
   guint32 account;
   gsize memory;
-  guint n_parsed; /* its messages that the thread has */
+  guint n_parsed; /* its messages that the threads have */
   GQueue ready;   /* HwDBusQueue (borrowed): next first */
   GList link;     /* in the backlog, while `data` is set */
 };
@@ -37,6 +44,7 @@ struct _HwDBusBacklog
   GHashTable *turns; /* owned: account → HwDBusTurn (borrowed) */
   GQueue ready;      /* HwDBusTurn (borrowed): next first */
   gsize memory;      /* of all queues */
+  gint64 busy_us;    /* spent since it last had nothing to do, or paused */
 
   GThreadPool *parser;       /* owned: of GTask */
   GCancellable *cancellable; /* owned: of those tasks */
@@ -89,23 +97,6 @@ leave_turn (HwDBusQueue *self)
   self->turn->n_parsed -= self->parsed != NULL ? 1 : 0;
   set_ready (self, FALSE);
   g_rc_box_release_full (g_steal_pointer (&self->turn), turn_clear);
-}
-
-void
-hw_dbus_queue_join (HwDBusQueue *self, guint32 account)
-{
-  GHashTable *table = self->backlog->turns;
-  HwDBusTurn *turn;
-
-  leave_turn (self);
-  turn = g_hash_table_lookup (table, GUINT_TO_POINTER (account));
-  self->turn = turn = turn != NULL ? g_rc_box_acquire (turn) : g_rc_box_new0 (HwDBusTurn);
-  turn->table = table;
-  turn->account = account;
-  g_hash_table_insert (table, GUINT_TO_POINTER (account), turn);
-  turn->memory += self->memory;
-  turn->n_parsed += self->parsed != NULL ? 1 : 0;
-  hw_dbus_queue_wake (self);
 }
 
 /* --- Queues --------------------------------------------------------------------------------- */
@@ -195,8 +186,44 @@ exceeds_limit (HwDBusQueue *self, const HwDBusBlob *last)
 
   if ((hw_dbus_blob_is_call (last) ? self->memory : last->size) <= SMALL_BYTES)
     return FALSE;
+  if (self->blobs.length == 1 && !self->has_begun)
+    return self->backlog->memory > HW_DBUS_BACKLOG_TOTAL + FIRST_CALLS_BYTES;
   return (self->blobs.length > 1 && self->bytes > HW_DBUS_BACKLOG_BYTES) ||
          self->turn->memory > 2 * room;
+}
+
+static void
+refuse (HwDBusQueue *self, HwDBusBlob *blob)
+{
+  take (self, blob);
+  if (!hw_dbus_blob_is_call (blob))
+    {
+      drop_reply (self->backlog, blob);
+      return;
+    }
+  self->backlog->funcs->refuse (self, blob, NULL);
+  hw_dbus_blob_free (blob);
+}
+
+void
+hw_dbus_queue_join (HwDBusQueue *self, guint32 account)
+{
+  GHashTable *table = self->backlog->turns;
+  HwDBusTurn *turn;
+
+  leave_turn (self);
+  turn = g_hash_table_lookup (table, GUINT_TO_POINTER (account));
+  self->turn = turn = turn != NULL ? g_rc_box_acquire (turn) : g_rc_box_new0 (HwDBusTurn);
+  turn->table = table;
+  turn->account = account;
+  g_hash_table_insert (table, GUINT_TO_POINTER (account), turn);
+  turn->memory += self->memory;
+  turn->n_parsed += self->parsed != NULL ? 1 : 0;
+  /* Or an account could exceed its limit with the calls of ever new connections. */
+  while (self->blobs.length > 1 && hw_dbus_blob_is_call (self->blobs.tail->data) &&
+         exceeds_limit (self, self->blobs.tail->data))
+    refuse (self, self->blobs.tail->data);
+  hw_dbus_queue_wake (self);
 }
 
 /* --- Handling ------------------------------------------------------------------------------- */
@@ -266,6 +293,7 @@ start (HwDBusQueue *queue, HwDBusBlob *blob)
   g_autoptr (GError) error = NULL;
   GTask *task;
 
+  queue->has_begun = TRUE;
   if (owned->size <= LARGE_BYTES)
     {
       GDBusMessage *message = hw_dbus_blob_parse (owned, &error);
@@ -322,7 +350,7 @@ static gboolean
 sort (HwDBusBacklog *self, gboolean has_time)
 {
   const char *name = NULL;
-  g_autoptr (HwDBusBlob) blob = hw_dbus_connection_receive (self->connection, &name);
+  HwDBusBlob *blob = hw_dbus_connection_receive (self->connection, &name);
   g_autoptr (GDBusMessage) message = NULL;
   g_autoptr (GError) error = NULL;
   HwDBusQueue *queue;
@@ -335,24 +363,20 @@ sort (HwDBusBacklog *self, gboolean has_time)
     {
       message = hw_dbus_blob_parse (blob, &error);
       hw_dbus_connection_finish (self->connection, blob, message, error);
+      hw_dbus_blob_free (blob);
       return FALSE;
     }
   push (queue, blob);
   if (queue->blobs.length == 1 && queue->turn->ready.length == 0 && queue->turn->n_parsed == 0 &&
       (has_time || blob->size > LARGE_BYTES) && choose (queue) != NULL)
     {
-      start (queue, g_steal_pointer (&blob));
+      start (queue, blob);
       return TRUE;
     }
-  if (!exceeds_limit (queue, blob))
-    {
-      g_steal_pointer (&blob);
-      hw_dbus_queue_wake (queue);
-    }
-  else if (hw_dbus_blob_is_call (blob))
-    self->funcs->refuse (queue, take (queue, blob), NULL);
+  if (exceeds_limit (queue, blob))
+    refuse (queue, blob);
   else
-    drop_reply (self, take (queue, g_steal_pointer (&blob)));
+    hw_dbus_queue_wake (queue);
   return FALSE;
 }
 
@@ -374,25 +398,36 @@ can_sort (HwDBusBacklog *self)
 }
 
 static gboolean
-check (GSource *source)
+has_work (HwDBusBacklog *self)
 {
-  HwDBusBacklog *self = (HwDBusBacklog *) source;
-
   return self->ready.length > 0 || can_sort (self);
 }
 
 static gboolean
 prepare (GSource *source, int *timeout_ms)
 {
-  *timeout_ms = -1;
-  return check (source);
+  HwDBusBacklog *self = (HwDBusBacklog *) source;
+
+  *timeout_ms = self->busy_us >= BUSY_US ? 0 : -1;
+  return self->busy_us < BUSY_US && has_work (self);
+}
+
+static gboolean
+check (GSource *source)
+{
+  HwDBusBacklog *self = (HwDBusBacklog *) source;
+  gboolean pauses = self->busy_us >= BUSY_US;
+
+  self->busy_us = 0;
+  return !pauses && has_work (self);
 }
 
 static gboolean
 dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
 {
   HwDBusBacklog *self = (HwDBusBacklog *) source;
-  gint64 end_us = g_get_monotonic_time () + SLICE_US;
+  gint64 start_us = g_get_monotonic_time ();
+  gint64 end_us = start_us + SLICE_US;
   guint n_left = HW_DISPATCH_EVENTS;
 
   for (guint i = 0; i < SORTED_MAX && can_sort (self); i++)
@@ -404,6 +439,7 @@ dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
       serve (self);
       n_left = g_get_monotonic_time () < end_us ? n_left - 1 : 0;
     }
+  self->busy_us += g_get_monotonic_time () - start_us;
   return G_SOURCE_CONTINUE;
 }
 
@@ -419,7 +455,7 @@ hw_dbus_backlog_new (HwDBusConnection *connection,
   self->funcs = funcs;
   self->user_data = user_data;
   self->turns = g_hash_table_new (NULL, NULL);
-  self->parser = g_thread_pool_new (parse_in_thread, NULL, 1, FALSE, NULL);
+  self->parser = g_thread_pool_new (parse_in_thread, NULL, PARSERS, FALSE, NULL);
   self->cancellable = g_cancellable_new ();
   g_source_set_static_name (&self->source, "headway D-Bus input");
   g_source_attach (&self->source, g_main_context_get_thread_default ());

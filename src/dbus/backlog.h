@@ -33,7 +33,8 @@ typedef struct
   GQueue replies;         /* HwDBusBlob (borrowed): those among them that are no calls */
   gsize bytes;
   gsize memory;
-  HwDBusBlob *parsed; /* owned, nullable: the one that the thread has */
+  HwDBusBlob *parsed; /* owned, nullable: the one that a thread has */
+  gboolean has_begun; /* a message has been taken up */
   GList link;         /* in its turn, while `data` is set */
 } HwDBusQueue;
 
@@ -59,7 +60,7 @@ typedef struct
 HwDBusBacklog *hw_dbus_backlog_new (HwDBusConnection *connection,
                                     const HwDBusBacklogFuncs *funcs,
                                     gpointer user_data);
-/* Takes no further input, and puts the messages of the thread back into their queues. */
+/* Takes no further input, and puts the messages of the threads back into their queues. */
 void hw_dbus_backlog_stop (HwDBusBacklog *self);
 /* Precondition: it has been stopped, and all queues are closed. */
 void hw_dbus_backlog_free (HwDBusBacklog *self);

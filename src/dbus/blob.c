@@ -3,14 +3,20 @@
 
 #include "dbus/blob.h"
 
+#include "base/error.h"
+
 #include <string.h>
 
 /* The structure, and what malloc() adds. */
 #define OVERHEAD_BYTES 64
 #define FD_BYTES       ((gsize) 1024 * 1024)
 
-/* The nesting that the D-Bus specification allows. */
-#define DEPTH_MAX 64
+/* Well above the nesting that the D-Bus specification allows, however that is counted. */
+#define DEPTH_MAX 256
+
+/* GDBus takes about 140 bytes and a microsecond for each value that it parses. The largest valid
+ * call has little more than two thirds of these. */
+#define VALUES_MAX 300000
 
 /* Threads that close the descriptors of peers. */
 #define CLOSERS_MAX 16
@@ -87,23 +93,6 @@ hw_dbus_blob_weigh (const HwDBusBlob *self)
   return OVERHEAD_BYTES + self->size + n_fds * FD_BYTES;
 }
 
-GDBusMessage *
-hw_dbus_blob_parse (HwDBusBlob *self, GError **error)
-{
-  GDBusMessage *message =
-    g_dbus_message_new_from_blob (self->data, self->size, G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING,
-                                  error);
-
-  if (message == NULL || self->fds == NULL)
-    return message;
-  g_dbus_message_set_unix_fd_list (message, self->fds);
-  /* This reference is the last, so whoever frees the message does not close them. */
-  g_object_set_data_full (G_OBJECT (message), "headway-fds", g_object_ref (self->fds),
-                          hw_dbus_close_fds);
-  g_clear_object (&self->fds);
-  return message;
-}
-
 /* --- Headers -------------------------------------------------------------------------------- */
 
 /* A position in a blob. Once it has failed, it reads zeros and empty strings. */
@@ -113,6 +102,8 @@ typedef struct
   gsize at;
   gsize end;
   gboolean has_failed;
+  gboolean enters_arrays;
+  guint n_values;
 } Cursor;
 
 /* Returns: (nullable): the next @size bytes. */
@@ -176,7 +167,8 @@ skip (Cursor *self, const char *signature, guint depth) /* NOLINT(misc-no-recurs
   const char *rest = NULL;
   char type = *signature;
 
-  self->has_failed |= depth > DEPTH_MAX || !g_variant_type_string_scan (signature, NULL, &rest);
+  self->has_failed |= depth > DEPTH_MAX || (self->enters_arrays && ++self->n_values > VALUES_MAX) ||
+                      !g_variant_type_string_scan (signature, NULL, &rest);
   if (self->has_failed)
     return "";
   if (type == 's' || type == 'o' || type == 'g')
@@ -184,7 +176,15 @@ skip (Cursor *self, const char *signature, guint depth) /* NOLINT(misc-no-recurs
   else if (type == 'v')
     skip (self, read_string (self, 'g'), depth + 1);
   else if (type == 'a')
-    take (self, get_alignment (signature[1]), read_uint32 (self));
+    {
+      guint64 size = read_uint32 (self), end;
+
+      take (self, get_alignment (signature[1]), 0);
+      end = self->at + size;
+      while (self->enters_arrays && signature[1] != 'y' && !self->has_failed && self->at < end)
+        skip (self, signature + 1, depth + 1);
+      take (self, 1, end - MIN (end, self->at));
+    }
   else if (type != '(' && type != '{')
     take (self, get_alignment (type), get_alignment (type));
   else
@@ -231,4 +231,47 @@ hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header)
   if (header->type == G_DBUS_MESSAGE_TYPE_METHOD_CALL || header->type == G_DBUS_MESSAGE_TYPE_SIGNAL)
     cursor.has_failed |= header->path == NULL || header->member == NULL;
   return !cursor.has_failed;
+}
+
+/* --- Parsing -------------------------------------------------------------------------------- */
+
+/* Stops soon after VALUES_MAX. */
+static guint
+count_values (const HwDBusBlob *self)
+{
+  Cursor cursor = {
+    .data = self->data, .at = HW_DBUS_SERIAL_OFFSET + 4, .end = self->size, .enters_arrays = TRUE
+  };
+  HwDBusHeader header;
+
+  hw_dbus_blob_read_header (self, &header);
+  skip (&cursor, "a(yv)", 0);
+  take (&cursor, 8, 0);
+  for (const char *rest = header.signature; rest != NULL && *rest != '\0';)
+    rest = skip (&cursor, rest, 0);
+  return cursor.n_values;
+}
+
+GDBusMessage *
+hw_dbus_blob_parse (HwDBusBlob *self, GError **error)
+{
+  GDBusMessage *message;
+
+  if (self->size > VALUES_MAX && count_values (self) > VALUES_MAX)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, VALUES_MAX,
+                               "the message has more than %d values, which is the limit",
+                               VALUES_MAX);
+      return NULL;
+    }
+  message = g_dbus_message_new_from_blob (self->data, self->size,
+                                          G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING, error);
+  if (message == NULL || self->fds == NULL)
+    return message;
+  g_dbus_message_set_unix_fd_list (message, self->fds);
+  /* This reference is the last, so whoever frees the message does not close them. */
+  g_object_set_data_full (G_OBJECT (message), "headway-fds", g_object_ref (self->fds),
+                          hw_dbus_close_fds);
+  g_clear_object (&self->fds);
+  return message;
 }

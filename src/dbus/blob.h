@@ -65,7 +65,8 @@ void hw_dbus_close_fds (gpointer fds);
 
 /* FALSE if the header is malformed. It need not notice every fault. */
 gboolean hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header);
-/* Returns: (transfer full) (nullable): the message, which gets the descriptors of @self. */
+/* Returns: (transfer full) (nullable): the message, which gets the descriptors of @self. One with
+ * very many values is HW_ERROR_TOO_LARGE. */
 GDBusMessage *hw_dbus_blob_parse (HwDBusBlob *self, GError **error);
 /* The memory of @self. A descriptor counts as a large amount, so that no limit is needed for
  * those. */

@@ -6,7 +6,6 @@
 #include "base/names.h"
 #include "dbus/inbox.h"
 
-#include <errno.h>
 #include <gio/gunixfdmessage.h>
 #include <string.h>
 
@@ -14,6 +13,9 @@
 #define OUTPUT_MAX ((gsize) 2 * 1024 * 1024)
 /* Messages are joined up to this size, to save system calls. */
 #define CHUNK_BYTES (64 * 1024)
+
+/* The usual timeout of D-Bus. */
+#define HELLO_US (25 * G_TIME_SPAN_SECOND)
 
 /* A single match rule serves all peers, because a system message bus allows only 512. */
 #define DEPARTURES                                                                                 \
@@ -399,10 +401,10 @@ say_hello (HwDBusConnection *self, GError **error)
 
   hw_dbus_connection_ask (self, "Hello", NULL, NULL, NULL);
   hw_dbus_connection_flush (self);
-  hw_dbus_inbox_wait (self->inbox);
-  blob = hw_dbus_inbox_pop (self->inbox);
+  if (hw_dbus_inbox_wait (self->inbox, g_get_monotonic_time () + HELLO_US))
+    blob = hw_dbus_inbox_pop (self->inbox);
   if (blob == NULL)
-    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_CLOSED, g_strerror (ECONNRESET));
+    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED, "no reply to Hello()");
   else
     reply = hw_dbus_blob_parse (blob, error);
   if (reply == NULL || g_dbus_message_to_gerror (reply, error))

@@ -150,13 +150,15 @@ hw_dbus_inbox_is_ready (HwDBusInbox *self)
   return !g_queue_is_empty (&self->taken) || g_atomic_int_get (&self->has_news);
 }
 
-void
-hw_dbus_inbox_wait (HwDBusInbox *self)
+gboolean
+hw_dbus_inbox_wait (HwDBusInbox *self, gint64 until_us)
 {
-  g_mutex_lock (&self->lock);
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
   while (!hw_dbus_inbox_is_ready (self))
-    g_cond_wait (&self->changed, &self->lock);
-  g_mutex_unlock (&self->lock);
+    if (!g_cond_wait_until (&self->changed, &self->lock, until_us))
+      return FALSE;
+  return TRUE;
 }
 
 HwDBusBlob *

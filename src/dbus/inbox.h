@@ -21,8 +21,8 @@ void hw_dbus_inbox_free (HwDBusInbox *self);
 
 /* Whether hw_dbus_inbox_pop() has a blob or the end to tell. */
 gboolean hw_dbus_inbox_is_ready (HwDBusInbox *self);
-/* Blocks until it is ready. */
-void hw_dbus_inbox_wait (HwDBusInbox *self);
+/* Blocks until it is ready. FALSE: the time has come first. */
+gboolean hw_dbus_inbox_wait (HwDBusInbox *self, gint64 until_us);
 /* Precondition: it is ready. Returns: (transfer full) (nullable): NULL at the end of the input. */
 HwDBusBlob *hw_dbus_inbox_pop (HwDBusInbox *self);
 

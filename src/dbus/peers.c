@@ -376,15 +376,18 @@ on_refused (HwDBusQueue *queue, const HwDBusBlob *call, const GError *error)
   const HwPrincipal *principal = peer->caller.principal;
   g_autofree char *detail = NULL;
 
-  /* The text of the error is left out, because it may quote the whole message. */
   if (error != NULL)
     {
-      refuse (peer, report_dropped (peer, call, HW_ERROR_INVALID_DATA), HW_ERROR_INVALID_DATA,
-              "the call is not a D-Bus message that GDBus can read");
+      HwError code = error->domain == HW_ERROR ? (HwError) error->code : HW_ERROR_INVALID_DATA;
+
+      /* An error of GDBus may quote the whole message. */
+      refuse (peer, report_dropped (peer, call, code), code,
+              error->domain == HW_ERROR ? error->message : "GDBus cannot read the call");
       return;
     }
-  detail = g_strdup_printf ("%u calls (%zu bytes) of connection %s are already queued",
-                            queue->blobs.length, queue->bytes, peer->name);
+  detail = g_strdup_printf ("the backlog of connection %s is full with %u calls (%zu bytes); the "
+                            "limit is %d bytes, or less while others have many",
+                            peer->name, queue->blobs.length, queue->bytes, HW_DBUS_BACKLOG_BYTES);
   hw_security_monitor_add_limit (peer->peers->security, HW_SECURITY_QUOTA_EXCEEDED,
                                  peer->caller.uid, principal != NULL ? principal->name : NULL, NULL,
                                  detail, hw_clock_now ());
@@ -609,6 +612,8 @@ on_credentials (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer
   peer->is_leaving |= g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER);
   if (peer->is_leaving)
     identify_ended (peer);
+  else if (hw_dbus_connection_is_closed (peer->peers->connection))
+    drop_held (peer);
   release (peer);
   if (hw_dbus_queue_is_empty (&peer->queue))
     on_drained (&peer->queue);

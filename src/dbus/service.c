@@ -43,6 +43,7 @@ struct _HwDBusService
 
   HwDBusDoor *door; /* owned */
   Manager *manager; /* owned */
+  gint64 quiet_us;  /* until when the journal hears of no further flood */
 };
 
 G_DEFINE_FINAL_TYPE (HwDBusService, hw_dbus_service, G_TYPE_OBJECT)
@@ -447,10 +448,17 @@ void
 hw_dbus_service_tick (HwDBusService *self)
 {
   HwStats *stats = self->door->engine->stats;
-  const HwDBusPeer *peer = stats != NULL ? hw_dbus_peers_find_flooder (self->door->peers) : NULL;
+  const HwDBusPeer *peer = hw_dbus_peers_find_flooder (self->door->peers);
 
-  if (peer != NULL)
+  if (peer == NULL || peer->caller.principal == NULL)
+    return;
+  if (stats != NULL)
     hw_stats_note_backlog (stats, peer->caller.principal, peer->queue.blobs.length);
+  if (g_get_monotonic_time () < self->quiet_us)
+    return;
+  self->quiet_us = g_get_monotonic_time () + G_TIME_SPAN_MINUTE;
+  g_message ("%s floods D-Bus: %u calls of its connection %s are waiting",
+             peer->caller.principal->name, peer->queue.blobs.length, peer->name);
 }
 
 void

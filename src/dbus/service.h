@@ -65,7 +65,7 @@ gboolean hw_dbus_service_has_calls (HwDBusService *self);
 /* Whether calls wait for nothing but their turn. */
 gboolean hw_dbus_service_has_backlog (HwDBusService *self);
 
-/* Before each tick of the engine: tells it who floods the connection. */
+/* Before each tick of the engine: tells it and the journal who floods the connection. */
 void hw_dbus_service_tick (HwDBusService *self);
 
 /* From now on, calls that begin something new get Unavailable. Pending calls of Receive() and

@@ -25,7 +25,7 @@
 #define FLIGHT_BYTES (WINDOW_BYTES / 4)
 /* A flight takes at most this fraction of a bus that refuses events when it is full. */
 #define FLIGHTS_PER_QUEUE 16
-/* A flight leaves half of the burst of its user to calls for so long, or they could starve it. */
+/* A flight leaves half of the burst of its user to calls for at most so long. */
 #define YIELD_US (2 * G_TIME_SPAN_SECOND)
 /* A larger input that is mostly empty gives its memory back, at most once in TRIM_US. */
 #define IDLE_INPUT_BYTES 4096

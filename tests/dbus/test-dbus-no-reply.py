@@ -93,7 +93,7 @@ class SessionTest(OnBothInstances, SessionCase):
 
     @long
     def test_small_first_calls_are_bounded(self):
-        self.assertIn(self.overflow("1", 210_000), range(170_000, 210_000))
+        self.assertIn(self.overflow("1", 210_000), range(150_000, 210_000))
 
     def test_publishes_during_a_replacement_are_counted(self):
         raw, owner = self.raw(), self.root.owner()

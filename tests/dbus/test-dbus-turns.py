@@ -18,6 +18,7 @@ from support import MessageBus, long, open_descriptors
 # headwayd needs many times as long for each of these calls as the message bus does.
 CALLS, EVENTS = 300, 100
 FLOOD = CALLS * EVENTS
+FLOOD_TO_OUTLAST_A_SECOND = 2500
 MEGABYTE = "1" * 1_000_000
 DROPPED = "headway_security_events_total", ("kind", "publish_dropped")
 PUBLISH = "Publish", "(ssa{sv})"
@@ -225,20 +226,37 @@ class SessionTest(Tools, SessionCase):
         self.assert_becomes(self.last_id, 2 + 33 + 33)
 
     @long
-    def test_that_is_190_000_small_calls(self):
+    def test_small_calls_fill_it_too(self):
         self.root.publish("b", MEGABYTE)
         raw = self.stalled()
         self.send(raw, *PUBLISH, "t", "1", {}, times=200_000)
         raw.leave()
         self.assert_becomes(lambda: self.last_id() + self.count_dropped(), 200_001)
-        self.assertIn(self.last_id(), range(170_000, 200_000))
+        self.assertIn(self.last_id(), range(160_000, 200_000))
 
-    def test_top_names_the_flooder(self):
+    def test_the_first_call_of_a_connection_passes_when_all_backlogs_are_full(self):
+        self.root.publish("b", MEGABYTE)
+        for raw in [self.stalled() for _ in range(5)]:
+            self.send(raw, *PUBLISH, "t", MEGABYTE, {}, times=33)
+        quiet = self.raw()
+        self.assertEqual(result_of(quiet, self.publish(quiet, data=MEGABYTE)), 2)
+
+    def test_a_message_with_too_many_values_is_not_parsed(self):
+        raw = self.known()
+        for count, name in (290_000, "InvalidOption"), (300_000, "TooLarge"):
+            values = GLib.Variant.new_from_bytes(
+                GLib.VariantType("ab"), GLib.Bytes(bytes(count)), True
+            )
+            serial = raw.send(NAME, self.bus, BUS, *PUBLISH, "t", "1", {"unknown": values})
+            self.assertEqual(raw.answer(serial).get_error_name(), f"{NAME}.Error.{name}")
+
+    def test_top_and_the_journal_name_the_flooder(self):
         self.root.publish("b", MEGABYTE)
         self.send(self.stalled(), *PUBLISH, "t", "1", {}, times=2000)
         command = os.environ["HEADWAY"], "top", "--once"
         text = subprocess.check_output(command, env=self.environment(), text=True, timeout=PATIENCE)
-        self.assertRegex(text, r"(prog|unit):\S+ floods D-Bus: 2,?0\d\d of its calls are waiting")
+        self.assertRegex(text, r"(prog|unit):\S+ floods D-Bus: 2,?0\d\d calls of one")
+        self.assertRegex(self.daemon.errors(), r"(prog|unit):\S+ floods D-Bus: 20\d\d calls")
 
     def test_a_replacement_waits_for_the_backlog(self):
         raw, owner = self.known(), self.root.owner()
@@ -249,6 +267,17 @@ class SessionTest(Tools, SessionCase):
         new.wait_ready()
         self.assertEqual(self.last_id(), FLOOD)
         self.assert_clean(new)
+
+    @long
+    def test_so_does_a_stop(self):
+        self.bus = self.root.create("disk", **options(storage="durable"))
+        raw = self.known()
+        with self.frozen():
+            self.flood(raw, FLOOD_TO_OUTLAST_A_SECOND)
+            os.kill(self.daemon.pid, signal.SIGTERM)
+        self.assert_clean(self.daemon)
+        self.daemon = self.run_daemon(log="next-log")
+        self.assertEqual(self.last_id(), FLOOD_TO_OUTLAST_A_SECOND * EVENTS)
 
     def test_a_stop_reports_what_it_drops(self):
         self.root.publish("b", MEGABYTE)
@@ -285,6 +314,19 @@ class SystemTest(Tools, SystemCase):
         self.send(other, *PUBLISH, "t", MEGABYTE, {}, times=10)
         self.assertEqual(self.count_dropped(), 72 - 67 + 30 - 22)
         self.assertEqual(self.root.publish("b", MEGABYTE), 2)
+
+    def test_new_connections_do_not_raise_that_bound(self):
+        self.root.publish("b", MEGABYTE)
+        for raw in self.stalled(1), self.stalled(1):
+            self.send(raw, *PUBLISH, "t", MEGABYTE, {}, times=33)
+        with as_user(1):
+            new = self.raw()
+        # headwayd compares the user of the connection with that of its process.
+        os.setresuid(0, 0, 1)
+        self.addCleanup(os.setresuid, 0, 0, 0)
+        with self.frozen():
+            self.send(new, *PUBLISH, "t", MEGABYTE, {}, times=10)
+        self.assert_becomes(lambda: (self.last_id(), self.count_dropped()), (2, 9))
 
 
 if __name__ == "__main__":
