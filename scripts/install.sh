@@ -6,6 +6,8 @@
 # Installs from the folder BUILD, or removes all that was ever installed from it to the same DESTDIR and prefix. Meson's
 # own log is not enough for that, because each installation replaces it, including those of the tests.
 set -euo pipefail
+# glib-compile-schemas rewrites a file that every program in the prefix must be able to read.
+umask 022
 
 fail()
 {
@@ -52,10 +54,10 @@ register_library()
         echo "install: for Python and GJS, add ${typelib%/*} to GI_TYPELIB_PATH, and ${typelib%/*/*} to LD_LIBRARY_PATH"
 }
 
-# The policy for the system bus names the user "headway", and the bus warns at each boot while that is missing.
+# The policy for the system bus names the user "headway", and the bus reads it as soon as it is installed.
 create_user()
 {
-    [[ $EUID -eq 0 && ($place == /usr || $place == /usr/local) ]] || return 0
+    [[ -z ${DESTDIR:-} && $EUID -eq 0 && ($place == /usr || $place == /usr/local) ]] || return 0
     getent passwd headway > /dev/null || systemd-sysusers - < "$(dirname "$0")/../data/systemd/headway.sysusers.conf" ||
         echo 'install: create the system user "headway", which the policy for the system bus names'
 }
@@ -76,6 +78,7 @@ install_files()
     find_record "$(configured_prefix)"
     rm -f "$log"
     [[ " $* " == *" --no-rebuild "* ]] || build_installed_targets
+    create_user
     meson install -C "$build" --no-rebuild "$@" || status=$?
     if [[ -f $log ]]; then
         # An earlier installation may have files that this one lacks. The reverse order puts files before their folders.
@@ -84,7 +87,6 @@ install_files()
     fi
     [[ $status -eq 0 && -z ${DESTDIR:-} ]] || return "$status"
     register_library "$log"
-    create_user
     print_next_step
 }
 

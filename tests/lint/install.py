@@ -86,6 +86,13 @@ def uninstall(out, source, build, folder, prefix):
     out.check('uninstalling fails where nothing is installed', [' '.join(settings) for settings in accepted])
     out.check('uninstalling leaves other installations alone', sorted(installed ^ below(folder, prefix)))
 
+    with tempfile.TemporaryDirectory() as stage:
+        schemas = f'{stage}{prefix}/share/glib-2.0/schemas'
+        script = ('umask 027; "$0" "$1" --no-rebuild && cd "$2" && glib-compile-schemas . && '
+                  'echo \'<schemalist><schema id="a.b"/></schemalist>\' > a.b.gschema.xml && "$0" --uninstall "$1"')
+        done = run('env', f'DESTDIR={stage}', 'sh', '-c', script, os.path.abspath(f'{source}/scripts/install.sh'), os.path.abspath(build), schemas)
+        out.check('the schemas of others stay readable', [] if done and os.stat(f'{schemas}/gschemas.compiled').st_mode & 4 else [schemas])
+
     # An installation without DESTDIR compiles the schema.
     with open(f'{folder}{prefix}/bin/foreign', 'w', encoding='utf-8'):
         done = (run('glib-compile-schemas', f'{folder}{prefix}/share/glib-2.0/schemas')
