@@ -132,6 +132,10 @@ def launch(program: Program) -> subprocess.Popen[bytes]:
         **os.environ,
         **program.env,
     }
+    # The command would find the developer's own headwayd there whenever that of a test is stopped.
+    if env.get("XDG_RUNTIME_DIR") == f"/run/user/{os.getuid()}":
+        env["XDG_RUNTIME_DIR"] += "/headway-tests"
+        os.makedirs(env["XDG_RUNTIME_DIR"], mode=0o700, exist_ok=True)
     command = [*program.command, *([f"--seed={program.seed}"] if program.seed else [])]
     if program.case.startswith("/"):
         command += ["-p", program.case]

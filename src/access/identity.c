@@ -2,8 +2,8 @@
 /* Each connection is inspected once. A worker thread inspects the process while its first
  * request waits, so the main loop never waits for `/proc`. A pidfd, or the start time, pins the
  * process. If it has already exited (but see decision 90), or connects to the Unix socket and
- * hides its root directory, it might be sandboxed, so its calls are refused, counted and logged.
- * */
+ * hides a root directory that is not ours, it might be sandboxed, so its calls are refused, counted
+ * and logged. */
 #include "config.h"
 
 #include "access/identity.h"
@@ -28,6 +28,9 @@
 #ifndef SO_PEERPIDFD
 #define SO_PEERPIDFD 77
 #endif
+
+/* A group with a million members fits. */
+#define GROUP_BYTES_MAX ((gsize) 64 * 1024 * 1024)
 
 /* Fields of /proc/PID/mountinfo. */
 #define MOUNT_DEVICE 2
@@ -69,26 +72,38 @@ look_for_flatpak (int directory, char **name)
   return FLATPAK_YES;
 }
 
-/* Returns: (transfer full) (nullable): the device and directory that a process has at `/`. */
+/* Returns: (transfer full) (nullable): the device and directory of each mount that a process has at
+ * `/`. It may see any of them, although a later mount usually covers an earlier one. */
 static char *
 read_root_mount (int directory, const char *name)
 {
-  g_autoptr (GString) text = hw_proc_read_file (directory, name);
+  g_autoptr (GString) text = hw_proc_read_whole_file (directory, name);
   g_auto (GStrv) lines = g_strsplit (text != NULL ? text->str : "", "\n", -1);
-  char *found = NULL;
+  g_autoptr (GString) found = g_string_new (NULL);
 
-  /* A later mount covers an earlier one. */
   for (guint i = 0; lines[i] != NULL; i++)
     {
       g_auto (GStrv) fields = g_strsplit (lines[i], " ", MOUNT_POINT + 2);
 
       if (g_strv_length (fields) > MOUNT_POINT + 1 && g_str_equal (fields[MOUNT_POINT], "/"))
-        {
-          g_free (found);
-          found = g_strconcat (fields[MOUNT_DEVICE], " ", fields[MOUNT_ROOT], NULL);
-        }
+        g_string_append_printf (found, "%s %s\n", fields[MOUNT_DEVICE], fields[MOUNT_ROOT]);
     }
-  return found;
+  return found->len > 0 ? g_strdup (found->str) : NULL;
+}
+
+static gboolean
+has_own_root (int directory)
+{
+  g_autofree char *root = read_root_mount (directory, "mountinfo");
+  g_autofree char *own_root = read_root_mount (AT_FDCWD, "/proc/self/mountinfo");
+
+  return root != NULL && g_strcmp0 (root, own_root) == 0;
+}
+
+static gboolean
+is_missing (const char *path)
+{
+  return access (path, F_OK) < 0 && errno == ENOENT;
 }
 
 /* A confined snap has its base snap as its root directory, and an enforcing profile where there is
@@ -96,13 +111,11 @@ read_root_mount (int directory, const char *name)
 static gboolean
 is_classic_snap (int directory)
 {
-  g_autofree char *root = read_root_mount (directory, "mountinfo");
-  g_autofree char *own_root = read_root_mount (AT_FDCWD, "/proc/self/mountinfo");
   g_autoptr (GString) label = hw_proc_read_file (directory, "attr/current");
 
   if (label == NULL ? !hw_proc_is_hidden (errno) : strstr (label->str, "(enforce)") != NULL)
     return FALSE;
-  return root != NULL && g_strcmp0 (root, own_root) == 0;
+  return has_own_root (directory);
 }
 
 /* Returns: (transfer full) (nullable): the principal of a snap or of a system unit. @is_snap:
@@ -138,6 +151,17 @@ read_unit (int directory, gboolean is_session, gboolean *is_snap)
 
 /* --- One process ---------------------------------------------------------------------------- */
 
+/* cron and at leave the jobs of all users in their own unit. */
+static gboolean
+is_own_job (const char *unit, const HwProcess *process)
+{
+  static const char *const units[] = { "unit:anacron.service", "unit:atd.service",
+                                       "unit:cron.service",    "unit:crond.service",
+                                       "unit:cronie.service",  NULL };
+
+  return process->uid == getuid () && g_strv_contains (units, unit);
+}
+
 static char *
 read_name (
   int directory, const HwProcess *process, gboolean is_session, const char *own_unit, char **file)
@@ -146,13 +170,16 @@ read_name (
   gboolean is_snap;
   Flatpak flatpak = is_session ? look_for_flatpak (directory, &name) : FLATPAK_NO;
 
-  /* A session instance may not look at processes of root, which are in no sandbox. */
+  /* A session instance may not look at processes of root, which are in no sandbox. The kernel also
+   * hides the root of a process that has changed its group or has capabilities. */
   if (flatpak == FLATPAK_YES ||
-      (flatpak == FLATPAK_HIDDEN && !process->may_hide && process->uid != 0))
+      (flatpak == FLATPAK_HIDDEN && !process->may_hide && process->uid != 0 &&
+       !(has_own_root (directory) && is_missing ("/.flatpak-info"))))
     return g_steal_pointer (&name);
 
   name = read_unit (directory, is_session, &is_snap);
-  if (is_snap || (name != NULL && (!is_session || g_strcmp0 (name, own_unit) != 0)))
+  if (is_snap || (name != NULL && (!is_session || (g_strcmp0 (name, own_unit) != 0 &&
+                                                   !is_own_job (name, process)))))
     return g_steal_pointer (&name);
   g_clear_pointer (&name, g_free);
   if (is_session)
@@ -181,6 +208,24 @@ add_user (GPtrArray *names, guint32 uid)
     g_ptr_array_add (names, g_strconcat ("user:", found->pw_name, NULL));
 }
 
+/* The buffer has to hold all members, also those of the groups before it in /etc/group. */
+static void
+add_group (GPtrArray *names, gid_t id)
+{
+  int result = ERANGE;
+
+  for (gsize size = 16384; result == ERANGE && size <= GROUP_BYTES_MAX; size *= 4)
+    {
+      g_autofree char *text = g_malloc (size);
+      struct group group;
+      struct group *found = NULL;
+
+      result = getgrgid_r (id, &group, text, size, &found);
+      if (result == 0 && found != NULL)
+        g_ptr_array_add (names, g_strconcat ("group:", found->gr_name, NULL));
+    }
+}
+
 /* Adds the groups that the process has, whatever the table of groups says now. */
 static void
 add_groups (GPtrArray *names, int directory)
@@ -197,17 +242,8 @@ add_groups (GPtrArray *names, int directory)
   line = g_strconcat (own, " ", others, NULL);
   numbers = g_strsplit (line, " ", -1);
   for (guint i = 0; numbers[i] != NULL; i++)
-    {
-      struct group group;
-      struct group *found = NULL;
-      char text[16384];
-
-      if (*numbers[i] != '\0' &&
-          getgrgid_r ((gid_t) g_ascii_strtoull (numbers[i], NULL, 10), &group, text, sizeof text,
-                      &found) == 0 &&
-          found != NULL)
-        g_ptr_array_add (names, g_strconcat ("group:", found->gr_name, NULL));
-    }
+    if (*numbers[i] != '\0')
+      add_group (names, (gid_t) g_ascii_strtoull (numbers[i], NULL, 10));
 }
 
 /* @name: (transfer full) (nullable). @directory: -1: nobody may look at the process. */
@@ -338,12 +374,6 @@ search_free (gpointer data)
     close (self->process.fd);
   g_free (self->file);
   g_free (self);
-}
-
-static gboolean
-is_missing (const char *path)
-{
-  return access (path, F_OK) < 0 && errno == ENOENT;
 }
 
 /* Returns: (transfer full) (nullable): NULL if it may have been a sandboxed application. */

@@ -4,7 +4,9 @@
 #include "access/key-files.h"
 
 #include "access/secret.h"
+#include "base/token.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,6 +23,31 @@ is_same_file (const char *path, const char *other_path)
          (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
 }
 
+/* GLib has no error code for a quota, so the cause is inferred. */
+gboolean
+hw_key_files_excuse (const char *path, const char *consequence, GError **error)
+{
+  g_autofree char *folder = g_path_get_dirname (path);
+
+  if (access (path, F_OK) == 0 || errno != ENOENT || access (folder, W_OK) < 0)
+    return FALSE;
+  g_warning ("%s is not stored, and %s: %s", path, consequence, (*error)->message);
+  g_clear_error (error);
+  return TRUE;
+}
+
+/* @initial: (nullable). Returns: (transfer full) (nullable). */
+static char *
+ensure_key (const char *path, const char *initial, GError **error)
+{
+  char *key = hw_secret_ensure (path, initial, error);
+
+  if (key == NULL && initial == NULL &&
+      hw_key_files_excuse (path, "tickets will not outlast a restart or a reload", error))
+    return hw_token_generate ();
+  return key;
+}
+
 gboolean
 hw_key_files_read (HwTokens *tokens,
                    const char *runtime_dir,
@@ -35,8 +62,8 @@ hw_key_files_read (HwTokens *tokens,
   g_autofree char *old_path = g_build_filename (runtime_dir, KEY_FILE, NULL);
   g_autofree char *old = hw_secret_read (old_path, NULL);
   g_autofree char *key =
-    key_file != NULL ? hw_secret_read (key_file, error) : hw_secret_ensure (path, old, error);
-  g_autofree char *page_key = key != NULL ? hw_secret_ensure (page_path, old, error) : NULL;
+    key_file != NULL ? hw_secret_read (key_file, error) : ensure_key (path, old, error);
+  g_autofree char *page_key = key != NULL ? ensure_key (page_path, old, error) : NULL;
 
   if (page_key == NULL)
     return FALSE;

@@ -12,7 +12,8 @@
 #include <unistd.h>
 
 /* Bytes that are read of one file. */
-#define FILE_MAX ((gsize) 64 * 1024)
+#define FILE_MAX       ((gsize) 64 * 1024)
+#define WHOLE_FILE_MAX ((gsize) 4 * 1024 * 1024)
 
 /* Linux starts no program with a larger environment. */
 #define ENVIRONMENT_MAX ((gssize) 6 * 1024 * 1024)
@@ -20,8 +21,9 @@
 /* Bytes that the name of a program keeps in a principal. */
 #define NAME_BYTES G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._:@-"
 
-GString *
-hw_proc_read_file (int directory, const char *name)
+/* @is_whole: (out). */
+static GString *
+read_file (int directory, const char *name, gsize max, gboolean *is_whole)
 {
   g_autoptr (GString) text = NULL;
   struct stat status;
@@ -37,15 +39,31 @@ hw_proc_read_file (int directory, const char *name)
       return NULL;
     }
   text = g_string_sized_new (1024);
-  while (n > 0 && text->len < FILE_MAX)
+  while (n > 0 && text->len < max)
     {
       char bytes[4096];
 
-      n = read (fd, bytes, MIN (sizeof bytes, FILE_MAX - text->len));
+      n = read (fd, bytes, MIN (sizeof bytes, max - text->len));
       g_string_append_len (text, bytes, MAX (n, 0));
     }
   close (fd);
+  *is_whole = n == 0;
   return g_steal_pointer (&text);
+}
+
+GString *
+hw_proc_read_file (int directory, const char *name)
+{
+  return read_file (directory, name, FILE_MAX, &(gboolean){ FALSE });
+}
+
+GString *
+hw_proc_read_whole_file (int directory, const char *name)
+{
+  gboolean is_whole = FALSE;
+  g_autoptr (GString) text = read_file (directory, name, WHOLE_FILE_MAX, &is_whole);
+
+  return is_whole ? g_steal_pointer (&text) : NULL;
 }
 
 gboolean
@@ -86,7 +104,9 @@ hw_proc_read_cgroup (int directory)
     {
       const char *controllers = strchr (lines[i], ':');
 
-      if (controllers != NULL && g_str_has_prefix (controllers, ":name=systemd:"))
+      /* A container tool may have mounted this hierarchy although systemd does not use it. */
+      if (controllers != NULL && g_str_has_prefix (controllers, ":name=systemd:") &&
+          (strstr (controllers, ".service") != NULL || strstr (controllers, ".scope") != NULL))
         return g_strdup (controllers + strlen (":name=systemd:"));
       if (g_str_has_prefix (lines[i], "0::"))
         found = lines[i] + strlen ("0::");

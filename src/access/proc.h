@@ -14,6 +14,8 @@ G_BEGIN_DECLS
 /* Returns: (transfer full) (nullable): at most 64 KiB of a regular file; NULL with errno.
  */
 GString *hw_proc_read_file (int directory, const char *name);
+/* Returns: (transfer full) (nullable): NULL unless all of it was read, up to 4 MiB. */
+GString *hw_proc_read_whole_file (int directory, const char *name);
 
 /* The machine may hide the processes of other users. Other errors, such as too many open files, say
  * nothing about a process. */

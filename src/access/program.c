@@ -309,6 +309,22 @@ open_runner (int directory)
   return fd;
 }
 
+/* Whether a process starts commands for a person. Such a one belongs to root, so only its title can
+ * be read, such as `sshd: alice@pts/3` or `/usr/sbin/CRON`. */
+static gboolean
+is_launcher (int directory)
+{
+  static const char *const launchers[] = { "anacron", "atd",          "cron", "crond",
+                                           "sshd",    "sshd-session", NULL };
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *title = g_ascii_strdown (arguments[0] != NULL ? arguments[0] : "", -1);
+  g_autofree char *name = NULL;
+
+  title[strcspn (title, ": ")] = '\0';
+  name = g_path_get_basename (title);
+  return g_strv_contains (launchers, name);
+}
+
 static gboolean
 is_user_manager (int directory)
 {
@@ -344,7 +360,7 @@ read_runner (int directory)
     return runner;
   if (is_user_manager (fd))
     runner.name = read_user_unit (directory);
-  if (runner.name == NULL)
+  if (runner.name == NULL && !is_launcher (fd))
     runner = read_program (fd);
   close (fd);
   return runner;

@@ -2,6 +2,7 @@
 # JSON, errors, limits and names, for all folders.
 base_lib = static_library('headway-base', files(
     'cron.c',
+    'dconf.c',
     'error.c',
     'fields-json.c',
     'fields.c',
@@ -15,6 +16,7 @@ base_lib = static_library('headway-base', files(
     'position.c',
     'program.c',
     'random.c',
+    'serving.c',
     'tasks.c',
     'text.c',
     'token.c',

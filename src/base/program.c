@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glib/gi18n.h>
+#include <langinfo.h>
 #include <locale.h>
+#include <string.h>
 #include <unistd.h>
 
 static void
@@ -30,6 +32,9 @@ hw_program_begin (const char *name)
 {
   open_standard_files ();
   setlocale (LC_ALL, "");
+  /* cron and sudo set no locale, and GOption would then refuse all text outside ASCII. */
+  if (strcmp (nl_langinfo (CODESET), "ANSI_X3.4-1968") == 0)
+    setlocale (LC_CTYPE, "C.UTF-8");
   bindtextdomain (GETTEXT_PACKAGE, LOCALEDIR);
   bind_textdomain_codeset (GETTEXT_PACKAGE, "UTF-8");
   textdomain (GETTEXT_PACKAGE);

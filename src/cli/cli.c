@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/timestamp.h"
 #include "base/zone.h"
+#include "cli/discovery.h"
 
 #include <errno.h>
 #include <glib/gi18n.h>
@@ -197,45 +198,6 @@ apply_address_variable (HwCli *cli, const HwCliSyntax *syntax, GError **error)
                              "http+unix:/PATH, session, system or a D-Bus address"),
                           address);
   return TRUE;
-}
-
-/* cron and ssh start a command without the variables of the user's session. */
-void
-hw_cli_find_session (HwCli *cli, gboolean needs_dbus)
-{
-  const char *variable = g_getenv ("XDG_RUNTIME_DIR");
-  g_autofree char *folder = variable != NULL && *variable != '\0'
-                              ? g_strdup (variable)
-                              : g_strdup_printf ("/run/user/%u", (guint) geteuid ());
-  g_autofree char *bus = g_build_filename (folder, "bus", NULL);
-  g_autofree char *http = g_build_filename (folder, "headway", "http.sock", NULL);
-  g_autofree char *escaped = NULL;
-
-  g_clear_pointer (&cli->missing_bus, g_free);
-  if (cli->use_system || cli->bus_address != NULL || cli->http_url != NULL ||
-      g_getenv ("DBUS_SESSION_BUS_ADDRESS") != NULL)
-    return;
-  if (g_file_test (bus, G_FILE_TEST_EXISTS))
-    {
-      escaped = g_dbus_address_escape_value (bus);
-      cli->bus_address = g_strconcat ("unix:path=", escaped, NULL);
-      return;
-    }
-  /* Without the variable, headwayd uses the directory that GLib falls back to. */
-  if (!g_file_test (http, G_FILE_TEST_EXISTS))
-    {
-      g_free (http);
-      http = g_build_filename (g_get_user_runtime_dir (), "headway", "http.sock", NULL);
-    }
-  if (!cli->use_session && !needs_dbus && g_file_test (http, G_FILE_TEST_EXISTS))
-    {
-      escaped = g_uri_escape_string (http, "/", FALSE);
-      cli->http_url = g_strconcat ("unix:", escaped, NULL);
-      return;
-    }
-  /* With a display, GLib can still find a message bus through dbus-launch. */
-  if (g_getenv ("DISPLAY") == NULL)
-    cli->missing_bus = g_steal_pointer (&bus);
 }
 
 static gboolean

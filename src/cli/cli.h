@@ -61,8 +61,6 @@ typedef struct
   HeadwayClient *client;   /* owned, nullable */
 } HwCli;
 
-/* Looks for the user's message bus or socket unless an address is known, and sets `missing_bus`. */
-void hw_cli_find_session (HwCli *cli, gboolean needs_dbus);
 /* Returns: (transfer none): the client for the headwayd that the options name. */
 HeadwayClient *hw_cli_get_client (HwCli *cli);
 /* Calls an administrative method; see headway_client_call_manager(). */

@@ -2,12 +2,14 @@
 /* `headway`: finds the command in a table, where each new command needs a line. */
 #include "config.h"
 
+#include "base/dconf.h"
 #include "base/program.h"
 #include "cli/bridge/bridge.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
 #include <signal.h>
+#include <unistd.h>
 
 typedef struct
 {
@@ -215,6 +217,25 @@ show_help (HwCli *cli, char **argv)
   return command != NULL ? command->run (cli, arguments) : refuse_command (words[0]);
 }
 
+static void
+explain_missing_session (const HwCli *cli)
+{
+  const char *caller = g_getenv ("SUDO_USER");
+
+  if (caller != NULL && geteuid () == 0)
+    {
+      hw_cli_say (_ ("under sudo, the command looks for the instance of root; use --system for the "
+                     "system instance, or \"sudo -u %s headway\" for that of the user"),
+                  caller);
+      return;
+    }
+  hw_cli_say (_ ("DBUS_SESSION_BUS_ADDRESS is not set and %s does not exist; set the variable, use "
+                 "--system or --http, or keep a session running with \"loginctl enable-linger\""),
+              cli->missing_bus);
+  hw_cli_say (_ ("without D-Bus, start \"headwayd --no-dbus\", and set HEADWAY_ADDRESS if its "
+                 "socket is in another place"));
+}
+
 static int
 run (HwCli *cli, char ***argv)
 {
@@ -237,14 +258,7 @@ run (HwCli *cli, char ***argv)
     return refuse_command ((*argv)[0]);
   status = command->run (cli, *argv);
   if (status == HW_CLI_EXIT_FAILED && cli->missing_bus != NULL)
-    {
-      hw_cli_say (
-        _ ("DBUS_SESSION_BUS_ADDRESS is not set and %s does not exist; set the variable, use "
-           "--system or --http, or keep a session running with \"loginctl enable-linger\""),
-        cli->missing_bus);
-      hw_cli_say (_ ("without D-Bus, start \"headwayd --no-dbus\", and set HEADWAY_ADDRESS if its "
-                     "socket is in another place"));
-    }
+    explain_missing_session (cli);
   return status;
 }
 
@@ -260,6 +274,8 @@ main (int argc, char **argv)
   g_auto (GStrv) arguments = g_strdupv (argv);
 
   hw_program_begin ("headway");
+  hw_dconf_outlive_message_bus (G_TYPE_DBUS_CONNECTION);
+  g_log_set_writer_func (hw_dconf_write_log, NULL, NULL);
   /* The command gives the same advice in terms of its options. */
   g_log_set_handler ("Headway-Advice", G_LOG_LEVEL_MESSAGE, drop_message, NULL);
   /* A reader that leaves is an error of the write, not the death of the program. */

@@ -14,6 +14,7 @@ cli_lib = static_library('headway-cli', bridge_sources, cli_jobs_sources, run_so
     'create.c',
     'cursor-file.c',
     'dbus.c',
+    'discovery.c',
     'get.c',
     'handle.c',
     'id-ranges.c',

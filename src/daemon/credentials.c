@@ -6,8 +6,12 @@
 #include "access/key-files.h"
 #include "access/secret.h"
 #include "access/tokens.h"
+#include "base/token.h"
 #include "daemon/settings-watch.h"
 #include "http/listener.h"
+
+#include <errno.h>
+#include <sys/stat.h>
 
 struct _HwCredentials
 {
@@ -15,6 +19,7 @@ struct _HwCredentials
   HwHttpSettings *http;           /* borrowed, outlives self */
   char *token_file;               /* owned, nullable: clients need no token */
   HwSettingsWatch *token_watch;   /* owned, nullable: of `token_file` */
+  gboolean has_told_of_token;     /* that it cannot be stored */
 };
 
 static HwTlsIdentity *
@@ -122,7 +127,7 @@ reload_token (gpointer self)
 {
   g_autoptr (GError) error = NULL;
 
-  if (!read_token (self, &error))
+  if (!hw_credentials_lack_token (self) && !read_token (self, &error))
     g_warning ("cannot reload the token file, the previous token remains valid: %s",
                error->message);
 }
@@ -147,7 +152,11 @@ hw_credentials_new (const HwDaemonOptions *options,
                        ? g_canonicalize_filename (options->token_file, NULL)
                        : g_build_filename (options->runtime_dir, "token", NULL);
   self->token_watch = hw_settings_watch_new (self->token_file, reload_token, self);
-  if (!read_keys (self, settings, error) || !read_token (self, error))
+  if (!read_keys (self, settings, error) ||
+      (!read_token (self, error) &&
+       !(options->token_file == NULL &&
+         hw_key_files_excuse (self->token_file, "TCP clients need a named token until it is",
+                              error))))
     return NULL;
   http->token_file = self->token_file;
   return g_steal_pointer (&self);
@@ -177,4 +186,35 @@ hw_credentials_reload (HwCredentials *self, const HwSettings *settings)
     g_warning ("cannot reload the ticket key, the previous one remains in use: %s", error->message);
   /* The watch does not see a change behind a symbolic link. */
   reload_token (self);
+}
+
+gboolean
+hw_credentials_lack_token (HwCredentials *self)
+{
+  struct stat status;
+
+  return self->token_file != NULL && self->options->token_file == NULL &&
+         lstat (self->token_file, &status) < 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
+void
+hw_credentials_renew_token (HwCredentials *self)
+{
+  g_autoptr (GError) error = NULL;
+  g_autofree char *unknown = hw_token_generate ();
+
+  if (!read_token (self, &error))
+    {
+      /* Whoever has removed the file counts on the end of its token. */
+      hw_tokens_set_own (self->http->tokens, unknown);
+      if (!self->has_told_of_token)
+        g_warning ("TCP clients need a named token until the token file can be created: %s",
+                   error->message);
+      self->has_told_of_token = TRUE;
+      return;
+    }
+  self->has_told_of_token = FALSE;
+  /* Its folder may be a new one. */
+  hw_settings_watch_free (self->token_watch);
+  self->token_watch = hw_settings_watch_new (self->token_file, reload_token, self);
 }

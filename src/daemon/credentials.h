@@ -32,6 +32,11 @@ void hw_credentials_free (HwCredentials *self);
 /* A file that has become unusable gets a warning, and its previous secret stays in use. */
 void hw_credentials_reload (HwCredentials *self, const HwSettings *settings);
 
+/* Whether the token file that headwayd generates is missing. */
+gboolean hw_credentials_lack_token (HwCredentials *self);
+/* Writes a new token into it, if that is possible. */
+void hw_credentials_renew_token (HwCredentials *self);
+
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwCredentials, hw_credentials_free)
 
 G_END_DECLS

@@ -6,6 +6,7 @@
 #include "access/tokens.h"
 #include "base/clock.h"
 #include "base/names.h"
+#include "base/serving.h"
 #include "cluster/postgresql.h"
 #include "daemon/credentials.h"
 #include "daemon/journal.h"
@@ -83,20 +84,23 @@ struct _HwDaemon
   HwHttpServer *http;              /* owned, nullable: --no-http */
   HwHttpSettings http_settings;    /* its strings are owned */
   HwDBusConnection *connection;    /* owned, nullable: --no-dbus */
+  char *bus_address;               /* owned, nullable: the same */
   HwDBusService *service;          /* owned, nullable: the same */
   HwObjectNumbers *numbers;        /* owned, nullable: the same */
   HwNameHolder *holder;            /* owned, nullable: while --replace takes over */
   GMainLoop *loop;                 /* owned */
   HwTrimmer trimmer;
   guint tick_id;
+  int mark; /* owned: see base/serving.h; -1: none */
   gint64 idle_since_us;
   guint64 n_uses;    /* count_uses() at that time */
   gint64 leave_us;   /* when headwayd gave up its name; 0: not yet */
   gint64 backlog_us; /* until when that time may be put off */
   gint64 stop_us;    /* when readers must have drained; 0: the daemon still serves */
   int status;
-  gboolean has_tcp;         /* addresses that nobody serves when headwayd has left */
-  gboolean has_no_schedule; /* when it stopped */
+  gboolean has_tcp;          /* addresses that nobody serves when headwayd has left */
+  gboolean has_bound_socket; /* systemd has not passed it */
+  gboolean has_no_schedule;  /* when it stopped */
   gboolean has_name;
   gboolean has_lost_name; /* to another instance */
 };
@@ -138,6 +142,7 @@ hw_daemon_finalize (GObject *object)
   HwDaemon *self = HW_DAEMON (object);
 
   g_main_loop_unref (self->loop);
+  g_free (self->bus_address);
   G_OBJECT_CLASS (hw_daemon_parent_class)->finalize (object);
 }
 
@@ -154,6 +159,7 @@ static void
 hw_daemon_init (HwDaemon *self)
 {
   self->loop = g_main_loop_new (NULL, FALSE);
+  self->mark = -1;
   hw_http_settings_init (&self->http_settings);
 }
 
@@ -310,6 +316,51 @@ check_left (HwDaemon *self, HwInstant now)
     shut_down (self);
 }
 
+/* --- The runtime directory ------------------------------------------------------------------ */
+
+/* Returns: FALSE with errno. */
+static gboolean
+create_runtime_dir (HwDaemon *self)
+{
+  int mode = self->options->is_system ? 0755 : 0700;
+
+  return g_mkdir_with_parents (self->options->runtime_dir, mode) == 0;
+}
+
+/* The command takes a marked socket for that of its user's instance. With a state directory of its
+ * own and the socket in ~/.cache, this one runs beside the instance of a login. */
+static void
+set_mark (HwDaemon *self, gboolean serves)
+{
+  gboolean is_usual = g_str_has_suffix (self->options->http_socket, "/http.sock") &&
+                      (self->options->state_parent != NULL || g_getenv ("XDG_RUNTIME_DIR") != NULL);
+
+  if (self->mark >= 0)
+    close (g_steal_fd (&self->mark));
+  if (serves && self->http != NULL && is_usual)
+    self->mark = hw_serving_mark (self->options->http_socket, self->bus_address);
+}
+
+/* Users and cleaners empty ~/.cache, and a logout removes $XDG_RUNTIME_DIR. A step that fails is
+ * tried again at the next tick. */
+static void
+repair_runtime_dir (HwDaemon *self)
+{
+  const char *path = self->options->http_socket;
+
+  if (self->has_bound_socket && access (path, F_OK) < 0 && errno == ENOENT &&
+      create_runtime_dir (self) && hw_http_server_listen_unix (self->http, path, NULL))
+    {
+      g_message ("%s was removed, and has been created again", path);
+      set_mark (self, TRUE);
+    }
+  if (self->credentials != NULL && hw_credentials_lack_token (self->credentials))
+    {
+      create_runtime_dir (self);
+      hw_credentials_renew_token (self->credentials);
+    }
+}
+
 /* --- Ticks ---------------------------------------------------------------------------------- */
 
 static void
@@ -419,6 +470,7 @@ on_tick (gpointer user_data)
     }
   hw_journal_tick (self->journal, now);
   hw_tokens_tick (self->tokens);
+  repair_runtime_dir (self);
   if (self->numbers != NULL)
     hw_object_numbers_tick (self->numbers);
   apply_descriptor_limit (self);
@@ -444,45 +496,21 @@ replace_running (HwDaemon *self, const char *message_bus, GError **error)
   return self->holder != NULL;
 }
 
-static char *
-dup_bus_address (HwDaemon *self, GError **error)
-{
-  GBusType type = self->options->is_system ? G_BUS_TYPE_SYSTEM : G_BUS_TYPE_SESSION;
-
-  if (self->options->bus_address != NULL)
-    return g_strdup (self->options->bus_address);
-  return g_dbus_address_get_for_bus_sync (type, NULL, error);
-}
-
-/* dbus-daemon does not learn that a unit has failed, and would let its callers wait for minutes. */
-static void
-refuse_waiting_calls (HwDaemon *self)
-{
-  g_autofree char *address = NULL;
-
-  if (self->options->has_dbus && hw_service_manager_is_present ())
-    address = dup_bus_address (self, NULL);
-  if (address != NULL)
-    hw_name_holder_report_invalid_settings (address, HW_DBUS_NAME);
-}
-
 static gboolean
 open_bus (HwDaemon *self, GError **error)
 {
-  g_autofree char *address = NULL;
-
   if (!self->options->has_dbus)
     return TRUE;
-  address = dup_bus_address (self, error);
-  if (address != NULL)
-    self->connection = hw_message_bus_connect (address, error);
+  self->bus_address = hw_daemon_options_dup_bus_address (self->options, error);
+  if (self->bus_address != NULL)
+    self->connection = hw_message_bus_connect (self->bus_address, error);
   if (self->connection == NULL)
     {
       g_prefix_error (error, "%s: ",
                       _ ("cannot connect to the message bus (use --no-dbus to serve only HTTP)"));
       return FALSE;
     }
-  return !self->options->may_replace || replace_running (self, address, error);
+  return !self->options->may_replace || replace_running (self, self->bus_address, error);
 }
 
 static void
@@ -503,15 +531,6 @@ restore_tokens (HwDaemon *self)
   g_hash_table_iter_init (&iter, records);
   while (g_hash_table_iter_next (&iter, &name, &record))
     hw_tokens_restore (self->tokens, name, record);
-}
-
-/* Returns: FALSE with errno. */
-static gboolean
-create_runtime_dir (HwDaemon *self)
-{
-  int mode = self->options->is_system ? 0755 : 0700;
-
-  return g_mkdir_with_parents (self->options->runtime_dir, mode) == 0;
 }
 
 /* Only HTTP cannot do without the runtime directory. */
@@ -548,11 +567,15 @@ restore_handlers (HwDaemon *self)
 static gboolean
 open_state (HwDaemon *self, GError **error)
 {
-  /* A message bus starts the next headwayd while the last one still drains its readers. */
-  gint64 wait_us = g_getenv ("DBUS_STARTER_ADDRESS") != NULL ? ACTIVATION_WAIT_US : 0;
+  gint64 wait_us = 0;
 
+  /* A message bus starts the next headwayd while the last one still drains its readers. That one
+   * no longer answers on its socket. */
   if (self->options->may_replace)
     wait_us = REPLACE_WAIT_US;
+  else if (g_getenv ("DBUS_STARTER_ADDRESS") != NULL &&
+           !hw_takeover_is_answered (self->options->http_socket))
+    wait_us = ACTIVATION_WAIT_US;
   self->store = hw_state_store_open (self->options->state_dir, wait_us, error);
   if (self->store == NULL)
     return FALSE;
@@ -667,7 +690,8 @@ open_http (HwDaemon *self, GError **error)
                                    error))
       return FALSE;
   /* Passed sockets stand for headwayd's own ones of their kind. */
-  if (!listens_at (self, "unix:") &&
+  self->has_bound_socket = !listens_at (self, "unix:");
+  if (self->has_bound_socket &&
       !hw_http_server_listen_unix (self->http, self->options->http_socket, error))
     return FALSE;
   if (!listen_on_addresses (self, error))
@@ -720,10 +744,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
   self->settings_watch = hw_settings_watch_new (self->options->settings.file, reload, self);
   self->settings = hw_settings_load (&self->options->settings, error);
   if (self->settings == NULL || !hw_preflight_check (self->options, self->settings, error))
-    {
-      refuse_waiting_calls (self);
-      return FALSE;
-    }
+    return FALSE;
   if (!open_bus (self, error) || !open_state (self, error))
     return FALSE;
   apply_settings (self);
@@ -737,7 +758,6 @@ hw_daemon_start (HwDaemon *self, GError **error)
     {
       /* The store has taken the events that the last run left, and leaves them to the next one. */
       close_store (self);
-      refuse_waiting_calls (self);
       return FALSE;
     }
   open_service (self);
@@ -775,6 +795,7 @@ print_ready_line (HwDaemon *self)
 static void
 tell_ready (HwDaemon *self)
 {
+  set_mark (self, TRUE);
   print_ready_line (self);
   hw_service_manager_notify ("READY=1");
 }
@@ -877,6 +898,7 @@ hw_daemon_stop (HwDaemon *self)
   self->leave_us = g_get_monotonic_time ();
   self->backlog_us = self->leave_us + BACKLOG_US;
   hw_service_manager_notify ("STOPPING=1");
+  set_mark (self, FALSE);
   /* Where systemd holds the socket, new connections wait there for the next headwayd. */
   if (self->http != NULL)
     hw_http_server_stop_listening (self->http);

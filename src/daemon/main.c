@@ -2,8 +2,11 @@
 /* `headwayd`: reads the options, then runs a HwDaemon until SIGTERM or SIGINT. */
 #include "config.h"
 
+#include "base/dconf.h"
+#include "base/names.h"
 #include "base/program.h"
 #include "daemon/daemon.h"
+#include "daemon/name-holder.h"
 #include "daemon/preflight.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
@@ -44,21 +47,65 @@ raise_descriptor_limit (void)
   setrlimit (RLIMIT_NOFILE, &limit);
 }
 
-static int
-fail (const GError *error, int status)
+/* dbus-daemon does not learn that a unit has failed, and would let its callers wait for minutes. No
+ * message bus tells them the reason. The callers of a system bus may be anybody. */
+static void
+refuse_waiting_calls (const HwDaemonOptions *options, const GError *error)
 {
+  g_autofree char *address = hw_daemon_options_dup_bus_address (options, NULL);
+  const char *reason = options->is_system ? "the journal has the reason" : error->message;
+
+  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_BUSY))
+    reason = HW_DBUS_RUNS_ELSEWHERE;
+  if (address != NULL)
+    hw_name_holder_report_failure (address, HW_DBUS_NAME, reason);
+}
+
+static int
+fail (const HwDaemonOptions *options, const GError *error, int status)
+{
+  gboolean is_activated =
+    hw_service_manager_is_present () || g_getenv ("DBUS_STARTER_ADDRESS") != NULL;
+
   hw_service_manager_tell_failure (error->message);
+  if (is_activated && options->has_dbus && !options->is_check)
+    refuse_waiting_calls (options, error);
   return status;
+}
+
+/* A file that only root can read may be a draft, so only the usual one has to be readable for the
+ * service. */
+static HwSettings *
+load_as_service (const HwDaemonOptions *options, GError **error)
+{
+  g_autoptr (HwSettings) settings = NULL;
+
+  if (!hw_user_act_as_owner (options, error))
+    return NULL;
+  if (options->settings.is_optional || !hw_user_is_denied (options->settings.file) ||
+      seteuid (getuid ()) < 0)
+    return hw_settings_load (&options->settings, error);
+  settings = hw_settings_load (&options->settings, error);
+  return settings != NULL && hw_user_act_as_owner (options, error) ? g_steal_pointer (&settings)
+                                                                   : NULL;
 }
 
 static int
 check_settings (const HwDaemonOptions *options)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (HwSettings) settings = hw_settings_load (&options->settings, &error);
+  g_autoptr (HwSettings) settings = options->is_system
+                                      ? load_as_service (options, &error)
+                                      : hw_settings_load (&options->settings, &error);
 
-  if (settings == NULL || !hw_preflight_check (options, settings, &error))
-    return fail (error, 1);
+  if (settings == NULL || !hw_preflight_check (options, settings, &error) ||
+      (geteuid () != getuid () && !hw_preflight_check_password (settings, &error)))
+    {
+      if (geteuid () != getuid ())
+        g_prefix_error (&error, _ ("as user %u, the owner of %s: "), (guint) geteuid (),
+                        options->state_dir);
+      return fail (options, error, 1);
+    }
   hw_settings_review_rules (settings);
   g_print (_ ("The settings are valid.\n"));
   return 0;
@@ -72,6 +119,7 @@ run (int argc, char **argv)
   g_autoptr (GError) error = NULL;
 
   hw_program_begin ("headwayd");
+  hw_dconf_outlive_message_bus (G_TYPE_DBUS_CONNECTION);
   /* GLib sets up its number parser on first use. If two threads race for that, errno can be left
    * set, and a valid number is then rejected. */
   g_ascii_strtoull ("0", NULL, 10);
@@ -79,7 +127,7 @@ run (int argc, char **argv)
   g_log_writer_default_set_use_stderr (TRUE);
 
   if (!hw_daemon_options_parse (&options, &argc, &argv, &error))
-    return fail (error, error->domain == G_FILE_ERROR ? 1 : EXIT_USAGE);
+    return fail (&options, error, error->domain == G_FILE_ERROR ? 1 : EXIT_USAGE);
   if (options.is_version)
     {
       g_print ("headwayd %s\n", PACKAGE_VERSION);
@@ -94,14 +142,16 @@ run (int argc, char **argv)
 
   raise_descriptor_limit ();
   if (!hw_user_become_owner (&options, &error))
-    return fail (error, 1);
+    return fail (&options, error, 1);
   daemon = hw_daemon_new (&options);
   g_unix_signal_add (SIGTERM, on_signal, daemon);
   g_unix_signal_add (SIGINT, on_signal, daemon);
   g_unix_signal_add (SIGHUP, on_reload, daemon);
-  if (!hw_daemon_start (daemon, &error))
-    return fail (error, 1);
-  return hw_daemon_run (daemon);
+  if (hw_daemon_start (daemon, &error))
+    return hw_daemon_run (daemon);
+  /* The next start must find the state directory unlocked. */
+  g_clear_object (&daemon);
+  return fail (&options, error, 1);
 }
 
 /* A stop does not wait for threads that connect to the database, perform a TLS handshake or look up

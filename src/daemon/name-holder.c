@@ -26,18 +26,11 @@ static const Purpose replacing = {
   HW_DBUS_ERROR_PREFIX "Unavailable",
   "headwayd is being replaced, try again",
 };
-/* The callers are not identified, so they learn nothing about the settings. */
-static const Purpose failing = {
-  ALLOW_REPLACEMENT | DO_NOT_QUEUE,
-  "org.freedesktop.DBus.Error.Spawn.ChildExited",
-  "a setting is invalid, or an HTTP address is not available",
-};
-
 /* What the holder shares with GDBus's worker thread. The connection owns it. */
 typedef struct
 {
-  const Purpose *purpose;
-  int n_dropped; /* atomic: publishes that wanted no reply */
+  Purpose purpose; /* its message is interned */
+  int n_dropped;   /* atomic: publishes that wanted no reply */
 } Filter;
 
 struct _HwNameHolder
@@ -108,7 +101,7 @@ on_message (GDBusConnection *connection,
             gpointer user_data)
 {
   Filter *filter = user_data;
-  const Purpose *purpose = filter->purpose;
+  const Purpose *purpose = &filter->purpose;
   g_autoptr (GDBusMessage) owned = message;
   g_autoptr (GDBusMessage) reply = NULL;
 
@@ -133,7 +126,7 @@ hold (const char *address, const char *name, const Purpose *purpose, GError **er
   if (self->connection == NULL)
     return NULL;
   self->filter = g_new0 (Filter, 1);
-  self->filter->purpose = purpose;
+  self->filter->purpose = *purpose;
   g_dbus_connection_add_filter (self->connection, on_message, self->filter, g_free);
   reply =
     g_dbus_connection_call_sync (self->connection, "org.freedesktop.DBus", "/org/freedesktop/DBus",
@@ -160,8 +153,12 @@ hw_name_holder_finish (HwNameHolder *self, HwSecurityMonitor *security)
 }
 
 void
-hw_name_holder_report_invalid_settings (const char *address, const char *name)
+hw_name_holder_report_failure (const char *address, const char *name, const char *reason)
 {
+  g_autofree char *valid = g_utf8_make_valid (reason, -1);
+  const Purpose failing = { ALLOW_REPLACEMENT | DO_NOT_QUEUE,
+                            "org.freedesktop.DBus.Error.Spawn.ChildExited",
+                            g_intern_string (valid) };
   HwNameHolder *self = hold (address, name, &failing, NULL);
 
   g_clear_object (&self);

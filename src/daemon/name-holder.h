@@ -26,7 +26,7 @@ HwNameHolder *hw_name_holder_new (const char *address, const char *name, GError 
 void hw_name_holder_finish (HwNameHolder *self, HwSecurityMonitor *security);
 
 /* Takes @name for a moment, unless it has an owner, to tell the calls that wait for its activation
- * that headwayd cannot start. Blocks. */
-void hw_name_holder_report_invalid_settings (const char *address, const char *name);
+ * why headwayd cannot start. Blocks. */
+void hw_name_holder_report_failure (const char *address, const char *name, const char *reason);
 
 G_END_DECLS

@@ -88,7 +88,6 @@ check (HwDaemonOptions *self, const Raw *raw, GError **error)
   if (raw->no_dbus && (raw->no_http || self->may_replace || self->bus_address != NULL))
     return bad_usage (error,
                       _ ("--no-dbus cannot be used with --no-http, --replace or --bus-address"));
-  self->has_dbus = !raw->no_dbus;
   self->has_http = !raw->no_http;
   self->has_auth = raw->http_auth == NULL || strcmp (raw->http_auth, "token") == 0;
   if (!self->has_auth && self->is_system)
@@ -159,6 +158,9 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
     context, _ ("A fair, replayable event bus for the Linux desktop and server."));
   g_option_context_add_main_entries (context, entries, GETTEXT_PACKAGE);
   is_good = g_option_context_parse (context, argc, argv, error);
+  /* A failure to parse leaves all arguments, and is still reported on the right message bus. */
+  self->is_system |= g_strv_contains ((const char *const *) *argv, "--system");
+  self->has_dbus = !raw.no_dbus && !g_strv_contains ((const char *const *) *argv, "--no-dbus");
   if (is_good && *argc > 1)
     {
       g_set_error (error, G_OPTION_ERROR, G_OPTION_ERROR_FAILED, _ ("unexpected argument “%s”"),
@@ -171,6 +173,15 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
   if (is_good)
     choose_runtime_paths (self);
   return is_good && choose_state_directory (self, error);
+}
+
+char *
+hw_daemon_options_dup_bus_address (const HwDaemonOptions *self, GError **error)
+{
+  if (self->bus_address != NULL)
+    return g_strdup (self->bus_address);
+  return g_dbus_address_get_for_bus_sync (self->is_system ? G_BUS_TYPE_SYSTEM : G_BUS_TYPE_SESSION,
+                                          NULL, error);
 }
 
 char **

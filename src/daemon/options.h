@@ -32,6 +32,8 @@ typedef struct
 gboolean hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError **error);
 void hw_daemon_options_clear (HwDaemonOptions *self);
 
+/* Returns: (transfer full) (nullable). */
+char *hw_daemon_options_dup_bus_address (const HwDaemonOptions *self, GError **error);
 /* Returns: (transfer full): the TCP addresses to listen on. */
 char **hw_daemon_options_list_addresses (const HwDaemonOptions *self, const HwSettings *settings);
 /* Whether one of them starts with @scheme. */

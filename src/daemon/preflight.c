@@ -3,6 +3,7 @@
 
 #include "daemon/preflight.h"
 
+#include "daemon/user.h"
 #include "daemon/credentials.h"
 #include "http/listener.h"
 
@@ -11,6 +12,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 static gboolean
 check_address (const char *address, gboolean has_auth, GError **error)
@@ -87,4 +89,12 @@ hw_preflight_check (const HwDaemonOptions *options, const HwSettings *settings, 
          (check_code ("--runtime-dir", options->runtime_dir,
                       find_problem (options->runtime_dir, S_IFDIR, TRUE), error) &&
           check_code ("--http-socket", options->http_socket, find_socket_problem (options), error));
+}
+
+gboolean
+hw_preflight_check_password (const HwSettings *settings, GError **error)
+{
+  const char *path = hw_settings_get_string (settings, "cluster-password-file");
+
+  return !hw_user_is_denied (path) || check_code ("cluster-password-file", path, EACCES, error);
 }

@@ -12,4 +12,7 @@ gboolean hw_preflight_check (const HwDaemonOptions *options,
                              const HwSettings *settings,
                              GError **error);
 
+/* Whether this user may read the password of the cluster. A start goes on without it. */
+gboolean hw_preflight_check_password (const HwSettings *settings, GError **error);
+
 G_END_DECLS

@@ -3,6 +3,8 @@
 
 #include "daemon/systemd.h"
 
+#include "base/dconf.h"
+
 #include <fcntl.h>
 #include <gio/gio.h>
 #include <stdio.h>
@@ -82,7 +84,7 @@ write_log (GLogLevelFlags level, const GLogField *fields, gsize n_fields, gpoint
 
   memcpy (all, fields, n_fields * sizeof *fields);
   all[n_fields] = identifier;
-  return g_log_writer_default (level, all, n_fields + 1, user_data);
+  return hw_dconf_write_log (level, all, n_fields + 1, user_data);
 }
 
 static GLogWriterOutput

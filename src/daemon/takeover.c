@@ -162,3 +162,21 @@ hw_takeover_check (const char *message_bus,
       return FALSE;
   return TRUE;
 }
+
+gboolean
+hw_takeover_is_answered (const char *path)
+{
+  static const char request[] =
+    "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+  g_autoptr (GSocket) socket = g_socket_new (G_SOCKET_FAMILY_UNIX, G_SOCKET_TYPE_STREAM, 0, NULL);
+  g_autoptr (GSocketAddress) address = g_unix_socket_address_new (path);
+  char start[sizeof "HTTP/1.1 200"] = "";
+
+  if (socket == NULL)
+    return FALSE;
+  g_socket_set_timeout (socket, ANSWER_MS / 1000);
+  return g_socket_connect (socket, address, NULL, NULL) &&
+         g_socket_send (socket, request, strlen (request), NULL, NULL) > 0 &&
+         g_socket_receive (socket, start, sizeof start - 1, NULL, NULL) > 0 &&
+         !g_str_has_suffix (start, "503");
+}

@@ -21,4 +21,7 @@ gboolean hw_takeover_check (const char *message_bus,
                             char **addresses,
                             GError **error);
 
+/* Whether a headwayd answers a request on the Unix socket @path. Blocks, during start only. */
+gboolean hw_takeover_is_answered (const char *path);
+
 G_END_DECLS

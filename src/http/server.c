@@ -470,6 +470,10 @@ hw_http_server_listen_unix (HwHttpServer *self, const char *path, GError **error
   /* Rules decide who may use a system instance, and not the mode of a file. */
   mode_t mode = self->context->settings.is_session ? 0600 : 0666;
 
+  /* A listener whose socket was removed would remove the new one when it stops. */
+  for (guint i = self->listeners->len; i > 0; i--)
+    if (hw_http_listener_get_kind (g_ptr_array_index (self->listeners, i - 1))->is_unix)
+      g_ptr_array_remove_index (self->listeners, i - 1);
   return start_listener (self, hw_http_listener_new_unix (path, mode, error), error);
 }
 

@@ -8,6 +8,7 @@
 #include "base/json-slice.h"
 #include "base/names.h"
 #include "lib/flatpak.h"
+#include "lib/report.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -232,6 +233,20 @@ create_unknown_name (void)
                       for_session != NULL ? for_session : for_system);
 }
 
+/* Subscriptions and workers try again without returning this, although waiting rarely helps. */
+static GError *
+explain_other_instance (void)
+{
+  static int has_told;
+  const char *text = _ ("headwayd is already running without D-Bus or in another session; its "
+                        "usual address is http+unix:$XDG_RUNTIME_DIR/headway/http.sock, which a "
+                        "client takes as its URI and the command as HEADWAY_ADDRESS");
+
+  if (!g_atomic_int_exchange (&has_told, TRUE))
+    hw_report ("Headway-Advice", G_LOG_LEVEL_MESSAGE, "%s", text);
+  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, text);
+}
+
 /**
  * headway_error_from_dbus:
  * @error: the error of a call on [property@Headway.Client:connection]
@@ -259,6 +274,8 @@ headway_error_from_dbus (const GError *error, const char *bus)
       hw_failure_of (converted)->is_unanswered = TRUE;
       return converted;
     }
+  if (g_str_equal (plain->message, HW_DBUS_RUNS_ELSEWHERE))
+    return explain_other_instance ();
   /* The message bus answers so when it could not activate headwayd. dbus-broker has no error name
    * for that, so only its message shows the difference. */
   if (is_dbus (error, G_DBUS_ERROR_TIMED_OUT) ||

@@ -111,11 +111,14 @@ static gboolean
 open_first (HwLink *self, GCancellable *cancellable, GError **error)
 {
   g_autofree char *fallback = g_strdup_printf ("unix:path=/run/user/%u/bus", (guint) geteuid ());
+  g_autofree char *cached = g_build_filename (g_get_user_cache_dir (), "bus", NULL);
   g_autoptr (GError) failure = NULL;
 
   if (!is_session (self->uri) || is_set ("XDG_RUNTIME_DIR") || is_set ("DBUS_SESSION_BUS_ADDRESS"))
     return open_connection (self, self->uri, cancellable, error);
-  if (open_connection (self, self->uri, cancellable, &failure) ||
+  /* These are the two ways of GLib, which would create the cache directory to look into it. */
+  if (open_connection (self, g_file_test (cached, G_FILE_TEST_EXISTS) ? self->uri : "autolaunch:",
+                       cancellable, &failure) ||
       open_connection (self, fallback, cancellable, error))
     return TRUE;
   g_prefix_error (

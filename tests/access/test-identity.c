@@ -277,6 +277,7 @@ test_units (Fixture *self, gconstpointer data)
       "unit:a@1.service" },
     { "9:name=systemd:/system.slice/a.service\n1:cpu:/b.service\n0::/\n", "unit:a.service",
       "unit:a.service" },
+    { "1:name=systemd:/\n0::/system.slice/a.service\n", "unit:a.service", "unit:a.service" },
     { "0::/system.slice/own.service\n", "unit:own.service", "prog:p" },
     { "0::/user.slice/user-7.slice/session-2.scope\n", "uid:7", "prog:p" },
     /* Each user can give such a name to a unit of his own. */
@@ -295,6 +296,57 @@ test_units (Fixture *self, gconstpointer data)
       assert_name (self, &somebody, FALSE, cases[i].in_system);
       assert_name (self, &somebody, TRUE, cases[i].in_session);
     }
+}
+
+static void
+test_jobs_of_cron (Fixture *self, gconstpointer data)
+{
+  static const char *const units[] = { "cron", "crond", "cronie", "anacron", "atd" };
+  const HwProcess own = { .uid = getuid (), .pid = 1, .fd = -1 };
+  const HwProcess other = { .uid = getuid () + 1, .pid = 1, .fd = -1 };
+
+  assert_command_below (self, "sshd:_alice@pts/3", "prog:headway");
+  assert_command_below (self, "sshd-session:_alice@notty", "prog:headway");
+  assert_command_below (self, "/bin/sh -c x|/usr/sbin/CRON -f", "prog:headway");
+  assert_command_below (self, "sh job.sh|/usr/sbin/atd -f", "prog:job.sh");
+  for (guint i = 0; i < G_N_ELEMENTS (units); i++)
+    {
+      g_autofree char *cgroup = g_strdup_printf ("0::/system.slice/%s.service\n", units[i]);
+      g_autofree char *name = g_strdup_printf ("unit:%s.service", units[i]);
+
+      put (self, "cgroup", cgroup, -1);
+      assert_name (self, &own, TRUE, "prog:headway");
+      assert_name (self, &own, FALSE, name);
+      assert_name (self, &other, TRUE, name);
+    }
+}
+
+static void
+test_hidden_with_own_root (Fixture *self, gconstpointer data)
+{
+  static const char sandbox[] = "900 800 0:999 /newroot / rw - tmpfs tmpfs rw\n";
+  g_autofree char *path = g_build_filename (self->path, "root", NULL);
+  g_autofree char *own = NULL;
+  g_autoptr (GString) text = NULL;
+
+  g_assert_true (g_file_get_contents ("/proc/self/mountinfo", &own, NULL, NULL));
+  put (self, "cmdline", "p", 2);
+  g_assert_no_errno (g_rmdir (path));
+  text = g_string_new (own);
+  while (text->len < 100000)
+    g_string_append (text, "901 800 0:998 / /other rw - tmpfs tmpfs rw\n");
+  put (self, "mountinfo", text->str, -1);
+  assert_name (self, &somebody, TRUE, "prog:p");
+  /* Another root counts wherever it stands, and so does a table that is too long to read. */
+  put (self, "mountinfo", g_string_append (text, sandbox)->str, -1);
+  assert_name (self, &somebody, TRUE, NULL);
+  put (self, "mountinfo", g_string_append (g_string_assign (text, sandbox), own)->str, -1);
+  assert_name (self, &somebody, TRUE, NULL);
+  g_string_assign (text, own);
+  while (text->len < 5000000)
+    g_string_append (text, "901 800 0:998 / /other rw - tmpfs tmpfs rw\n");
+  put (self, "mountinfo", text->str, -1);
+  assert_name (self, &somebody, TRUE, NULL);
 }
 
 static void
@@ -550,6 +602,10 @@ main (int argc, char **argv)
   g_test_add ("/identity/classic-snap-is-no-sandbox", Fixture, NULL, set_up, test_classic_snap,
               tear_down);
   g_test_add ("/identity/snap-or-system-unit", Fixture, NULL, set_up, test_units, tear_down);
+  g_test_add ("/identity/jobs-of-cron-at-and-ssh", Fixture, NULL, set_up, test_jobs_of_cron,
+              tear_down);
+  g_test_add ("/identity/a-hidden-root-must-be-our-own", Fixture, NULL, set_up,
+              test_hidden_with_own_root, tear_down);
   g_test_add ("/identity/flatpak-has-one-name", Fixture, NULL, set_up, test_flatpak, tear_down);
   g_test_add ("/identity/who-hides-his-root-has-no-name", Fixture, NULL, set_up, test_hidden_root,
               tear_down);

@@ -16,7 +16,8 @@ import time
 import unittest
 
 PACKAGES = ("systemd", "systemd-sysv", "dbus", "curl", "libglib2.0-0", "libglib2.0-bin", "libjson-glib-1.0-0", "libsoup-3.0-0", "libsqlite3-0",
-            "libsystemd0", "libpq5", "libdeflate0", "libzstd1", "libgnutls30", "python3-gi", "dbus-user-session")
+            "libsystemd0", "libpq5", "libdeflate0", "libzstd1", "libgnutls30", "python3-gi", "dbus-user-session",
+            "dconf-gsettings-backend", "openssh-server", "openssh-client", "cron", "at", "sudo", "udev", "libpam-systemd")
 USERS = ("alice", "bob")
 PATIENCE = 60  # seconds until something that must happen counts as missing
 

@@ -24,6 +24,16 @@ test('session', python,
   kwargs: alone,
 )
 
+test('machine', python,
+  args: files('test-machine.py'),
+  env: system_env,
+  depends: [daemon_files, command_files],
+  suite: 'long',
+  protocol: 'tap',
+  timeout: 1200,
+  kwargs: alone,
+)
+
 test('desktop', python,
   args: files('test-desktop.py'),
   env: test_env,

@@ -143,7 +143,7 @@ class Shutdown(WorkerCase):
         for old, new in (
             ("/usr/local/bin/headway --system", str(HEADWAY)),
             ("/usr/local/bin/render-export", f"{self.home}/hold"),
-            ("User=render", f"WorkingDirectory={self.home}"),
+            ("User=exporter", f"WorkingDirectory={self.home}"),
             ("--stop-timeout=1m", "--stop-timeout=0"),
         ):
             self.assertIn(old, unit)

@@ -289,7 +289,7 @@ class SessionTest(container.Case):
                 r"(?ms)^(headwayd --no-dbus .*?)$.*?`(systemctl --user stop .*?)`",
                 file.read(),
             ).groups()
-        self.user(f"{stop}; systemd-run --user --unit=by-hand {start.replace(' --no-dbus', '')}")
+        self.user(f"{stop}; systemd-run --user --unit=by-hand {start}")
         self.wait_for("curl --silent --fail http://127.0.0.1:8787/health")
         self.user(
             f"headway buses; {REQUEST}; if systemctl --user is-active headwayd; then false; fi; systemctl --user stop by-hand"

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/operations.h"
 #include "cli/child.h"
+#include "cli/discovery.h"
 #include "cli/cli.h"
 #include "cli/companions.h"
 #include "cli/dbus.h"

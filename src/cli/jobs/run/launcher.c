@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <gio/gunixfdlist.h>
 #include <glib/gi18n.h>
+#include <grp.h>
 #include <linux/sockios.h>
 #include <signal.h>
 #include <sys/file.h>
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #define LOCK_FILE          "worker.lock"
+#define GROUPS_FILE        "worker.groups"
 #define UNIT_VARIABLE      "HEADWAY_WORKER_UNIT"
 #define STARTS_MAX         3
 #define STARTING_US        500
@@ -404,6 +406,47 @@ hw_run_warn_of_nice (HwRunQueue *queue, const HwRunCommand *command, int worker_
                 worker_nice, command->nice, queue->name);
 }
 
+/* --- The groups ------------------------------------------------------------------------------ */
+
+/* Returns: (transfer full): the ids of the groups of this process, with a blank between two. */
+static char *
+list_groups (void)
+{
+  int n = getgroups (0, NULL);
+  g_autofree gid_t *groups = g_new (gid_t, MAX (n, 1));
+  GString *text = g_string_new (NULL);
+
+  g_string_printf (text, "%u", (guint) getegid ());
+  for (int i = getgroups (n, groups) - 1; i >= 0; i--)
+    g_string_append_printf (text, " %u", (guint) groups[i]);
+  return g_string_free (text, FALSE);
+}
+
+/* A user manager keeps the groups of the login that has started it. */
+void
+hw_run_warn_of_groups (HwRunQueue *queue)
+{
+  g_autofree char *path = g_build_filename (queue->folder, GROUPS_FILE, NULL);
+  g_autofree char *own_text = list_groups ();
+  g_autofree char *text = NULL;
+  g_auto (GStrv) own = g_strsplit (own_text, " ", -1);
+  g_auto (GStrv) present = NULL;
+
+  if (!g_file_get_contents (path, &text, NULL, NULL) || *text == '\0')
+    return;
+  present = g_strsplit (text, " ", -1);
+  for (char **id = own; *id != NULL; id++)
+    if (!g_strv_contains ((const char *const *) present, *id))
+      {
+        const struct group *group = getgrgid ((gid_t) g_ascii_strtoull (*id, NULL, 10));
+
+        hw_cli_say (_ ("the command runs without the group %s, which the worker of queue \"%s\" "
+                       "lacks; a worker gets a new group when all your logins have ended"),
+                    group != NULL ? group->gr_name : *id, queue->name);
+        return;
+      }
+}
+
 /* --- The worker's side ----------------------------------------------------------------------- */
 
 gboolean
@@ -425,8 +468,12 @@ is_own_lock (HwRunQueue *queue)
 gboolean
 hw_run_lock_take (HwRunQueue *queue)
 {
+  g_autofree char *groups = list_groups ();
+
   if (!is_own_lock (queue) || flock (STDIN_FILENO, LOCK_EX | LOCK_NB) < 0)
     return FALSE;
+  hw_run_record_write (queue->folder, GROUPS_FILE, O_CREAT | O_TRUNC, 0, groups, strlen (groups),
+                       NULL);
   set_stage (STDIN_FILENO, STAGE_RUNNING);
   return TRUE;
 }

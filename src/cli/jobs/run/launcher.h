@@ -21,6 +21,8 @@ gboolean hw_run_launch_worker (HwRunQueue *queue, GError **error);
 gboolean hw_run_has_old_worker (HwRunQueue *queue);
 /* Returns: the nice value of the queue's worker if that is known and positive, and otherwise 0. */
 int hw_run_find_worker_nice (HwRunQueue *queue);
+/* Warns if the worker lacks one of the groups of this process. */
+void hw_run_warn_of_groups (HwRunQueue *queue);
 /* Warns if @command will inherit @worker_nice, and that is above both 0 and its caller's. */
 void hw_run_warn_of_nice (HwRunQueue *queue, const HwRunCommand *command, int worker_nice);
 /* Whether workers are units of a service manager. */

@@ -405,6 +405,20 @@ lock_queues (const char *root, GError **error)
   return -1;
 }
 
+/* Any answer will do. */
+static gboolean
+is_reachable (HwCli *cli, const char *name, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GVariant) info =
+               headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, &cause);
+
+  if (info != NULL || headway_error_get_name (cause) != NULL)
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&cause));
+  return FALSE;
+}
+
 HwRunQueue *
 hw_run_queue_ensure (HwCli *cli, const char *name, guint parallel, guint initial, GError **error)
 {
@@ -412,8 +426,10 @@ hw_run_queue_ensure (HwCli *cli, const char *name, guint parallel, guint initial
   g_autoptr (HwRunQueue) self = NULL;
   int lock;
 
-  if (root == NULL || ((g_mkdir_with_parents (root, 0700) < 0 || g_chmod (root, 0700) < 0) &&
-                       !hw_run_set_file_error (root, error)))
+  if (root == NULL || (!g_file_test (root, G_FILE_TEST_EXISTS) && !is_reachable (cli, name, error)))
+    return NULL;
+  if ((g_mkdir_with_parents (root, 0700) < 0 || g_chmod (root, 0700) < 0) &&
+      !hw_run_set_file_error (root, error))
     return NULL;
   lock = lock_queues (root, error);
   if (lock < 0)

@@ -336,9 +336,11 @@ launch_worker (HwRunSubmission *self, GError **error)
 {
   if (!hw_run_launch_worker (self->queue, error))
     return FALSE;
-  if (!self->has_checked_nice)
-    hw_run_warn_of_nice (self->queue, self->command, hw_run_find_worker_nice (self->queue));
-  self->has_checked_nice = TRUE;
+  if (self->has_checked_worker)
+    return TRUE;
+  hw_run_warn_of_nice (self->queue, self->command, hw_run_find_worker_nice (self->queue));
+  hw_run_warn_of_groups (self->queue);
+  self->has_checked_worker = TRUE;
   return TRUE;
 }
 

@@ -26,7 +26,7 @@ typedef struct
   guint n_refused; /* the size of the last publish if that was refused, or else 0 */
   gint64 stuck_us; /* since when the queue is full without an unfinished job, or 0 */
   gboolean is_reading;
-  gboolean has_checked_nice;
+  gboolean has_checked_worker;
 } HwRunSubmission;
 
 /* Returns: (transfer full) (nullable). */

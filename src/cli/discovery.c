@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/discovery.h"
+
+#include "base/names.h"
+#include "base/serving.h"
+
+#include <unistd.h>
+
+/* Returns: (transfer full) (nullable). Without XDG_RUNTIME_DIR, headwayd uses the cache directory,
+ * which g_get_user_runtime_dir() would create. */
+static char *
+find_socket (const char *runtime_dir)
+{
+  const char *const folders[] = { runtime_dir, g_get_user_cache_dir () };
+  char *found = NULL;
+
+  for (gsize i = 0; i < G_N_ELEMENTS (folders); i++)
+    {
+      g_autofree char *path = g_build_filename (folders[i], "headway", "http.sock", NULL);
+      gboolean may_be_idle = i == 0 || g_strcmp0 (g_getenv ("XDG_RUNTIME_DIR"), runtime_dir) != 0;
+
+      if (found == NULL && g_file_test (path, G_FILE_TEST_EXISTS) &&
+          (may_be_idle || hw_serving_is_marked (path, NULL)))
+        found = g_steal_pointer (&path);
+    }
+  return found;
+}
+
+static gboolean
+has_owner (const char *message_bus)
+{
+  GDBusConnectionFlags flags =
+    G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT | G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION;
+  g_autoptr (GDBusConnection) connection =
+               g_dbus_connection_new_for_address_sync (message_bus, flags, NULL, NULL, NULL);
+  g_autoptr (GVariant) reply = NULL;
+
+  if (connection == NULL)
+    return FALSE;
+  reply = g_dbus_connection_call_sync (connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
+                                       HW_DBUS_DRIVER_INTERFACE, "GetNameOwner",
+                                       g_variant_new ("(s)", HW_DBUS_NAME), NULL,
+                                       G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
+  return reply != NULL;
+}
+
+/* Whether a headwayd serves @socket_path, and a call on @message_bus would start a second one. One
+ * that stops gives up its mark before its name. */
+static gboolean
+runs_elsewhere (const char *socket_path, const char *message_bus)
+{
+  return hw_serving_is_marked (socket_path, NULL) &&
+         !hw_serving_is_marked (socket_path, message_bus) && !has_owner (message_bus) &&
+         hw_serving_is_marked (socket_path, NULL);
+}
+
+/* cron and ssh start a command without the variables of the user's session. */
+void
+hw_cli_find_session (HwCli *cli, gboolean needs_dbus)
+{
+  const char *variable = g_getenv ("XDG_RUNTIME_DIR");
+  const char *address = g_getenv ("DBUS_SESSION_BUS_ADDRESS");
+  g_autofree char *folder = variable != NULL && *variable != '\0'
+                              ? g_strdup (variable)
+                              : g_strdup_printf ("/run/user/%u", (guint) geteuid ());
+  g_autofree char *bus = g_build_filename (folder, "bus", NULL);
+  g_autofree char *escaped_bus = g_dbus_address_escape_value (bus);
+  g_autofree char *socket_path = NULL;
+
+  g_clear_pointer (&cli->missing_bus, g_free);
+  if (cli->use_system || cli->bus_address != NULL || cli->http_url != NULL)
+    return;
+  if (address == NULL && g_file_test (bus, G_FILE_TEST_EXISTS))
+    address = cli->bus_address = g_strconcat ("unix:path=", escaped_bus, NULL);
+  socket_path = cli->use_session || needs_dbus ? NULL : find_socket (folder);
+  if (socket_path != NULL && (address == NULL || runs_elsewhere (socket_path, address)))
+    {
+      g_autofree char *escaped = g_uri_escape_string (socket_path, "/", FALSE);
+
+      cli->http_url = g_strconcat ("unix:", escaped, NULL);
+      g_clear_pointer (&cli->bus_address, g_free);
+    }
+  /* With a display, GLib can still find a message bus through dbus-launch. */
+  else if (address == NULL && g_getenv ("DISPLAY") == NULL)
+    cli->missing_bus = g_steal_pointer (&bus);
+}

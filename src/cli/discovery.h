@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Finds the user's headwayd when no option names one. */
+#pragma once
+
+#include "cli/cli.h"
+
+G_BEGIN_DECLS
+
+/* Looks for the user's message bus or socket unless an address is known, and sets `missing_bus`. */
+void hw_cli_find_session (HwCli *cli, gboolean needs_dbus);
+
+G_END_DECLS
