@@ -30,10 +30,10 @@ G_BEGIN_DECLS
 #define HW_DBUS_PROPERTIES_INTERFACE     "org.freedesktop.DBus.Properties"
 #define HW_DBUS_OBJECT_MANAGER_INTERFACE "org.freedesktop.DBus.ObjectManager"
 
-/* The message bus itself. */
 /* The message with which a second headwayd answers the calls that have activated it. */
 #define HW_DBUS_RUNS_ELSEWHERE "headwayd is already running, but not on this message bus"
 
+/* The message bus itself. */
 #define HW_DBUS_DRIVER_NAME      "org.freedesktop.DBus"
 #define HW_DBUS_DRIVER_PATH      "/org/freedesktop/DBus"
 #define HW_DBUS_DRIVER_INTERFACE "org.freedesktop.DBus"
