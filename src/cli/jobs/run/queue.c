@@ -405,13 +405,13 @@ lock_queues (const char *root, GError **error)
   return -1;
 }
 
-/* Any answer will do. */
+/* Any answer will do. A question about the queue would make this machine join a cluster's bus of
+ * that name. */
 static gboolean
-is_reachable (HwCli *cli, const char *name, GError **error)
+is_reachable (HwCli *cli, GError **error)
 {
   g_autoptr (GError) cause = NULL;
-  g_autoptr (GVariant) info =
-               headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, &cause);
+  g_autoptr (GVariant) info = headway_client_list_buses (hw_cli_get_client (cli), NULL, &cause);
 
   if (info != NULL || headway_error_get_name (cause) != NULL)
     return TRUE;
@@ -426,7 +426,7 @@ hw_run_queue_ensure (HwCli *cli, const char *name, guint parallel, guint initial
   g_autoptr (HwRunQueue) self = NULL;
   int lock;
 
-  if (root == NULL || (!g_file_test (root, G_FILE_TEST_EXISTS) && !is_reachable (cli, name, error)))
+  if (root == NULL || (!g_file_test (root, G_FILE_TEST_EXISTS) && !is_reachable (cli, error)))
     return NULL;
   if ((g_mkdir_with_parents (root, 0700) < 0 || g_chmod (root, 0700) < 0) &&
       !hw_run_set_file_error (root, error))
