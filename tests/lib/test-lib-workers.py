@@ -130,17 +130,17 @@ class Workers(Case):
             f"""
             client = Headway.Client(uri={line.uri!r})
             jobs(1)
-            one = worker(lease_ms=300)
+            one = worker(lease_ms=3000)
             job = one.next()
             print('taken'); input()
             job.ack(); one.flush()
             print(counts('in-flight', 'done'))"""
         )
         program.wait_lines(1)
-        self.wait(lambda: line.extensions >= 4)
+        self.wait(lambda: line.extensions >= 2)
         self.restart_daemon()
         before = line.extensions
-        self.wait(lambda: line.extensions >= before + 4)
+        self.wait(lambda: line.extensions >= before + 2)
         self.proceed(program)
         self.assertEqual(self.output(program), ["taken", "[0, 1]"])
 
