@@ -16,6 +16,7 @@ from support import MessageBus, needs, open_descriptors
 HEADWAY, HEADWAYD = (os.path.abspath(os.environ[name]) for name in ("HEADWAY", "HEADWAYD"))
 DCONF = next(iter(glob.glob("/usr/lib/*/gio/modules/libdconfsettings.so")), "/libdconfsettings.so")
 PROXIES = os.path.join(os.path.dirname(DCONF), "libgiognomeproxy.so")
+TYPELIB = os.environ.get("GI_TYPELIB_PATH", "").split(":")[0] + "/Headway-1.typelib"
 DRIVER = "org.freedesktop.DBus"
 NOBODY = 65534
 PUBLISH = "pub", "news", "t", "1"
@@ -167,7 +168,7 @@ class SecondInstanceTest(Machine):
         self.socket.touch()
         self.assertIn("not running on this message bus", self.headway(*PUBLISH, status=1))
 
-    @needs(os.environ.get("GI_TYPELIB_PATH", "").split(":")[0] + "/Headway-1.typelib")
+    @needs("preloading", TYPELIB)
     def test_a_subscription_says_why_it_waits(self):
         self.serve("--no-dbus")
         self.install_service(HEADWAYD)
@@ -253,6 +254,8 @@ class FilesTest(Machine):
 
     @needs("root", "openssl")
     def test_the_check_of_a_system_instance_reads_as_its_user(self):
+        # LeakSanitizer cannot inspect a process that has changed only its effective user.
+        self.env["ASAN_OPTIONS"] = "detect_leaks=0"
         self.home.chmod(0o755)
         for name in "state", "access.d", "draft":
             (self.home / name).mkdir(mode=0o700 if name == "draft" else 0o755)
