@@ -18,10 +18,14 @@ open_folder (const char *socket_path)
 static struct flock
 get_range (short type, const char *message_bus)
 {
-  if (message_bus == NULL)
-    return (struct flock){ .l_type = type };
-  return (
-    struct flock){ .l_type = type, .l_start = g_str_hash (message_bus) % G_MAXINT32, .l_len = 1 };
+  struct flock range = { .l_type = type };
+
+  if (message_bus != NULL)
+    {
+      range.l_start = g_str_hash (message_bus) % G_MAXINT32;
+      range.l_len = 1;
+    }
+  return range;
 }
 
 int

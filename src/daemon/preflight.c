@@ -3,8 +3,8 @@
 
 #include "daemon/preflight.h"
 
-#include "daemon/user.h"
 #include "daemon/credentials.h"
+#include "daemon/user.h"
 #include "http/listener.h"
 
 #include <errno.h>

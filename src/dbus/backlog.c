@@ -16,8 +16,8 @@
 /* Parsing can take half a microsecond for each byte. */
 #define LARGE_BYTES (32 * 1024)
 
-/* A turn of the main loop sorts so many messages. It handles HW_DISPATCH_EVENTS as they arrive and
- * as many from the queues, but begins none of either kind after the time. */
+/* One main loop iteration reads at most SORTED_MAX messages. It handles up to HW_DISPATCH_EVENTS of
+ * them directly, and as many from the queues. Each of the two phases ends after SLICE_US. */
 #define SORTED_MAX 4096
 #define SLICE_US   (2 * G_TIME_SPAN_MILLISECOND)
 /* After so much work, one turn is left to sources of a lower priority, which write to streams. */
