@@ -23,29 +23,21 @@ is_same_file (const char *path, const char *other_path)
          (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
 }
 
-/* GLib has no error code for a quota, so the cause is inferred. */
-gboolean
-hw_key_files_excuse (const char *path, const char *consequence, GError **error)
-{
-  g_autofree char *folder = g_path_get_dirname (path);
-
-  if (access (path, F_OK) == 0 || errno != ENOENT || access (folder, W_OK) < 0)
-    return FALSE;
-  g_warning ("%s is not stored, and %s: %s", path, consequence, (*error)->message);
-  g_clear_error (error);
-  return TRUE;
-}
-
 /* @initial: (nullable). Returns: (transfer full) (nullable). */
 static char *
 ensure_key (const char *path, const char *initial, GError **error)
 {
+  g_autofree char *folder = g_path_get_dirname (path);
   char *key = hw_secret_ensure (path, initial, error);
 
-  if (key == NULL && initial == NULL &&
-      hw_key_files_excuse (path, "tickets will not outlast a restart or a reload", error))
-    return hw_token_generate ();
-  return key;
+  /* GLib has no error code for a quota, so a full disk is inferred. */
+  if (key != NULL || initial != NULL || access (path, F_OK) == 0 || errno != ENOENT ||
+      access (folder, W_OK) < 0)
+    return key;
+  g_warning ("%s is not stored, and tickets will not outlast a restart or a reload: %s", path,
+             (*error)->message);
+  g_clear_error (error);
+  return hw_token_generate ();
 }
 
 gboolean

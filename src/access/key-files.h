@@ -19,8 +19,4 @@ gboolean hw_key_files_read (HwTokens *tokens,
                             const char *key_file,
                             GError **error);
 
-/* Whether the secret @path could not be created only because its disk is full. @error, which is not
- * NULL, then becomes a warning with the @consequence. */
-gboolean hw_key_files_excuse (const char *path, const char *consequence, GError **error);
-
 G_END_DECLS

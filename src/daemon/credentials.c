@@ -152,11 +152,11 @@ hw_credentials_new (const HwDaemonOptions *options,
                        ? g_canonicalize_filename (options->token_file, NULL)
                        : g_build_filename (options->runtime_dir, "token", NULL);
   self->token_watch = hw_settings_watch_new (self->token_file, reload_token, self);
-  if (!read_keys (self, settings, error) ||
-      (!read_token (self, error) &&
-       !(options->token_file == NULL &&
-         hw_key_files_excuse (self->token_file, "TCP clients need a named token until it is",
-                              error))))
+  if (!read_keys (self, settings, error))
+    return NULL;
+  if (hw_credentials_lack_token (self))
+    hw_credentials_renew_token (self);
+  else if (!read_token (self, error))
     return NULL;
   http->token_file = self->token_file;
   return g_steal_pointer (&self);

@@ -6,6 +6,7 @@ import glob
 import os
 import pathlib
 import shutil
+import struct
 import subprocess
 import sys
 import time
@@ -169,18 +170,23 @@ class SecondInstanceTest(Machine):
         self.assertIn("not running on this message bus", self.headway(*PUBLISH, status=1))
 
     @needs("preloading", TYPELIB)
-    def test_a_subscription_says_why_it_waits(self):
+    def test_libheadway_fails_with_the_reason_instead_of_waiting(self):
         self.serve("--no-dbus")
         self.install_service(HEADWAYD)
-        program = (
-            "import gi; gi.require_version('Headway', '1'); from gi.repository import Headway\n"
-            "Headway.Subscription(client=Headway.Client(), bus='news').next(None)"
+        start = (
+            "import gi, sys; gi.require_version('Headway', '1')\n"
+            "from gi.repository import GLib, Headway; client = Headway.Client()\n"
         )
-        command = "timeout", str(PATIENCE), sys.executable, "-c", program
-        with subprocess.Popen(command, env=self.env, stderr=subprocess.PIPE, text=True) as child:
-            said = next((line for line in child.stderr if "HEADWAY_ADDRESS" in line), "")
-            child.terminate()
-        self.assertIn("already running", said)
+        for program in (
+            "Headway.Subscription(client=client, bus='news').next(None)",
+            "Headway.Worker(client=client, bus='news', group='g').next(None)",
+            "handler = Headway.Handler(client=client, bus='news', phase=Headway.Phase.POST)\n"
+            "handler.connect('closed', lambda _, error: sys.exit(error.message))\n"
+            "handler.start(); GLib.MainLoop().run()",
+        ):
+            done = self.attempt(sys.executable, "-c", start + program)
+            self.assertEqual(done.returncode, 1, done)
+            self.assertRegex(done.stderr, "already running.*HEADWAY_ADDRESS")
 
     def test_one_on_this_message_bus_is_called_there_by_any_address(self):
         self.serve(f"--bus-address=unix:path={self.message_bus.socket}")
@@ -236,6 +242,19 @@ class FilesTest(Machine):
         remote = f"--http=http://127.0.0.1:{daemon.tcp_address()[1]}"
         self.assertIn("token", self.headway(remote, f"--token-file={old}", "buses", status=1))
 
+    def test_a_token_file_that_is_a_link_is_not_replaced(self):
+        (self.home / "run/headway").mkdir(mode=0o700)
+        (self.home / "secret").write_text("0123456789abcdef" * 2)
+        (self.home / "secret").chmod(0o600)
+        (self.home / "run/headway/token").symlink_to(self.home / "secret")
+        self.serve("--no-dbus", "--http-address=127.0.0.1:0")
+        (self.home / "secret").unlink()
+        # The socket comes back in a tick that also looks for the token.
+        self.socket.unlink()
+        wait_until(self.socket.exists, "the socket")
+        self.headway("buses")
+        self.assertTrue((self.home / "run/headway/token").is_symlink())
+
     @needs("root", "mount namespace")
     def test_a_first_start_on_a_full_disk_serves_buses_in_memory(self):
         (self.home / "full").mkdir()
@@ -250,6 +269,7 @@ class FilesTest(Machine):
             )
             self.headway(*PUBLISH)
             self.assertIn("ticket-key is not stored", daemon.errors())
+            self.assertEqual(daemon.errors().count("need a named token"), folder == "full")
             daemon.stop()
 
     @needs("root", "openssl")
@@ -284,6 +304,11 @@ class FilesTest(Machine):
             self.assertEqual((done.returncode, name in done.stderr), (1, True), done)
             (self.home / name).chmod(0o755)
         self.assertEqual((check(config).returncode, check(draft).returncode), (0, 0))
+        # The access control list u::rw-,u:nobody:r--,g::---,m::r--,o::--- in the kernel's format.
+        entries = (1, 6, -1), (2, 4, NOBODY), (4, 0, -1), (16, 4, -1), (32, 0, -1)
+        acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+        os.setxattr(self.home / "key", "system.posix_acl_access", acl)
+        self.assertEqual(check(config).returncode, 0)
         self.assertEqual([*self.home.glob("new"), *self.home.glob("state/*")], [])
 
 
