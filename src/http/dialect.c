@@ -42,20 +42,28 @@ read_parameter (HwHttpRequest *request,
   return TRUE;
 }
 
-/* `Last-Event-ID` wins, because a browser that comes back sends it with the first URL. */
+/* `Last-Event-ID` wins, because a browser that comes back sends it with the first URL.
+ * event-source-polyfill adds `lastEventId` to that URL instead. */
 static gboolean
 read_position (HwHttpRequest *request, HwSubscribeRequest *reading, GError **error)
 {
-  const char *last = hw_http_request_get_header (request, "Last-Event-ID");
+  const char *name = "Last-Event-ID";
+  const char *last = hw_http_request_get_header (request, name);
   const char *epoch = NULL;
   guint64 id;
 
   if (last == NULL || *last == '\0')
+    {
+      name = "lastEventId";
+      if (!hw_http_query_get_text (request->query, name, &last, error))
+        return FALSE;
+    }
+  if (last == NULL || *last == '\0')
     return TRUE;
   if (!hw_position_parse (last, &id, &epoch))
     {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "Last-Event-ID must be a position, such as 0, 17 or 17@1a2b3c4d");
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                   "%s must be a position, such as 0, 17 or 17@1a2b3c4d", name);
       return FALSE;
     }
   hw_subscribe_request_resume (reading, id, epoch);
@@ -129,6 +137,7 @@ static const HwHttpDialect bus_dialect = {
   .root = "bus",
   .allowed_headers = ALLOWED_HEADERS ", Idempotency-Key, Content-Encoding",
   .exposed_headers = "Retry-After, Headway-Epoch, Headway-Last-Id",
+  .allows_any_header = TRUE,
   .is_strict = TRUE,
   .unpacks = TRUE,
   .formats = { HW_STREAM_FORMAT_SSE_CHUNKED, HW_STREAM_FORMAT_SSE },
@@ -136,6 +145,8 @@ static const HwHttpDialect bus_dialect = {
   .waits = TRUE,
   .tells_position = TRUE,
   .names_encoding = TRUE,
+  .names_charset = TRUE,
+  .forbids_storing_errors = TRUE,
   .tells_refusals = TRUE,
   .omitted_in_memory = (const char *const[]){ "store-bytes", "store-state", NULL },
   .read_parameter = read_parameter,

@@ -10,16 +10,19 @@ G_BEGIN_DECLS
  * HwHttpDialect:
  * @root: first segment of the paths
  * @allowed_headers: of a request, that pages of other origins may set
+ * @allows_any_header: they may also set those that their preflight asks for
  * @exposed_headers: of an answer, that pages of other origins may read
  * @is_strict: unknown parameters are refused, else ignored
  * @unpacks: the body of a publish may be compressed
  * @max_queued: of a reader that does not say; 0: it has no queue (decision 70)
  * @formats: of a stream with chunks, and without
- * @offers_data: a stream takes the parameters `format` and `event`
+ * @offers_data: a stream takes the parameters `format`, `event` and `idLast`
  * @waits: a stream may begin before its bus is made (decision 91)
  * @tells_position: a stream of new events begins with its position (decision 89), and a truncated
  *   replay with a `position` that says so
  * @names_encoding: a stream has `Content-Encoding: identity` if the client accepts encodings
+ * @names_charset: a stream for a client that is no browser has a charset in its type
+ * @forbids_storing_errors: an error has `Cache-Control: no-store`
  * @tells_refusals: a stream that is refused for now has an event that says so (decision 87)
  * @omitted, @omitted_in_memory: (nullable): the fields that the description of a bus leaves out
  * @read_parameter: sets the subscribe option of a parameter that the query has
@@ -34,6 +37,7 @@ struct _HwHttpDialect
   const char *root;
   const char *allowed_headers;
   const char *exposed_headers;
+  gboolean allows_any_header;
   gboolean is_strict;
   gboolean unpacks;
   guint max_queued;
@@ -42,6 +46,8 @@ struct _HwHttpDialect
   gboolean waits;
   gboolean tells_position;
   gboolean names_encoding;
+  gboolean names_charset;
+  gboolean forbids_storing_errors;
   gboolean tells_refusals;
   const char *const *omitted;
   const char *const *omitted_in_memory;

@@ -323,12 +323,29 @@ is_preflight (HwHttpRequest *request)
          hw_http_request_get_header (request, "Access-Control-Request-Method") != NULL;
 }
 
+/* htmx and Datastar send headers of their own. headwayd trusts none that a page can set.
+ * Returns: (transfer full) (nullable). */
+static char *
+dup_asked_headers (const HwHttpRequest *request)
+{
+  static const char allowed[] = G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "!#$%&'*+-.^_`|~, \t";
+  g_autofree char *names =
+    hw_http_header_dup_field (&request->header, "Access-Control-Request-Headers");
+
+  if (names == NULL || *names == '\0' || names[strspn (names, allowed)] != '\0')
+    return NULL;
+  return g_steal_pointer (&names);
+}
+
 static void
 answer_preflight (HwHttpRequest *request)
 {
+  const HwHttpDialect *dialect = request->dialect;
+  g_autofree char *asked = dialect->allows_any_header ? dup_asked_headers (request) : NULL;
+  g_autofree char *allowed = g_strjoin (", ", dialect->allowed_headers, asked, NULL);
+
   hw_http_request_add_header (request, "Access-Control-Allow-Methods", ALLOW_METHODS);
-  hw_http_request_add_header (request, "Access-Control-Allow-Headers",
-                              request->dialect->allowed_headers);
+  hw_http_request_add_header (request, "Access-Control-Allow-Headers", allowed);
   hw_http_request_add_header (request, "Access-Control-Max-Age", MAX_AGE);
   hw_http_request_answer (request, 204, NULL);
 }

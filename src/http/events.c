@@ -27,6 +27,22 @@
 
 /* --- The stream ----------------------------------------------------------------------------- */
 
+/* What a GET has got, until its response header is written. */
+typedef struct
+{
+  HwSubscription *subscription; /* owned, nullable */
+  gboolean has_cursor;
+  HwStreamStyle style;
+} Stream;
+
+static gboolean
+has_field (const HwHttpRequest *request, const char *name)
+{
+  g_autofree char *value = hw_http_header_dup_field (&request->header, name);
+
+  return value != NULL;
+}
+
 /* A chunk for each event costs some clients, such as libsoup's, two system calls. */
 static gboolean
 is_chunked (const HwHttpRequest *request)
@@ -52,13 +68,22 @@ choose_format (const HwHttpRequest *request)
 }
 
 static gboolean
-check_format (const HwHttpQuery *query, GError **error)
+read_style (const HwHttpRequest *request, HwStreamStyle *style, GError **error)
 {
+  /* The id comes first by default, because hand-written readers rely on that. */
+  static const HwField fields[] = {
+    { "event", HW_FIELD_STRING, offsetof (HwStreamStyle, event_name) },
+    { "idLast", HW_FIELD_BOOLEAN, offsetof (HwStreamStyle, is_id_last) },
+    { NULL },
+  };
   const char *format, *name;
 
-  if (!hw_http_query_get_text (query, "format", &format, error) ||
-      !hw_http_query_get_text (query, "event", &name, error))
+  if (!hw_http_query_get_text (request->query, "format", &format, error) ||
+      !hw_http_query_parse (request->query, fields, style, NULL, error))
     return FALSE;
+  name = style->event_name;
+  /* htmx 4 swaps only frames without a name. Hand-written readers may wait for the line. */
+  style->omits_default_name = has_field (request, "HX-Request");
   if (format != NULL && !g_str_equal (format, "data"))
     g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                          "format must be \"data\"; omit it to get events with their envelopes");
@@ -74,6 +99,17 @@ check_format (const HwHttpQuery *query, GError **error)
   return FALSE;
 }
 
+/* Python's requests decodes text without a charset as Latin-1. A browser needs none, and pages
+ * often compare the type exactly. */
+static const char *
+choose_content_type (const HwHttpRequest *request)
+{
+  if (request->dialect->names_charset && !has_field (request, "Sec-Fetch-Mode") &&
+      !has_field (request, "Origin") && !has_field (request, "Referer"))
+    return "text/event-stream; charset=utf-8";
+  return "text/event-stream";
+}
+
 /* `answer_headers` are those for browsers, which the entrance has added. */
 static void
 add_headers (HwHttpRequest *request, SoupMessageHeaders *response)
@@ -84,7 +120,7 @@ add_headers (HwHttpRequest *request, SoupMessageHeaders *response)
   g_autofree char *lines = g_strconcat ("\n", request->answer_headers->str, NULL);
 
   soup_headers_parse (lines, (int) strlen (lines), response);
-  soup_message_headers_append (response, "Content-Type", "text/event-stream");
+  soup_message_headers_append (response, "Content-Type", choose_content_type (request));
   soup_message_headers_append (response, "Cache-Control", "no-cache, no-transform");
   soup_message_headers_append (response, "Connection",
                                is_chunked (request) ? "keep-alive" : "close");
@@ -120,13 +156,11 @@ build_position (HwHttpRequest *request, const HwLog *log)
   return build_notice (request, &notice, id > 0 ? id : HW_RESUME_FROM_START, log->epoch);
 }
 
-/* @subscription: (transfer full). */
+/* Takes over the subscription of @stream. */
 static void
-start_stream (HwHttpRequest *request,
-              const GString *head,
-              HwSubscription *subscription,
-              gboolean has_cursor)
+start_stream (HwHttpRequest *request, const GString *head, const Stream *stream)
 {
+  HwSubscription *subscription = stream->subscription;
   HwHttpConnection *connection = request->connection;
   HwTls *tls = NULL;
   int fd = hw_http_connection_steal (connection, &tls);
@@ -140,10 +174,14 @@ start_stream (HwHttpRequest *request,
   writer = hw_stream_hub_adopt (request->context->hub, fd, subscription, head,
                                 choose_format (request), hw_http_connection_released, connection);
   writer->outbox.tls = tls;
-  if (writer->is_data)
-    writer->event_name = g_strdup (hw_http_query_get (request->query, "event", 0));
-  if (request->dialect->tells_position && !has_cursor)
-    hw_stream_writer_queue (writer, build_position (request, subscription->log));
+  hw_stream_writer_set_style (writer, &stream->style);
+  if (request->dialect->tells_position && !stream->has_cursor)
+    {
+      HwFrame *frame = build_position (request, subscription->log);
+
+      hw_stream_writer_queue (writer,
+                              writer->style.is_id_last ? hw_frame_move_id_last (frame) : frame);
+    }
 }
 
 /* Returns: whether the refusal passes, with the reason of `closed`. */
@@ -179,7 +217,7 @@ answer_closed (HwHttpRequest *request, HwClosedReason reason, const char *messag
   g_string_append_len (body, frame->bytes + frame->body_offset, (gssize) frame->body_length);
   hw_http_request_add_header (request, "Cache-Control", "no-cache, no-transform");
   hw_http_request_add_header (request, "Retry-After", retry_s);
-  hw_http_request_answer_as (request, 200, "text/event-stream", body);
+  hw_http_request_answer_as (request, 200, choose_content_type (request), body);
 }
 
 gboolean
@@ -223,17 +261,12 @@ find_bus (HwHttpRequest *request)
   return bus;
 }
 
-/* What a GET has got, until its response header is written. */
-typedef struct
-{
-  HwSubscription *subscription; /* owned, nullable */
-  gboolean has_cursor;
-} Stream;
-
 static gboolean
 subscribe (HwHttpRequest *request, SoupMessageHeaders *response)
 {
-  static const char *const own_parameters[] = { "format", "event", NULL };
+  /* Datastar adds the state of its page to every URL. */
+  static const char *const own_parameters[] = { "format",      "event",    "idLast",
+                                                "lastEventId", "datastar", NULL };
   HwEngine *engine = request->context->engine;
   Stream *stream = request->data;
   g_auto (HwSubscribeRequest) query = { 0 };
@@ -242,7 +275,7 @@ subscribe (HwHttpRequest *request, SoupMessageHeaders *response)
 
   if (!hw_http_reading_parse (request, HW_READ_EVENTS, own_parameters, &query))
     return FALSE;
-  if (request->dialect->offers_data && !check_format (request->query, &error))
+  if (request->dialect->offers_data && !read_style (request, &stream->style, &error))
     {
       hw_http_request_answer_error (request, error);
       return FALSE;
@@ -275,7 +308,7 @@ handle_stream (HwHttpRequest *request)
   hw_http_request_set_data (request, stream, g_free);
   head = hw_soup_serve (request, subscribe);
   if (stream->subscription != NULL)
-    start_stream (request, head, stream->subscription, stream->has_cursor);
+    start_stream (request, head, stream);
   else if (head != NULL)
     {
       request->is_last = !is_chunked (request);

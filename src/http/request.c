@@ -602,6 +602,10 @@ append_head (
   g_string_append (answer, "\r\n");
   append_field (answer, "Date", hw_http_context_get_date (self->context));
   g_string_append (answer, self->answer_headers->str);
+  /* Chromium keeps a 410 for good, although a bus can be created again. */
+  if (status >= SOUP_STATUS_BAD_REQUEST && self->dialect != NULL &&
+      self->dialect->forbids_storing_errors && strstr (answer->str, "\nCache-Control:") == NULL)
+    append_field (answer, "Cache-Control", "no-store");
   if (content_type != NULL)
     append_field (answer, "Content-Type", content_type);
   if (status != SOUP_STATUS_NO_CONTENT)

@@ -15,13 +15,17 @@
 static gsize
 write_head (char *head, const char *name, guint64 resume_id, const char *epoch)
 {
-  char *to = g_stpcpy (head, "event: ");
+  char *to = head;
 
-  /* An EventSource raises these itself, and a page could not tell them apart. */
-  if (g_str_equal (name, "open") || g_str_equal (name, "error"))
-    to = g_stpcpy (to, TOPIC_PREFIX);
-  to = g_stpcpy (to, name);
-  *to++ = '\n';
+  if (*name != '\0')
+    {
+      to = g_stpcpy (to, "event: ");
+      /* An EventSource raises these itself, and a page could not tell them apart. */
+      if (g_str_equal (name, "open") || g_str_equal (name, "error"))
+        to = g_stpcpy (to, TOPIC_PREFIX);
+      to = g_stpcpy (to, name);
+      *to++ = '\n';
+    }
   return (gsize) (hw_frame_write_head (to, NULL, resume_id, epoch) - head);
 }
 

@@ -12,7 +12,7 @@ G_BEGIN_DECLS
 HwFrame *hw_data_frame_get (HwFrameCache *cache, HwEvent *event, const char *epoch);
 
 /* Like @shared, whose data is not copied, but with another position or name. @name: (nullable):
- * a valid type, which replaces the topic. (transfer full) */
+ * a valid type, which replaces the topic, or "" for no `event:` line. (transfer full) */
 HwFrame *hw_data_frame_new_headed (
   HwFrame *shared, const HwEvent *event, guint64 resume_id, const char *epoch, const char *name);
 

@@ -39,15 +39,8 @@ frame_alloc (gsize body_length)
   gsize length = head_length + body_length + strlen (CHUNK_TAIL);
   HwFrame *self = g_malloc (sizeof *self + length);
 
-  self->ref = 1;
-  self->is_last = FALSE;
-  self->length = length;
-  self->body_offset = head_length;
-  self->body_length = body_length;
-  self->line_offset = 0;
-  self->rest = NULL;
-  self->rest_offset = 0;
-  self->entry = NULL;
+  *self =
+    (HwFrame){ .ref = 1, .length = length, .body_offset = head_length, .body_length = body_length };
   memcpy (self->bytes, head, head_length);
   memcpy (self->bytes + head_length + body_length, CHUNK_TAIL, strlen (CHUNK_TAIL));
   return self;
@@ -134,23 +127,78 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
   return self;
 }
 
+/* The caller fills in @own_length bytes at bytes + body_offset. */
+static HwFrame *
+frame_alloc_sharing (HwFrame *shared, gsize rest_offset, gsize own_length, gsize body_length)
+{
+  HwFrame *self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + own_length);
+
+  *self = (HwFrame){ .ref = 1,
+                     .is_last = shared->is_last,
+                     .body_length = body_length,
+                     .rest = hw_frame_ref (shared),
+                     .rest_offset = rest_offset };
+  self->body_offset = write_chunk_head (self->bytes, body_length);
+  self->length = self->body_offset + body_length + strlen (CHUNK_TAIL);
+  return self;
+}
+
 HwFrame *
 hw_frame_new_sharing (HwFrame *shared, const char *head, gsize head_length, gsize line_offset)
 {
   gsize rest_length = shared->length - shared->rest_offset - strlen (CHUNK_TAIL);
-  HwFrame *self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + head_length);
-  gsize offset = write_chunk_head (self->bytes, head_length + rest_length);
+  HwFrame *self =
+    frame_alloc_sharing (shared, shared->rest_offset, head_length, head_length + rest_length);
 
-  memcpy (self->bytes + offset, head, head_length);
-  self->ref = 1;
-  self->is_last = shared->is_last;
-  self->body_offset = offset;
-  self->body_length = head_length + rest_length;
-  self->line_offset = offset + line_offset;
-  self->length = offset + self->body_length + strlen (CHUNK_TAIL);
-  self->rest = hw_frame_ref (shared);
-  self->rest_offset = shared->rest_offset;
-  self->entry = NULL;
+  memcpy (self->bytes + self->body_offset, head, head_length);
+  self->line_offset = self->body_offset + line_offset;
+  return self;
+}
+
+/* Returns the line of @field if the first of @pieces that has bytes begins with it, and removes it
+ * there. */
+static struct iovec
+take_line (struct iovec *pieces, const char *field)
+{
+  struct iovec *piece = pieces[0].iov_len > 0 ? &pieces[0] : &pieces[1];
+  char *start = piece->iov_base;
+  gsize length = 0;
+
+  if (strncmp (start, field, strlen (field)) == 0)
+    length = (gsize) ((char *) memchr (start, '\n', piece->iov_len) + 1 - start);
+  *piece = (struct iovec){ start + length, piece->iov_len - length };
+  return (struct iovec){ start, length };
+}
+
+HwFrame *
+hw_frame_move_id_last (HwFrame *frame)
+{
+  g_autoptr (HwFrame) source = frame;
+  HwFrame *shared = frame->rest != NULL ? frame->rest : frame;
+  /* The bytes that are copied, and those that stay in `shared`. */
+  struct iovec pieces[HW_FRAME_PIECES + 1] = { { frame->bytes, 0 } };
+  struct iovec name, id;
+  HwFrame *self;
+  char *to;
+
+  if (frame->id_last != NULL)
+    return hw_frame_ref (frame->id_last);
+  hw_frame_get_pieces (frame, HW_STREAM_FORMAT_SSE, frame->rest != NULL ? pieces : pieces + 1);
+  name = take_line (pieces, "event:");
+  id = take_line (pieces, "id:");
+  if (id.iov_len == 0)
+    return g_steal_pointer (&source);
+  self = frame_alloc_sharing (shared, (gsize) ((char *) pieces[1].iov_base - shared->bytes),
+                              name.iov_len + pieces[0].iov_len + id.iov_len + strlen (HW_FRAME_END),
+                              frame->body_length);
+  to = write_bytes (self->bytes + self->body_offset, name.iov_base, name.iov_len);
+  to = write_bytes (to, pieces[0].iov_base, pieces[0].iov_len);
+  to = write_bytes (to, id.iov_base, id.iov_len);
+  write_bytes (to, HW_FRAME_END, strlen (HW_FRAME_END));
+  self->trailer_length = id.iov_len + strlen (HW_FRAME_END);
+  self->is_last = frame->is_last;
+  if (frame == shared)
+    frame->id_last = self;
   return self;
 }
 
@@ -238,6 +286,8 @@ hw_frame_free (HwFrame *self)
       g_hash_table_unref (self->entry->table);
       g_free (self->entry);
     }
+  if (self->rest != NULL && self->rest->id_last == self)
+    self->rest->id_last = NULL;
   g_clear_pointer (&self->rest, hw_frame_unref);
   g_free (self);
 }

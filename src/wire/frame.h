@@ -3,6 +3,7 @@
 
 #include "engine/event/event.h"
 
+#include <string.h>
 #include <sys/uio.h>
 
 G_BEGIN_DECLS
@@ -49,6 +50,8 @@ hw_stream_format_is_chunked (HwStreamFormat format)
  * @rest: (nullable): owned: the frame whose bytes from @rest_offset on follow @bytes
  * @rest_offset: what follows the id in the envelope of an event that has one, its plain data, or
  *   the whole SSE frame of a notice
+ * @trailer_length: the last bytes of @bytes, which replace the end of @rest if the id comes last
+ * @id_last: (nullable): weak: this frame with its `id:` line at the end
  * @entry: (nullable): owned: lets its cache find a large frame for as long as it lives
  *
  * The bytes of one event for all its readers: a chunk of HTTP/1.1 around an SSE frame around the
@@ -68,6 +71,8 @@ struct _HwFrame
   gsize line_offset;
   HwFrame *rest;
   gsize rest_offset;
+  gsize trailer_length;
+  HwFrame *id_last;
   HwFrameEntry *entry;
   char bytes[];
 };
@@ -93,6 +98,8 @@ HwFrame *hw_frame_new_sharing (HwFrame *shared,
                                const char *head,
                                gsize head_length,
                                gsize line_offset);
+/* Takes over @frame, and returns it with its `id:` line at the end. The data is not copied. */
+HwFrame *hw_frame_move_id_last (HwFrame *frame);
 /* A chunk around @text, such as `retry:` or the heartbeat. */
 HwFrame *hw_frame_new_text (const char *text, gsize length);
 /* Bytes without a chunk: the header block, and the final chunk itself. */
@@ -154,7 +161,9 @@ hw_frame_get_length (const HwFrame *self, HwStreamFormat format)
   return self->length - hw_frame_get_offset (self, format) - hw_frame_get_tail (self, format);
 }
 
-#define HW_FRAME_PIECES 2
+#define HW_FRAME_PIECES 3
+/* The blank line of a frame and the end of its chunk. */
+#define HW_FRAME_END "\n\r\n"
 
 /* @pieces: (out caller-allocates): room for HW_FRAME_PIECES; borrowed from the frame. Returns how
  * many there are. */
@@ -163,17 +172,26 @@ hw_frame_get_pieces (const HwFrame *self, HwStreamFormat format, struct iovec *p
 {
   const char *start = self->bytes + hw_frame_get_offset (self, format);
   gsize length = hw_frame_get_length (self, format);
-  gsize rest;
+  gsize tail = hw_frame_get_tail (self, format);
+  gsize rest, trailer = 0;
 
   if (self->rest == NULL)
     {
       pieces[0] = (struct iovec){ (char *) start, length };
       return 1;
     }
-  rest = self->rest->length - self->rest_offset - hw_frame_get_tail (self, format);
-  pieces[0] = (struct iovec){ (char *) start, length - rest };
+  if (G_UNLIKELY (self->trailer_length > 0))
+    {
+      trailer = self->trailer_length - tail;
+      tail = strlen (HW_FRAME_END);
+    }
+  rest = self->rest->length - self->rest_offset - tail;
+  pieces[0] = (struct iovec){ (char *) start, length - rest - trailer };
   pieces[1] = (struct iovec){ self->rest->bytes + self->rest_offset, rest };
-  return 2;
+  if (G_LIKELY (trailer == 0))
+    return 2;
+  pieces[2] = (struct iovec){ (char *) start + pieces[0].iov_len, trailer };
+  return 3;
 }
 
 /* --- Cache ---------------------------------------------------------------------------------- */

@@ -182,6 +182,7 @@ get_data_frame (HwStreamWriter *self, const HwDelivery *delivery)
 {
   HwEvent *event = delivery->event;
   guint64 resume_id = delivery->is_at_start ? HW_RESUME_FROM_START : delivery->resume_id;
+  const char *name = self->style.event_name;
   g_autoptr (HwFrame) shared = NULL;
   char epoch[HW_EPOCH_MAX + 1];
 
@@ -191,14 +192,27 @@ get_data_frame (HwStreamWriter *self, const HwDelivery *delivery)
       return hw_data_frame_new_notice (shared, event);
     }
   shared = hw_data_frame_get (self->pool->data_cache, event, self->epoch);
+  if (self->style.omits_default_name &&
+      g_str_equal (name != NULL ? name : hw_event_get_topic (event), "message"))
+    name = "";
   if (delivery->start_id > 0)
     {
       hw_epoch_add_start (epoch, self->epoch, delivery->start_id);
-      return hw_data_frame_new_headed (shared, event, event->id, epoch, self->event_name);
+      return hw_data_frame_new_headed (shared, event, event->id, epoch, name);
     }
-  if (resume_id == event->id && self->event_name == NULL)
+  if (resume_id == event->id && name == NULL)
     return g_steal_pointer (&shared);
-  return hw_data_frame_new_headed (shared, event, resume_id, self->epoch, self->event_name);
+  return hw_data_frame_new_headed (shared, event, resume_id, self->epoch, name);
+}
+
+/* (transfer full) */
+static HwFrame *
+get_styled_frame (HwStreamWriter *self, const HwDelivery *delivery)
+{
+  HwFrame *frame =
+    self->is_data ? get_data_frame (self, delivery) : get_delivery_frame (self, delivery);
+
+  return self->style.is_id_last ? hw_frame_move_id_last (frame) : frame;
 }
 
 /* --- Writing -------------------------------------------------------------------------------- */
@@ -318,7 +332,7 @@ writer_put (HwSink *sink, HwEvent *event, guint64 resume_id)
 }
 
 static gboolean
-writer_put_data (HwSink *sink, HwEvent *event, guint64 resume_id)
+writer_put_styled (HwSink *sink, HwEvent *event, guint64 resume_id)
 {
   HwStreamWriter *self = (HwStreamWriter *) sink;
   const HwDelivery delivery = { .event = event, .resume_id = resume_id };
@@ -326,7 +340,7 @@ writer_put_data (HwSink *sink, HwEvent *event, guint64 resume_id)
   if (!can_put (self))
     return FALSE;
 
-  hw_stream_writer_queue (self, get_data_frame (self, &delivery));
+  hw_stream_writer_queue (self, get_styled_frame (self, &delivery));
   return TRUE;
 }
 
@@ -341,7 +355,7 @@ writer_wake (HwSink *sink)
 
 static const HwSinkClass writer_class = { writer_put, writer_wake };
 /* A class of its own spares the other streams a test for each event. */
-static const HwSinkClass data_writer_class = { writer_put_data, writer_wake };
+static const HwSinkClass styled_writer_class = { writer_put_styled, writer_wake };
 
 /* --- Construction --------------------------------------------------------------------------- */
 
@@ -373,7 +387,7 @@ hw_stream_writer_new (HwStreamPool *pool,
   HwStreamWriter *self = g_aligned_alloc0 (1, sizeof *self, HW_CACHE_LINE);
 
   self->is_data = format == HW_STREAM_FORMAT_DATA_CHUNKED || format == HW_STREAM_FORMAT_DATA;
-  self->sink.klass = self->is_data ? &data_writer_class : &writer_class;
+  self->sink.klass = &writer_class;
   self->pool = pool;
   pool->crowd = 0;
   self->subscription = subscription;
@@ -400,6 +414,15 @@ hw_stream_writer_new (HwStreamPool *pool,
   /* A replay or a snapshot may wait, or the bus is closed already. */
   self->is_pulling = TRUE;
   return self;
+}
+
+void
+hw_stream_writer_set_style (HwStreamWriter *self, const HwStreamStyle *style)
+{
+  self->style = *style;
+  self->style.event_name = g_strdup (style->event_name);
+  if (self->is_data || style->is_id_last)
+    self->sink.klass = &styled_writer_class;
 }
 
 static void
@@ -455,7 +478,7 @@ hw_stream_writer_free (HwStreamWriter *self, gboolean is_reset)
   close (self->fd);
   if (self->released != NULL)
     self->released (self->released_data);
-  g_free (self->event_name);
+  g_free ((char *) self->style.event_name);
   g_aligned_free (self);
 }
 
@@ -601,9 +624,9 @@ pull_portion (HwStreamWriter *self, HwInstant now)
 
   /* The outbox is empty here, so all events fit. */
   G_STATIC_ASSERT (HW_DISPATCH_EVENTS <= HW_STREAM_OUTBOX_FRAMES);
-  if (G_UNLIKELY (self->is_data))
+  if (G_UNLIKELY (self->sink.klass == &styled_writer_class))
     for (guint i = 0; i < n; i++)
-      append_pulled (self, get_data_frame (self, &deliveries[i]), &deliveries[i]);
+      append_pulled (self, get_styled_frame (self, &deliveries[i]), &deliveries[i]);
   else
     for (guint i = 0; i < n; i++)
       append_pulled (self, get_delivery_frame (self, &deliveries[i]), &deliveries[i]);

@@ -72,6 +72,14 @@ typedef enum
   HW_WRITER_GONE,      /* the hub frees it in the next turn */
 } HwWriterState;
 
+/* What a client of HTTP has asked for besides the format. */
+typedef struct
+{
+  const char *event_name;      /* nullable: replaces the topics of `format=data` */
+  gboolean omits_default_name; /* `format=data` has no line `event: message` */
+  gboolean is_id_last;
+} HwStreamStyle;
+
 /**
  * HwStreamWriter:
  *
@@ -117,9 +125,9 @@ typedef struct
   gboolean is_finite; /* history only: drains for as long as its reader makes progress */
   HwStreamCloseReason reason;
   guint32 account;
-  GList blocked_link; /* in `blocked` while `data` is set */
-  gint64 blocked_us;  /* since when */
-  char *event_name;   /* owned, nullable: replaces the topics of `format=data` */
+  GList blocked_link;  /* in `blocked` while `data` is set */
+  gint64 blocked_us;   /* since when */
+  HwStreamStyle style; /* owns its name */
 } HwStreamWriter;
 
 void hw_stream_pool_init (HwStreamPool *self);
@@ -142,6 +150,9 @@ HwStreamWriter *hw_stream_writer_new (HwStreamPool *pool,
                                       gint64 now_us,
                                       GDestroyNotify released,
                                       gpointer released_data);
+
+/* For a client of HTTP, before the first turn. */
+void hw_stream_writer_set_style (HwStreamWriter *self, const HwStreamStyle *style);
 
 /* Closes the socket. A client of HTTP gets a reset if @is_reset or if frames are unsent: half a
  * frame must not look complete. A socket pair has no reset, so the kernel is asked to take the rest

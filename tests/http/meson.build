@@ -86,8 +86,8 @@ endforeach
 
 # These run against a real headwayd.
 foreach name : [
-  'admin', 'crowd', 'data', 'docs', 'groups', 'https', 'log', 'outage', 'positions', 'refusals',
-  'timed',
+  'admin', 'crowd', 'data', 'docs', 'groups', 'habits', 'https', 'log', 'outage', 'positions',
+  'refusals', 'timed',
 ]
   test('http/' + name, python,
     args: files('test-' + name + '.py'),

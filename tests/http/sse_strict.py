@@ -264,13 +264,13 @@ OWN = {
 class BusStream(StrictStream):
     """The same for streams under `/bus/`: positions in place of ids, types in the JSON alone (decision 86)."""
 
-    head = HEADERS[:4] + [("Headway-Epoch", HEADERS[4][1]), ("Headway-Last-Id", "[0-9]+")]
+    head = [("Content-Type", "text/event-stream(; charset=utf-8)?")] + HEADERS[1:4] + [("Headway-Epoch", HEADERS[4][1]), ("Headway-Last-Id", "[0-9]+")]
     frame = re.compile(rb"(?:id: (0|[1-9][0-9]*)@([A-Za-z0-9_-]{8})\n)?data: ([^\r\n]*)\n\n")
 
     def _check_headers(self, pairs):
         # Nobody has made the bus yet.
         if "Headway-Epoch" not in self.headers:
-            self.head = HEADERS[:4]
+            self.head = self.head[:4]
         super()._check_headers(pairs)
 
     def _take_frames(self, chunk):

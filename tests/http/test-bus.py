@@ -160,7 +160,8 @@ def a_page_of_an_allowed_origin_may_read_the_headers():
 def read_closed(server, headers=()):
     """The answer to a reader that may come back: its reason."""
     answer = server.request("GET", "/bus/b/events", headers=headers)
-    assert answer.status == 200 and answer.headers["content-type"] == "text/event-stream", answer
+    charset = "" if "Origin" in dict(headers) else "; charset=utf-8"
+    assert answer.status == 200 and answer.headers["content-type"] == "text/event-stream" + charset, answer
     match = re.fullmatch(rb"retry: ([0-9]+)\ndata: (.*)\n\n", answer.body)
     assert match and 5000 <= int(match.group(1)) <= 30000, answer.body
     assert 0 <= int(answer.headers["retry-after"]) * 1000 - int(match.group(1)) < 1000, answer

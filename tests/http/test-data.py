@@ -59,6 +59,8 @@ def replay(stream):
 
 
 class DataTest(DaemonCase):
+    settings = "max-subscribers=100\n"
+
     def connect(self):
         connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=PATIENCE)
         self.addCleanup(connection.close)
@@ -118,6 +120,56 @@ class DataTest(DaemonCase):
                 self.assertEqual(
                     list(map(without_time, events)), [model(event, name) for event in ordinary]
                 )
+
+    def read_frames(self, query, **headers):
+        """The lines of each frame of a stream, until it ends."""
+        connection = self.connect()
+        headers["Authorization"] = f"Bearer {self.headwayd.token}"
+        connection.request("GET", f"/bus/b/events?{query}", headers=headers)
+        answer = connection.getresponse()
+        self.assertEqual(answer.readline(), b"retry: 3000\n")
+
+        def read():
+            text = re.sub(rb'"serverTimestamp":\d+', b"", answer.read())
+            return [frame.split(b"\n") for frame in text.split(b"\n\n")[:-1]]
+
+        return read
+
+    def test_id_last_moves_only_that_line_in_every_kind_of_stream(self):
+        self.publish_at_random(20)
+        self.publish("x" * 300000)
+        self.ask("PUT", "/bus/b/snapshot", {"large": "y" * 300000}, 204)
+        starts = "", "after=0&snapshot=1", "values=1", "after=5@00000000", "after=0&follow=0"
+        formats = "", "&format=data", "&format=data&event=n"
+        streams = [
+            [self.read_frames(query + last, Prefer=prefer) for last in ("", "&idLast=1")]
+            for start, form, (mode, prefer) in itertools.product(
+                starts, formats, (("", ""), ("&fair=1", "unchunked"))
+            )
+            for query in [(start + form + mode).lstrip("&")]
+        ]
+        self.publish(1, "two\nlines")
+        self.shell("headway close b")
+        for usual, moved in streams:
+            expected = [sorted(lines, key=lambda line: line[:3] == b"id:") for lines in usual()]
+            self.assertGreater(len(expected), 3)
+            self.assertEqual(moved(), expected)
+
+    def test_htmx_gets_no_line_for_the_default_name(self):
+        self.publish(1, topic="message")
+        self.publish(2, topic="cpu")
+        for query, headers, names in (
+            ("", {}, [b"message", b"cpu"]),
+            ("&event=message", {}, [b"message", b"message"]),
+            ("", {"HX-Request": "true"}, [None, b"cpu"]),
+            ("&event=message&idLast=1", {"HX-Request": "true"}, [None, None]),
+            ("&event=n", {"HX-Request": "true"}, [b"n", b"n"]),
+        ):
+            frames = self.read_frames(f"format=data&follow=0{query}", **headers)()
+            fields = [dict(line.split(b": ", 1) for line in lines) for lines in frames]
+            self.assertEqual([each.get(b"event") for each in fields[:2]], names)
+            self.assertEqual([each[b"data"] for each in fields[:2]], [b"1", b"2"])
+            self.assertEqual(fields[-1][b"event"], b"headway.closed")
 
     def test_a_stream_resumes_among_its_values(self):
         self.publish_at_random(20)
