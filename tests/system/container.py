@@ -14,6 +14,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+from collections.abc import Callable
 
 PACKAGES = ("systemd", "systemd-sysv", "dbus", "curl", "libglib2.0-0", "libglib2.0-bin", "libjson-glib-1.0-0", "libsoup-3.0-0", "libsqlite3-0",
             "libsystemd0", "libpq5", "libdeflate0", "libzstd1", "libgnutls30", "python3-gi", "dbus-user-session",
@@ -31,12 +32,13 @@ def missing() -> str | None:
 
 
 class Container:
-    def __init__(self, folder: str):
-        """Boots the root `debian` in @folder, which is created if it does not exist."""
+    def __init__(self, folder: str, prepare: Callable[[str], None] = lambda root: None):
+        """Boots the root `debian` in @folder, which is created if it does not exist. @prepare gets a new root before its boot."""
         self.root = os.path.join(folder, "debian")
         self.log = os.path.join(folder, "console")
         if not os.path.exists(self.root):
             self.unpack(os.environ.get("HEADWAY_DEBIAN", os.path.join(folder, "debian.tar")))
+            prepare(self.root)
         self.boot()
         for user in USERS:
             self.run(f"useradd --create-home {user}")
@@ -125,13 +127,17 @@ class Case(unittest.TestCase):
 
     machine: Container
 
+    @staticmethod
+    def prepare(root: str) -> None:
+        """May download packages, which the container cannot."""
+
     @classmethod
     def setUpClass(cls) -> None:
         if reason := missing():
             raise unittest.SkipTest(reason)
         folder = tempfile.TemporaryDirectory(prefix="headway-system-")
         cls.addClassCleanup(folder.cleanup)
-        cls.machine = Container(folder.name)
+        cls.machine = Container(folder.name, cls.prepare)
         cls.addClassCleanup(cls.machine.stop)
 
     def assert_no_publish_is_lost(self, change: str) -> None:

@@ -1,11 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The ordinary life of two users on a stock Debian 12 with dconf, ssh, cron, at, sudo and udev.
-
-Environment: MESON_BUILD: the build folder, configured for the prefix /usr/local.
-"""
+"""The ordinary life of two users on a stock Debian 12 with dconf, ssh, cron, at, sudo and udev."""
 
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -29,6 +25,24 @@ def indented(page, word):
 
 
 class MachineTest(container.Case):
+    @staticmethod
+    def prepare(root):
+        """The packages are those that `make install` would download."""
+        listing = subprocess.check_output(["git", "ls-files", "-z"], cwd=SOURCE, text=True)
+        for name in listing.split("\0")[:-1]:
+            copy = pathlib.Path(root, "srv/headway", name)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(SOURCE / name, copy, follow_symlinks=False)
+        script = (
+            "/srv/headway/scripts/install-packages.sh build; apt-get install --yes dbus-broker\n"
+            "systemctl disable dbus-broker; systemctl --global disable dbus-broker"
+        )
+        options = "--quiet", "--register=no", "--keep-unit", "--console=pipe", f"--directory={root}"
+        done = subprocess.run(
+            ["systemd-nspawn", *options, "sh", "-ec", script], capture_output=True, check=False
+        )
+        assert done.returncode == 0, done
+
     def write(self, path, text):
         pathlib.Path(self.machine.root + path).write_text(text)
 
@@ -48,12 +62,9 @@ class MachineTest(container.Case):
         return sorted(json.loads(line)["principal"] for line in lines)
 
     def test_1_an_administrator_installs_it(self):
-        install = [SOURCE / "scripts/install.sh", os.environ["MESON_BUILD"], "--no-rebuild"]
         self.write("/etc/hosts", "127.0.0.1 localhost\n")
         self.machine.run(
-            "systemd-sysusers - << END\n"
-            + (SOURCE / "data/systemd/headway.sysusers.conf").read_text()
-            + "END\nssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519\n"
+            "chown -R alice: /srv/headway; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519\n"
             "for user in alice bob; do\n"
             "  install -d -o $user /home/$user/.ssh; chsh -s /bin/bash $user\n"
             "  install -o $user /root/.ssh/id_ed25519.pub /home/$user/.ssh/authorized_keys\n"
@@ -61,10 +72,16 @@ class MachineTest(container.Case):
             "done\n"
             "echo 'alice ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/alice"
         )
-        # The container has no compiler, so these stand for `make install`.
-        env = os.environ | {"DESTDIR": self.machine.root}
-        subprocess.run(install, env=env, check=True, capture_output=True)
-        self.machine.run("glib-compile-schemas /usr/local/share/glib-2.0/schemas; ldconfig")
+        self.ssh("alice", "cd /srv/headway; (sudo make install; echo $? > status) > log 2>&1 &")
+        self.wait_for("test -s /srv/headway/status", 900)
+        self.assertEqual(
+            self.machine.run("cat /srv/headway/status"), "0\n", self.machine.run("tail /srv/*/log")
+        )
+        # The system bus reads the policy at once, and complains if its user does not exist.
+        policy = self.machine.run("grep 'Headway1.conf$' /srv/headway/build/installed-*.txt")
+        self.machine.run("getent passwd headway")
+        changed = self.machine.run(f"stat --format=%.9Z /etc/passwd {policy.strip()}").split()
+        self.assertLess(*map(float, changed))
         shutil.copytree(
             SOURCE / "src/clients/python/headway",
             f"{self.machine.root}/usr/lib/python3/dist-packages/headway",
@@ -73,7 +90,9 @@ class MachineTest(container.Case):
 
     def test_2_the_system_instance_as_the_manual_sets_it_up(self):
         first, *as_root = blocks("docs/administration.md")
-        self.ssh("alice", first.replace("sudo make install", ""))
+        self.ssh("alice", f"cd /srv/headway\n{first}")
+        # The build has used it.
+        self.machine.run("rm -rf /root/.cache")
         for script in as_root:
             self.write("/root/steps", script)
             self.ssh("alice", "sudo sh -e /root/steps")
@@ -130,6 +149,22 @@ class MachineTest(container.Case):
     def test_7_that_life_has_logged_no_warning(self):
         lines = self.machine.run("journalctl --quiet --priority=warning").splitlines()
         self.assertEqual([line for line in lines if "headway" in line.lower()], [])
+
+    def test_8_dbus_broker_passes_on_why_headwayd_does_not_start(self):
+        for program in "dbus-daemon", "dbus-broker":
+            self.ssh("bob", "systemctl --user stop headwayd; systemctl --user reset-failed")
+            self.assertIn(program, self.ssh("bob", "systemctl --user status dbus"))
+            self.ssh("bob", ": > ready; headwayd --no-dbus > ready 2> log & echo $! > pid")
+            self.wait_for("test -s /home/bob/ready")
+            said = self.ssh("bob", "headway buses; ! timeout 12 headway --session buses")
+            self.assertRegex(said, "(?s)exports.*already running")
+            self.ssh("bob", "kill $(cat pid); while kill -0 $(cat pid); do sleep 0.1; done")
+            self.ssh(
+                "bob",
+                "systemctl --user stop headwayd dbus.socket; systemctl --user reset-failed\n"
+                "systemctl --user enable dbus-broker; systemctl --user start dbus.socket dbus",
+            )
+        self.assertIn("exports", self.ssh("bob", "headway --session buses"))
 
 
 if __name__ == "__main__":
