@@ -15,6 +15,9 @@ from support import long, needs
 from support.requirements import find_program
 
 ORIGIN = "https://app.example"
+EVENT_SOURCE = {"Accept": "text/event-stream", "Last-Event-ID": "1"}
+HTMX = {"Accept": "text/html, text/event-stream", "HX-Request": "true", "HX-Source": "span#cpu"}
+DATASTAR = {"Accept": "text/event-stream", "Datastar-Request": "true"}
 
 
 class OutageTest(harness.Case):
@@ -41,13 +44,20 @@ class OutageTest(harness.Case):
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder)}
         harness.Program(self, command, environment, self.folder)
         wait_for(self.is_listening, "the proxy")
-        stream = self.ask("GET", 200, Accept="text/event-stream")
-        self.assertEqual(
-            (stream["Content-Type"], stream["Retry-After"]), ("text/event-stream", "1")
-        )
-        self.assertEqual(stream["Access-Control-Expose-Headers"], "Retry-After")
-        self.assertEqual(self.ask("OPTIONS", 204)["Access-Control-Allow-Headers"], "Last-Event-ID")
-        self.assertIsNone(self.ask("POST", 502)["Retry-After"])
+        for headers in EVENT_SOURCE, HTMX:
+            stream = self.ask("GET", 200, **headers)
+            self.assertEqual(
+                (stream["Content-Type"], stream["Retry-After"]), ("text/event-stream", "1")
+            )
+            self.assertEqual(stream["Access-Control-Expose-Headers"], "Retry-After")
+        self.assertRaises(ConnectionError, self.ask, "GET", None, **DATASTAR)
+        self.ask("GET", 502, Accept="*/*")
+        for headers in EVENT_SOURCE, HTMX, DATASTAR:
+            names = ",".join(headers).lower()
+            preflight = self.ask("OPTIONS", 204, **{"Access-Control-Request-Headers": names})
+            self.assertEqual(preflight["Access-Control-Allow-Headers"], names)
+            # htmx and Datastar accept a stream in every request, and 200 would confirm a publish.
+            self.assertIsNone(self.ask("POST", 502, **headers)["Retry-After"])
 
     def check_nginx(self, text):
         text = text.replace("127.0.0.1:8080", f"unix:{self.address}")
