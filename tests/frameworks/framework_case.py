@@ -53,8 +53,8 @@ class FrameworkCase(SiteCase):
         self.open(self.url)
         self.assertFalse(self.page.run("isSecureContext"))
 
-    def hide_page(self, bus):
-        self.wait_readers(bus, 1)
+    def hide_page(self, bus, streams=1):
+        self.wait_readers(bus, streams)
         self.addCleanup(self.browser.open("data:text/html,Elsewhere").close)
         self.wait_readers(bus, 0)
 

@@ -7,11 +7,10 @@ from urllib.parse import parse_qs
 import headway
 
 ORIGIN = "http://localhost:8080"
+STREAM = "/bus/dashboard/events?format=data&event=message&values=1&ticket="
 PANEL = """
-<div hx-ext="sse" sse-connect="/bus/dashboard/events?format=data&values=1&ticket={ticket}">
-  <p>Processor: <span sse-swap="cpu"></span></p>
-  <p>Note: <span sse-swap="note"></span></p>
-</div>
+<p>Processor: <span id="cpu" hx-sse:connect="{stream}&topic=cpu"></span></p>
+<p>Note: <span id="note" hx-sse:connect="{stream}&topic=note"></span></p>
 """
 client = headway.Client()
 
@@ -23,7 +22,7 @@ class Handler(BaseHTTPRequestHandler):
             self.reply(403, f"Open this page at {ORIGIN}, or change ORIGIN in dashboard.py")
         elif self.path == "/api/panel":
             ticket = client.create_ticket("dashboard", ORIGIN, topics=["cpu", "note"], expires=600)
-            self.reply(200, PANEL.format(ticket=ticket))
+            self.reply(200, PANEL.format(stream=STREAM + ticket))
         elif self.path == "/api/note":
             form = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
             text = form.get("text", [""])[0]
