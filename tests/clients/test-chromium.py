@@ -164,6 +164,29 @@ class Pages(TabCase):
         self.assertEqual([line['envelope']['type'] for line in tab.of('event')], ['closed'])
         self.assertEqual([line['readyState'] for line in tab.of('error')], [CONNECTING])
 
+    def test_asks_again_after_a_410(self):
+        queue = {'storage': 'durable', 'whenFull': 'refuse'}
+
+        def create_queue():
+            harness.wait_for(lambda: daemon.http('PUT', '/bus/q', queue).status == 201, 'a new queue')
+            self.assertEqual(daemon.http('PUT', '/bus/q/groups/g', {}).status, 201)
+
+        def get_410():
+            """Only a request that is waiting when the queue closes gets it."""
+            create_queue()
+            daemon.http('POST', '/bus/q/events', {'topic': 't', 'data': 1})
+            tab.page.run(f'answer = {ask}; 0')
+            tab.page.run(f'fetch("{daemon.url}/health").then(() => 0, () => 0)')
+            daemon.http('DELETE', '/bus/q')
+            return tab.page.run('answer') == 410
+
+        daemon = self.start()
+        tab = self.tab()
+        ask = f'fetch("{daemon.url}/bus/q/jobs?wait=30s").then(async (answer) => (await answer.text(), answer.status))'
+        harness.wait_for(get_410, 'the status 410')
+        create_queue()
+        self.assertEqual(tab.page.run(ask), 200)
+
     def check_refused(self, daemon, tab):
         tab.listen(self.events)
         tab.wait(f'source.readyState === {CLOSED}')
