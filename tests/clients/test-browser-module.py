@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 
 import chromium
 import harness
@@ -247,6 +248,44 @@ class ModuleTest(SiteCase):
             self.go_back()
             self.assert_gets("first", "second")
             self.wait_readers("news", 1)
+
+    def serve_http2(self):
+        port = harness.free_port()
+        self.shell(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes "
+            "-subj /CN=localhost -keyout site.pem -out site.pem"
+        )
+        tls = "ssl http2; ssl_certificate site.pem; ssl_certificate_key site.pem;"
+        server = SERVER % (port, self.headwayd.port, "")
+        self.serve_nginx(port, server.replace(";", f" {tls}", 1))
+        return f"https://{self.host}:{port}"
+
+    def warnings_after_5_s(self):
+        """Timers fire in order, so those of the streams so far come before this one."""
+        return self.page.run("new Promise(resolve => setTimeout(resolve, 5100, warnings))")
+
+    @long(also_small=True)
+    def test_it_warns_once_if_streams_wait_for_a_connection(self):
+        self.page.run("warnings = []; console.warn = text => warnings.push(text); 0")
+        ticket = self.ticket()
+        http2 = self.serve_http2()
+        for _ in range(7):
+            self.read(ticket=ticket, url=http2 + PATH)
+        self.wait_readers("news", 7)
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        slow = f"http://127.0.0.1:{silent.getsockname()[1]}{PATH}"
+        self.page.run("controller = new AbortController(); 0")
+        for options in ["signal: controller.signal"] + [""] * 6:
+            self.read(options, ticket, slow)
+        self.page.run("controller.abort()")
+        self.assertEqual(self.warnings_after_5_s(), [])
+
+        for _ in range(8):
+            self.read(ticket=ticket)
+        self.wait_readers("news", 7 + 6)
+        (warning,) = self.warnings_after_5_s()
+        self.assertRegex(warning, f"^headway: .*{self.origin} .*HTTP/2")
+        self.assertNotIn("hwt_", warning)
 
 
 if __name__ == "__main__":

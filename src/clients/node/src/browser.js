@@ -699,6 +699,28 @@ const page = /** @type {import('./stream-types.js').Page} */ (/** @type {unknown
  */
 const endpoints = new Map();
 
+/** What a browser allows for each origin over HTTP/1.1. Further requests wait without an error. */
+const CONNECTIONS_MAX = 6;
+const UNANSWERED_MS = 5000;
+/**
+ * The origin of each connection that is open or waits for its answer.
+ * @type {Map<FetchConnection, string>}
+ */
+const origins = new Map();
+let hasWarnedOfLimit = false;
+
+/** @param {string} origin of a connection that has no answer yet */
+function warnOfLimit(origin) {
+  const count = [...origins.values()].filter((other) => other === origin).length;
+  if (hasWarnedOfLimit || count <= CONNECTIONS_MAX) return;
+  hasWarnedOfLimit = true;
+  console.warn(
+    `headway: one of ${count} streams to ${origin} has no answer, and over HTTP/1.1 a browser ` +
+      `has only ${CONNECTIONS_MAX} connections to a server; use a proxy with HTTP/2, end the ` +
+      'subscriptions that you do not need, or read several topics of one bus in one stream',
+  );
+}
+
 /**
  * It watches the signal itself, because the fetch() of Node.js 18 in Debian 12 forgets it at a
  * garbage collection.
@@ -724,13 +746,15 @@ class FetchConnection {
       cache: /** @type {const} */ ('no-store'),
       signal,
     };
+    const unanswered = setTimeout(warnOfLimit, UNANSWERED_MS, url.origin);
+    origins.set(this, url.origin);
     this.#endpoint = endpoint;
     this.#answer = new Promise((resolve, reject) => {
       onAbort(signal, () => reject(this.explain(signal.reason)));
       fetch(url, request)
         .then((answer) => (signal.aborted ? answer.body?.cancel() : resolve(answer)))
         .catch((error) => reject(this.explain(error)));
-    });
+    }).finally(() => clearTimeout(unanswered));
     this.expectData(SILENCE_MS);
   }
 
@@ -776,6 +800,7 @@ class FetchConnection {
   }
 
   close() {
+    origins.delete(this);
     this.expectData();
     this.#cancel.abort();
   }
