@@ -8,6 +8,7 @@
 #include "base/json-slice.h"
 #include "base/names.h"
 #include "lib/flatpak.h"
+#include "lib/report.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -153,12 +154,6 @@ hw_failure_is_transient (const GError *error)
 }
 
 gboolean
-hw_failure_is_worth_waiting (const GError *error, gboolean was_connected)
-{
-  return hw_failure_is_transient (error) && (was_connected || !hw_failure_of (error)->is_elsewhere);
-}
-
-gboolean
 hw_failure_is_bus_full (const GError *error)
 {
   return hw_failure_is (error, HEADWAY_ERROR_QUOTA_EXCEEDED) && hw_failure_of (error)->retry_ms > 0;
@@ -238,18 +233,18 @@ create_unknown_name (void)
                       for_session != NULL ? for_session : for_system);
 }
 
+/* Subscriptions and workers try again without returning this, although waiting rarely helps. */
 static GError *
 explain_other_instance (void)
 {
-  GError *error =
-    g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
-                         _ (
-                           "headwayd is already running without D-Bus or in another session; its "
-                           "usual address is http+unix:$XDG_RUNTIME_DIR/headway/http.sock, which a "
-                           "client takes as its URI and the command as HEADWAY_ADDRESS"));
+  static int has_told;
+  const char *text = _ ("headwayd is already running without D-Bus or in another session; its "
+                        "usual address is http+unix:$XDG_RUNTIME_DIR/headway/http.sock, which a "
+                        "client takes as its URI and the command as HEADWAY_ADDRESS");
 
-  hw_failure_of (error)->is_elsewhere = TRUE;
-  return error;
+  if (!g_atomic_int_exchange (&has_told, TRUE))
+    hw_report ("Headway-Advice", G_LOG_LEVEL_MESSAGE, "%s", text);
+  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, text);
 }
 
 /**

@@ -13,7 +13,6 @@ typedef struct
   gboolean is_overload;   /* a rate limit, or a server or message bus without room */
   gboolean is_unanswered; /* headwayd may have got the request */
   gboolean may_be_stored; /* headwayd has refused it, but its disk or database may have it */
-  gboolean is_elsewhere;  /* a headwayd runs, but not on this message bus */
 } HwFailure;
 
 /* Precondition: @error is of HEADWAY_ERROR. */
@@ -42,9 +41,6 @@ gboolean hw_failure_is_over_dbus_limit (const GError *error);
 /* Whether headwayd is away, stops or is out of reach, so that the same request may succeed later.
  */
 gboolean hw_failure_is_transient (const GError *error);
-/* The same, for those who wait without a limit. One that has never been connected is probably on
- * the wrong message bus if headwayd runs elsewhere. */
-gboolean hw_failure_is_worth_waiting (const GError *error, gboolean was_connected);
 /* Whether a queue or headwayd is full, which holds a publisher back for a while. */
 gboolean hw_failure_is_bus_full (const GError *error);
 

@@ -67,9 +67,8 @@ struct _HeadwayHandler
   GQueue closers; /* GTask (owned): of close_async() */
 
   gboolean is_registering;
-  gboolean omits_exempt;     /* the last attempt has met a headwayd before 0.6 */
-  gboolean has_registration; /* `registered` follows it */
-  gboolean was_registered;
+  gboolean omits_exempt;       /* the last attempt has met a headwayd before 0.6 */
+  gboolean has_registration;   /* `registered` follows it */
   GError *failure;             /* owned, nullable: of the last attempt to register */
   gboolean is_bus_missing;     /* `awaited` follows it */
   gboolean is_unregistering;   /* atomic */
@@ -547,7 +546,6 @@ on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
   watch_client (self, TRUE);
   self->is_registering = FALSE;
   self->has_registration = reply != NULL;
-  self->was_registered |= self->has_registration;
   heed_version (self);
   if (reply != NULL)
     hw_retry_reset (&self->retry);
@@ -823,7 +821,7 @@ take_failure (HeadwayHandler *self)
 {
   g_autoptr (GError) failure = g_steal_pointer (&self->failure);
 
-  if (!hw_failure_is_worth_waiting (failure, self->was_registered))
+  if (!hw_failure_is_transient (failure))
     {
       if (!g_signal_has_handler_pending (self, signals[SIGNAL_CLOSED], 0, TRUE))
         hw_advice_warn_handler_ended (hw_link_of (self->client), self->bus, failure);

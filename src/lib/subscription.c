@@ -863,8 +863,7 @@ end_feed (HeadwaySubscription *self)
   if (error == NULL)
     error =
       g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, _ ("the stream has ended"));
-  if (self->is_complete || !may_retry ||
-      !(is_crowded || hw_failure_is_worth_waiting (error, self->was_open)))
+  if (self->is_complete || !may_retry || !(is_crowded || hw_failure_is_transient (error)))
     {
       finish (self, self->is_complete ? NULL : g_steal_pointer (&error));
       return;

@@ -170,23 +170,21 @@ class SecondInstanceTest(Machine):
         self.assertIn("not running on this message bus", self.headway(*PUBLISH, status=1))
 
     @needs("preloading", TYPELIB)
-    def test_libheadway_fails_with_the_reason_instead_of_waiting(self):
-        self.serve("--no-dbus")
+    def test_libheadway_gives_the_reason_and_its_readers_outlast_the_other_one(self):
+        other = self.serve("--no-dbus")
+        self.headway(*PUBLISH)
         self.install_service(HEADWAYD)
-        start = (
-            "import gi, sys; gi.require_version('Headway', '1')\n"
-            "from gi.repository import GLib, Headway; client = Headway.Client()\n"
-        )
-        for program in (
-            "Headway.Subscription(client=client, bus='news').next(None)",
-            "Headway.Worker(client=client, bus='news', group='g').next(None)",
-            "handler = Headway.Handler(client=client, bus='news', phase=Headway.Phase.POST)\n"
-            "handler.connect('closed', lambda _, error: sys.exit(error.message))\n"
-            "handler.start(); GLib.MainLoop().run()",
-        ):
-            done = self.attempt(sys.executable, "-c", start + program)
-            self.assertEqual(done.returncode, 1, done)
-            self.assertRegex(done.stderr, "already running.*HEADWAY_ADDRESS")
+        start = "import gi; gi.require_version('Headway', '1'); from gi.repository import Headway\n"
+        call = "Headway.Client(retry_ms=0).publish('news', 't', 2)"
+        done = self.attempt(sys.executable, "-c", start + call)
+        self.assertRegex(done.stderr, "Error: .*already running.*HEADWAY_ADDRESS")
+        read = "Headway.Subscription(client=Headway.Client(), bus='news', position='0').next(None)"
+        command = "timeout", str(PATIENCE), sys.executable, "-c", start + read
+        with subprocess.Popen(command, env=self.env, stderr=subprocess.PIPE, text=True) as child:
+            said = next((line for line in child.stderr if "HEADWAY_ADDRESS" in line), "")
+            other.stop()
+        self.assertIn("already running", said)
+        self.assertEqual(child.returncode, 0)
 
     def test_one_on_this_message_bus_is_called_there_by_any_address(self):
         self.serve(f"--bus-address=unix:path={self.message_bus.socket}")

@@ -394,8 +394,8 @@ handle_failure (HwLeases *self, const GError *error)
   self->status.is_awaited = is_awaited;
   if (is_awaited && self->group_options != NULL)
     start_at_oldest (self);
-  if (!is_awaited && !hw_failure_of (error)->is_overload &&
-      (is_bus_gone (error) || !hw_failure_is_worth_waiting (error, self->was_connected)))
+  if (!is_awaited && !hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) &&
+      !hw_failure_of (error)->is_overload)
     {
       end (self, is_bus_gone (error) ? NULL : error);
       return FALSE;
