@@ -44,26 +44,29 @@ read_parameter (HwHttpRequest *request,
 
 /* `Last-Event-ID` wins, because a browser that comes back sends it with the first URL.
  * event-source-polyfill adds `lastEventId` to that URL instead. */
+gboolean
+hw_http_find_last_event_id (const HwHttpRequest *request, const char **position, GError **error)
+{
+  *position = hw_http_request_get_header (request, "Last-Event-ID");
+  return (*position != NULL && **position != '\0') ||
+         hw_http_query_get_text (request->query, "lastEventId", position, error);
+}
+
 static gboolean
 read_position (HwHttpRequest *request, HwSubscribeRequest *reading, GError **error)
 {
-  const char *name = "Last-Event-ID";
-  const char *last = hw_http_request_get_header (request, name);
-  const char *epoch = NULL;
+  const char *last, *epoch = NULL;
   guint64 id;
 
-  if (last == NULL || *last == '\0')
-    {
-      name = "lastEventId";
-      if (!hw_http_query_get_text (request->query, name, &last, error))
-        return FALSE;
-    }
+  if (!hw_http_find_last_event_id (request, &last, error))
+    return FALSE;
   if (last == NULL || *last == '\0')
     return TRUE;
   if (!hw_position_parse (last, &id, &epoch))
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "%s must be a position, such as 0, 17 or 17@1a2b3c4d", name);
+      g_set_error_literal (
+        error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+        "Last-Event-ID or lastEventId must be a position, such as 0, 17 or 17@1a2b3c4d");
       return FALSE;
     }
   hw_subscribe_request_resume (reading, id, epoch);

@@ -63,4 +63,10 @@ struct _HwHttpDialect
 /* The dialect of a path whose first segment is @root. Any other path has that of `/session/`. */
 const HwHttpDialect *hw_http_dialect_get (const char *root);
 
+/* @position: (out) (transfer none) (nullable): from which a stream under `/bus/` resumes; it may be
+ * empty or invalid. */
+gboolean hw_http_find_last_event_id (const HwHttpRequest *request,
+                                     const char **position,
+                                     GError **error);
+
 G_END_DECLS

@@ -476,7 +476,7 @@ find_epoch (HwHttpRequest *request)
   if (!request->dialect->tells_position || g_strv_length (request->segments) != 3)
     return NULL;
   if (g_str_equal (request->segments[2], "events"))
-    position = hw_http_request_get_header (request, "Last-Event-ID");
+    hw_http_find_last_event_id (request, &position, NULL);
   else if (!g_str_equal (request->segments[2], "log"))
     return NULL;
   if ((position == NULL || *position == '\0') && hw_http_query_count (request->query, "after") > 0)

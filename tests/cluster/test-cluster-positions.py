@@ -75,6 +75,7 @@ class ResumptionTest(PositionCase):
 
     def assert_refused(self, machine, position, cause):
         self.assert_stream_refused(machine, cause, f"?after={position}", {})
+        self.assert_stream_refused(machine, cause, f"?after=0&lastEventId={position}", {})
         self.assert_stream_refused(machine, cause, "?values=1", {"Last-Event-ID": position})
         self.assertIn(cause, machine.call("GET", f"/log?after={position}", status=503)["error"])
         client = Client(machine.message_bus.address)
