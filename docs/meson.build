@@ -5,7 +5,7 @@ install_data(
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
   'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md', 'without-libheadway.md',
-  'ai-sdk.md', 'backups.md', 'htmx.md', 'live-page.md', 'proxies.md', 'troubleshooting.md',
+  'ai-sdk.md', 'backups.md', 'htmx.md', 'live-page.md', 'proxies.md', 'sse-clients.md', 'troubleshooting.md',
   install_dir: docdir,
 )
 install_data(
