@@ -5,7 +5,9 @@ import contextlib
 import glob
 import os
 import pathlib
+import select
 import shutil
+import signal
 import struct
 import subprocess
 import sys
@@ -151,6 +153,13 @@ class SecondInstanceTest(Machine):
         # It would wait for 13 s.
         self.assertLess(time.monotonic() - began, 12)
 
+    def stop_activated(self):
+        (pid,) = self.ask_driver("GetConnectionUnixProcessID", "(s)", NAME)
+        exited = os.pidfd_open(pid)
+        os.kill(pid, signal.SIGKILL)
+        select.select([exited], [], [], PATIENCE)
+        os.close(exited)
+
     def test_one_without_d_bus_is_found(self):
         self.serve("--no-dbus")
         self.check_second()
@@ -172,7 +181,6 @@ class SecondInstanceTest(Machine):
     @needs("preloading", TYPELIB)
     def test_libheadway_gives_the_reason_and_its_readers_outlast_the_other_one(self):
         other = self.serve("--no-dbus")
-        self.headway(*PUBLISH)
         self.install_service(HEADWAYD)
         start = "import gi; gi.require_version('Headway', '1'); from gi.repository import Headway\n"
         call = "Headway.Client(retry_ms=0).publish('news', 't', 2)"
@@ -183,6 +191,8 @@ class SecondInstanceTest(Machine):
         with subprocess.Popen(command, env=self.env, stderr=subprocess.PIPE, text=True) as child:
             said = next((line for line in child.stderr if "HEADWAY_ADDRESS" in line), "")
             other.stop()
+            self.addCleanup(self.stop_activated)
+            self.headway(*PUBLISH)
         self.assertIn("already running", said)
         self.assertEqual(child.returncode, 0)
 
