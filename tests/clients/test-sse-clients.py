@@ -86,7 +86,8 @@ class Reader:
         bus = "datastar" if self.client == "datastar" else "news"
         url = f"http://{self.relay.host}/bus/{bus}/events?after=0"
         if self.format == "data":
-            url += "&format=data" if bus == "datastar" else "&format=data&event=message"
+            name = "datastar-merge-fragments" if bus == "datastar" else "message"
+            url += f"&format=data&event={name}"
         if "`idLast=1`" in self.needs:
             url += "&idLast=1"
         if self.client in ("chromium", "datastar"):
@@ -186,7 +187,7 @@ class Clients(harness.Case):
         change = "\n".join(["selector #news", "mergeMode append", *fragments])
         for bus, topic, data in (
             ("news", "note", text),
-            ("datastar", "datastar-merge-fragments", change),
+            ("datastar", "element", change),
         ):
             # Escapes would hide the characters that are under test.
             event = topic, json.dumps(data, ensure_ascii=False), {}
