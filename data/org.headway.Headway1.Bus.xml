@@ -860,7 +860,7 @@
         ReserveBytes:
         @since: 0.7
 
-        The total size of the events of quiet principals that are kept beside the ring. Changes are not signaled.
+        The total size of the events of quiet principals that are kept beside the history. Changes are not signaled.
     -->
     <property name="ReserveBytes" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

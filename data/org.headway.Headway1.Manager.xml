@@ -38,7 +38,7 @@
 
         - ``ring-size`` (u): the number of events kept for replay, 1 to 1000000; default 65536
         - ``ring-max-bytes`` (t): the total size of the events kept for replay, 1 to 2^53-1; default 33554432. One event is always kept
-        - ``ring-eviction`` (s): with ``fair`` (the default), a bus in memory keeps the newest events of each principal through any flood, in a reserve of 1/16 of ``ring-max-bytes``. With ``oldest``, it has no reserve. Since 0.7
+        - ``ring-eviction`` (s): with ``fair`` (the default), the bus keeps the newest events of each principal through any flood, in a reserve of 1/16 of ``ring-max-bytes``, or of a smaller ``keep-bytes`` if it is durable. With ``oldest`` it has no reserve, and neither has a queue or a cluster bus. Since 0.7
         - ``max-subscribers`` (u): the number of simultaneous subscriptions, at least 1; default 16384. Handlers do not count
         - ``max-queued-bytes`` (t): the total size of the events that can wait in a ``stream`` subscription with ``max-queued``, 1 to 2^53-1; default 2097152
         - ``channel-capacity`` (u): how many events a ``broadcast`` subscription can fall behind, 1 to 1000000; default 1024

@@ -47,7 +47,7 @@
       </choices>
       <default>'fair'</default>
       <summary>Events that a full bus keeps</summary>
-      <description>With “fair”, a bus in memory keeps the newest events of each principal through any flood, in a reserve of 1/16 of ring-max-bytes. With “oldest”, it drops the oldest events, whoever published them. Applies to new buses.</description>
+      <description>With “fair”, a bus keeps the newest events of each principal through any flood, in a reserve of at most 1/16 of ring-max-bytes. Queues and cluster buses have none. With “oldest”, it drops the oldest events, whoever published them. Applies to new buses.</description>
     </key>
 
     <key name="memory-max-bytes" type="t">

@@ -190,7 +190,7 @@ def show_reserve(session: Session) -> None:
     conclude(found == ["5"], "A reader of its topic gets the quiet event.")
     found = session.show("headway log laptop --fair | grep battery").lines()
     conclude(len(found) == 1, "So does a fair reader of all topics.")
-    say("That holds for buses in memory. The publishers of a durable bus share its history.", 2)
+    say("That holds for durable buses too. Only those of a cluster have no such reserve.", 2)
 
 
 def show_handler(session: Session) -> None:

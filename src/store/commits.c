@@ -132,7 +132,10 @@ release_events (HwStateStore *self, HwLog *log)
 static void
 settle_move (HwStateStore *self, HwMove *move)
 {
-  if (move->step == HW_MOVE_SWITCHED && !has_late_reads (self, move->log))
+  gboolean is_trimming =
+    self->trouble == NULL && hw_durable_is_trimming (&self->durable, move->log);
+
+  if (move->step == HW_MOVE_SWITCHED && !has_late_reads (self, move->log) && !is_trimming)
     end_move (self, NULL);
   else if (move->step <= HW_MOVE_SWITCHING && self->trouble != NULL)
     end_move (self, self->trouble);
@@ -365,6 +368,7 @@ hw_commits_review (HwStateStore *self)
 
   for (guint i = 0; buses != NULL && i < buses->len; i++)
     hw_durable_review (&self->durable, ((HwBus *) buses->pdata[i])->log);
+  hw_durable_review_reserves (&self->durable);
 }
 
 /* Events expire, and the readers of closed buses leave, without a word to the store. */

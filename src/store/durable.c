@@ -6,6 +6,7 @@
 #include "base/links.h"
 #include "engine/bus.h"
 #include "store/ranges.h"
+#include "store/reserves.h"
 #include "store/topic-index.h"
 
 /* Bytes beside its envelope that an event takes in the file if it has a row of its own. */
@@ -19,6 +20,11 @@
 #define SWEPT_MAX 128
 
 #define RELEASED_RANGES_MAX 4096
+
+/* The main loop offers trimmed events to the reserve, so a lower keep-bytes is reached in steps.
+ * Publishes wait meanwhile, so a larger excess goes at once, and the reserve with it. */
+#define TRIM_STEP_BYTES ((guint64) 2 * 1024 * 1024)
+#define OFFERED_MAX     (32 * TRIM_STEP_BYTES)
 
 /* A log on the disk. */
 typedef struct
@@ -37,6 +43,7 @@ typedef struct
   HwRanges *released; /* owned: held events to delete */
   GArray *held_ids;   /* owned, of guint64: held events to add */
   guint n_held_ids;   /* of these are in `part` */
+  HwSavedReserve reserve;
 } Stored;
 
 /* --- Logs ------------------------------------------------------------------------------------ */
@@ -57,6 +64,7 @@ stored_free (gpointer data)
   release_log (self);
   g_tree_unref (self->released);
   g_array_unref (self->held_ids);
+  hw_saved_reserve_clear (&self->reserve);
   g_free (self);
 }
 
@@ -116,6 +124,7 @@ hw_durable_init (HwDurable *self, HwRecords *records, HwRecords *changes)
   self->logs = g_hash_table_new_full (g_int64_hash, g_int64_equal, NULL, stored_free);
   self->active = g_ptr_array_new ();
   self->open = g_hash_table_new (NULL, NULL);
+  self->reserving = g_hash_table_new (NULL, NULL);
   hw_turns_init (&self->turns);
   for (HwRecordIter at = { records, "head/" }; hw_record_iter_next (&at);)
     if (g_ascii_string_to_unsigned (at.name, 10, 1, G_MAXINT64, &number, NULL))
@@ -128,6 +137,7 @@ hw_durable_clear (HwDurable *self)
   hw_turns_put_back (&self->turns, &self->writing);
   hw_turns_clear (&self->turns);
   g_clear_pointer (&self->open, g_hash_table_unref);
+  g_clear_pointer (&self->reserving, g_hash_table_unref);
   g_clear_pointer (&self->active, g_ptr_array_unref);
   g_clear_pointer (&self->logs, g_hash_table_unref);
 }
@@ -188,6 +198,7 @@ hw_durable_remove (HwDurable *self, HwLog *log)
 {
   Stored *stored = g_hash_table_lookup (self->open, log);
 
+  g_hash_table_remove (self->reserving, stored);
   if (g_hash_table_remove (self->open, log))
     release_log (defer (self, stored));
 }
@@ -311,6 +322,57 @@ settle_held_work (Stored *self, gboolean is_committed)
   self->n_held_ids = 0;
 }
 
+/* --- Reserves -------------------------------------------------------------------------------- */
+
+/* Returns: (nullable). The reserve of a bus that is still moving to the disk is not stored. */
+static HwLog *
+get_durable_log (const Stored *self)
+{
+  return self->log != NULL && self->log->options.storage == HW_STORAGE_DURABLE ? self->log : NULL;
+}
+
+/* The records of a deleted log go with its last row. */
+static gboolean
+has_unsaved_reserve (const Stored *self)
+{
+  return self->log != NULL && !hw_saved_reserve_is_current (&self->reserve, get_durable_log (self));
+}
+
+static void
+save_reserve (HwDurable *self, Stored *stored)
+{
+  if (has_unsaved_reserve (stored))
+    hw_saved_reserve_update (&stored->reserve, &stored->changes, get_durable_log (stored));
+  if (stored->reserve.start_id > 0 && stored->log != NULL)
+    g_hash_table_add (self->reserving, stored);
+  else
+    g_hash_table_remove (self->reserving, stored);
+}
+
+void
+hw_durable_load_reserve (HwDurable *self, HwLog *log, HwRecords *records)
+{
+  Stored *stored = g_hash_table_lookup (self->open, log);
+
+  /* It has never been trimmed. */
+  if (stored->head.first_total == 0)
+    return;
+  hw_saved_reserve_load (&stored->reserve, &(HwLogRecords){ records, stored->head.number }, log);
+  save_reserve (self, stored);
+}
+
+void
+hw_durable_review_reserves (HwDurable *self)
+{
+  GHashTableIter iter;
+  Stored *stored;
+
+  g_hash_table_iter_init (&iter, self->reserving);
+  while (next_stored (&iter, &stored))
+    if (has_unsaved_reserve (stored))
+      activate (self, stored);
+}
+
 /* --- Retention ------------------------------------------------------------------------------- */
 
 /* Returns: the part of a transaction that adds no events. */
@@ -330,13 +392,28 @@ plan (const Stored *self)
     }
   else if (self->log->options.storage == HW_STORAGE_DURABLE)
     {
+      guint64 bytes = hw_head_get_bytes (&self->head);
+
       part.keep_bytes = self->log->options.keep_bytes;
       part.expired_us = self->log->expired_us;
+      part.feeds_reserve = hw_reserve_is_wanted (&self->log->options) && !self->is_retired &&
+                           bytes <= part.keep_bytes + OFFERED_MAX;
+      if (part.feeds_reserve && bytes > part.keep_bytes + TRIM_STEP_BYTES)
+        part.keep_bytes = bytes - TRIM_STEP_BYTES;
     }
   if (self->log != NULL && !self->is_retired)
     part.hold_id = self->log->jobs.hold_id;
   part.must_sweep |= MIN (part.head.first_id, part.hold_id) > self->swept_id;
   return part;
+}
+
+gboolean
+hw_durable_is_trimming (HwDurable *self, HwLog *log)
+{
+  const Stored *stored = g_hash_table_lookup (self->open, log);
+
+  return stored != NULL && get_durable_log (stored) != NULL &&
+         hw_head_get_bytes (&stored->head) > log->options.keep_bytes;
 }
 
 /* A close is confirmed before its last event is stored, and the log is retired only after that. */
@@ -363,7 +440,7 @@ hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
       const Stored *stored = g_ptr_array_index (self->active, i);
 
       if (stored->must_sweep || stored->log == NULL || has_held_work (stored) ||
-          (counts_retired && stored->is_retired))
+          has_unsaved_reserve (stored) || (counts_retired && stored->is_retired))
         return TRUE;
     }
   return FALSE;
@@ -406,6 +483,8 @@ add_retention (HwDurable *self, HwTransaction *transaction)
           hw_durable_remove (self, stored->log);
           continue;
         }
+      if (has_unsaved_reserve (stored))
+        save_reserve (self, stored);
       part = plan (stored);
       if (part.must_sweep || hw_part_must_trim (&part) || has_held_work (stored))
         ensure_part (self, stored, transaction);
@@ -474,6 +553,31 @@ get_share (const Stored *self)
   return estimate_bytes (self) / (double) plan (self).keep_bytes;
 }
 
+/* The reserve goes too. */
+static void
+trim_to (HwDurable *self, Stored *stored, HwTransaction *transaction, guint64 bytes)
+{
+  HwPart *part = ensure_part (self, stored, transaction);
+
+  part->keep_bytes = bytes;
+  part->feeds_reserve = FALSE;
+}
+
+/* No publish is refused while a reserve takes space. */
+static void
+drop_a_reserve (HwDurable *self, HwTransaction *transaction)
+{
+  GHashTableIter iter;
+  Stored *stored;
+
+  g_hash_table_iter_init (&iter, self->reserving);
+  if (!next_stored (&iter, &stored))
+    return;
+  hw_log_clear_reserve (stored->log);
+  save_reserve (self, stored);
+  ensure_part (self, stored, transaction);
+}
+
 /* Trims the unreserved logs that are nearly as large as @largest to one level. */
 static void
 trim_unreserved (HwDurable *self, const Stored *largest, HwTransaction *transaction)
@@ -485,7 +589,7 @@ trim_unreserved (HwDurable *self, const Stored *largest, HwTransaction *transact
   g_hash_table_iter_init (&iter, self->logs);
   while (transaction->parts->len < TRIMMED_MAX && next_stored (&iter, &stored))
     if (is_unreserved (stored) && hw_head_get_bytes (&stored->head) > level && !is_held (stored))
-      ensure_part (self, stored, transaction)->keep_bytes = level;
+      trim_to (self, stored, transaction, level);
   if (transaction->parts->len == 0 || g_get_monotonic_time () < self->next_warning_us)
     return;
   self->next_warning_us = g_get_monotonic_time () + G_TIME_SPAN_MINUTE;
@@ -540,8 +644,9 @@ make_room (HwDurable *self, HwTransaction *transaction)
   if (transaction->parts->len == 0 && !self->lacks_index)
     transaction->drops_index = TRUE;
   else if ((largest == NULL || most > 1) && fullest != NULL && (most > 1 || !has_held_excess))
-    ensure_part (self, fullest, transaction)->keep_bytes =
-      hw_head_get_bytes (&fullest->head) / 64 * 63;
+    trim_to (self, fullest, transaction, hw_head_get_bytes (&fullest->head) / 64 * 63);
+  else if (transaction->parts->len == 0)
+    drop_a_reserve (self, transaction);
 }
 
 /* Precondition: the store is short of space, and can delete no history at present. A queue grows
@@ -589,6 +694,7 @@ add_batches (HwDurable *self, HwTransaction *transaction)
       part = ensure_part (self, stored, transaction);
       hw_rows_add_batch (part->rows, &part->head, transaction->records, entry->batch);
       part->must_sweep |= entry->batch->is_seed;
+      part->feeds_reserve &= !entry->batch->is_seed;
       bytes += entry->batch->weight;
     }
   return bytes;
@@ -648,6 +754,8 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
           stored->must_sweep = part->must_sweep;
           stored->unindexed_id = part->unindexed_id;
           stored->swept_id = MIN (part->head.first_id, part->hold_id);
+          if (part->feeds_reserve && stored->log != NULL)
+            hw_reserves_offer_rows (stored->log, part->trimmed, part->head.first_id);
         }
       tell_log (stored, state);
       if (part == NULL || !part->is_deleted || part->must_sweep)

@@ -17,9 +17,10 @@ typedef struct
   HwRecords *changes; /* borrowed: the next transaction writes them */
   GHashTable
     *logs; /* owned: number → the struct in durable.c, also of closed buses with rows left */
-  GHashTable *open;  /* owned: HwLog → the same struct */
-  GPtrArray *active; /* owned: those that may have work. A transaction looks at no others */
-  GQueue deferred;   /* those whose sweep waits until a transaction has room for it */
+  GHashTable *open;      /* owned: HwLog → the same struct */
+  GPtrArray *active;     /* owned: those that may have work. A transaction looks at no others */
+  GQueue deferred;       /* those whose sweep waits until a transaction has room for it */
+  GHashTable *reserving; /* owned: the set of those with records of a reserve */
   guint64 last_number;
   HwStoreState state;     /* as the logs know it */
   gint64 next_warning_us; /* that the file is full */
@@ -36,6 +37,8 @@ void hw_durable_clear (HwDurable *self);
 
 /* Gives @log the events of log @number, or a new number for 0. Returns: the number. */
 guint64 hw_durable_add (HwDurable *self, HwLog *log, guint64 number);
+/* Gives @log, which has just been added, the reserve that it has in @records. */
+void hw_durable_load_reserve (HwDurable *self, HwLog *log, HwRecords *records);
 /* Returns: 0 if @log has no events on the disk. */
 guint64 hw_durable_get_number (HwDurable *self, HwLog *log);
 /* FALSE once @log is retired or removed. */
@@ -58,6 +61,11 @@ void hw_durable_release (HwDurable *self, HwLog *log, HwIdRange range);
 void hw_durable_update_log (HwDurable *self, HwLog *log);
 /* Lets the next transaction apply the retention of @log. */
 void hw_durable_review (HwDurable *self, HwLog *log);
+
+/* Lets the next transaction delete the events that reserves have dropped. */
+void hw_durable_review_reserves (HwDurable *self);
+/* Whether @log has more than its keep-bytes, which takes further transactions to trim. */
+gboolean hw_durable_is_trimming (HwDurable *self, HwLog *log);
 
 /* Puts waiting batches and due deletions into @transaction. */
 void hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *budget);

@@ -15,6 +15,7 @@ store_lib = static_library('headway-store', files(
     'reads.c',
     'records.c',
     'repair.c',
+    'reserves.c',
     'restore.c',
     'rewrite.c',
     'rings.c',

@@ -19,7 +19,7 @@ G_BEGIN_DECLS
  *   group/NAME/…        records that the engine attaches to a bus (HW_RECORD_OF_BUS)
  *   snapshot/NAME       the snapshot of a cluster bus
  *   log/N/group/…       records that the engine attaches to log number N (HW_RECORD_OF_LOG)
- *   log/N/…             values, keys and snapshot of log number N
+ *   log/N/…             values, keys, snapshot and reserve of log number N
  *   KIND/NAME           records of other folders, such as tokens (store.h)
  */
 typedef GTree HwRecords;

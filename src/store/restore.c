@@ -142,6 +142,7 @@ restore_durable (HwStateStore *self,
   log = restore_log (engine, name, record, !lacks_ids);
   restore_mark (self, log, hw_durable_add (&self->durable, log, record->number), is_unchanged);
   hw_log_records_load (&(HwLogRecords){ self->loaded, record->number }, log);
+  hw_durable_load_reserve (&self->durable, log, self->loaded);
   hw_log_expire (log, hw_clock_now ());
   resume_bus (self, log, &(HwLogRecords){ self->loaded, record->number });
 }

@@ -3,6 +3,7 @@
 
 #include "store/rings.h"
 
+#include "store/reserves.h"
 #include "store/transaction.h"
 
 #include <errno.h>
@@ -10,10 +11,6 @@
 #include <string.h>
 
 #define FILE_NAME "rings.db"
-
-/* Older versions ignore these records, and count all events before the ring as lost. */
-#define RECORD_OF_LOSSES   HW_RECORDS_OF_LOG "losses"
-#define RECORDS_OF_RESERVE HW_RECORDS_OF_LOG "reserve/"
 
 /* The events are lost if saving them fails, so one failed system call must not decide. */
 #define SAVE_ATTEMPTS 3
@@ -127,31 +124,11 @@ shorten_logs (GPtrArray *logs, guint64 max_bytes, gint64 now_us)
   hw_shedding_clear (&rings);
 }
 
-/* The table of losses holds only together with all saved events, so its record begins with their
- * extent. Returns: (transfer full). */
-static char *
-describe_extent (const HwLog *log, guint n_reserved)
-{
-  return g_strdup_printf ("%" G_GUINT64_FORMAT " %u\n", hw_log_get_ring_start (log), n_reserved);
-}
-
-static void
-add_reserve (HwRecords *records, guint64 number, const HwLog *log)
-{
-  g_autofree char *extent = describe_extent (log, hw_reserve_get_stats (log->reserve).length);
-  g_autofree char *losses = hw_losses_to_text (log->losses);
-  const HwEvent *event;
-
-  hw_records_put (records, g_strconcat (extent, losses, NULL), RECORD_OF_LOSSES, number);
-  for (guint64 id = 0; (event = hw_reserve_next (log->reserve, id)) != NULL; id = event->id + 1)
-    hw_records_put (records, hw_event_to_record (event, event->id),
-                    RECORDS_OF_RESERVE "%016" G_GUINT64_FORMAT, number, event->id);
-}
-
 static void
 add_log (HwTransaction *transaction, const HwLog *log)
 {
   HwHead head = { .number = transaction->parts->len + 1 };
+  g_auto (HwSavedReserve) reserve = { 0 };
   HwPart *part;
   const HwEvent *event;
 
@@ -165,7 +142,7 @@ add_log (HwTransaction *transaction, const HwLog *log)
   for (guint64 id = 0; (event = hw_log_next_held (log, id)) != NULL; id = event->id + 1)
     hw_rows_add_held (part->held_rows, head.number, event);
   if (log->losses != NULL)
-    add_reserve (transaction->records, head.number, log);
+    hw_saved_reserve_update (&reserve, &(HwLogRecords){ transaction->records, head.number }, log);
   hw_records_put_bus (transaction->records, log, &log->options, head.number, log->last_id);
   hw_log_records_put_all (&(HwLogRecords){ transaction->records, head.number }, log);
   while (!hw_bus_save_records (log->bus, hw_log_records_put_attached,
@@ -298,52 +275,13 @@ hw_rings_find_same (HwRings *self, const char *name, const char *text, guint64 *
   return TRUE;
 }
 
-/* Returns: (transfer full): those saved events of the reserve that are intact. */
-static GPtrArray *
-load_reserved (HwRings *self, guint64 number, const HwLog *log)
-{
-  g_autofree char *prefix = g_strdup_printf (RECORDS_OF_RESERVE, number);
-  GPtrArray *events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
-
-  for (HwRecordIter at = { self->records, prefix }; hw_record_iter_next (&at);)
-    {
-      g_autoptr (HwEvent) event = hw_event_from_record (at.text, log->system->table);
-
-      if (event != NULL && event->id == g_ascii_strtoull (at.name, NULL, 10))
-        g_ptr_array_add (events, g_steal_pointer (&event));
-    }
-  return events;
-}
-
-/* FALSE: something is damaged, so all events before the ring count as lost. */
-static gboolean
-fill_reserve (HwRings *self, guint64 number, HwLog *log)
-{
-  g_autofree char *name = g_strdup_printf (RECORD_OF_LOSSES, number);
-  const char *text = g_tree_lookup (self->records, name);
-  g_autoptr (GPtrArray) events = NULL;
-  g_autofree char *extent = NULL;
-  HwLosses *losses;
-
-  if (text == NULL)
-    return TRUE;
-  events = load_reserved (self, number, log);
-  extent = describe_extent (log, events->len);
-  if (!g_str_has_prefix (text, extent))
-    return FALSE;
-  losses = hw_losses_from_text (text + strlen (extent), hw_log_get_ring_start (log) - 1);
-  if (losses == NULL)
-    return FALSE;
-  hw_log_restore_reserve (log, losses, events);
-  return TRUE;
-}
-
 gboolean
 hw_rings_fill (HwRings *self, guint64 number, HwLog *log, GError **error)
 {
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (GPtrArray) events = NULL;
   guint64 first_id = hw_head_load (self->records, number).first_id;
+  g_auto (HwSavedReserve) reserve = { 0 };
   GError *failure = NULL;
   guint n_held = 0;
 
@@ -355,7 +293,8 @@ hw_rings_fill (HwRings *self, guint64 number, HwLog *log, GError **error)
     hw_log_hold (log, events->pdata[n_held++]);
   g_ptr_array_remove_range (events, 0, n_held);
   hw_log_fill (log, events);
-  if (hw_log_get_ring_start (log) > first_id || !fill_reserve (self, number, log))
+  if (hw_log_get_ring_start (log) > first_id ||
+      !hw_saved_reserve_load (&reserve, &(HwLogRecords){ self->records, number }, log))
     g_warning ("some events of bus \"%s\" that were saved at the last stop are damaged", log->name);
   hw_log_records_load (&(HwLogRecords){ self->records, number }, log);
   return TRUE;

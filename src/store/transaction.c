@@ -14,6 +14,9 @@
  * deleting takes as long as writing. */
 #define SWEPT_BYTES (1024 * 1024)
 
+/* Once a transaction has read this much for reserves, further logs wait for the next one. */
+#define TRIMMED_BYTES (4 * 1024 * 1024)
+
 /* Finding and deleting a row counts as this many bytes more than its text. */
 #define ROW_WORK_BYTES 256
 
@@ -23,6 +26,7 @@ part_free (gpointer data)
   HwPart *self = data;
 
   g_array_unref (self->rows);
+  g_array_unref (self->trimmed);
   g_array_unref (self->held_rows);
   g_array_unref (self->released);
   g_free (self);
@@ -53,6 +57,7 @@ hw_transaction_add_part (HwTransaction *self, HwPart part)
   HwPart *copy = g_memdup2 (&part, sizeof part);
 
   copy->rows = hw_rows_new ();
+  copy->trimmed = hw_rows_new ();
   copy->held_rows = hw_rows_new ();
   copy->released = g_array_new (FALSE, FALSE, sizeof (HwIdRange));
   g_ptr_array_add (self->parts, copy);
@@ -185,12 +190,63 @@ write_rows (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
   return trim (part, TRUE, sqlite, error) && sweep (part, budget, sqlite, error);
 }
 
+/* Reads the rows between the beginnings of @former and of the present head. */
 static gboolean
-write_part (HwPart *part, gssize *budget, HwRecords *heads, HwSqlite *sqlite, GError **error)
+read_trimmed (HwPart *part, const HwHead *former, HwSqlite *sqlite, GError **error)
 {
+  GArray *rows = part->trimmed;
+  guint64 after = former->first_id - 1, total = former->first_total;
+
+  g_array_set_size (rows, 0);
+  while (after + 1 < part->head.first_id)
+    {
+      guint n = rows->len;
+
+      if (!hw_sqlite_read (sqlite, former->number, after,
+                           part->head.first_total - MIN (total, part->head.first_total), rows,
+                           error))
+        return FALSE;
+      while (rows->len > n &&
+             g_array_index (rows, HwRow, rows->len - 1).last_id >= part->head.first_id)
+        g_array_set_size (rows, rows->len - 1);
+      if (rows->len == n)
+        break;
+      after = g_array_index (rows, HwRow, rows->len - 1).last_id;
+      total = g_array_index (rows, HwRow, rows->len - 1).total;
+    }
+  return TRUE;
+}
+
+/* As write_rows(), for `feeds_reserve`. @room: (inout): bytes that trims may still read. */
+static gboolean
+write_and_feed (HwPart *part, gssize *budget, gssize *room, HwSqlite *sqlite, GError **error)
+{
+  HwHead former = part->head;
+
+  part->hold_id = MIN (part->hold_id, former.first_id);
+  /* Any number of rows can expire at once, so they wait for a transaction that reads none. */
+  part->expired_us = 0;
+  if (*room <= 0)
+    part->keep_bytes = G_MAXUINT64;
+  if (!write_rows (part, budget, sqlite, error) || !read_trimmed (part, &former, sqlite, error))
+    return FALSE;
+  *room -= (gssize) (part->head.first_total - former.first_total);
+  part->must_sweep = TRUE;
+  return TRUE;
+}
+
+static gboolean
+write_part (
+  HwPart *part, gssize *budget, gssize *room, HwRecords *heads, HwSqlite *sqlite, GError **error)
+{
+  HwHead former = part->head;
+
+  part->feeds_reserve &= hw_head_get_bytes (&former) > part->keep_bytes;
   if ((part->catches_up &&
        !hw_topic_index_catch_up (sqlite, &part->head, &part->unindexed_id, error)) ||
-      !write_rows (part, budget, sqlite, error) || !write_held (part, budget, sqlite, error))
+      !(part->feeds_reserve ? write_and_feed (part, budget, room, sqlite, error)
+                            : write_rows (part, budget, sqlite, error)) ||
+      !write_held (part, budget, sqlite, error))
     return FALSE;
   if (part->is_deleted && !part->must_sweep &&
       !hw_sqlite_sweep_records (sqlite, part->head.number, budget, &part->must_sweep, error))
@@ -198,7 +254,7 @@ write_part (HwPart *part, gssize *budget, HwRecords *heads, HwSqlite *sqlite, GE
   if (part->is_deleted && !part->must_sweep)
     hw_records_put (heads, NULL, "head/%" G_GUINT64_FORMAT, part->head.number);
   else
-    hw_head_save (&part->head, heads);
+    hw_head_save (part->feeds_reserve ? &former : &part->head, heads);
   return TRUE;
 }
 
@@ -223,6 +279,7 @@ static gboolean
 write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **error)
 {
   gssize budget = (gssize) MIN (SWEPT_BYTES, self->max_bytes / 128);
+  gssize room = TRIMMED_BYTES;
 
   if (!self->is_append && !hw_sqlite_write_records (sqlite, self->records, error))
     return FALSE;
@@ -231,7 +288,7 @@ write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **err
     {
       HwPart *part = g_ptr_array_index (self->parts, i);
 
-      if (!write_part (part, &budget, heads, sqlite, error))
+      if (!write_part (part, &budget, &room, heads, sqlite, error))
         return FALSE;
       self->has_deleted |= part->swept_id > 0 || part->released_id > 0 || part->is_deleted;
     }

@@ -20,6 +20,12 @@ typedef struct
   gboolean omits_index; /* nobody will search the rows */
   gboolean is_deleted;  /* the records of the log go with its last row */
 
+  /* With `feeds_reserve`, a trim for `keep_bytes` only reads its rows, and moves `head` only here.
+   * The next transaction stores that head together with the reserve, and deletes the rows. So a
+   * crash finds each event in one of the two places. */
+  gboolean feeds_reserve; /* (inout): whether there has been such a trim */
+  GArray *trimmed;        /* owned, of HwRow: (out) */
+
   GArray *held_rows;   /* owned, of HwRow: are added unless the log has their events */
   GArray *released;    /* owned, of HwIdRange, sorted: events in front of the head to delete */
   guint64 released_id; /* (out): that has been done up to this id */

@@ -8,6 +8,7 @@ Environment: HEADWAYD: the program. HEADWAY_FAILING_DISK: what disk.c became.
 from __future__ import annotations
 
 import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -112,6 +113,38 @@ class DiskTest(Case):
         self.assertEqual(client.list_buses()["orders"]["LastEventId"], last)
         self.assertEqual(client.list_buses()["orders"]["FirstEventId"], 1)
         self.assertEqual(ids, list(range(last + 1)))
+
+    def test_a_power_cut_in_a_flood_keeps_the_reserve(self) -> None:
+        def post(topic: str, data: str) -> None:
+            with contextlib.closing(daemon.http()) as connection:
+                ask(connection, "POST", "/bus/log/events", {"topic": topic, "data": data, "principal": topic})
+
+        def flood() -> None:
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                while True:
+                    post("noisy", "x" * 300_000)
+
+        for number, mode in enumerate(("unsynced", "broken", "full", "well"), 1):
+            daemon = self.run_on_disk()
+            client = self.client()
+            if number == 1:
+                client.create("log", storage=DURABLE, **{"keep-bytes": GLib.Variant("t", 1 << 20)})
+            post("quiet", "reserved")
+            last = client.list_buses()["log"]["LastEventId"]
+            flooding = start_thread(flood)
+            wait_until(lambda: client.list_buses()["log"]["FirstEventId"] > last, "the trim")
+            self.be(mode)
+            wait_until(lambda: mode == "well" or "durable buses cannot accept events" in daemon.errors(), "the warning")
+            daemon.close()
+            flooding.join()
+            self.be("well")
+            for name in ("headway.db", "headway.db-wal"):
+                shutil.copy(os.path.join(self.disk, name), os.path.join(self.folder, "state", name))
+            daemon = self.run_on_disk()
+            with contextlib.closing(daemon.http()) as connection:
+                page = ask(connection, "GET", "/bus/log/log?topic=quiet&after=0")[1]
+            self.assertEqual((len(page["events"]), page["gaps"]), (number, []), mode)
+            daemon.stop()
 
     def test_a_key_is_as_durable_as_its_event(self) -> None:
         def publish(key: str) -> int:

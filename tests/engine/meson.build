@@ -30,7 +30,7 @@ unit_tests = [
   'routed-admission', 'routed-drr', 'routed-eviction', 'routed-model', 'routed-order', 'scheduler', 'security',
   'stream-close', 'stream-epoch', 'stream-live', 'stream-publish', 'stream-replay', 'stream-sink',
   'stats', 'subscription-take-one', 'timers', 'topic', 'values',
-  'capacity', 'holdings', 'fair', 'history', 'principal-queue', 'request', 'reserve', 'resume-model', 'value-reset',
+  'capacity', 'holdings', 'fair', 'history', 'principal-queue', 'request', 'resume-model', 'value-reset',
 ]
 
 unit_env = environment()

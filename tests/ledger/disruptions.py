@@ -91,6 +91,11 @@ def flood_and_restart(world):
     restart(world)
 
 
+def flood_and_crash(world):
+    flood(world)
+    crash(world)
+
+
 def fail_over(world):
     world.machine.kill()
     world.machine = Machine(world, "two")
@@ -149,9 +154,11 @@ DISRUPTIONS = {
 
 # These concern only readers.
 OUTAGES = {"proxy-error": Disruption(statuses=(500, 501, 521, 599))}
+LOCAL = "memory", "durable"
 NOISES = {
-    "noise": Disruption(flood, storages=("memory",), bus=ReservingBus),
-    "noise-restart": Disruption(flood_and_restart, storages=("memory",), bus=ReservingBus),
+    "noise": Disruption(flood, storages=LOCAL, bus=ReservingBus),
+    "noise-restart": Disruption(flood_and_restart, storages=LOCAL, bus=ReservingBus),
+    "noise-kill": Disruption(flood_and_crash, storages=("durable",), bus=ReservingBus),
 }
 
 # These concern only publishers.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/store.
-foreach name : ['damage', 'hold', 'marks', 'marks-disk', 'reads', 'records', 'search', 'sessions', 'turns']
+foreach name : ['damage', 'hold', 'marks', 'marks-disk', 'reads', 'records', 'reserve', 'search', 'sessions', 'turns']
   program = executable('test-store-' + name, ['test-' + name + '.c', 'fixture-folder.c', name in ['reads', 'records', 'search', 'turns'] ? [] : 'fixture-life.c'],
     dependencies: [store_dep, engine_fixtures_dep],
   )

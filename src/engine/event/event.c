@@ -861,13 +861,16 @@ gboolean
 hw_event_load_topic (const char *line,
                      gsize length,
                      const HwEventFacts *facts,
-                     char topic[HW_TOPIC_MAX + 1])
+                     char topic[HW_TOPIC_MAX + 1],
+                     char *principal)
 {
   Saved saved;
 
   if (!read_saved (&saved, line, length, facts))
     return FALSE;
   g_stpcpy (topic, *saved.topic != '\0' ? saved.topic : saved.type);
+  if (principal != NULL)
+    g_stpcpy (principal, saved.principal);
   return TRUE;
 }
 

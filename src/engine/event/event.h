@@ -152,11 +152,13 @@ HwEvent *hw_event_load (const char *line,
                         const HwEventFacts *facts,
                         HwPrincipalTable *principals);
 
-/* Copies the topic of such a line to @topic. Any thread may call this. */
+/* Copies the topic of such a line to @topic, and the name of its principal to @principal,
+ * (nullable). Any thread may call this. */
 gboolean hw_event_load_topic (const char *line,
                               gsize length,
                               const HwEventFacts *facts,
-                              char topic[HW_TOPIC_MAX + 1]);
+                              char topic[HW_TOPIC_MAX + 1],
+                              char *principal);
 
 /* Gives @self its id, 1 … HW_ID_MAX. Precondition: no reader has seen @self. */
 void hw_event_set_id (HwEvent *self, guint64 id);

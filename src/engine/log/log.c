@@ -225,11 +225,13 @@ static void
 ensure_reserve (HwLog *self)
 {
   if (self->losses == NULL)
-    self->losses = hw_losses_new (hw_log_get_ring_start (self) - 1);
+    self->losses = hw_losses_new (hw_log_get_history_start (self) - 1);
   if (self->reserve != NULL || !hw_reserve_is_wanted (&self->options))
     return;
   self->reserve = hw_reserve_new (&self->options, self->losses);
-  for (guint i = 0; i < self->ring.length; i++)
+  /* A durable bus pays for no counting until it is full, and its ring is too long for one turn. */
+  self->counted_id = self->options.storage == HW_STORAGE_MEMORY ? 0 : self->last_id + 1;
+  for (guint i = 0; self->counted_id == 0 && i < self->ring.length; i++)
     hw_reserve_count (self->reserve, hw_log_lookup (self, self->ring.first_id + i));
 }
 
@@ -245,7 +247,7 @@ retire (HwLog *self, HwEvent *event, gboolean may_begin)
     hw_losses_add (self->losses, hw_event_get_topic (event), event->id);
 }
 
-/* Takes over @event from an earlier reserve, as if it were leaving the ring again. */
+/* Takes @event from an earlier reserve or from the store, as if it were leaving the ring. */
 static void
 reserve_again (HwLog *self, HwEvent *event)
 {
@@ -277,6 +279,7 @@ hw_log_restore_reserve (HwLog *self, HwLosses *losses, GPtrArray *events)
   self->losses = losses;
   for (guint i = 0; i < events->len; i++)
     reserve_again (self, g_ptr_array_index (events, i));
+  hw_log_configure (self, &self->options);
 }
 
 void
@@ -285,9 +288,10 @@ hw_log_configure (HwLog *self, const HwBusOptions *options)
   g_autoptr (HwReserve) former = NULL;
   HwEvent *event;
 
-  self->options = *options;
-  if (self->options.storage != HW_STORAGE_MEMORY)
+  if (options->storage != self->options.storage ||
+      (options->storage != HW_STORAGE_MEMORY && !hw_reserve_is_wanted (options)))
     hw_log_clear_reserve (self);
+  self->options = *options;
   if (self->reserve == NULL || hw_reserve_has_limits (self->reserve, &self->options))
     return;
   former = g_steal_pointer (&self->reserve);
@@ -307,8 +311,37 @@ expire_reserve (HwLog *self)
       self->expired_id = MAX (self->expired_id, event->id);
       hw_reserve_drop_oldest (self->reserve);
     }
-  hw_losses_add_all (self->losses, MIN (self->expired_id, hw_log_get_ring_start (self) - 1));
+  hw_losses_add_all (self->losses, MIN (self->expired_id, hw_log_get_history_start (self) - 1));
   clear_reserve_if_empty (self);
+}
+
+gboolean
+hw_log_retire_saved (
+  HwLog *self, guint64 id, const char *line, gsize length, const HwEventFacts *facts)
+{
+  char topic[HW_TOPIC_MAX + 1], principal[HW_PRINCIPAL_MAX + 1];
+  g_autoptr (HwEvent) event = NULL;
+
+  if (GINT64_FROM_LE (facts->timestamp_us) <= self->expired_us ||
+      !hw_event_load_topic (line, length, facts, topic, principal))
+    return FALSE;
+  /* Loading every event of a flood would cost a third as much as publishing it. */
+  if (hw_reserve_is_flooder (self->reserve, principal))
+    {
+      hw_losses_add (self->losses, topic, id);
+      return TRUE;
+    }
+  event = hw_event_load (line, length, facts, self->system->table);
+  if (event == NULL || event->id != id)
+    return FALSE;
+  reserve_again (self, event);
+  return TRUE;
+}
+
+void
+hw_log_lose_any (HwLog *self, guint64 id)
+{
+  hw_losses_add_all (self->losses, id);
 }
 
 /* --- The ring ------------------------------------------------------------------------------- */
@@ -370,6 +403,8 @@ evict_first (HwLog *log, gboolean may_reserve)
         log->jobs.dropping (log->bus, event);
       retire (log, event, may_reserve);
     }
+  else if (log->reserve != NULL && event->id >= log->counted_id)
+    hw_reserve_uncount (log->reserve, event);
   ring_drop_first (&log->ring);
 }
 
@@ -386,7 +421,8 @@ ring_append (HwLog *log, HwEvent *event)
   if (self->length == 0)
     self->first_id = event->id;
 
-  if (log->reserve == NULL && self->length == UNCOUNTED_MAX && hw_reserve_is_wanted (options))
+  if (log->reserve == NULL && self->length == UNCOUNTED_MAX &&
+      options->storage == HW_STORAGE_MEMORY && hw_reserve_is_wanted (options))
     ensure_reserve (log);
   if (log->reserve != NULL)
     hw_reserve_count (log->reserve, event);
@@ -663,8 +699,8 @@ hw_log_jump (HwLog *self, guint64 last_id)
   self->ages[0] = last_id + 1;
 }
 
-void
-hw_log_set_first (HwLog *self, guint64 first_id)
+static void
+raise_first (HwLog *self, guint64 first_id)
 {
   /* The store can trim a bus that it has loaded before its first tick. */
   if (self->options.keep_seconds > 0 && self->first_id > 0 && !hw_log_is_in_cluster (self))
@@ -672,10 +708,28 @@ hw_log_set_first (HwLog *self, guint64 first_id)
                           hw_log_get_first_time (self));
   self->first_id = MAX (self->first_id, first_id);
   while (self->ring.length > 0 && self->ring.first_id < self->first_id)
-    {
-      hw_log_clear_reserve (self);
-      ring_drop_first (&self->ring);
-    }
+    if (self->options.storage == HW_STORAGE_DURABLE)
+      evict_first (self, FALSE);
+    else
+      {
+        hw_log_clear_reserve (self);
+        ring_drop_first (&self->ring);
+      }
+}
+
+void
+hw_log_set_first (HwLog *self, guint64 first_id)
+{
+  if (first_id > self->first_id && self->options.storage == HW_STORAGE_DURABLE)
+    hw_log_clear_reserve (self);
+  raise_first (self, first_id);
+}
+
+void
+hw_log_trim (HwLog *self, guint64 first_id)
+{
+  ensure_reserve (self);
+  raise_first (self, first_id);
 }
 
 void

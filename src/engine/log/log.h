@@ -74,13 +74,14 @@ struct _HwLog
   HwPrincipal *system; /* owned: the system principal */
 
   HwRing ring;
-  /* Owned, nullable: a bus in memory makes these two when it first needs them. Without `losses`,
-   * there is no reserve, and every event before the ring counts as lost. */
+  /* Owned, nullable: a bus makes these two when it first needs them. Without `losses`, there is no
+   * reserve, and every event before the history counts as lost. */
   HwLosses *losses;
   HwReserve *reserve;
-  guint64 last_id;  /* the last id that an event has */
-  guint64 first_id; /* retention has removed all ids below; 0: the ring is all that there is */
-  guint64 start_id; /* the last id when this epoch began */
+  guint64 counted_id; /* the reserve counts the events of the ring from this id on */
+  guint64 last_id;    /* the last id that an event has */
+  guint64 first_id;   /* retention has removed all ids below; 0: the ring is all that there is */
+  guint64 start_id;   /* the last id when this epoch began */
   /* The last id when the bus began, if no earlier bus of its name is known; else 0. No event had
    * the ids up to here, so position 0 means the same. */
   guint64 origin_id;
@@ -207,6 +208,14 @@ hw_log_get_ring_start (const HwLog *self)
   return self->ring.length > 0 ? self->ring.first_id : self->last_id + 1;
 }
 
+/* Returns: the id with which the history begins, which is the ring unless a store has it. A store
+ * can have trimmed events that the log has yet to get, so it may lie beyond the next id. */
+static inline guint64
+hw_log_get_history_start (const HwLog *self)
+{
+  return self->first_id > 0 ? self->first_id : hw_log_get_ring_start (self);
+}
+
 /* Returns: the position to tell a reader that has come as far as @id. A bus that is only awaited
  * can get another origin while its reader reconnects, so the origin is told as 0. */
 static inline guint64
@@ -224,7 +233,7 @@ void hw_log_append (HwLog *self, HwEvent *event);
 gboolean hw_log_drop_oldest (HwLog *self);
 /* The same for want of memory, and then from the reserve. FALSE: both are empty. */
 gboolean hw_log_shed (HwLog *self);
-/* Counts every event before the ring as lost. */
+/* Counts every event before the history as lost. */
 void hw_log_clear_reserve (HwLog *self);
 /* Brings back saved @losses, (transfer full), and the reserved @events of HwEvent, by id. */
 void hw_log_restore_reserve (HwLog *self, HwLosses *losses, GPtrArray *events);
@@ -237,8 +246,17 @@ void hw_log_fill (HwLog *self, GPtrArray *events);
 
 /* Goes on behind @last_id, with an empty ring. */
 void hw_log_jump (HwLog *self, guint64 last_id);
-/* The store keeps no event below @first_id. */
+/* The store keeps no event below @first_id. If that is news, the reserve goes too. */
 void hw_log_set_first (HwLog *self, guint64 first_id);
+/* The same for a bus that is full, and keeps its reserve. The store then accounts for each id that
+ * has left the history with one of the next two functions. */
+void hw_log_trim (HwLog *self, guint64 first_id);
+/* Reserves the event @id, as hw_event_save() has written it, or enters its loss. FALSE: it is
+ * damaged or has expired. */
+gboolean hw_log_retire_saved (
+  HwLog *self, guint64 id, const char *line, gsize length, const HwEventFacts *facts);
+/* Any topic may have lost an event up to @id. */
+void hw_log_lose_any (HwLog *self, guint64 id);
 /* No store has events of this log any more. The log has to reserve its ids again. */
 void hw_log_set_unstored (HwLog *self);
 /* Drops the events in memory that are older than keep-seconds. */

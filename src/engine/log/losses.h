@@ -8,7 +8,7 @@ G_BEGIN_DECLS
 /**
  * HwLosses:
  *
- * The table of losses has the last id that a bus in memory has lost on each topic. To stay small,
+ * The table of losses has the last id that a bus has lost on each topic. To stay small,
  * it merges topics into their prefix, or into one id for all topics. So it can claim a loss that a
  * reader has not had, but it never hides one.
  */

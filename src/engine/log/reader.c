@@ -106,6 +106,13 @@ hold (HwLogReader *self, GPtrArray *piece, HwIdRange covered)
 
 /* --- Reading --------------------------------------------------------------------------------- */
 
+/* Returns: the first id of the history, or the next id if it is empty. */
+static guint64
+get_start (const HwLogReader *self)
+{
+  return MIN (hw_log_get_history_start (self->log), self->log->last_id + 1);
+}
+
 void
 hw_log_reader_init (HwLogReader *self,
                     HwLog *log,
@@ -145,6 +152,9 @@ on_searched (GPtrArray *events, guint64 searched_id, gpointer user_data)
   self->first_id = covered.first_id;
   if (ring->length > 0)
     self->first_id = MIN (self->first_id, ring->first_id);
+  /* Retention has overtaken the read, and the reserve may have some of those events. */
+  if (hw_log_reader_reads_reserve (self) && self->first_id <= self->log->first_id)
+    self->first_id = 0;
   self->ready (self->user_data);
 }
 
@@ -207,12 +217,10 @@ is_expired (const HwLogReader *self, const HwEvent *event)
 guint64
 hw_log_reader_skip_losses (const HwLogReader *self, guint64 id)
 {
-  guint64 first_id = hw_log_get_first_id (self->log);
+  guint64 first_id = get_start (self);
 
-  if (first_id == 0)
-    first_id = self->log->last_id + 1;
   if (id < first_id && hw_log_reader_reads_reserve (self))
-    first_id = hw_losses_get_floor (self->log->losses, self->patterns) + 1;
+    first_id = MIN (first_id, hw_losses_get_floor (self->log->losses, self->patterns) + 1);
   return MAX (id, first_id);
 }
 
@@ -231,10 +239,10 @@ hw_log_reader_skip_hole (const HwLogReader *self, guint64 id)
 {
   const HwEvent *event;
 
-  if (!hw_log_reader_reads_reserve (self) || id >= hw_log_get_ring_start (self->log))
+  if (!hw_log_reader_reads_reserve (self) || id >= get_start (self))
     return id;
   event = hw_reserve_next (self->log->reserve, id);
-  return event != NULL ? event->id : hw_log_get_ring_start (self->log);
+  return event != NULL ? MIN (event->id, get_start (self)) : get_start (self);
 }
 
 gboolean
@@ -242,12 +250,8 @@ hw_log_reader_is_stale (const HwLogReader *self, const HwEvent *event)
 {
   const HwLog *log = self->log;
   const HwEvent *value;
-  guint64 first_id;
 
-  if (!hw_event_is_retained (event))
-    return FALSE;
-  first_id = hw_log_get_first_id (log) > 0 ? hw_log_get_first_id (log) : log->last_id + 1;
-  if (event->id >= first_id)
+  if (!hw_event_is_retained (event) || event->id >= get_start (self))
     return FALSE;
   value = hw_values_get (log->values, hw_event_get_topic (event));
   if (value != NULL ? value->id == event->id : hw_value_is_removal (event))
@@ -257,7 +261,7 @@ hw_log_reader_is_stale (const HwLogReader *self, const HwEvent *event)
     return self->patterns == NULL;
   /* The reader gets the present value too. */
   if (value != NULL &&
-      (value->id >= first_id || hw_reserve_lookup (log->reserve, value->id) != NULL))
+      (value->id >= get_start (self) || hw_reserve_lookup (log->reserve, value->id) != NULL))
     return FALSE;
   return hw_losses_get_floor (log->losses, (const char *[]){ hw_event_get_topic (event), NULL }) >
          event->id;
@@ -303,8 +307,8 @@ hw_log_reader_next (HwLogReader *self, guint64 *id)
       if (self->first_id > MAX (MAX (*id, self->log->first_id), self->log->start_id + 1))
         self->damaged_id = self->first_id - 1;
       *id = MAX (*id, self->first_id);
-      if (*id < self->log->first_id && covers (self->piece, self->covered, *id) &&
-          (event = seek (self->piece, *id)) != NULL)
+      if (self->reads_held && *id < self->log->first_id &&
+          covers (self->piece, self->covered, *id) && (event = seek (self->piece, *id)) != NULL)
         *id = event->id;
       if (*id > self->log->last_id)
         return NULL;
@@ -321,21 +325,20 @@ skip_in_reserve (HwLogReader *self, GBytes *keys, guint64 id, guint *looks)
   guint64 whole_id = hw_log_reader_skip_losses (self, id);
   guint64 next_id = hw_reserve_skip (self->log->reserve, keys, id, looks);
 
-  return MIN (next_id, whole_id > id ? whole_id : hw_log_get_ring_start (self->log));
+  return MIN (next_id, whole_id > id ? whole_id : get_start (self));
 }
 
 gboolean
 hw_log_reader_skip (HwLogReader *self, GBytes *keys, guint64 *id, guint64 until_id, guint *looks)
 {
   guint64 first_id = hw_log_get_first_id (self->log);
-  guint64 ring_id = hw_log_get_ring_start (self->log);
   guint64 next_id = *id;
 
   /* The last event may be session_closed, which passes every filter. */
   until_id = MIN (until_id, self->log->last_id - 1);
   if (keys == NULL || *id > until_id)
     return FALSE;
-  if (*id < ring_id && self->log->reserve != NULL && hw_log_reader_reads_reserve (self))
+  if (*id < get_start (self) && self->log->reserve != NULL && hw_log_reader_reads_reserve (self))
     next_id = skip_in_reserve (self, keys, *id, looks);
   else if (first_id == 0 || *id < MAX (first_id, self->first_id))
     return FALSE;

@@ -47,7 +47,8 @@ void hw_log_reader_clear (HwLogReader *self);
 static inline gboolean
 hw_log_reader_reads_reserve (const HwLogReader *self)
 {
-  return self->patterns != NULL && self->log->losses != NULL && self->log->first_id == 0;
+  return self->patterns != NULL && self->log->losses != NULL &&
+         (self->log->first_id == 0 || self->log->options.storage == HW_STORAGE_DURABLE);
 }
 
 /* Returns: the first id from @id on after which this reader has lost nothing. That can rise with
@@ -55,7 +56,7 @@ hw_log_reader_reads_reserve (const HwLogReader *self)
 guint64 hw_log_reader_skip_losses (const HwLogReader *self, guint64 id);
 /* Returns: the same, or an earlier reserved event for a reader that accepts holes. */
 guint64 hw_log_reader_find_start (const HwLogReader *self, guint64 id);
-/* Returns: the first id from @id on that is not in a hole before the ring. */
+/* Returns: the first id from @id on that is not in a hole before the history. */
 guint64 hw_log_reader_skip_hole (const HwLogReader *self, guint64 id);
 /* Whether @event is a former value whose successor may be lost. The reader would take it for the
  * present one, so it counts as lost too. */

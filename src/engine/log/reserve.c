@@ -77,13 +77,20 @@ publisher_free (gpointer data)
   g_free (self);
 }
 
+static guint64
+get_history_bytes (const HwBusOptions *options)
+{
+  return options->storage == HW_STORAGE_DURABLE ? MIN (options->ring_max_bytes, options->keep_bytes)
+                                                : options->ring_max_bytes;
+}
+
 HwReserve *
 hw_reserve_new (const HwBusOptions *options, HwLosses *losses)
 {
   HwReserve *self = g_new0 (HwReserve, 1);
 
-  self->unit = options->ring_max_bytes / options->ring_size;
-  self->max_weight = options->ring_max_bytes / HW_RESERVE_PART;
+  self->unit = get_history_bytes (options) / options->ring_size;
+  self->max_weight = get_history_bytes (options) / HW_RESERVE_PART;
   self->losses = losses;
   self->events = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
   self->publishers = g_hash_table_new_full (NULL, NULL, NULL, publisher_free);
@@ -103,8 +110,8 @@ gboolean
 hw_reserve_has_limits (const HwReserve *self, const HwBusOptions *options)
 {
   return hw_reserve_is_wanted (options) &&
-         self->unit == options->ring_max_bytes / options->ring_size &&
-         self->max_weight == options->ring_max_bytes / HW_RESERVE_PART;
+         self->unit == get_history_bytes (options) / options->ring_size &&
+         self->max_weight == get_history_bytes (options) / HW_RESERVE_PART;
 }
 
 /* --- Publishers ------------------------------------------------------------------------------ */
@@ -269,6 +276,25 @@ void
 hw_reserve_count (HwReserve *self, const HwEvent *event)
 {
   ensure_publisher (self, event)->in_ring += weigh (self, event);
+}
+
+void
+hw_reserve_uncount (HwReserve *self, const HwEvent *event)
+{
+  Publisher *publisher = ensure_publisher (self, event);
+
+  publisher->in_ring -= weigh (self, event);
+  remove_if_empty (self, publisher);
+}
+
+gboolean
+hw_reserve_is_flooder (const HwReserve *self, const char *principal)
+{
+  const Publisher *recent = self->recent;
+
+  return recent != NULL && recent->queue == NULL &&
+         recent->in_ring > self->max_weight / HW_RESERVE_PART &&
+         g_str_equal (recent->principal->name, principal);
 }
 
 G_GNUC_NO_INLINE static void

@@ -6,16 +6,19 @@
 
 G_BEGIN_DECLS
 
-/* The reserve holds this part of ring-max-bytes, and one principal this part of the reserve. */
+/* The reserve holds this part of ring-max-bytes, or of a smaller keep-bytes, and one principal this
+ * part of the reserve. */
 #define HW_RESERVE_PART 16
 
 /**
  * HwReserve:
  *
- * Keeps the newest events of quiet principals after a flood has pushed them out of the ring. An
+ * Keeps the newest events of quiet principals after a flood has pushed them out of the history. An
  * event weighs its size, but at least ring-max-bytes / ring-size, so that one number bounds both
  * bytes and events. The events of a principal in the ring count against its share, so a flooder
  * reserves nothing. Each principal loses its events strictly from the oldest on.
+ *
+ * The ring of a durable bus has only a part of its history, so such a bus errs toward reserving.
  */
 typedef struct _HwReserve HwReserve;
 
@@ -30,7 +33,11 @@ typedef struct
 static inline gboolean
 hw_reserve_is_wanted (const HwBusOptions *options)
 {
-  return options->storage == HW_STORAGE_MEMORY && options->ring_eviction == HW_EVICTION_FAIR &&
+  gboolean is_durable_bus =
+    options->storage == HW_STORAGE_DURABLE && options->when_full != HW_WHEN_FULL_REFUSE;
+
+  return (options->storage == HW_STORAGE_MEMORY || is_durable_bus) &&
+         options->ring_eviction == HW_EVICTION_FAIR &&
          options->ring_size >= HW_RESERVE_PART * HW_RESERVE_PART;
 }
 
@@ -43,6 +50,10 @@ gboolean hw_reserve_has_limits (const HwReserve *self, const HwBusOptions *optio
 
 /* Counts @event, which is in the ring now. */
 void hw_reserve_count (HwReserve *self, const HwEvent *event);
+/* @event leaves the ring, but stays in the history. */
+void hw_reserve_uncount (HwReserve *self, const HwEvent *event);
+/* TRUE: an offer of an event of @principal would only enter its loss. FALSE can be wrong. */
+gboolean hw_reserve_is_flooder (const HwReserve *self, const char *principal);
 /* Reserves @event, which is leaving the ring, or enters its loss. @may_begin: FALSE reserves it
  * only if its loss would leave a hole behind the reserved events of its principal. */
 void hw_reserve_offer (HwReserve *self, HwEvent *event, gboolean may_begin);

@@ -174,7 +174,8 @@ hw_replay_narrow (HwReplay *self, const HwSpan *span)
   self->skip_id = span->first_id;
   self->until = span->last_id;
   self->end_id = span->end_id;
-  if (self->reader->patterns != NULL && self->log->first_id == 0)
+  if (self->reader->patterns != NULL &&
+      (self->log->first_id == 0 || self->log->options.storage == HW_STORAGE_DURABLE))
     is_covered = include_losses (self, span, until);
   if (!is_covered)
     return;
@@ -358,7 +359,7 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
     return HW_REPLAY_GAP;
   /* Events that had expired before the reader came are no loss. */
   if (self->wants_all_kept && self->log->options.keep_seconds > 0 &&
-      self->log->first_id > self->next_id)
+      self->log->first_id > self->next_id && !hw_log_reader_reads_reserve (self->reader))
     {
       self->next_id = MAX (self->next_id, MIN (self->log->first_id, self->until + 1));
       self->is_truncated = TRUE;

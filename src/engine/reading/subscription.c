@@ -94,8 +94,8 @@ on_events_read (gpointer user_data)
   hw_subscription_wake (user_data);
 }
 
-/* The other readers stay within the ring. Retained values, for one, must not be followed by older
- * events of their topics. */
+/* The other readers stay within the history. Retained values, for one, must not be followed by
+ * older events of their topics. */
 static void
 admit_to_reserve (HwSubscription *self)
 {

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* The reserve and the table of losses. Random histories are judged by a list of all that was
- * published: what the log keeps, and what each kind of reader gets or is told. */
+ * published: what the log keeps, and what each kind of reader gets or is told. A durable bus has
+ * the real store, whose commits and reads race with its readers. */
 #include "config.h"
 
 #include "../scale.h"
+#include "fixture-life.h"
 #include "fixture-route.h"
 
 #include <string.h>
@@ -15,6 +17,9 @@
 #define IDS_MAX    ((STEPS + 1) * RING)
 #define N_READERS  4
 
+/* With this cost, about as many events fill a durable bus as fill the ring. */
+#define DURABLE_FLOOD_COST 1200
+
 typedef struct
 {
   TestBus t;
@@ -22,6 +27,9 @@ typedef struct
   GPtrArray *events; /* owned HwEvent: all, by id - 1 */
   guint n_principals;
   guint n_topics;
+  TestLife life;  /* of a durable bus, which `t` borrows */
+  HwBatch *batch; /* owned, nullable: its events that are not published yet */
+  gboolean is_writing;
 } Model;
 
 static guint
@@ -40,11 +48,46 @@ model_new (void)
   return self;
 }
 
+static gboolean
+is_durable (const Model *self)
+{
+  return self->life.store != NULL;
+}
+
+static void
+find_durable_bus (Model *self, const char *name)
+{
+  self->t.principals = self->life.table->principals;
+  self->t.bus = test_life_lookup (&self->life, name);
+  self->log = self->t.bus->log;
+}
+
+static Model
+model_new_durable (const char *name)
+{
+  Model self = { .life = test_life_new (), .t.now = test_instant (0) };
+  HwBusOptions options = self.life.table->limits.bus;
+  g_auto (TestAnswer) answer = { 0 };
+
+  options.storage = HW_STORAGE_DURABLE;
+  options.ring_size = RING;
+  options.ring_max_bytes = RING_BYTES;
+  options.keep_bytes = HW_KEEP_BYTES_MIN;
+  test_life_begin_create (&self.life, name, &options, &answer);
+  test_answer_await (&answer);
+  find_durable_bus (&self, name);
+  self.events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
+  return self;
+}
+
 static void
 model_clear (Model *self)
 {
   g_ptr_array_unref (self->events);
-  test_bus_clear (&self->t);
+  if (is_durable (self))
+    test_life_end (&self->life);
+  else
+    test_bus_clear (&self->t);
 }
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Model, model_clear)
@@ -57,14 +100,45 @@ get_time (guint64 id)
 }
 
 static void
+on_written (HwBatch *batch, const GError *error, gpointer self)
+{
+  ((Model *) self)->is_writing = FALSE;
+}
+
+static void
 publish (Model *self, const char *principal, const char *topic, gsize cost)
 {
   HwEvent *event = test_event_at (&self->t, principal, topic, cost, FALSE);
 
-  self->t.now = get_time (self->log->last_id + 1);
+  self->t.now = get_time (self->events->len + 1);
   event->timestamp_us = self->t.now.real_us;
   g_ptr_array_add (self->events, hw_event_ref (event));
-  test_publish (&self->t, event);
+  if (!is_durable (self))
+    {
+      test_publish (&self->t, event);
+      return;
+    }
+  if (self->batch == NULL)
+    self->batch = hw_batch_new (1, on_written, self);
+  hw_batch_add (self->batch, event);
+}
+
+static void
+begin_write (Model *self)
+{
+  self->is_writing = self->batch != NULL;
+  if (self->is_writing)
+    hw_bus_publish (self->t.bus, g_steal_pointer (&self->batch), self->t.now);
+}
+
+/* One turn of the main loop. @may_block: the store has something to answer. */
+static void
+turn (Model *self, gboolean may_block)
+{
+  if (is_durable (self) && self->life.table->work.length > 0)
+    hw_engine_run (self->life.table, self->t.now);
+  else if (is_durable (self))
+    g_main_context_iteration (NULL, may_block);
 }
 
 static void
@@ -74,14 +148,14 @@ flood (Model *self, guint n, guint n_topics)
     {
       g_autofree char *topic = g_strdup_printf ("build.%u", i % n_topics);
 
-      publish (self, "flooder", topic, 60);
+      publish (self, "flooder", topic, is_durable (self) ? DURABLE_FLOOD_COST : 60);
     }
 }
 
 static gboolean
 is_kept (const Model *self, guint64 id)
 {
-  return hw_log_lookup (self->log, id) != NULL ||
+  return id >= hw_log_get_history_start (self->log) ||
          hw_reserve_lookup (self->log->reserve, id) != NULL;
 }
 
@@ -102,7 +176,7 @@ typedef struct
   HwSubscription *subscription; /* owned */
   guint64 after;                /* it wants the events behind this id */
   guint64 position;
-  guint64 truncated_id; /* the start of the ring when it was told `truncated` */
+  guint64 truncated_id; /* the start of the history when it was told `truncated` */
   guint64 n_lost;
   guint n_gaps;
   guint n_events;
@@ -150,6 +224,8 @@ subscribe (Reader *self, Model *model)
 {
   guint64 id = model->log->last_id;
 
+  if (self->options.cursor.epoch != NULL)
+    self->options.cursor.epoch = model->log->epoch;
   self->position = self->after = self->options.cursor.last_event_id;
   for (guint64 n = 0; n < self->options.range.last && id > self->after; id--)
     n += wants (self, model, id);
@@ -237,17 +313,33 @@ take (Reader *self, Model *model, guint n_takes)
       guint n = hw_subscription_take (self->subscription, model->t.now, 1 + pick (8), G_MAXSIZE,
                                       G_MAXUINT64, deliveries);
 
-      if (self->subscription->is_truncated && self->truncated_id == 0)
-        self->truncated_id = hw_log_get_ring_start (model->log);
+      /* On the disk, events can expire while the first one is being read. */
+      if (self->subscription->is_truncated &&
+          (self->truncated_id == 0 ||
+           (is_durable (model) && self->position == 0 && self->n_events == 0)))
+        self->truncated_id = hw_log_get_history_start (model->log);
       for (guint i = 0; i < n; i++)
         receive (self, model, deliveries[i]);
     }
 }
 
+static gboolean
+waits_for_store (const Reader *self)
+{
+  const HwSubscription *subscription = self->subscription;
+
+  return hw_log_reader_is_waiting (&subscription->reader) ||
+         (subscription->cache != NULL && hw_log_reader_is_waiting (&subscription->cache->reader));
+}
+
 static void
 take_all (Reader *self, Model *model)
 {
-  take (self, model, G_MAXUINT);
+  while (waits_for_store (self) || hw_subscription_is_ready (self->subscription))
+    {
+      turn (model, waits_for_store (self));
+      take (self, model, 1);
+    }
   check_position (self, model, model->log->last_id);
 }
 
@@ -279,7 +371,9 @@ disturb (Model *self)
     case 1:
       log->options.keep_seconds = 1 + pick (4 * (guint64) RING);
       hw_log_expire (log, self->t.now);
-      g_assert_cmpint (hw_log_get_next_expiry_us (log, 1), >, self->t.now.real_us);
+      /* The store deletes its events later. */
+      if (!is_durable (self))
+        g_assert_cmpint (hw_log_get_next_expiry_us (log, 1), >, self->t.now.real_us);
       break;
     default:
       log->options.ring_size = 200 + pick (RING);
@@ -309,8 +403,8 @@ publish_quietly (Model *self)
 static void
 check_retention (Model *self, guint64 share)
 {
-  g_autoptr (GHashTable) weights = g_hash_table_new (NULL, NULL);
-  g_autoptr (GHashTable) losers = g_hash_table_new (NULL, NULL);
+  g_autoptr (GHashTable) weights = g_hash_table_new (g_str_hash, g_str_equal);
+  g_autoptr (GHashTable) losers = g_hash_table_new (g_str_hash, g_str_equal);
   HwReserveStats stats = hw_reserve_get_stats (self->log->reserve);
 
   g_assert_cmpuint (stats.bytes, <=, self->log->options.ring_max_bytes / 16);
@@ -318,14 +412,47 @@ check_retention (Model *self, guint64 share)
   for (guint64 id = self->log->last_id; id > 0; id--)
     {
       const HwEvent *event = self->events->pdata[id - 1];
-      gsize weight = GPOINTER_TO_SIZE (g_hash_table_lookup (weights, event->principal)) +
+      gsize weight = GPOINTER_TO_SIZE (g_hash_table_lookup (weights, event->principal->name)) +
                      MAX (hw_event_get_size (event), UNIT);
 
-      g_hash_table_insert (weights, event->principal, GSIZE_TO_POINTER (weight));
+      g_hash_table_insert (weights, event->principal->name, GSIZE_TO_POINTER (weight));
       if (is_kept (self, id))
-        g_assert_false (g_hash_table_contains (losers, event->principal));
-      else if (g_hash_table_add (losers, event->principal))
+        g_assert_false (g_hash_table_contains (losers, event->principal->name));
+      else if (g_hash_table_add (losers, event->principal->name))
         g_assert_cmpuint (weight, >, share);
+    }
+}
+
+/* A crash right after a publish comes between the trim and the records of the reserve. */
+static void
+restart_durable (Model *self, Reader **readers, gboolean crashes)
+{
+  g_autofree char *name = g_strdup (self->log->name);
+
+  for (guint i = 0; i < N_READERS; i++)
+    reader_free (readers[i]);
+  if (crashes)
+    test_life_crash (&self->life);
+  else
+    test_life_end (&self->life);
+  self->is_writing = FALSE;
+  self->life = test_life_new ();
+  find_durable_bus (self, name);
+  g_ptr_array_set_size (self->events, (gint) self->log->last_id);
+  for (guint i = 0; i < N_READERS; i++)
+    readers[i] = subscribe_at_random (self);
+}
+
+static void
+write_step (Model *self, Reader **readers)
+{
+  begin_write (self);
+  if (pick (6) == 0)
+    restart_durable (self, readers, pick (3) > 0);
+  while (self->is_writing)
+    {
+      take (readers[pick (N_READERS)], self, pick (3));
+      turn (self, TRUE);
     }
 }
 
@@ -346,16 +473,19 @@ run_step (Model *self, Reader **readers, gboolean is_disturbed)
     disturb (self);
   else
     publish_quietly (self);
-  if (self->log->losses != NULL && pick (8) == 0)
+  if (is_durable (self))
+    write_step (self, readers);
+  else if (self->log->losses != NULL && pick (8) == 0)
     restart (self->log);
 }
 
 static void
-test_random_histories (void)
+test_random_histories (gconstpointer is_on_disk)
 {
-  for (guint round = 0; round < test_scale (100); round++)
+  for (guint round = 0; round < test_scale (is_on_disk ? 30 : 100); round++)
     {
-      g_auto (Model) m = model_new ();
+      g_autofree char *name = g_strdup_printf ("bus-%u", round);
+      g_auto (Model) m = is_on_disk ? model_new_durable (name) : model_new ();
       gboolean is_disturbed = round % 2 == 1;
       Reader *readers[N_READERS];
 
@@ -661,7 +791,8 @@ int
 main (int argc, char **argv)
 {
   g_test_init (&argc, &argv, NULL);
-  g_test_add_func ("/reserve/random-histories", test_random_histories);
+  g_test_add_data_func ("/reserve/random-histories", NULL, test_random_histories);
+  g_test_add_data_func ("/reserve/random-histories-on-disk", "", test_random_histories);
   g_test_add_func ("/reserve/late-readers", test_late_readers);
   g_test_add_func ("/reserve/slow-readers", test_slow_readers);
   g_test_add_func ("/reserve/patterns-skip-the-reserve", test_patterns_skip_the_reserve);
