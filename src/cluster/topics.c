@@ -152,7 +152,7 @@ hw_topics_select (GArray *rows, const HwRow *row, GBytes *keys)
       char topic[HW_TOPIC_MAX + 1];
 
       if (is_dense || end == NULL ||
-          !hw_event_load_topic (line, (gsize) (end - line), &facts[i], topic, NULL))
+          !hw_event_load_topic (line, (gsize) (end - line), &facts[i], topic))
         return bytes + add_part (rows, row, i, row->count - i, line, strlen (line));
       if (has_key (topic, keys, own))
         {

@@ -158,13 +158,15 @@ offer_row (HwLog *log, const HwRow *row, guint64 *next_id)
 {
   const HwEventFacts *facts = (const HwEventFacts *) row->facts->str;
   const char *line = row->lines->str, *end;
+  HwEventNames names = { 0 };
 
   for (gsize i = 0; i < row->facts->len / sizeof *facts && (end = strchr (line, '\n')) != NULL;
        i++, line = end + 1)
     {
       guint64 id = hw_row_get_first_id (row) + i;
 
-      if (id < *next_id || !hw_log_retire_saved (log, id, line, (gsize) (end - line), &facts[i]))
+      if (id < *next_id ||
+          !hw_log_retire_saved (log, id, line, (gsize) (end - line), &facts[i], &names))
         continue;
       if (id > *next_id)
         hw_log_lose_any (log, id - 1);

@@ -222,7 +222,7 @@ hw_row_add_postings (const HwRow *self, GArray *postings)
     {
       const char *end = strchr (line, '\n');
 
-      if (end == NULL || !hw_event_load_topic (line, (gsize) (end - line), &facts[i], topic, NULL))
+      if (end == NULL || !hw_event_load_topic (line, (gsize) (end - line), &facts[i], topic))
         return FALSE;
       hw_postings_add (postings, hw_row_get_first_id (self) + i, topic);
       line = end + 1;

@@ -858,19 +858,36 @@ read_saved (Saved *self, const char *line, gsize length, const HwEventFacts *fac
 }
 
 gboolean
+hw_event_load_names (const char *line, gsize length, const HwEventFacts *facts, HwEventNames *names)
+{
+  gsize tail_length = GUINT16_FROM_LE (facts->tail_length);
+  Saved saved;
+
+  if (names->text != NULL && tail_length >= names->length && tail_length < length &&
+      memcmp (line + length - tail_length, names->text, names->length) == 0)
+    return TRUE;
+  if (!read_saved (&saved, line, length, facts))
+    return FALSE;
+  g_stpcpy (names->topic, *saved.topic != '\0' ? saved.topic : saved.type);
+  g_stpcpy (names->principal, saved.principal);
+  /* The type, which stands for a missing topic, is in front of the data. */
+  names->text =
+    *saved.topic != '\0' ? saved.body + saved.layout.data_offset + saved.layout.data_length : NULL;
+  names->length = names->text != NULL ? (gsize) (saved.at - names->text) : 0;
+  return TRUE;
+}
+
+gboolean
 hw_event_load_topic (const char *line,
                      gsize length,
                      const HwEventFacts *facts,
-                     char topic[HW_TOPIC_MAX + 1],
-                     char *principal)
+                     char topic[HW_TOPIC_MAX + 1])
 {
   Saved saved;
 
   if (!read_saved (&saved, line, length, facts))
     return FALSE;
   g_stpcpy (topic, *saved.topic != '\0' ? saved.topic : saved.type);
-  if (principal != NULL)
-    g_stpcpy (principal, saved.principal);
   return TRUE;
 }
 

@@ -152,13 +152,26 @@ HwEvent *hw_event_load (const char *line,
                         const HwEventFacts *facts,
                         HwPrincipalTable *principals);
 
-/* Copies the topic of such a line to @topic, and the name of its principal to @principal,
- * (nullable). Any thread may call this. */
+/* The names in such a line. All zero is the beginning. */
+typedef struct
+{
+  char topic[HW_TOPIC_MAX + 1];
+  char principal[HW_PRINCIPAL_MAX + 1];
+  const char *text; /* borrowed, nullable: the part of the line that has both */
+  gsize length;
+} HwEventNames;
+
+/* Costs little if @names has those of the previous line, which is still there, and they repeat. */
+gboolean hw_event_load_names (const char *line,
+                              gsize length,
+                              const HwEventFacts *facts,
+                              HwEventNames *names);
+
+/* Copies the topic of such a line to @topic. Any thread may call this. */
 gboolean hw_event_load_topic (const char *line,
                               gsize length,
                               const HwEventFacts *facts,
-                              char topic[HW_TOPIC_MAX + 1],
-                              char *principal);
+                              char topic[HW_TOPIC_MAX + 1]);
 
 /* Gives @self its id, 1 … HW_ID_MAX. Precondition: no reader has seen @self. */
 void hw_event_set_id (HwEvent *self, guint64 id);

@@ -316,19 +316,22 @@ expire_reserve (HwLog *self)
 }
 
 gboolean
-hw_log_retire_saved (
-  HwLog *self, guint64 id, const char *line, gsize length, const HwEventFacts *facts)
+hw_log_retire_saved (HwLog *self,
+                     guint64 id,
+                     const char *line,
+                     gsize length,
+                     const HwEventFacts *facts,
+                     HwEventNames *names)
 {
-  char topic[HW_TOPIC_MAX + 1], principal[HW_PRINCIPAL_MAX + 1];
   g_autoptr (HwEvent) event = NULL;
 
   if (GINT64_FROM_LE (facts->timestamp_us) <= self->expired_us ||
-      !hw_event_load_topic (line, length, facts, topic, principal))
+      !hw_event_load_names (line, length, facts, names))
     return FALSE;
   /* Loading every event of a flood would cost a third as much as publishing it. */
-  if (hw_reserve_is_flooder (self->reserve, principal))
+  if (hw_reserve_is_flooder (self->reserve, names->principal))
     {
-      hw_losses_add (self->losses, topic, id);
+      hw_losses_add (self->losses, names->topic, id);
       return TRUE;
     }
   event = hw_event_load (line, length, facts, self->system->table);

@@ -252,9 +252,13 @@ void hw_log_set_first (HwLog *self, guint64 first_id);
  * has left the history with one of the next two functions. */
 void hw_log_trim (HwLog *self, guint64 first_id);
 /* Reserves the event @id, as hw_event_save() has written it, or enters its loss. FALSE: it is
- * damaged or has expired. */
-gboolean hw_log_retire_saved (
-  HwLog *self, guint64 id, const char *line, gsize length, const HwEventFacts *facts);
+ * damaged or has expired. @names: see hw_event_load_names(). */
+gboolean hw_log_retire_saved (HwLog *self,
+                              guint64 id,
+                              const char *line,
+                              gsize length,
+                              const HwEventFacts *facts,
+                              HwEventNames *names);
 /* Any topic may have lost an event up to @id. */
 void hw_log_lose_any (HwLog *self, guint64 id);
 /* No store has events of this log any more. The log has to reserve its ids again. */
