@@ -30,12 +30,13 @@
 typedef struct
 {
   HwLog *log;           /* owned, nullable: the rows are being deleted */
-  HwHead head;          /* as on the disk */
+  HwHead head;          /* as on the disk, but for `has_unsaved_head` */
   HwLogRecords changes; /* for the keys that the log forgets */
   HwPart *part;         /* borrowed, nullable: of the transaction that is under way */
   guint64 swept_id;     /* no row ends before this id, unless `must_sweep` is set */
   guint64 unindexed_id; /* see hw_topic_index_extend() */
   gboolean must_sweep;
+  gboolean has_unsaved_head; /* see `feeds_reserve` of HwPart */
   gboolean is_retired;
   gboolean is_active;
   GList link;
@@ -246,7 +247,7 @@ hw_durable_review (HwDurable *self, HwLog *log)
   Stored *stored = g_hash_table_lookup (self->open, log);
 
   if (stored != NULL)
-    activate (self, stored);
+    self->is_reserve_due |= activate (self, stored)->has_unsaved_head;
 }
 
 /* --- Held events ----------------------------------------------------------------------------- */
@@ -367,6 +368,7 @@ hw_durable_review_reserves (HwDurable *self)
   GHashTableIter iter;
   Stored *stored;
 
+  self->is_reserve_due = TRUE;
   g_hash_table_iter_init (&iter, self->reserving);
   while (next_stored (&iter, &stored))
     if (has_unsaved_reserve (stored))
@@ -440,7 +442,8 @@ hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
       const Stored *stored = g_ptr_array_index (self->active, i);
 
       if (stored->must_sweep || stored->log == NULL || has_held_work (stored) ||
-          has_unsaved_reserve (stored) || (counts_retired && stored->is_retired))
+          (has_unsaved_reserve (stored) && !stored->has_unsaved_head) ||
+          (counts_retired && stored->is_retired))
         return TRUE;
     }
   return FALSE;
@@ -451,6 +454,13 @@ ensure_part (HwDurable *self, Stored *stored, HwTransaction *transaction)
 {
   if (activate (self, stored)->part != NULL)
     return stored->part;
+  /* Head and reserve go together, also into the repetition of a transaction that has failed. */
+  if (stored->has_unsaved_head)
+    {
+      stored->has_unsaved_head = FALSE;
+      stored->must_sweep = TRUE;
+      save_reserve (self, stored);
+    }
   stored->part = hw_transaction_add_part (transaction, plan (stored));
   if (has_held_work (stored))
     add_held_work (stored);
@@ -472,6 +482,9 @@ deactivate (HwDurable *self, guint index)
 static void
 add_retention (HwDurable *self, HwTransaction *transaction)
 {
+  gboolean may_wait = !self->is_reserve_due && !transaction->may_exceed;
+
+  self->is_reserve_due = FALSE;
   for (guint i = self->active->len; i-- > 0;)
     {
       Stored *stored = g_ptr_array_index (self->active, i);
@@ -483,10 +496,15 @@ add_retention (HwDurable *self, HwTransaction *transaction)
           hw_durable_remove (self, stored->log);
           continue;
         }
+      part = plan (stored);
+      /* New rows that take the pages of the trimmed ones spare a commit, and writing them twice. */
+      if (stored->has_unsaved_head && may_wait && stored->log != NULL && !stored->must_sweep &&
+          !hw_part_must_trim (&part) && !has_held_work (stored))
+        continue;
       if (has_unsaved_reserve (stored))
         save_reserve (self, stored);
-      part = plan (stored);
-      if (part.must_sweep || hw_part_must_trim (&part) || has_held_work (stored))
+      if (part.must_sweep || stored->has_unsaved_head || hw_part_must_trim (&part) ||
+          has_held_work (stored))
         ensure_part (self, stored, transaction);
       else if (!stored->is_retired && stored->unindexed_id == 0)
         deactivate (self, i);
@@ -563,7 +581,7 @@ trim_to (HwDurable *self, Stored *stored, HwTransaction *transaction, guint64 by
   part->feeds_reserve = FALSE;
 }
 
-/* No publish is refused while a reserve takes space. */
+/* Precondition: there is one. */
 static void
 drop_a_reserve (HwDurable *self, HwTransaction *transaction)
 {
@@ -571,8 +589,7 @@ drop_a_reserve (HwDurable *self, HwTransaction *transaction)
   Stored *stored;
 
   g_hash_table_iter_init (&iter, self->reserving);
-  if (!next_stored (&iter, &stored))
-    return;
+  next_stored (&iter, &stored);
   hw_log_clear_reserve (stored->log);
   save_reserve (self, stored);
   ensure_part (self, stored, transaction);
@@ -602,8 +619,8 @@ trim_unreserved (HwDurable *self, const Stored *largest, HwTransaction *transact
 
 /* Space is taken first from the late readers of a closed bus, then from a bus that exceeds its
  * reservation, then from the largest buses without one. While a bus exceeds its reservation and
- * cannot be trimmed, no bus within its own pays for it. The index of topics goes before any bus
- * with a reservation loses an event or refuses one. */
+ * cannot be trimmed, no bus within its own pays for it. The index of topics and all reserves go
+ * before any bus with a reservation loses an event or refuses one. */
 static void
 make_room (HwDurable *self, HwTransaction *transaction)
 {
@@ -643,10 +660,10 @@ make_room (HwDurable *self, HwTransaction *transaction)
     trim_unreserved (self, largest, transaction);
   if (transaction->parts->len == 0 && !self->lacks_index)
     transaction->drops_index = TRUE;
+  else if (transaction->parts->len == 0 && g_hash_table_size (self->reserving) > 0)
+    drop_a_reserve (self, transaction);
   else if ((largest == NULL || most > 1) && fullest != NULL && (most > 1 || !has_held_excess))
     trim_to (self, fullest, transaction, hw_head_get_bytes (&fullest->head) / 64 * 63);
-  else if (transaction->parts->len == 0)
-    drop_a_reserve (self, transaction);
 }
 
 /* Precondition: the store is short of space, and can delete no history at present. A queue grows
@@ -703,13 +720,13 @@ add_batches (HwDurable *self, HwTransaction *transaction)
 void
 hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *budget)
 {
-  add_retention (self, transaction);
   /* All that was promised or stored fits, even if the setting was lowered. */
   transaction->max_bytes = MAX (MAX (budget->limits->store_max_bytes, budget->reserved / 3 * 4),
                                 (budget->reserved + hw_budget_get_overdraft (budget)) / 4 * 5);
   /* Failing at the limit would fail all buses, and even the deletions. So a store that is short of
    * space refuses single publishes instead. */
   transaction->may_exceed = self->used_bytes > transaction->max_bytes / 5 * 4;
+  add_retention (self, transaction);
   if (transaction->may_exceed)
     {
       if (transaction->parts->len == 0)
@@ -754,6 +771,7 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
           stored->must_sweep = part->must_sweep;
           stored->unindexed_id = part->unindexed_id;
           stored->swept_id = MIN (part->head.first_id, part->hold_id);
+          stored->has_unsaved_head = part->feeds_reserve;
           if (part->feeds_reserve && stored->log != NULL)
             hw_reserves_offer_rows (stored->log, part->trimmed, part->head.first_id);
         }

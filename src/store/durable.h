@@ -17,10 +17,11 @@ typedef struct
   HwRecords *changes; /* borrowed: the next transaction writes them */
   GHashTable
     *logs; /* owned: number → the struct in durable.c, also of closed buses with rows left */
-  GHashTable *open;      /* owned: HwLog → the same struct */
-  GPtrArray *active;     /* owned: those that may have work. A transaction looks at no others */
-  GQueue deferred;       /* those whose sweep waits until a transaction has room for it */
-  GHashTable *reserving; /* owned: the set of those with records of a reserve */
+  GHashTable *open;        /* owned: HwLog → the same struct */
+  GPtrArray *active;       /* owned: those that may have work. A transaction looks at no others */
+  GQueue deferred;         /* those whose sweep waits until a transaction has room for it */
+  GHashTable *reserving;   /* owned: the set of those with records of a reserve */
+  gboolean is_reserve_due; /* the next transaction completes the trims that have fed one */
   guint64 last_number;
   HwStoreState state;     /* as the logs know it */
   gint64 next_warning_us; /* that the file is full */
@@ -62,7 +63,7 @@ void hw_durable_update_log (HwDurable *self, HwLog *log);
 /* Lets the next transaction apply the retention of @log. */
 void hw_durable_review (HwDurable *self, HwLog *log);
 
-/* Lets the next transaction delete the events that reserves have dropped. */
+/* Lets the next transaction save all changes of reserves. */
 void hw_durable_review_reserves (HwDurable *self);
 /* Whether @log has more than its keep-bytes, which takes further transactions to trim. */
 gboolean hw_durable_is_trimming (HwDurable *self, HwLog *log);

@@ -267,6 +267,7 @@ hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
         hw_marks_put (&self->marks, log, hw_durable_get_number (&self->durable, log), log->last_id);
     }
   hw_rings_save (self->rings_folder, self->engine, rings_bytes);
+  hw_durable_review_reserves (&self->durable);
   do
     flush (self);
   while (self->trouble == NULL &&

@@ -14,7 +14,8 @@
  * deleting takes as long as writing. */
 #define SWEPT_BYTES (1024 * 1024)
 
-/* Once a transaction has read this much for reserves, further logs wait for the next one. */
+/* Once a transaction has read this much more for reserves than their logs have added, further logs
+ * wait for the next one. */
 #define TRIMMED_BYTES (4 * 1024 * 1024)
 
 /* Finding and deleting a row counts as this many bytes more than its text. */
@@ -169,6 +170,16 @@ write_held (HwPart *self, gssize *budget, HwSqlite *sqlite, GError **error)
   return TRUE;
 }
 
+static gssize
+measure_new_rows (const HwPart *part)
+{
+  gsize bytes = 0;
+
+  for (guint i = 0; i < part->rows->len; i++)
+    bytes += g_array_index (part->rows, HwRow, i).lines->len;
+  return (gssize) bytes;
+}
+
 /* Old rows are deleted first where possible. The new ones then take their pages, and each page is
  * written once instead of being zeroed now and filled later. */
 static gboolean
@@ -178,8 +189,7 @@ write_rows (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
 
   if (part->rows->len == 0)
     return trim (part, TRUE, sqlite, error) && sweep (part, budget, sqlite, error);
-  for (guint i = 0; i < part->rows->len; i++)
-    *budget += (gssize) g_array_index (part->rows, HwRow, i).lines->len;
+  *budget += measure_new_rows (part);
   if (!trim (part, FALSE, sqlite, error) || !sweep (part, budget, sqlite, error) ||
       !hw_sqlite_write_rows (sqlite, part->rows, error) ||
       (!part->omits_index &&
@@ -222,6 +232,7 @@ static gboolean
 write_and_feed (HwPart *part, gssize *budget, gssize *room, HwSqlite *sqlite, GError **error)
 {
   HwHead former = part->head;
+  gssize excess;
 
   part->hold_id = MIN (part->hold_id, former.first_id);
   /* Any number of rows can expire at once, so they wait for a transaction that reads none. */
@@ -230,8 +241,8 @@ write_and_feed (HwPart *part, gssize *budget, gssize *room, HwSqlite *sqlite, GE
     part->keep_bytes = G_MAXUINT64;
   if (!write_rows (part, budget, sqlite, error) || !read_trimmed (part, &former, sqlite, error))
     return FALSE;
-  *room -= (gssize) (part->head.first_total - former.first_total);
-  part->must_sweep = TRUE;
+  excess = (gssize) (part->head.first_total - former.first_total) - measure_new_rows (part);
+  *room -= MAX (excess, 0);
   return TRUE;
 }
 
@@ -280,13 +291,15 @@ write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **err
 {
   gssize budget = (gssize) MIN (SWEPT_BYTES, self->max_bytes / 128);
   gssize room = TRIMMED_BYTES;
+  /* No log is always behind those that use up the room. */
+  guint first = (guint) g_random_int_range (0, (gint32) MAX (self->parts->len, 1));
 
   if (!self->is_append && !hw_sqlite_write_records (sqlite, self->records, error))
     return FALSE;
   self->has_deleted = may_delete_text (self->records);
   for (guint i = 0; i < self->parts->len; i++)
     {
-      HwPart *part = g_ptr_array_index (self->parts, i);
+      HwPart *part = g_ptr_array_index (self->parts, (first + i) % self->parts->len);
 
       if (!write_part (part, &budget, &room, heads, sqlite, error))
         return FALSE;

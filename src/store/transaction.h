@@ -21,7 +21,7 @@ typedef struct
   gboolean is_deleted;  /* the records of the log go with its last row */
 
   /* With `feeds_reserve`, a trim for `keep_bytes` only reads its rows, and moves `head` only here.
-   * The next transaction stores that head together with the reserve, and deletes the rows. So a
+   * The next part of the log stores that head together with the reserve, and deletes the rows. So a
    * crash finds each event in one of the two places. */
   gboolean feeds_reserve; /* (inout): whether there has been such a trim */
   GArray *trimmed;        /* owned, of HwRow: (out) */

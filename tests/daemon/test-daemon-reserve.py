@@ -8,7 +8,7 @@ import shutil
 import signal
 import sqlite3
 
-from daemon_harness import Case, ask, main, wait_until
+from daemon_harness import Case, ask, main, start_thread, wait_until
 
 MIB = 1024 * 1024
 SECRET = "only-in-the-reserve"
@@ -107,6 +107,49 @@ class ReserveTest(Case):
         answer = self.call("PATCH", body={"keepBytes": MIB})
         self.assertLessEqual(answer["storeBytes"], MIB)
         self.assert_kept()
+
+    def test_the_table_of_losses_outlasts_a_restart_without_reserved_events(self):
+        self.call("PUT", body={"storage": "durable", "keepBytes": MIB, "keepSeconds": 3600})
+        self.flood(3)
+        self.restart()
+        self.assertEqual((self.call("GET")["reserveBytes"], self.resume()), (0, ([], [])))
+
+    def test_floods_on_other_buses_hold_up_no_trim_and_no_backup(self):
+        def flood(bus):
+            events = [{"topic": "t", "data": "x" * (MIB - 300), "principal": bus}] * 5
+            while not has_ended:
+                self.call("POST", "/events", events, bus)
+
+        has_ended, threads = False, []
+        for bus in "a", "log", "b":
+            self.begin(bus, keepBytes=6 * MIB)
+        try:
+            threads = [start_thread(lambda bus=bus: flood(bus)) for bus in "aabb"]
+            for _ in range(4):
+                self.flood()
+                self.assertLess(self.call("GET")["storeBytes"], 8 * MIB)
+            self.call("PATCH", body={"keepBytes": MIB})
+            self.assertTrue(self.is_in_file())
+        finally:
+            has_ended = True
+            for thread in threads:
+                thread.join()
+        self.assertEqual(self.resume(), (QUIET, []))
+
+    def test_reserves_go_before_a_bus_loses_what_it_has_reserved(self):
+        self.restart("--set=store-max-bytes=34M")
+        self.call("PUT", body={"storage": "durable", "keepBytes": 2 * MIB})
+        for _ in range(9):
+            self.call("POST", "/events", [{"topic": "t", "data": "x" * 70}] * 1000)
+        # Small events take the most room as records.
+        quiet = [{"topic": "t", "data": 1, "principal": f"p{n % 15}"} for n in range(1000)]
+        for bus in map(str, range(11)):
+            self.call("PUT", body={"storage": "durable", "keepBytes": 2 * MIB}, bus=bus)
+            self.call("POST", "/events", quiet, bus)
+            self.flood(3, bus)
+        self.back_up()
+        self.assertIn(0, [self.call("GET", bus=str(bus))["reserveBytes"] for bus in range(11)])
+        self.assertEqual(self.call("GET")["firstEventId"], 1)
 
     def check_deleted(self, *call):
         self.begin()

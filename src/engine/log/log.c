@@ -268,7 +268,7 @@ hw_log_clear_reserve (HwLog *self)
 static void
 clear_reserve_if_empty (HwLog *self)
 {
-  if (self->ring.length == 0 && hw_reserve_next (self->reserve, 0) == NULL)
+  if (hw_log_get_first_id (self) == 0 && hw_reserve_next (self->reserve, 0) == NULL)
     hw_log_clear_reserve (self);
 }
 
