@@ -22,9 +22,10 @@
  * display in a user interface.
  *
  * The list starts reading as soon as it is created, beginning with the retained values and all
- * stored events, and stops when its last reference is dropped. Each topic remains the same item, so
- * its row keeps its widget, focus and selection. New topics are appended. After a loss, the list
- * catches up with the retained values, so only a topic without a retained value can be out of date.
+ * stored events, and stops when its last reference is dropped. It has no items until it has read
+ * those events or is closed. Each topic remains the same item, so its row keeps its widget, focus
+ * and selection. New topics are appended. After a loss, the list catches up with the retained
+ * values, so only a topic without a retained value can be out of date.
  *
  * The list runs at `G_PRIORITY_DEFAULT_IDLE`, after input, timers and drawing.
  */
@@ -37,6 +38,7 @@ struct _HeadwayTopicList
   char **patterns;       /* owned, nullable */
   guint max_topics;
   gboolean ready;
+  gboolean has_caught_up; /* `ready` follows once the first items are shown */
 
   HeadwaySubscription *subscription; /* owned */
   GPtrArray *topics;                 /* HeadwayTopic (owned) */
@@ -291,6 +293,12 @@ notify_due (HeadwayTopicList *self)
 }
 
 static gboolean
+is_closed (HeadwayTopicList *self)
+{
+  return headway_subscription_get_state (self->subscription) == HEADWAY_STATE_CLOSED;
+}
+
+static gboolean
 show_changes (gpointer user_data)
 {
   g_autoptr (HeadwayTopicList) self = g_object_ref (user_data);
@@ -299,12 +307,15 @@ show_changes (gpointer user_data)
   g_source_set_ready_time (self->show_source, -1);
   while (self->topics->len > self->max_topics)
     drop_quietest (self);
+  /* Items that appeared earlier would play the history on the screen. */
+  if (!self->has_caught_up && !is_closed (self))
+    return G_SOURCE_CONTINUE;
   n_before = self->n_shown;
   self->n_shown = self->topics->len;
   if (self->n_shown > n_before)
     g_list_model_items_changed (G_LIST_MODEL (self), n_before, 0, self->n_shown - n_before);
   notify_due (self);
-  if (!self->ready && headway_subscription_get_state (self->subscription) == HEADWAY_STATE_LIVE)
+  if (!self->ready && self->has_caught_up)
     {
       self->ready = TRUE;
       g_object_notify (G_OBJECT (self), "ready");
@@ -361,6 +372,14 @@ on_event (HeadwayTopicList *self, HeadwayEvent *event)
 }
 
 static void
+on_state_changed (HeadwayTopicList *self)
+{
+  if (headway_subscription_get_state (self->subscription) == HEADWAY_STATE_LIVE)
+    self->has_caught_up = TRUE;
+  show_soon (self);
+}
+
+static void
 on_closed (HeadwayTopicList *self, const GError *error)
 {
   show_changes (self);
@@ -396,7 +415,7 @@ headway_topic_list_constructed (GObject *object)
   hw_subscription_start_with_priority (self->subscription, PRIORITY);
   g_signal_connect_object (self->subscription, "event", G_CALLBACK (on_event), self,
                            G_CONNECT_SWAPPED);
-  g_signal_connect_object (self->subscription, "notify::state", G_CALLBACK (show_soon), self,
+  g_signal_connect_object (self->subscription, "notify::state", G_CALLBACK (on_state_changed), self,
                            G_CONNECT_SWAPPED);
   g_signal_connect_object (self->subscription, "closed", G_CALLBACK (on_closed), self,
                            G_CONNECT_SWAPPED);

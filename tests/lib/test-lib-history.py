@@ -152,6 +152,30 @@ class History(Case):
             self.output(program)[1], "[('v.added', 1), ('v.changed', 2), ('v.removed', None)]"
         )
 
+    def watch_a_late_list(self, setup=""):
+        """Returns the values that the row has shown when the list is ready or closed."""
+        reports = "".join(f"{number}\n" for number in range(1, 3001))
+        self.run_headway("pub", "b", "progress", "--json-lines", "--retain", stdin=reports)
+        program = self.script(
+            f"""
+            topics, shown, ends = Headway.TopicList(client=client, bus='b'), [], []
+            def show(topic, *_): shown.append(topic.event.json)
+            topics.connect('items-changed', lambda *_: (show(topics[0]), topics[0].connect('notify::event', show)))
+            for name in 'notify::ready', 'closed': topics.connect(name, lambda *_: ends.append(1))
+            {setup}
+            while not ends: GLib.MainContext.default().iteration(True)
+            print(*shown)"""
+        )
+        return self.output(program)
+
+    def test_a_late_list_shows_only_the_present(self):
+        self.assertEqual(self.watch_a_late_list(), ["3000"])
+
+    def test_a_list_that_is_closed_before_it_has_caught_up_shows_what_it_has(self):
+        close = "lambda events, event: event.json == 2000 and events.close()"
+        shown = self.watch_a_late_list(f"topics.props.subscription.connect('event', {close})")
+        self.assertEqual(shown, ["2000"])
+
     def test_a_list_shows_null_for_values_that_a_crash_removed(self):
         self.retain(a=1)
         program = self.script(
