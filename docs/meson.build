@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 docdir = datadir / 'doc' / 'headway'
 install_data(
-  'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
+  'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md', 'desktop.md',
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
   'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md', 'without-libheadway.md',

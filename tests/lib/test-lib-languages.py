@@ -19,10 +19,22 @@ import unittest
 sys.dont_write_bytecode = True
 from lib_case import TESTS, Case, look, main, topic_lines  # noqa: E402
 
-PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for name in ("clients.md", "handlers.md", "library/behavior.md"))
+PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for name in ("clients.md", "desktop.md", "handlers.md", "library/behavior.md"))
 PROGRAMS = dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", PAGES))
 FOLDER = tempfile.TemporaryDirectory(prefix="headway-programs-")
 WIND = 'weather.wind {"knots": 17}'
+# Prints each change of the progress bar of a window.
+WATCH_THE_BAR = """
+import gi
+gi.require_version('Gtk', '4.0')
+from gi.repository import GLib, Gtk
+def watch():
+    bar = Gtk.Window.get_toplevels()[0].get_child()
+    assert bar.get_mapped()
+    for name in 'text', 'fraction':
+        bar.connect('notify::' + name, lambda *_: print(bar.get_text(), bar.get_fraction()))
+GLib.idle_add(watch, priority=GLib.PRIORITY_HIGH)
+"""
 
 
 @functools.cache
@@ -150,6 +162,28 @@ class Programs(Case):
         self.interrupt(program)
         self.assertNotRegex("\n".join(program.err), "CRITICAL|Error|Headway-")
 
+    def test_window_py(self):
+        def wait_until_shown(text):
+            self.wait(lambda: window.out[-1:] == [text])
+
+        self.open_screen()
+        service = self.launch(*build("service.c"))
+        self.wait(lambda: "done" in self.run_headway("get", "backup", status=None)[0])
+        window = self.launch(sys.executable, "-u", "-c", WATCH_THE_BAR + PROGRAMS["window.py"])
+        wait_until_shown("done 1.0")
+        self.assertEqual(window.out, ["not running 1.0", "done 1.0"])
+        for number in signal.SIGTERM, signal.SIGKILL:
+            self.restart_daemon(number)
+            self.wait(lambda: self.run_headway("get", "backup", status=None)[0].count("\n") == 2 and self.subscribers("backup") == 1)
+            wait_until_shown("done 1.0")
+        self.interrupt(service)
+        wait_until_shown("not running 0.0")
+        self.launch(*build("service.c"))
+        self.wait(lambda: "copying 0.5" in window.out)
+        self.assertNotRegex("\n".join(window.err + service.err), "CRITICAL|Error|Headway-")
+
+    test_service_c = None  # runs beside window.py
+
 
 class ProgramsOnABus(Programs):
     def setUp(self):
@@ -158,6 +192,7 @@ class ProgramsOnABus(Programs):
 
     # These publish first, so the bus makes no difference to them.
     test_worker_py = test_worker_js = test_worker_vala = test_history_py = test_asyncio_hello_py = test_steps_py = test_steps_vala = None
+    test_window_py = None
 
     def test_every_program_has_a_test(self):
         self.assertEqual([name for name in PROGRAMS if not hasattr(self, "test_" + name.replace(".", "_"))], [])
