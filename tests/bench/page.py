@@ -442,6 +442,12 @@ def summary(results: Results, figures: list[Figure], before: str) -> str:
             f'bench: some figures are not on the page yet; measure them with --rows={",".join(sorted(missing))}'
         )
     machines = dict(re.findall(r"(?m)^- Machine ([A-Z]) has (.*)\.$", before))
+
+    def with_description(cells: list[str]) -> list[str]:
+        if len(machines) == 1:
+            return [*cells, *machines.values()]
+        return [*cells[:-1], machines[cells[-1]]]
+
     return with_machines(
         [
             [
@@ -452,7 +458,7 @@ def summary(results: Results, figures: list[Figure], before: str) -> str:
                 machine(results),
             ]
             if figure.row in results["rows"]
-            else [*kept[figure.work][:-1], machines[kept[figure.work][-1]]]
+            else with_description(kept[figure.work])
             for figure in figures
         ]
     )
@@ -469,15 +475,21 @@ HEADINGS = {
 
 
 def with_machines(body: list[list[str]]) -> str:
-    """The tables of @body, after a list of the machines that their last column describes."""
+    """The tables of @body, after a list of the machines that their last column describes.
+
+    That column is left out if there is only one machine.
+    """
     letters = dict(zip(dict.fromkeys(cells[-1] for cells in body), string.ascii_uppercase))
     legend = "".join(f"- Machine {letter} has {text}.\n" for text, letter in letters.items())
     sections: dict[str, list[list[str]]] = {}
+    columns = ["workload", "Headway", "compared with", "ratio"]
+    if len(letters) > 1:
+        columns.append("machine")
     heading = ""
     for cells in body:
         heading = HEADINGS.get(cells[0], heading)
-        sections.setdefault(heading, []).append([*cells[:-1], letters[cells[-1]]])
-    columns = ["workload", "Headway", "compared with", "ratio", "machine"]
+        line = [*cells[:-1], letters[cells[-1]]]
+        sections.setdefault(heading, []).append(line[: len(columns)])
     return f"{legend}\n" + "\n\n".join(
         f"### {heading}\n\n{table(columns, lines)}" for heading, lines in sections.items()
     )

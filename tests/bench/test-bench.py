@@ -201,6 +201,7 @@ def an_update_changes_only_its_rows(_build: str) -> list[str]:
     moved = [work for work, cells in page.read_tables(mixed).items() if cells[-1] == 'B']
     return (same((text, readme), published(new)) + same(('| 70 jobs/s |' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
             same(('Machine B has 99 cores' in mixed, 'Machine B' in text), (True, False)) +
+            same(('| machine |' in mixed, '| machine |' in text), (True, False)) +
             same(moved, [figure.work for figure in page.SUMMARY if figure.row in update['rows']]))
 
 
