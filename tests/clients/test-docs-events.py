@@ -5,6 +5,7 @@ import json
 import pathlib
 import re
 import sys
+import unittest
 
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
@@ -82,6 +83,21 @@ class DBus(ShellCase):
             notices.update({event[2]: json.loads(event[5]) for event in events})
         reason = notices["closed"]["reason"]
         self.assertRegex(read("docs/dbus-api.md"), rf"Do not subscribe again [^.]*`{reason}`")
+
+
+class DBusTables(unittest.TestCase):
+    def rows(self, heading):
+        section = read("docs/dbus-api.md").split(f"\n## {heading}\n")[1].split("\n## ")[0]
+        return re.findall(r"(?m)^\| `?([\w-]+)`? \| `(.+?)` \|", section)
+
+    def test_the_members_of_an_event_make_up_its_signature(self):
+        signature = "".join(kind for _, kind in self.rows("Events"))
+        self.assertIn(f'<arg name="event" type="({signature})"/>', read(f"data/{SUBSCRIPTION}.xml"))
+
+    def test_the_options_of_subscribe_are_those_of_the_interface(self):
+        comment = read(f"data/{harness.NAME}.Bus.xml").split(" Subscribe:\n")[1]
+        options = re.findall(r"``([\w-]+)`` \((\w+)\)", comment.split("@info has")[0])
+        self.assertCountEqual(self.rows("Subscribing"), options)
 
 
 harness.main()

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The examples of README.md and the first one of docs/http-api.md, run as they stand there in the shell that `make shell` opens."""
+"""The examples of README.md and one each of docs/http-api.md and docs/settings.md, run in the shell that `make shell` opens."""
 import os
 import pathlib
 import re
@@ -10,6 +10,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 import harness  # noqa: E402
+from shell_case import blocks  # noqa: E402
 
 ROOT = os.path.join(harness.HERE, '..', '..')
 SHELL = os.path.join(ROOT, 'scripts', 'shell.sh')
@@ -79,6 +80,25 @@ class ReadmeTest(unittest.TestCase):
         self.assertRegex(lines[0], r'^{"id":1}retry: 3000$')
         self.assertRegex(lines[1], r'^id: 1@\w{8}$')
         self.assertRegex(lines[2], r'^data: {"id":1,.*"data":{"seconds":812},"topic":"build.done"')
+
+    def test_the_lines_for_tcp_open_the_port(self):
+        """The shell has no systemd, so a headwayd that replaces the first one is the restart."""
+        commands, = blocks('docs/settings.md', 'Listening on TCP')
+        output = self.run_shell("""
+            systemctl() {
+                headwayd --replace > "$HEADWAY_SHELL/second.log" 2>&1 &
+                trap 'kill $!; wait' EXIT
+            }
+            """ + commands.replace(':8787', ':$PORT') + """
+            until curl -s "http://127.0.0.1:$PORT/health" > "$HEADWAY_SHELL/health"; do
+                [ $SECONDS -lt 100 ]
+                sleep 0.1
+            done
+            headway pub news weather.wind 17
+            token=$(headway token create reader subscribe news)
+            curl -s -H "Authorization: Bearer $token" "http://127.0.0.1:$PORT/bus/news/events?after=0&follow=0"
+            """, PORT=str(harness.free_port()))
+        self.assertIn('"data":17', output)
 
     def test_the_shell_ends_well_after_its_headwayd_was_killed(self):
         done = subprocess.run([SHELL, 'sh', '-c', 'kill -KILL $(pgrep -P $PPID -x headwayd)'], env={**os.environ, 'BUILD': BUILD},
