@@ -9,9 +9,6 @@
 #include <errno.h>
 #include <string.h>
 
-/* A token or ticket is longer than this. */
-#define SHORT_LENGTH 32
-
 /* People may write a token of their own into the file: so many printable characters of ASCII. */
 #define LENGTH_MIN 16
 #define LENGTH_MAX 512
@@ -41,13 +38,6 @@ decode (const char *text, gsize length)
 }
 
 /* --- Tokens ---------------------------------------------------------------------------------- */
-
-gboolean
-hw_secret_is_like_one (const char *text)
-{
-  return strlen (text) > SHORT_LENGTH &&
-         (g_str_has_prefix (text, HW_TOKEN_PREFIX) || g_str_has_prefix (text, HW_TICKET_PREFIX));
-}
 
 /* Returns: the length of the token or ticket at @at in @text, or 0. Random text, such as a long
  * signature, can contain the prefix of a token by chance. */

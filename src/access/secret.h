@@ -7,15 +7,11 @@ G_BEGIN_DECLS
 
 /* The text of tokens and tickets: how it is made, signed and read. tokens.h gives it a meaning. */
 
-#define HW_TICKET_PREFIX "hwt_"
-
 /* Of a generated token. A ticket is longer. */
 #define HW_TOKEN_LENGTH 46
 
 /* Returns: (transfer full): the SHA-256 of @token in hexadecimal digits. */
 char *hw_secret_digest (const char *token);
-/* Whether @text looks like a token or ticket. */
-gboolean hw_secret_is_like_one (const char *text);
 /* Replaces in @text each token or ticket of at least @length_min characters, and @known,
  * (nullable), which may have any form. Returns: (transfer full). */
 char *hw_secret_redact (const char *text, gsize length_min, const char *known);

@@ -8,6 +8,9 @@
 
 #include <string.h>
 
+/* A token or ticket is longer than this. */
+#define SHORT_LENGTH 32
+
 #define BASE64URL     G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-_"
 #define RANDOM_LENGTH 43
 
@@ -49,4 +52,11 @@ hw_token_name_check (const char *name, GError **error)
                            " is a token, not its name)",
                            NAME_LENGTH_MAX);
   return FALSE;
+}
+
+gboolean
+hw_token_is_like_one (const char *text)
+{
+  return strlen (text) > SHORT_LENGTH &&
+         (g_str_has_prefix (text, HW_TOKEN_PREFIX) || g_str_has_prefix (text, HW_TICKET_PREFIX));
 }

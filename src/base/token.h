@@ -18,4 +18,9 @@ gboolean hw_token_is_generated (const char *text);
 /* FALSE with INVALID_NAME. */
 gboolean hw_token_name_check (const char *name, GError **error);
 
+#define HW_TICKET_PREFIX "hwt_"
+
+/* Whether @text looks like a token or ticket. */
+gboolean hw_token_is_like_one (const char *text);
+
 G_END_DECLS

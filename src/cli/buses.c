@@ -4,10 +4,16 @@
 
 #include "cli/dbus.h"
 #include "cli/info.h"
+#include "cli/top-view.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
 #include <unistd.h>
+
+#define AWAITED_METRIC "\nheadway_awaited_buses "
+
+/* A round of reports is due each second. */
+#define TOTALS_WAIT_MS 3000
 
 static int
 print_json (GVariant *buses)
@@ -62,11 +68,54 @@ print_table (GVariant *buses)
   return hw_cli_print_line (table->str);
 }
 
+static void
+on_totals (gboolean *is_done, HeadwayEvent *totals)
+{
+  g_autoptr (GPtrArray) lines = hw_cli_top_view_describe_awaited (headway_event_get_data (totals));
+
+  for (guint i = 0; i < lines->len && !*is_done; i++)
+    hw_cli_say ("%s", (const char *) lines->pdata[i]);
+  *is_done = TRUE;
+}
+
+static gboolean
+give_up (gpointer is_done)
+{
+  *(gboolean *) is_done = TRUE;
+  return G_SOURCE_CONTINUE;
+}
+
+/* Says nothing to a caller who may not read the statistics. The totals can take a second to come,
+ * so the metric decides whether to wait for them. */
+static void
+mention_awaited (HeadwayClient *client)
+{
+  static const char *const patterns[] = { HW_STATS_TOTALS, NULL };
+  g_autofree char *metrics = headway_client_get_metrics (client, NULL, NULL);
+  const char *line = metrics != NULL ? strstr (metrics, AWAITED_METRIC) : NULL;
+  g_autoptr (HeadwaySubscription) subscription = NULL;
+  gboolean is_done = FALSE;
+  guint timeout;
+
+  if (line == NULL || line[strlen (AWAITED_METRIC)] == '0')
+    return;
+  subscription = headway_subscription_new (client, HW_RESERVED_BUS, patterns);
+  g_signal_connect_swapped (subscription, "event", G_CALLBACK (on_totals), &is_done);
+  headway_subscription_start (subscription);
+  timeout = g_timeout_add (TOTALS_WAIT_MS, give_up, &is_done);
+  while (!is_done)
+    g_main_context_iteration (NULL, TRUE);
+  g_source_remove (timeout);
+  g_signal_handlers_disconnect_by_data (subscription, &is_done);
+  headway_subscription_close (subscription);
+}
+
 int
 hw_cli_buses (HwCli *cli, char **argv)
 {
   const HwCliSyntax syntax = { "buses", "", _ ("List the buses."), NULL, 0, 0 };
   gboolean json = FALSE;
+  int status;
   g_auto (GStrv) words = NULL;
   g_autoptr (GVariant) buses = NULL;
   g_autoptr (GError) error = NULL;
@@ -79,5 +128,8 @@ hw_cli_buses (HwCli *cli, char **argv)
   buses = headway_client_list_buses (hw_cli_get_client (cli), NULL, &error);
   if (buses == NULL)
     return hw_cli_fail (error);
-  return json ? print_json (buses) : print_table (buses);
+  status = json ? print_json (buses) : print_table (buses);
+  if (!json && isatty (STDOUT_FILENO))
+    mention_awaited (hw_cli_get_client (cli));
+  return status;
 }

@@ -8,6 +8,10 @@
 #include "cli/reader.h"
 
 #include <glib/gi18n.h>
+#include <unistd.h>
+
+/* The hint about a pattern reads at most so many events. */
+#define COUNTED_MAX 1000
 
 /* A saved position replaces the other start options, which would skip events of later runs. */
 static gboolean
@@ -62,6 +66,38 @@ mention_reserve (HwCli *cli, const char *bus)
       _ ("it has kept some older events of quiet publishers; add --fair to read them all"));
 }
 
+/* Reads the same range again without the filter. Ids would not do for the count, because they have
+ * gaps, and include events that the caller may not read. */
+static void
+explain_no_match (HwCli *cli, const HwCliReadOptions *options)
+{
+  g_autoptr (HeadwaySubscription) subscription =
+               g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", hw_cli_get_client (cli), "bus",
+                             options->words[0], "position", options->after, "last",
+                             (guint64) COUNTED_MAX, "since", options->since_us, "until",
+                             options->until_us, "follow", FALSE, NULL);
+  g_autofree char *topic = NULL;
+  HeadwayEvent *event;
+  guint n = 0;
+
+  while ((event = headway_subscription_next (subscription, NULL, NULL)) != NULL)
+    {
+      if (headway_event_get_id (event) > 0 && headway_event_get_topic (event) != NULL)
+        {
+          g_free (topic);
+          topic = g_strdup (headway_event_get_topic (event));
+          n++;
+        }
+      g_object_unref (event);
+    }
+  if (n >= COUNTED_MAX)
+    hw_cli_say (_ ("none of %u or more events matches; the newest topic is %s"), n, topic);
+  else if (n > 0)
+    hw_cli_say (ngettext ("%u event does not match; its topic is %s",
+                          "none of %u events matches; the newest topic is %s", n),
+                n, topic);
+}
+
 static int
 run (HwCli *cli, gpointer user_data)
 {
@@ -72,6 +108,9 @@ run (HwCli *cli, gpointer user_data)
   g_autoptr (HwCliCursorLock) lock = options->cursor_file != NULL
                                        ? hw_cli_cursor_lock_new (options->cursor_file, &error)
                                        : NULL;
+  gboolean has_filter =
+    options->words[1] != NULL || (options->types != NULL && options->types[0] != NULL);
+  guint64 n_printed;
   int status;
 
   if (error != NULL || !load_cursor (options, ahead, &error))
@@ -82,7 +121,11 @@ run (HwCli *cli, gpointer user_data)
     options->after = g_strdup ("0");
   subscription =
     g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, options), NULL);
-  status = hw_cli_read (subscription, options);
+  status = hw_cli_read (subscription, options, &n_printed);
+  /* With a cursor file, a run without events is normal. */
+  if (status == HW_CLI_EXIT_OK && n_printed == 0 && has_filter && !options->follow &&
+      options->cursor_file == NULL && isatty (STDERR_FILENO))
+    explain_no_match (cli, options);
   if (status == HW_CLI_EXIT_OK && !options->follow && !options->is_fair &&
       headway_subscription_get_truncated (subscription))
     mention_reserve (cli, options->words[0]);

@@ -417,7 +417,7 @@ watch_for_exit (Reader *self)
 }
 
 int
-hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options)
+hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options, guint64 *n_printed)
 {
   g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
   Reader self = { options, subscription, output, options->format, .is_idle = TRUE, .status = -1 };
@@ -439,6 +439,8 @@ hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options)
   g_signal_handlers_disconnect_by_data (subscription, &self);
   headway_subscription_close (subscription);
   save_last_position (&self);
+  if (n_printed != NULL)
+    *n_printed = self.n_printed;
   return self.status == HW_CLI_EXIT_OK && options->is_log && self.has_lost ? HW_CLI_EXIT_LOST
                                                                            : self.status;
 }

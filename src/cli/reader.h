@@ -39,7 +39,10 @@ gboolean hw_cli_read_options_check (HwCliReadOptions *options, GError **error);
     (options)->since_us, "until", (options)->until_us, "follow", (options)->follow, "fair",        \
     (options)->is_fair, "notices", TRUE
 
-/* Prints the events of @subscription until it ends. Returns the exit status. */
-int hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options);
+/* Prints the events of @subscription until it ends. Returns the exit status.
+ * @n_printed: (out) (optional). */
+int hw_cli_read (HeadwaySubscription *subscription,
+                 const HwCliReadOptions *options,
+                 guint64 *n_printed);
 
 G_END_DECLS

@@ -200,6 +200,7 @@ enum
   LOSSES, /* this table and the following ones are shown only if they have rows */
   JOBS,
   STALLED,
+  AWAITED,
   N_TABLES
 };
 
@@ -233,6 +234,11 @@ static const Column job_columns[] = {
   { N_ ("OLDEST"), TRUE },
 };
 static const Column stalled_columns[] = { { N_ ("STALLED"), FALSE }, { N_ ("WHY"), FALSE } };
+static const Column awaited_columns[] = {
+  { N_ ("BUS THAT DOES NOT EXIST YET"), FALSE },
+  { N_ ("READERS"), TRUE },
+  { N_ ("AWAITED BY"), FALSE },
+};
 
 /* A member that is missing, or of another type, reads as 0, FALSE, "" or NULL. @object: (nullable).
  */
@@ -277,6 +283,33 @@ get_row (JsonObject *object, const char *name, guint index)
   JsonNode *node = json_array_get_element (json_object_get_array_member (object, name), index);
 
   return JSON_NODE_HOLDS_OBJECT (node) ? json_node_get_object (node) : NULL;
+}
+
+/* Returns: (transfer full): the strings of the array @name, joined by @separator. */
+static char *
+join_texts (JsonObject *object, const char *name, const char *separator)
+{
+  GString *text = g_string_new (NULL);
+
+  for (guint i = 0; i < count_rows (object, name); i++)
+    {
+      JsonNode *node = json_array_get_element (json_object_get_array_member (object, name), i);
+
+      if (json_node_get_value_type (node) == G_TYPE_STRING)
+        g_string_append_printf (text, "%s%s", i > 0 ? separator : "", json_node_get_string (node));
+    }
+  return g_string_free (text, FALSE);
+}
+
+/* Returns: (transfer full) (nullable): NULL unless @text is an object. */
+static JsonObject *
+parse_report (const char *text)
+{
+  g_autoptr (JsonNode) node = hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, NULL, NULL)
+                                ? json_from_string (text, NULL)
+                                : NULL;
+
+  return node != NULL && JSON_NODE_HOLDS_OBJECT (node) ? json_node_dup_object (node) : NULL;
 }
 
 static char *
@@ -356,6 +389,21 @@ describe_reader (const char *state)
   return g_str_equal (state, "ended") ? _ ("disconnected") : "";
 }
 
+/* Returns: (transfer full). The reason of a stall takes the place of "slow" and "losing". */
+static char *
+describe_stall (JsonObject *row, const char *state)
+{
+  g_autofree char *stall = dup_text (row, "stalled");
+  const char *reason =
+    g_str_equal (stall, "never_read") ? _ ("never read") : _ ("not acknowledged");
+
+  if (*stall == '\0')
+    return g_strdup (describe_reader (state));
+  if (g_str_equal (state, "slow") || g_str_equal (state, "loses"))
+    return g_strdup (reason);
+  return g_strdup_printf ("%s, %s", describe_reader (state), reason);
+}
+
 /* Returns: how many lost events of @reader have no known principal. */
 static guint64
 count_unnamed_losses (JsonObject *reader)
@@ -386,13 +434,17 @@ mark_as_fair (const char *state)
 static void
 add_reader (Table *table, const char *bus, JsonObject *row)
 {
-  g_autofree char *name = dup_principal (row);
+  g_autofree char *program = dup_principal (row);
+  g_autofree char *patterns = join_texts (row, "patterns", " ");
+  g_autofree char *name =
+    *patterns != '\0' ? g_strdup_printf ("%s [%s]", program, patterns) : g_strdup (program);
   g_autofree char *state = dup_text (row, "state");
-  const char *description = describe_reader (state);
+  g_autofree char *description = describe_stall (row, state);
   gboolean is_fair = get_number (row, "fair") > 0;
   gboolean is_behind = g_str_equal (state, "loses") || g_str_equal (state, "slow");
   /* A fair subscriber falls behind the heaviest principals first, as it has asked to. */
-  gboolean is_explained = is_fair && has_lost_only_floods (row);
+  gboolean is_explained =
+    is_fair && has_lost_only_floods (row) && get_member (row, "stalled", JSON_NODE_VALUE) == NULL;
   char *cells[] = {
     name_row (bus, row, name), dup_text (row, "way"),
     format_count (row, "lag"), format_count (row, "lost"),
@@ -503,6 +555,15 @@ add_stalled (Table *table, JsonObject *report, JsonObject *jobs)
 }
 
 static void
+add_awaited (Table *table, const char *bus, JsonObject *row)
+{
+  char *cells[] = { dup_text (row, "name"), format_count (row, "subscribers"),
+                    join_texts (row, "principals", ", ") };
+
+  table_add_row (table, FALSE, get_number (row, "subscribers"), cells);
+}
+
+static void
 add_list (Table *table,
           JsonObject *report,
           const char *name,
@@ -576,6 +637,16 @@ hw_cli_top_view_add_note (GPtrArray *lines, const char *note, guint width)
   g_ptr_array_add (lines, g_strchomp (g_string_free (line, FALSE)));
 }
 
+static guint64
+count_subscriptions (JsonObject *totals)
+{
+  guint64 n = get_number (totals, "subscribers");
+
+  for (guint i = 0; i < count_rows (totals, "awaited"); i++)
+    n += get_number (get_row (totals, "awaited", i), "subscribers");
+  return n;
+}
+
 static void
 add_title (GPtrArray *lines, JsonObject *totals, guint width)
 {
@@ -584,7 +655,7 @@ add_title (GPtrArray *lines, JsonObject *totals, guint width)
   g_autofree char *title = g_strdup_printf (
     _ ("Headway: %s events/s and %s bytes/s published; buses: %s, subscriptions: %s"), events,
     bytes, HW_CLI_NUMBER (get_number (totals, "buses")),
-    HW_CLI_NUMBER (get_number (totals, "subscribers")));
+    HW_CLI_NUMBER (count_subscriptions (totals)));
 
   hw_cli_top_view_add_note (lines, title, width);
 }
@@ -628,7 +699,7 @@ add_hidden (GPtrArray *lines, guint count, guint width)
 static gboolean
 is_shown (const Table *tables, guint index)
 {
-  return index < LOSSES || tables[index].rows->len > 0;
+  return index < LOSSES || tables[index].rows->len + tables[index].n_unlisted > 0;
 }
 
 static void
@@ -678,27 +749,25 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
     [LOSSES] = { loss_columns, G_N_ELEMENTS (loss_columns) },
     [JOBS] = { job_columns, G_N_ELEMENTS (job_columns) },
     [STALLED] = { stalled_columns, G_N_ELEMENTS (stalled_columns) },
+    [AWAITED] = { awaited_columns, G_N_ELEMENTS (awaited_columns) },
   };
 
   for (guint i = 0; i < N_TABLES; i++)
     tables[i].rows = g_ptr_array_new_with_free_func ((GDestroyNotify) row_free);
   for (guint i = 0; i < reports->len; i++)
     {
-      const char *text = g_ptr_array_index (reports, i);
-      g_autoptr (JsonNode) report =
-                   hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, NULL, NULL)
-                     ? json_from_string (text, NULL)
-                     : NULL;
+      g_autoptr (JsonObject) report = parse_report (g_ptr_array_index (reports, i));
 
-      if (report == NULL || !JSON_NODE_HOLDS_OBJECT (report))
+      if (report == NULL)
         continue;
       if (i + 1 < reports->len)
-        add_report (tables, json_node_get_object (report));
+        add_report (tables, report);
       else
         {
-          add_title (lines, json_node_get_object (report), width);
-          add_memory (lines, json_node_get_object (report), width);
-          add_backlog (lines, json_node_get_object (report), width);
+          add_title (lines, report, width);
+          add_memory (lines, report, width);
+          add_backlog (lines, report, width);
+          add_list (&tables[AWAITED], report, "awaited", add_awaited);
         }
     }
   add_tables (lines, tables, width, height, colour);
@@ -706,5 +775,29 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
     g_ptr_array_unref (tables[i].rows);
   if (height > 0 && lines->len > height)
     g_ptr_array_set_size (lines, (int) height);
+  return lines;
+}
+
+GPtrArray *
+hw_cli_top_view_describe_awaited (const char *totals)
+{
+  GPtrArray *lines = g_ptr_array_new_with_free_func (g_free);
+  g_autoptr (JsonObject) report = parse_report (totals);
+
+  for (guint i = 0; i < count_rows (report, "awaited"); i++)
+    {
+      JsonObject *row = get_row (report, "awaited", i);
+      guint n_more = (guint) get_number (row, "more");
+      g_autofree char *name = dup_text (row, "name");
+      g_autofree char *programs = join_texts (row, "principals", ", ");
+
+      g_ptr_array_add (lines,
+                       n_more > 0
+                         ? g_strdup_printf (ngettext ("%u more bus is awaited",
+                                                      "%u more buses are awaited", n_more),
+                                            n_more)
+                         : g_strdup_printf (_ ("bus \"%s\" does not exist yet; awaited by %s"),
+                                            name, programs));
+    }
   return lines;
 }

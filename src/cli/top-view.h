@@ -20,6 +20,9 @@ GPtrArray *hw_cli_top_view_create_lines (const GPtrArray *reports,
                                          guint height,
                                          gboolean colour);
 
+/* Returns: (transfer full) (element-type utf8): a message for each awaited bus in @totals. */
+GPtrArray *hw_cli_top_view_describe_awaited (const char *totals);
+
 /* Adds one line of text from anywhere. */
 void hw_cli_top_view_add_note (GPtrArray *lines, const char *note, guint width);
 

@@ -3,7 +3,7 @@
 
 #include "daemon/journal.h"
 
-#include "access/secret.h"
+#include "base/token.h"
 #include "daemon/storms.h"
 
 #define FIELDS_MAX 8
@@ -81,15 +81,36 @@ build_loss_message (const HwSecurityReport *report)
                           report->lost, events, report->interval_us / 1000, bus, reason);
 }
 
+static char *
+build_stall_message (const HwSecurityReport *report)
+{
+  g_autofree char *origin = describe_origin (report);
+
+  if (!report->is_summary)
+    return g_strdup_printf ("evicted a subscription made%s", origin);
+  return g_strdup_printf ("evicted %" G_GUINT64_FORMAT " more stalled %s within %" G_GINT64_FORMAT
+                          " ms, the first made%s",
+                          report->count, report->count == 1 ? "subscription" : "subscriptions",
+                          report->interval_us / 1000, origin);
+}
+
+static char *
+build_message (const HwSecurityReport *report)
+{
+  if (report->kind == HW_SECURITY_EVENTS_LOST)
+    return build_loss_message (report);
+  if (report->kind == HW_SECURITY_SUBSCRIBER_STALLED)
+    return build_stall_message (report);
+  return build_security_message (report);
+}
+
 static void
 write_security (const HwSecurityReport *report)
 {
   g_autofree char *count = g_strdup_printf ("%" G_GUINT64_FORMAT, report->count);
   g_autofree char *uid =
     report->uid < HW_ACCOUNT_OF_NAMES ? g_strdup_printf ("%u", report->uid) : NULL;
-  g_autofree char *message = report->kind == HW_SECURITY_EVENTS_LOST
-                               ? build_loss_message (report)
-                               : build_security_message (report);
+  g_autofree char *message = build_message (report);
   Fields fields = { .n = 0 };
 
   add_field (&fields, "MESSAGE", message);
@@ -188,7 +209,7 @@ on_security_report (HwEngine *engine, const HwSecurityReport *report, gpointer u
   HwSecurityReport shown = *report;
 
   /* A script that mixes up its arguments sends its token as the name of a bus. */
-  if (shown.bus != NULL && hw_secret_is_like_one (shown.bus))
+  if (shown.bus != NULL && hw_token_is_like_one (shown.bus))
     shown.bus = shown.detail = NULL;
   write_security (&shown);
 }

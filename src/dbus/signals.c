@@ -271,6 +271,12 @@ hw_dbus_signals_is_on (HwDBusSignals *self)
 }
 
 gboolean
+hw_dbus_signals_is_unacknowledged (HwDBusSignals *self)
+{
+  return self->sequence > 0 && self->acknowledged == 0;
+}
+
+gboolean
 hw_dbus_signals_start (HwDBusSignals *self, guint window, GError **error)
 {
   guint window_max = self->subscription->is_fair ? HW_FAIR_AHEAD : WINDOW_MAX;

@@ -33,6 +33,7 @@ typedef struct
   guint64 told_dropped;         /* events that DrainLagged() has told as lost */
   guint64 seen_delivered;       /* events that its reader had at the last progress */
   gint64 progress_us;           /* when its reader was last seen to take something */
+  gboolean was_read;            /* by a call or with signals */
   gboolean is_retired;
 } Reading;
 
@@ -184,7 +185,18 @@ sink_wake (HwSink *sink)
   watch_end (self);
 }
 
-static const HwSinkClass sink_class = { sink_put, sink_wake };
+static HwStall
+sink_get_stall (HwSink *sink)
+{
+  Reading *self = HW_DBUS_OWNER (sink, Reading, sink);
+
+  if (!self->was_read)
+    return HW_STALL_NEVER_READ;
+  return hw_dbus_signals_is_unacknowledged (self->signals) ? HW_STALL_NOT_ACKNOWLEDGED
+                                                           : HW_STALL_NONE;
+}
+
+static const HwSinkClass sink_class = { sink_put, sink_wake, sink_get_stall };
 
 /* --- Receive() and Drain() ------------------------------------------------------------------ */
 
@@ -229,6 +241,7 @@ start_receive (HwDBusCall *call, guint max_events, guint64 max_cost, guint wait_
 
   /* The answer frees the call, which holds the object. */
   hw_dbus_object_ref (self);
+  self->was_read = TRUE;
   self->receive = hw_dbus_receive_new (self->subscription, call, max_events, max_cost, wait_ms,
                                        on_receive_done, self);
   hw_dbus_receive_start (self->receive);
@@ -306,8 +319,12 @@ handle_start_signals (HwDBusCall *call)
   if (refuse_busy (call))
     return;
   if (!hw_dbus_signals_start (self->signals, window, &error))
-    hw_dbus_call_fail (call, error);
-  else if (!refuse_read_out (call))
+    {
+      hw_dbus_call_fail (call, error);
+      return;
+    }
+  self->was_read = TRUE;
+  if (!refuse_read_out (call))
     hw_dbus_call_return (call, NULL);
 }
 

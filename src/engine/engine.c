@@ -655,9 +655,12 @@ report_some (gpointer owner, HwInstant now)
           return;
         }
       name = entry->bus->log->name;
-      hw_stats_report (self->stats, entry->bus, &entry->tally,
-                       hw_timed_count_waiting (entry->bus) +
-                         hw_schedule_count (entry->schedule, TRUE));
+      if (entry->state == HW_BUS_ENTRY_AWAITED)
+        hw_stats_note_awaited (self->stats, entry->bus);
+      else
+        hw_stats_report (self->stats, entry->bus, &entry->tally,
+                         hw_timed_count_waiting (entry->bus) +
+                           hw_schedule_count (entry->schedule, TRUE));
     }
   self->reported = g_strdup (name);
   hw_tasks_add (&self->tasks, &self->reporting, now.monotonic_us + 1, report_some, self);

@@ -723,7 +723,8 @@ hw_registry_find_next (HwEngine *self, const char *name)
 {
   GTreeNode *at = g_tree_upper_bound (self->by_name, name);
 
-  while (at != NULL && !is_open (g_tree_node_value (at)))
+  while (at != NULL && !is_open (g_tree_node_value (at)) &&
+         ((HwBusEntry *) g_tree_node_value (at))->state != HW_BUS_ENTRY_AWAITED)
     at = g_tree_node_next (at);
   return at != NULL ? g_tree_node_value (at) : NULL;
 }

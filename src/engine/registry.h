@@ -114,7 +114,7 @@ void hw_registry_spend_memory (HwEngine *self, gsize bytes, HwInstant now);
 
 /* Returns: (nullable): NULL if the bus of @log has gone, even if another one has its name now. */
 HwBusEntry *hw_registry_find (HwEngine *self, const HwLog *log);
-/* Returns: (nullable): the open bus whose name comes next after @name. */
+/* Returns: (nullable): the open or awaited bus whose name comes next after @name. */
 HwBusEntry *hw_registry_find_next (HwEngine *self, const char *name);
 
 /* For registry-cluster.c and registry-tick.c. */

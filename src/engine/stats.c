@@ -6,6 +6,7 @@
 #include "engine/stats.h"
 
 #include "base/names.h"
+#include "base/token.h"
 #include "engine/handlers/dispatcher.h"
 
 #include <string.h>
@@ -16,6 +17,10 @@
 #define HANDLER_NAME_CHARS 80
 #define PATTERNS_BYTES     512
 #define DEPARTED_MAX       5
+
+/* The row of an awaited bus names so many programs, from so many subscribers and handlers. */
+#define WAITERS_NAMED    3
+#define WAITERS_EXAMINED 100
 
 /* A report looks at so many publishers, and at so many queues of routed readers. */
 #define PUBLISHERS_MAX 10000
@@ -52,6 +57,7 @@ typedef struct
   guint64 lost;
   HwLoss loss;
   HwLossTally lost_from;
+  HwStall stall;
   gboolean is_fair;
   gboolean is_behind;
 } Reader;
@@ -77,6 +83,9 @@ struct _HwStats
   GHashTable *stale_topics; /* owned, during a round: those of the last one, until renewed */
   HwPrincipal *flooder;     /* owned, nullable: has the backlog */
   guint n_backlog;          /* calls; 0: none for this round */
+  GString *awaited;         /* owned: the rows of this round */
+  guint n_awaited;          /* of these */
+  guint n_unlisted;         /* awaited buses without a row */
 };
 
 /* --- Counting ------------------------------------------------------------------------------- */
@@ -173,6 +182,7 @@ reader_new (HwSubscription *subscription)
     .lag = stats.lag,
     .lost = subscription->dropped + stats.overrun,
     .loss = stats.loss,
+    .stall = hw_subscription_get_stall (subscription),
     .is_fair = subscription->is_fair,
   };
   if (stats.lost_from != NULL)
@@ -365,6 +375,8 @@ judge_reader (const HwStats *self, Reader *reader, guint64 n_events)
   reader->is_behind = loses || reader->lag > n_events;
   if (reader->is_behind)
     reader->state = loses ? "loses" : "slow";
+  else
+    reader->stall = HW_STALL_NONE; /* it may be about to take that step */
 }
 
 static int
@@ -419,6 +431,9 @@ add_reader (GString *json, const Reader *row, guint n_more)
   add_number (json, "number", row->number);
   add_text (json, "way", row->way);
   add_text (json, "state", row->state);
+  if (row->stall != HW_STALL_NONE)
+    add_text (json, "stalled",
+              row->stall == HW_STALL_NEVER_READ ? "never_read" : "not_acknowledged");
   add_number (json, "lag", row->lag);
   add_number (json, "lost", row->lost);
   if (row->filter != NULL && row->filter->patterns[0] != NULL)
@@ -537,6 +552,60 @@ add_handlers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
   if (n < rows->len)
     add_handler (json, &rest, rows->len - n);
   close_with (json, "],");
+}
+
+/* --- Awaited buses -------------------------------------------------------------------------- */
+
+/* @program: (nullable). */
+static void
+name_waiter (GString *json, GPtrArray *named, HwPrincipal *program)
+{
+  if (program == NULL || named->len == WAITERS_NAMED || g_ptr_array_find (named, program, NULL))
+    return;
+  g_ptr_array_add (named, program);
+  hw_json_append_string (json, program->name, strlen (program->name));
+  g_string_append_c (json, ',');
+}
+
+void
+hw_stats_note_awaited (HwStats *self, HwBus *bus)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
+  guint n_handlers = handlers != NULL ? handlers->len : 0;
+  const char *name = bus->log->name;
+  g_autoptr (GPtrArray) named = g_ptr_array_new ();
+  GString *json = self->awaited;
+
+  if (bus == self->bus || (bus->n_subscribers == 0 && n_handlers == 0))
+    return;
+  /* A script that mixes up its arguments sends its token as the name of a bus. */
+  if (self->n_awaited == LIST_ROWS || json->len >= LIST_BYTES || hw_token_is_like_one (name))
+    {
+      self->n_unlisted++;
+      return;
+    }
+  self->n_awaited++;
+  g_string_append_c (json, '{');
+  add_text (json, "name", name);
+  add_number (json, "subscribers", bus->n_subscribers);
+  open_list (json, "principals");
+  for (guint i = 0; i < MIN (bus->subscriptions->len, WAITERS_EXAMINED); i++)
+    name_waiter (json, named, ((HwSubscription *) bus->subscriptions->pdata[i])->program);
+  for (guint i = 0; i < MIN (n_handlers, WAITERS_EXAMINED); i++)
+    name_waiter (json, named, hw_handler_get_info (handlers->pdata[i]).program);
+  close_with (json, "]},");
+}
+
+static void
+add_awaited (HwStats *self, GString *json)
+{
+  open_list (json, "awaited");
+  g_string_append (json, self->awaited->str);
+  if (self->n_unlisted > 0)
+    g_string_append_printf (json, "{\"more\":%u}", self->n_unlisted);
+  close_with (json, "],");
+  g_string_truncate (self->awaited, 0);
+  self->n_awaited = self->n_unlisted = 0;
 }
 
 /* --- Rounds --------------------------------------------------------------------------------- */
@@ -735,6 +804,8 @@ hw_stats_end_round (HwStats *self)
   add_number (json, "memoryMaxBytes", self->dispatcher->limits->memory_max_bytes);
   if (self->n_backlog > 0)
     add_backlog (self, json);
+  if (self->n_awaited + self->n_unlisted > 0)
+    add_awaited (self, json);
   close_with (json, "}");
   publish (self, HW_STATS_TOTALS, json->str);
 }
@@ -746,6 +817,7 @@ hw_stats_new (HwBus *bus, HwDispatcher *dispatcher, HwInstant now)
 
   self->bus = bus;
   self->dispatcher = dispatcher;
+  self->awaited = g_string_new (NULL);
   self->now = now;
   self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   return self;
@@ -756,6 +828,7 @@ hw_stats_free (HwStats *self)
 {
   g_clear_pointer (&self->stale_topics, g_hash_table_unref);
   g_hash_table_unref (self->topics);
+  g_string_free (self->awaited, TRUE);
   g_clear_pointer (&self->flooder, hw_principal_unref);
   g_free (self);
 }

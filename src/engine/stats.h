@@ -45,6 +45,8 @@ gboolean hw_stats_begin_round (HwStats *self, HwInstant now);
 /* Publishes the report about @bus, and lets @tally count anew. @n_scheduled: its scheduled events,
  * with the refused ones. */
 void hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally, guint n_scheduled);
+/* Has the next totals list @bus, which does not exist yet, with those who wait for it. */
+void hw_stats_note_awaited (HwStats *self, HwBus *bus);
 /* Has the next totals tell the longest backlog on D-Bus. @principal: (nullable). */
 void hw_stats_note_backlog (HwStats *self, HwPrincipal *principal, guint n_calls);
 void hw_stats_end_round (HwStats *self);

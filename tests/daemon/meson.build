@@ -25,7 +25,7 @@ programs = {'daemon-start': test_env, 'daemon-watch': test_env, 'daemon-stream':
 programs += {'daemon-tokens': test_env, 'daemon-declared': test_env, 'daemon-shares': test_env, 'daemon-group-metrics': test_env}
 programs += {'daemon-upgrade': test_env, 'daemon-wear': test_env, 'daemon-gsettings': test_env, 'daemon-handlers': test_env}
 programs += {'daemon-addresses': test_env, 'daemon-programs': test_env}
-programs += {'daemon-culprits': test_env, 'daemon-machine': test_env, 'daemon-reserve': test_env}
+programs += {'daemon-culprits': test_env, 'daemon-machine': test_env, 'daemon-reserve': test_env, 'daemon-stalls': test_env}
 # The library of a sanitizer must come first, so that no other one can be preloaded.
 if get_option('b_sanitize') == 'none'
   failing_disk = shared_module('failing-disk', 'disk.c', dependencies: cc.find_library('dl'))

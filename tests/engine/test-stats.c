@@ -388,6 +388,43 @@ test_reserved (Fixture *f, gconstpointer data)
 }
 
 static void
+await_bus (Fixture *f, const char *name, const char *program)
+{
+  f->bus = hw_engine_await (f->t.table, &root, name, f->t.now, NULL);
+  add_reader (f, program, HW_MODE_STREAM, 0);
+}
+
+static void
+test_awaited (Fixture *f, gconstpointer data)
+{
+  for (const char *program = "aabcd"; *program != '\0'; program++)
+    await_bus (f, "nwes", (char[]){ *program, '\0' });
+  await_bus (f, "hw_0123456789012345678901234567890123456789", "a");
+  pass_ms (f, 1000);
+  assert_has (f, "totals {'buses':1,");
+  assert_has (f,
+              "'awaited':[{'name':'nwes','subscribers':5,'principals':['a','b','c']},{'more':1}]}");
+  g_assert_null (strstr (f->round->str, "stats.nwes"));
+  for (guint i = 0; i < f->readers->len; i++)
+    hw_subscription_abort (f->readers->pdata[i]);
+  pass_ms (f, 1000);
+  g_assert_null (strstr (f->round->str, "awaited"));
+}
+
+static void
+test_many_awaited (Fixture *f, gconstpointer data)
+{
+  for (guint i = 0; i < 103; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("b%03u", i);
+
+      await_bus (f, name, "a");
+    }
+  pass_ms (f, 1000);
+  assert_has (f, "{'name':'b099','subscribers':1,'principals':['a']},{'more':3}]}");
+}
+
+static void
 add (const char *path, void (*test) (Fixture *f, gconstpointer data))
 {
   g_test_add (path, Fixture, NULL, set_up, test, tear_down);
@@ -415,5 +452,7 @@ main (int argc, char **argv)
   add ("/stats/a-second-reader-gets-the-last-round-at-once", test_retained);
   add ("/stats/nothing-is-counted-while-nobody-reads", test_unread);
   add ("/stats/the-bus-is-neither-written-to-nor-stored", test_reserved);
+  add ("/stats/the-totals-name-awaited-buses-and-their-programs", test_awaited);
+  add ("/stats/one-row-counts-the-awaited-buses-beyond-100", test_many_awaited);
   return g_test_run ();
 }

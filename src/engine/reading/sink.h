@@ -5,6 +5,14 @@
 
 G_BEGIN_DECLS
 
+/* The step that a reader has left out, so that its events wait. */
+typedef enum
+{
+  HW_STALL_NONE,
+  HW_STALL_NEVER_READ,
+  HW_STALL_NOT_ACKNOWLEDGED,
+} HwStall;
+
 /**
  * HwSinkClass:
  * @put: offers a live event straight into the sink's outbox (decision 20). FALSE: the sink cannot
@@ -12,14 +20,16 @@ G_BEGIN_DECLS
  *   the `id:` line of an SSE stream, from which a reader resumes (decision 32)
  * @wake: something waits that was not offered: a notice, queued events or the end. The sink does
  *   not take from inside this call, but in its next turn of the main loop
+ * @get_stall: (nullable): for a reader that has to ask for its events
  *
- * Events leave a subscription through a sink. Both functions run inside a publish, so they must not
+ * Events leave a subscription through a sink. The functions run inside a publish, so they must not
  * block, re-enter the bus or drop the subscription.
  */
 typedef struct
 {
   gboolean (*put) (HwSink *self, HwEvent *event, guint64 resume_id);
   void (*wake) (HwSink *self);
+  HwStall (*get_stall) (HwSink *self);
 } HwSinkClass;
 
 /* Bytes that the processor loads at a time. */

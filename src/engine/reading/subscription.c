@@ -638,9 +638,28 @@ hw_subscription_revoke (HwSubscription *self, HwClosedReason reason)
   hw_subscription_wake (self);
 }
 
+HwStall
+hw_subscription_get_stall (HwSubscription *self)
+{
+  if (self->sink == NULL || self->sink->klass->get_stall == NULL)
+    return HW_STALL_NONE;
+  return self->sink->klass->get_stall (self->sink);
+}
+
 void
 hw_subscription_evict (HwSubscription *self, const HwNotice *closing)
 {
+  static const char *const details[] = {
+    [HW_STALL_NEVER_READ] = "never read; call StartSignals, Receive or OpenStream",
+    [HW_STALL_NOT_ACKNOWLEDGED] = "not acknowledged; call Acknowledge for its signals",
+  };
+  HwStall stall = hw_subscription_get_stall (self);
+
+  /* Such a reader does not see @closing. The monitor has the time of the last tick. */
+  if (stall != HW_STALL_NONE && self->security != NULL)
+    hw_security_monitor_add_limit (self->security, HW_SECURITY_SUBSCRIBER_STALLED, self->uid,
+                                   self->program != NULL ? self->program->name : NULL,
+                                   self->log->name, details[stall], (HwInstant){ 0 });
   end_with (self, closing, TRUE);
 }
 

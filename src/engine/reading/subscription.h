@@ -253,6 +253,7 @@ void hw_subscription_evict_idle (HwSubscription *self, gint64 idle_ms, gint64 ti
 /* Precondition: the reader has changed its way to read, as OpenStream() does. */
 void hw_subscription_set_subscriber (HwSubscription *self, HwSubscriberClass subscriber);
 
+HwStall hw_subscription_get_stall (HwSubscription *self);
 HwSubscriptionStats hw_subscription_get_stats (HwSubscription *self);
 /* Returns: (transfer full) (element-type HwPrincipalStat): heaviest first, at most
  *   HW_PRINCIPALS_LISTED. */

@@ -97,6 +97,7 @@ const char *const hw_security_kind_names[HW_N_SECURITY_KINDS] = {
   [HW_SECURITY_WEBHOOK_CHALLENGED] = "webhook_challenged",
   [HW_SECURITY_WEBHOOK_REFUSED] = "webhook_refused",
   [HW_SECURITY_PUBLISH_DROPPED] = "publish_dropped",
+  [HW_SECURITY_SUBSCRIBER_STALLED] = "subscriber_stalled",
 };
 static const char *const quota_levels[] = {
   [HW_QUOTA_LEVEL_PRINCIPAL] = "principal",
@@ -348,6 +349,13 @@ static const HwMetricFamily families[] = {
     HW_METRIC_BUSES,
     { NULL },
     "Open buses.",
+  },
+  {
+    "headway_awaited_buses",
+    HW_METRIC_GAUGE,
+    HW_METRIC_AWAITED_BUSES,
+    { NULL },
+    "Names that subscribers or handlers wait for, because no such bus exists yet.",
   },
   {
     "headway_connections",

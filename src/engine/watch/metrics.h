@@ -134,6 +134,7 @@ typedef enum
   HW_SECURITY_WEBHOOK_CHALLENGED, /* no token yet, which is normal for some senders */
   HW_SECURITY_WEBHOOK_REFUSED,    /* for any cause, once the caller is known */
   HW_SECURITY_PUBLISH_DROPPED,    /* refused for any cause, and its sender wanted no reply */
+  HW_SECURITY_SUBSCRIBER_STALLED, /* evicted with a HwStall */
   HW_N_SECURITY_KINDS
 } HwSecurityKind;
 
@@ -205,6 +206,7 @@ typedef enum
 
   /* Gauges */
   HW_METRIC_BUSES,
+  HW_METRIC_AWAITED_BUSES,
   HW_METRIC_CONNECTIONS,                                             /* + HwTransport */
   HW_METRIC_SUBSCRIPTIONS = HW_METRIC_CONNECTIONS + HW_N_TRANSPORTS, /* + HwMode */
   HW_METRIC_QUEUED_EVENTS = HW_METRIC_SUBSCRIPTIONS + HW_N_MODES,    /* + HwMode */

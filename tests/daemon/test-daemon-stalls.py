@@ -1,0 +1,44 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The reports and the journal tell a forgotten StartSignals or Acknowledge from a slow reader."""
+
+from daemon_harness import SUBSCRIPTION, Case, main
+
+
+class Stalls(Case):
+    def start_readers(self, *options):
+        """Four that fall behind: two have forgotten a call, and two have stopped reading."""
+        daemon, client = self.run_daemon(*options), self.client()
+        client.create("b")
+        _unread, unacknowledged, acknowledged, received = (client.subscribe("b") for _ in range(4))
+        client.receive(received, 0)
+        for path in unacknowledged, acknowledged:
+            client.call(path, SUBSCRIPTION, "StartSignals", "(u)", 1)
+        client.publish("b")
+        client.call(acknowledged, SUBSCRIPTION, "Acknowledge", "(t)", 1)
+        client.publish_many("b", 5)
+        return daemon
+
+    def assert_stalls(self, daemon, table, state):
+        for _, frame in zip(range(60), self.stream(daemon, "headway", root="bus").follow()):
+            rows = sorted(frame["data"].get(table, []), key=lambda row: row["number"])
+            if [row["state"] for row in rows] == [state] * 4:
+                break
+        self.assertEqual(
+            [row.get("stalled") for row in rows], ["never_read", "not_acknowledged", None, None]
+        )
+
+    def test_the_report_has_the_reason(self):
+        self.assert_stalls(self.start_readers(), "readers", "slow")
+
+    def test_the_journal_sums_up_evictions(self):
+        daemon = self.start_readers("--set=writer-idle-timeout-ms=2000", "--set=heartbeat-ms=500")
+        self.assert_stalls(daemon, "departed", "evicted")
+        self.assert_clean(daemon)
+        first, second = (line for line in daemon.errors().splitlines() if "evicted" in line)
+        self.assertRegex(first, r'principal "prog:.*" on bus "b": never read; call StartSignals')
+        self.assertRegex(second, r"1 more stalled subscription .*: not acknowledged")
+
+
+if __name__ == "__main__":
+    main()
