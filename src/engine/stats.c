@@ -558,11 +558,11 @@ add_handlers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
 
 /* @program: (nullable). */
 static void
-name_waiter (GString *json, GPtrArray *named, HwPrincipal *program)
+name_waiter (GString *json, GPtrArray *named, const HwPrincipal *program)
 {
   if (program == NULL || named->len == WAITERS_NAMED || g_ptr_array_find (named, program, NULL))
     return;
-  g_ptr_array_add (named, program);
+  g_ptr_array_add (named, (gpointer) program);
   hw_json_append_string (json, program->name, strlen (program->name));
   g_string_append_c (json, ',');
 }

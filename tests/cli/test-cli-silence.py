@@ -40,6 +40,10 @@ class Silence(Case):
         self.run_headway("pub", "bakup", "a", "1")
         self.assertNotIn("exist", self.at_terminal("buses"))
 
+    def test_top_shows_a_bus_that_a_handler_awaits(self):
+        self.start("handle", "bakup", "--", "true").wait_error("does not exist yet")
+        self.assertRegex(self.run_headway("top", "--once")[0], r"\nbakup +0 prog:")
+
     def test_top_shows_patterns(self):
         self.run_headway("create", "b")
         self.subscribe("b", "x", "y.*")
@@ -66,6 +70,7 @@ class Silence(Case):
 
 class SilenceOverHttp(Silence):
     http = True
+    test_top_shows_a_bus_that_a_handler_awaits = None  # handlers need D-Bus
 
     def test_a_token_learns_no_awaited_name(self):
         self.start("sub", "bakup").wait_error("does not exist yet")

@@ -77,6 +77,18 @@ test_fair (void)
 }
 
 static void
+test_stalled (void)
+{
+  g_autoptr (GPtrArray) reports = create_reports ();
+  const char *report = "{'bus':'b','readers':[{'number':2,'state':'slow','stalled':'never_read'}],"
+                       "'departed':[{'number':3,'state':'evicted','stalled':'not_acknowledged'}]}";
+
+  g_ptr_array_insert (reports, 0, g_strdelimit (g_strdup (report), "'", '"'));
+  assert_screen_of (reports, 0, "b/2 .* 0 +never read\n");
+  assert_screen_of (reports, 0, "b/3 .* 0 +evicted, not acknowledged\n");
+}
+
+static void
 test_lines_fit_and_are_harmless (void)
 {
   g_autoptr (GPtrArray) reports = create_reports ();
@@ -124,5 +136,6 @@ main (int argc, char **argv)
   g_test_add_func ("/cli/top/hidden-rows-are-counted", test_hidden_rows);
   g_test_add_func ("/cli/top/lines-fit-and-are-harmless", test_lines_fit_and_are_harmless);
   g_test_add_func ("/cli/top/fitted-text", test_fitted);
+  g_test_add_func ("/top-view/a-stalled-subscriber-is-not-called-slow", test_stalled);
   return g_test_run ();
 }
