@@ -10,6 +10,7 @@
 #include "cluster/postgresql.h"
 #include "daemon/credentials.h"
 #include "daemon/journal.h"
+#include "daemon/last-stop.h"
 #include "daemon/loop.h"
 #include "daemon/message-bus.h"
 #include "daemon/name-holder.h"
@@ -65,6 +66,8 @@
 #define ACTIVATION_WAIT_US (CLOSE_US + 10 * G_USEC_PER_SEC)
 /* Very many buses take longer, and if --replace gives up, no headwayd is left. */
 #define REPLACE_WAIT_US G_TIME_SPAN_MINUTE
+/* After a restart, transient values wait so long for their publishers. */
+#define RECONNECT_US (5 * G_TIME_SPAN_SECOND)
 
 struct _HwDaemon
 {
@@ -748,6 +751,9 @@ hw_daemon_start (HwDaemon *self, GError **error)
   if (!open_bus (self, error) || !open_state (self, error))
     return FALSE;
   apply_settings (self);
+  /* Loading the buses can take long, so hw_daemon_run() starts the wait. */
+  if (hw_last_stop_take (self->options->runtime_dir))
+    self->engine->reconnect_until_us = G_MAXINT64;
   /* Clients find all buses, because there is neither a listener nor the name yet (decision 3). */
   if (!hw_state_store_start (self->store, self->engine, self->options->runtime_dir, error))
     return FALSE;
@@ -873,6 +879,8 @@ int
 hw_daemon_run (HwDaemon *self)
 {
   self->idle_since_us = g_get_monotonic_time ();
+  if (self->engine->reconnect_until_us > 0)
+    self->engine->reconnect_until_us = g_get_monotonic_time () + RECONNECT_US;
   self->tick_id = g_timeout_add_seconds (1, on_tick, self);
   if (self->connection != NULL)
     request_name (self);
@@ -886,6 +894,7 @@ hw_daemon_run (HwDaemon *self)
   if (self->connection != NULL)
     hw_dbus_connection_flush (self->connection);
   set_autostart (self, !self->has_no_schedule);
+  hw_last_stop_save (self->options->runtime_dir);
   close_store (self);
   return self->status;
 }

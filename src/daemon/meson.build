@@ -6,6 +6,7 @@ daemon_lib = static_library('headway-daemon', files(
     'credentials.c',
     'daemon.c',
     'journal.c',
+    'last-stop.c',
     'loop.c',
     'message-bus.c',
     'name-holder.c',

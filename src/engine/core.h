@@ -112,6 +112,7 @@ struct _HwEngine
   char *ids_trouble; /* owned, nullable: why ids cannot be reserved */
   gboolean is_shut_down;
   gint64 shut_down_us;
+  gint64 reconnect_until_us; /* monotonic: stored transient values wait for their publishers */
 
   HwEngineSchedule schedule;
   HwEngineJobs jobs;

@@ -255,10 +255,10 @@ class Transient(Case):
         writer.process.stdin.flush()
         self.assertEqual(reader.wait_lines(1), ["playing"])
         self.restart_daemon()
-        self.assertEqual(reader.wait_lines(3), ["playing", "null", "playing"])
+        self.assertEqual(reader.wait_lines(2), ["playing", "playing"])
         self.assertNotIn("line 0", "".join(writer.err))
         writer.kill()
-        self.assertEqual(reader.wait_lines(4)[3], "null")
+        self.assertEqual(reader.wait_lines(3)[2], "null")
 
 
 class TransientOverHttp(Transient):

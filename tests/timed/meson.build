@@ -6,7 +6,7 @@ test('timed-engine',
   env: unit_env,
 )
 
-foreach name : ['calendar', 'daemon', 'local-zone']
+foreach name : ['calendar', 'daemon', 'local-zone', 'restart']
   test('timed-' + name, python,
     args: files('test-' + name + '.py'),
     env: test_env,

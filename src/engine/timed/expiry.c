@@ -11,8 +11,9 @@
 
 struct _HwExpiries
 {
-  HwBus *bus;         /* borrowed */
-  GHashTable *topics; /* owned: topic (owned by the event) → Expiry (owned) */
+  HwBus *bus;                       /* borrowed */
+  GHashTable *topics;               /* owned: topic (owned by the event) → Expiry (owned) */
+  const gint64 *reconnect_until_us; /* borrowed */
 };
 
 typedef struct
@@ -100,10 +101,32 @@ on_disconnected (gpointer data)
   hw_tasks_add (self->expiries->bus->tasks, &self->task, 0, on_due, self);
 }
 
+static gint64
+get_ttl_end_us (const HwEvent *value)
+{
+  gint64 ttl_ms = hw_event_get_ttl_ms (value);
+
+  return ttl_ms > 0 ? hw_event_get_timestamp (value) + ttl_ms * 1000 : G_MAXINT64;
+}
+
+/* The end of the wait is unknown while buses are loaded, so this looks again and again. */
+static void
+await_publisher (gpointer owner, HwInstant now)
+{
+  Expiry *self = owner;
+
+  if (now.monotonic_us >= *self->expiries->reconnect_until_us)
+    on_disconnected (self);
+  else if (now.real_us >= get_ttl_end_us (self->value))
+    on_due (self, now);
+  else
+    hw_tasks_add (self->expiries->bus->tasks, &self->task, now.monotonic_us + RETRY_US,
+                  await_publisher, self);
+}
+
 void
 hw_expiries_update (HwExpiries *self, HwEvent *event, HwPresence *presence)
 {
-  gint64 ttl_ms = hw_event_get_ttl_ms (event);
   Expiry *expiry;
 
   g_hash_table_remove (self->topics, hw_event_get_topic (event));
@@ -112,12 +135,16 @@ hw_expiries_update (HwExpiries *self, HwEvent *event, HwPresence *presence)
   expiry = g_new (Expiry, 1);
   *expiry = (Expiry){ self, hw_event_ref (event), .cause = "ttl" };
   g_hash_table_insert (self->topics, (gpointer) hw_event_get_topic (event), expiry);
-  if (ttl_ms > 0)
-    hw_tasks_add_real (self->bus->tasks, &expiry->task,
-                       hw_event_get_timestamp (event) + ttl_ms * 1000, on_due, expiry);
+  if (hw_event_get_ttl_ms (event) > 0)
+    hw_tasks_add_real (self->bus->tasks, &expiry->task, get_ttl_end_us (event), on_due, expiry);
   if (!hw_event_is_transient (event))
     return;
-  if (presence == NULL || presence->has_ended)
+  if (presence == NULL)
+    {
+      hw_tasks_add (self->bus->tasks, &expiry->task, 0, await_publisher, expiry);
+      return;
+    }
+  if (presence->has_ended)
     {
       on_disconnected (expiry);
       return;
@@ -159,11 +186,12 @@ hw_expiries_count (const HwExpiries *self)
 }
 
 HwExpiries *
-hw_expiries_new (HwBus *bus)
+hw_expiries_new (HwBus *bus, const gint64 *reconnect_until_us)
 {
   HwExpiries *self = g_new (HwExpiries, 1);
 
-  *self = (HwExpiries){ bus, g_hash_table_new_full (g_str_hash, g_str_equal, NULL, expiry_free) };
+  *self = (HwExpiries){ bus, g_hash_table_new_full (g_str_hash, g_str_equal, NULL, expiry_free),
+                        reconnect_until_us };
   return self;
 }
 

@@ -103,7 +103,7 @@ on_retained (HwEvent *event, HwPresence *presence, gpointer data)
   HwBusEntry *entry = data;
 
   if (entry->expiries == NULL && hw_event_expires (event))
-    entry->expiries = hw_expiries_new (entry->bus);
+    entry->expiries = hw_expiries_new (entry->bus, &entry->engine->reconnect_until_us);
   if (entry->expiries != NULL)
     hw_expiries_update (entry->expiries, event, presence);
 }
