@@ -4,6 +4,7 @@
 #include "base/json.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <math.h>
 #include <string.h>
@@ -444,9 +445,16 @@ set_error (Validator *self, GError **error)
   g_autoptr (GError) local = NULL;
   g_autofree char *found = NULL;
   gsize position = (gsize) (self->at - self->start);
+  const char *space = hw_text_name_no_break_space (self->at, (gsize) (self->end - self->at));
 
   if (self->at == self->end)
     found = g_strdup ("the end of the text");
+  else if (space != NULL)
+    found = g_strdup (space);
+  else if (*self->at == '\r')
+    found = g_strdup ("a carriage return (CR)");
+  else if (self->depth == 0 && position > 0 && self->at[-1] == '\r')
+    found = g_strdup ("text after a carriage return (CR), which does not end a line");
   else if (g_ascii_isgraph (*self->at) || *self->at == ' ')
     found = g_strdup_printf ("'%c'", *self->at);
   else

@@ -139,3 +139,29 @@ hw_text_escape_controls (const char *text)
     }
   return g_string_free (shown, FALSE);
 }
+
+const char *
+hw_text_name_no_break_space (const char *text, gsize length)
+{
+  switch (g_utf8_get_char_validated (text, (gssize) length))
+    {
+    case 0x00a0:
+      return "a no-break space (U+00A0)";
+    case 0x2007:
+      return "a no-break space (U+2007)";
+    case 0x202f:
+      return "a no-break space (U+202F)";
+    default:
+      return NULL;
+    }
+}
+
+const char *
+hw_text_find_no_break_space (const char *text)
+{
+  const char *name = NULL;
+
+  for (gsize length = strlen (text); length > 0 && name == NULL; length--)
+    name = hw_text_name_no_break_space (text++, length);
+  return name;
+}

@@ -5,7 +5,8 @@
 
 G_BEGIN_DECLS
 
-/* Text that was written on other systems. None of these functions needs a terminating NUL. */
+/* Text that was written on other systems. A function that takes a length needs no terminating NUL.
+ */
 
 /**
  * hw_text_skip_bom:
@@ -26,5 +27,10 @@ gsize hw_text_trim_line_end (const char *text, gsize length);
 /* Makes @text safe for a line of a log: valid UTF-8, with `\uXXXX` for characters that could end
  * the line or change how it is shown. Returns: (transfer full). */
 char *hw_text_escape_controls (const char *text);
+
+/* Returns: (nullable): the name of the no-break space that @text starts with, for a message. */
+const char *hw_text_name_no_break_space (const char *text, gsize length);
+/* Does the same for the first one anywhere in @text, which ends with a NUL. */
+const char *hw_text_find_no_break_space (const char *text);
 
 G_END_DECLS

@@ -113,6 +113,10 @@ hw_cli_input_check_json (HwJsonSlice text, guint64 line, gboolean is_envelope, G
       /* The documented limit is that of the data, without the envelope around it. */
       g_string_replace (message, limit, G_STRINGIFY (HW_JSON_DEPTH_MAX) " levels", 1);
     }
+  if (!g_utf8_validate_len (text.text, text.length, NULL))
+    g_string_append_printf (
+      message, "; %s",
+      _ ("the input is not UTF-8 text, so convert it with iconv, or encode it with base64"));
   g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, "InvalidData: %s", message->str);
   return FALSE;
 }

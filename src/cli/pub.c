@@ -372,8 +372,10 @@ publish_one (HwCli *cli, const PubOptions *options)
   else
     {
       hw_cli_fail (error);
-      hw_cli_say (_ ("DATA must be one JSON value; use --string for plain text, or --json-lines "
-                     "for several values"));
+      /* --string would replace the bytes that are not UTF-8. */
+      if (g_utf8_validate_len (data.text, data.length, NULL))
+        hw_cli_say (_ ("DATA must be one JSON value; use --string for plain text, or --json-lines "
+                       "for several values"));
       return HW_CLI_EXIT_USAGE;
     }
   headway_event_set_data (event, json->str);

@@ -212,6 +212,9 @@ add_rights (GString *rights, const char *line)
   g_auto (GStrv) words = g_strsplit_set (line, " \t", -1);
   guint n = 0;
 
+  if (hw_text_find_no_break_space (line) != NULL)
+    hw_cli_say (_ ("the permissions have a no-break space, which is read as text; replace it with "
+                   "a plain space"));
   for (char **word = words; *word != NULL; word++)
     if (**word != '\0')
       {

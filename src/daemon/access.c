@@ -3,6 +3,8 @@
 
 #include "daemon/access.h"
 
+#include "base/text.h"
+
 #include <gio/gio.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,7 +18,15 @@ add_settings (HwRules *rules, char **settings, GError **error)
     {
       g_autofree char *name = g_strndup (settings[i], strcspn (settings[i], "="));
       const char *equals = strchr (settings[i], '=');
+      const char *space = hw_text_find_no_break_space (equals != NULL ? equals : "");
 
+      if (space != NULL)
+        g_warning (
+          "access-rules, %s: the rule has %s, which is read as text; replace it with a plain space",
+          g_strstrip (name), space);
+      if (equals != NULL && strchr (equals, '\r') != NULL)
+        g_warning ("access-rules, %s: the rule has a carriage return (CR); remove it",
+                   g_strstrip (name));
       if (equals == NULL)
         {
           g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,

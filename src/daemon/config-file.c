@@ -147,6 +147,40 @@ parse_line (GPtrArray *lines, char *text, const char *place, const char **group,
   return TRUE;
 }
 
+/* Whether a CR in @line is followed by what would take effect on a line of its own. */
+static gboolean
+has_text_after_cr (const char *line, const char *group)
+{
+  while ((line = strchr (line, '\r')) != NULL)
+    {
+      line += strspn (line, "\r \t");
+      if (!is_comment (line, group))
+        return TRUE;
+    }
+  return FALSE;
+}
+
+/* Warns at once, because the error that such a character may cause does not show it. */
+static void
+warn_of_invisible (const char *line, const char *place, const char *group)
+{
+  g_autofree char *copy = g_strdup (is_comment (line, group) ? "" : line);
+  const char *equals = strchr (copy, '=');
+  gboolean is_rule = is_access_group (group) && equals != NULL;
+  /* The name of a rule may be any text, but one with a # was meant as a comment. */
+  gboolean skips_name = is_rule && strcspn (copy, "#") > (gsize) (equals - copy);
+  const char *space =
+    hw_text_find_no_break_space (skips_name ? equals : hw_config_strip_comment (copy));
+
+  if (space != NULL)
+    g_warning ("%s: the line has %s, which is read as text; replace it with a plain space", place,
+               space);
+  if (has_text_after_cr (line, group) || (is_rule && strchr (line, '\r') != NULL))
+    g_warning (
+      "%s: the line has a carriage return (CR), which does not end it; replace it with a newline",
+      place);
+}
+
 static GPtrArray *
 parse_lines (const char *path, char *text, GError **error)
 {
@@ -158,6 +192,7 @@ parse_lines (const char *path, char *text, GError **error)
       g_autofree char *place = g_strdup_printf ("%s:%u", path, number);
       char *line = g_strstrip (strsep (&text, "\n"));
 
+      warn_of_invisible (line, place, group);
       if (text == NULL && is_access_group (group) && !is_comment (line, group))
         {
           fail (error, place,

@@ -28,6 +28,9 @@
 /* Bytes of an error message, which may quote an argument of any length. */
 #define TEXT_MAX 2048
 
+#define QUOTES_HINT                                                                                \
+  "; gdbus removes one pair of quotes, so give it a JSON string as '\"\\\"text\\\"\"'"
+
 /* An entry of the table of methods. */
 typedef struct
 {
@@ -74,6 +77,50 @@ hw_dbus_path_find_group (const char *path)
   if (rest == NULL || !g_str_has_prefix (rest, HW_DBUS_GROUP_INFIX))
     return NULL;
   return hw_dbus_path_decode (rest + strlen (HW_DBUS_GROUP_INFIX));
+}
+
+/* Returns: (transfer full): a slash and @element, escaped. An underscore in @element is
+ * taken literally unless it starts an escape that a name can need. */
+static char *
+escape_element (const char *element)
+{
+  g_autoptr (GString) name = g_string_new (NULL);
+
+  for (const char *at = element; *at != '\0'; at++)
+    {
+      char byte = '\0';
+
+      if (*at == '_' && g_ascii_isxdigit (at[1]) && g_ascii_isxdigit (at[2]))
+        byte = (char) (g_ascii_xdigit_value (at[1]) * 16 + g_ascii_xdigit_value (at[2]));
+      if (g_ascii_isalnum (byte) ? at == element && g_ascii_isdigit (byte)
+                                 : hw_bus_name_check ((char[]){ 'a', byte }, 2, NULL))
+        {
+          g_string_append_c (name, byte);
+          at += 2;
+        }
+      else
+        g_string_append_c (name, *at);
+    }
+  return hw_dbus_path_encode ("/", name->str);
+}
+
+/* Returns: (transfer full) (nullable): @path with the names of its bus and group escaped, or NULL
+ * if they are already, or if it is too long for such a path. */
+static char *
+suggest_path (const char *path)
+{
+  g_auto (GStrv) elements = strlen (path) < TEXT_MAX ? g_strsplit (path + 1, "/", -1) : NULL;
+  g_autoptr (GString) escaped = g_string_new (NULL);
+
+  if (elements == NULL)
+    return NULL;
+  for (guint i = 0; elements[i] != NULL; i++)
+    {
+      g_autofree char *element = escape_element (elements[i]);
+
+      g_string_append (escaped, element);
+    }
+  return g_str_equal (escaped->str, path) ? NULL : g_strdup (escaped->str);
 }
 
 /* --- Methods -------------------------------------------------------------------------------- */
@@ -609,7 +656,11 @@ void
 hw_dbus_call_fail (HwDBusCall *self, GError *error)
 {
   g_autoptr (GError) owned = error;
-  GVariant *body = g_variant_new_take_string (hw_dbus_door_explain (self->door, self->peer, error));
+  g_autofree char *text = hw_dbus_door_explain (self->door, self->peer, error);
+  gboolean is_bad_json = g_error_matches (error, HW_ERROR, HW_ERROR_INVALID_DATA) &&
+                         hw_error_get_details (error)->position >= 0;
+  GVariant *body =
+    g_variant_new_take_string (g_strconcat (text, is_bad_json ? QUOTES_HINT : "", NULL));
 
   answer (self, hw_error_table[error->code].dbus_name, g_variant_new_tuple (&body, 1), NULL);
 }
@@ -655,6 +706,7 @@ hw_dbus_call_reject_path (HwDBusCall *self)
   const char *path = g_dbus_message_get_path (self->message);
   g_autofree char *group = hw_dbus_path_find_group (path);
   g_autofree char *name = group != NULL ? hw_dbus_path_find_bus (path) : hw_dbus_path_to_bus (path);
+  g_autofree char *escaped = suggest_path (path);
 
   if (name != NULL)
     hw_engine_seek (self->door->engine, name);
@@ -664,6 +716,15 @@ hw_dbus_call_reject_path (HwDBusCall *self)
   /* A worker exits when its bus is gone, but waits for a headwayd that restarts. */
   else if (group != NULL && self->door->is_shut_down)
     hw_dbus_call_refuse (self, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+  /* Both an unescaped "job_20" and an escaped "job " have such a path. */
+  else if (escaped != NULL && name != NULL && g_utf8_validate (name, -1, NULL))
+    hw_dbus_call_refuse (self, HW_ERROR_NO_SUCH_BUS,
+                         "there is no bus \"%s\"; if the object path was not escaped, use %s", name,
+                         escaped);
+  else if (escaped != NULL)
+    hw_dbus_call_refuse (self, HW_ERROR_NO_SUCH_BUS,
+                         "there is no bus at %s; names are escaped in object paths, so use %s",
+                         path, escaped);
   else if (name != NULL)
     hw_dbus_call_refuse (self, HW_ERROR_NO_SUCH_BUS, "there is no bus \"%s\"", name);
   else

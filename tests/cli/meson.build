@@ -24,7 +24,7 @@ foreach script : ['jobs', 'processes', 'run', 'run-callers', 'run-habits', 'sche
   suites += {script: slow_extended_integration}
 endforeach
 foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes',
-  'required', 'run', 'run-callers', 'run-habits', 'run-twins', 'scheduled', 'sessions', 'silence', 'sub', 'table', 'upgrade', 'wait', 'work']
+  'remedies', 'required', 'run', 'run-callers', 'run-habits', 'run-twins', 'scheduled', 'sessions', 'silence', 'sub', 'table', 'upgrade', 'wait', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
