@@ -8,6 +8,8 @@ const FIRST_EVENTS = 200 // of its history, when somebody chooses a bus
 const SCAN_EVENTS = 1000 // in one request of a search
 const SCAN_REQUESTS = 50 // before a search waits for another click
 const TYPING_MS = 250
+const RUN_GAP_MS = 500 // at most, between two events of a run
+const RUN_EVENTS = 10 // at least, in a run that is folded
 const ROW_CHARACTERS = 160
 const KEPT_START = 12 // characters
 const WRAPPED_CHARACTERS = 50000 // a browser needs seconds to break a megabyte into lines
@@ -142,8 +144,16 @@ export const GERMAN = {
   'hung': 'hängt',
   'disconnected, denying all events': 'getrennt, lehnt alle Ereignisse ab',
   'required, events wait for it': 'erforderlich, Ereignisse warten darauf',
+  'Stalled subscribers': 'Stockende Abonnenten',
+  'never read': 'nie gelesen',
+  'not acknowledged': 'nicht bestätigt',
+  'does not exist yet': 'existiert noch nicht',
+  'awaited by %': 'erwartet von %',
+  '% subscribers': '% Abonnenten',
+  '1 subscriber': '1 Abonnent',
+  'retained': 'gespeichert',
   'finishing': 'wird beendet',
-  'the ring buffer was too small': 'der Ringpuffer war zu klein',
+  "it fell behind the bus's history": 'der Rückstand war größer als der Verlauf des Busses',
   'the buffer was full': 'der Puffer war voll',
   'an event was too large': 'ein Ereignis war zu groß',
   'the subscriber fell too far behind': 'der Abonnent lag zu weit zurück',
@@ -268,12 +278,14 @@ const STATES = {
   leaving: [t('finishing'), 'good'],
 }
 
+const STALLS = {never_read: t('never read'), not_acknowledged: t('not acknowledged')}
+
 const WAYS = {sse: 'HTTP', dbus: 'D-Bus', stream: 'D-Bus', monitor: t('live page')}
 
 const STORAGES = {memory: t('in memory'), durable: t('durable'), cluster: t('cluster')}
 
 const REASONS = {
-  ring: t('the ring buffer was too small'),
+  ring: t("it fell behind the bus's history"),
   budget: t('the buffer was full'),
   count_cap: t('the buffer was full'),
   full: t('the buffer was full'),
@@ -500,6 +512,8 @@ const describeLoss = row =>
     : row.lost > 0 && t('% lost', row.lost)
 
 function stateOfReader(row) {
+  if (row.stalled && row.state === 'slow') return [STALLS[row.stalled], 'warn']
+  if (row.stalled) return [`${STATES[row.state][0]}, ${STALLS[row.stalled]}`, 'bad']
   if (!row.fair) return STATES[row.state]
   const [word, tone] = STATES[row.state]
   return [`${t('fair')}, ${word}`, row.state === 'loses' ? toneOfLoss(row) : tone]
@@ -521,10 +535,12 @@ function endRound(totals) {
   nextReports = new Map()
   extendCurves()
   showConnection(t('live'), 'good')
+  const slow = totals.behind - reports.flatMap(report => report.readers).filter(row => row.stalled).length
   write($('totals'), join(eventRate(totals.events),
-    totals.behind === 1 ? t('1 slow subscriber') : t('% slow subscribers', totals.behind),
+    slow === 1 ? t('1 slow subscriber') : t('% slow subscribers', slow),
     t('% lost', totals.lost),
     t('memory: %', `${byteSize(totals.memoryBytes)} / ${byteSize(totals.memoryMaxBytes)}`)))
+  showAwaited(totals.awaited ?? [])
   showView(reports.length > 0 ? 'board' : 'empty')
   if (reports.length === 0) return showFirstLines()
   showFindings()
@@ -544,6 +560,18 @@ export const countTrouble = ({jobs, trouble}) =>
 export const stateOfStore = ({trouble}) => trouble === 'jobs_unknown' ? [t('waiting for its leader'), 'warn'] :
   [trouble === 'cluster_away' ? t('database away') : t('cannot write to the disk'), 'bad']
 const findTrouble = some => some.filter(countTrouble).sort((a, b) => countTrouble(b) - countTrouble(a))[0]
+
+function showAwaited(awaited) {
+  const describe = ({subscribers, principals = []}) => join(principals.length && t('awaited by %', principals.join(', ')),
+    subscribers > principals.length && (subscribers === 1 ? t('1 subscriber') : t('% subscribers', subscribers)))
+  const rows = awaited.map(row => ({
+    key: `awaited ${row.name ?? ''}`,
+    name: row.name ?? nameOf(row),
+    detail: describe(row),
+    state: row.more ? null : [t('does not exist yet'), 'warn'],
+  }))
+  for (const list of document.querySelectorAll('.awaited')) showRows(list, rows)
+}
 
 function showFirstLines() {
   write($('first-lines'), [
@@ -572,8 +600,10 @@ function showFindings() {
     row => row.bytes, row => join(eventRate(row.events), row.limited && t('rate-limited')))
   // A reader that loses has a card of its own, so a reader that is only slow comes first.
   // The lag of a fair one is only that of its heaviest publisher.
-  showFinding('slow', () => 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state)),
+  showFinding('slow', () => 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state) && !row.stalled),
     row => row.state === 'slow' && !row.fair ? row.lag : 0, row => t('% behind', row.lag))
+  showFinding('stalled', () => 'warn', report => [...report.readers, ...report.departed].filter(row => row.stalled),
+    row => row.lag, row => stateOfReader(row)[0])
   showFinding('lost', toneOfLoss,
     report => [...report.readers, ...report.departed, ...report.handlers].filter(row => row.lost || row.missed),
     row => row.lostAt ?? 0, row => describeLoss(row) || t('% missed', row.missed))
@@ -630,6 +660,8 @@ function stateOfBus({readers, handlers, principals, behind, jobs, trouble}) {
   if (jobs?.failed) return [t('% failed', jobs.failed), 'bad']
   if (jobs?.withoutWorker) return [t('no worker'), 'bad']
   if (losing.length > 0) return [t('losing'), 'warn']
+  const stalled = readers.find(row => row.stalled)
+  if (stalled) return [STALLS[stalled.stalled], 'warn']
   return behind > 0 ? STATES.slow : null
 }
 
@@ -645,8 +677,8 @@ function showParties({bus, principals, readers, departed, handlers}) {
   const readerRow = row => ({
     key: keyOf(bus, row),
     name: nameOf(row),
-    detail: describeLoss(row) || join(row.lag && t('% behind', row.lag),
-      WAYS[row.way] ?? row.way, row.patterns?.join(' ')),
+    detail: join(describeLoss(row) || join(row.lag && t('% behind', row.lag), WAYS[row.way] ?? row.way),
+      row.patterns?.join(' ')),
     state: stateOfReader(row),
     choose: row.more ? null : () => filterByReader(row),
   })
@@ -745,14 +777,12 @@ class Backlog {
     }
   }
 
-  // Returns how many of the newest entries had to make room.
+  // The newest entries make room.
   prepend(older) {
     this.entries = [...older.entries, ...this.entries]
     this.characters += older.characters
     this.floor = older.floor
-    const length = this.entries.length
     while (this.isOverfull) this.characters -= this.entries.pop().text.length
-    return length - this.entries.length
   }
 
   filter(test) {
@@ -768,8 +798,8 @@ let matching = new Backlog() // apart from `all`, so that a flood pushes no rare
 let chipTest = null
 let searchTest = null
 let chipPattern, searchPattern // the same filters, where headwayd can apply them
-let paused = null // the backlog on the screen, the same unfiltered, and the number of newer entries
-let selected = -1 // counted from the newest entry
+let paused = null // the backlog on the screen, the same unfiltered, the number of newer entries, and the unfolded ones
+let selected = -1 // counted from the newest row
 let isDrawPending = false
 
 const passes = entry => entry.tone || [chipTest, searchTest].every(test => !test || test(entry))
@@ -803,10 +833,10 @@ function describeGap({count, reason}) {
   return `${count ? known : t('Events may be missing')}: ${REASONS[reason] ?? reason}`
 }
 
-function entryOf(bus, {id, type, topic = type, principal = 'system', _meta}, text) {
+function entryOf(bus, {id, type, topic = type, principal = 'system', retain, _meta}, text) {
   // A publisher may put anything into _meta.
   const time = Number.isFinite(_meta?.serverTimestamp) ? _meta.serverTimestamp : Date.now()
-  return {bus, id, type, topic, principal, text, time}
+  return {bus, id, type, topic, principal, retain, text, time, runKey: `${topic} ${retain} ${principal}`}
 }
 
 function readEvents({bus}) {
@@ -941,7 +971,9 @@ async function loadOlder(wanted) {
       if (run !== historyRun) return false
       // A list that is not paused makes room at its old end, and may have moved on meanwhile.
       if (floor !== backlog.floor || !paused && backlog.entries.length + found.entries.length > KEPT_EVENTS) break
-      const dropped = backlog.prepend(found)
+      const rows = shownRows()
+      backlog.prepend(found)
+      const dropped = Math.max(0, findRow(rows, backlog.entries.at(-1)))
       $('events').scrollTop -= dropped * rowHeight()
       selected = Math.max(-1, selected - dropped)
       wanted -= found.entries.length
@@ -983,10 +1015,9 @@ async function jump(text) {
   if (run !== historyRun) return
   if (!first || gaps[0]?.reason === 'unknown_position') throw new Error(t('No events from there on'))
   const floor = first.id + FIRST_EVENTS / 2
-  paused = {shown: new Backlog(floor), unfiltered: new Backlog(floor), newer: paused?.newer ?? 0}
+  paused = {shown: new Backlog(floor), unfiltered: new Backlog(floor), newer: paused?.newer ?? 0, unfolded: new WeakSet()}
   if (!await loadOlder(FIRST_EVENTS)) return
-  draw()
-  select(shownEntries().filter(entry => entry.id > first.id).length)
+  reveal(shownEntries().findLast(entry => entry.id <= first.id) ?? shownEntries()[0])
   $('events').focus()
 }
 
@@ -996,7 +1027,7 @@ $('older').onclick = async () => {
   const oldest = shownEntries()[0]
   if (!await loadOlder(FIRST_EVENTS)) return
   draw()
-  $('events').scrollTop = oldest ? (shownEntries().length - 1 - shownEntries().indexOf(oldest)) * rowHeight() : 0
+  $('events').scrollTop = findRow(shownRows(), oldest) * rowHeight()
 }
 
 $('history').onsubmit = submission => {
@@ -1013,17 +1044,60 @@ function drawSoon() {
   isDrawPending = true
 }
 
-function drawRow(row, entry) {
-  const cells = entry.tone ? ['', entry.text, '', '']
-    : [entry.topic, dataOf(entry.text, ROW_CHARACTERS), entry.principal, `#${entry.id}`]
-  for (const [index, text] of [dayOrClock(entry.time), ...cells].entries()) write(row.children[index], text)
+// Splits the entries before each one that continues no run. Floods that interleave thus share a section.
+function splitSections(entries) {
+  const [sections, times] = [[], new Map()]
+  for (const entry of entries) {
+    if (entry.tone || !(entry.time - times.get(entry.runKey) <= RUN_GAP_MS)) sections.push([])
+    sections.at(-1).push(entry)
+    times.set(entry.runKey, entry.time)
+  }
+  return sections
+}
+
+// Runs that overlap are sorted by name, or their rows would swap places with each event.
+function compareRuns(a, b) {
+  if (a[0].id > b.at(-1).id || b[0].id > a.at(-1).id) return a[0].id - b[0].id
+  return a[0].runKey.localeCompare(b[0].runKey)
+}
+
+function foldSection(entries) {
+  const runs = new Map()
+  for (const entry of entries) {
+    if (!runs.has(entry.runKey)) runs.set(entry.runKey, [])
+    runs.get(entry.runKey).push(entry)
+  }
+  const isFolded = run => run.length >= RUN_EVENTS && !paused?.unfolded.has(run.at(-1))
+  return [...entries.filter(entry => !isFolded(runs.get(entry.runKey))).map(entry => [entry]),
+    ...[...runs.values()].filter(isFolded).sort(compareRuns)]
+}
+
+// The rows, newest first. Each is an array of one entry, or of a run of one principal and topic.
+const shownRows = () => splitSections(shownEntries()).flatMap(foldSection).reverse()
+const findRow = (rows, entry) => rows.findIndex(row => row.includes(entry))
+
+// Unfolds the run of `entry`, and selects it.
+function reveal(entry) {
+  setPaused(true)
+  for (const each of shownRows().find(row => row.includes(entry)) ?? []) paused.unfolded.add(each)
+  draw()
+  select(findRow(shownRows(), entry))
+}
+
+function drawRow(row, run) {
+  const entry = run.at(-1)
+  const cells = entry.tone ? ['', '', '', entry.text, '', '']
+    : [entry.topic, run.length > 1 ? `× ${run.length}` : '', entry.retain ? t('retained') : '',
+      dataOf(entry.text, ROW_CHARACTERS), entry.principal, `#${entry.id}`]
+  const spans = row.querySelectorAll('span')
+  for (const [index, text] of [dayOrClock(entry.time), ...cells].entries()) write(spans[index], text)
   row.dataset.tone = entry.tone ?? ''
-  row.entry = entry
+  row.run = run
 }
 
 // Only the visible entries have elements, so a frame costs the same at any rate.
 function draw() {
-  const [list, rows, entries, height] = [$('events'), $('rows'), shownEntries(), rowHeight()]
+  const [list, rows, entries, height] = [$('events'), $('rows'), shownRows(), rowHeight()]
   isDrawPending = false
   list.hidden = entries.length === 0
   $('no-events').hidden = !list.hidden
@@ -1034,7 +1108,7 @@ function draw() {
   Object.assign(rows.style, {height: `${entries.length * height}px`, paddingTop: `${first * height}px`})
   for (let index = first; index < first + count; index++) {
     const row = rows.children[index - first]
-    if (row.entry !== entries.at(-1 - index)) drawRow(row, entries.at(-1 - index))
+    drawRow(row, entries[index])
     row.id = `event-${index}`
     row.setAttribute('aria-selected', index === selected)
     row.setAttribute('aria-posinset', index + 1)
@@ -1049,7 +1123,7 @@ function draw() {
 
 function setPaused(wanted) {
   if (wanted && !paused) {
-    paused = {shown: matching.filter(Boolean), unfiltered: all.filter(Boolean), newer: 0}
+    paused = {shown: matching.filter(Boolean), unfiltered: all.filter(Boolean), newer: 0, unfolded: new WeakSet()}
     if (historyRun?.backlog === matching) searchSoon()
   } else if (!wanted) {
     paused = null
@@ -1063,10 +1137,12 @@ function setPaused(wanted) {
 function select(index) {
   const [list, height] = [$('events'), rowHeight()]
   setPaused(true)
-  selected = Math.max(0, Math.min(index, shownEntries().length - 1))
+  selected = Math.max(0, Math.min(index, shownRows().length - 1))
   list.scrollTop = Math.max(Math.min(list.scrollTop, selected * height),
     (selected + 1) * height - list.clientHeight)
 }
+
+const openRow = (run = []) => run.length > 1 ? reveal(run.at(-1)) : showDetail(run[0])
 
 $('pause').onclick = () => setPaused(!paused)
 // Scrolling pauses, or new events would push away the ones that somebody looks for.
@@ -1076,21 +1152,21 @@ new ResizeObserver(drawSoon).observe($('events'))
 $('events').onkeydown = press => {
   const steps = {ArrowDown: 1, ArrowUp: -1, PageDown: 10, PageUp: -10, Home: -Infinity, End: Infinity}
   if (press.key in steps) select(selected + steps[press.key])
-  else if (press.key === 'Enter') showDetail(shownEntries().at(-1 - Math.max(0, selected)))
+  else if (press.key === 'Enter') openRow(shownRows()[Math.max(0, selected)])
   else if (press.key === ' ') setPaused(!paused)
   else return
   press.preventDefault()
 }
 
 // A row may show another event by the time the button is released.
-let pressedEntry = null
-$('rows').onpointerdown = ({target}) => { pressedEntry = target.closest('div').entry }
+let pressedRun = null
+$('rows').onpointerdown = ({target}) => { pressedRun = target.closest('div').run }
 $('rows').onclick = ({target}) => {
-  const entry = pressedEntry ?? target.closest('div').entry
-  pressedEntry = null
-  if (target.matches('.topic')) filterByTopic(entry.topic)
-  else if (target.matches('.principal')) filterByPrincipal(entry.principal)
-  else showDetail(entry)
+  const run = pressedRun ?? target.closest('div').run
+  pressedRun = null
+  if (target.matches('.topic') && run.length === 1) filterByTopic(run[0].topic)
+  else if (target.matches('.principal')) filterByPrincipal(run[0].principal)
+  else openRow(run)
 }
 
 // --- One event ---

@@ -5,6 +5,7 @@
 actor.py publish BUS EVENTS-A-SECOND TOPIC DATA   a $ in DATA becomes a changing number
 actor.py read BUS LINES-A-SECOND QUERY
 actor.py hang BUS NAME PATTERN                    a handler that never answers
+actor.py forget BUS PATTERN METHOD                a subscriber that never calls StartSignals, or Acknowledge
 """
 import itertools
 import os
@@ -56,5 +57,19 @@ def hang(bus, name, pattern):
     os.kill(os.getpid(), signal.SIGSTOP)
 
 
+def forget(bus, pattern, method):
+    from gi.repository import Gio, GLib
+
+    def call(path, interface, name, *arguments):
+        return connection.call_sync('org.headway.Headway1', path, f'org.headway.Headway1.{interface}', name,
+                                    GLib.Variant(*arguments), None, Gio.DBusCallFlags.NONE, -1)
+
+    connection = Gio.bus_get_sync(Gio.BusType.SESSION)
+    path = call(f'/org/headway/Headway1/bus/{bus}', 'Bus', 'Subscribe', '(asa{sv})', ([pattern], {}))[0]
+    if method != 'StartSignals':
+        call(path, 'Subscription', 'StartSignals', '(u)', (1,))
+    signal.pause()
+
+
 if __name__ == '__main__':
-    {'publish': publish, 'read': read, 'hang': hang}[sys.argv[1]](*sys.argv[2:])
+    {'publish': publish, 'read': read, 'hang': hang, 'forget': forget}[sys.argv[1]](*sys.argv[2:])

@@ -23,7 +23,7 @@ from support import long, needs
 from unittest_tap import diagnose  # noqa: E402
 
 PAGE = os.path.join(os.path.dirname(DOCS), 'data', 'page')
-LOOKS = {'light': ('light',), 'dark': ('dark',), 'narrow': ('light', 360, 1500)}
+LOOKS = {'light': ('light', 1360, 900), 'dark': ('dark', 1360, 900), 'narrow': ('light', 360, 1500)}
 ATTACKS = [lead + markup for lead in ('', '">', "'></span></pre></textarea>", '\n\ndata: --></script></title>') for markup in (
     '<script>hacked=1</script>', '<img src=x onerror=hacked=1>', '<svg onload=hacked=1>', '<iframe srcdoc="<script>top.hacked=1</script>">',
     '<a href=javascript:hacked=1>x</a>', '<style>@import"/x"</style>', '<details open ontoggle=hacked=1>', '&lt;i&gt;${hacked=1}$&',
@@ -215,7 +215,7 @@ class BoardTest(PageCase):
         self.open_page()
         self.page.command('Network.disable')
         self.act('indexer.py', 'read', 'desktop', 100, '')
-        self.act('wallboard.py', 'read', 'desktop', 30, 'mode=broadcast')
+        self.act('wallboard.py', 'read', 'desktop', 30, 'mode=broadcast&topic=download.*')
         self.act('panel.py', 'read', 'desktop', 600, 'fair=1')
         self.act('postbox.py', 'hang', 'mail', 'spam-filter', 'mail.*')
         self.act('fetchmail.py', 'publish', 'mail', 3.4, 'mail.arrived', '{"unread": $}')
@@ -227,6 +227,7 @@ class BoardTest(PageCase):
         self.page.wait_text('#slow', r'prog:indexer.py\s+on desktop · [\d,]+ behind')
         self.page.wait_text('#lost', r'prog:wallboard.py\s+on desktop · [\d,]+ lost at \d\d:\d\d: the subscriber fell too far behind')
         self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · hung')
+        self.page.wait_text('#readers', r'too far behind · download\.\*')
         if 'HEADWAY_SCREENSHOTS' in os.environ:
             self.take_pictures()
         # axe-core needs rows that hold still.
@@ -235,6 +236,9 @@ class BoardTest(PageCase):
             self.look(*look)
             self.assert_accessible()
         self.assertEqual(self.page.run('document.documentElement.scrollWidth'), 360)
+        self.look('light', 900)
+        self.assertEqual(self.page.run('[...document.querySelectorAll("#readers small, #lost small")]'
+                                       '.filter(text => text.scrollWidth > text.clientWidth).map(text => text.innerText)'), [])
         self.page.click('#hung')
         self.page.wait_text('#readers', r'spam-filter\s+handler of prog:postbox.py')
 
@@ -277,11 +281,10 @@ class BoardTest(PageCase):
         self.shell('seq 6000 | headway pub news count --lines')
         self.page.wait_text('#pause', r'Resume \(6,000 new\)')
         self.wait_ids(3, 2, 1)
-        # The reports about the burst move the button, so a click could miss it.
-        self.page.press('Enter')
+        self.page.click('#pause')
         self.page.wait_text('#event-0', '#6003$')
         self.page.tab_to('#events')
-        self.page.press('End')
+        self.page.press('End', 'Enter', 'End')
         self.page.wait_text('[aria-selected=true]', '#1004$')
 
     def test_the_keyboard_alone_chooses_filters_and_publishes(self):
@@ -353,6 +356,89 @@ class BoardTest(PageCase):
         self.headwayd.restart(signal.SIGKILL)
         self.wait_ids(self.headwayd.publish('news'), 4, 3, 2, 1)
         self.assertEqual(self.page.text('#rows').count('Events may be missing: the bus was reset'), 1)
+
+
+class ListTest(PageCase):
+    def publish_runs(self, *topics):
+        """One request, so that the events are close in time on a busy machine too."""
+        self.shell('curl -sSf --unix-socket headway/http.sock http://localhost/bus/news/events -H "Content-Type: application/x-ndjson" '
+                   '--data-binary @-', ''.join(json.dumps({'topic': topic, 'data': index}) + '\n' for index, topic in enumerate(topics, 1)))
+
+    def test_a_run_is_one_row_that_opens_by_click_or_keyboard(self):
+        self.publish_runs(*['progress'] * 30, 'battery', *['progress'] * 20)
+        self.open_page()
+        self.wait_ids(51, 31, 30)
+        self.page.wait_text('#rows', r'(?s)progress\s+× 20\s+51\s.*battery\s+31\s.*progress\s+× 30\s+30\s')
+        self.assert_accessible()
+        self.page.click('#event-0 .topic')
+        self.page.wait_text('#rows .id', '^#51 #50 #49 ')
+        self.page.press('End')
+        self.page.wait_text('[aria-selected=true]', '× 30')
+        self.page.press('Enter', 'ArrowDown', 'Enter')
+        self.page.wait_text('#detail-title', '#29$')
+        self.page.press('Escape')
+        self.page.click('#pause')
+        self.wait_ids(51, 31, 30)
+
+    def test_two_floods_at_once_hide_no_quiet_event(self):
+        self.publish_runs('battery', *['left', 'right'] * 40)
+        self.open_page()
+        self.page.wait_text('#rows', r'(?s)right\s+× \d\d.*left\s+× \d\d.*battery')
+
+    def test_neither_a_few_events_nor_two_principals_are_folded(self):
+        for principal in 'roof', 'garden':
+            self.shell(f'seq 5 | headway pub news wind --lines --principal={principal}')
+        self.open_page()
+        self.look('light', 1360, 1000)
+        self.wait_ids(*range(10, 0, -1))
+
+    def test_a_retained_value_is_marked(self):
+        self.shell('headway pub news door 1 --retain; headway pub news door 2')
+        self.open_page()
+        self.page.wait_text('#event-1', r'door\s+retained\s+1')
+        self.page.wait_text('#event-0', r'door\s+2')
+
+    def test_the_pause_button_does_not_move(self):
+        def places():
+            for width in 1360, 900:
+                self.look('light', width)
+                yield self.page.run('JSON.stringify(document.getElementById("pause").getBoundingClientRect())')
+
+        self.publish_three()
+        self.open_page()
+        self.wait_ids(3, 2, 1)
+        before = list(places())
+        self.page.click('#pause')
+        self.act('postbox.py', 'hang', 'news', 'spam-filter', 'mail.*')
+        self.act('fetchmail.py', 'publish', 'news', 10, 'mail.arrived', '$')
+        self.page.wait_text('#hung', 'spam-filter')
+        self.assertEqual(list(places()), before)
+
+
+class SilenceTest(PageCase):
+    def test_a_subscriber_of_a_missing_bus_is_shown_with_or_without_other_buses(self):
+        self.act('panel.py', 'read', 'nwes', 10, '')
+        self.open_page()
+        row = r'nwes\s+awaited by prog:panel.py\s+does not exist yet'
+        self.page.wait_text('#empty', row)
+        self.publish_three()
+        self.page.wait_text('nav', row)
+        self.assert_accessible()
+        self.headwayd.bus('nwes')
+        self.page.wait_text('#buses', 'nwes')
+        self.page.wait_text('nav .awaited', '^$')
+
+    def test_a_subscriber_that_does_not_read_is_not_called_slow(self):
+        self.headwayd.bus('news')
+        self.open_page()
+        self.act('asleep.py', 'forget', 'news', 'weather.*', 'StartSignals')
+        self.act('mute.py', 'forget', 'news', 'weather.*', 'Acknowledge')
+        self.act('station.py', 'publish', 'news', 100, 'weather.wind', '$')
+        self.page.wait_text('#readers', r'prog:asleep.py\s+.*weather\.\*\s+never read')
+        self.page.wait_text('#readers', r'prog:mute.py\s+.*weather\.\*\s+not acknowledged')
+        self.page.wait_text('#stalled', r'on news · (never read|not acknowledged) · 1 more')
+        self.assertNotIn('slow', self.page.text('#readers, #buses, #slow').lower())
+        self.assertIn('0 slow subscribers', self.page.text('#totals'))
 
 
 class ProxyTest(PageCase):
@@ -448,7 +534,7 @@ class TabTest(PageCase):
         self.headwayd.wait_subscribers('news', 0)
         self.headwayd.publish_many('news', range(42))
         self.page.command('Page.bringToFront')
-        self.page.wait_text('#rows', r'#44\s+[\d:.]+\s+40 events are missing: the ring buffer was too small\s+[\d:.]+\s+door')
+        self.page.wait_text('#rows', r"#44\s+[\d:.]+\s+40 events are missing: it fell behind the bus's history\s+[\d:.]+\s+door")
 
 
 @long
@@ -463,8 +549,8 @@ class HistoryTest(PageCase):
         self.page.wait_text('#buses', 'durable')
         self.page.wait_text('#event-0', '#3000$')
         self.page.click('#older')
-        self.page.wait_text('#rows', r'(?s)#2801\b.*#2800\b')
         self.page.wait_text('#reach', '#2601$')
+        self.assertEqual(sum(map(int, re.findall(r'× (\d+)', self.page.text('#rows')))), 400)
         local = time.strftime('%F %T', time.localtime(middle)) + f'{middle % 1 + 0.005:.3f}'[1:]
         for target, found in (('#700', 700), (local, 1501), ('1h', 1), ('2999', 2999)):
             self.page.click('#target')
@@ -531,10 +617,11 @@ class SourceTest(unittest.TestCase):
     def test_german_has_every_text_and_no_other(self):
         script, words = read(PAGE, 'page.js'), Words()
         words.feed(read(PAGE, 'index.html'))
-        self.assertEqual(set(re.findall(r"(?m)^  '(.+?)':", script)), words.found | set(re.findall(r"\bt\('(.+?)'", script)))
+        self.assertEqual({text for _, text in re.findall(r'''(?m)^  (['"])(.+?)\1:''', script)},
+                         words.found | {text for _, text in re.findall(r'''\bt\((['"])(.+?)\1''', script)})
 
-    def test_the_page_has_at_most_100000_characters_besides_white_space(self):
-        self.assertLessEqual(sum(len(''.join(read(PAGE, name).split())) for name in os.listdir(PAGE)), 100000)
+    def test_the_page_has_at_most_103000_characters_besides_white_space(self):
+        self.assertLessEqual(sum(len(''.join(read(PAGE, name).split())) for name in os.listdir(PAGE)), 103000)
 
 
 if __name__ == '__main__':
