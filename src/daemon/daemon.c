@@ -129,7 +129,11 @@ hw_daemon_dispose (GObject *object)
   g_clear_pointer (&self->engine_loop, hw_loop_free);
   g_clear_pointer (&self->journal, hw_journal_free);
   if (self->engine != NULL)
-    self->engine->memory.counted = NULL;
+    {
+      self->engine->memory.counted = NULL;
+      /* The engine can outlive this, and its last summaries would never reach the journal. */
+      hw_security_monitor_close (self->engine->security);
+    }
   g_clear_object (&self->engine);
   g_clear_object (&self->cluster);
   g_clear_object (&self->store);

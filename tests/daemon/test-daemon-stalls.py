@@ -35,7 +35,9 @@ class Stalls(Case):
         daemon = self.start_readers("--set=writer-idle-timeout-ms=2000", "--set=heartbeat-ms=500")
         self.assert_stalls(daemon, "departed", "evicted")
         self.assert_clean(daemon)
-        first, second = (line for line in daemon.errors().splitlines() if "evicted" in line)
+        lines = [line for line in daemon.errors().splitlines() if "evicted" in line]
+        self.assertEqual(len(lines), 2, daemon.errors())
+        first, second = lines
         self.assertRegex(first, r'principal "prog:.*" on bus "b": never read; call StartSignals')
         self.assertRegex(second, r"1 more stalled subscription .*: not acknowledged")
 
