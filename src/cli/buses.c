@@ -85,13 +85,28 @@ give_up (gpointer is_done)
   return G_SOURCE_CONTINUE;
 }
 
+/* A refused request would count as a security event. */
+static gboolean
+may_read_statistics (HeadwayClient *client)
+{
+  GVariant *question = g_variant_new ("(ssss)", "", "subscribe", HW_RESERVED_BUS, "");
+  g_autoptr (GVariant) reply =
+               headway_client_call_manager (client, "Explain", question, NULL, NULL);
+  gboolean is_allowed = FALSE;
+
+  if (reply != NULL)
+    g_variant_get_child (reply, 0, "b", &is_allowed);
+  return is_allowed;
+}
+
 /* Says nothing to a caller who may not read the statistics. The totals can take a second to come,
  * so the metric decides whether to wait for them. */
 static void
 mention_awaited (HeadwayClient *client)
 {
   static const char *const patterns[] = { HW_STATS_TOTALS, NULL };
-  g_autofree char *metrics = headway_client_get_metrics (client, NULL, NULL);
+  g_autofree char *metrics =
+    may_read_statistics (client) ? headway_client_get_metrics (client, NULL, NULL) : NULL;
   const char *line = metrics != NULL ? strstr (metrics, AWAITED_METRIC) : NULL;
   g_autoptr (HeadwaySubscription) subscription = NULL;
   gboolean is_done = FALSE;

@@ -317,9 +317,16 @@ hw_dbus_call_handle (HwDBusCall *call)
     }
   if (!g_str_equal (g_dbus_message_get_signature (message), method->signature))
     {
-      hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS,
-                           "the arguments of %s must be of type \"(%s)\"", method->name,
-                           method->signature);
+      /* gdbus guesses the types if the path has nothing to introspect. */
+      g_autofree char *escaped =
+        object == NULL ? suggest_path (g_dbus_message_get_path (message)) : NULL;
+
+      if (escaped != NULL)
+        hw_dbus_call_reject_path (call);
+      else
+        hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS,
+                             "the arguments of %s must be of type \"(%s)\"", method->name,
+                             method->signature);
       return;
     }
   bytes = call->arguments != NULL ? g_variant_get_size (call->arguments) : 0;

@@ -22,6 +22,9 @@
 #define WAITERS_NAMED    3
 #define WAITERS_EXAMINED 100
 
+/* One program must not push the awaited names of all others out of the list. */
+#define AWAITED_PER_PROGRAM 10
+
 /* A report looks at so many publishers, and at so many queues of routed readers. */
 #define PUBLISHERS_MAX 10000
 /* A quiet publisher stays listed for so many rounds. */
@@ -84,7 +87,7 @@ struct _HwStats
   HwPrincipal *flooder;     /* owned, nullable: has the backlog */
   guint n_backlog;          /* calls; 0: none for this round */
   GString *awaited;         /* owned: the rows of this round */
-  guint n_awaited;          /* of these */
+  GPtrArray *waiters;       /* owned: the first program of each; (nullable), only compared */
   guint n_unlisted;         /* awaited buses without a row */
 };
 
@@ -575,16 +578,25 @@ hw_stats_note_awaited (HwStats *self, HwBus *bus)
   const char *name = bus->log->name;
   g_autoptr (GPtrArray) named = g_ptr_array_new ();
   GString *json = self->awaited;
+  const HwPrincipal *first = NULL;
+  guint n_listed = 0;
 
   if (bus == self->bus || (bus->n_subscribers == 0 && n_handlers == 0))
     return;
+  if (bus->subscriptions->len > 0)
+    first = ((HwSubscription *) bus->subscriptions->pdata[0])->program;
+  else if (n_handlers > 0)
+    first = hw_handler_get_info (handlers->pdata[0]).program;
+  for (guint i = 0; i < self->waiters->len; i++)
+    n_listed += self->waiters->pdata[i] == first;
   /* A script that mixes up its arguments sends its token as the name of a bus. */
-  if (self->n_awaited == LIST_ROWS || json->len >= LIST_BYTES || hw_token_is_like_one (name))
+  if (self->waiters->len == LIST_ROWS || n_listed == AWAITED_PER_PROGRAM ||
+      json->len >= LIST_BYTES || hw_token_is_like_one (name))
     {
       self->n_unlisted++;
       return;
     }
-  self->n_awaited++;
+  g_ptr_array_add (self->waiters, (gpointer) first);
   g_string_append_c (json, '{');
   add_text (json, "name", name);
   add_number (json, "subscribers", bus->n_subscribers);
@@ -605,7 +617,8 @@ add_awaited (HwStats *self, GString *json)
     g_string_append_printf (json, "{\"more\":%u}", self->n_unlisted);
   close_with (json, "],");
   g_string_truncate (self->awaited, 0);
-  self->n_awaited = self->n_unlisted = 0;
+  g_ptr_array_set_size (self->waiters, 0);
+  self->n_unlisted = 0;
 }
 
 /* --- Rounds --------------------------------------------------------------------------------- */
@@ -804,7 +817,7 @@ hw_stats_end_round (HwStats *self)
   add_number (json, "memoryMaxBytes", self->dispatcher->limits->memory_max_bytes);
   if (self->n_backlog > 0)
     add_backlog (self, json);
-  if (self->n_awaited + self->n_unlisted > 0)
+  if (self->waiters->len + self->n_unlisted > 0)
     add_awaited (self, json);
   close_with (json, "}");
   publish (self, HW_STATS_TOTALS, json->str);
@@ -818,6 +831,7 @@ hw_stats_new (HwBus *bus, HwDispatcher *dispatcher, HwInstant now)
   self->bus = bus;
   self->dispatcher = dispatcher;
   self->awaited = g_string_new (NULL);
+  self->waiters = g_ptr_array_new ();
   self->now = now;
   self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   return self;
@@ -829,6 +843,7 @@ hw_stats_free (HwStats *self)
   g_clear_pointer (&self->stale_topics, g_hash_table_unref);
   g_hash_table_unref (self->topics);
   g_string_free (self->awaited, TRUE);
+  g_ptr_array_unref (self->waiters);
   g_clear_pointer (&self->flooder, hw_principal_unref);
   g_free (self);
 }

@@ -38,6 +38,9 @@ class Remedies(Case):
         ):
             with self.subTest(typed):
                 self.assertRegex(self.gdbus(typed, "'1'"), f"NoSuchBus: .* {BUSES}{escaped}\n")
+        target = "-d", NAME, "-o", BUSES + "my_app", "-m", f"{NAME}.Bus.Subscribe"
+        said = self.run_program("gdbus", "call", "--session", *target, "[]", "{}")[1]
+        self.assertIn(f"{BUSES}my_5fapp", said)
         self.assertIn('there is no bus "no_app"\n', self.gdbus("no_5fapp", "'1'"))
         self.assertIn('there is no bus "a b"', self.run_headway("close", "a b", status=None)[1])
 

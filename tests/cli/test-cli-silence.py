@@ -77,8 +77,11 @@ class SilenceOverHttp(Silence):
         self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", "t", "subscribe", "other")[
             0
         ].strip()
-        self.unix_url = self.tcp_url
+        unix_url, self.unix_url = self.unix_url, self.tcp_url
         self.assertEqual(len(self.at_terminal("buses").splitlines()), 1)
+        self.unix_url = unix_url
+        del self.env["HEADWAY_TOKEN"]
+        self.assertIn('{kind="not_authorized"} 0', self.run_headway("metrics")[0])
 
 
 if __name__ == "__main__":

@@ -414,14 +414,16 @@ test_awaited (Fixture *f, gconstpointer data)
 static void
 test_many_awaited (Fixture *f, gconstpointer data)
 {
-  for (guint i = 0; i < 103; i++)
+  /* The first program waits for 23 names, nine others for ten each, and the last for one. */
+  for (guint i = 0; i < 114; i++)
     {
       g_autofree char *name = g_strdup_printf ("b%03u", i);
 
-      await_bus (f, name, "a");
+      await_bus (f, name, (char[]){ (char) (i < 23 ? 'a' : 'b' + (i - 23) / 10), '\0' });
     }
   pass_ms (f, 1000);
-  assert_has (f, "{'name':'b099','subscribers':1,'principals':['a']},{'more':3}]}");
+  assert_has (f, "{'name':'b009','subscribers':1,'principals':['a']},{'name':'b023',");
+  assert_has (f, "{'name':'b112','subscribers':1,'principals':['j']},{'more':14}]}");
 }
 
 static void
