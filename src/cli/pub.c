@@ -765,7 +765,8 @@ report (Lines *self)
   else if (has_half_line (self) || self->joiner.n_lines > 0)
     hw_cli_say (_ ("line %s is incomplete and was not published"),
                 HW_CLI_NUMBER (self->input.line + 1 - self->joiner.n_lines));
-  if (self->options->json_lines && self->joiner.n_lines == 1 && status == HW_CLI_EXIT_USAGE)
+  if (self->options->json_lines && self->joiner.n_lines == 1 && status == HW_CLI_EXIT_USAGE &&
+      g_utf8_validate_len (self->json->str, self->json->len, NULL))
     hw_cli_say (
       _ ("use --lines to publish each line as a string, or --skip-invalid to skip such lines "
          "if no value spans several, as with jq -c"));

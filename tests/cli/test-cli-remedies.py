@@ -59,6 +59,7 @@ class Remedies(Case):
             for options in (), ("--json-lines",):
                 error = self.run_headway("pub", "b", "t", *options, stdin=data, status=2)[1]
                 self.assertRegex(error, "iconv.*base64")
+                self.assertNotIn("--lines", error)
                 self.assertNotIn("--string", error)
         self.assertIn("--string", self.run_headway("pub", "b", "t", stdin="café", status=2)[1])
 
