@@ -81,6 +81,7 @@ class ReserveTest(Case):
             self.assert_kept()
             self.flood()
             self.restart(number=number)
+            wait_until(lambda: self.call("GET")["storeBytes"] <= MIB, "the last trim")
         self.assert_kept()
         self.assertEqual(self.resume("after=0")[0], [])
         self.assertLessEqual(self.call("GET")["reserveBytes"], MIB / 16)

@@ -323,6 +323,7 @@ class RetentionTest(StorageCase):
             self.assertTrue(0.9 * MIB < sum(len(json.dumps(frame, separators=",:")) for frame in frames) <= MIB)
             self.assertEqual((self.replay("?after=1")[0], self.values()), ("retention", {"track": 1}))
             self.restart(is_crash=True)
+            wait_until(lambda: self.call("GET")["storeBytes"] <= MIB, "the repetition of the last trim")
 
     def test_the_files_stay_within_store_max_bytes(self) -> None:
         """Events of 2 KB in rows of their own fill only half of each page."""

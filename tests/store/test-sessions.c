@@ -526,7 +526,8 @@ test_statistics_and_sweeps_come_in_slices (Fixture *f)
   reader = subscribe (f, "headway");
   f->shift_us += G_TIME_SPAN_SECOND;
   hw_engine_tick (f->life.table, get_now (f), 0);
-  g_assert_cmpuint (reader->log->last_id, ==, 256);
+  /* The bus of the reports is one of the 256 entries, and has no report. */
+  g_assert_cmpuint (reader->log->last_id, ==, 255);
   f->shift_us++;
   g_object_unref (reader);
   reader = subscribe (f, "headway");
