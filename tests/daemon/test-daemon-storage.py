@@ -443,6 +443,7 @@ class ErasingTest(StorageCase):
         self.assert_erased(b"<deleted>")
         first = self.call("GET")["firstEventId"]
         self.restart(is_crash=True)
+        wait_until(lambda: self.call("GET")["firstEventId"] == first, "the repetition of the last trim")
         self.assertEqual((self.call("GET")["epoch"], self.replay()), (epoch, list(range(first, ids[-1] + 1))))
         self.assertEqual(self.replay(bus="other"), list(range(1, 161)))
         self.assert_clean(self.daemon)

@@ -256,7 +256,8 @@ class SessionTest(Tools, SessionCase):
         command = os.environ["HEADWAY"], "top", "--once"
         text = subprocess.check_output(command, env=self.environment(), text=True, timeout=PATIENCE)
         self.assertRegex(text, r"(prog|unit):\S+ floods D-Bus: 2,?0\d\d calls of one")
-        self.assertRegex(self.daemon.errors(), r"(prog|unit):\S+ floods D-Bus: 20\d\d calls")
+        # Its one line can come while the calls are still arriving.
+        self.assertRegex(self.daemon.errors(), r"(prog|unit):\S+ floods D-Bus: \d{3,4} calls")
 
     def test_a_replacement_waits_for_the_backlog(self):
         raw, owner = self.known(), self.root.owner()
