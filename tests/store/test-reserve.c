@@ -8,6 +8,8 @@
 #include "fixture-life.h"
 #include "fixture-route.h"
 
+#include "base/clock.h"
+
 #include <string.h>
 
 #define RING       768
@@ -787,12 +789,36 @@ test_new_names_take_bounded_memory (void)
   g_assert_cmpuint (hw_losses_measure (log->losses), <, 1024);
 }
 
+static void
+test_durable_bus_rests_with_its_reserve (void)
+{
+  g_auto (Model) m = model_new_durable ("idle");
+  gint64 state_bytes = (gint64) m.log->usage.disk->total;
+  HwInstant now = hw_clock_now ();
+
+  bury_two (&m, 1);
+  begin_write (&m);
+  while (m.is_writing)
+    turn (&m, TRUE);
+  for (guint i = 0; i < 5; i++)
+    {
+      now.monotonic_us += G_TIME_SPAN_HOUR;
+      hw_engine_tick (m.life.table, now, 0);
+      while (hw_engine_run (m.life.table, now))
+        continue;
+    }
+  g_assert_true (m.t.bus->is_resting);
+  g_assert_nonnull (hw_reserve_lookup (m.log->reserve, 11));
+  g_assert_cmpint ((gint64) m.log->usage.disk->total, ==, state_bytes);
+}
+
 int
 main (int argc, char **argv)
 {
   g_test_init (&argc, &argv, NULL);
   g_test_add_data_func ("/reserve/random-histories", NULL, test_random_histories);
   g_test_add_data_func ("/reserve/random-histories-on-disk", "", test_random_histories);
+  g_test_add_func ("/reserve/durable-bus-rests-with-it", test_durable_bus_rests_with_its_reserve);
   g_test_add_func ("/reserve/late-readers", test_late_readers);
   g_test_add_func ("/reserve/slow-readers", test_slow_readers);
   g_test_add_func ("/reserve/patterns-skip-the-reserve", test_patterns_skip_the_reserve);
