@@ -10,7 +10,7 @@
 #include <glib/gi18n.h>
 #include <unistd.h>
 
-/* The hint about a pattern reads at most so many events. */
+/* The maximum number of events that are read for the hint about a pattern. */
 #define COUNTED_MAX 1000
 
 /* A saved position replaces the other start options, which would skip events of later runs. */

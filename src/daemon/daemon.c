@@ -66,7 +66,7 @@
 #define ACTIVATION_WAIT_US (CLOSE_US + 10 * G_USEC_PER_SEC)
 /* Very many buses take longer, and if --replace gives up, no headwayd is left. */
 #define REPLACE_WAIT_US G_TIME_SPAN_MINUTE
-/* After a restart, transient values wait so long for their publishers. */
+/* The time that transient values wait for their publishers after a restart. */
 #define RECONNECT_US (5 * G_TIME_SPAN_SECOND)
 
 struct _HwDaemon

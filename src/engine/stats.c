@@ -18,7 +18,7 @@
 #define PATTERNS_BYTES     512
 #define DEPARTED_MAX       5
 
-/* The row of an awaited bus names so many programs, from so many subscribers and handlers. */
+/* Limits for the row of an awaited bus: the programs named, and the waiters examined. */
 #define WAITERS_NAMED    3
 #define WAITERS_EXAMINED 100
 
