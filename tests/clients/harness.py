@@ -38,17 +38,23 @@ OPTION_TYPES = {'type': 's', 'principal': 's', 'meta': 's', 'seed': 'b', 'ring-s
 
 
 def free_port():
-    """A port that a daemon can have again after a restart: none of those the kernel gives to port 0 and to clients."""
+    """A port that a daemon can have again after a restart: none of those the kernel gives to port 0 and to clients.
+
+    Other test programs must not choose it while no server listens on it. So this process keeps an abstract socket of that name,
+    which belongs to the same network namespace as the port.
+    """
     with open('/proc/sys/net/ipv4/ip_local_port_range', encoding='ascii') as file:
         first = int(file.read().split()[0])
     while True:
         port = random.randrange(min(20000, first // 2), first)
-        with socket.socket() as probe:
+        with socket.socket() as probe, socket.socket(socket.AF_UNIX) as lock:
             try:
+                lock.bind(f'\0headway-test-port-{port}')
                 probe.bind(('127.0.0.1', port))
-                return port
             except OSError:
                 continue
+            lock.detach()
+            return port
 
 
 def above_standard(descriptor):
@@ -86,11 +92,13 @@ class Answer:
 class Daemon(Headwayd):
     """A headwayd with its state on a message bus of its own. It can be stopped, killed and started again."""
 
-    def __init__(self, settings='', arguments=(), is_activated=False, has_tcp=True, log=subprocess.DEVNULL):
+    def __init__(self, settings='', arguments=(), is_activated=False, has_tcp=True, log=None):
         """@is_activated: the listening socket is ours and stays when the daemon goes, as systemd does it. @log: gets its messages."""
         self.has_tcp = has_tcp
         self.journal = log
         self.folder = tempfile.mkdtemp(prefix='headway-clients-')
+        if log is None and not os.environ.get('HEADWAY_TEST_VERBOSE'):
+            self.log = f'{self.folder}/headwayd.log'
         self.arguments = list(arguments)
         self.process = None
         self.connection = None
