@@ -43,6 +43,9 @@ has_python_ended (void)
   int (*is_finalizing) (void);
 
   *(void **) &is_finalizing = symbol != NULL ? symbol : dlsym (RTLD_DEFAULT, "_Py_IsFinalizing");
+  /* The error of a lookup is not the program's, and would leak if the thread ends during exit(). */
+  while (dlerror () != NULL)
+    continue;
   return is_finalizing != NULL && is_finalizing ();
 }
 

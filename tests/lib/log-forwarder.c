@@ -7,6 +7,7 @@
  * ends the program. After `lose`, the program loses an event of its own. */
 #include <headway.h>
 
+#include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -19,6 +20,8 @@ forward (const char *domain, GLogLevelFlags level, const char *message, gpointer
 {
   g_autoptr (HeadwayPublisher) own = NULL;
 
+  if (g_strcmp0 (domain, "Headway") == 0)
+    g_assert_null (dlerror ());
   /* GLib does not end the lines that it prints itself. */
   printf ("\n%s\n", message);
   (void) fflush (stdout);
