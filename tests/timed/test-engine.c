@@ -20,9 +20,10 @@ static const HwBusOptions queue = { .storage = HW_STORAGE_DURABLE,
                                     .when_full = HW_WHEN_FULL_REFUSE };
 
 static HwBatch *
-new_value (TestMachine *m, const char *topic, gint64 ttl_ms, HwPresence *presence)
+new_value_of (
+  TestMachine *m, const char *name, const char *topic, gint64 ttl_ms, HwPresence *presence)
 {
-  g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, "p", NULL);
+  g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, name, NULL);
   const HwPublication publication = {
     topic,           NULL, who, NULL, "1", 1, .is_retained = TRUE, .is_transient = presence != NULL,
     .ttl_ms = ttl_ms
@@ -32,6 +33,12 @@ new_value (TestMachine *m, const char *topic, gint64 ttl_ms, HwPresence *presenc
   hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
   batch->presence = presence != NULL ? hw_presence_ref (presence) : NULL;
   return batch;
+}
+
+static HwBatch *
+new_value (TestMachine *m, const char *topic, gint64 ttl_ms, HwPresence *presence)
+{
+  return new_value_of (m, "p", topic, ttl_ms, presence);
 }
 
 static void
@@ -189,6 +196,45 @@ test_connection_ends_before_the_commit (void)
   hw_presence_end (presence);
   test_settle (&m);
   assert_removed (&m, "disconnected");
+}
+
+/* A value that is loaded at the start has no presence. */
+static void
+add_stored_value (TestMachine *m, HwBatch *batch)
+{
+  g_clear_pointer (&batch->presence, hw_presence_unref);
+  hw_bus_publish (m->bus, batch, m->now);
+}
+
+/* Its publisher takes longer than the wait to publish them all again. */
+static void
+test_values_wait_while_their_principal_restores_others (void)
+{
+  static const char *const topics[] = { "a", "b", "c", "d", "e", "f", "g", "h", "gone" };
+  g_auto (TestMachine) m = { 0 };
+  HwPresence *presence;
+
+  test_machine_init (&m, memory);
+  presence = hw_presence_new (&m.caller);
+  m.engine->reconnect_until_us = m.now.monotonic_us + 5 * G_TIME_SPAN_SECOND;
+  for (guint i = 0; i < G_N_ELEMENTS (topics); i++)
+    add_stored_value (&m, new_value (&m, topics[i], 0, presence));
+  add_stored_value (&m, new_value_of (&m, "q", "other", 0, presence));
+
+  for (guint i = 0; i + 1 < G_N_ELEMENTS (topics); i++)
+    {
+      pass (&m, 1000);
+      g_assert_nonnull (hw_values_get (m.bus->log->values, topics[i]));
+      publish (&m, new_value (&m, topics[i], 0, presence));
+    }
+  g_assert_null (hw_values_get (m.bus->log->values, "other"));
+  /* A value that waits no more does not prolong the wait of the others. */
+  pass (&m, 1000);
+  publish (&m, new_value (&m, "a", 0, presence));
+  g_assert_nonnull (hw_values_get (m.bus->log->values, "gone"));
+  pass (&m, 1000);
+  g_assert_null (hw_values_get (m.bus->log->values, "gone"));
+  hw_presence_end (presence);
 }
 
 static void
@@ -1129,6 +1175,8 @@ main (int argc, char **argv)
   g_test_add_func ("/timed/transient/ends-with-its-connection", test_transient);
   g_test_add_func ("/timed/transient/ends-before-the-commit",
                    test_connection_ends_before_the_commit);
+  g_test_add_func ("/timed/transient/waits-while-its-principal-restores-others",
+                   test_values_wait_while_their_principal_restores_others);
   g_test_add_func ("/timed/transient/ends-with-the-permission",
                    test_transient_ends_with_the_permission);
   g_test_add_data_func ("/timed/schedule/arrives-once-in-memory", &memory, test_arrives_once);

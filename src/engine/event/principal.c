@@ -16,6 +16,7 @@ principal_new (HwPrincipalTable *table, const char *name, HwPrincipalClass class
   self->ref_count = 1;
   self->class = class;
   self->table = table;
+  self->restoring_until_us = 0;
   memcpy (self->name, name, size);
   return self;
 }

@@ -21,14 +21,15 @@ typedef enum
  *
  * The identity that an event acts for. A table interns principals, so equal principals have equal
  * pointers. Counted by references, on the thread of the engine only. Everybody may read the members
- * of both structs; only principal.c changes them.
+ * of both structs; only principal.c changes them, unless a member says otherwise.
  */
 struct _HwPrincipal
 {
   guint ref_count;
   HwPrincipalClass class;
-  HwPrincipalTable *table; /* weak: NULL once the table is gone */
-  char name[];             /* "" for the system principal */
+  HwPrincipalTable *table;   /* weak: NULL once the table is gone */
+  gint64 restoring_until_us; /* monotonic; expiry.c sets it */
+  char name[];               /* "" for the system principal */
 };
 
 /* The table holds its principals weakly, so a principal without references leaves it. */

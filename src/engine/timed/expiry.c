@@ -9,6 +9,9 @@
  * has refused it. */
 #define RETRY_US 200000
 
+/* A publisher restores its values one by one, and the others wait this long for the next. */
+#define RESTORING_US (2 * G_TIME_SPAN_SECOND)
+
 struct _HwExpiries
 {
   HwBus *bus;                       /* borrowed */
@@ -115,7 +118,8 @@ await_publisher (gpointer owner, HwInstant now)
 {
   Expiry *self = owner;
 
-  if (now.monotonic_us >= *self->expiries->reconnect_until_us)
+  if (now.monotonic_us >=
+      MAX (*self->expiries->reconnect_until_us, self->value->principal->restoring_until_us))
     on_disconnected (self);
   else if (now.real_us >= get_ttl_end_us (self->value))
     on_due (self, now);
@@ -127,8 +131,10 @@ await_publisher (gpointer owner, HwInstant now)
 void
 hw_expiries_update (HwExpiries *self, HwEvent *event, HwPresence *presence)
 {
-  Expiry *expiry;
+  Expiry *expiry = g_hash_table_lookup (self->topics, hw_event_get_topic (event));
 
+  if (expiry != NULL && expiry->task.run == await_publisher && presence != NULL)
+    event->principal->restoring_until_us = self->bus->tasks->now.monotonic_us + RESTORING_US;
   g_hash_table_remove (self->topics, hw_event_get_topic (event));
   if (!hw_event_expires (event) || hw_value_is_removal (event))
     return;
