@@ -512,7 +512,7 @@ const describeLoss = row =>
     : row.lost > 0 && t('% lost', row.lost)
 
 function stateOfReader(row) {
-  if (row.stalled && row.state === 'slow') return [STALLS[row.stalled], 'warn']
+  if (row.stalled && /slow|replaying/.test(row.state)) return [STALLS[row.stalled], 'warn']
   if (row.stalled) return [`${STATES[row.state][0]}, ${STALLS[row.stalled]}`, 'bad']
   if (!row.fair) return STATES[row.state]
   const [word, tone] = STATES[row.state]
@@ -535,7 +535,7 @@ function endRound(totals) {
   nextReports = new Map()
   extendCurves()
   showConnection(t('live'), 'good')
-  const slow = totals.behind - reports.flatMap(report => report.readers).filter(row => row.stalled).length
+  const slow = totals.behind - reports.flatMap(report => report.readers).filter(row => row.stalled && /slow|loses/.test(row.state)).length
   write($('totals'), join(eventRate(totals.events),
     slow === 1 ? t('1 slow subscriber') : t('% slow subscribers', slow),
     t('% lost', totals.lost),

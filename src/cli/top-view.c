@@ -389,7 +389,7 @@ describe_reader (const char *state)
   return g_str_equal (state, "ended") ? _ ("disconnected") : "";
 }
 
-/* Returns: (transfer full). The reason of a stall takes the place of "slow" and "losing". */
+/* Returns: (transfer full). While a reader is there, the reason of its stall replaces its state. */
 static char *
 describe_stall (JsonObject *row, const char *state)
 {
@@ -399,7 +399,7 @@ describe_stall (JsonObject *row, const char *state)
 
   if (*stall == '\0')
     return g_strdup (describe_reader (state));
-  if (g_str_equal (state, "slow") || g_str_equal (state, "loses"))
+  if (!g_str_equal (state, "evicted") && !g_str_equal (state, "ended"))
     return g_strdup (reason);
   return g_strdup_printf ("%s, %s", describe_reader (state), reason);
 }

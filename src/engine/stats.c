@@ -63,6 +63,7 @@ typedef struct
   HwStall stall;
   gboolean is_fair;
   gboolean is_behind;
+  gboolean is_catching_up; /* which `lag` does not show if only retained values wait */
 } Reader;
 
 /* The sums over one bus, or over all. JSON gets events and bytes as rates. */
@@ -187,6 +188,7 @@ reader_new (HwSubscription *subscription)
     .loss = stats.loss,
     .stall = hw_subscription_get_stall (subscription),
     .is_fair = subscription->is_fair,
+    .is_catching_up = subscription->has_opening,
   };
   if (stats.lost_from != NULL)
     self->lost_from = hw_loss_tally_copy (stats.lost_from);
@@ -378,7 +380,7 @@ judge_reader (const HwStats *self, Reader *reader, guint64 n_events)
   reader->is_behind = loses || reader->lag > n_events;
   if (reader->is_behind)
     reader->state = loses ? "loses" : "slow";
-  else
+  else if (!reader->is_catching_up)
     reader->stall = HW_STALL_NONE; /* it may be about to take that step */
 }
 

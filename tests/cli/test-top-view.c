@@ -80,11 +80,13 @@ static void
 test_stalled (void)
 {
   g_autoptr (GPtrArray) reports = create_reports ();
-  const char *report = "{'bus':'b','readers':[{'number':2,'state':'slow','stalled':'never_read'}],"
+  const char *report = "{'bus':'b','readers':[{'number':2,'state':'slow','stalled':'never_read'},"
+                       "{'number':4,'state':'replaying','stalled':'never_read'}],"
                        "'departed':[{'number':3,'state':'evicted','stalled':'not_acknowledged'}]}";
 
   g_ptr_array_insert (reports, 0, g_strdelimit (g_strdup (report), "'", '"'));
   assert_screen_of (reports, 0, "b/2 .* 0 +never read\n");
+  assert_screen_of (reports, 0, "b/4 .* 0 +never read\n");
   assert_screen_of (reports, 0, "b/3 .* 0 +evicted, not acknowledged\n");
 }
 

@@ -65,8 +65,8 @@ def forget(bus, pattern, method):
                                     GLib.Variant(*arguments), None, Gio.DBusCallFlags.NONE, -1)
 
     connection = Gio.bus_get_sync(Gio.BusType.SESSION)
-    path = call(f'/org/headway/Headway1/bus/{bus}', 'Bus', 'Subscribe', '(asa{sv})', ([pattern], {}))[0]
-    if method != 'StartSignals':
+    path = call(f'/org/headway/Headway1/bus/{bus}', 'Bus', 'Subscribe', '(asa{sv})', ([pattern], {'values': GLib.Variant('b', method == 'values')}))[0]
+    if method == 'Acknowledge':
         call(path, 'Subscription', 'StartSignals', '(u)', (1,))
     signal.pause()
 

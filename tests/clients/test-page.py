@@ -71,7 +71,8 @@ class PageCase(BrowserCase):
             self.page.command('Emulation.setEmulatedMedia', features=[{'name': 'prefers-color-scheme', 'value': scheme}])
 
     def act(self, name, *arguments):
-        os.symlink(os.path.join(harness.HERE, 'actor.py'), f'{self.folder}/{name}')
+        if not os.path.exists(f'{self.folder}/{name}'):
+            os.symlink(os.path.join(harness.HERE, 'actor.py'), f'{self.folder}/{name}')
         return self.start(sys.executable, name, *map(str, arguments))
 
     def publish_three(self):
@@ -439,6 +440,29 @@ class SilenceTest(PageCase):
         self.page.wait_text('#stalled', r'on news · (never read|not acknowledged) · 1 more')
         self.assertNotIn('slow', self.page.text('#readers, #buses, #slow').lower())
         self.assertIn('0 slow subscribers', self.page.text('#totals'))
+
+    def test_a_subscriber_that_lacks_only_its_values_has_never_read(self):
+        self.shell('headway pub news weather.wind 1 --retain')
+        self.open_page()
+        self.act('asleep.py', 'forget', 'news', 'weather.*', 'values')
+        self.page.wait_text('#readers', r'prog:asleep.py\s+.*weather\.\*\s+never read')
+        self.assertRegex(self.page.text('#totals'), r'(?<!-)0 slow subscribers')
+
+    def test_an_evicted_subscriber_keeps_its_reason(self):
+        self.headwayd.arguments += ['--set=writer-idle-timeout-ms=1000', '--set=heartbeat-ms=300']
+        self.headwayd.restart()
+        self.headwayd.bus('news')
+        self.open_page()
+        self.act('asleep.py', 'forget', 'news', 'weather.*', 'StartSignals')
+        self.page.wait_text('#readers', 'prog:asleep.py')
+        self.headwayd.publish('news', 'weather.wind')
+        self.page.wait_text('#readers', 'evicted, never read')
+
+    def test_awaited_names_beyond_the_list_are_counted(self):
+        for number in range(12):
+            self.act('panel.py', 'read', f'typo{number}', 10, '')
+        self.open_page()
+        self.page.wait_text('#empty', '2 more')
 
 
 class ProxyTest(PageCase):

@@ -52,6 +52,17 @@ foreach name, env : programs
   )
 endforeach
 
+stalls_broker_env = test_env
+stalls_broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
+test('daemon-stalls-dbus-broker', python,
+  args: files('test-daemon-stalls.py'),
+  env: stalls_broker_env,
+  depends: daemon_files,
+  suite: slow_extended_integration,
+  protocol: 'tap',
+  timeout: 180,
+)
+
 test('daemon-crash-long', python,
   args: files('test-daemon-crash.py'),
   env: test_env,

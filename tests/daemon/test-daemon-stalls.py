@@ -3,9 +3,18 @@
 """The reports and the journal tell a forgotten StartSignals or Acknowledge from a slow reader."""
 
 from daemon_harness import SUBSCRIPTION, Case, main
+from support import MessageBus, require
+
+require(MessageBus.CHOSEN)
+from gi.repository import GLib  # noqa: E402
+
+YES = GLib.Variant("b", True)
 
 
 class Stalls(Case):
+    def start_message_bus(self):
+        return MessageBus(self.folder, program=MessageBus.CHOSEN)
+
     def start_readers(self, *options):
         """Four that fall behind: two have forgotten a call, and two have stopped reading."""
         daemon, client = self.run_daemon(*options), self.client()
@@ -19,10 +28,10 @@ class Stalls(Case):
         client.publish_many("b", 5)
         return daemon
 
-    def assert_stalls(self, daemon, table, state):
+    def assert_stalls(self, daemon, table, states):
         for _, frame in zip(range(60), self.stream(daemon, "headway", root="bus").follow()):
             rows = sorted(frame["data"].get(table, []), key=lambda row: row["number"])
-            if [row["state"] for row in rows] == [state] * 4:
+            if sum(row["state"] in states.split("|") for row in rows) == 4:
                 break
         self.assertEqual(
             [row.get("stalled") for row in rows], ["never_read", "not_acknowledged", None, None]
@@ -30,6 +39,20 @@ class Stalls(Case):
 
     def test_the_report_has_the_reason(self):
         self.assert_stalls(self.start_readers(), "readers", "slow")
+
+    def test_a_reader_that_lacks_only_retained_values_has_the_reason_too(self):
+        daemon, client = self.run_daemon(), self.client()
+        client.create("b")
+        for topic in "xyz":
+            client.bus("b", "Publish", "(ssa{sv})", topic, "1", {"retain": YES})
+        _unread, unacknowledged, acknowledged, _idle = (
+            client.bus("b", "Subscribe", "(asa{sv})", [], options)[0]
+            for options in [{"values": YES}] * 3 + [{}]
+        )
+        for path in unacknowledged, acknowledged:
+            client.call(path, SUBSCRIPTION, "StartSignals", "(u)", 1)
+        client.call(acknowledged, SUBSCRIPTION, "Acknowledge", "(t)", 1)
+        self.assert_stalls(daemon, "readers", "replaying|live")
 
     def test_the_journal_sums_up_evictions(self):
         daemon = self.start_readers("--set=writer-idle-timeout-ms=2000", "--set=heartbeat-ms=500")
