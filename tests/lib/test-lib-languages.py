@@ -24,27 +24,31 @@ PROGRAMS = dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", PAG
 FOLDER = tempfile.TemporaryDirectory(prefix="headway-programs-")
 WIND = 'weather.wind {"knots": 17}'
 # Prints each change of the progress bar of a window.
-WATCH_THE_BAR = """
-import gi
-gi.require_version('Gtk', '4.0')
-from gi.repository import GLib, Gtk
-def watch():
-    bar = Gtk.Window.get_toplevels()[0].get_child()
-    assert bar.get_mapped()
-    for name in 'text', 'fraction':
-        bar.connect('notify::' + name, lambda *_: print(bar.get_text(), bar.get_fraction()))
-GLib.idle_add(watch, priority=GLib.PRIORITY_HIGH)
+WATCH_THE_BAR = r"""
+#include <gtk/gtk.h>
+static void print_bar (GtkProgressBar *bar)
+{
+  g_print ("%s %.1f\n", gtk_progress_bar_get_text (bar), gtk_progress_bar_get_fraction (bar));
+}
+static void watch (GtkWindow *window)
+{
+  GtkWidget *bar = gtk_window_get_child (window);
+  g_assert_true (gtk_widget_get_mapped (bar));
+  g_signal_connect (bar, "notify::text", G_CALLBACK (print_bar), NULL);
+  g_signal_connect (bar, "notify::fraction", G_CALLBACK (print_bar), NULL);
+}
+#define gtk_window_present(window) (gtk_window_present (window), watch (window))
 """
 
 
 @functools.cache
-def build(name):
+def build(name, prelude="", packages=""):
     """Returns the command that runs a program of the documents."""
     path = pathlib.Path(FOLDER.name, name)
     if path.suffix == ".vala" and not any(pathlib.Path(os.environ["LIBRARY_DIR"]).glob("*.vapi")):
         raise unittest.SkipTest("the Vala binding is missing")
-    path.write_text(PROGRAMS[name])
-    compilers = {".c": "cc -Wall -Werror $0 -o $0.out $(pkg-config --cflags --libs headway-1)",
+    path.write_text(prelude + PROGRAMS[name])
+    compilers = {".c": f"cc -Wall -Werror $0 -o $0.out $(pkg-config --cflags --libs headway-1 {packages})",
                  ".vala": "valac --quiet -X -w --vapidir $LIBRARY_DIR --pkg headway-1 $0 -o $0.out"}
     if path.suffix not in compilers:
         return {".py": [sys.executable, "-u", path], ".js": ["gjs", "-m", path]}[path.suffix]
@@ -162,14 +166,14 @@ class Programs(Case):
         self.interrupt(program)
         self.assertNotRegex("\n".join(program.err), "CRITICAL|Error|Headway-")
 
-    def test_window_py(self):
+    def test_window_c(self):
         def wait_until_shown(text):
             self.wait(lambda: window.out[-1:] == [text])
 
         self.open_screen()
         service = self.launch(*build("service.c"))
         self.wait(lambda: "done" in self.run_headway("get", "backup", status=None)[0])
-        window = self.launch(sys.executable, "-u", "-c", WATCH_THE_BAR + PROGRAMS["window.py"])
+        window = self.launch(*build("window.c", WATCH_THE_BAR, "gtk4 json-glib-1.0"))
         wait_until_shown("done 1.0")
         self.assertEqual(window.out, ["not running 1.0", "done 1.0"])
         for number in signal.SIGTERM, signal.SIGKILL:
@@ -182,7 +186,7 @@ class Programs(Case):
         self.wait(lambda: "copying 0.5" in window.out)
         self.assertNotRegex("\n".join(window.err + service.err), "CRITICAL|Error|Headway-")
 
-    test_service_c = None  # runs beside window.py
+    test_service_c = None  # runs beside window.c
 
 
 class ProgramsOnABus(Programs):
@@ -192,7 +196,7 @@ class ProgramsOnABus(Programs):
 
     # These publish first, so the bus makes no difference to them.
     test_worker_py = test_worker_js = test_worker_vala = test_history_py = test_asyncio_hello_py = test_steps_py = test_steps_vala = None
-    test_window_py = None
+    test_window_c = None
 
     def test_every_program_has_a_test(self):
         self.assertEqual([name for name in PROGRAMS if not hasattr(self, "test_" + name.replace(".", "_"))], [])
