@@ -297,8 +297,10 @@ check_words (const HwCliSyntax *syntax, char **words, GError **error)
       const char *end;
 
       if (!g_utf8_validate (words[i], -1, &end))
-        return hw_cli_refuse (error, _ ("argument %u is not valid UTF-8 at byte %s"), i + 1,
-                              HW_CLI_NUMBER ((guint64) (end - words[i])));
+        return hw_cli_refuse (error,
+                              _ ("argument %u is not valid UTF-8 at byte %s; convert it with "
+                                 "iconv, or encode it with base64"),
+                              i + 1, HW_CLI_NUMBER ((guint64) (end - words[i])));
     }
   return TRUE;
 }

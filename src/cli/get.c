@@ -16,6 +16,23 @@ check_options (HwCli *cli, gpointer format, GError **error)
   return hw_cli_printer_check_format (format, error);
 }
 
+static void
+explain_no_match (HwCli *cli, char **words)
+{
+  g_autoptr (GPtrArray) all =
+               words[1] != NULL
+                 ? headway_client_get_values (hw_cli_get_client (cli), words[0], NULL, NULL, NULL)
+                 : NULL;
+
+  if (all != NULL && all->len > 0)
+    hw_cli_say (ngettext ("%u retained value does not match; its topic is %s",
+                          "none of %u retained values matches; the newest topic is %s", all->len),
+                all->len, headway_event_get_topic (all->pdata[all->len - 1]));
+  else
+    hw_cli_say (_ (
+      "no retained values found; publish one with --retain, or read events with \"headway log\""));
+}
+
 int
 hw_cli_get (HwCli *cli, char **argv)
 {
@@ -46,7 +63,6 @@ hw_cli_get (HwCli *cli, char **argv)
   for (guint i = 0; i < values->len; i++)
     hw_cli_printer_append (text, values->pdata[i], &format);
   if (values->len == 0 && isatty (STDERR_FILENO))
-    hw_cli_say (_ (
-      "no retained values found; publish one with --retain, or read events with \"headway log\""));
+    explain_no_match (cli, words);
   return hw_cli_print (text->str, text->len);
 }

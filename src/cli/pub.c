@@ -250,8 +250,10 @@ say_repaired (guint n_repaired)
 {
   if (n_repaired > 0)
     hw_cli_say (g_dngettext (GETTEXT_PACKAGE,
-                             "%u byte was not valid UTF-8 and was replaced with U+FFFD",
-                             "%u bytes were not valid UTF-8 and were replaced with U+FFFD",
+                             "%u byte was not valid UTF-8 and was replaced with U+FFFD; convert "
+                             "text with iconv, and encode other data with base64",
+                             "%u bytes were not valid UTF-8 and were replaced with U+FFFD; convert "
+                             "text with iconv, and encode other data with base64",
                              n_repaired),
                 n_repaired);
 }

@@ -61,6 +61,8 @@ class Remedies(Case):
                 self.assertRegex(error, "iconv.*base64")
                 self.assertNotIn("--lines", error)
                 self.assertNotIn("--string", error)
+        self.assertIn("iconv", self.run_headway("pub", "b", "t", b"caf\xe9", status=2)[1])
+        self.assertIn("iconv", self.run_headway("pub", "b", "t", "--string", "-", stdin=b"\xe9")[1])
         self.assertIn("--string", self.run_headway("pub", "b", "t", stdin="café", status=2)[1])
 
     def test_invisible_characters_in_json(self) -> None:

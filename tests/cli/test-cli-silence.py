@@ -67,6 +67,17 @@ class Silence(Case):
         self.assertNotIn("match", self.at_terminal("log", "b", "a.old"))
         self.assertEqual(self.run_headway("log", "b", "a"), ("", ""))
 
+    def test_get_counts_the_values_that_do_not_match(self):
+        self.run_headway("pub", "b", "a.plain", "1")
+        self.assertIn("no retained values found", self.at_terminal("get", "b", "a"))
+        for topic in "a.old", "a.new":
+            self.run_headway("pub", "b", topic, "1", "--retain")
+        self.assertIn(
+            "none of 2 retained values matches; the newest topic is a.new",
+            self.at_terminal("get", "b", "a"),
+        )
+        self.assertEqual(self.run_headway("get", "b", "a"), ("", ""))
+
 
 class SilenceOverHttp(Silence):
     http = True
