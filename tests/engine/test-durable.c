@@ -200,6 +200,35 @@ test_disk_drops_what_is_being_read (void)
   events_clear (events);
 }
 
+/* The subscriber asks for the last four events after event 1, and event 3 goes during the search.
+ */
+static void
+test_disk_drops_what_is_being_searched (gconstpointer storage)
+{
+  g_auto (Fixture) f = { 0 };
+  g_autoptr (HwSubscription) subscription = NULL;
+  HwSubscribeOptions options;
+  HwDelivery first;
+  HwEvent *events[6];
+
+  set_up (&f, 2);
+  publish_six (&f, events);
+  f.log->options.storage = GPOINTER_TO_UINT (storage);
+  hw_subscribe_options_init (&options);
+  options.cursor = (HwCursor){ .is_set = TRUE, .last_event_id = 1 };
+  options.range = (HwRange){ .has_last = TRUE, .last = 4 };
+  subscription = test_subscribe (&f.t, &options);
+  assert_take (&f.t, subscription, 10, "");
+  f.log->first_id = 4;
+  test_store_answer_read (f.store, events + 3, 1);
+  while (hw_subscription_take (subscription, f.t.now, 1, G_MAXSIZE, G_MAXUINT64, &first) == 0)
+    test_store_answer_read (f.store, events + 3, 1);
+  g_assert_cmpstr (hw_event_get_type (first.event), ==, "gap");
+  g_assert_cmpuint (first.resume_id, ==, 3);
+  hw_event_unref (first.event);
+  events_clear (events);
+}
+
 /* Only its own place in the stream tells of damage. What is in front of it can be read again. */
 static void
 test_damage_on_the_disk (void)
@@ -284,6 +313,12 @@ main (int argc, char **argv)
   g_test_add_func ("/durable/stop/waits-for-the-store", test_stop_waits_for_the_store);
   g_test_add_func ("/durable/replay/reads-from-the-disk", test_replay_from_the_disk);
   g_test_add_func ("/durable/replay/is-overtaken-by-retention", test_disk_drops_what_is_being_read);
+  g_test_add_data_func ("/durable/search/is-overtaken-by-retention",
+                        GUINT_TO_POINTER (HW_STORAGE_DURABLE),
+                        test_disk_drops_what_is_being_searched);
+  g_test_add_data_func ("/durable/search/is-overtaken-in-a-cluster",
+                        GUINT_TO_POINTER (HW_STORAGE_CLUSTER),
+                        test_disk_drops_what_is_being_searched);
   g_test_add_func ("/durable/replay/goes-on-behind-damage", test_damage_on_the_disk);
   g_test_add_func ("/durable/replay/asks-again-for-a-piece-that-it-gave-up",
                    test_reader_gives_up_its_piece);

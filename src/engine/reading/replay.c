@@ -174,8 +174,7 @@ hw_replay_narrow (HwReplay *self, const HwSpan *span)
   self->skip_id = span->first_id;
   self->until = span->last_id;
   self->end_id = span->end_id;
-  if (self->reader->patterns != NULL &&
-      (self->log->first_id == 0 || self->log->options.storage == HW_STORAGE_DURABLE))
+  if (self->reader->patterns != NULL)
     is_covered = include_losses (self, span, until);
   if (!is_covered)
     return;
