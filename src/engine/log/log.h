@@ -216,6 +216,13 @@ hw_log_get_history_start (const HwLog *self)
   return self->first_id > 0 ? self->first_id : hw_log_get_ring_start (self);
 }
 
+/* Returns: the first id of the history, or the next id if it is empty. */
+static inline guint64
+hw_log_get_start (const HwLog *self)
+{
+  return MIN (hw_log_get_history_start (self), self->last_id + 1);
+}
+
 /* Returns: the position to tell a reader that has come as far as @id. A bus that is only awaited
  * can get another origin while its reader reconnects, so the origin is told as 0. */
 static inline guint64

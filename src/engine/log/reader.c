@@ -106,13 +106,6 @@ hold (HwLogReader *self, GPtrArray *piece, HwIdRange covered)
 
 /* --- Reading --------------------------------------------------------------------------------- */
 
-/* Returns: the first id of the history, or the next id if it is empty. */
-static guint64
-get_start (const HwLogReader *self)
-{
-  return MIN (hw_log_get_history_start (self->log), self->log->last_id + 1);
-}
-
 void
 hw_log_reader_init (HwLogReader *self,
                     HwLog *log,
@@ -217,7 +210,7 @@ is_expired (const HwLogReader *self, const HwEvent *event)
 guint64
 hw_log_reader_skip_losses (const HwLogReader *self, guint64 id)
 {
-  guint64 first_id = get_start (self);
+  guint64 first_id = hw_log_get_start (self->log);
 
   if (id < first_id && hw_log_reader_reads_reserve (self))
     first_id = MIN (first_id, hw_losses_get_floor (self->log->losses, self->patterns) + 1);
@@ -239,10 +232,11 @@ hw_log_reader_skip_hole (const HwLogReader *self, guint64 id)
 {
   const HwEvent *event;
 
-  if (!hw_log_reader_reads_reserve (self) || id >= get_start (self))
+  if (!hw_log_reader_reads_reserve (self) || id >= hw_log_get_start (self->log))
     return id;
   event = hw_reserve_next (self->log->reserve, id);
-  return event != NULL ? MIN (event->id, get_start (self)) : get_start (self);
+  return event != NULL ? MIN (event->id, hw_log_get_start (self->log))
+                       : hw_log_get_start (self->log);
 }
 
 gboolean
@@ -251,7 +245,7 @@ hw_log_reader_is_stale (const HwLogReader *self, const HwEvent *event)
   const HwLog *log = self->log;
   const HwEvent *value;
 
-  if (!hw_event_is_retained (event) || event->id >= get_start (self))
+  if (!hw_event_is_retained (event) || event->id >= hw_log_get_start (self->log))
     return FALSE;
   value = hw_values_get (log->values, hw_event_get_topic (event));
   if (value != NULL ? value->id == event->id : hw_value_is_removal (event))
@@ -260,8 +254,8 @@ hw_log_reader_is_stale (const HwLogReader *self, const HwEvent *event)
   if (!hw_log_reader_reads_reserve (self))
     return self->patterns == NULL;
   /* The reader gets the present value too. */
-  if (value != NULL &&
-      (value->id >= get_start (self) || hw_reserve_lookup (log->reserve, value->id) != NULL))
+  if (value != NULL && (value->id >= hw_log_get_start (self->log) ||
+                        hw_reserve_lookup (log->reserve, value->id) != NULL))
     return FALSE;
   return hw_losses_get_floor (log->losses, (const char *[]){ hw_event_get_topic (event), NULL }) >
          event->id;
@@ -325,7 +319,7 @@ skip_in_reserve (HwLogReader *self, GBytes *keys, guint64 id, guint *looks)
   guint64 whole_id = hw_log_reader_skip_losses (self, id);
   guint64 next_id = hw_reserve_skip (self->log->reserve, keys, id, looks);
 
-  return MIN (next_id, whole_id > id ? whole_id : get_start (self));
+  return MIN (next_id, whole_id > id ? whole_id : hw_log_get_start (self->log));
 }
 
 gboolean
@@ -338,7 +332,8 @@ hw_log_reader_skip (HwLogReader *self, GBytes *keys, guint64 *id, guint64 until_
   until_id = MIN (until_id, self->log->last_id - 1);
   if (keys == NULL || *id > until_id)
     return FALSE;
-  if (*id < get_start (self) && self->log->reserve != NULL && hw_log_reader_reads_reserve (self))
+  if (*id < hw_log_get_start (self->log) && self->log->reserve != NULL &&
+      hw_log_reader_reads_reserve (self))
     next_id = skip_in_reserve (self, keys, *id, looks);
   else if (first_id == 0 || *id < MAX (first_id, self->first_id))
     return FALSE;

@@ -118,7 +118,7 @@ is_reserved (guint64 id, guint64 n_waiting, gconstpointer user_data)
 {
   const HwSubscription *subscription = user_data;
   const HwLog *log = subscription->log;
-  guint64 n_events = log->last_id + 1 - MIN (hw_log_get_history_start (log), log->last_id + 1);
+  guint64 n_events = log->last_id + 1 - hw_log_get_start (log);
 
   return subscription->reader.accepts_holes && hw_reserve_lookup (log->reserve, id) != NULL &&
          n_waiting <= n_events + hw_reserve_get_stats (log->reserve).length;
