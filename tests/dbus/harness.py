@@ -70,10 +70,10 @@ class Pending:
         return self.value
 
 
-def wait_until(condition):
+def wait_until(condition, more_seconds=0):
     """Iterates until @condition, which may itself ask the server: it is looked at again at least every 5 ms."""
     context = GLib.MainContext.default()
-    deadline = time.monotonic() + DEADLINE
+    deadline = time.monotonic() + DEADLINE + more_seconds
     tick = GLib.timeout_source_new(5)
     tick.set_callback(lambda *_: True)
     tick.attach(context)

@@ -218,7 +218,8 @@ def check_flood(own, name, call, times):
     grown = memory(own.daemon, 'VmRSS') - daemon_before
     assert grown < 48 * MIB, grown
     dead.leave()
-    wait_until(lambda: client.test('PeerCount')[0] == 2)
+    # Its departure comes after the calls in its backlog, which take up to 3 ms each on an idle machine.
+    wait_until(lambda: client.test('PeerCount')[0] == 2, more_seconds=0.03 * times)
     bus.call('Close')
     client.leave()
     other.leave()
