@@ -36,7 +36,8 @@ struct _HwDBusSignals
   Sent *sent;                   /* owned, nullable: by sequence modulo the window */
   guint64 sequence;             /* of the last that was sent */
   guint64 acknowledged;
-  gsize bytes; /* unacknowledged */
+  gint64 unacknowledged_us; /* when the last signal was sent, if none was ever acknowledged */
+  gsize bytes;              /* unacknowledged */
   HwDBusWaiter waiter;
   guint turn; /* source: takes in the next turn of the loop */
   HwDBusSignalsDone done;
@@ -155,6 +156,8 @@ send (HwDBusSignals *self, HwEvent *event, guint64 resume_id)
     clear_body (self->last);
 
   hw_dbus_account_send (&self->peer->account, body_size + HW_DBUS_CALL_BYTES);
+  if (self->acknowledged == 0)
+    self->unacknowledged_us = g_get_monotonic_time ();
   self->bytes += hw_event_get_size (event);
   self->sent[sequence % self->window] =
     (Sent){ hw_event_get_size (event), self->peer->account.sent };
@@ -271,9 +274,9 @@ hw_dbus_signals_is_on (HwDBusSignals *self)
 }
 
 gboolean
-hw_dbus_signals_is_unacknowledged (HwDBusSignals *self)
+hw_dbus_signals_is_unacknowledged (HwDBusSignals *self, gint64 since_us)
 {
-  return self->sequence > 0 && self->acknowledged == 0;
+  return self->sequence > 0 && self->acknowledged == 0 && self->unacknowledged_us <= since_us;
 }
 
 gboolean

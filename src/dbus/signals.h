@@ -41,8 +41,8 @@ HwDBusSignals *hw_dbus_signals_new (HwDBusConnection *connection,
 void hw_dbus_signals_free (HwDBusSignals *self);
 
 gboolean hw_dbus_signals_is_on (HwDBusSignals *self);
-/* Whether signals were sent, and the reader has never acknowledged one. */
-gboolean hw_dbus_signals_is_unacknowledged (HwDBusSignals *self);
+/* Whether signals were sent, none after @since_us, and the reader has never acknowledged one. */
+gboolean hw_dbus_signals_is_unacknowledged (HwDBusSignals *self, gint64 since_us);
 /* Precondition: signals are off. @window: 1 … 1024, else HW_ERROR_INVALID_OPTION.
  * Sends from the next turn of the loop on. */
 gboolean hw_dbus_signals_start (HwDBusSignals *self, guint window, GError **error);

@@ -33,7 +33,8 @@ typedef struct
   guint64 told_dropped;         /* events that DrainLagged() has told as lost */
   guint64 seen_delivered;       /* events that its reader had at the last progress */
   gint64 progress_us;           /* when its reader was last seen to take something */
-  gboolean was_read;            /* by a call or with signals */
+  gint64 created_us;
+  gboolean was_read; /* by a call or with signals */
   gboolean is_retired;
 } Reading;
 
@@ -185,15 +186,17 @@ sink_wake (HwSink *sink)
   watch_end (self);
 }
 
+/* A burst can overflow the queue of a correct reader before that has had time for its next call. */
 static HwStall
 sink_get_stall (HwSink *sink)
 {
   Reading *self = HW_DBUS_OWNER (sink, Reading, sink);
+  gint64 since_us = g_get_monotonic_time () - G_TIME_SPAN_SECOND;
 
-  if (!self->was_read)
+  if (!self->was_read && self->created_us <= since_us)
     return HW_STALL_NEVER_READ;
-  return hw_dbus_signals_is_unacknowledged (self->signals) ? HW_STALL_NOT_ACKNOWLEDGED
-                                                           : HW_STALL_NONE;
+  return hw_dbus_signals_is_unacknowledged (self->signals, since_us) ? HW_STALL_NOT_ACKNOWLEDGED
+                                                                     : HW_STALL_NONE;
 }
 
 static const HwSinkClass sink_class = { sink_put, sink_wake, sink_get_stall };
@@ -682,6 +685,7 @@ hw_dbus_subscribe (HwDBusCall *call, HwBus *bus, HwGateTable *gates)
 
   self->owner = hw_dbus_peer_ref (call->peer);
   self->sink.klass = &sink_class;
+  self->created_us = g_get_monotonic_time ();
   if (hw_dbus_charge_take (&self->charge, self->owner, HW_DBUS_CHARGE_SUBSCRIPTION, 0,
                            on_owner_left, &error))
     subscription = subscribe (call, bus, gates, &request, &error);
