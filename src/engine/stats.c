@@ -90,6 +90,7 @@ struct _HwStats
   GString *awaited;         /* owned: the rows of this round */
   GPtrArray *waiters;       /* owned: the first program of each; (nullable), only compared */
   guint n_unlisted;         /* awaited buses without a row */
+  guint n_unlisted_subscribers;
 };
 
 /* --- Counting ------------------------------------------------------------------------------- */
@@ -381,7 +382,7 @@ judge_reader (const HwStats *self, Reader *reader, guint64 n_events)
   if (reader->is_behind)
     reader->state = loses ? "loses" : "slow";
   else if (!reader->is_catching_up)
-    reader->stall = HW_STALL_NONE; /* it may be about to take that step */
+    reader->stall = HW_STALL_NONE; /* nothing waits for it */
 }
 
 static int
@@ -596,6 +597,7 @@ hw_stats_note_awaited (HwStats *self, HwBus *bus)
       json->len >= LIST_BYTES || hw_token_is_like_one (name))
     {
       self->n_unlisted++;
+      self->n_unlisted_subscribers += bus->n_subscribers;
       return;
     }
   g_ptr_array_add (self->waiters, (gpointer) first);
@@ -616,11 +618,12 @@ add_awaited (HwStats *self, GString *json)
   open_list (json, "awaited");
   g_string_append (json, self->awaited->str);
   if (self->n_unlisted > 0)
-    g_string_append_printf (json, "{\"more\":%u}", self->n_unlisted);
+    g_string_append_printf (json, "{\"more\":%u,\"subscribers\":%u}", self->n_unlisted,
+                            self->n_unlisted_subscribers);
   close_with (json, "],");
   g_string_truncate (self->awaited, 0);
   g_ptr_array_set_size (self->waiters, 0);
-  self->n_unlisted = 0;
+  self->n_unlisted = self->n_unlisted_subscribers = 0;
 }
 
 /* --- Rounds --------------------------------------------------------------------------------- */

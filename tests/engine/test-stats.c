@@ -402,8 +402,8 @@ test_awaited (Fixture *f, gconstpointer data)
   await_bus (f, "hw_0123456789012345678901234567890123456789", "a");
   pass_ms (f, 1000);
   assert_has (f, "totals {'buses':1,");
-  assert_has (f,
-              "'awaited':[{'name':'nwes','subscribers':5,'principals':['a','b','c']},{'more':1}]}");
+  assert_has (f, "'awaited':[{'name':'nwes','subscribers':5,'principals':['a','b','c']},{'more':1,'"
+                 "subscribers':1}]}");
   g_assert_null (strstr (f->round->str, "stats.nwes"));
   for (guint i = 0; i < f->readers->len; i++)
     hw_subscription_abort (f->readers->pdata[i]);
@@ -423,7 +423,8 @@ test_many_awaited (Fixture *f, gconstpointer data)
     }
   pass_ms (f, 1000);
   assert_has (f, "{'name':'b009','subscribers':1,'principals':['a']},{'name':'b023',");
-  assert_has (f, "{'name':'b112','subscribers':1,'principals':['j']},{'more':14}]}");
+  assert_has (f,
+              "{'name':'b112','subscribers':1,'principals':['j']},{'more':14,'subscribers':14}]}");
 }
 
 static void
