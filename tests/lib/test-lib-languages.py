@@ -184,6 +184,9 @@ class Programs(Case):
         wait_until_shown("not running 0.0")
         self.launch(*build("service.c"))
         self.wait(lambda: "copying 0.5" in window.out)
+        wait_until_shown("done 1.0")
+        self.run_headway("close", "backup")
+        wait_until_shown("the bus was closed 1.0")
         self.assertNotRegex("\n".join(window.err + service.err), "CRITICAL|Error|Headway-")
 
     test_service_c = None  # runs beside window.c
