@@ -73,7 +73,10 @@ submit (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwIn
   hw_bus_use (bus, now);
   batch->account = hw_caller_get_account (caller);
   if (G_UNLIKELY (batch->restores))
-    batch->is_wanted = hw_timed_is_restore_wanted;
+    {
+      batch->is_wanted = hw_timed_is_restore_wanted;
+      hw_batch_get_principal (batch)->restored_us = now.monotonic_us;
+    }
   if (batch->key != NULL && !claim_key (self, caller, bus, batch, now, &error))
     {
       if (error != NULL)

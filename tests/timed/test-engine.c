@@ -210,7 +210,7 @@ add_stored_value (TestMachine *m, HwBatch *batch)
 static void
 test_values_wait_while_their_principal_restores_others (void)
 {
-  static const char *const topics[] = { "a", "b", "c", "d", "e", "f", "g", "h", "gone" };
+  static const char *const topics[] = { "a", "b", "c", "d", "e", "f", "g", "h", "new", "gone" };
   g_auto (TestMachine) m = { 0 };
   HwPresence *presence;
 
@@ -221,16 +221,20 @@ test_values_wait_while_their_principal_restores_others (void)
     add_stored_value (&m, new_value (&m, topics[i], 0, presence));
   add_stored_value (&m, new_value_of (&m, "q", "other", 0, presence));
 
-  for (guint i = 0; i + 1 < G_N_ELEMENTS (topics); i++)
+  for (guint i = 0; i + 2 < G_N_ELEMENTS (topics); i++)
     {
+      HwBatch *batch;
+
       pass (&m, 1000);
       g_assert_nonnull (hw_values_get (m.bus->log->values, topics[i]));
-      publish (&m, new_value (&m, topics[i], 0, presence));
+      batch = new_value (&m, topics[i], 0, presence);
+      batch->restores = TRUE;
+      publish (&m, batch);
     }
   g_assert_null (hw_values_get (m.bus->log->values, "other"));
-  /* A value that waits no more does not prolong the wait of the others. */
+  /* A new process of that principal does not prolong the wait. */
   pass (&m, 1000);
-  publish (&m, new_value (&m, "a", 0, presence));
+  publish (&m, new_value (&m, "new", 0, presence));
   g_assert_nonnull (hw_values_get (m.bus->log->values, "gone"));
   pass (&m, 1000);
   g_assert_null (hw_values_get (m.bus->log->values, "gone"));

@@ -16,7 +16,7 @@ principal_new (HwPrincipalTable *table, const char *name, HwPrincipalClass class
   self->ref_count = 1;
   self->class = class;
   self->table = table;
-  self->restoring_until_us = 0;
+  self->restored_us = G_MININT64;
   memcpy (self->name, name, size);
   return self;
 }

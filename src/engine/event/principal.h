@@ -27,9 +27,9 @@ struct _HwPrincipal
 {
   guint ref_count;
   HwPrincipalClass class;
-  HwPrincipalTable *table;   /* weak: NULL once the table is gone */
-  gint64 restoring_until_us; /* monotonic; expiry.c sets it */
-  char name[];               /* "" for the system principal */
+  HwPrincipalTable *table; /* weak: NULL once the table is gone */
+  gint64 restored_us;      /* monotonic: its last publish with `restore`; engine.c sets it */
+  char name[];             /* "" for the system principal */
 };
 
 /* The table holds its principals weakly, so a principal without references leaves it. */

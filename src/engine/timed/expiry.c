@@ -119,7 +119,7 @@ await_publisher (gpointer owner, HwInstant now)
   Expiry *self = owner;
 
   if (now.monotonic_us >=
-      MAX (*self->expiries->reconnect_until_us, self->value->principal->restoring_until_us))
+      MAX (*self->expiries->reconnect_until_us, self->value->principal->restored_us + RESTORING_US))
     on_disconnected (self);
   else if (now.real_us >= get_ttl_end_us (self->value))
     on_due (self, now);
@@ -131,10 +131,8 @@ await_publisher (gpointer owner, HwInstant now)
 void
 hw_expiries_update (HwExpiries *self, HwEvent *event, HwPresence *presence)
 {
-  Expiry *expiry = g_hash_table_lookup (self->topics, hw_event_get_topic (event));
+  Expiry *expiry;
 
-  if (expiry != NULL && expiry->task.run == await_publisher && presence != NULL)
-    event->principal->restoring_until_us = self->bus->tasks->now.monotonic_us + RESTORING_US;
   g_hash_table_remove (self->topics, hw_event_get_topic (event));
   if (!hw_event_expires (event) || hw_value_is_removal (event))
     return;
