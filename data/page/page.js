@@ -133,6 +133,7 @@ export const GERMAN = {
   'principals affected: %': 'betroffene Prinzipale: %',
   'live page': 'Live-Seite',
   'all topics': 'alle Themen',
+  'topics: %': 'Themen: %',
   'flooding': 'flutet',
   'rate-limited': 'gedrosselt',
   'replaying': 'holt auf',
@@ -678,7 +679,7 @@ function showParties({bus, principals, readers, departed, handlers}) {
     key: keyOf(bus, row),
     name: nameOf(row),
     detail: join(describeLoss(row) || join(row.lag && t('% behind', row.lag), WAYS[row.way] ?? row.way),
-      row.patterns?.join(' ')),
+      row.patterns && t('topics: %', row.patterns.join(' '))),
     state: stateOfReader(row),
     choose: row.more ? null : () => filterByReader(row),
   })

@@ -228,7 +228,7 @@ class BoardTest(PageCase):
         self.page.wait_text('#slow', r'prog:indexer.py\s+on desktop · [\d,]+ behind')
         self.page.wait_text('#lost', r'prog:wallboard.py\s+on desktop · [\d,]+ lost at \d\d:\d\d: the subscriber fell too far behind')
         self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · hung')
-        self.page.wait_text('#readers', r'too far behind · download\.\*')
+        self.page.wait_text('#readers', r'too far behind · topics: download\.\*')
         if 'HEADWAY_SCREENSHOTS' in os.environ:
             self.take_pictures()
         # axe-core needs rows that hold still.
