@@ -65,6 +65,12 @@ hw_advice_warn_handler_ended (HwLink *link, const char *bus, const GError *error
 }
 
 void
+hw_advice_warn_subscription_ended (HwLink *link, const char *bus, const GError *error)
+{
+  advise (link, _ ("the subscription to bus \"%s\" gets no events: %s"), bus, error->message);
+}
+
+void
 hw_advice_check_schedule (HwCall *call, const HwScheduleAnswer *answer)
 {
   HwLink *link = hw_pump_get_link (call->pump);

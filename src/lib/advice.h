@@ -22,6 +22,7 @@ void hw_advice_warn_in_memory (HwLink *link, const char *bus);
 void hw_advice_warn_skipped (HwLink *link, const char *bus);
 /* For a program that does not listen to the signal `closed`. */
 void hw_advice_warn_handler_ended (HwLink *link, const char *bus, const GError *error);
+void hw_advice_warn_subscription_ended (HwLink *link, const char *bus, const GError *error);
 /* @conflict: (nullable): from the description of the bus of @call, which has just been created. */
 void hw_advice_check_new_bus (HwCall *call, const char *conflict);
 /* @description: of the bus of a worker. */

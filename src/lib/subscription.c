@@ -5,6 +5,7 @@
 
 #include "lib/subscription.h"
 
+#include "lib/advice.h"
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/feed.h"
@@ -761,6 +762,9 @@ finish (HeadwaySubscription *self, GError *error)
   release (self);
   if (self->way == WAY_BLOCKING)
     return;
+  if (error != NULL && self->way == WAY_SIGNALS &&
+      !g_signal_has_handler_pending (self, signals[SIGNAL_CLOSED], 0, TRUE))
+    hw_advice_warn_subscription_ended (hw_link_of (self->client), self->options.bus, error);
   g_object_notify (G_OBJECT (held), "state");
   g_signal_emit (self, signals[SIGNAL_CLOSED], 0, error);
   complete_task (self);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "lib/advice.h"
 #include "lib/client.h"
 #include "lib/properties.h"
 #include "lib/subscription.h"
@@ -386,6 +387,8 @@ on_closed (HeadwayTopicList *self, const GError *error)
   while (self->changed.length > 0)
     notify_oldest (self);
   g_source_destroy (self->show_source);
+  if (error != NULL && !g_signal_has_handler_pending (self, signals[SIGNAL_CLOSED], 0, TRUE))
+    hw_advice_warn_subscription_ended (hw_link_of (self->client), self->bus, error);
   g_signal_emit (self, signals[SIGNAL_CLOSED], 0, error);
 }
 

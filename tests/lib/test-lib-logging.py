@@ -143,6 +143,25 @@ class Handlers(Case):
         self.assertRegex("\n".join(program.out), r'\Abus "b" is in memory.*\Z')
         self.assertRegex("\n".join(program.err), 'bus "log" is in memory')
 
+    def test_a_refusal_that_nobody_listens_for_is_logged(self):
+        program = self.with_logging(
+            """
+            loop = GLib.MainLoop()
+            def forward(): GLib.idle_add(loop.quit)
+            heard = Headway.Subscription.new(client, 'heard', ['a..b'])
+            heard.connect('closed', lambda *_: loop.quit())
+            heard.start()
+            loop.run()
+            Headway.Subscription.new(client, 'plain', ['a..b']).start()
+            loop.run()
+            topics = Headway.TopicList.new(client, 'listed', ['a..b'])
+            loop.run()"""
+        )
+        self.assertRegex(
+            "\n".join(filter(None, self.output(program))),
+            r'\Athe subscription to bus "plain" gets no events: .*pattern.*\n.*"listed".*\Z',
+        )
+
     def test_advice_is_logged_before_its_call_returns(self):
         self.run_headway("create", "b")
         program = self.with_logging(
