@@ -76,7 +76,8 @@ explain_no_match (HwCli *cli, const HwCliReadOptions *options)
                              options->words[0], "position", options->after, "last",
                              (guint64) COUNTED_MAX, "since", options->since_us, "until",
                              options->until_us, "follow", FALSE, NULL);
-  g_autofree char *topic = NULL;
+  g_autoptr (HeadwayEvent) newest = NULL;
+  const char *topic;
   HeadwayEvent *event;
   guint n = 0;
 
@@ -84,18 +85,22 @@ explain_no_match (HwCli *cli, const HwCliReadOptions *options)
     {
       if (headway_event_get_id (event) > 0 && headway_event_get_topic (event) != NULL)
         {
-          g_free (topic);
-          topic = g_strdup (headway_event_get_topic (event));
+          g_set_object (&newest, event);
           n++;
         }
       g_object_unref (event);
     }
+  if (newest == NULL)
+    return;
+  topic = headway_event_get_topic (newest);
   if (n >= COUNTED_MAX)
     hw_cli_say (_ ("none of %u or more events matches; the newest topic is %s"), n, topic);
-  else if (n > 0)
+  else
     hw_cli_say (ngettext ("%u event does not match; its topic is %s",
                           "none of %u events matches; the newest topic is %s", n),
                 n, topic);
+  if (options->types != NULL && options->types[0] != NULL)
+    hw_cli_say (_ ("its type is %s"), headway_event_get_event_type (newest));
 }
 
 static int

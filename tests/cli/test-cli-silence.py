@@ -63,6 +63,7 @@ class Silence(Case):
                 f"none of {count} events matches; the newest topic is a.new",
                 self.at_terminal("log", "b", "a", *options),
             )
+        self.assertIn("\nheadway: its type is message", self.at_terminal("log", "b", "--type=x"))
         self.assertEqual(self.at_terminal("log", "b", "a.*", "--after=3"), "")
         self.assertNotIn("match", self.at_terminal("log", "b", "a.old"))
         self.assertEqual(self.run_headway("log", "b", "a"), ("", ""))
