@@ -58,7 +58,8 @@ class Restart(Case):
         for bus in BUSES:
             for topic in "dbus", "http":
                 wait_until(lambda: len(self.history(bus, topic)) > 1, "the restored value")
-                self.assertEqual(self.history(bus, topic), ["running"] * 2, (bus, topic))
+                # The bus name changes its owner twice, and each change can cause a restore.
+                self.assertEqual(set(self.history(bus, topic)), {"running"}, (bus, topic))
 
     def leave_value(self, *options: str) -> None:
         service = self.serve("durable", "t", *options)
