@@ -736,7 +736,6 @@ class MoveTest(JobsCase):
     def test_all_jobs_move_in_and_none_moves_out(self):
         a, b = self.machine("a"), self.machine("b")
         for storage in "durable", "memory":
-            self.sql("SET client_min_messages = warning; DROP SCHEMA IF EXISTS headway CASCADE")
             running = self.fill(a, storage)
             a.shell("headway set jobs --storage=cluster")
             a.stop()
@@ -749,8 +748,13 @@ class MoveTest(JobsCase):
             wait_until(lambda: b.ask("GET")[0] == 404, "the end of the bus on the other machine")
             for machine in a, b:
                 machine.stop()
-                machine.start()
+            a.start()
             self.assertEqual(a.shell("headway group list jobs --json; headway close jobs"), "[]\n")
+            # A machine that is connected would get errors for the missing schema.
+            a.stop()
+            self.sql("SET client_min_messages = warning; DROP SCHEMA headway CASCADE")
+            for machine in a, b:
+                machine.start()
 
     def test_a_move_gives_no_permission(self):
         a = self.machine("a")
@@ -877,6 +881,8 @@ class BoundsTest(JobsCase):
                         )
                     )
                 )
+                # Autovacuum comes once a minute, so the size would follow the speed of the machine.
+                self.sql("VACUUM")
         self.assertEqual(
             self.sql(
                 "SELECT count(*) FROM headway.mail UNION ALL SELECT count(*) FROM headway.inbox"
@@ -887,7 +893,7 @@ class BoundsTest(JobsCase):
         self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 4.5 * MIB)
         if IS_LONG:
             diagnose(f"MiB of all tables, with dead tuples: {[size // MIB for size in sizes]}")
-            self.assertLess(sizes[-1], 1.5 * sizes[len(sizes) // 2])
+            self.assertLess(sizes[-1], 1.5 * max(sizes[: len(sizes) // 2]))
 
     def count_blocks(self):
         rows = self.sql(
