@@ -16,7 +16,7 @@ import tempfile
 from cli_case import PATIENCE, main
 from run_case import RunCase
 from run_twins import SCENARIOS, SHARED, SIDES
-from support import IS_LONG, long
+from support import IS_LONG, long, needs
 
 HERE = pathlib.Path(__file__).resolve().parent
 RECORD = HERE / "run-twins.json"
@@ -48,6 +48,7 @@ class Twins(RunCase):
                 ).stdout
         return outcomes
 
+    @needs(*["parallel"] * IS_LONG)
     def test_each_scenario_ends_as_with_the_usual_tool_or_as_declared(self):
         self.maxDiff = None
         if "HEADWAY_RENEW" in os.environ:

@@ -106,7 +106,9 @@ class Frame:
     def __init__(self, page, origin, markup, **options):
         self.page = page
         self.taken = []
-        document = f'{markup}<script type="module" src="{origin}/sse/page.mjs"></script>'
+        script = f'<script type="module" src="{origin}/sse/page.mjs"></script>'
+        # Laying out a large text with emoji would keep the browser busy for half a minute.
+        document = f"<body hidden>{markup}{script}"
         self.index = page.run(
             f"""{{ const frame = document.createElement('iframe');
             frame.dataset.options = {json.dumps(json.dumps(options))};

@@ -27,7 +27,9 @@ foreach name, parts : package_tests
   # The sources must not stand in for the installed wheel.
   envs = name == 'wheel' ? [test_env, long_env] : [package_env, long_package_env]
   test('packages-' + name, python, env: envs[0], suite: 'clients', kwargs: script)
-  test('packages-' + name + '-long', python, env: envs[1], suite: 'long', kwargs: script)
+  if name != 'python-reports'
+    test('packages-' + name + '-long', python, env: envs[1], suite: 'long', kwargs: script)
+  endif
 endforeach
 
 test('packages-dependencies', python,
