@@ -893,7 +893,7 @@ class BoundsTest(JobsCase):
         self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 4.5 * MIB)
         if IS_LONG:
             diagnose(f"MiB of all tables, with dead tuples: {[size // MIB for size in sizes]}")
-            self.assertLess(sizes[-1], 1.5 * max(sizes[: len(sizes) // 2]))
+            self.assertLess(max(sizes), 1.5 * max(sizes[: len(sizes) // 2]))
 
     def count_blocks(self):
         rows = self.sql(
