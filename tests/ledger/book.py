@@ -8,6 +8,7 @@ import collections
 import time
 
 RING_SIZE = 32
+BATCH_MAX = 4096  # events in one request
 KEEP_BYTES = 1 << 20
 
 Entry = collections.namedtuple("Entry", "topic principal retain data", defaults=(False, 1))
@@ -76,7 +77,9 @@ class Bus:
 
     def flood(self):
         some = [Entry("in.flood", "ann"), Entry("out.flood", "ann"), Entry("out.flood", "bob")]
-        self.publish(*some * (self.ring_size // len(some) + 1))
+        entries = some * (self.ring_size // len(some) + 1)
+        for start in range(0, len(entries), BATCH_MAX):
+            self.publish(*entries[start : start + BATCH_MAX])
 
     def overflow(self):
         """Makes the bus drop all its present events, whatever its storage."""
