@@ -85,9 +85,11 @@ class ImageTest(unittest.TestCase):
         self.assertEqual(
             self.shell("podman exec headway headway work exports g --until-empty -- cat"), "7"
         )
+        # headwayd would create a removed socket again.
         self.shell(
-            "podman exec headway rm /run/headway/http.sock; ! podman healthcheck run headway"
+            "podman exec --workdir=/run/headway headway sh -ec 'touch file; mv file http.sock'"
         )
+        self.shell("! podman healthcheck run headway")
 
 
 if __name__ == "__main__":
