@@ -9,7 +9,7 @@
  * has refused it. */
 #define RETRY_US 200000
 
-/* A publisher restores its values one by one, and the others wait this long for the next. */
+/* Values are restored one at a time. This is the longest pause that keeps the others waiting. */
 #define RESTORING_US (2 * G_TIME_SPAN_SECOND)
 
 struct _HwExpiries
