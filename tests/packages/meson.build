@@ -5,12 +5,15 @@ if has_bindings
   scenario_clients += 'libheadway'
 endif
 
+late_thread = shared_module('late-thread', 'late-thread.c', dependencies: cc.find_library('dl'))
+package_env.set('HEADWAY_LATE_THREAD', late_thread.full_path())
+
 # name: arguments, what it runs besides headwayd
 package_tests = {
   'listen-queue': [files('test-listen-queue.py'), [headway_exe, http_module]],
   'npm': [files('test-node.py'), []],
   'python': [files('test-python.py'), []],
-  'python-publisher': [files('test-python-publisher.py'), []],
+  'python-publisher': [files('test-python-publisher.py'), late_thread],
   'python-reports': [files('test-python-reports.py'), []],
   'python-streams': [files('test-python-streams.py'), []],
   'wheel': [files('test-wheel.py'), []],

@@ -2,6 +2,7 @@
 """publisher() of the Python package."""
 import asyncio
 import json
+import os
 import queue
 import signal
 import sys
@@ -541,6 +542,27 @@ class Programs(flavors.Case):
         program = self.launch([sys.executable, "-c", textwrap.dedent(script)])
         self.assertEqual((program.wait_exit(), program.err), (0, []))
         self.assertEqual(len(self.direct.history(self.bus)), 1)
+
+    def test_no_thread_is_still_starting_at_the_exit(self):
+        """That would crash Python before 3.11.6: first the sender, and then its report."""
+        for ending in "pass", "while not publisher._outbox.is_idle(): time.sleep(0.005)":
+            script = f"""
+                import atexit, time
+                @atexit.register
+                def send():
+                    publisher.send("*")
+                    {ending}
+                    time.sleep(0.02)
+                import headway
+                headway._exit.EXIT_SECONDS = 0
+                publisher = headway.Client().publisher({self.bus!r})"""
+            program = self.launch(
+                [sys.executable, "-c", textwrap.dedent(script)],
+                LD_PRELOAD=os.environ["HEADWAY_LATE_THREAD"],
+            )
+            with self.subTest(ending):
+                self.assertEqual(program.wait_exit(), 0, program.err)
+                self.assertIn(f'for bus "{self.bus}"', "".join(program.err))
 
     def test_a_child_process_sends_only_its_own_events(self):
         self.proxy.spoil("parent", (503, {}, ""))

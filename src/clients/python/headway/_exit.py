@@ -10,6 +10,7 @@ import time
 from typing import Callable
 
 from ._reports import DEPTH_MAX, at_depth
+from ._threads import await_starts, is_exiting_thread, note_exit
 
 EXIT_SECONDS = 2
 
@@ -33,7 +34,6 @@ class ExitHook:
         self.finish = finish
         self.has_begun = self.covers_children = False
         self.deadline = 0.0  # of the repetitions; after Ctrl-C, they do not wait
-        self.thread_id: int | None = None  # of the thread that has run the hook
         atexit.register(self._run)
         os.register_at_fork(after_in_child=self._cover_children)
         self._cover_children()
@@ -45,7 +45,7 @@ class ExitHook:
                 self.finish(deadline)
                 self.deadline = max(deadline, time.monotonic() + EXIT_SECONDS / 4)
         finally:
-            self.thread_id = threading.get_ident()
+            note_exit()
             self.repeat_if_past()
 
     def repeat_if_past(self) -> None:
@@ -53,9 +53,10 @@ class ExitHook:
 
         The caller may be a log handler, so the warnings go to standard error.
         """
-        if self.thread_id is not None and self.thread_id == threading.get_ident():
+        if is_exiting_thread():
             with at_depth(DEPTH_MAX):
                 self.finish(self.deadline)
+            await_starts()
 
     def _cover_children(self) -> None:
         """A child of multiprocessing ends with os._exit(), and runs only its own finalizers."""

@@ -21,7 +21,7 @@ from ._endpoint import Endpoint
 from ._group import EXTEND_MAX, Group
 from ._pool import connect
 from ._protocol import Request
-from ._reports import start_thread
+from ._threads import start_thread
 from ._types import Error, Json, decode, encode, warn_once
 
 # The signals that stop a worker often go to all its processes, and its running tasks still need

@@ -13,7 +13,8 @@ import time
 import weakref
 from typing import Callable, Iterator
 
-from ._reports import DEPTH_MAX, at_depth, depth, start_thread
+from ._reports import DEPTH_MAX, at_depth, depth
+from ._threads import start_thread
 from ._types import Error, log
 
 WARNING_INTERVAL = 10  # seconds

@@ -9,8 +9,9 @@ import time
 from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterator, Sized
 
 from ._outbox import Entry, Pipe, encode_event
-from ._reports import depth, start_thread
+from ._reports import depth
 from ._senders import TaskSender, ThreadSender, exit_hook, note_close
+from ._threads import start_thread
 from ._types import Duration, Error, job_cancellation, log, warn_once
 
 ITEMS_PER_TURN = 64  # after which a pipe lets other tasks run, even if its iterable never waits

@@ -10,8 +10,7 @@ import contextlib
 import contextvars
 import logging
 import sys
-import threading
-from typing import Any, Callable, Iterator
+from typing import Any, Iterator
 
 DEPTH_MAX = 2  # at which a report goes to standard error, and runs no code of the program
 
@@ -25,17 +24,6 @@ def at_depth(value: int) -> Iterator[None]:
         yield
     finally:
         depth.reset(token)
-
-
-def start_thread(function: Callable[..., object], *arguments: object) -> threading.Thread | None:
-    """Returns None if no thread can start, as during an exit of Python 3.12."""
-    run = contextvars.copy_context().run
-    thread = threading.Thread(None, run, "headway-report", (function, *arguments), daemon=True)
-    try:
-        thread.start()
-    except RuntimeError:
-        return None
-    return thread
 
 
 class Log:

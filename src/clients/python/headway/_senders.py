@@ -5,7 +5,6 @@ Either runs only while there is work, so a publisher that nobody closes can be c
 """
 from __future__ import annotations
 
-import _thread
 import asyncio
 import concurrent.futures.thread  # noqa: F401 (the resolver of gevent cannot import it at the exit)
 import contextlib
@@ -21,6 +20,7 @@ from ._losses import POLL, find_losses
 from ._outbox import Entry, Outbox
 from ._protocol import Answer, Request
 from ._reports import depth
+from ._threads import start_bare_thread
 
 LINGER = 1  # seconds for which an idle thread waits for further events
 
@@ -108,8 +108,7 @@ class ThreadSender:
 
     def _wake(self) -> None:
         if self.thread is None and not self.outbox.is_idle():
-            _thread.start_new_thread(self._run, (ticket := object(),))
-            self.thread = ticket
+            self.thread = start_bare_thread(self._run)
         elif self.outbox.has_news or self.outbox.is_closed:
             self.news.notify()
             self.outbox.has_news = False

@@ -2,7 +2,6 @@
 """SIGTERM and SIGINT, which exist once per process, however many workers share its event loop."""
 from __future__ import annotations
 
-import _thread
 import asyncio
 import contextlib
 import os
@@ -13,6 +12,7 @@ import time
 from types import FrameType
 from typing import Any, Iterator
 
+from ._threads import start_bare_thread
 from ._types import log
 from ._worker import Worker
 
@@ -95,11 +95,11 @@ class _Signals:
             self.closed = self.came_at
 
     def _open_window(self) -> None:
-        self.came_at = time.monotonic()
+        self.came_at = came_at = time.monotonic()
         # threading.Thread would take locks, which a signal handler must not.
         # without a thread, the next signal closes the window
         with contextlib.suppress(RuntimeError):
-            _thread.start_new_thread(self._close_window, (self.came_at,))
+            start_bare_thread(lambda _ticket: self._close_window(came_at))
 
     def _close_window(self, came_at: float) -> None:
         """A repeat waits while a job holds the interpreter lock, so the time at which it is handled

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Starts the threads that may be needed during the exit of the process.
+
+Python before 3.11.6 crashes if a thread begins to run after the interpreter has ended, so the exit
+waits for those that are starting.
+"""
+from __future__ import annotations
+
+import _thread
+import contextvars
+import os
+import threading
+import time
+from typing import Callable
+
+START_SECONDS = 2  # a ticket that Ctrl-C has left behind must not block the exit
+
+_starting: set[object] = set()  # the tickets of threads that have not begun to run
+_exiting: set[int] = set()  # the id of the thread that has run the exit hook
+
+os.register_at_fork(after_in_child=_starting.clear)
+
+
+def start_thread(function: Callable[..., object], *arguments: object) -> threading.Thread | None:
+    """Returns None if no thread can start, as during an exit of Python 3.12."""
+    run = contextvars.copy_context().run
+    thread = threading.Thread(None, run, "headway-report", (function, *arguments), daemon=True)
+    _starting.add(thread)
+    try:
+        if _exiting and not is_exiting_thread():
+            return None
+        thread.start()
+    except RuntimeError:
+        return None
+    finally:
+        _starting.discard(thread)
+    return thread
+
+
+def start_bare_thread(function: Callable[[object], object]) -> object:
+    """Takes no lock and lets no other greenlet run. Returns a ticket, which `function` gets too."""
+
+    def run() -> None:
+        _starting.discard(ticket)
+        function(ticket)
+
+    _starting.add(ticket := object())
+    try:
+        _thread.start_new_thread(run, ())
+    except RuntimeError:
+        _starting.discard(ticket)
+        raise
+    return ticket
+
+
+def is_exiting_thread() -> bool:
+    return bool(_exiting) and threading.get_ident() in _exiting
+
+
+def note_exit() -> None:
+    """From now on, start_thread() works only in the calling thread."""
+    _exiting.add(threading.get_ident())
+
+
+def await_starts() -> None:
+    deadline = time.monotonic() + START_SECONDS
+    while _starting and time.monotonic() < deadline:
+        time.sleep(0.001)
+    _starting.clear()
