@@ -88,7 +88,8 @@ def uninstall(out, source, build, folder, prefix):
 
     with tempfile.TemporaryDirectory() as stage:
         schemas = f'{stage}{prefix}/share/glib-2.0/schemas'
-        script = ('umask 027; "$0" "$1" --no-rebuild && cd "$2" && glib-compile-schemas . && '
+        # Newer releases of GLib keep the mode of the compiled file, so the first one must be readable.
+        script = ('umask 027; "$0" "$1" --no-rebuild && cd "$2" && (umask 022; glib-compile-schemas .) && '
                   'echo \'<schemalist><schema id="a.b"/></schemalist>\' > a.b.gschema.xml && "$0" --uninstall "$1"')
         done = run('env', f'DESTDIR={stage}', 'sh', '-c', script, os.path.abspath(f'{source}/scripts/install.sh'), os.path.abspath(build), schemas)
         out.check('the schemas of others stay readable', [] if done and os.stat(f'{schemas}/gschemas.compiled').st_mode & 4 else [schemas])
