@@ -28,6 +28,7 @@ static GHashTable *hooks;    /* owned, nullable: data -> Hook (owned) */
 
 static struct sigaction host_action;      /* of SIGINT, while that is held */
 static int is_holding, is_interrupted;    /* atomic */
+static int is_exit_interrupted;           /* atomic; an exit may run the hooks several times */
 static _Thread_local gint64 grace_end_us; /* 0: this wait has not seen the signal yet */
 
 static void
@@ -35,7 +36,7 @@ after_fork_in_child (void)
 {
   hooks = NULL;
   g_rec_mutex_init (&hooks_lock);
-  is_interrupted = FALSE;
+  is_interrupted = is_exit_interrupted = FALSE;
   if (is_holding)
     hw_exit_release_interrupt ();
 }
@@ -88,7 +89,7 @@ hw_exit_limit_wait (gint64 deadline_us)
 {
   gint64 now_us = g_get_monotonic_time ();
 
-  if (!g_atomic_int_get (&is_interrupted))
+  if (!g_atomic_int_get (&is_interrupted) && !g_atomic_int_get (&is_exit_interrupted))
     grace_end_us = 0;
   else if (grace_end_us == 0)
     grace_end_us = now_us + GRACE_US;
@@ -153,6 +154,8 @@ hw_exit_run_hooks (gboolean is_early)
   run_each_hook (is_early);
   hw_report_bypass_handlers (FALSE);
   hw_report_write_remaining ();
+  if (g_atomic_int_get (&is_interrupted))
+    g_atomic_int_set (&is_exit_interrupted, TRUE);
   if (is_held)
     hw_exit_release_interrupt ();
 }

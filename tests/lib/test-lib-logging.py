@@ -270,6 +270,19 @@ class CtrlC(Case):
             )
             self.check_report(program.out)
 
+    def test_an_event_that_follows_the_interrupted_wait_needs_no_second_one(self):
+        """A slow log handler publishes between the exit handlers of Python and those of C."""
+        program = self.interrupt(
+            """
+            client.publish_async('b', 't', 0)
+            try:
+                Headway.Client.prepare_exit()
+                while True: time.sleep(0.05)
+            except KeyboardInterrupt:
+                for n in range(3): client.publish_async('b', 't', n)"""
+        )
+        self.assertEqual("".join(program.err).count("the wait was interrupted"), 2, program.err)
+
     def test_it_ends_the_wait_of_a_dropped_publisher_and_reaches_the_program(self):
         program = self.interrupt(
             """
