@@ -23,12 +23,18 @@ endforeach
 foreach script : ['jobs', 'processes', 'run', 'run-callers', 'run-habits', 'scheduled', 'upgrade']
   suites += {script: slow_extended_integration}
 endforeach
+cli_env = test_env
+cli_depends = [command_files, daemon_files]
+if get_option('b_sanitize') == 'none'
+  cli_env.set('HEADWAY_SHIFT_LIBRARY', shift.full_path())
+  cli_depends += shift
+endif
 foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes',
   'remedies', 'required', 'run', 'run-callers', 'run-habits', 'run-twins', 'scheduled', 'sessions', 'silence', 'sub', 'table', 'upgrade', 'wait', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
-    env: test_env,
-    depends: [command_files, daemon_files],
+    env: cli_env,
+    depends: cli_depends,
     suite: suites.get(script, 'integration'),
     protocol: 'tap',
     timeout: 300,

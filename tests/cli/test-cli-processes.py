@@ -18,7 +18,7 @@ import termios
 import time
 
 from cli_case import HEADWAY, PATIENCE, Case, Program, main
-from support import faketime_library, needs
+from support import needs
 
 UNTIL_GO = "while [ ! -e go ]; do sleep 0.02; done"
 
@@ -475,7 +475,7 @@ class Unit(ProcessCase):
         )
 
 
-@needs("libfaketime")
+@needs("preloading")
 class Shutdown(ProcessCase):
     """The clock of the worker skips its wait. tests/system has the same with a real systemd."""
 
@@ -491,7 +491,7 @@ class Shutdown(ProcessCase):
 
     def stop_worker(self, statuses, *options, manager="stopping"):
         self.write("systemctl", f"#!/bin/sh\necho {manager}; touch asked\n")
-        self.write("clock", "+0")
+        self.write("clock", "")
         self.run_headway("pub", "jobs", "t", "--json-lines", stdin="\n".join(statuses))
         # With a free slot, the worker would have a call in progress, which the skip would time out.
         worker = self.spawn(
@@ -500,10 +500,9 @@ class Shutdown(ProcessCase):
             *("--", "env", "-u", "LD_PRELOAD", "sh", "-c", self.JOB),
             launcher=[
                 f"PATH={self.folder}:{self.env['PATH']}",
-                f"LD_PRELOAD={faketime_library()}",
-                f"FAKETIME_TIMESTAMP_FILE={self.folder}/clock",
-                "FAKETIME_NO_CACHE=1",
-                "FAKETIME_DONT_FAKE_MONOTONIC=0",
+                # libfaketime would deadlock in the signal handler, which reads the clock.
+                f"LD_PRELOAD={os.environ['HEADWAY_SHIFT_LIBRARY']}",
+                f"HEADWAY_SHIFT={self.folder}/clock",
             ],
         )
         worker.wait_lines(len(statuses))
@@ -511,7 +510,7 @@ class Shutdown(ProcessCase):
         worker.wait_error("waiting for . running job")
         # A dot after that message proves that the worker has set its timers.
         self.wait(lambda: worker.err[-1] == ".")
-        self.write("clock", "+100")
+        self.write("clock", "." * 100)
         self.wait(pathlib.Path(self.folder, "asked").exists)
         return worker
 
