@@ -153,6 +153,8 @@ typedef struct
   guint64 objects[DEPTH_CEILING / BITS]; /* bit per open container: it is an object */
 } Validator;
 
+static const char valid_utf8[] = "valid UTF-8";
+
 static gboolean
 refuse (Validator *self, const char *expected)
 {
@@ -196,13 +198,13 @@ skip_multibyte (Validator *self)
     }
   else
     {
-      return refuse (self, "valid UTF-8");
+      return refuse (self, valid_utf8);
     }
 
   for (self->at++; more > 0; more--, self->at++)
     {
       if (self->at == self->end || (guchar) *self->at < low || (guchar) *self->at > high)
-        return refuse (self, "valid UTF-8");
+        return refuse (self, valid_utf8);
       low = 0x80;
       high = 0xbf;
     }
@@ -467,8 +469,8 @@ set_error (Validator *self, GError **error)
                    self->max_depth, position, found);
   else
     local = g_error_new (HW_ERROR, HW_ERROR_INVALID_DATA,
-                         "expected %s at byte %" G_GSIZE_FORMAT ", found %s", self->expected,
-                         position, found);
+                         "expected %s at byte %" G_GSIZE_FORMAT ", found %s%s", self->expected,
+                         position, found, self->expected == valid_utf8 ? HW_JSON_UTF8_HINT : "");
   hw_error_get_details (local)->position = (gint64) position;
   g_propagate_error (error, g_steal_pointer (&local));
 }

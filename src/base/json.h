@@ -23,6 +23,9 @@ typedef struct
   HwJsonType type;
 } HwJson;
 
+/* Ends the error for a string that is not UTF-8. */
+#define HW_JSON_UTF8_HINT "; convert text with iconv, and encode other data with base64"
+
 /**
  * hw_json_validate:
  * @text: need not end in NUL

@@ -113,6 +113,8 @@ hw_cli_input_check_json (HwJsonSlice text, guint64 line, gboolean is_envelope, G
       /* The documented limit is that of the data, without the envelope around it. */
       g_string_replace (message, limit, G_STRINGIFY (HW_JSON_DEPTH_MAX) " levels", 1);
     }
+  /* The hint below is translated, and also covers input that is no JSON at all. */
+  g_string_replace (message, HW_JSON_UTF8_HINT, "", 1);
   if (!g_utf8_validate_len (text.text, text.length, NULL))
     g_string_append_printf (
       message, "; %s",

@@ -397,6 +397,20 @@ test_message_names_what_was_expected (void)
 }
 
 static void
+test_message_names_the_remedy_for_another_encoding (void)
+{
+  static const char *const texts[] = { "\"caf\xe9\"", "{\"\xfc\":1}" };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
+    {
+      g_autoptr (GError) error = NULL;
+
+      g_assert_false (hw_json_validate (texts[i], strlen (texts[i]), 128, NULL, &error));
+      g_assert_true (g_pattern_match_simple ("expected valid UTF-8 *iconv*base64", error->message));
+    }
+}
+
+static void
 test_value_is_without_space_around (void)
 {
   static const char text[] = "\r\n [1, 2] \t";
@@ -531,6 +545,8 @@ main (int argc, char **argv)
   g_test_add_func ("/json/depth/of-200000-is-no-recursion", test_depth_of_200000_is_no_recursion);
   g_test_add_func ("/json/depth/message-names-the-limit", test_depth_message_names_the_limit);
   g_test_add_func ("/json/message/names-what-was-expected", test_message_names_what_was_expected);
+  g_test_add_func ("/json/message/names-the-remedy-for-another-encoding",
+                   test_message_names_the_remedy_for_another_encoding);
   g_test_add_func ("/json/value/is-without-space-around", test_value_is_without_space_around);
   g_test_add_func ("/json/value/has-its-type", test_value_has_its_type);
   g_test_add_func ("/json/prefixes/are-refused", test_prefixes_are_refused);

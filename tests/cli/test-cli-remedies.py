@@ -59,6 +59,7 @@ class Remedies(Case):
             for options in (), ("--json-lines",):
                 error = self.run_headway("pub", "b", "t", *options, stdin=data, status=2)[1]
                 self.assertRegex(error, "iconv.*base64")
+                self.assertEqual(error.count("iconv"), 1, error)
                 self.assertNotIn("--lines", error)
                 self.assertNotIn("--string", error)
         self.assertIn("iconv", self.run_headway("pub", "b", "t", b"caf\xe9", status=2)[1])

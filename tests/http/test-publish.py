@@ -92,6 +92,9 @@ def objects_that_are_refused():
         assert '"dta"' in answer.json["error"], answer
         answer = post(server, "b", b'{"type":"t","data":[1,]}')
         assert answer.json["position"] == 22, answer
+        assert "iconv" not in answer.json["error"], answer
+        answer = post(server, "b", b'{"type":"t","data":"caf\xe9"}')
+        assert "iconv" in answer.json["error"], answer
         assert server.request("GET", "/session").json == [], "a refused publish made a bus"
 
 
