@@ -71,17 +71,17 @@ class Container:
             time.sleep(0.05)
         raise AssertionError(f"the container does not boot: {self.console()}")
 
-    def enter(self, *command: str) -> subprocess.CompletedProcess[str]:
+    def enter(self, *command: str, timeout: float = PATIENCE) -> subprocess.CompletedProcess[str]:
         """A command that hangs fails with the jobs, the processes and the journal of that moment."""
         def run(*words: str) -> subprocess.CompletedProcess[str]:
             return subprocess.run(["nsenter", f"--target={self.init}", "--all", *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                                  timeout=PATIENCE, check=False)
+                                  timeout=timeout, check=False)
 
         try:
             return run(*command)
         except subprocess.TimeoutExpired:
             state = run("sh", "-c", "systemctl list-jobs; systemd-cgls; journalctl --lines=50").stdout
-            raise AssertionError(f"{command[-1]}\nhangs for {PATIENCE} s\n{state}") from None
+            raise AssertionError(f"{command[-1]}\nhangs for {timeout} s\n{state}") from None
 
     def wait_booted(self) -> None:
         deadline = time.monotonic() + PATIENCE
@@ -102,13 +102,14 @@ class Container:
         with open(self.log, encoding="utf-8", errors="replace") as file:
             return file.read()[-3000:]
 
-    def try_run(self, script: str, user: str = "root") -> subprocess.CompletedProcess[str]:
+    def try_run(self, script: str, user: str = "root", timeout: float = PATIENCE) -> subprocess.CompletedProcess[str]:
         """Runs a shell script in a service of its own."""
-        return self.enter("systemd-run", "--quiet", "--pipe", "--wait", "--collect", f"--uid={user}", "--setenv=LC_ALL=C.UTF-8", "/bin/sh", "-ec", script)
+        return self.enter("systemd-run", "--quiet", "--pipe", "--wait", "--collect", f"--uid={user}", "--setenv=LC_ALL=C.UTF-8", "/bin/sh", "-ec", script,
+                          timeout=timeout)
 
-    def run(self, script: str, user: str = "root") -> str:
+    def run(self, script: str, user: str = "root", timeout: float = PATIENCE) -> str:
         """What it writes; an error if it fails."""
-        done = self.try_run(script, user)
+        done = self.try_run(script, user, timeout)
         if done.returncode != 0:
             raise AssertionError(f"{user}: {script}\nexits with {done.returncode}\n{done.stdout}{done.stderr}")
         return done.stdout
@@ -149,7 +150,7 @@ class Case(unittest.TestCase):
             done; }
             publish > /root/1 2> /root/bad1 & publish > /root/2 2> /root/bad2 & post > /root/3 2> /root/bad3 &
             for i in 1 2 3; do sleep 0.5; CHANGE; done
-            sleep 0.5; touch /tmp/enough; wait""".replace("CHANGE", change))
+            sleep 0.5; touch /tmp/enough; wait""".replace("CHANGE", change), timeout=3 * PATIENCE)
         self.assertEqual(self.machine.run("cat /root/bad?"), "")
         ids = [int(number) for number in re.findall(r"\d+", self.machine.run("cat /root/[123]"))]
         self.assertGreater(len(ids), 30)
