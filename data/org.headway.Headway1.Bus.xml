@@ -877,6 +877,16 @@
     </property>
 
     <!--
+        Closed:
+        @since: 0.8
+
+        Whether the bus has been closed. Its object stays until its subscribers have read their remaining events, and a program that is about to create the bus should treat it as missing. Changes are not signaled.
+    -->
+    <property name="Closed" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
         Monitor:
         @listener: The unique name of a connection, or a process id in decimal. A process has 5 s to connect. If it has several connections, its newest one is chosen.
         @since: 0.6

@@ -265,9 +265,12 @@ handle_close (HwDBusCall *call)
 static void
 add_properties (HwDBusObject *object, GVariantBuilder *properties)
 {
-  const HwBusInfo info = hw_bus_describe (((BusObject *) object)->bus);
+  const HwBus *bus = ((BusObject *) object)->bus;
+  const HwBusInfo info = hw_bus_describe (bus);
 
   hw_fields_add_properties (hw_bus_fields, &info, properties);
+  g_variant_builder_add (properties, "{sv}", "Closed",
+                         g_variant_new_boolean (bus->is_closing && !bus->is_stopping));
 }
 
 static gboolean

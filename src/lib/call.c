@@ -239,6 +239,8 @@ on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autoptr (GVariant) reply = NULL;
 
   reply = hw_remote_finish (&self->remote, result, self->dbus.signature, &error);
+  if (reply != NULL && self->dbus.check != NULL && !self->dbus.check (self, reply, &error))
+    g_clear_pointer (&reply, g_variant_unref);
   if (reply != NULL && self->dbus.read_page != NULL && self->dbus.read_page (self, reply))
     ask_again (self);
   else if (reply != NULL)

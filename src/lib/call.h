@@ -77,6 +77,8 @@ struct _HwCall
     GVariant *parameters;                /* owned, nullable */
     const char *signature;               /* of the reply */
     GVariant *(*read) (GVariant *reply); /* nullable */
+    /* (nullable): returns FALSE for a reply that stands for an error. */
+    gboolean (*check) (HwCall *call, GVariant *reply, GError **error);
     /* (nullable): in place of `read`, adds a reply to the result. TRUE: call again. */
     gboolean (*read_page) (HwCall *call, GVariant *reply);
     /* (nullable): changes the request for a headwayd that lacks the method. */

@@ -889,7 +889,7 @@ headway_client_close_bus_finish (HeadwayClient *self, GAsyncResult *result, GErr
  *
  * Gets the properties of a bus: `name`, `epoch` and `storage` (`s`); `last-event-id`,
  * `first-event-id` and `ring-bytes` (`t`); `ring-size` and `subscriber-count` (`u`). Other keys may
- * be present.
+ * be present. A closed bus gives `HEADWAY_ERROR_NO_SUCH_BUS`, even while it still has subscribers.
  *
  * Returns: (transfer full): an `a{sv}`
  */

@@ -518,6 +518,24 @@ hw_read_properties (GVariant *reply)
   return g_variant_ref_sink (hw_dict_from_properties (properties));
 }
 
+/* The object of a closed bus stays until its subscribers have read their last events. */
+static gboolean
+is_closed (GVariant *properties)
+{
+  gboolean closed;
+
+  return g_variant_lookup (properties, "Closed", "b", &closed) && closed;
+}
+
+static gboolean
+check_open (HwCall *call, GVariant *reply, GError **error)
+{
+  g_autoptr (GVariant) properties = g_variant_get_child_value (reply, 0);
+
+  return !is_closed (properties) || hw_failure_refuse (error, HEADWAY_ERROR_NO_SUCH_BUS,
+                                                       _ ("there is no bus \"%s\""), call->bus);
+}
+
 static GVariant *
 read_json_bus (const char *body)
 {
@@ -531,6 +549,7 @@ hw_method_describe_bus (const char *name)
 {
   HwCall *call = hw_call_new (name, "GET", "");
 
+  call->dbus.check = check_open;
   call->dbus.read = hw_read_properties;
   call->http.read = read_json_bus;
   return hw_call_set_method (call, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
@@ -559,7 +578,8 @@ read_buses (GVariant *reply)
     {
       g_autoptr (GVariant) properties = NULL;
 
-      if (g_variant_lookup (interfaces, HW_DBUS_BUS_INTERFACE, "@a{sv}", &properties))
+      if (g_variant_lookup (interfaces, HW_DBUS_BUS_INTERFACE, "@a{sv}", &properties) &&
+          !is_closed (properties))
         g_ptr_array_add (buses, hw_dict_from_properties (properties));
     }
   g_ptr_array_sort (buses, compare_names);

@@ -220,6 +220,9 @@
     <property name="SubscriberCount" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
+    <property name="Closed" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
     <method name="ListScheduled">
       <arg name="after" type="s" direction="in"/>
       <arg name="max_events" type="u" direction="in"/>
