@@ -543,6 +543,25 @@ class Programs(flavors.Case):
         self.assertEqual((program.wait_exit(), program.err), (0, []))
         self.assertEqual(len(self.direct.history(self.bus)), 1)
 
+    def test_a_thread_that_an_exit_handler_joins_is_told_of_failures(self):
+        for option, report in ("", "has failed"), ("on_error=tell", "on_error was called"):
+            script = f"""
+                import atexit, sys, threading
+                def tell(error): print("on_error was called", file=sys.stderr)
+                def send():
+                    exiting.wait()
+                    publisher.send("*")
+                exiting, thread = threading.Event(), threading.Thread(target=send, daemon=True)
+                thread.start()
+                atexit.register(lambda: (exiting.set(), thread.join()))
+                import headway
+                headway._exit.EXIT_SECONDS = 3600
+                publisher = headway.Client().publisher({self.bus!r}, {option})"""
+            program = self.launch([sys.executable, "-c", textwrap.dedent(script)])
+            with self.subTest(option):
+                self.assertEqual(program.wait_exit(), 0, program.err)
+                self.assertIn(report, "".join(program.err))
+
     def test_no_thread_is_still_starting_at_the_exit(self):
         """That would crash Python before 3.11.6: first the sender, and then its report."""
         for ending in "pass", "while not publisher._outbox.is_idle(): time.sleep(0.005)":

@@ -10,7 +10,7 @@ import time
 from typing import Callable
 
 from ._reports import DEPTH_MAX, at_depth
-from ._threads import await_starts, is_exiting_thread, note_exit
+from ._threads import end_starts
 
 EXIT_SECONDS = 2
 
@@ -27,6 +27,16 @@ def find_patience() -> float:
     return EXIT_SECONDS if module.current_process().daemon else 0
 
 
+class _AfterHandlers:
+    """An argument for atexit, which releases it when the last exit handler has returned."""
+
+    def __init__(self, function: Callable[[], None]) -> None:
+        self.function = function
+
+    def __del__(self) -> None:
+        self.function()
+
+
 class ExitHook:
     """`finish` gets the time, by time.monotonic(), at which it has to return."""
 
@@ -34,7 +44,9 @@ class ExitHook:
         self.finish = finish
         self.has_begun = self.covers_children = False
         self.deadline = 0.0  # of the repetitions; after Ctrl-C, they do not wait
+        self.thread_id: int | None = None  # of the thread that has run the hook
         atexit.register(self._run)
+        atexit.register(lambda _argument: None, _AfterHandlers(self._end))
         os.register_at_fork(after_in_child=self._cover_children)
         self._cover_children()
 
@@ -45,7 +57,7 @@ class ExitHook:
                 self.finish(deadline)
                 self.deadline = max(deadline, time.monotonic() + EXIT_SECONDS / 4)
         finally:
-            note_exit()
+            self.thread_id = threading.get_ident()
             self.repeat_if_past()
 
     def repeat_if_past(self) -> None:
@@ -53,10 +65,18 @@ class ExitHook:
 
         The caller may be a log handler, so the warnings go to standard error.
         """
-        if is_exiting_thread():
+        if self.thread_id is not None and self.thread_id == threading.get_ident():
             with at_depth(DEPTH_MAX):
                 self.finish(self.deadline)
-            await_starts()
+
+    def _end(self) -> None:
+        """Covers what other threads have published during later exit handlers."""
+        # A child of multiprocessing may discard the handlers of its parent without running them.
+        if self.has_begun:
+            try:
+                self.repeat_if_past()
+            finally:
+                end_starts()
 
     def _cover_children(self) -> None:
         """A child of multiprocessing ends with os._exit(), and runs only its own finalizers."""

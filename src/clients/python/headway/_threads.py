@@ -16,7 +16,7 @@ from typing import Callable
 START_SECONDS = 2  # a ticket that Ctrl-C has left behind must not block the exit
 
 _starting: set[object] = set()  # the tickets of threads that have not begun to run
-_exiting: set[int] = set()  # the id of the thread that has run the exit hook
+_has_ended = False
 
 os.register_at_fork(after_in_child=_starting.clear)
 
@@ -27,7 +27,7 @@ def start_thread(function: Callable[..., object], *arguments: object) -> threadi
     thread = threading.Thread(None, run, "headway-report", (function, *arguments), daemon=True)
     _starting.add(thread)
     try:
-        if _exiting and not is_exiting_thread():
+        if _has_ended:
             return None
         thread.start()
     except RuntimeError:
@@ -53,17 +53,10 @@ def start_bare_thread(function: Callable[[object], object]) -> object:
     return ticket
 
 
-def is_exiting_thread() -> bool:
-    return bool(_exiting) and threading.get_ident() in _exiting
-
-
-def note_exit() -> None:
-    """From now on, start_thread() works only in the calling thread."""
-    _exiting.add(threading.get_ident())
-
-
-def await_starts() -> None:
+def end_starts() -> None:
+    """Makes start_thread() refuse from now on, and waits for the threads that are starting."""
+    global _has_ended
+    _has_ended = True
     deadline = time.monotonic() + START_SECONDS
     while _starting and time.monotonic() < deadline:
         time.sleep(0.001)
-    _starting.clear()
