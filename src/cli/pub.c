@@ -851,22 +851,29 @@ publish_lines (HwCli *cli, const PubOptions *options)
 
 /* --- The command ---------------------------------------------------------------------------- */
 
-/* Errors are left to the publish, which needs less permission. Returns: whether @bus is known to be
- * in memory. */
-static gboolean
+/* Errors are left to the publish, which needs less permission. */
+static void
 ensure_durable_bus (HwCli *cli, const char *bus)
 {
   HeadwayClient *client = hw_cli_get_client (cli);
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
-  g_autofree char *storage = info != NULL ? hw_cli_dbus_dup_text (info, "storage") : NULL;
+  G_GNUC_UNUSED g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
 
-  if (!g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
-    return g_strcmp0 (storage, "memory") == 0;
-  g_clear_error (&error);
-  return !hw_cli_put_bus (client, bus, g_variant_new_parsed ("{'storage': <'persistent'>}"), FALSE,
-                          &error) &&
-         !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS);
+  if (g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
+    hw_cli_put_bus (client, bus, g_variant_new_parsed ("{'storage': <'persistent'>}"), FALSE, NULL);
+}
+
+/* Asks after the publish, because another program may have created the bus first. */
+static void
+warn_if_in_memory (HwCli *cli, const char *bus)
+{
+  g_autoptr (GVariant) info =
+               headway_client_describe_bus (hw_cli_get_client (cli), bus, NULL, NULL);
+
+  if (info != NULL && hw_cli_dbus_has_text (info, "storage", "memory"))
+    hw_cli_say (_ ("bus \"%s\" is in memory, so a logout or a reboot loses its scheduled events; "
+                   "to keep them, run: headway set %s --storage=durable"),
+                bus, bus);
 }
 
 static void
@@ -890,21 +897,19 @@ run (HwCli *cli, gpointer user_data)
   const char *word = g_strv_length (options->words) > 2 ? options->words[2] : NULL;
   const char *bus = options->words[0];
   g_autoptr (GError) error = NULL;
-  gboolean is_volatile;
   int status;
 
   /* It counts when the client is made. */
   cli->retry_ms = (guint) options->retry_s * 1000;
   if (options->wait && !hw_cli_ensure_queue (hw_cli_get_client (cli), bus, &error))
     return hw_cli_fail (error);
-  is_volatile = is_scheduled (options) && ensure_durable_bus (cli, bus);
+  if (is_scheduled (options))
+    ensure_durable_bus (cli, bus);
   if ((by_line || word == NULL) && isatty (STDIN_FILENO))
     hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   status = by_line ? publish_lines (cli, options) : publish_one (cli, options);
-  if (is_volatile && status == HW_CLI_EXIT_OK)
-    hw_cli_say (_ ("bus \"%s\" is in memory, so a logout or a reboot loses its scheduled events; "
-                   "to keep them, run: headway set %s --storage=durable"),
-                bus, bus);
+  if (is_scheduled (options) && status == HW_CLI_EXIT_OK)
+    warn_if_in_memory (cli, bus);
   warn_about_expiry (cli);
   return status;
 }

@@ -3,6 +3,7 @@
 
 import json
 import signal
+import time
 
 from run_case import RunCase
 from unittest_tap import main
@@ -33,6 +34,16 @@ class Draining(RunCase):
         self.headway("close", "run")
         self.headway("pub", "run", "t", "1", "--in=1h")
         self.assertEqual(self.describe()["storage"], "durable")
+
+    def test_a_scheduled_event_gets_a_warning_if_a_publish_has_created_the_bus_first(self):
+        self.stop_reader(drain_ms=2000)
+        self.headway("close", "run")
+        self.start("pub", "run", "first", "1")
+        # Nothing shows that this publish is waiting for the name.
+        time.sleep(0.5)
+        self.headway("pub", "run", "t", "1", "--in=1h")
+        has_warned = "is in memory" in self.errors
+        self.assertEqual(has_warned, self.describe()["storage"] == "memory")
 
     def test_a_group_gets_a_queue(self):
         self.stop_reader()
