@@ -106,12 +106,13 @@ has_position (const HwCliReadOptions *options)
 }
 
 /* An unreachable daemon at the start is an error, because the user may have named the wrong one.
- * One that cannot resume from the position yet has been reached. */
+ * One that cannot resume from the position yet, or still drains a closed bus, has been reached. */
 static void
 on_waiting (Reader *self, const GError *reason)
 {
   g_autofree char *text = hw_cli_describe_error (reason);
-  gboolean is_deferred = has_position (self->options) && hw_cli_is_deferral (reason);
+  gboolean is_deferred = (has_position (self->options) && hw_cli_is_deferral (reason)) ||
+                         g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_CLOSED);
 
   if (!self->was_open && !self->is_waiting && !is_deferred)
     quit (self, hw_cli_fail (reason));

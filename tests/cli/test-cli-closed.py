@@ -45,6 +45,14 @@ class Draining(RunCase):
         has_warned = "is in memory" in self.errors
         self.assertEqual(has_warned, self.describe()["storage"] == "memory")
 
+    def test_a_new_subscriber_waits_for_the_next_bus(self):
+        self.stop_reader(drain_ms=2000)
+        self.headway("close", "run")
+        reader = self.start("sub", "run", "--count=1", "--data")
+        self.wait(lambda: reader.err)
+        self.headway("pub", "run", "t", "7")
+        self.assertEqual((reader.wait_exit(), reader.out), (0, ["7"]), reader.err)
+
     def test_a_group_gets_a_queue(self):
         self.stop_reader()
         self.headway("close", "run")
