@@ -29,7 +29,8 @@
 #define TEXT_MAX 2048
 
 #define QUOTES_HINT                                                                                \
-  "; gdbus removes one pair of quotes, so give it a JSON string as '\"\\\"text\\\"\"'"
+  "; gdbus removes one pair of quotes and interprets backslashes, so give it a JSON string as "    \
+  "'\"\\\"text\\\"\"'"
 
 /* An entry of the table of methods. */
 typedef struct

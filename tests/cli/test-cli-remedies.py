@@ -49,6 +49,7 @@ class Remedies(Case):
         self.run_headway("create", "b")
         error = self.gdbus("b", '"text"')
         self.assertIn("gdbus removes one pair of quotes", error)
+        self.assertIn("interprets backslashes", self.gdbus("b", r'{"a":"b\nc"}'))
         advice = error.split(" as ")[-1].splitlines()[0].strip("'")
         self.assertEqual(self.gdbus("b", advice), "")
         self.assertIn('"data":"text"', self.run_headway("log", "b", "--json")[0])
