@@ -136,7 +136,9 @@ class DBus(Contract):
         self.assertEqual(listed, ["path", *(field["key"] for field in flat(fields))])
 
     def test_bus(self):
-        self.check_properties("Bus", TABLES["bus"])
+        # Only D-Bus describes a closed bus. HTTP answers with 404.
+        closed = {"key": "closed", "signature": "b"}
+        self.check_properties("Bus", [*TABLES["bus"], closed])
         self.check_keys(self.load("Manager", "CreateBus")[1], TABLES["bus_options"])
 
     def test_publish(self):
