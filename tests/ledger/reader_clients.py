@@ -158,7 +158,7 @@ class CursorFile(Command):
     """`log --follow`, which is stopped while it is away, so that only its file has the position."""
 
     LOSS = re.compile(
-        r"(?P<count>\d+) events? lost (between|at id) (?P<first>\d+)"
+        r"(?P<count>\d+) events? (of \S+ )?lost (between|at id) (?P<first>\d+)"
         r"|may be missing(; continuing with| between) (?P<next>\d+)|unknown position"
     )
 
