@@ -536,6 +536,31 @@ check_open (HwCall *call, GVariant *reply, GError **error)
                                                        _ ("there is no bus \"%s\""), call->bus);
 }
 
+/* Returns: (transfer floating): the same keys as over HTTP. */
+static GVariant *
+describe_open_bus (GVariant *properties)
+{
+  g_autoptr (GVariant) all = g_variant_ref_sink (hw_dict_from_properties (properties));
+  GVariantBuilder bus = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
+  GVariantIter iter;
+  const char *key;
+  GVariant *value;
+
+  g_variant_iter_init (&iter, all);
+  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+    if (!g_str_equal (key, "closed"))
+      g_variant_builder_add (&bus, "{sv}", key, value);
+  return g_variant_builder_end (&bus);
+}
+
+static GVariant *
+read_bus (GVariant *reply)
+{
+  g_autoptr (GVariant) properties = g_variant_get_child_value (reply, 0);
+
+  return g_variant_ref_sink (describe_open_bus (properties));
+}
+
 static GVariant *
 read_json_bus (const char *body)
 {
@@ -550,7 +575,7 @@ hw_method_describe_bus (const char *name)
   HwCall *call = hw_call_new (name, "GET", "");
 
   call->dbus.check = check_open;
-  call->dbus.read = hw_read_properties;
+  call->dbus.read = read_bus;
   call->http.read = read_json_bus;
   return hw_call_set_method (call, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
                              g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), "a{sv}");
@@ -580,7 +605,7 @@ read_buses (GVariant *reply)
 
       if (g_variant_lookup (interfaces, HW_DBUS_BUS_INTERFACE, "@a{sv}", &properties) &&
           !is_closed (properties))
-        g_ptr_array_add (buses, hw_dict_from_properties (properties));
+        g_ptr_array_add (buses, describe_open_bus (properties));
     }
   g_ptr_array_sort (buses, compare_names);
   return g_variant_ref_sink (
