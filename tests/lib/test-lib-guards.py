@@ -141,13 +141,21 @@ class Guards(Case):
     def test_a_deferred_request_waits_for_a_publish_from_the_main_loop(self):
         lines = self.host(
             """
+            unanswered = []
             def audit(request):
                 request.defer()
+                unanswered.append(request)
                 GLib.idle_add(client.publish_events_async, 'b', [event(None, 'audit')], None,
-                              lambda *_: request.accept())
+                              lambda *_: (request.accept(), unanswered.remove(request)))
+            def publish_audited():
+                result = start(event('alice', 'audit'), of=other)()
+                # The request for the skipped event is still open, and would let the next one skip.
+                until(lambda: not unanswered)
+                client.describe_bus('b')
+                return result
             actions['audit'] = audit
             guard(timeout_ms=6000)
-            print(*(start(event('alice', 'audit'), of=other)() for _ in range(2)))
+            print(publish_audited(), publish_audited())
             first, second = hold('bob', client), start(event('bob'))
             other.describe_bus('b')
             held[0].accept()
