@@ -4,6 +4,7 @@
 
 const KEPT_EVENTS = 5000
 const KEPT_CHARACTERS = 32e6
+const QUIET_EVENTS = 200 // kept in addition, when a flood pushes them out
 const FIRST_EVENTS = 200 // of its history, when somebody chooses a bus
 const SCAN_EVENTS = 1000 // in one request of a search
 const SCAN_REQUESTS = 50 // before a search waits for another click
@@ -171,6 +172,7 @@ export const GERMAN = {
   'Load older events': 'Ältere Ereignisse laden',
   'Searching…': 'Suche läuft …',
   'Searched back to #%': 'Bis zurück zu #% durchsucht',
+  'Below this row, rapid runs are left out': 'Unter dieser Zeile sind schnelle Folgen ausgelassen',
   'No older events': 'Keine älteren Ereignisse',
   'Time or id': 'Zeit oder ID',
   '18:00, 10m or #123': '18:00, 10m oder #123',
@@ -762,6 +764,8 @@ async function showGroups({bus, jobs}) {
 class Backlog {
   entries = []
   characters = 0
+  quiet = [] // dropped events that belong to no folded run
+  leftOut = null // the newest dropped event that does
 
   // Events with an id below `floor` have not been looked at. 0: there are none; null: not known yet.
   constructor(floor = null) { this.floor = floor }
@@ -774,8 +778,23 @@ class Backlog {
     while (this.isOverfull) {
       const dropped = this.entries.shift()
       this.characters -= dropped.text.length
-      if (dropped.id) this.floor = dropped.id + 1
+      if (!dropped.id) continue
+      this.floor = dropped.id + 1
+      if (dropped.run?.count >= RUN_EVENTS) this.leftOut = dropped
+      else this.keepQuiet(dropped)
     }
+  }
+
+  keepQuiet(entry) {
+    this.quiet.push(entry)
+    while (this.quiet.length > QUIET_EVENTS || this.quiet.reduce((sum, {text}) => sum + text.length, 0) > KEPT_CHARACTERS / 4)
+      this.quiet.shift()
+  }
+
+  get quietRows() {
+    if (!(this.quiet[0]?.id < this.leftOut?.id)) return []
+    const note = {time: this.leftOut.time, text: t('Below this row, rapid runs are left out'), tone: 'good'}
+    return [...this.quiet, note].map(entry => [entry])
   }
 
   // The newest entries make room.
@@ -783,11 +802,12 @@ class Backlog {
     this.entries = [...older.entries, ...this.entries]
     this.characters += older.characters
     this.floor = older.floor
+    this.quiet = this.quiet.filter(({id}) => !(id >= older.entries[0]?.id))
     while (this.isOverfull) this.characters -= this.entries.pop().text.length
   }
 
   filter(test) {
-    const copy = new Backlog(this.floor)
+    const copy = Object.assign(new Backlog(this.floor), {quiet: this.quiet.filter(test), leftOut: this.leftOut})
     for (const entry of this.entries.filter(test)) copy.add(entry)
     return copy
   }
@@ -843,6 +863,17 @@ function entryOf(bus, {id, type, topic = type, principal = 'system', retain, _me
 function readEvents({bus}) {
   let hasBegun = false // a gap in the history before the page's first event is no loss
   let wasAway = false
+  const runs = new Map() // the latest of each principal and topic, which can be longer than a backlog
+
+  function joinRun(entry) {
+    const latest = runs.get(entry.runKey)
+    entry.run = entry.time - latest?.time <= RUN_GAP_MS ? latest : {count: 0}
+    entry.run.count++
+    entry.run.time = entry.time
+    if (runs.size > KEPT_EVENTS) runs.clear()
+    runs.set(entry.runKey, entry.run)
+    return entry
+  }
 
   function onEvent(event, text) {
     const {id, type, data} = event
@@ -852,7 +883,7 @@ function readEvents({bus}) {
     }
     if (id) {
       hasBegun = true
-      addEntry(entryOf(bus, event, text))
+      addEntry(joinRun(entryOf(bus, event, text)))
     } else if (type === 'gap' && hasBegun) {
       wasAway = false
       addNote(describeGap(data), 'bad')
@@ -1074,7 +1105,7 @@ function foldSection(entries) {
 }
 
 // The rows, newest first. Each is an array of one entry, or of a run of one principal and topic.
-const shownRows = () => splitSections(shownEntries()).flatMap(foldSection).reverse()
+const shownRows = () => [...shownBacklog().quietRows, ...splitSections(shownEntries()).flatMap(foldSection)].reverse()
 const findRow = (rows, entry) => rows.findIndex(row => row.includes(entry))
 
 // Unfolds the run of `entry`, and selects it.

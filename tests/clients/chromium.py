@@ -18,7 +18,7 @@ FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-quic', '--no-
          '--disable-component-update', '--disable-sync', '--disable-extensions', '--disable-dev-shm-usage', '--no-proxy-server',
          '--disable-breakpad', '--remote-debugging-pipe', '--ignore-certificate-errors',
          f'--host-resolver-rules=MAP {browser.SITE_NAME} 127.0.0.1']
-KEY_CODES = {'Escape': 27, 'Tab': 9, 'Enter': 13, ' ': 32, 'End': 35, 'ArrowDown': 40}
+KEY_CODES = {'Escape': 27, 'Tab': 9, 'Enter': 13, ' ': 32, 'End': 35, 'ArrowUp': 38, 'ArrowDown': 40}
 
 
 def find():

@@ -45,6 +45,7 @@ KEYS = {
     "Tab": "\ue004",
     "Enter": "\ue006",
     "End": "\ue010",
+    "ArrowUp": "\ue013",
     "ArrowDown": "\ue015",
 }
 EVENTS = {

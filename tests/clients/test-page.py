@@ -285,7 +285,9 @@ class BoardTest(PageCase):
         self.page.click('#pause')
         self.page.wait_text('#event-0', '#6003$')
         self.page.tab_to('#events')
-        self.page.press('End', 'Enter', 'End')
+        # The three quiet events and a note follow the flood.
+        end_of_flood = 'End', *['ArrowUp'] * 4
+        self.page.press(*end_of_flood, 'Enter', *end_of_flood)
         self.page.wait_text('[aria-selected=true]', '#1004$')
 
     def test_the_keyboard_alone_chooses_filters_and_publishes(self):
@@ -385,6 +387,21 @@ class ListTest(PageCase):
         self.publish_runs('battery', *['left', 'right'] * 40)
         self.open_page()
         self.page.wait_text('#rows', r'(?s)right\s+× \d\d.*left\s+× \d\d.*battery')
+
+    def test_a_flood_that_is_longer_than_the_list_hides_no_quiet_event(self):
+        self.publish_runs('battery', 'battery')
+        self.open_page()
+        self.wait_ids(2, 1)
+        for last in range(512, 5103, 510):
+            self.publish_runs(*['progress'] * 510)
+            self.page.wait_text('#event-0 .id', f'#{last}$')
+        self.page.run('document.getElementById("events").focus()')
+        self.page.press('End')
+        self.page.wait_text('#rows', r'(?s)progress\s+×.*rapid runs are left out.*battery\s+2\s.*battery\s+1\s')
+        self.page.click('#older')
+        self.page.wait_text('#reach', 'No older events')
+        self.page.wait_text('#rows', r'(?s)^(?!.*left out).*progress\s+×.*battery\s+2\s.*battery\s+1\s')
+        self.assertEqual(self.page.text('#rows').count('battery'), 2)
 
     def test_neither_a_few_events_nor_two_principals_are_folded(self):
         for principal in 'roof', 'garden':
@@ -644,8 +661,8 @@ class SourceTest(unittest.TestCase):
         self.assertEqual({text for _, text in re.findall(r'''(?m)^  (['"])(.+?)\1:''', script)},
                          words.found | {text for _, text in re.findall(r'''\bt\((['"])(.+?)\1''', script)})
 
-    def test_the_page_has_at_most_103000_characters_besides_white_space(self):
-        self.assertLessEqual(sum(len(''.join(read(PAGE, name).split())) for name in os.listdir(PAGE)), 103000)
+    def test_the_page_has_at_most_105000_characters_besides_white_space(self):
+        self.assertLessEqual(sum(len(''.join(read(PAGE, name).split())) for name in os.listdir(PAGE)), 105000)
 
 
 if __name__ == '__main__':
