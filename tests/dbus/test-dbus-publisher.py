@@ -425,7 +425,10 @@ def what_waits_for_ids_is_bounded(server, name):
         pending = bus.start('PublishMany', '(a(ssa{sv})a{sv})', [('a', '1', {})] * 4096, {})
         settle()
         before = resident(server)
-        sent = send_until_stuck(long, json.dumps(event(data='x' * 500000)).encode() + b'\n')
+        line = json.dumps(event(data='x' * 500000)).encode() + b'\n'
+        # The line is larger than the socket's buffer, and a busy server looks stuck before it has read one.
+        long.send(line)
+        sent = send_until_stuck(long, line)
         assert sent < 8 * MIB, sent
         sent = send_until_stuck(publisher, b'{"topic":"a","data":1}\n' * 4096)
         assert sent < 2 * SOCKET_MAX, sent
