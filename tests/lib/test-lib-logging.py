@@ -265,10 +265,29 @@ class CtrlC(Case):
         for forward in "client.publish('log', 't', 1)", "client.publish_async('log', 't', 1)":
             program = self.interrupt(
                 LOGGING
+                # The wait of this function for the handler's lock is Python's; see the next test.
+                + "import atexit; atexit.unregister(logging.shutdown)\n"
                 + f"def forward(): {forward}\n"
                 + "for n in range(3): client.publish_async('b', 't', n)"
             )
             self.check_report(program.out)
+
+    def test_a_second_one_ends_the_wait_of_logging_for_that_handler(self):
+        """A module that is imported before Headway has its exit handler run later."""
+        text = f"""import logging, os, signal, sys, time\n{PYTHON}{INTERRUPTER}{LOGGING}
+def forward(): client.publish('log', 't', 1)
+def interrupt_logging():
+    main = threading.main_thread().ident
+    while 'code acquire' not in repr(sys._current_frames().get(main)): time.sleep(0.02)
+    while True:
+        signal.pthread_kill(main, signal.SIGINT)
+        time.sleep(1)
+threading.Thread(target=interrupt_logging, daemon=True).start()
+for n in range(3): client.publish_async('b', 't', n)"""
+        program = self.launch(sys.executable, "-u", "-c", text)
+        program.wait_exit()
+        self.check_report(program.err)
+        self.assertIn("in shutdown", "".join(program.err))
 
     def test_an_event_that_follows_the_interrupted_wait_needs_no_second_one(self):
         """A slow log handler publishes between the exit handlers of Python and those of C."""
