@@ -764,7 +764,7 @@ async function showGroups({bus, jobs}) {
 class Backlog {
   entries = []
   characters = 0
-  quiet = [] // dropped events that belong to no folded run
+  quiet = [] // dropped entries that belong to no folded run
   leftOut = null // the newest dropped event that does
 
   // Events with an id below `floor` have not been looked at. 0: there are none; null: not known yet.
@@ -778,8 +778,7 @@ class Backlog {
     while (this.isOverfull) {
       const dropped = this.entries.shift()
       this.characters -= dropped.text.length
-      if (!dropped.id) continue
-      this.floor = dropped.id + 1
+      if (dropped.id) this.floor = dropped.id + 1
       if (dropped.run?.count >= RUN_EVENTS) this.leftOut = dropped
       else this.keepQuiet(dropped)
     }
@@ -792,9 +791,10 @@ class Backlog {
   }
 
   get quietRows() {
-    if (!(this.quiet[0]?.id < this.leftOut?.id)) return []
-    const note = {time: this.leftOut.time, text: t('Below this row, rapid runs are left out'), tone: 'good'}
-    return [...this.quiet, note].map(entry => [entry])
+    const rows = this.quiet.map(entry => [entry])
+    if (rows.length > 0 && this.leftOut)
+      rows.push([{time: this.leftOut.time, text: t('Below this row, rapid runs are left out'), tone: 'good'}])
+    return rows
   }
 
   // The newest entries make room.
@@ -860,20 +860,21 @@ function entryOf(bus, {id, type, topic = type, principal = 'system', retain, _me
   return {bus, id, type, topic, principal, retain, text, time, runKey: `${topic} ${retain} ${principal}`}
 }
 
+// Counts `entry` in its run, which can be longer than a backlog. `runs` has the latest of each principal and topic.
+function joinRun(runs, entry) {
+  const latest = runs.get(entry.runKey)
+  entry.run = entry.time - latest?.time <= RUN_GAP_MS ? latest : {count: 0}
+  entry.run.count++
+  entry.run.time = entry.time
+  if (runs.size > KEPT_EVENTS) runs.clear()
+  runs.set(entry.runKey, entry.run)
+  return entry
+}
+
 function readEvents({bus}) {
   let hasBegun = false // a gap in the history before the page's first event is no loss
   let wasAway = false
-  const runs = new Map() // the latest of each principal and topic, which can be longer than a backlog
-
-  function joinRun(entry) {
-    const latest = runs.get(entry.runKey)
-    entry.run = entry.time - latest?.time <= RUN_GAP_MS ? latest : {count: 0}
-    entry.run.count++
-    entry.run.time = entry.time
-    if (runs.size > KEPT_EVENTS) runs.clear()
-    runs.set(entry.runKey, entry.run)
-    return entry
-  }
+  const runs = new Map()
 
   function onEvent(event, text) {
     const {id, type, data} = event
@@ -883,7 +884,7 @@ function readEvents({bus}) {
     }
     if (id) {
       hasBegun = true
-      addEntry(joinRun(entryOf(bus, event, text)))
+      addEntry(joinRun(runs, entryOf(bus, event, text)))
     } else if (type === 'gap' && hasBegun) {
       wasAway = false
       addNote(describeGap(data), 'bad')
@@ -974,14 +975,14 @@ let searchTimer = 0
 // Resolves to the matches among the `count` events below `floor`.
 async function scanBelow(bus, floor, count, run) {
   const topic = chipPattern || searchPattern
-  const found = new Backlog()
+  const [found, runs] = [new Backlog(), new Map()]
   let [start, seen] = [{last: count}, 0]
   while (start && run === historyRun) {
     const text = await request(`${busPath(bus)}/log`, {...start, before: floor, ...topic && {topic}})
     const {events, next, more} = JSON.parse(text)
     found.floor ??= events[0]?.id ?? null
     elementsOf(text).map((envelope, index) => entryOf(bus, events[index], envelope)).filter(passes)
-      .forEach(entry => found.add(entry))
+      .forEach(entry => found.add(joinRun(runs, entry)))
     seen += events.length
     start = more && {after: next}
   }
@@ -1057,7 +1058,7 @@ $('older').onclick = async () => {
   setPaused(true)
   stopSearch()
   const oldest = shownEntries()[0]
-  if (!await loadOlder(FIRST_EVENTS)) return
+  if (!await loadOlder(FIRST_EVENTS + shownBacklog().quiet.length)) return
   draw()
   $('events').scrollTop = findRow(shownRows(), oldest) * rowHeight()
 }

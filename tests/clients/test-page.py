@@ -367,6 +367,15 @@ class ListTest(PageCase):
         self.shell('curl -sSf --unix-socket headway/http.sock http://localhost/bus/news/events -H "Content-Type: application/x-ndjson" '
                    '--data-binary @-', ''.join(json.dumps({'topic': topic, 'data': index}) + '\n' for index, topic in enumerate(topics, 1)))
 
+    def flood(self, count, after):
+        """Lets the page keep up, and then goes to the oldest row."""
+        step = min(count, 500)
+        for last in range(after + step, after + count + 1, step):
+            self.publish_runs(*['progress'] * step)
+            self.page.wait_text('#event-0 .id', f'#{last}$')
+        self.page.run('document.getElementById("events").focus()')
+        self.page.press('End')
+
     def test_a_run_is_one_row_that_opens_by_click_or_keyboard(self):
         self.publish_runs(*['progress'] * 30, 'battery', *['progress'] * 20)
         self.open_page()
@@ -392,16 +401,35 @@ class ListTest(PageCase):
         self.publish_runs('battery', 'battery')
         self.open_page()
         self.wait_ids(2, 1)
-        for last in range(512, 5103, 510):
-            self.publish_runs(*['progress'] * 510)
-            self.page.wait_text('#event-0 .id', f'#{last}$')
-        self.page.run('document.getElementById("events").focus()')
-        self.page.press('End')
+        self.flood(5000, after=2)
+        self.page.wait_text('#rows', r'(?s)^(?!.*left out).*battery\s+2\s.*battery\s+1\s')
+        self.page.click('#pause')
+        self.flood(100, after=5002)
         self.page.wait_text('#rows', r'(?s)progress\s+×.*rapid runs are left out.*battery\s+2\s.*battery\s+1\s')
         self.page.click('#older')
         self.page.wait_text('#reach', 'No older events')
         self.page.wait_text('#rows', r'(?s)^(?!.*left out).*progress\s+×.*battery\s+2\s.*battery\s+1\s')
         self.assertEqual(self.page.text('#rows').count('battery'), 2)
+
+    def test_a_loss_stays_visible_between_the_quiet_events(self):
+        self.publish_runs('battery')
+        self.open_page()
+        self.wait_ids(1)
+        self.headwayd.restart(signal.SIGKILL)
+        door = self.headwayd.publish('news', 'door')
+        self.wait_ids(door, 1)
+        self.flood(5500, after=door)
+        self.page.wait_text('#rows', r'(?s)left out.*door.*Events may be missing.*battery')
+
+    def test_a_run_that_a_search_has_found_is_not_taken_for_quiet_events(self):
+        self.publish_runs('congress', *['progress'] * 300, *['other'] * 200)
+        self.open_page()
+        self.page.wait_text('#event-0 .id', '#501$')
+        self.page.click('#search')
+        self.page.type('gress')
+        self.page.wait_text('#reach', 'No older events')
+        self.flood(5000, after=501)
+        self.page.wait_text('#rows', r'left out\s+\S+\s+congress')
 
     def test_neither_a_few_events_nor_two_principals_are_folded(self):
         for principal in 'roof', 'garden':
