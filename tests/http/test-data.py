@@ -139,21 +139,29 @@ class DataTest(DaemonCase):
         self.publish_at_random(20)
         self.publish("x" * 300000)
         self.ask("PUT", "/bus/b/snapshot", {"large": "y" * 300000}, 204)
-        starts = "", "after=0&snapshot=1", "values=1", "after=5@00000000", "after=0&follow=0"
         formats = "", "&format=data", "&format=data&event=n"
-        streams = [
-            [self.read_frames(query + last, Prefer=prefer) for last in ("", "&idLast=1")]
-            for start, form, (mode, prefer) in itertools.product(
-                starts, formats, (("", ""), ("&fair=1", "unchunked"))
-            )
-            for query in [(start + form + mode).lstrip("&")]
-        ]
+
+        def open_pairs(*starts):
+            return [
+                [self.read_frames(query + last, Prefer=prefer) for last in ("", "&idLast=1")]
+                for start, form, (mode, prefer) in itertools.product(
+                    starts, formats, (("", ""), ("&fair=1", "unchunked"))
+                )
+                for query in [(start + form + mode).lstrip("&")]
+            ]
+
+        def compare(pairs):
+            for usual, moved in pairs:
+                expected = [sorted(lines, key=lambda line: line[:3] == b"id:") for lines in usual()]
+                self.assertGreater(len(expected), 3)
+                self.assertEqual(moved(), expected)
+
+        # These end first, because a close gives a stream that is still replaying another reason.
+        compare(open_pairs("after=0&follow=0"))
+        live = open_pairs("", "after=0&snapshot=1", "values=1", "after=5@00000000")
         self.publish(1, "two\nlines")
         self.shell("headway close b")
-        for usual, moved in streams:
-            expected = [sorted(lines, key=lambda line: line[:3] == b"id:") for lines in usual()]
-            self.assertGreater(len(expected), 3)
-            self.assertEqual(moved(), expected)
+        compare(live)
 
     def test_htmx_gets_no_line_for_the_default_name(self):
         self.publish(1, topic="message")
