@@ -206,7 +206,11 @@ class Handlers(Case):
     def test_gjs_gets_reports_in_its_main_loop(self):
         for install in (
             "GLib.log_set_handler('Headway', 0xfc, forward)",
-            "GLib.log_set_writer_func(() => { forward(); return GLib.LogWriterOutput.HANDLED; })",
+            # A writer also gets the debug messages of GJS and GIO.
+            """GLib.log_set_writer_func(level => {
+                if (level !== GLib.LogLevelFlags.LEVEL_DEBUG) forward();
+                return GLib.LogWriterOutput.HANDLED;
+            })""",
         ):
             program = self.gjs(
                 f"""
