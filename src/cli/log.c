@@ -126,7 +126,7 @@ run (HwCli *cli, gpointer user_data)
     options->after = g_strdup ("0");
   subscription =
     g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, options), NULL);
-  status = hw_cli_read (cli, subscription, options, &n_printed);
+  status = hw_cli_read (subscription, options, &n_printed);
   /* With a cursor file, a run without events is normal. */
   if (status == HW_CLI_EXIT_OK && n_printed == 0 && has_filter && !options->follow &&
       options->cursor_file == NULL && isatty (STDERR_FILENO))

@@ -36,7 +36,6 @@ typedef struct
   Mark candidate;  /* an earlier one of these, which the reader of a pipe reaches first */
   guint64 n_bytes; /* printed in all */
   guint64 n_printed;
-  gboolean is_http;
   gboolean was_open;
   gboolean was_live;
   gboolean is_idle;        /* all events that were taken from the subscription are written */
@@ -107,15 +106,13 @@ has_position (const HwCliReadOptions *options)
 }
 
 /* An unreachable daemon at the start is an error, because the user may have named the wrong one.
- * One that cannot resume from the position yet, or still drains a closed bus, has been reached.
- * Over HTTP, waiting for the next bus would skip the events that it gets between two attempts. */
+ * One that cannot resume from the position yet has been reached. A closed bus is an error too,
+ * because the next bus of its name could come and go between two attempts. */
 static void
 on_waiting (Reader *self, const GError *reason)
 {
   g_autofree char *text = hw_cli_describe_error (reason);
-  gboolean is_deferred =
-    (has_position (self->options) && hw_cli_is_deferral (reason)) ||
-    (!self->is_http && g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_CLOSED));
+  gboolean is_deferred = has_position (self->options) && hw_cli_is_deferral (reason);
 
   if (!self->was_open && !self->is_waiting && !is_deferred)
     quit (self, hw_cli_fail (reason));
@@ -131,7 +128,7 @@ on_state (Reader *self)
 
   if (state != HEADWAY_STATE_REPLAYING && state != HEADWAY_STATE_LIVE)
     return;
-  if (self->is_waiting && (self->was_open || has_position (self->options)))
+  if (self->is_waiting)
     hw_cli_say (_ ("resumed after event %s"), HW_CLI_NUMBER (get_last_id (self)));
   self->was_open = TRUE;
   self->was_live |= state == HEADWAY_STATE_LIVE;
@@ -421,15 +418,11 @@ watch_for_exit (Reader *self)
 }
 
 int
-hw_cli_read (HwCli *cli,
-             HeadwaySubscription *subscription,
-             const HwCliReadOptions *options,
-             guint64 *n_printed)
+hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options, guint64 *n_printed)
 {
   g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
   Reader self = { options, subscription, output, options->format, .is_idle = TRUE, .status = -1 };
 
-  self.is_http = cli->http_url != NULL;
   self.format.colour = hw_cli_output_has_colour (output);
   self.format.is_terminal = isatty (STDOUT_FILENO);
   hw_cli_explain_patterns (options->words + 1);

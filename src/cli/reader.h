@@ -41,8 +41,7 @@ gboolean hw_cli_read_options_check (HwCliReadOptions *options, GError **error);
 
 /* Prints the events of @subscription until it ends. Returns the exit status.
  * @n_printed: (out) (optional). */
-int hw_cli_read (HwCli *cli,
-                 HeadwaySubscription *subscription,
+int hw_cli_read (HeadwaySubscription *subscription,
                  const HwCliReadOptions *options,
                  guint64 *n_printed);
 

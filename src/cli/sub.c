@@ -37,7 +37,7 @@ run (HwCli *cli, gpointer user_data)
                              (guint) options->max_queued, "budget-bytes", options->budget, "via",
                              options->via, NULL);
 
-  return hw_cli_read (cli, subscription, read, NULL);
+  return hw_cli_read (subscription, read, NULL);
 }
 
 /* --- Options -------------------------------------------------------------------------------- */

@@ -45,22 +45,14 @@ class Draining(RunCase):
         has_warned = "is in memory" in self.errors
         self.assertEqual(has_warned, self.describe()["storage"] == "memory")
 
-    def test_a_new_subscriber_waits_for_the_next_bus(self):
-        self.stop_reader(drain_ms=2000)
-        self.headway("close", "run")
-        reader = self.start("sub", "run", "--count=1", "--data")
-        self.wait(lambda: reader.err)
-        self.headway("pub", "run", "t", "7")
-        self.assertEqual((reader.wait_exit(), reader.out), (0, ["7"]), reader.err)
-        self.assertNotIn("resumed", "".join(reader.err))
-
-    def test_a_new_subscriber_over_http_fails_because_it_would_miss_events(self):
+    def test_a_new_subscriber_fails_because_it_could_miss_the_next_bus(self):
         self.stop_reader(drain_ms=600_000)
         self.headway("close", "run")
-        reader = self.start(f"--http={self.unix_url}", "sub", "run")
-        self.wait(lambda: reader.err)
-        self.assertNotIn("waiting", reader.err[0])
-        self.assertEqual(reader.wait_exit(), 1)
+        for connection in [], [f"--http={self.unix_url}"]:
+            reader = self.start(*connection, "sub", "run")
+            self.wait(lambda: reader.err)
+            self.assertNotIn("waiting", reader.err[0])
+            self.assertEqual(reader.wait_exit(), 1)
 
     def test_a_group_gets_a_queue(self):
         self.stop_reader()
