@@ -562,6 +562,19 @@ class Programs(flavors.Case):
                 self.assertEqual(program.wait_exit(), 0, program.err)
                 self.assertIn(report, "".join(program.err))
 
+    def test_an_exit_handler_can_be_the_first_to_import_the_package(self):
+        for count, module in enumerate(("sys", "threading", "concurrent.futures.thread"), 1):
+            script = f"""
+                import atexit, {module}
+                @atexit.register
+                def send():
+                    import headway
+                    headway._exit.EXIT_SECONDS = 3600
+                    headway.Client().publisher({self.bus!r}).send("bye")"""
+            program = self.launch([sys.executable, "-c", textwrap.dedent(script)])
+            self.assertEqual((program.wait_exit(), program.err), (0, []), module)
+            self.assertEqual(len(self.direct.history(self.bus)), count, module)
+
     def test_no_thread_is_still_starting_at_the_exit(self):
         """That would crash Python before 3.11.6: first the sender, and then its report."""
         for ending in "pass", "while not publisher._outbox.is_idle(): time.sleep(0.005)":

@@ -43,6 +43,7 @@ class ExitHook:
     def __init__(self, finish: Callable[[float], None]) -> None:
         self.finish = finish
         self.has_begun = self.covers_children = False
+        self.pid = os.getpid()
         self.deadline = 0.0  # of the repetitions; after Ctrl-C, they do not wait
         self.thread_id: int | None = None  # of the thread that has run the hook
         atexit.register(self._run)
@@ -70,11 +71,11 @@ class ExitHook:
                 self.finish(self.deadline)
 
     def _end(self) -> None:
-        """Covers what other threads have published during later exit handlers."""
+        """Covers other threads during later exit handlers, and an import in an exit handler."""
         # A child of multiprocessing may discard the handlers of its parent without running them.
-        if self.has_begun:
+        if self.has_begun or os.getpid() == self.pid:
             try:
-                self.repeat_if_past()
+                self._run()
             finally:
                 end_starts()
 

@@ -6,7 +6,6 @@ Either runs only while there is work, so a publisher that nobody closes can be c
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures.thread  # noqa: F401 (the resolver of gevent cannot import it at the exit)
 import contextlib
 import contextvars
 import os
@@ -21,6 +20,10 @@ from ._outbox import Entry, Outbox
 from ._protocol import Answer, Request
 from ._reports import depth
 from ._threads import start_bare_thread
+
+# The resolver of gevent needs this module, which cannot be imported once an exit has begun.
+with contextlib.suppress(RuntimeError):
+    import concurrent.futures.thread  # noqa: F401
 
 LINGER = 1  # seconds for which an idle thread waits for further events
 
