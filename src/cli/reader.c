@@ -38,6 +38,7 @@ typedef struct
   guint64 n_printed;
   gboolean was_open;
   gboolean was_live;
+  gboolean has_resumed;
   gboolean is_idle;        /* all events that were taken from the subscription are written */
   char *saved;             /* owned, nullable: the position that this run has saved last */
   gboolean is_waiting;     /* the user has been told that the connection is lost */
@@ -132,6 +133,7 @@ on_state (Reader *self)
     hw_cli_say (_ ("resumed after event %s"), HW_CLI_NUMBER (get_last_id (self)));
   self->was_open = TRUE;
   self->was_live |= state == HEADWAY_STATE_LIVE;
+  self->has_resumed |= self->is_waiting;
   self->is_waiting = FALSE;
 }
 
@@ -285,6 +287,9 @@ print_notice (Reader *self, HeadwayEvent *notice)
     text = hw_cli_printer_describe_notice (notice);
   if (text != NULL)
     hw_cli_say ("%s", text);
+  /* The messages of a reconnect would suggest that the bus exists now. */
+  if (self->has_resumed && g_str_equal (type, "replay_complete"))
+    on_awaited (self);
   if (g_str_equal (type, "client_evicted") || g_strcmp0 (reason, "dead") == 0)
     hw_cli_say (_ ("evicted by headwayd; resuming after event %s"),
                 HW_CLI_NUMBER (get_last_id (self)));

@@ -40,6 +40,13 @@ class Silence(Case):
         self.run_headway("pub", "bakup", "a", "1")
         self.assertNotIn("exist", self.at_terminal("buses"))
 
+    def test_a_subscriber_says_after_a_restart_that_its_bus_is_still_missing(self):
+        reader = self.start("sub", "bakup")
+        reader.wait_error("does not exist yet")
+        self.restart_daemon()
+        reader.wait_error("does not exist yet", count=2)
+        self.assertIn("does not exist yet", reader.err[-1])
+
     def test_top_shows_a_bus_that_a_handler_awaits(self):
         self.start("handle", "bakup", "--", "true").wait_error("does not exist yet")
         self.assertRegex(self.run_headway("top", "--once")[0], r"\nbakup +0 prog:")
