@@ -276,7 +276,7 @@ class Others(Programs):
         program = self.start(
             "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)\n"
             "def pause(seconds, sleep=time.sleep):\n"
-            "    is_brief = sys._getframe(1).f_code.co_name == 'await_starts'\n"
+            "    is_brief = sys._getframe(1).f_code is headway._threads.end_starts.__code__\n"
             "    if threading.current_thread() is threading.main_thread() and not is_brief:\n"
             "        print('waiting', os.getpid(), file=sys.stderr, flush=True)\n"
             "        while True: sleep(0.01)\n"
