@@ -8,10 +8,12 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
 
 from daemon_harness import Case, ask, main, wait_until
 from release_case import ReleaseChecks, narrow
 from support import faketime_library, needs
+from timing import stretched
 
 STATES = pathlib.Path(__file__).parent / "state"
 
@@ -28,7 +30,7 @@ class FixtureCase(ReleaseChecks, Case):
                 pathlib.Path(self.folder, folder, packed.stem).write_bytes(content)
         for path in self.fixture.iterdir():
             if path.suffix not in (".gz", ".json"):
-                folder = "run" if path.name == "object-number" else "state"
+                folder = "run" if path.name in ("object-number", "last-stop") else "state"
                 shutil.copy(path, f"{self.folder}/{folder}")
         self.load_client(self.fixture / "client.json")
 
@@ -191,6 +193,7 @@ class Killed05Test(FixtureCase):
 
 class Upgrade06Test(Upgrade05Test):
     fixture = STATES / "format-9"
+    first_id_of_late_buses = 3
 
     def test_the_time_without_use_still_counts(self):
         self.run_daemon("--config", self.config("bus-expire-seconds=3600\n"))
@@ -201,7 +204,7 @@ class Upgrade06Test(Upgrade05Test):
     def test_buses_that_began_above_the_first_id_are_whole(self):
         self.daemon = self.run_daemon()
         for bus in "session", "recent":
-            self.assertEqual(self.read_beginning(bus), (3, False), bus)
+            self.assertEqual(self.read_beginning(bus), (self.first_id_of_late_buses, False), bus)
         self.assertEqual(self.read_beginning("lossy"), (14, True))
 
 
@@ -219,11 +222,16 @@ class Killed06Test(Killed05Test):
 
 
 class Checks07:
-    """For what 0.7.0 has left both after a clean stop and after SIGKILL."""
+    """For what 0.7.0 and later have left both after a clean stop and after SIGKILL."""
 
     def publish_to(self, bus, topic="t"):
         with contextlib.closing(self.daemon.http()) as connection:
             return ask(connection, "POST", f"/bus/{bus}/events", {"topic": topic, "data": 1})
+
+    def read_reserve(self, bus):
+        query = "?after=0&fair=1&follow=0&topic=chatty&topic=quiet.*"
+        frames = self.stream(self.daemon, bus, root="bus", query=query).follow()
+        return sorted(frame["data"] for frame in frames if frame["type"] == "message")
 
     def test_an_expired_bus_returns_with_its_options(self):
         self.daemon = self.run_daemon()
@@ -270,10 +278,7 @@ class Upgrade07Test(Checks07, Upgrade06Test):
 
     def test_a_fair_reader_gets_the_reserve(self):
         self.daemon = self.run_daemon()
-        query = "?after=0&fair=1&follow=0&topic=chatty&topic=quiet.*"
-        frames = self.stream(self.daemon, "flooded", root="bus", query=query).follow()
-        numbers = [frame["data"] for frame in frames if frame["type"] == "message"]
-        self.assertEqual(sorted(numbers), [3, 4, 5, 6, 7, 8])
+        self.assertEqual(self.read_reserve("flooded"), [3, 4, 5, 6, 7, 8])
 
     def test_an_expired_bus_without_events_returns_whole(self):
         self.daemon = self.run_daemon()
@@ -295,6 +300,68 @@ class Clock07Test(Clock05Test):
 
 class Killed07Test(Checks07, Killed06Test):
     fixture = STATES / "release-0.7.0-killed"
+
+
+class Checks08:
+    """For what 0.8.0 has left both after a clean stop and after SIGKILL."""
+
+    reserving_buses = ("reserved",)
+
+    def list_values(self):
+        return [
+            [each["topic"] for each in self.call("GET", f"{bus}/values")]
+            for bus in ("present", "online")
+        ]
+
+    def list_gaps_since_the_value(self, bus, pattern):
+        (value,) = self.call("GET", f"{bus}/values")
+        return self.call("GET", f"{bus}/log?after={value['id']}&limit=1&topic={pattern}")["gaps"]
+
+    def test_a_durable_reserve_outlasts_another_flood_and_a_crash(self):
+        flood = [{"topic": "noise.0", "data": "x" * 1000, "principal": "loud"}] * 600
+        for _ in range(2):
+            self.daemon = self.run_daemon()
+            for bus in self.reserving_buses:
+                for _ in range(2):
+                    self.call("POST", f"{bus}/events", flood)
+                self.assertEqual(self.read_reserve(bus), [3, 4, 5, 6, 7, 8], bus)
+                self.assertEqual(self.list_gaps_since_the_value(bus, "quiet.*"), [], bus)
+                self.assertTrue(self.list_gaps_since_the_value(bus, "noise.0"), bus)
+            self.daemon.close()
+
+    def test_a_transient_value_without_its_publisher_is_removed(self):
+        self.daemon = self.run_daemon()
+        wait_until(lambda: self.list_values()[0] == ["lasting"], "the removal")
+        self.assertEqual(
+            [(each["topic"], each["data"]) for each in self.read_log("present", 0)],
+            [("lasting", 1), ("status", 2), ("status", None)],
+        )
+
+
+class Upgrade08Test(Checks08, Upgrade07Test):
+    fixture = STATES / "release-0.8.0"
+    first_id_of_late_buses = 2
+
+    @stretched
+    def test_transient_values_wait_for_their_publisher_after_a_recent_stop(self, _):
+        note = pathlib.Path(self.folder, "run/last-stop")
+        boot_id, uptime_us = note.read_text().split()
+        this_boot_id = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+        now_us = time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1000
+        note.write_text(
+            note.read_text().replace(uptime_us, str(now_us)).replace(boot_id, this_boot_id)
+        )
+        self.daemon = self.run_daemon()
+        self.assertEqual(self.list_values(), [["lasting", "status"]] * 2)
+
+
+class Clock08Test(Clock05Test):
+    fixture = STATES / "release-0.8.0"
+
+
+class Killed08Test(Checks08, Killed07Test):
+    fixture = STATES / "release-0.8.0-killed"
+    reserving_buses = "reserved", "trimming"
 
 
 if __name__ == "__main__":
