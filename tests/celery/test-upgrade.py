@@ -132,6 +132,7 @@ class Upgrade06(Upgrade05):
             )
 
 
+@long
 class Upgrade07(Upgrade06):
     fixture = HERE / "release-0.7.0"
 
@@ -144,6 +145,11 @@ class Upgrade07(Upgrade06):
                 self.client(f"show([child.id for child in list_children('growing-{name}')])"),
                 [f"child-{number}" for number in range(402)],
             )
+
+
+@long(also_small=True)
+class Upgrade08(Upgrade07):
+    fixture = HERE / "release-0.8.0"
 
 
 @long
@@ -243,6 +249,11 @@ class Deploy06(Deploy05):
 @needs("release:0.7.0")
 class Deploy07(Deploy06):
     release, n_children = "0.7.0", 322
+
+
+@needs("release:0.8.0")
+class Deploy08(Deploy07):
+    release = "0.8.0"
 
 
 if __name__ == "__main__":

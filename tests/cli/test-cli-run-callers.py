@@ -315,5 +315,10 @@ class Release07(Release06):
     version = "0.7.0"
 
 
+@needs("release:0.8.0")
+class Release08(Release07):
+    version = "0.8.0"
+
+
 if __name__ == "__main__":
     main()

@@ -114,5 +114,9 @@ class Upgrade07(Upgrade06):
     fixture = HERE / "release-0.7.0.tar.gz"
 
 
+class Upgrade08(Upgrade07):
+    fixture = HERE / "release-0.8.0.tar.gz"
+
+
 if __name__ == "__main__":
     main()

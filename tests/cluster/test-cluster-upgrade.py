@@ -258,5 +258,13 @@ class Upgrade07Test(Upgrade06Test):
         self.assertEqual([(gap["firstId"], gap["lastId"]) for gap in page["gaps"]], [(2, 2)])
 
 
+@long
+@needs("release:0.8.0")
+class Upgrade08Test(Upgrade07Test):
+    """0.8.0 stores the same as 0.7.0, so it begins with the database of that release."""
+
+    release = "0.8.0"
+
+
 if __name__ == "__main__":
     main()
