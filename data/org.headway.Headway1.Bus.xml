@@ -251,7 +251,7 @@
     <!--
         RegisterHandler:
         @patterns: At most 64 topic patterns; an empty list matches every event.
-        @object_path: An object of the caller that implements org.headway.Headway1.Handler.
+        @object_path: An object of the caller that implements org.headway.Headway1.Handler. Its path cannot begin with ``/org/freedesktop/DBus/Local``, which D-Bus reserves.
         @options: See below.
         @registration: The object path of the registration: ``/org/headway/Headway1/handler/`` and a number.
         @since: 0.1

@@ -18,21 +18,45 @@
  * call has little more than two thirds of these. */
 #define VALUES_MAX 300000
 
+/* No valid call or reply is larger. The rest of a larger message is discarded as it arrives,
+ * because dbus-broker disconnects a receiver whose replies pile up while it parses earlier ones. */
+#define MESSAGE_BYTES_MAX (32 * 1024 * 1024)
+/* So much of the body of such a message is kept, for the name of a bus in its first argument. */
+#define KEPT_BODY_BYTES 1024
+/* The specification allows 128 MiB, but a message bus adds the sender after it has checked that. */
+#define RECEIVED_BYTES_MAX (129 * 1024 * 1024)
+
 /* Threads that close the descriptors of peers. */
 #define CLOSERS_MAX 16
 
 /* --- Blobs ---------------------------------------------------------------------------------- */
 
-static HwDBusBlob *
-blob_new (guint8 *start)
+/* @message: its first byte tells the byte order of @bytes. */
+static guint32
+load_uint32 (const guint8 *message, const guint8 *bytes)
 {
-  gssize size = g_dbus_message_bytes_needed (start, HW_DBUS_START_BYTES, NULL);
+  guint32 value;
+
+  memcpy (&value, bytes, sizeof value);
+  return *message == G_DBUS_MESSAGE_BYTE_ORDER_BIG_ENDIAN ? GUINT32_FROM_BE (value)
+                                                          : GUINT32_FROM_LE (value);
+}
+
+static HwDBusBlob *
+blob_new (const guint8 *start)
+{
+  guint64 fields_size = load_uint32 (start, start + HW_DBUS_SERIAL_OFFSET + 4);
+  guint32 body_size = load_uint32 (start, start + HW_DBUS_BODY_SIZE_OFFSET);
+  guint64 size = HW_DBUS_START_BYTES + (fields_size + 7) / 8 * 8 + body_size;
+  guint32 n_discarded = size > MESSAGE_BYTES_MAX ? body_size - MIN (body_size, KEPT_BODY_BYTES) : 0;
   HwDBusBlob *self;
 
-  if (size < HW_DBUS_START_BYTES)
+  if (size > RECEIVED_BYTES_MAX || (*start != G_DBUS_MESSAGE_BYTE_ORDER_BIG_ENDIAN &&
+                                    *start != G_DBUS_MESSAGE_BYTE_ORDER_LITTLE_ENDIAN))
     return NULL;
+  size -= n_discarded;
   self = g_malloc (sizeof *self + (gsize) size);
-  *self = (HwDBusBlob){ .link.data = self, .size = (guint32) size };
+  *self = (HwDBusBlob){ .link.data = self, .size = (guint32) size, .n_discarded = n_discarded };
   memcpy (self->data, start, HW_DBUS_START_BYTES);
   return self;
 }
@@ -43,9 +67,13 @@ hw_dbus_cutter_feed (HwDBusCutter *self, const guint8 *bytes, gsize length, GQue
   for (const guint8 *end = bytes + length; bytes < end;)
     {
       gsize size = self->blob != NULL ? self->blob->size : HW_DBUS_START_BYTES;
-      gsize n = MIN ((gsize) (end - bytes), size - self->filled);
+      gboolean is_kept = self->blob == NULL || self->filled < size;
+      gsize n;
 
-      memcpy ((self->blob != NULL ? self->blob->data : self->start) + self->filled, bytes, n);
+      size += is_kept ? 0 : self->blob->n_discarded;
+      n = MIN ((gsize) (end - bytes), size - self->filled);
+      if (is_kept)
+        memcpy ((self->blob != NULL ? self->blob->data : self->start) + self->filled, bytes, n);
       bytes += n;
       self->filled += n;
       if (self->filled < size)
@@ -54,7 +82,7 @@ hw_dbus_cutter_feed (HwDBusCutter *self, const guint8 *bytes, gsize length, GQue
         self->blob = blob_new (self->start);
       if (self->blob == NULL)
         return FALSE;
-      if (self->filled < self->blob->size)
+      if (self->filled < self->blob->size + self->blob->n_discarded)
         continue;
       g_queue_push_tail_link (blobs, &self->blob->link);
       *self = (HwDBusCutter){ 0 };
@@ -76,6 +104,14 @@ hw_dbus_close_fds (gpointer fds)
   if (g_once_init_enter (&closers))
     g_once_init_leave (&closers, g_thread_pool_new (close_fds, NULL, CLOSERS_MAX, FALSE, NULL));
   g_thread_pool_push (closers, fds, NULL);
+}
+
+int
+hw_dbus_dup_fd (GUnixFDList *fds, gint32 handle)
+{
+  if (fds == NULL || handle < 0 || handle >= g_unix_fd_list_get_length (fds))
+    return -1;
+  return g_unix_fd_list_get (fds, handle, NULL);
 }
 
 void
@@ -131,12 +167,8 @@ static guint32
 read_uint32 (Cursor *self)
 {
   const guint8 *bytes = take (self, 4, 4);
-  guint32 value = 0;
 
-  if (bytes != NULL)
-    memcpy (&value, bytes, sizeof value);
-  return *self->data == G_DBUS_MESSAGE_BYTE_ORDER_BIG_ENDIAN ? GUINT32_FROM_BE (value)
-                                                             : GUINT32_FROM_LE (value);
+  return bytes != NULL ? load_uint32 (self->data, bytes) : 0;
 }
 
 /* @type: `s`, `o` or `g`. */
@@ -226,11 +258,13 @@ hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header)
   fields_end = HW_DBUS_START_BYTES + (guint64) read_uint32 (&cursor);
   while (!cursor.has_failed && cursor.at < fields_end)
     read_field (&cursor, header);
+  if (cursor.has_failed)
+    return FALSE;
   if (header->signature != NULL && *header->signature == 's' && take (&cursor, 8, 0) != NULL)
     header->first_string = read_string (&cursor, 's');
   if (header->type == G_DBUS_MESSAGE_TYPE_METHOD_CALL || header->type == G_DBUS_MESSAGE_TYPE_SIGNAL)
-    cursor.has_failed |= header->path == NULL || header->member == NULL;
-  return !cursor.has_failed;
+    return header->path != NULL && header->member != NULL;
+  return TRUE;
 }
 
 /* --- Parsing -------------------------------------------------------------------------------- */
@@ -257,6 +291,13 @@ hw_dbus_blob_parse (HwDBusBlob *self, GError **error)
 {
   GDBusMessage *message;
 
+  if (self->size + self->n_discarded > MESSAGE_BYTES_MAX)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, MESSAGE_BYTES_MAX,
+                               "the message is %u bytes long, but the limit is %d",
+                               self->size + self->n_discarded, MESSAGE_BYTES_MAX);
+      return NULL;
+    }
   if (self->size > VALUES_MAX && count_values (self) > VALUES_MAX)
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, VALUES_MAX,

@@ -13,6 +13,7 @@ G_BEGIN_DECLS
 /**
  * HwDBusBlob:
  * @link: for the queue that it is in
+ * @n_discarded: the bytes after @data that were not kept, because the message is too large
  *
  * A D-Bus message as it came from the message bus. Parsing one takes about as long as its sender
  * needs to write several, and the result takes ten times the memory.
@@ -23,6 +24,7 @@ typedef struct
   GUnixFDList *fds; /* owned, nullable */
   gint64 arrival_us;
   guint32 size;
+  guint32 n_discarded;
   guint8 data[];
 } HwDBusBlob;
 
@@ -62,11 +64,14 @@ void hw_dbus_blob_free (HwDBusBlob *self);
 /* Closes @fds, (transfer full), in another thread. Any peer can send a descriptor whose last close
  * blocks, such as a socket that lingers or a file of FUSE. */
 void hw_dbus_close_fds (gpointer fds);
+/* Returns: a copy of the descriptor @handle of @fds, (nullable), or -1. A sender can name any
+ * handle, and the kernel drops descriptors that the receiver has no room for. */
+int hw_dbus_dup_fd (GUnixFDList *fds, gint32 handle);
 
 /* FALSE if the header is malformed. It need not notice every fault. */
 gboolean hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header);
 /* Returns: (transfer full) (nullable): the message, which gets the descriptors of @self. One with
- * very many values is HW_ERROR_TOO_LARGE. */
+ * too many bytes or values is HW_ERROR_TOO_LARGE. */
 GDBusMessage *hw_dbus_blob_parse (HwDBusBlob *self, GError **error);
 /* The memory of @self. A descriptor counts as a large amount, so that no limit is needed for
  * those. */

@@ -17,6 +17,9 @@
 #define HANDLER_INTERFACE "org.headway.Headway1.Handler"
 #define REPLY_TYPE        "(ssa{sv})"
 
+/* dbus-daemon disconnects the sender of a message whose path begins with this. */
+#define LOCAL_PATH "/org/freedesktop/DBus/Local"
+
 /* Bytes of a call beside its event: names, paths, framing. */
 #define CALL_SLACK 512
 
@@ -447,6 +450,13 @@ hw_dbus_register_handler (HwDBusCall *call, HwBus *bus)
   GError *error = NULL;
 
   g_variant_get (call->arguments, "(^a&s&o@a{sv})", &patterns, &called_path, &arguments);
+  if (g_str_has_prefix (called_path, LOCAL_PATH))
+    {
+      hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION,
+                           "the object path begins with " LOCAL_PATH
+                           ", which D-Bus reserves; export the handler at another path");
+      return;
+    }
   hw_handler_options_init (&options);
   options.patterns = patterns;
   options.name = called_path;

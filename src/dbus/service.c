@@ -152,8 +152,8 @@ on_backed_up (const GError *error, gpointer user_data)
     hw_dbus_call_return (backup->call, NULL);
 }
 
-/* Returns: the file that @call brings, or -1. A pipe that nobody reads would hold up all durable
- * buses. */
+/* Returns: the file that @call brings, or -1 once @call is answered. A pipe that nobody reads would
+ * hold up all durable buses. */
 static int
 take_file (HwDBusCall *call)
 {
@@ -163,10 +163,17 @@ take_file (HwDBusCall *call)
   int fd;
 
   g_variant_get (call->arguments, "(h)", &index);
-  fd = fds != NULL ? g_unix_fd_list_get (fds, index, NULL) : -1;
-  if (fd < 0 || (fstat (fd, &status) == 0 && S_ISREG (status.st_mode)))
+  fd = hw_dbus_dup_fd (fds, index);
+  if (fd >= 0 && fstat (fd, &status) == 0 && S_ISREG (status.st_mode))
     return fd;
-  g_close (fd, NULL);
+  if (fd < 0 && fds != NULL && index >= 0 && index < MAX (g_unix_fd_list_get_length (fds), 1))
+    hw_dbus_call_refuse (call, HW_ERROR_UNAVAILABLE,
+                         "headwayd has no free file descriptor for the backup destination");
+  else
+    hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION,
+                         "the backup destination must be a regular file");
+  if (fd >= 0)
+    g_close (fd, NULL);
   return -1;
 }
 
@@ -176,16 +183,11 @@ handle_backup (HwDBusCall *call)
   const HwCaller *caller = &call->peer->caller;
   Backup *backup;
   GError *error = NULL;
-  int file;
+  int file = -1;
 
   /* A descriptor can block whoever touches it. hw_engine_back_up() refuses without that. */
-  file = caller->may_all ? take_file (call) : -1;
-  if (file < 0 && caller->may_all)
-    {
-      hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION,
-                           "the backup destination must be a regular file");
-      return;
-    }
+  if (caller->may_all && (file = take_file (call)) < 0)
+    return;
   backup = g_new0 (Backup, 1);
   backup->call = call;
   backup->file = file;

@@ -415,15 +415,17 @@ hw_rights_check_topic (const HwRights *self,
   const HwReach *reach = hw_rights_ask (self, caller, verb, bus, maker);
   g_autofree char *wanted = NULL;
   g_autofree char *allowed = NULL;
+  const char *end;
 
   if (topic != NULL ? hw_reach_covers (reach, topic) : reach->is_all)
     return TRUE;
   allowed = is_empty (reach) ? g_strdup ("none") : g_strjoinv (" ", reach->patterns);
   wanted = topic != NULL ? g_strdup_printf ("topic \"%s\"", topic) : g_strdup ("all topics");
-  g_set_error (
-    error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
-    "%s does not have the \"%s\" permission for %s on bus \"%s\"; allowed topics: %.512s",
-    get_name (caller), hw_verb_names[verb], wanted, bus, allowed);
+  /* A cut inside a character would make the message invalid on D-Bus. */
+  g_utf8_validate_len (allowed, strnlen (allowed, 512), &end);
+  g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+               "%s does not have the \"%s\" permission for %s on bus \"%s\"; allowed topics: %.*s",
+               get_name (caller), hw_verb_names[verb], wanted, bus, (int) (end - allowed), allowed);
   return FALSE;
 }
 

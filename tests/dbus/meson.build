@@ -97,18 +97,23 @@ proxy_env = dbus_test_env
 proxy_env.set('HEADWAY_PROXY_CLIENT', proxy_client.full_path())
 dbus_broker_env = proxy_env
 dbus_broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
+long_broker_env = dbus_broker_env
+long_broker_env.set('HEADWAY_LONG', '1')
 
-foreach name : ['dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-publish-text', 'dbus-turns', 'dbus-watches']
+foreach name : ['dbus-disconnects', 'dbus-monitor', 'dbus-no-reply', 'dbus-objects', 'dbus-publish-text', 'dbus-turns', 'dbus-watches']
   variants = {'': proxy_env, '-dbus-broker': dbus_broker_env}
   if name != 'dbus-publish-text'
     variants += {'-long': long_dbus_env}
+  endif
+  if name == 'dbus-disconnects'
+    variants += {'-dbus-broker-long': long_broker_env}
   endif
   foreach suffix, variables : variants
     test(name + suffix, python,
       args: files('test-' + name + '.py'),
       depends: [daemon_files, command_files, proxy_client],
       protocol: 'tap',
-      suite: {'': extended_integration, '-dbus-broker': slow_extended_integration, '-long': 'long'}[suffix],
+      suite: {'': extended_integration, '-dbus-broker': slow_extended_integration}.get(suffix, 'long'),
       env: variables,
       timeout: 300,
     )
