@@ -36,6 +36,7 @@ struct _HwDBusPeers
   gpointer user_data;     /* borrowed, outlives self */
   GHashTable *peers;      /* unique name (borrowed from the peer) → HwDBusPeer (owned) */
   HwDBusBacklog *backlog; /* owned, NULL unless calls are taken */
+  HwDBusDepartures departures;
 };
 
 G_DEFINE_FINAL_TYPE (HwDBusPeers, hw_dbus_peers, G_TYPE_OBJECT)
@@ -412,8 +413,10 @@ may_go (HwDBusQueue *queue, const HwDBusBlob *call)
 {
   HwDBusPeer *peer = HW_DBUS_OWNER (queue, HwDBusPeer, queue);
 
-  if (!peer->is_known || peer->is_leaving)
-    return peer->is_known;
+  if (!peer->is_known || hw_dbus_stay_hold (&peer->stay, call))
+    return FALSE;
+  if (peer->is_leaving)
+    return TRUE;
   if (!hw_dbus_account_is_held (&peer->account) &&
       (hw_dbus_account_has_fd_room (&peer->account) || !returns_fd (call)))
     return TRUE;
@@ -506,6 +509,7 @@ peer_forget (gpointer data)
   hw_dbus_waiter_cancel (&peer->refused_waiter);
   hw_dbus_peer_leave (peer);
   drop_held (peer);
+  hw_dbus_stay_clear (&peer->stay);
   hw_dbus_queue_close (&peer->queue);
   peer->peers = NULL;
   hw_dbus_peer_unref (peer);
@@ -536,6 +540,7 @@ static void
 begin_leaving (HwDBusPeer *peer)
 {
   peer->is_leaving = TRUE;
+  hw_dbus_stay_depart (&peer->stay);
   hw_dbus_waiter_cancel (&peer->held_waiter);
   hw_dbus_queue_wake (&peer->queue);
   if (hw_dbus_queue_is_empty (&peer->queue))
@@ -585,8 +590,8 @@ read_credentials (GVariant *reply, GUnixFDList *fds, HwProcess *process)
   if (!g_variant_lookup (credentials, "UnixUserID", "u", &process->uid))
     return FALSE;
   g_variant_lookup (credentials, "ProcessID", "u", &process->pid);
-  if (fds != NULL && g_variant_lookup (credentials, "ProcessFD", "h", &handle))
-    process->fd = g_unix_fd_list_get (fds, handle, NULL);
+  if (g_variant_lookup (credentials, "ProcessFD", "h", &handle))
+    process->fd = hw_dbus_dup_fd (fds, handle);
   return TRUE;
 }
 
@@ -639,6 +644,7 @@ meet (HwDBusPeers *self, const char *name)
   peer->refused_waiter = (HwDBusWaiter){ .go = on_room_to_refuse, .expire = on_late_to_refuse };
   hw_dbus_meter_add (self->meter, &peer->account, peer->name);
   hw_dbus_queue_init (&peer->queue, self->backlog);
+  hw_dbus_stay_init (&peer->stay, &self->departures, &peer->queue, &peer->caller);
   /* A Flatpak calls only through its proxy, whose /proc/PID/root we can always read. */
   *question = (Question){ g_object_ref (self),
                           hw_dbus_peer_ref (peer),

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "access/caller.h"
-#include "dbus/backlog.h"
+#include "dbus/departures.h"
 #include "dbus/meter.h"
 #include "engine/event/presence.h"
 
@@ -61,6 +61,7 @@ typedef struct
   /* For HwDBusPeers alone. */
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */
   HwDBusQueue queue;
+  HwDBusStay stay;
   gboolean is_leaving; /* its connection is gone, but some of its calls still wait */
   GArray *refused;     /* owned: guint32: serials of calls that are to be refused */
   HwDBusWaiter held_waiter;
@@ -141,9 +142,9 @@ typedef void (*HwDBusHandle) (HwDBusPeer *peer, GDBusMessage *message, gpointer 
  * process, looks for the name of that, and watches the connection until it leaves.
  *
  * @handle gets the calls of a peer in the order in which they were sent, each in its turn
- * (HwDBusBacklog). They are held until the peer is known, and while it leaves too much unread
- * (HwDBusMeter). Those of a peer that has left still come, under the name that
- * hw_identity_of_ended() gives if it left too soon.
+ * (HwDBusBacklog). They are held until the peer is known, behind peers that left before it came
+ * (HwDBusDepartures), and while it leaves too much unread (HwDBusMeter). Those of a peer that has
+ * left still come, under the name that hw_identity_of_ended() gives if it left too soon.
  */
 HwDBusPeers *hw_dbus_peers_new (HwDBusConnection *connection,
                                 gboolean is_session,

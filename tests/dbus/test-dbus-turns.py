@@ -2,11 +2,13 @@
 """The senders on D-Bus take turns, keep their own order, and answer for their own backlog."""
 
 import contextlib
+import fcntl
 import os
 import signal
 import socket
 import subprocess
 import tempfile
+import time
 
 from access_case import as_user
 from daemon_harness import BUS, MANAGER, NAME, NO_RATES, PATIENCE, ROOT, Gio, GLib, main, wait_until
@@ -92,6 +94,12 @@ class Tools:
         serial = raw.send(NAME, self.bus, BUS, *PUBLISH, topic, data, options(**given))
         self.pass_on(raw)
         return serial
+
+    def leave(self, raw):
+        """Returns when the message bus has announced the departure."""
+        raw.leave()
+        question = DRIVER, "/org/freedesktop/DBus", DRIVER, "NameHasOwner", "(s)", raw.name
+        wait_until(lambda: not self.observer.call(*question)[0], "the departure")
 
     def last_id(self):
         return self.root.get(self.bus, BUS, "LastEventId")
@@ -186,6 +194,46 @@ class SessionTest(Tools, SessionCase):
         last = self.root.bus("b", "Fetch", "(tua{sv})", 100 * EVENTS, 9, {})[0]
         self.assertEqual([event[1] for event in last], ["flood", "state"])
         self.assertRegex(last[0][3], "^(prog|unit):")
+
+    def test_programs_that_have_ended_are_not_overtaken_by_the_next_ones(self):
+        first, second, third = self.known(), self.raw(), self.raw()
+        with self.frozen():
+            self.flood(first, 50)
+            self.leave(first)
+            self.flood(second, 5)
+            self.leave(second)
+            serial = self.publish(third)
+        self.assertEqual(result_of(third, serial), 55 * EVENTS + 1)
+        last = self.root.bus("b", "Fetch", "(tua{sv})", 50 * EVENTS - 1, 2, {})[0]
+        self.assertNotEqual(last[0][3], last[1][3], "the second program has its own principal")
+
+    def test_only_a_connection_that_comes_after_the_departure_waits(self):
+        flooder, known, early = self.known(), self.known(), self.raw()
+        with self.frozen():
+            self.flood(flooder)
+            first = self.publish(early)
+            self.leave(flooder)
+            second = self.publish(known)
+        self.assertLess(max(result_of(early, first), result_of(known, second)), FLOOD * 0.9)
+
+    def test_that_wait_ends_after_two_seconds(self):
+        flooder, known, late = self.known(), self.known(), self.raw()
+        stream = self.stream(self.daemon, "b", root="bus", query="?topic=marker")
+        stream.read_frames(1)
+        # The kernel freezes headwayd as it writes the marker, however busy the machine is.
+        fcntl.fcntl(stream.socket, fcntl.F_SETOWN, self.daemon.pid)
+        fcntl.fcntl(stream.socket, fcntl.F_SETSIG, signal.SIGSTOP)
+        with self.frozen():
+            self.flood(flooder)
+            self.leave(flooder)
+            serial = self.publish(late)
+            self.publish(known, "marker")
+            fcntl.fcntl(stream.socket, fcntl.F_SETFL, os.O_ASYNC | os.O_NONBLOCK)
+        stream.read_frames(2)
+        stream.close()
+        with self.frozen():
+            time.sleep(2)
+        self.assertLess(result_of(late, serial), FLOOD * 0.9)
 
     def test_descriptors_stay_with_their_calls(self):
         raw, before = self.known(), open_descriptors(self.daemon.pid)
@@ -302,6 +350,14 @@ class SystemTest(Tools, SystemCase):
             serial = self.publish(quiet)
         # With a turn for each connection, it would come last.
         self.assertLess(result_of(quiet, serial), FLOOD * 0.9)
+
+    def test_a_new_connection_does_not_wait_for_another_user_that_has_left(self):
+        flooder, late = self.known(1), self.raw()
+        with self.frozen():
+            self.flood(flooder)
+            self.leave(flooder)
+            serial = self.publish(late)
+        self.assertLess(result_of(late, serial), FLOOD * 0.9)
 
     def test_the_connections_of_a_user_share_a_bound(self):
         self.root.publish("b", MEGABYTE)
