@@ -6,6 +6,8 @@
 #include "base/names.h"
 #include "base/serving.h"
 
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* Returns: (transfer full) (nullable). Without XDG_RUNTIME_DIR, headwayd uses the cache directory,
@@ -26,6 +28,25 @@ find_socket (const char *runtime_dir)
         found = g_steal_pointer (&path);
     }
   return found;
+}
+
+/* Whether @address leads to the socket @path, which it may spell in another way. */
+static gboolean
+is_address_of (const char *address, const char *path)
+{
+  g_autofree char *first = g_strndup (address, strcspn (address, ";"));
+  g_autoptr (GHashTable) keys = NULL;
+  const char *given = NULL;
+  struct stat a, b;
+
+  if (g_str_has_prefix (first, "unix:"))
+    keys = g_uri_parse_params (first + strlen ("unix:"), -1, ",", G_URI_PARAMS_NONE, NULL);
+  if (keys != NULL)
+    given = g_hash_table_lookup (keys, "path");
+  if (given == NULL)
+    return FALSE;
+  return g_str_equal (given, path) || (stat (given, &a) == 0 && stat (path, &b) == 0 &&
+                                       a.st_dev == b.st_dev && a.st_ino == b.st_ino);
 }
 
 static gboolean
@@ -56,6 +77,15 @@ runs_elsewhere (const char *socket_path, const char *message_bus)
          hw_serving_is_marked (socket_path, NULL);
 }
 
+/* Any message bus but the one at @users_bus may be the private one of a test, whose commands must
+ * not reach the user's real buses. An address such as `disabled:` names no message bus. */
+static gboolean
+is_private (const char *address, const char *users_bus)
+{
+  return address != NULL && g_dbus_is_supported_address (address, NULL) &&
+         !is_address_of (address, users_bus);
+}
+
 /* cron and ssh start a command without the variables of the user's session. */
 void
 hw_cli_find_session (HwCli *cli, gboolean needs_dbus)
@@ -70,7 +100,8 @@ hw_cli_find_session (HwCli *cli, gboolean needs_dbus)
   g_autofree char *socket_path = NULL;
 
   g_clear_pointer (&cli->missing_bus, g_free);
-  if (cli->use_system || cli->bus_address != NULL || cli->http_url != NULL)
+  if (cli->use_system || cli->bus_address != NULL || cli->http_url != NULL ||
+      is_private (address, bus))
     return;
   if (address == NULL && g_file_test (bus, G_FILE_TEST_EXISTS))
     address = cli->bus_address = g_strconcat ("unix:path=", escaped_bus, NULL);

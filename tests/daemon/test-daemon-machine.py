@@ -20,6 +20,7 @@ HEADWAY, HEADWAYD = (os.path.abspath(os.environ[name]) for name in ("HEADWAY", "
 DCONF = next(iter(glob.glob("/usr/lib/*/gio/modules/libdconfsettings.so")), "/libdconfsettings.so")
 PROXIES = os.path.join(os.path.dirname(DCONF), "libgiognomeproxy.so")
 TYPELIB = os.environ.get("GI_TYPELIB_PATH", "").split(":")[0] + "/Headway-1.typelib"
+STOCK_SERVICE = pathlib.Path(__file__).parents[2] / f"data/dbus/{NAME}.session.service.in"
 DRIVER = "org.freedesktop.DBus"
 NOBODY = 65534
 PUBLISH = "pub", "news", "t", "1"
@@ -40,7 +41,8 @@ class Machine(Case):
             "XDG_RUNTIME_DIR": f"{self.home}/run",
             "LC_ALL": "C.UTF-8",
         }
-        bus = MessageBus(self.folder, rules=f"<servicedir>{self.home}/services</servicedir>")
+        rules = f"<servicedir>{self.home}/services</servicedir>"
+        bus = MessageBus(self.folder, rules=rules, name="run/bus")
         self.env["DBUS_SESSION_BUS_ADDRESS"] = bus.address
         return bus
 
@@ -170,6 +172,14 @@ class SecondInstanceTest(Machine):
         self.serve(f"--bus-address={other.address}")
         self.check_second()
 
+    def test_it_is_found_by_any_address_of_the_login_and_without_a_message_bus(self):
+        self.serve("--no-dbus")
+        (self.home / "a link").symlink_to("run")
+        escaped = f"unix:guid={'0' * 32},path={self.home}/a%20link/bus;tcp:host=localhost"
+        for address in escaped, "disabled:":
+            self.env["DBUS_SESSION_BUS_ADDRESS"] = address
+            self.headway(*PUBLISH)
+
     def test_one_with_folders_of_its_own_is_not_taken_for_that_of_the_login(self):
         runtime_dir = self.env.pop("XDG_RUNTIME_DIR")
         self.serve("--no-dbus", f"--state-dir={self.home}/scratch")
@@ -220,6 +230,55 @@ class SecondInstanceTest(Machine):
         said = self.headway("buses", status=1)
         self.assertIn("the journal has the reason", said)
         self.assertNotIn("secret", said)
+
+
+@needs("dbus-run-session")
+class PrivateSessionTest(Machine):
+    """The user's headwayd has a durable bus, which a test on its own message bus tries to close."""
+
+    def setUp(self):
+        super().setUp()
+        self.serve()
+        self.headway("create", "orders", "--storage=durable")
+        self.headway("pub", "orders", "paid", "17")
+        self.env["XDG_DATA_DIRS"] = f"{self.home}/share"
+
+    def tearDown(self):
+        self.assertEqual(self.headway("log", "orders", "--data"), "17\n")
+
+    def install_stock_service(self, options=""):
+        text = STOCK_SERVICE.read_text().replace("@libexecdir@", os.path.dirname(HEADWAYD))
+        path = self.home / f"share/dbus-1/services/{NAME}.service"
+        path.parent.mkdir(parents=True)
+        path.write_text(text.replace("--session", f"--session {options}"))
+
+    def in_session(self, script):
+        return self.attempt("dbus-run-session", "--", "sh", "-ec", script, HEADWAY)
+
+    def test_with_the_stock_service_the_error_names_the_variable(self):
+        self.install_stock_service()
+        done = self.in_session('"$0" close orders')
+        self.assertEqual((done.returncode, "HEADWAY_ADDRESS" in done.stderr), (1, True), done)
+        done = self.in_session(f'HEADWAY_ADDRESS=http+unix:{self.socket} "$0" log orders --data')
+        self.assertEqual(done.stdout, "17\n", done)
+
+    def test_a_service_with_its_own_folders_gets_the_commands(self):
+        self.install_stock_service(f"--state-dir={self.home}/own --runtime-dir={self.home}/own-run")
+        done = self.in_session('"$0" pub orders test 1; "$0" close orders')
+        self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (0, "1"), done)
+        wait_until(lambda: not (self.home / "own-run/http.sock").exists(), "the end of headwayd")
+
+    def test_under_gtestdbus_and_after_its_end_the_command_fails(self):
+        script = f"""import os, subprocess, sys
+from gi.repository import Gio
+bus = Gio.TestDBus.new(0)
+bus.up()
+env = os.environ | {{"DBUS_SESSION_BUS_ADDRESS": bus.get_bus_address()}}
+for step in bus.stop, lambda: None:
+    print(subprocess.call([{HEADWAY!r}, "close", "orders"], env=env))
+    step()
+"""
+        self.assertEqual(self.attempt(sys.executable, "-c", script).stdout, "1\n1\n")
 
 
 class FilesTest(Machine):
