@@ -139,6 +139,7 @@ hw_memory_init (HwMemory *self)
   self->flights = hw_ledger_new ();
   self->frames = hw_ledger_new ();
   self->held = hw_ledger_new ();
+  self->filters = hw_ledger_new ();
   hw_shedding_init (&self->rings, measure_bus);
 }
 
@@ -149,6 +150,7 @@ hw_memory_clear (HwMemory *self)
   g_clear_pointer (&self->flights, hw_ledger_unref);
   g_clear_pointer (&self->frames, hw_ledger_unref);
   g_clear_pointer (&self->held, hw_ledger_unref);
+  g_clear_pointer (&self->filters, hw_ledger_unref);
   hw_shedding_clear (&self->rings);
 }
 
@@ -290,6 +292,8 @@ measure_filter (gpointer object, gboolean *may_end)
 static void
 count_filters (HwMemory *self, Census *census)
 {
+  hw_ledger_unref (self->filters);
+  self->filters = hw_ledger_new ();
   if (self->holders->filters->total == 0)
     return;
   for (GList *at = self->holders->all.head; at != NULL; at = at->next)
@@ -298,10 +302,12 @@ count_filters (HwMemory *self, Census *census)
       gboolean may_end = FALSE;
       guint64 bytes = holder->filter_charge > 0 ? measure_filter (holder->object, &may_end) : 0;
 
-      census->bytes[HW_MEMORY_QUEUES] += bytes;
+      if (bytes > 0)
+        hw_ledger_add (self->filters, holder->account, (gssize) bytes);
       if (may_end)
         holdings_add (&census->queues, holder->object, holder->account, bytes);
     }
+  census->bytes[HW_MEMORY_QUEUES] += self->filters->total;
 }
 
 static void
@@ -532,7 +538,12 @@ hw_memory_estimate (const HwMemory *self)
 gboolean
 hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean may_end)
 {
-  const HwLedger *filters = self->holders->filters;
+  /* Both ledgers overestimate. That of the holders ignores that filters share nodes, and the other
+   * one still has the filters that have gone since the last count. */
+  const HwLedger *unshared = self->holders->filters;
+  guint64 all_filters = MIN (unshared->total, self->filters->total) + charge;
+  guint64 own_filters =
+    MIN (hw_ledger_get (unshared, account), hw_ledger_get (self->filters, account)) + charge;
   guint64 max = self->limits->memory_max_bytes;
   guint64 lack = charge - MIN (charge, self->free_bytes);
   guint64 frames = hw_ledger_get (self->frames, account);
@@ -540,16 +551,17 @@ hw_memory_admit_filter (HwMemory *self, guint32 account, gsize charge, gboolean 
   guint64 own =
     hw_ledger_get (self->budget->history, account) + frames - MIN (frames, max / OWN_QUEUES_PART);
 
-  if (!may_end && filters->total + charge > max / 2)
+  if (!may_end && all_filters > max / 2)
     return FALSE;
   if (lack > 0 && self->filter_debt + lack <= own)
     {
       self->filter_debt += lack;
       self->budget->debtor = account;
     }
-  else if (lack > 0 && (hw_ledger_get (filters, account) + charge > max / OWN_FILTERS_PART ||
-                        filters->total + charge > max / ALL_FILTERS_PART))
+  else if (lack > 0 &&
+           (own_filters > max / OWN_FILTERS_PART || all_filters > max / ALL_FILTERS_PART))
     return FALSE;
+  hw_ledger_add (self->filters, account, (gssize) charge);
   self->free_bytes -= charge - lack;
   self->credit -= (gint64) charge;
   return TRUE;

@@ -58,6 +58,7 @@ typedef struct
   gint64 credit;       /* bytes that may be published before the next hw_memory_shed() */
   guint64 free_bytes;  /* at the last count, less the filters that were admitted since */
   guint64 filter_debt; /* what those have taken beyond it */
+  HwLedger *filters;   /* owned: their bytes at the last count, and the charges admitted since */
   const HwBlockedStreams *streams; /* nullable */
   gpointer streams_data;           /* borrowed */
   void (*counted) (gpointer data); /* nullable: called after each hw_memory_shed() */

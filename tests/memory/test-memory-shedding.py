@@ -45,14 +45,15 @@ class Filters(MemoryCase):
             self.assertIn(b" 200 ", file.readline())
             return next(json.loads(line[6:]) for line in file if line.startswith(b"data: "))
 
-    def fill(self) -> dict[str, Any]:
-        """Returns the notice that refuses a large filter.
-
-        The history of another account takes the memory, so that nothing can be shed for one.
-        """
+    def fill_with_history(self) -> None:
+        """The history is that of another account, so that nothing can be shed for a filter."""
         self.root.create("other")
         for _ in range(2 * LIMIT // LARGE):
             self.root.publish("other", json.dumps("x" * LARGE))
+
+    def fill(self) -> dict[str, Any]:
+        """Returns the notice that refuses a large filter."""
+        self.fill_with_history()
         for number in range(LIMIT // FILTER_BYTES):
             if (notice := self.first_notice(self.caller, large_filter(number)))["type"] == "closed":
                 return notice
@@ -74,6 +75,16 @@ class Filters(MemoryCase):
         request = "GET", f"/session/{SITE}/events", b"", *large_filter("more")
         refused = self.assert_refused("429", self.writer.ask, *request)
         self.assertEqual(json.loads(refused.message)["code"], "subscriber_limit_exceeded")
+
+    def test_shared_patterns_are_refused_only_for_what_they_take(self) -> None:
+        self.begin(Ticket, LIMIT)
+        self.fill_with_history()
+        parameters = topic_parameters([f"stock.s{number}.price" for number in range(64)])
+        served = 0
+        while served < 1000 and self.first_notice(self.caller, parameters)["type"] != "closed":
+            served += 1
+        # Each page takes about 5 KiB of the 1 MiB that it may displace, and would take 38 KiB alone.
+        self.assertIn(served, range(120, 400))
 
     def test_a_few_short_patterns_are_never_refused(self) -> None:
         self.begin(Ticket, LIMIT)
