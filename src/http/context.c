@@ -49,6 +49,7 @@ hw_http_context_new (HwEngine *engine, HwStreamHub *hub)
   self->codes = hw_codes_new ();
   self->presences = g_hash_table_new_full (NULL, NULL, NULL, (GDestroyNotify) g_hash_table_unref);
   self->unread = hw_ledger_new ();
+  self->growing = hw_ledger_new ();
   self->engine = g_object_ref (engine);
   self->hub = g_object_ref (hub);
   return self;
@@ -68,6 +69,7 @@ context_clear (gpointer data)
   hw_http_settings_clear (&self->settings);
   g_hash_table_unref (self->presences);
   hw_ledger_unref (self->unread);
+  hw_ledger_unref (self->growing);
   g_clear_object (&self->hub);
   g_clear_object (&self->engine);
   g_clear_object (&self->soup);

@@ -54,6 +54,7 @@ typedef struct
   char *socket_path;     /* owned, nullable: of the first Unix socket */
   GHashTable *presences; /* owned: account → its table of presences (owned); see presences.c */
   HwLedger *unread;      /* owned: bytes of large answers that the sockets have not taken yet */
+  HwLedger *growing;     /* owned: bytes that the pages of /log which are being filled may reach */
   HwHttpSettings settings;
   gboolean is_stopping;
   gint64 date_s; /* seconds since 1970 that `date` is made of */

@@ -26,6 +26,12 @@
 /* Nothing wakes a reader when the store that it waits for is given up. */
 #define STORE_CHECK_US G_USEC_PER_SEC
 
+/* How long a page waits for room among the unread answers, and how often it looks for that. */
+#define ROOM_WAIT_US  (10 * G_TIME_SPAN_SECOND)
+#define ROOM_CHECK_US (50 * G_TIME_SPAN_MILLISECOND)
+/* Room for the header of the answer. */
+#define HEADER_SLACK 4096
+
 /* A page that is being filled. Its request owns it. */
 typedef struct
 {
@@ -38,6 +44,9 @@ typedef struct
   guint64 room;                 /* events that still fit */
   guint64 next_id;              /* the following page starts after this */
   HwClaim unread;               /* the events count as an unread answer between turns */
+  HwClaim growth;               /* lets the page grow beyond a small answer */
+  gsize blocking_size;          /* of the next event, while that needs such a claim */
+  gint64 room_until_us;         /* when the wait for that claim ends; 0: it has not begun */
   gint64 wait_until_us;
   gboolean is_caught_up; /* the stored events have all been read */
   gboolean is_full;      /* another event matches, but does not fit */
@@ -58,6 +67,7 @@ page_free (gpointer data)
     }
   hw_polled_clear (&self->polled);
   hw_claim_clear (&self->unread);
+  hw_claim_clear (&self->growth);
   g_string_free (self->events, TRUE);
   g_string_free (self->gaps, TRUE);
   g_free (self);
@@ -114,6 +124,37 @@ add_notice (Page *self, const HwDelivery *delivery)
     }
 }
 
+/* If all pages of a crowd grew at once, they would use up the quota before any is complete. So a
+ * page stays a small answer until there is room for all of it. After ROOM_WAIT_US it goes on
+ * regardless, and is refused if it really does not fit. */
+static gboolean
+is_blocked (Page *self, gint64 now_us)
+{
+  HwHttpRequest *request = self->request;
+
+  if (self->blocking_size == 0)
+    return FALSE;
+  if (self->room_until_us == 0)
+    self->room_until_us = now_us + ROOM_WAIT_US;
+  if (now_us >= self->room_until_us || request->context->is_stopping ||
+      hw_http_request_claim_room (request, &self->growth,
+                                  MAX (PAGE_BYTES_MAX, self->blocking_size) + HEADER_SLACK))
+    self->blocking_size = 0;
+  return self->blocking_size > 0;
+}
+
+/* Returns: the size that the next event may have. */
+static gsize
+get_size_max (const Page *self)
+{
+  gsize used = self->events->len + self->gaps->len + PAGE_SLACK;
+
+  /* A page that has all its events only looks whether there is another one. */
+  if (self->room_until_us > 0 || self->room == 0)
+    return G_MAXSIZE;
+  return HW_HTTP_SMALL_ANSWER_MAX - MIN (used, HW_HTTP_SMALL_ANSWER_MAX - 1);
+}
+
 /* Returns: whether more is ready for the next turn. */
 static gboolean
 fill (Page *self)
@@ -121,9 +162,14 @@ fill (Page *self)
   HwInstant now = hw_clock_now ();
   HwDelivery delivery;
 
-  for (guint i = 0; i < TURN_EVENTS && !self->is_full; i++)
+  for (guint i = 0; i < TURN_EVENTS && !self->is_full && !is_blocked (self, now.monotonic_us); i++)
     {
-      if (hw_subscription_take (self->subscription, now, 1, G_MAXSIZE, G_MAXUINT64, &delivery) == 0)
+      guint n = hw_subscription_take_within (self->subscription, now, 1, get_size_max (self),
+                                             G_MAXUINT64, &delivery, &self->blocking_size);
+
+      if (n == 0 && self->blocking_size > 0)
+        continue;
+      if (n == 0)
         break;
       if (hw_event_is_synthetic (delivery.event))
         add_notice (self, &delivery);
@@ -140,6 +186,7 @@ respond (Page *self)
   GString *json;
 
   hw_claim_clear (&self->unread);
+  hw_claim_clear (&self->growth);
   if (self->is_revoked)
     {
       hw_http_request_answer_text (self->request, 403, "not_authorized",
@@ -190,6 +237,8 @@ take_turn (gpointer data)
   if (self->is_full || self->is_closed || hw_subscription_is_finished (self->subscription) ||
       (self->is_caught_up && !is_awaited))
     respond (self);
+  else if (self->blocking_size > 0)
+    hw_polled_set_due (&self->polled, g_get_monotonic_time () + ROOM_CHECK_US);
   else if (!claim_events (self, &error))
     hw_http_request_answer_error (self->request, error);
   else if (is_ready)

@@ -648,6 +648,23 @@ hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **
          hw_holdings_blame (&unread->programs, HW_CULPRIT_CLIENT, "*", " bytes", error);
 }
 
+gboolean
+hw_http_request_claim_room (const HwHttpRequest *self, HwClaim *claim, gsize length)
+{
+  const HwLedger *unread = self->context->unread;
+  guint32 account = hw_caller_get_account (&self->caller);
+  HwShare share = { .max = UNREAD_BYTES_MAX };
+
+  hw_claim_foresee (claim, self->context->growing, account, length, &share);
+  share.all += unread->total;
+  share.own += hw_ledger_get (unread, account);
+  if (share.own > MAX (length, UNREAD_BYTES_MIN) &&
+      !hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, NULL))
+    return FALSE;
+  hw_claim_set (claim, self->context->growing, account, length);
+  return TRUE;
+}
+
 void
 hw_http_request_answer_as (HwHttpRequest *self,
                            guint status,

@@ -87,6 +87,10 @@ void hw_http_request_forget_query (HwHttpRequest *self);
 
 /* Whether the unread answers of the caller leave room for one of @length bytes. */
 gboolean hw_http_request_check_unread (const HwHttpRequest *self, gsize length, GError **error);
+/* Makes @claim one for an answer that will grow to at most @length bytes, if the unread answers
+ * leave room for it and for all others that have such a claim. Only further such claims count it.
+ */
+gboolean hw_http_request_claim_room (const HwHttpRequest *self, HwClaim *claim, gsize length);
 
 /* TRUE while somebody waits for the answer. */
 gboolean hw_http_request_is_open (const HwHttpRequest *self);

@@ -7,9 +7,11 @@ from __future__ import annotations
 import json
 import re
 import select
+import selectors
 import signal
 import socket
 import sys
+import time
 from typing import Any
 
 sys.dont_write_bytecode = True
@@ -190,19 +192,49 @@ class BuffersCase(Case):
         self.assertIn(b'"jobs":[]', start)
         self.assertEqual([job["attempt"] for job in self.ask("POST", group + "/take")["jobs"]], [1])
 
-    def test_pages_that_are_being_filled_count_as_unread_answers(self) -> None:
+    def ask_for_pages(self, count: int) -> list[socket.socket]:
+        """All requests arrive together, each for a page of nearly 1 MiB."""
         self.begin()
         self.root.publish_many("b", 2000, json.dumps("x" * 400))
-        ends = [self.send("GET /health", "", b"") for _ in range(300)]
+        ends = [self.send("GET /health", "", b"") for _ in range(count)]
         for end in ends:
             end.recv(1000)
-        before = self.memory("VmHWM")
+        self.before = self.memory("VmHWM")
         self.daemon.kill(signal.SIGSTOP)
         for end in ends:
-            end.sendall(self.head("GET /bus/b/log?limit=2000"))
+            end.sendall(self.head("GET /bus/b/log?limit=2000", "Connection: close\r\n"))
         self.daemon.kill(signal.SIGCONT)
+        return ends
+
+    def test_pages_that_are_being_filled_count_as_unread_answers(self) -> None:
+        began = time.monotonic()
+        ends = self.ask_for_pages(300)
         self.assertEqual({end.recv(12)[9:] for end in ends}, {b"200", b"503"})
-        self.assertLess(self.memory("VmHWM") - before, 220 * MIB)
+        self.assertGreater(time.monotonic() - began, 10)
+        self.assertLess(self.memory("VmHWM") - self.before, 220 * MIB)
+
+    def test_the_pages_of_a_crowd_that_reads_wait_for_each_other(self) -> None:
+        selector = self.enterContext(selectors.DefaultSelector())
+        answers = []
+        for end in self.ask_for_pages(200):
+            selector.register(end, selectors.EVENT_READ, bytearray())
+        while selector.get_map():
+            self.assertTrue(ready := selector.select(PATIENCE))
+            for key, _ in ready:
+                key.data.extend(data := key.fileobj.recv(MIB))
+                if not data:
+                    answers.append((bytes(key.data[9:12]), len(key.data)))
+                    selector.unregister(key.fileobj)
+        self.assertEqual(set(answers), {(b"200", max(answers)[1])})
+        self.assertGreater(answers[0][1], 900_000)
+
+    def test_small_pages_do_not_wait_and_a_stop_ends_the_wait(self) -> None:
+        ends = self.ask_for_pages(80)
+        wait_until(lambda: len(select.select(ends, [], [], 0)[0]) > 50, "the first pages")
+        self.assertIn(b" 200 ", self.send("GET /bus/b/log?limit=20", "", b"").recv(100))
+        self.assertLess(len(select.select(ends, [], [], 0)[0]), len(ends))
+        self.daemon.kill(signal.SIGTERM)
+        self.assertEqual({end.recv(12)[9:] for end in ends}, {b"200", b"503"})
 
     def test_the_totals_have_the_memory_of_the_metrics(self) -> None:
         self.begin("memory-max-bytes=64M\n")
