@@ -186,10 +186,15 @@ hw_engine_get_wait_us (
 }
 
 gint64
-hw_engine_get_yield_us (
-  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now)
+hw_engine_get_yield_us (HwEngine *self,
+                        const HwCaller *caller,
+                        HwBus *bus,
+                        const HwBatch *batch,
+                        guint64 *stream_ns,
+                        HwInstant now)
 {
-  gint64 wait_us = hw_rate_limiter_yield_us (self->limiter, &self->limits, caller->uid, batch, now);
+  gint64 wait_us =
+    hw_rate_limiter_yield_us (self->limiter, &self->limits, caller->uid, batch, stream_ns, now);
 
   if (wait_us > 0)
     count_limit (self, bus, batch);

@@ -31,9 +31,14 @@ void hw_engine_schedule (
  * publishers that wait instead of being refused (decision 13). */
 gint64 hw_engine_get_wait_us (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
-/* The further time for which they leave half of the burst of their user to calls. */
-gint64 hw_engine_get_yield_us (
-  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
+/* The further time for which they leave half of the burst of their user to calls. @stream_ns: as
+ * for hw_rate_limiter_yield_us(). */
+gint64 hw_engine_get_yield_us (HwEngine *self,
+                               const HwCaller *caller,
+                               HwBus *bus,
+                               const HwBatch *batch,
+                               guint64 *stream_ns,
+                               HwInstant now);
 /* Fails as the publish of one event of @cost would at a rate limit, but charges nothing. For an
  * event that is expensive to make. */
 gboolean hw_engine_check_rates (HwEngine *self,

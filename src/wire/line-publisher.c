@@ -92,6 +92,7 @@ struct _HwLinePublisher
   guint held_events;   /* events of those lines */
   gint64 due_us;       /* when `held` tries again */
   HwClaim held_cost;
+  guint64 yield_ns; /* for hw_engine_get_yield_us() */
 
   gboolean has_bus;   /* the bus was open once */
   gboolean keeps_bus; /* from expiring */
@@ -349,9 +350,9 @@ get_wait_us (HwLinePublisher *self, const HwBatch *batch, HwInstant now)
   return hw_engine_get_wait_us (self->engine, self->maker.caller, self->bus, batch, now);
 }
 
-/* Waiting streams would take each byte of the rates of their user as it appears, so they also wait
- * while half of that burst is used. @wait_us: from get_wait_us(). Returns: how long to hold @batch;
- * 0: the engine publishes or refuses it now. */
+/* Waiting streams would take each byte of the rates of their user as it appears, so those that
+ * send much also wait while half of that burst is used. @wait_us: from get_wait_us(). Returns: how
+ * long to hold @batch; 0: the engine publishes or refuses it now. */
 static gint64
 get_hold_us (
   HwLinePublisher *self, const Flight *flight, const HwBatch *batch, gint64 wait_us, HwInstant now)
@@ -362,7 +363,8 @@ get_hold_us (
     return 0;
   if (wait_us == 0 && self->refusal != HW_REFUSAL_CALLS &&
       now.monotonic_us - flight->started_us < YIELD_US)
-    wait_us = hw_engine_get_yield_us (engine, self->maker.caller, self->bus, batch, now);
+    wait_us =
+      hw_engine_get_yield_us (engine, self->maker.caller, self->bus, batch, &self->yield_ns, now);
   if (wait_us == 0 ||
       !hw_memory_claim_flight (&engine->memory, self->maker.caller, &self->held_cost, flight->cost))
     return 0;

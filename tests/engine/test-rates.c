@@ -534,6 +534,46 @@ test_system_principal_has_a_quota (void)
 
 #define ADD(name, func) g_test_add_func ("/rate-limiter/" name, func)
 
+/* Sends @n events as a stream of lines does, unless it has to yield. Returns: whether it has. */
+static gboolean
+stream_at (Fixture *self, guint64 *stream_ns, guint n, double seconds)
+{
+  g_autoptr (GPtrArray) events = g_ptr_array_new ();
+  const HwBatch batch = { .events = events, .cost = n };
+
+  g_ptr_array_set_size (events, (int) n);
+  return hw_rate_limiter_yield_us (self->limiter, &self->limits, UID, &batch, stream_ns,
+                                   at (seconds)) == 0 &&
+         hw_rate_limiter_charge (self->limiter, &self->limits, bus_a, UID, ONE (self->bob, n, n),
+                                 at (seconds), NULL);
+}
+
+static void
+test_only_busy_streams_yield (void)
+{
+  for (guint by_bytes = 0; by_bytes < 2; by_bytes++)
+    {
+      g_auto (Fixture) self;
+      guint64 streams[9] = { 0 };
+
+      fixture_init (&self);
+      *(by_bytes ? &self.limits.uid_bytes_per_second : &self.limits.uid_events_per_second) = 3200;
+      for (guint second = 1; second < 3; second++)
+        {
+          /* Calls use more than half of the burst. */
+          g_assert_true (hw_rate_limiter_charge (self.limiter, &self.limits, bus_a, UID,
+                                                 ONE (self.alice, 2000, 2000), at (second), NULL));
+          for (guint i = 0; i < 8; i++)
+            {
+              g_assert_true (stream_at (&self, &streams[i], 99, second));
+              g_assert_true (stream_at (&self, &streams[i], 1, second));
+              g_assert_false (stream_at (&self, &streams[i], 1, second));
+            }
+          g_assert_false (stream_at (&self, &streams[8], 1, second));
+        }
+    }
+}
+
 int
 main (int argc, char **argv)
 {
@@ -550,6 +590,7 @@ main (int argc, char **argv)
   ADD ("over-the-burst-never-fits", test_over_the_burst_never_fits);
   ADD ("no-bytes-pass-the-byte-limit", test_no_bytes_pass_the_byte_limit);
   ADD ("events-have-a-rate", test_events_have_a_rate);
+  ADD ("only-busy-streams-yield", test_only_busy_streams_yield);
   ADD ("idle-keys-go", test_idle_keys_go);
   ADD ("beyond-the-last-key", test_beyond_the_last_key);
   ADD ("clock-goes-backwards", test_clock_goes_backwards);

@@ -113,6 +113,7 @@ set_limit (HwLimits *limits, const char *text)
     { "principal-bytes-per-second", &limits->principal_bytes_per_second, NULL },
     { "principal-events-per-second", &limits->principal_events_per_second, NULL },
     { "uid-bytes-per-second", &limits->uid_bytes_per_second, NULL },
+    { "uid-events-per-second", &limits->uid_events_per_second, NULL },
     { "route-budget-bytes", &limits->route_budget_bytes, NULL },
     { "route-quantum-bytes", NULL, &limits->route_quantum_bytes },
     { "route-messages", NULL, &limits->route_messages },

@@ -149,6 +149,41 @@ def streams_leave_half_of_the_burst_of_their_user_to_calls():
 
 
 @test
+def calls_pass_beside_a_hundred_importing_streams():
+    with limited(uid_events_per_second=4000) as server:
+        lines = b'{"topic":"t","data":1}\n' * 1000
+        peers = [server.connect() for _ in range(100)]
+        server.create("b")
+        for peer in peers:
+            peer.sendall(server.head("POST", "/session/b/events", [("Content-Type", "application/x-ndjson"),
+                                                                   ("Content-Length", len(lines))]) + lines)
+        server.wait_for(lambda: server.info("b")["lastEventId"] > 3000)
+        for _ in range(4):
+            assert post(server, [event()] * 200).status == 200
+        for peer in peers:
+            peer.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            peer.close()
+
+
+@test
+def a_quiet_stream_does_not_wait_beside_an_import_by_calls():
+    with limited(uid_events_per_second=1000) as server:
+        lines = b"".join(b'{"topic":"t","data":1,"key":"k%d"}\n' % number for number in range(5))
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            while post(server, [event()] * 200).status == 200:
+                pass
+            quiet = pool.submit(post, server, lines, "application/x-ndjson")
+            imported = 0
+            while not quiet.done():
+                answer = post(server, [event()] * 200)
+                imported += answer.status == 200
+                time.sleep(answer.json.get("retryAfterMs", 0) / 1000)
+        assert quiet.result().json["count"] == 5
+        # The import passes five calls a second, so this is less than a wait of 2 s for two lines.
+        assert imported < 20, imported
+
+
+@test
 def ndjson_with_a_line_that_never_fits():
     with limited(principal_bytes_per_second=1000) as server:
         good = b'{"topic":"t","data":1}\n'

@@ -12,6 +12,10 @@
 /* Idle keys that a charge looks at, in return for those it makes (decision 44). */
 #define RECLAIM_PER_CHARGE 2
 
+/* Streams need not yield within these parts of their user's rates: each one, and all together. */
+#define QUIET_STREAM_PART  32
+#define QUIET_STREAMS_PART 4
+
 #define NS_PER_US     G_GUINT64_CONSTANT (1000)
 #define NS_PER_MS     G_GUINT64_CONSTANT (1000000)
 #define NS_PER_SECOND G_GUINT64_CONSTANT (1000000000)
@@ -161,6 +165,7 @@ typedef struct
 {
   Gcra bytes;
   Gcra events;
+  guint64 streams_ns; /* of a user: the theoretical arrival time of its quiet streams */
 } Quota;
 
 /**
@@ -686,16 +691,45 @@ wait_for_half_ns (const Gcra *gcra, guint64 now_ns, guint64 amount, guint64 rate
   return rate > 1 ? gcra_wait_ns (gcra, now_ns, MIN (amount, rate / 2), rate, rate / 2) : 0;
 }
 
-gint64
-hw_rate_limiter_yield_us (
-  HwRateLimiter *self, const HwLimits *limits, guint32 uid, const HwBatch *batch, HwInstant now)
+/* Returns: how long @amount takes at one @part of @rate, but at most a second. */
+static guint64
+get_duration_ns (guint64 amount, guint64 rate, guint part)
 {
-  const Quota *quota = quota_table_lookup (self->uids, NULL, GUINT_TO_POINTER (uid));
-  guint64 bytes_ns, events_ns;
+  return rate > 0 ? span_of (MIN (amount * part, rate), MIN (rate, GCRA_RATE_MAX)).ns : 0;
+}
+
+/* Returns: @tat_ns after @batch, for a quota of one @part of the rates of a user. */
+static guint64
+add_batch (
+  HwRateLimiter *self, const HwLimits *limits, guint64 tat_ns, const HwBatch *batch, guint part)
+{
+  return MAX (tat_ns, self->now_ns) +
+         MAX (get_duration_ns (batch->cost, limits->uid_bytes_per_second, part),
+              get_duration_ns (batch->events->len, limits->uid_events_per_second, part));
+}
+
+gint64
+hw_rate_limiter_yield_us (HwRateLimiter *self,
+                          const HwLimits *limits,
+                          guint32 uid,
+                          const HwBatch *batch,
+                          guint64 *stream_ns,
+                          HwInstant now)
+{
+  Quota *quota = quota_table_lookup (self->uids, NULL, GUINT_TO_POINTER (uid));
+  guint64 own_ns, all_ns, bytes_ns, events_ns;
 
   if (quota == NULL)
     return 0;
   advance (self, now);
+  own_ns = add_batch (self, limits, *stream_ns, batch, QUIET_STREAM_PART);
+  all_ns = add_batch (self, limits, quota->streams_ns, batch, QUIET_STREAMS_PART);
+  if (MAX (own_ns, all_ns) <= self->now_ns + NS_PER_SECOND)
+    {
+      *stream_ns = own_ns;
+      quota->streams_ns = all_ns;
+      return 0;
+    }
   bytes_ns =
     wait_for_half_ns (&quota->bytes, self->now_ns, batch->cost, limits->uid_bytes_per_second);
   events_ns = wait_for_half_ns (&quota->events, self->now_ns, batch->events->len,

@@ -89,9 +89,14 @@ gint64 hw_rate_limiter_wait_us (HwRateLimiter *self,
                                 HwInstant now);
 
 /* Microseconds until @batch fits into the first half of the burst of @uid, or until none of that
- * burst is used if it is larger. */
-gint64 hw_rate_limiter_yield_us (
-  HwRateLimiter *self, const HwLimits *limits, guint32 uid, const HwBatch *batch, HwInstant now);
+ * burst is used if it is larger. A stream that has sent little gets 0 instead, and @batch then
+ * counts as sent. @stream_ns: (inout): what the limiter remembers of the stream; 0 at first. */
+gint64 hw_rate_limiter_yield_us (HwRateLimiter *self,
+                                 const HwLimits *limits,
+                                 guint32 uid,
+                                 const HwBatch *batch,
+                                 guint64 *stream_ns,
+                                 HwInstant now);
 
 /* Drops idle keys among the @n charged longest ago, and as many users. Each charge looks at two;
  * this is for times when nobody publishes. */
