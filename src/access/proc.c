@@ -106,7 +106,7 @@ hw_proc_read_cgroup (int directory)
 
       /* A container tool may have mounted this hierarchy although systemd does not use it. */
       if (controllers != NULL && g_str_has_prefix (controllers, ":name=systemd:") &&
-          (strstr (controllers, ".service") != NULL || strstr (controllers, ".scope") != NULL))
+          !g_str_equal (controllers, ":name=systemd:/"))
         return g_strdup (controllers + strlen (":name=systemd:"));
       if (g_str_has_prefix (lines[i], "0::"))
         found = lines[i] + strlen ("0::");

@@ -278,6 +278,8 @@ test_units (Fixture *self, gconstpointer data)
     { "9:name=systemd:/system.slice/a.service\n1:cpu:/b.service\n0::/\n", "unit:a.service",
       "unit:a.service" },
     { "1:name=systemd:/\n0::/system.slice/a.service\n", "unit:a.service", "unit:a.service" },
+    /* A container on a host with both versions of cgroups. */
+    { "1:name=systemd:/docker/c\n0::/system.slice/containerd.service\n", "uid:7", "prog:p" },
     { "0::/system.slice/own.service\n", "unit:own.service", "prog:p" },
     { "0::/user.slice/user-7.slice/session-2.scope\n", "uid:7", "prog:p" },
     /* Each user can give such a name to a unit of his own. */
