@@ -825,16 +825,7 @@ on_name_lost (HwDaemon *self)
 {
   gboolean is_closed = hw_dbus_connection_is_closed (self->connection);
 
-  if (!self->has_name && !is_closed)
-    {
-      g_autofree char *message =
-        g_strdup_printf (_ ("another instance owns the D-Bus name %s; use --replace to replace it"),
-                         HW_DBUS_NAME);
-
-      hw_service_manager_tell_failure (message);
-      self->status = 1;
-    }
-  else if (self->leave_us == 0 && is_closed)
+  if (self->leave_us == 0 && is_closed)
     {
       g_message ("the message bus has closed the connection, exiting");
       /* The units start headwayd again after this status (decision 218). */
@@ -849,6 +840,29 @@ on_name_lost (HwDaemon *self)
   hw_daemon_stop (self);
 }
 
+/* @error: (nullable): that of the message bus; NULL if the name has an owner. */
+static void
+on_name_refused (HwDaemon *self, const GError *error)
+{
+  g_autoptr (GError) refusal = error != NULL ? g_error_copy (error) : NULL;
+  g_autofree char *message = NULL;
+
+  if (refusal != NULL)
+    {
+      g_dbus_error_strip_remote_error (refusal);
+      message = g_strdup_printf (_ ("the message bus refuses the name %s: %s; a system bus needs "
+                                    "the policy file %s.conf"),
+                                 HW_DBUS_NAME, refusal->message, HW_DBUS_NAME);
+    }
+  else
+    message =
+      g_strdup_printf (_ ("another instance owns the D-Bus name %s; use --replace to replace it"),
+                       HW_DBUS_NAME);
+  hw_service_manager_tell_failure (message);
+  self->status = 1;
+  hw_daemon_stop (self);
+}
+
 static void
 on_name_requested (GVariant *reply, GUnixFDList *fds, const GError *error, gpointer user_data)
 {
@@ -859,8 +873,10 @@ on_name_requested (GVariant *reply, GUnixFDList *fds, const GError *error, gpoin
     g_variant_get (reply, "(u)", &result);
   if (result == PRIMARY_OWNER)
     on_name_acquired (self);
-  else if (self->leave_us == 0)
+  else if (self->leave_us == 0 && hw_dbus_connection_is_closed (self->connection))
     on_name_lost (self);
+  else if (self->leave_us == 0)
+    on_name_refused (self, error);
 }
 
 static void

@@ -30,7 +30,7 @@ sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     BUS, HEADWAYD, MANAGER, NAME, NOBODY_THERE, ROOT, Case, Client, Daemon, GLib, MessageBus, Refused, Stream, UnixConnection, ask, main, path_of_bus, read_text,
     start_thread, wait_until)
-from support import long, needs
+from support import MessageBus, long, needs
 from timing import limit, stretched  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -143,6 +143,12 @@ class RefusedStartTest(Case):
         self.assert_fails(self.start(state="state2", runtime="run2", log="log2"), 1, NAME, "--replace")
         self.client().create("b")
         self.assertTrue(first.is_running())
+
+    def test_the_policy_forbids_the_name(self) -> None:
+        bus = MessageBus(self.folder, rules='<policy context="mandatory"><deny own="*"/></policy>', name="strict")
+        self.addCleanup(bus.stop)
+        said = self.assert_fails(self.start(address=bus.address), 1, "security policies", f"{NAME}.conf")
+        self.assertNotIn("another instance", said)
 
     def test_state_folder_is_taken(self) -> None:
         first = self.run_daemon()
