@@ -62,4 +62,21 @@ class Jobs(ShellCase):
         )
 
 
+class Keys(ShellCase):
+    def test_a_key_outlasts_its_job(self):
+        commands = blocks("docs/idempotency.md", "Keys and jobs")[0]
+        self.assertEqual(self.run_shell(commands).split(), ["1", "42", "1"])
+
+    def test_a_key_outlasts_a_failed_job(self):
+        commands = blocks("docs/idempotency.md", "Keys and jobs")[0]
+        failing = commands.replace("-- cat", "-- sh -c 'cat; exit 65' || true")
+        self.assertEqual(self.run_shell(failing).split(), ["1", "42", "1"])
+
+    def test_each_row_has_one_waiting_job(self):
+        output = self.run_shell(blocks("docs/idempotency.md", "Keys and jobs")[1])
+        self.assertCountEqual(
+            re.findall(r"4\d: \w+ change", output), ["42: second change", "43: only change"]
+        )
+
+
 harness.main()
