@@ -3,7 +3,11 @@
  * comments in the .c files, and installed as doc/libheadway-1. */
 #pragma once
 
+/* Qt defines `signals` as a macro, and GIO has a member of that name. */
+#pragma push_macro("signals")
+#undef signals
 #include <gio/gio.h>
+#pragma pop_macro("signals")
 
 G_BEGIN_DECLS
 
