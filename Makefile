@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell test coverage check check-all check-long check-platform lint bench format install uninstall deb packages clean
+.PHONY: build demo shell test coverage check check-all check-long check-platform lint bench format docs install uninstall deb packages clean
 
 # A newer compiler's warnings must not stop an installation, even in a folder that `make check-all` has used.
 build:
@@ -52,6 +52,12 @@ lint:
 
 format:
 	@scripts/format.sh
+
+# The option `site` stays on in the folder, so a later `make install` installs the site too.
+docs:
+	@scripts/install-packages.sh build docs
+	@scripts/build.sh --site build site
+	@python3 -c 'import pathlib; print("The manual is at", pathlib.Path("build/docs/site/html/index.html").resolve().as_uri())'
 
 install:
 	@scripts/install-packages.sh build

@@ -120,6 +120,7 @@ summary(
     'Python and GJS (introspection)': has_bindings,
     'Vala (vapi)': has_vapi,
     'Man pages (docs)': docs_enabled,
+    'The manual as a site (site)': get_option('site'),
     'Link-time optimization (lto)': has_lto or get_option('b_lto'),
     'Tests (tests)': get_option('tests'),
   },

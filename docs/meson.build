@@ -1,38 +1,29 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 docdir = datadir / 'doc' / 'headway'
-install_data(
+docs_python = pymod.find_installation('python3')
+relink = [docs_python, files('relink.py'), '@OUTDIR@', '@INPUT@']
+
+guide_names = [
   'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md', 'desktop.md',
   'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   'bridge.md', 'celery.md', 'commands.md', 'groups.md', 'idempotency.md', 'jobs.md', 'monitoring.md', 'recipes.md', 'scheduled.md', 'server.md', 'values.md', 'webhooks.md',
   'README.md', 'events.md', 'gdbus.md', 'installing.md', 'limits.md', 'streaming.md', 'upgrading.md', 'without-libheadway.md',
   'ai-sdk.md', 'backups.md', 'htmx.md', 'live-page.md', 'proxies.md', 'sse-clients.md', 'troubleshooting.md',
+]
+guides = custom_target('guides',
+  input: guide_names + ['../NEWS.md', '../SECURITY.md'],
+  output: guide_names + ['NEWS.md', 'SECURITY.md'],
+  command: relink,
+  install: true,
   install_dir: docdir,
 )
-install_data(
-  'reference/access.md',
-  'reference/bridge.md',
-  'reference/celery.md',
-  'reference/cluster.md',
-  'reference/events.md',
-  'reference/handlers.md',
-  'reference/jobs.md',
-  'reference/monitoring.md',
-  'reference/older-releases.md',
-  'reference/packages.md',
-  'reference/scheduling.md',
-  'reference/storage.md',
-  install_dir: docdir / 'reference',
-)
-install_data('../src/clients/node/README.md', '../src/clients/python/README.md',
-  rename: ['node.md', 'python.md'],
-  install_dir: docdir / 'reference',
-)
-install_data(
+subdir('reference')
+
+# These files are installed as they are.
+verbatim = [
+  'library/behavior.md',
   'images/jobs-dark.png', 'images/jobs-detail.png', 'images/jobs-light.png', 'images/jobs-scheduled.png',
   'images/d-feet.png', 'images/page-dark.png', 'images/page-light.png', 'images/page-narrow.png',
-  install_dir: docdir / 'images',
-)
-install_data(
   'examples/busctl-fetch.sh',
   'examples/busctl-publish.sh',
   'examples/c-codegen.c',
@@ -48,46 +39,30 @@ install_data(
   'examples/node-publish.mjs',
   'examples/node-receive.mjs',
   'examples/qt-dbus.cpp',
-  install_dir: docdir / 'examples',
-)
-install_data(
   'examples/chat/app.mjs',
   'examples/chat/app.py',
   'examples/chat/nginx.conf',
   'examples/chat/worker.mjs',
   'examples/chat/worker.py',
-  install_dir: docdir / 'examples/chat',
-)
-install_data(
   'examples/chat/public/chat.js',
   'examples/chat/public/index.html',
-  install_dir: docdir / 'examples/chat/public',
-)
-install_data(
   'examples/ai-chat/model.mjs',
   'examples/ai-chat/page.jsx',
   'examples/ai-chat/transport.js',
   'examples/ai-chat/worker.mjs',
-  install_dir: docdir / 'examples/ai-chat',
-)
-install_data(
   'examples/ai-chat/public/index.html',
-  install_dir: docdir / 'examples/ai-chat/public',
-)
-install_data(
   'examples/dashboard/dashboard.py',
-  install_dir: docdir / 'examples/dashboard',
-)
-install_data(
   'examples/dashboard/public/index.html',
-  install_dir: docdir / 'examples/dashboard/public',
-)
+]
+foreach file : verbatim
+  install_data(file, install_dir: docdir / import('fs').parent(file))
+endforeach
 
 rst2man = find_program('rst2man', 'rst2man.py', required: get_option('docs'))
 gdbus_codegen = find_program('gdbus-codegen', required: get_option('docs'))
 docs_enabled = rst2man.found() and gdbus_codegen.found()
 
-settings_reference = [pymod.find_installation('python3'), files('../src/daemon/settings-reference.py')]
+settings_reference = [docs_python, files('../src/daemon/settings-reference.py')]
 run_target('renew-settings', command: [settings_reference, '--in-place', schema, files('settings.md')])
 
 if docs_enabled
@@ -112,25 +87,23 @@ if docs_enabled
   endforeach
 
   # The reference of the D-Bus interfaces, from the comments in data/*.xml.
-  dbus_reference = []
+  dbus_pages = []
   foreach interface : ['Bus', 'Group', 'Handler', 'HandlerRegistration', 'Manager', 'PrincipalQueue', 'Subscription']
-    dbus_reference += 'dbus-org.headway.Headway1.' + interface + '.rst'
+    dbus_pages += 'dbus-org.headway.Headway1.' + interface + '.rst'
   endforeach
-  custom_target('dbus-reference',
+  dbus_reference = custom_target('dbus-reference',
     input: dbus_interfaces,
-    output: dbus_reference,
-    command: [
-      gdbus_codegen,
-      '--interface-prefix', 'org.headway.Headway1.',
-      '--generate-rst', 'dbus',
-      '--output-directory', '@OUTDIR@',
-      '@INPUT@',
-    ],
+    output: dbus_pages,
+    command: [docs_python, files('dbus-reference.py'), gdbus_codegen, '@OUTDIR@', '@INPUT@'],
     install: true,
     install_dir: docdir,
   )
 endif
 
+library_reference = []
 if docs_enabled and has_bindings
   subdir('library')
+endif
+if get_option('site')
+  subdir('site')
 endif

@@ -1,14 +1,20 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# build.sh [--configure] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]
+# build.sh [--configure] [--site] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]
 #
 # Configures that folder once and compiles everything, or only these targets, or with --configure nothing. PREFIX sets
 # the prefix. WERROR=true makes warnings errors and WERROR=false does not; without it, only CI changes the folder.
+# --site turns on the Meson option `site`, which then stays on.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 is_configure_only=false
 if [[ ${1:-} == --configure ]]; then
     is_configure_only=true
+    shift
+fi
+has_site=false
+if [[ ${1:-} == --site ]]; then
+    has_site=true
     shift
 fi
 folder=${1:-build}
@@ -23,12 +29,17 @@ case $folder in
     build-clang) export CC=clang ;;
     build-release) options=(--buildtype=release -Ddocs=disabled) ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Db_coverage=true) ;;
-    *) echo "usage: build.sh [--configure] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;
+    *) echo "usage: build.sh [--configure] [--site] [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;
 esac
 [[ -n ${CI:-} ]] && WERROR=${WERROR:-true}
 settings=()
 [[ -n ${WERROR:-} ]] && settings+=("-Dwerror=$WERROR")
 [[ -n ${PREFIX:-} ]] && settings+=("-Dprefix=$PREFIX")
+if $has_site; then
+    settings+=(-Dsite=true)
+    # A folder that an earlier release has configured knows the option only after Meson has read the project again.
+    [[ ! -f $folder/build.ninja ]] || ninja -C "$folder" --quiet build.ninja
+fi
 
 if [[ ! -f $folder/build.ninja ]]; then
     meson setup "$folder" "${options[@]}" "${settings[@]}"

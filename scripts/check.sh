@@ -12,10 +12,11 @@ if [[ ${1:-} == --all ]]; then
     selection=--check-all
     # Changing this compiles everything again, so `make check` uses the folder as the demo has left it.
     export WERROR=true
-    scripts/install-packages.sh build check check-all packages
+    scripts/install-packages.sh build check check-all packages docs
     # A machine that lacks these skips their tests, which is a failure in CI and on Debian 12 and 13.
     scripts/install-packages.sh clients || echo "check: the tests with third-party clients cannot run" >&2
     scripts/install-npm.sh || echo "check: the npm packages are missing, so the tests that need them cannot run" >&2 &
+    scripts/build.sh --configure --site build
 else
     selection=--check
     scripts/install-packages.sh build check

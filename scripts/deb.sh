@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-scripts/install-packages.sh build deb
+scripts/install-packages.sh build docs deb
 rm -rf build/deb
 mkdir -p build/deb/headway
 tar --create --exclude=./build* --exclude=./.git --exclude=node_modules --exclude=__pycache__ . | tar --extract --directory=build/deb/headway

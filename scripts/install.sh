@@ -54,6 +54,15 @@ register_library()
         echo "install: for Python and GJS, add ${typelib%/*} to GI_TYPELIB_PATH, and ${typelib%/*/*} to LD_LIBRARY_PATH"
 }
 
+# Without the overrides, Python loads libheadway but lacks its loops and conversions.
+check_python_path()
+{
+    local folder
+    folder=$(sed -n 's|/gi/overrides/Headway\.py$||p' "$1")
+    [[ -z $folder ]] || PATH=/usr/bin:$PATH python3 -c 'import sys; sys.exit(sys.argv[1] not in sys.path)' "$folder" ||
+        echo "install: for Python, also add $folder to PYTHONPATH"
+}
+
 # The policy for the system bus names the user "headway", and the bus reads it as soon as it is installed.
 create_user()
 {
@@ -87,6 +96,7 @@ install_files()
     fi
     [[ $status -eq 0 && -z ${DESTDIR:-} ]] || return "$status"
     register_library "$log"
+    check_python_path "$log"
     print_next_step
 }
 

@@ -12,7 +12,7 @@ start_page = custom_target('start.md',
   command: [find_program('start.py'), '@INPUT@'],
   capture: true,
 )
-custom_target('library-reference',
+library_reference += custom_target('library-reference',
   input: [lib_gir[0], start_page, 'behavior.md'],
   output: 'libheadway-1',
   command: [gi_docgen, 'generate', docgen_options, '--no-namespace-dir', '--content-dir=@OUTDIR@',

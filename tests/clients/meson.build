@@ -17,6 +17,19 @@ foreach client : ['qwen-sdk', 'eventsource', 'browser-module', 'bus', 'chromium'
   )
 endforeach
 
+site_env = clients_env
+if get_option('site')
+  site_env.set('SITE', site.full_path())
+endif
+test('client-docs-site', python,
+  args: files('test-docs-site.py'),
+  env: site_env,
+  depends: get_option('site') ? [site, library_reference] : [],
+  protocol: 'tap',
+  suite: 'clients',
+  timeout: 400,
+)
+
 # examples.py builds these examples as their comments say. This target gives clang-tidy
 # their flags and their generated header.
 configure_file(

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""install.py SOURCE-ROOT BUILD-ROOT PREFIX DOCS: what `meson install` puts where, with DESTDIR and with --prefix.
+"""install.py SOURCE-ROOT BUILD-ROOT PREFIX DOCS SITE: what `meson install` puts where, with DESTDIR and with --prefix.
 
-DOCS is yes or no: lines of installed-files.txt with a second word, `docs`, count only where documents are built.
+DOCS and SITE are yes or no: lines of installed-files.txt with a second word, `docs` or `site`, count only where that is built.
 """
 import json
 import os
@@ -13,17 +13,18 @@ import sys
 import tempfile
 
 import tap
+from support.links import dead_in_markdown, dead_in_site
 
 OTHER_PREFIX = '/opt/other prefix'
 # The message bus reads no policy below /usr/local.
 LOCAL_PLACES = {'share/dbus-1/system.d/org.headway.Headway1.conf': '/etc/dbus-1/system.d/org.headway.Headway1.conf'}
 
 
-def expected(source, docs):
+def expected(source, docs, site=False):
     files = set()
     for line in tap.read(source, 'tests/lint/installed-files.txt').split('\n'):
         path, _, condition = line.strip().partition(' ')
-        if path and not path.startswith('#') and (condition == '' or docs):
+        if path and not path.startswith('#') and {'': True, 'docs': docs, 'site': site}[condition]:
             files.add(path)
     return files
 
@@ -32,7 +33,7 @@ def plain(path):
     """The path without what differs between machines: the architecture, the version of Python, the pages of the reference."""
     path = re.sub(r'^lib(/[\w-]+-linux-\w+|64)/', 'lib/', path)
     path = re.sub(r'^(/usr/)?lib(64)?/python3[.\d]*/(dist|site)-packages/', 'lib/python3/dist-packages/', path)
-    return re.sub(r'^(share/doc/libheadway-1)/.*', r'\1', path)
+    return re.sub(r'^(share/doc/(?:libheadway-1|headway/html))/.*', r'\1', path)
 
 
 def differences(wanted, found):
@@ -53,25 +54,36 @@ def run(*command):
 def below(folder, prefix):
     """Files below @folder, relative to @prefix in it; those outside keep their absolute path."""
     found = set()
-    for where, _, names in os.walk(folder):
-        for name in names:
+    for where, folders, names in os.walk(folder):
+        for name in names + [name for name in folders if os.path.islink(os.path.join(where, name))]:
             path = '/' + os.path.relpath(os.path.join(where, name), folder)
             found.add(path[len(prefix) + 1:] if path.startswith(f'{prefix}/') else path)
     return found
 
 
-def destdir(out, source, build, prefix, docs):
+def destdir(out, source, build, prefix, docs, site):
     with tempfile.TemporaryDirectory() as folder:
         done = run('env', f'DESTDIR={folder}', f'{source}/scripts/install.sh', build, '--no-rebuild')
         out.check('meson install with DESTDIR works', [] if done else ['see above'])
         places = LOCAL_PLACES if prefix == '/usr/local' else {}
-        wanted = {places.get(path, path) for path in expected(source, docs)}
+        wanted = {places.get(path, path) for path in expected(source, docs, site)}
         out.check('DESTDIR has the promised files', differences(wanted, below(folder, prefix)))
         programs = [os.path.join(folder, prefix[1:], name) for name in ('bin/headway', 'libexec/headwayd')]
         out.check('the programs can be run', [path for path in programs if not os.access(path, os.X_OK)])
         target = os.readlink(f'{folder}{prefix}/bin/headwayd')
         out.check('bin/headwayd leads to the daemon', [] if target == f'{prefix}/libexec/headwayd' else [target])
+        check_manual(out, f'{folder}{prefix}/share', docs, site)
         uninstall(out, source, build, folder, prefix)
+
+
+def check_manual(out, share, docs, site):
+    out.check('the installed Markdown has no dead link', dead_in_markdown(f'{share}/doc/headway'))
+    if docs:
+        page = tap.read(share, 'doc/headway/dbus-org.headway.Headway1.Bus.rst')
+        out.check('the D-Bus reference has the @ of keys and handler names', [end for end in (': @ / + = -', ': @ / -') if end not in page])
+    if site:
+        out.check('the site has no dead link', dead_in_site(f'{share}/doc/headway/html'))
+        out.check('the Devhelp book has no dead link', dead_in_site(f'{share}/devhelp/books/headway'))
 
 
 def uninstall(out, source, build, folder, prefix):
@@ -128,12 +140,12 @@ def other_prefix(out, source, docs):
                       sorted(map(str, cited ^ {('headway.1.rst', manual), ('headwayd.8.rst.in', manual)})))
 
 
-def main(source, build, prefix, docs):
+def main(source, build, prefix, docs, site):
     out = tap.Tap()
-    destdir(out, source, build, prefix, docs == 'yes')
+    destdir(out, source, build, prefix, docs == 'yes', site == 'yes')
     other_prefix(out, source, docs == 'yes')
     return out.finish()
 
 
 if __name__ == '__main__':
-    sys.exit(main(*sys.argv[1:5]))
+    sys.exit(main(*sys.argv[1:6]))

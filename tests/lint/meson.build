@@ -17,7 +17,7 @@ lint_tests = {
   'units': [meson.project_build_root(), libexecdir],
   'launcher': [bindir, launcher, metainfo, icon],
   'catalogue': [lint_root],
-  'install': [lint_root, meson.project_build_root(), prefix, docs_enabled ? 'yes' : 'no'],
+  'install': [lint_root, meson.project_build_root(), prefix, docs_enabled ? 'yes' : 'no', get_option('site') ? 'yes' : 'no'],
   'hardening': lint_programs,
   'manuals': [lint_root] + lint_programs,
   'linters': ['--build', meson.project_build_root()],

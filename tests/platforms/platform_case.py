@@ -65,7 +65,7 @@ class ReadmeChecks:
     def test_3_check(self):
         output = self.assert_tests_pass(f"{self.with_results} make check")
         self.assertRegex(output, r"\n\d+ passed, 0 failed\n$")
-        self.shell("command -v chromium nginx node pg_ctlcluster prometheus", status=1)
+        self.shell("command -v chromium nginx node pg_ctlcluster prometheus sphinx-build", status=1)
 
     def test_4_deb(self):
         self.shell("make deb")

@@ -27,7 +27,7 @@ class BuildDepends(unittest.TestCase):
         needed = {PROVIDERS.get(name, name) for name in re.findall(r"(?m)^ ([^\s,]+)", field)}
         self.assertIn("meson", needed)
         sections = re.findall(
-            r"(?ms)^\[(?:build|deb)\]\n(.*?)^\[", (SOURCE / "scripts/packages.txt").read_text()
+            r"(?ms)^\[(?:build|docs|deb)\]\n(.*?)^\[", (SOURCE / "scripts/packages.txt").read_text()
         )
         installed = set(re.findall(r"(?m)^[^\s#]+", "".join(sections)))
         # dpkg-buildpackage implies build-essential.

@@ -8,6 +8,7 @@ A script stands in for Meson, so that nothing is installed on this machine.
 import os
 import pathlib
 import subprocess
+import sysconfig
 import tempfile
 import unittest
 
@@ -48,6 +49,15 @@ class FirstInstall(unittest.TestCase):
     def test_staging_changes_nothing(self):
         self.assertEqual(self.install("stage"), [])
         self.assertEqual(os.listdir(self.folder / "etc"), ["passwd"])
+
+    def test_it_names_a_folder_that_python_does_not_search(self):
+        purelib = sysconfig.get_path("purelib")
+        for folder, is_named in ("/opt/my python", True), (purelib, False):
+            script = INSTALL.replace("/usr/local/bin/headway", f"{folder}/gi/overrides/Headway.py")
+            command = ["unshare", "--mount", "sh", "-ec", script, SOURCE]
+            env = {"PATH": os.defpath}
+            output = subprocess.check_output(command, cwd=self.folder, env=env, text=True)
+            self.assertEqual(f"add {folder} to PYTHONPATH" in output, is_named, output)
 
     def test_the_manual_has_the_printed_step(self):
         reload, enable = self.install()

@@ -20,9 +20,10 @@ sys.dont_write_bytecode = True
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(1, str(SOURCE / "tests"))
 import container  # noqa: E402
+from support.links import dead_in_markdown, dead_in_site  # noqa: E402
 from unittest_tap import main  # noqa: E402
 
-PACKAGES = "headway libheadway-1-0 gir1.2-headway-1 libheadway-dev libheadway-doc python3-headway"
+PACKAGES = "headway headway-doc libheadway-1-0 gir1.2-headway-1 libheadway-dev libheadway-doc python3-headway"
 INSTALL = "apt-get install --yes --no-install-recommends"
 
 
@@ -109,11 +110,11 @@ class Packages(unittest.TestCase):
         self.assertEqual(self.first_line(f"sh -ec '{script}'"), "42")
 
     def test_3_the_links_between_the_pages_of_the_manual_work(self):
-        manual = self.root / "usr/share/doc/headway"
-        links = {os.path.relpath(page.parent / link, manual) for page in manual.rglob("*.md")
-                 for link in re.findall(r"\]\(((?:\.\./|reference/)?[\w-]+\.md)[#)]", page.read_text())}
-        self.assertIn("reference/bridge.md", links)
-        self.assertEqual({link for link in links | {"NEWS.md"} if not (manual / link).exists()}, set())
+        share = self.root / "usr/share"
+        self.assertEqual(dead_in_markdown(share / "doc/headway"), [])
+        self.assertEqual(dead_in_site(share / "doc/headway/html"), [])
+        self.assertEqual(dead_in_site(share / "devhelp/books/headway"), [])
+        self.assertTrue((share / "doc/headway/NEWS.md").exists())
 
     def test_4_tab_completes_commands(self):
         self.inside(f"{INSTALL} bash-completion")
