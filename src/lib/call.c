@@ -206,6 +206,7 @@ call_method (HwCall *self)
 {
   write_request (self, FALSE);
   self->remote.may_start = !self->is_passive;
+  self->remote.is_blocking = self->is_blocking;
   /* A second attempt would come after the publishes of other threads. */
   if (self->may_lack_bus)
     hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",

@@ -26,6 +26,7 @@ struct _HwCall
   char *group;         /* owned, nullable */
   gboolean is_passive; /* the message bus may not start headwayd for it */
   gboolean is_publish;
+  gboolean is_blocking;    /* a publish that its caller waits for, see traffic.h */
   gboolean may_lack_bus;   /* over D-Bus, the first attempt of a publish sends GetBus() ahead */
   gboolean is_retried;     /* the call or its owner asks again if the connection breaks */
   gboolean reports_full;   /* the caller itself waits while headwayd is full */

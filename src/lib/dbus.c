@@ -48,6 +48,8 @@ hw_remote_open (HwRemote *self, HwPump *pump, const char *bus, gpointer user_dat
 void
 hw_remote_close (HwRemote *self)
 {
+  if (self->is_blocking)
+    hw_traffic_add_sent (self->connection);
   hw_cancellable_clear (&self->cancellable);
   if (self->hangup_source != NULL)
     {
@@ -203,7 +205,8 @@ hw_remote_call (HwRemote *self,
       hw_pump_leave (self->pump);
     }
   if (precedes_publishes (interface))
-    hw_traffic_add_call (self->connection, strstr (method, "Publish") != NULL, n_writes);
+    hw_traffic_add_call (self->connection, strstr (method, "Publish") != NULL, self->is_blocking,
+                         n_writes);
 }
 
 static GError *

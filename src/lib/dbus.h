@@ -25,6 +25,7 @@ typedef struct
   GDBusConnection *connection; /* owned */
   GCancellable *cancellable;   /* owned */
   gboolean may_start;          /* the message bus may start headwayd for a call */
+  gboolean is_blocking;        /* see HwCall */
   int timeout_ms;
 
   /* The subscription or registration that headwayd has made for the caller. */

@@ -570,6 +570,7 @@ hw_lanes_run (HwLanes *self, HwCall *call, GCancellable *cancellable, GError **e
   Lane *lane = take_lane (self, call, FALSE);
   Job job = { .call = owned };
 
+  call->is_blocking = call->is_publish;
   hw_pump_enter (lane->pump);
   add_job (lane, &job, cancellable);
   while (job.lane != NULL)

@@ -107,10 +107,12 @@ static gboolean
 send_some (Route *self)
 {
   ssize_t n = send (self->fd, self->unsent->str, self->unsent->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+  const HwCall *oldest = g_queue_peek_head (&self->calls);
 
   if (n < 0)
     return errno == EAGAIN || errno == EINTR;
-  hw_traffic_add_lines (self->connection, self);
+  if (self->calls.length > 1 || oldest == NULL || !oldest->is_blocking)
+    hw_traffic_add_lines (self->connection, self);
   return g_string_erase (self->unsent, 0, n)->len > 0;
 }
 
@@ -517,6 +519,8 @@ hw_shortcut_end (HwShortcut *self, HwCall *call)
 
       if (place == NULL)
         continue;
+      if (call->is_blocking)
+        hw_traffic_add_lines (route->connection, route);
       place->data = NULL;
       route->bytes -= call->line.bytes;
     }

@@ -53,14 +53,30 @@ hw_traffic_count_writes (GDBusConnection *connection)
   return n_writes;
 }
 
-/* The call stands for the lines before it, whose own thread may not read their answers for long. */
 void
-hw_traffic_add_call (GDBusConnection *connection, gboolean is_publish, guint n_writes)
+hw_traffic_add_sent (GDBusConnection *connection)
 {
   guint32 serial = g_dbus_connection_get_last_serial (connection);
   Traffic *self = lock_traffic (connection);
 
   if (is_later (serial, self->sent_serial))
+    self->sent_serial = serial;
+  g_mutex_unlock (&lock);
+}
+
+/* The call stands for the lines before it, whose own thread may not read their answers for long,
+ * and for the requests on other connections. Even a blocking publish counts if there are any. */
+void
+hw_traffic_add_call (GDBusConnection *connection,
+                     gboolean is_publish,
+                     gboolean is_blocking,
+                     guint n_writes)
+{
+  guint32 serial = g_dbus_connection_get_last_serial (connection);
+  Traffic *self = lock_traffic (connection);
+  gboolean stands_for_others = self->socket != NULL || self->n_requests != n_requests;
+
+  if ((!is_publish || !is_blocking || stands_for_others) && is_later (serial, self->sent_serial))
     self->sent_serial = serial;
   if (self->n_writes == n_writes)
     self->socket = NULL;

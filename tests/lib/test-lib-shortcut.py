@@ -201,6 +201,55 @@ class Shortcut(ShortcutCase):
         """
         )
 
+    def check_beside_blocked(self, first, cancels):
+        """While headwayd is stopped, one thread is blocked in @first, or has cancelled it. The
+        publish of another thread then has to be a call only in the second case."""
+        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        self.check(
+            f"""
+            import concurrent.futures
+            one, two = (concurrent.futures.ThreadPoolExecutor(1) for _ in range(2))
+            serial = client.open_connection(None).get_last_serial
+            def block(*data):
+                events = [Headway.Event.new('t', str(each)) for each in data]
+                client.publish_events('b', events, stop)
+            def is_call():
+                before = serial()
+                client.publish('b', 't', 3)
+                return serial() > before
+            calls = []
+            for _ in range(4):
+                stop = Gio.Cancellable()
+                for pool in one, two, one, two:
+                    pool.submit(warm).result()
+                os.kill({self.daemon.pid}, signal.SIGSTOP)
+                blocked = one.submit(lambda: {first})
+                time.sleep(0.05)
+                if {cancels} and calls:  # the first round gives each thread a lane of its own
+                    stop.cancel()
+                    assert blocked.exception()
+                follower = two.submit(is_call)
+                time.sleep(0.05)
+                os.kill({self.daemon.pid}, signal.SIGCONT)
+                calls.append(follower.result())
+                blocked.exception()
+            # On a busy machine, a round can miss its moment.
+            assert {cancels} in calls[1:], calls
+        """
+        )
+
+    def test_a_publish_need_not_follow_the_line_of_a_blocked_thread(self):
+        self.check_beside_blocked("block(1)", cancels=False)
+
+    def test_a_publish_need_not_follow_the_call_of_a_blocked_thread(self):
+        self.check_beside_blocked("block(1, 2)", cancels=False)
+
+    def test_another_thread_does_not_overtake_a_cancelled_blocking_line(self):
+        self.check_beside_blocked("block(1)", cancels=True)
+
+    def test_another_thread_does_not_overtake_a_cancelled_blocking_call(self):
+        self.check_beside_blocked("block(1, 2)", cancels=True)
+
     def test_a_publish_after_a_request_on_another_connection_is_a_call(self):
         self.check(
             """
