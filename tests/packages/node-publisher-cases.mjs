@@ -311,9 +311,34 @@ export async function onErrorHearsOnceMoreOfWhatItHasSent(bus) {
   for (const code of [
     `const p = create(undefined, () => report(p));`,
     `const p = create(undefined, () => new Promise(setImmediate).then(() => report(p)));`,
+    `const p = create(undefined, () => create().pipe('t', [0]).then(() => report(p)));`,
     `const again = () => report(create(undefined, again)); const p = create(undefined, again);`,
   ])
     assert.match(runReporter(bus, `${code} p.send('*', 0);`, 3), /headway: .* failed/);
+}
+
+/** onError returns the promise of the producer, which it starts again up to three times. */
+async function countRunsOfProducer(bus, work) {
+  const runs = [];
+  async function produce() {
+    const publisher = client.publisher(bus, { onError: () => runs.length < 4 && start() });
+    await work(publisher);
+    await publisher.send('*', 0);
+    await assert.rejects(publisher.flush(), { status: 400 });
+    await new Promise(setImmediate);
+  }
+  const start = () => runs[runs.push(produce()) - 1];
+  start();
+  for (const run of runs) await run;
+  return runs.length;
+}
+
+export async function onErrorHearsOfEachFailureOfAProducerThatItHasRestarted(bus) {
+  const succeed = (publisher) => publisher.send('t', 0).then(() => publisher.flush());
+  const pause = () => sleep(1100);
+  const works = [(publisher) => succeed(publisher).then(pause), pause];
+  const counts = await Promise.all(works.map((work) => countRunsOfProducer(bus, work)));
+  assert.deepEqual(counts, [4, 3]);
 }
 
 export async function aWarningThatFailsCausesNoFurtherReport(bus) {

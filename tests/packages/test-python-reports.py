@@ -184,6 +184,25 @@ class Blocking(Programs):
         )
         self.assertEqual((warnings, len(errors)), ([], 1))
 
+    def test_a_child_prints_its_traceback_before_it_waits_for_its_threads(self):
+        program = self.start(
+            """
+            import multiprocessing, signal
+            def send():
+                while not signals:
+                    time.sleep(0.01)
+                client.publisher(bus).send("t")
+            def work():
+                signal.signal(signal.SIGUSR1, lambda *_: signals.append(1))
+                threading.Thread(target=send).start()
+                raise ValueError(os.getpid())
+            signals = []
+            multiprocessing.get_context("fork").Process(target=work).start()"""
+        )
+        program.wait_error("^ValueError: ")
+        os.kill(int(program.err[-1].split()[1]), signal.SIGUSR1)
+        self.assertEqual((program.wait_exit(), len(self.stored())), (0, 1))
+
 
 @needs("module:gevent")
 class Gevent(Blocking):
@@ -256,6 +275,51 @@ class Others(Programs):
                 asyncio.run(main())"""
             )
             self.assertEqual((len(warnings), len(errors)), (n_warnings, 1))
+
+    def restart_producer(self, topics, linger=0):
+        """on_error starts the producer again, up to four times. Returns how often it has run."""
+        runs, _ = self.run_script(
+            f"""
+            headway._reports.LINGER = {linger}
+            async def produce():
+                print("run")
+                for topic in {topics}:
+                    await asyncio.sleep(0.01)
+                    await publisher.send(topic)
+                    await publisher.flush()
+            def restart(_error=None):
+                if len(tasks) < 5:
+                    tasks.append(asyncio.create_task(produce()))
+            async def main():
+                restart()
+                for task in tasks:
+                    await asyncio.wait([task])
+                    assert task.exception().code == "invalid_topic"
+            tasks, publisher = [], headway.AsyncClient().publisher(bus, on_error=restart)
+            asyncio.run(main())"""
+        )
+        return len(runs)
+
+    def test_on_error_hears_of_each_failure_of_a_producer_that_it_has_restarted(self):
+        self.assertEqual(self.restart_producer(["t", "*"]), 5)
+
+    def test_a_chain_ends_if_it_never_succeeds_or_fails_right_after_a_success(self):
+        self.assertEqual(self.restart_producer(["*"]), 3)
+        self.assertEqual(self.restart_producer(["t", "*"], linger=3600), 3)
+
+    def test_a_chain_ends_although_a_running_on_error_has_published(self):
+        _, errors = self.run_script(
+            """
+            headway._reports.LINGER = 0
+            def on_error(_error):
+                publisher.send("t")
+                publisher.flush()
+                if len([*client.history(bus)]) < 5:
+                    publisher.send("*")
+            publisher = client.publisher(bus, on_error=on_error)
+            publisher.send("*")"""
+        )
+        self.assertEqual((len(self.stored()), len(errors)), (2, 1))
 
     def test_a_handler_can_wait_for_an_event_loop_in_another_thread(self):
         self.run_script(

@@ -104,7 +104,7 @@ export class Batch {
           deadline ??= performance.now() + retryMs;
           const leftMs = deadline - performance.now();
           if (leftMs > 0) {
-            if (pauses === 1 && hasCode(error, 'bus_full') && !part[0]?.depth)
+            if (pauses === 1 && hasCode(error, 'bus_full') && !part[0]?.report)
               warn(`${error.message}; the publisher of bus "${bus}" is waiting for room`, error);
             await sleep(Math.min(backoff.nextMs(error), leftMs));
             continue;

@@ -6,7 +6,7 @@ import { checkData, TIMING } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError, refuseUnknown } from './errors.js';
 import { Losses, warnOfAllLosses } from './losses.js';
 import { Pipe } from './pipe.js';
-import { getDepth, warnDirectly } from './reports.js';
+import { endSoon, getReport, warnDirectly } from './reports.js';
 import { pollEvents, TIMER_MAX_MS } from './retry.js';
 import { type Entry, isWanted, SendBuffer } from './send-buffer.js';
 import type { EventOptions, PipeOptions, Publisher, PublisherOptions } from './types.js';
@@ -140,7 +140,7 @@ export class BatchingPublisher implements Publisher {
 
   #add(topic: string, json: string, owner?: Pipe): Promise<void> | undefined {
     const bytes = Buffer.byteLength(json);
-    const entry = { serial: ++this.#serial, topic, json, bytes, depth: getDepth(), owner };
+    const entry = { serial: ++this.#serial, topic, json, bytes, report: getReport(), owner };
     if (!this.#buffer.accepts(entry))
       throw new HeadwayError(
         'buffer_full',
@@ -185,8 +185,12 @@ export class BatchingPublisher implements Publisher {
 
   /** `batch` has the oldest events of the buffer. */
   #settle(batch: Entry[], error?: HeadwayError): void {
-    if (error === undefined) batch.forEach(({ owner }) => owner?.settle());
-    else this.#fail(batch.filter(isWanted), error);
+    if (error === undefined) {
+      for (const { owner, report } of batch) {
+        owner?.settle();
+        if (report) endSoon(report);
+      }
+    } else this.#fail(batch.filter(isWanted), error);
     this.#buffer.removeOldest(batch.length);
     for (const flush of this.#flushes) {
       if (flush.serial >= (this.#buffer.oldest?.serial ?? Infinity)) break;
@@ -201,14 +205,14 @@ export class BatchingPublisher implements Publisher {
       delete error.details.index;
       if (batch.length === 1) error.details.topic = batch[0]?.topic;
     }
-    for (const { owner, serial, depth } of batch) {
+    for (const { owner, serial, report } of batch) {
       if (owner !== undefined) {
         owner.settle(error);
         continue;
       }
       const waiting = [...this.#flushes].filter((flush) => flush.serial >= serial);
-      const losses = depth > 0 ? this.#lostReports : this.#losses;
-      losses.add(error, waiting.length > 0, depth);
+      const losses = report ? this.#lostReports : this.#losses;
+      losses.add(error, waiting.length > 0, report?.depth ?? 0);
       for (const flush of waiting.length > 0 ? waiting : [this.#nextFlush]) {
         if (flush.error === undefined || error.inDoubt) flush.error = error;
       }

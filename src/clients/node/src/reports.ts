@@ -15,8 +15,21 @@ const LINGER_MS = 1000;
 /** A failure of an event that was sent at this depth runs no code of the program. */
 export const DEPTH_MAX = 2;
 
-const context = new AsyncLocalStorage<{ depth: number }>();
-const running = new Set<object | undefined>();
+export interface Report {
+  depth: number;
+  timer?: unknown;
+}
+
+const context = new AsyncLocalStorage<Report>();
+const running = new Set<Report>();
+
+/** For a callback that has finished, or that has published an event and so may be ordinary work. */
+export function endSoon(identity: Report): void {
+  identity.timer ??= setTimeout(() => {
+    running.delete(identity);
+    if (running.size === 0) context.disable();
+  }, LINGER_MS).unref();
+}
 
 /** Calls `callback` at once. */
 export async function report(callback: () => unknown, depth = DEPTH_MAX): Promise<void> {
@@ -25,16 +38,13 @@ export async function report(callback: () => unknown, depth = DEPTH_MAX): Promis
   try {
     await context.run(identity, callback);
   } finally {
-    setTimeout(() => {
-      running.delete(identity);
-      if (running.size === 0) context.disable();
-    }, LINGER_MS).unref();
+    endSoon(identity);
   }
 }
 
-export function getDepth(): number {
+export function getReport(): Report | undefined {
   const identity = context.getStore();
-  return identity !== undefined && running.has(identity) ? identity.depth : 0;
+  return identity !== undefined && running.has(identity) ? identity : undefined;
 }
 
 /** Runs no code of the program, which may have replaced the methods of the global console. */

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+import type { Report } from './reports.js';
 const BUFFER_EVENTS_MAX = 8192;
 const BUFFER_BYTES_MAX = 4 << 20;
 const BATCH_EVENTS_MAX = 4096;
@@ -17,8 +18,8 @@ export interface Entry {
   topic: string;
   json: string;
   bytes: number;
-  /** Above 0, it comes from `onError` or `onWarning`; see reports.ts. */
-  depth: number;
+  /** The call of `onError` or `onWarning` that has sent it. */
+  report?: Report;
   owner?: Owner;
 }
 

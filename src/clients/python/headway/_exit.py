@@ -94,9 +94,22 @@ class ExitHook:
         Finalize(None, self._end_child, exitpriority=-sys.maxsize)
 
     def _end_child(self) -> None:
-        """Waits for the threads, which may still publish. The process would do that next."""
-        if sys.modules["multiprocessing"].parent_process() is not None:
+        """Runs the hook after the wait for the threads, which may still publish.
+
+        Before Python 3.13, a child runs its finalizers, then prints its traceback, and then calls
+        threading._shutdown() to wait. Waiting here would hold the traceback back.
+        """
+        shutdown = threading._shutdown  # type: ignore[attr-defined]
+
+        def end() -> None:
             try:
-                threading._shutdown()  # type: ignore[attr-defined]  # joining would miss executors
+                shutdown()
             finally:
                 self._run()
+
+        if sys.modules["multiprocessing"].parent_process() is None:
+            return
+        if sys.version_info < (3, 13):
+            threading._shutdown = end  # type: ignore[attr-defined]
+        else:
+            end()

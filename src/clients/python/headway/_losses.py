@@ -13,7 +13,7 @@ import time
 import weakref
 from typing import Callable, Iterator
 
-from ._reports import DEPTH_MAX, at_depth, depth
+from ._reports import DEPTH_MAX, at_depth, get_depth
 from ._threads import start_thread
 from ._types import Error, log
 
@@ -91,7 +91,7 @@ class Losses:
 
     def take_failure(self) -> Error | None:
         """A flush within a report leaves the failures of the program to the program's own."""
-        least = depth.get()
+        least = get_depth()
         taken = [self.for_flush.pop(key) for key in list(self.for_flush) if key >= least]
         for loss in list(self.for_warning):
             if self.on_error is None and loss.depth >= least:
@@ -106,7 +106,7 @@ class Losses:
 
     def await_callbacks(self) -> None:
         """Gives up for good if on_error stalls, because it may need a lock that the caller holds."""
-        for loss in list(self.for_callback) if depth.get() == 0 else []:
+        for loss in list(self.for_callback) if get_depth() == 0 else []:
             count, deadline = 0, math.inf
             while loss in self.for_callback and not self.is_callback_slow:
                 if loss.count != count:
@@ -181,4 +181,4 @@ class Losses:
     def warn_at_exit(self) -> None:
         """Includes what another thread is still telling, because the exit waits no longer."""
         if losses := [*self.for_callback, *self.for_warning]:
-            self._log(losses, depth.get())
+            self._log(losses, get_depth())

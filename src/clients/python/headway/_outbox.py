@@ -18,7 +18,7 @@ from typing import Any, Callable
 from ._calls import to_envelope
 from ._losses import Losses, OnError
 from ._protocol import ATTEMPT_MIN, Answer, Backoff, Request, bus_path, is_temporary
-from ._reports import depth
+from ._reports import Report, current, get_depth
 from ._types import Duration, Error, Json, encode_and_warn, log, to_ms
 
 BUFFER_EVENTS, BUFFER_BYTES = 8192, 4 << 20
@@ -86,7 +86,8 @@ class Entry:
     number: int
     offset: int
     pipe: Pipe | None
-    depth: int  # of the report that has sent it
+    report: Report | None  # that has sent it
+    depth: int  # of that report at the time
     is_withdrawn: bool = False
     is_reported: bool = False  # as unsent
 
@@ -153,7 +154,9 @@ class Batch:
 
     def accept(self) -> None:
         self.key, self.is_key_in_doubt = os.urandom(16).hex(), False
-        self._end_part()
+        for entry in self._end_part():
+            if entry.report is not None:
+                entry.report.note_success()
 
     def _find_pause(self, error: Error) -> float | None:
         pause, now = self.backoff.next(error), time.monotonic()
@@ -224,7 +227,7 @@ class Outbox:
             raise Error(f'the publisher of bus "{self.bus}" is closed', "closed")
 
     def _append(self, text: bytes, pipe: Pipe | None) -> Entry:
-        entry = Entry(text, self.n_events, self.n_bytes, pipe, depth.get())
+        entry = Entry(text, self.n_events, self.n_bytes, pipe, current.get(), get_depth())
         self.n_events += 1
         self.n_bytes += len(text)
         self.has_news |= not self.entries
@@ -300,8 +303,8 @@ class Outbox:
 
         That call counts the earlier events again, because their warning has not arrived.
         """
-        unsent = [e for e in self.entries.copy() if e.is_wanted() and e.depth <= depth.get()]
-        n_held = len(self.holders) if depth.get() == 0 else 0
+        unsent = [e for e in self.entries.copy() if e.is_wanted() and e.depth <= get_depth()]
+        n_held = len(self.holders) if get_depth() == 0 else 0
         has_news = n_held > 0 or not all(entry.is_reported for entry in unsent)
         for entry in unsent:
             entry.is_reported = True

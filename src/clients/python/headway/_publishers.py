@@ -9,7 +9,7 @@ import time
 from typing import Any, AsyncIterable, AsyncIterator, Callable, Iterable, Iterator, Sized
 
 from ._outbox import Entry, Pipe, encode_event
-from ._reports import depth
+from ._reports import get_depth
 from ._senders import TaskSender, ThreadSender, exit_hook, note_close
 from ._threads import start_thread
 from ._types import Duration, Error, job_cancellation, log, warn_once
@@ -117,7 +117,7 @@ class Publisher:
         """
         text = encode_event(topic, data, options)
         # The warning of an exit must not prolong it by waiting for room.
-        is_last = exit_hook.has_begun and depth.get() > 0
+        is_last = exit_hook.has_begun and get_depth() > 0
         with self._sender.lock:
             entry = self._outbox.add(topic, text)
             with _withdrawing_if_interrupted(entry):

@@ -9,21 +9,49 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import logging
+import math
 import sys
+import time
 from typing import Any, Iterator
 
 DEPTH_MAX = 2  # at which a report goes to standard error, and runs no code of the program
+LINGER = 1  # seconds
 
-depth = contextvars.ContextVar("headway_report_depth", default=0)
+
+class Report:
+    """The context of a callback, which the tasks that it starts inherit.
+
+    Such a task may be the program's ordinary work, which the callback has restarted. So the report
+    ends LINGER seconds after one of its events has been published, once the callback has returned.
+    """
+
+    def __init__(self, depth: int) -> None:
+        self.depth, self.is_running, self.ends_at = depth, True, math.inf
+
+    def note_success(self) -> None:
+        self.ends_at = min(self.ends_at, time.monotonic() + LINGER)
+
+
+current: contextvars.ContextVar[Report | None] = contextvars.ContextVar(
+    "headway_report", default=None
+)
+
+
+def get_depth() -> int:
+    report = current.get()
+    if report is not None and (report.is_running or time.monotonic() < report.ends_at):
+        return report.depth
+    return 0
 
 
 @contextlib.contextmanager
 def at_depth(value: int) -> Iterator[None]:
-    token = depth.set(value)
+    token = current.set(report := Report(value))
     try:
         yield
     finally:
-        depth.reset(token)
+        report.is_running = False
+        current.reset(token)
 
 
 class Log:
@@ -35,8 +63,8 @@ class Log:
     def _log(self, level: int, message: str, *arguments: object, **options: Any) -> None:
         is_told = not self.logger.isEnabledFor(level)
         try:
-            if depth.get() < DEPTH_MAX:
-                with contextlib.suppress(Exception), at_depth(depth.get() + 1):
+            if get_depth() < DEPTH_MAX:
+                with contextlib.suppress(Exception), at_depth(get_depth() + 1):
                     self.logger.log(level, message, *arguments, stacklevel=3, **options)
                     is_told = True
         finally:

@@ -18,7 +18,7 @@ from ._exit import ExitHook, find_patience
 from ._losses import POLL, find_losses
 from ._outbox import Entry, Outbox
 from ._protocol import Answer, Request
-from ._reports import depth
+from ._reports import get_depth
 from ._threads import start_bare_thread
 
 # The resolver of gevent needs this module, which cannot be imported once an exit has begun.
@@ -142,7 +142,7 @@ class ThreadSender:
 
     def await_reports(self) -> None:
         """Follows confirm() without the lock, because the end of the process cuts reports off too."""
-        while self.patience and self.patience > 0 and depth.get() == 0:
+        while self.patience and self.patience > 0 and get_depth() == 0:
             if self.outbox.losses.proceed_at_exit():
                 return
             time.sleep(POLL)
