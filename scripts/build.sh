@@ -46,8 +46,10 @@ if [[ ! -f $folder/build.ninja ]]; then
 elif [[ ${#settings[@]} -gt 0 ]]; then
     meson configure "$folder" "${settings[@]}"
 fi
-if $is_configure_only; then
-    ninja -C "$folder" --quiet build.ninja
-else
-    meson compile -C "$folder" "${@:2}"
+# Meson checks new options, and learns their targets, only in this step.
+if ! ninja -C "$folder" --quiet build.ninja; then
+    # Without Sphinx, the option would make every later build fail too.
+    ! $has_site || meson configure "$folder" -Dsite=false
+    exit 1
 fi
+$is_configure_only || meson compile -C "$folder" "${@:2}"

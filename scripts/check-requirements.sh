@@ -47,6 +47,7 @@ for section; do
                 gdbus-codegen glib-compile-resources glib-compile-schemas
             need_libraries
             ;;
+        docs) need_programs sphinx-build ;;
         demo) need_programs dbus-daemon gdbus curl ;;
         *) echo "Without apt, you have to install the equivalents of [$section] in scripts/packages.txt." >&2 ;;
     esac
