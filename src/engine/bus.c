@@ -858,7 +858,7 @@ hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id)
   gboolean is_other = !g_str_equal (self->log->epoch, epoch);
 
   for (guint i = 0; i < subscriptions->len && is_other; i++)
-    hw_subscription_end_with_bus (g_ptr_array_index (subscriptions, i), HW_CLOSED_STOP);
+    hw_subscription_end_with_epoch (g_ptr_array_index (subscriptions, i));
   hw_log_enter_epoch (self->log, epoch, start_id);
 }
 

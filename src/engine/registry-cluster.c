@@ -6,6 +6,11 @@
 #include "base/error.h"
 #include "base/position.h"
 
+#include <string.h>
+
+/* A subscriber that resumes within this time after a close is told of it (decision 238). */
+#define RECENT_CLOSE_US (10 * G_TIME_SPAN_MINUTE)
+
 /* Whether only the cluster can tell what a position of @epoch, (nullable), means. */
 static gboolean
 is_foreign_position (HwEngine *self, const char *name, const char *epoch)
@@ -52,6 +57,58 @@ await_successor (HwEngine *self, HwBusEntry *entry, const HwLookup *lookup)
   hw_registry_request_run (entry);
 }
 
+static void
+remember_close (HwLog *log, const HwLookup *lookup)
+{
+  log->cluster.closed_id = lookup->closed_id;
+  log->cluster.n_closed = lookup->n_events;
+  g_strlcpy (log->cluster.closed_epoch, lookup->closed_epoch, sizeof log->cluster.closed_epoch);
+}
+
+/* Whether the cluster bus of @entry, (nullable), is closing, and a reader with a position of
+ * @epoch, (nullable), has received none of its events. The usual refusal would end that reader
+ * without a gap. */
+static gboolean
+is_closing_unread (const HwBusEntry *entry, const char *epoch)
+{
+  const HwLog *log;
+
+  if (entry == NULL || !entry->bus->is_closing || entry->bus->is_stopping ||
+      !hw_epoch_is_valid (epoch))
+    return FALSE;
+  log = entry->bus->log;
+  if (hw_log_is_in_cluster (log))
+    return strncmp (epoch, log->epoch, HW_EPOCH_SHORT) != 0;
+  return log->cluster.closed_id > 0 && !g_str_has_prefix (epoch, log->cluster.closed_epoch);
+}
+
+/* Prepares the awaited bus for a reader that has come after the close which @lookup reports. */
+static void
+follow_closed (
+  HwEngine *self, const char *name, const char *epoch, const HwLookup *lookup, HwInstant now)
+{
+  HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+  gboolean may_seek = hw_registry_may_seek (self, name);
+
+  if (entry == NULL)
+    {
+      entry = hw_registry_await (self, name, now);
+      await_successor (self, entry, lookup);
+    }
+  else if (entry->state != HW_BUS_ENTRY_AWAITED)
+    return;
+  /* Others may have begun to wait while the database was silent. */
+  else if (lookup->closed_id > entry->bus->log->last_id && may_seek &&
+           is_foreign_position (self, name, epoch))
+    await_successor (self, entry, lookup);
+  entry->bus->log->cluster.closed_id = 0;
+  /* A machine that neither seeks buses nor has had this one gives out positions in front of it even
+   * after the close, so those do not show that a subscriber has waited for it. */
+  if (now.monotonic_us - lookup->closed_us < RECENT_CLOSE_US &&
+      (may_seek || hw_store_get_mark (self->store, name) == lookup->closed_id))
+    remember_close (entry->bus->log, lookup);
+}
+
 gboolean
 hw_engine_admit_reader (HwEngine *self,
                         const HwCaller *caller,
@@ -61,19 +118,16 @@ hw_engine_admit_reader (HwEngine *self,
                         HwInstant now,
                         GError **error)
 {
+  if (is_closing_unread (g_hash_table_lookup (self->entries, name), epoch) &&
+      hw_engine_may_use (self, caller, name))
+    return HW_REFUSE (error, HW_ERROR_UNAVAILABLE,
+                      "the cluster bus \"%s\" is being closed, and a position from before it can "
+                      "be resumed only after that",
+                      name);
   if (lookup->outcome == HW_LOOKUP_MISSING)
     {
-      HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
-
-      if (lookup->closed_id == 0 || self->is_shut_down)
-        return TRUE;
-      if (entry == NULL)
-        await_successor (self, hw_registry_await (self, name, now), lookup);
-      /* Others may have begun to wait while the database was silent. */
-      else if (entry->state == HW_BUS_ENTRY_AWAITED &&
-               lookup->closed_id > entry->bus->log->last_id && hw_registry_may_seek (self, name) &&
-               is_foreign_position (self, name, epoch))
-        await_successor (self, entry, lookup);
+      if (lookup->closed_id > 0 && !self->is_shut_down)
+        follow_closed (self, name, epoch, lookup, now);
       return TRUE;
     }
   /* A caller without any right gets its usual refusal. */
@@ -109,6 +163,7 @@ hw_engine_note_missing (HwEngine *self, const char *name, const HwLookup *lookup
   options = bus->log->options;
   options.storage = HW_STORAGE_MEMORY;
   hw_log_configure (bus->log, &options);
+  remember_close (bus->log, lookup);
   hw_registry_open (entry);
   hw_bus_skip (bus, MAX (lookup->closed_id - 1, bus->log->last_id + lookup->n_events));
   hw_bus_start_closing (bus, now);

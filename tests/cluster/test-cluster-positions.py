@@ -22,6 +22,7 @@ from cluster_harness import (
 )
 from daemon_harness import Refused
 from gi.repository import GLib
+from id_floor import set_floor
 from releases import build_release, running_release
 from support import long, needs
 
@@ -35,8 +36,9 @@ def read_last_position(stream):
 
 
 class PositionCase(ClusterCase):
-    def joining_machine(self, name):
-        return Machine(self, name, f"cluster='{self.servers.address()}'\nstorage='cluster'\n")
+    def joining_machine(self, name, *flags):
+        settings = f"cluster='{self.servers.address()}'\nstorage='cluster'\n"
+        return Machine(self, name, settings, flags=flags)
 
     @contextlib.contextmanager
     def transaction(self, statement):
@@ -253,14 +255,125 @@ class WaitingTest(PositionCase):
 
     def test_a_reader_with_a_buffer_is_told_when_it_reconnects(self):
         a, b = self.machine("a"), self.joining_machine("b")
-        for mode in "fair=1", "mode=routed", "maxQueued=16":
+        for mode, last_id in ("fair=1", 4), ("mode=routed", 8), ("maxQueued=16", 12):
             stream = self.stream(b.daemon, "jobs", root="bus", query=f"?{mode}")
             with self.frozen(b):
                 self.fill(a)
                 self.close(a)
             position = read_last_position(stream)
             self.wait_until_drained(b)
-            self.assertIn(b.replay(f"?after={position}"), (["restart"], ["unknown_position"]))
+            self.assertEqual(b.replay(f"?{mode}&after={position}")[1:], [last_id])
+
+    def lose_reader_at_join(self, a, b):
+        """Returns the position of a reader that the join of its machine has disconnected."""
+        stream = self.stream(b.daemon, "jobs", root="bus")
+        self.fill(a)
+        b.call("GET")
+        return read_last_position(stream)
+
+    def resume(self, machine, position, query=""):
+        """Returns all that a stream tells, up to the reason of `closed`."""
+        told = []
+        for frame in machine.follow(f"?after={position}&{query}"):
+            if frame["type"] != "values_complete":
+                told += tell([frame])
+            if frame["type"] == "closed":
+                break
+        return told
+
+    def test_a_reader_that_the_join_has_disconnected_is_told_of_the_close(self):
+        a, b, c = self.machine("a"), self.joining_machine("b"), self.joining_machine("c")
+        for last_id in 4, 8:
+            position = self.lose_reader_at_join(a, b)
+            self.close(a)
+            self.wait_until_drained(b)
+            wait_until(lambda: c.ask("GET")[0] == 404, "the close")
+            self.wait_until_drained(c)
+            later = self.wait_on(c, "")
+            self.assertEqual(b.replay(f"?after={position}"), ["restart", last_id])
+            for machine in b, c:
+                for query in "", "values=1", "fair=1", "topic=t", "mode=routed", "values=1&fair=1":
+                    told = self.resume(machine, position, query)
+                    self.assertEqual(told, ["restart", last_id, "bus"], query)
+            self.assertEqual(self.resume(b, position, "follow=0"), ["restart", "end"])
+            told = self.stream(b.daemon, "jobs", root="bus", query=f"?after={position}")
+            self.assertEqual(b.replay(f"?after={read_last_position(told)}"), [])
+        # The reader that came after the close is still waiting for the next bus.
+        c.post({})
+        self.assertEqual(tell(later, 1), [9])
+
+    def test_a_reader_that_has_waited_at_a_higher_id_misses_nothing_in_silence(self):
+        a = self.machine("a")
+        a.request("PUT", "/bus/other", {"storage": "cluster"})
+        # The buses have the ids 1 to 4, 5 to 8 and 9 to 12.
+        for floor, last_id in (3, 4), (8, 8), (50, 12):
+            b = self.joining_machine(f"b{floor}")
+            b.stop()
+            set_floor(f"{b.folder}/state", floor, hides_loss=True)
+            self.wait_until_drained(a)
+            # A closed bus of that name would move the reader away from the floor.
+            self.sql("UPDATE headway.bus SET name = 'gone' WHERE name = 'jobs'")
+            b.start()
+            position = self.lose_reader_at_join(a, b)
+            self.assertEqual(b.replay(f"?after={position}")[1:], list(range(last_id - 3, last_id)))
+            self.close(a)
+            self.wait_until_drained(b)
+            self.assertEqual(self.resume(b, position), ["restart", last_id, "bus"])
+            b.stop()
+
+    def test_a_reader_is_told_of_the_close_over_dbus_and_after_a_join_by_hand(self):
+        a, b = self.machine("a"), self.machine("b")
+        a.request("PUT", "/bus/other", {"storage": "cluster"})
+        stream = self.stream(b.daemon, "jobs", root="bus")
+        self.fill(a)
+        b.join()
+        position = read_last_position(stream)
+        self.close(a)
+        self.wait_until_drained(b)
+        self.assertEqual(b.replay(f"?after={position}"), ["restart", 4])
+        lines = b.shell(f"headway sub jobs --after={position} --json").splitlines()
+        types = [json.loads(line)["type"] for line in lines]
+        self.assertEqual(types[:2], ["gap", "session_closed"])
+
+    def test_a_reader_that_returns_while_the_bus_drains_has_to_try_again(self):
+        a, b = self.machine("a"), self.joining_machine("b", "--set=drain-window-ms=60000")
+        position = self.lose_reader_at_join(a, b)
+        own = "1@" + b.call("GET")["epoch"][:8]
+        slow = Client(b.message_bus.address)
+        self.addCleanup(slow.connection.close, None, None)
+        slow.bus("jobs", "Subscribe", "(asa{sv})", [], {})
+        self.close(a)
+        wait_until(lambda: b.ask("GET")[0] == 404, "the close")
+        for after, reason in (position, b"stop"), (own, b"bus"):
+            with contextlib.closing(b.daemon.http()) as connection:
+                connection.request("GET", f"/bus/jobs/events?after={after}")
+                self.assertIn(b'"reason":"%s"' % reason, connection.getresponse().read())
+        slow.connection.close_sync(None)
+        self.wait_until_drained(b)
+        self.assertEqual(self.resume(b, position), ["restart", 4, "bus"])
+
+    def test_a_reader_goes_on_if_the_name_is_in_use_again_or_the_close_is_old(self):
+        a, b = self.machine("a"), self.joining_machine("b")
+        position = self.lose_reader_at_join(a, b)
+        self.close(a)
+        self.wait_until_drained(a)
+        self.wait_until_drained(b)
+        self.fill(a)
+        self.assertEqual(b.replay(f"?after={position}"), ["restart", 5, 6, 7])
+        self.close(a)
+        self.wait_until_drained(b)
+        self.assertEqual(b.replay(f"?after={position}"), ["restart", 8])
+        self.sql("UPDATE headway.bus SET touched = now() - interval '11 min'")
+        self.assertEqual(b.replay(f"?after={position}"), ["restart"])
+
+    def test_a_machine_that_never_had_the_bus_ends_no_reader_that_came_after_it(self):
+        a, b = self.machine("a"), self.machine("b")
+        self.fill(a)
+        self.close(a)
+        position = read_last_position(self.stream(b.daemon, "jobs", root="bus", query="?follow=0"))
+        b.stop()
+        b.start()
+        self.assertNotIn(4, b.replay(f"?after={position}"))
 
     def test_another_waiting_reader_does_not_hide_a_closed_bus(self):
         a, b = self.machine("a"), self.joining_machine("b")
@@ -273,7 +386,7 @@ class WaitingTest(PositionCase):
         with self.transaction("LOCK headway.bus"):
             self.stream(b.daemon, "jobs", root="bus")
         wait_until(lambda: b.ask("GET", f"/log?after={position}")[0] != 503, "the lookup")
-        self.assertEqual(b.replay(f"?after={position}"), ["restart"])
+        self.assertEqual(b.replay(f"?after={position}"), ["restart", 4])
 
     def test_a_bus_that_was_closed_earlier_is_no_loss(self):
         a, b = self.machine("a"), self.joining_machine("b")

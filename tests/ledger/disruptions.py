@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What can happen to headwayd or its buses between two connections of a client."""
 import dataclasses
+import functools
 import json
 import shutil
+import signal
 from collections.abc import Callable
 
 from book import KEEP_BYTES, Bus, ReservingBus
@@ -27,6 +29,7 @@ class Disruption:
     cuts: bool = True
     stops: bool = False  # cleanly, which tells the connected readers their positions
     ends_streams: bool = False
+    is_visit: bool = False  # the bus comes and goes on another machine while its readers wait
     statuses: tuple = ()  # with which a proxy answers the first attempts to reconnect
 
 
@@ -102,6 +105,30 @@ def fail_over(world):
     world.machine.start()
 
 
+def visit(world, joins):
+    """The machine of the readers joins each bus before its close, or else misses all of it."""
+    own, other = world.machine, Machine(world, "two")
+    other.start(has_dbus=False)
+
+    def wait_for(bus, exists):
+        path = f"/bus/{bus.name}"
+        world.loop.until(lambda: bool(own.call("GET", path)) == exists, f"{path} has changed")
+
+    if not joins:
+        own.process.send_signal(signal.SIGSTOP)
+    world.machine = other
+    for bus in world.buses:
+        bus.publish_round()
+        if joins:
+            wait_for(bus, True)
+        bus.close()
+    other.stop()
+    world.machine = own
+    own.process.send_signal(signal.SIGCONT)
+    for bus in world.buses:
+        wait_for(bus, False)
+
+
 def create_token(world):
     token = {"name": "feed", "rights": "publish *"}
     world.token = world.machine.call("POST", "/tokens", token)["token"]
@@ -159,6 +186,16 @@ NOISES = {
     "noise": Disruption(flood, storages=LOCAL, bus=ReservingBus),
     "noise-restart": Disruption(flood_and_restart, storages=LOCAL, bus=ReservingBus),
     "noise-kill": Disruption(flood_and_crash, storages=("durable",), bus=ReservingBus),
+}
+VISITS = {
+    name: Disruption(
+        functools.partial(visit, joins=joins),
+        storages=("cluster",),
+        blinds=("cluster",),
+        ends_streams=True,
+        is_visit=True,
+    )
+    for name, joins in {"visit-joined": True, "visit-missed": False}.items()
 }
 
 # These concern only publishers.

@@ -49,6 +49,7 @@ const flavors = {
     source.onmessage = (message) => {
       const { type, topic, data } = JSON.parse(message.data);
       if (topic !== undefined) report('event', type, topic, data === null);
+      if (type === 'session_closed') report('closed');
       if (type === 'gap') report('loss', data.count || -1);
       if (data?.valuesReset) report('reset');
       if (data?.truncated) report('truncated');

@@ -30,6 +30,7 @@ class Reader:
         if kind == "event":
             event_type, topic, is_null = details
             if event_type == "session_closed":
+                self.record.append(("closed",))
                 return
             details = (number_of(event_type), topic, is_null)
             self.seen.add(details[0])

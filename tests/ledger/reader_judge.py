@@ -5,6 +5,7 @@
     ("loss", count)                    -1 if the count is unknown
     ("truncated",)                     the bus lacked events from before the start
     ("reset",)                         the application is to forget its values
+    ("closed",)                        the event `session_closed`
     ("end", text)                      an error, or the end of the stream
 
 The rules, by the name of their fault:
@@ -16,9 +17,11 @@ The rules, by the name of their fault:
     values  A reader of values ends with the values of the bus.
     false   No loss is claimed where headwayd can know that nothing matching was lost, nor for
             an event that the bus has, or has to keep in its reserve.
+    close   A reader that has waited for a bus gets its events or a notice of loss, and its close.
     ended   A stream ends only for a reason, or else a broken client would keep all other rules.
 """
 import dataclasses
+import itertools
 import math
 
 from book import Snapshot
@@ -41,6 +44,7 @@ class Facts:
     is_blind: bool = False  # headwayd cannot know what was lost
     knows_topics: bool = False  # of the events that the bus has dropped
     passed: int = 0  # the number of entries before a position that the reader is sure to have got
+    closed: int = 0  # the number of entries before a close that the reader has to be told of
 
     def owed(self):
         """A value from before the start may be replaced before it is sent."""
@@ -62,6 +66,10 @@ class Facts:
 
 def has(record, kind):
     return any(item[0] == kind for item in record)
+
+
+def has_close(record):
+    return has(record, "closed") or has(record, "end")
 
 
 def steps(record):
@@ -166,6 +174,19 @@ def check_claims(facts, record):
     return ""
 
 
+def check_close(facts, record):
+    if not facts.closed:
+        return ""
+    if not has_close(record):
+        return "it was not told of the close"
+    before = list(itertools.takewhile(lambda item: not has_close([item]), record))
+    missing = {number for number in undelivered(facts, before) if number < facts.closed}
+    credit = sum(count for kind, count in steps(before) if kind == "loss")
+    if len(missing) > credit:
+        return f"{sorted(missing)} are missing before the close, with a notice of {credit}"
+    return ""
+
+
 def check_end(facts, record):
     return "the bus was not closed" if has(record, "end") and not facts.may_end else ""
 
@@ -175,6 +196,7 @@ RULES = {
     "values": check_values,
     "order": check_order,
     "false": check_claims,
+    "close": check_close,
     "ended": check_end,
 }
 

@@ -6,11 +6,11 @@ import math
 import disruptions
 from book import Bus
 from crossing import Table
-from disruptions import NOISES, OUTAGES, STORAGES
+from disruptions import NOISES, OUTAGES, STORAGES, VISITS
 from reader_clients import Command, CursorFile, NodeDriver, PythonDriver
 
 LAST = 3
-DISRUPTIONS = {**disruptions.DISRUPTIONS, **NOISES, **OUTAGES}
+DISRUPTIONS = {**disruptions.DISRUPTIONS, **NOISES, **OUTAGES, **VISITS}
 
 # @lacks are the starts that a client does not have. A client that @repeats passes on
 # what a resumed fair stream sends twice.
@@ -100,6 +100,13 @@ TABLE = Table(
         "no event overtakes": lambda cell: cell.time == "ahead" and not has_turns(cell),
         "these options are crossed only on a bus with a reserve": lambda cell: (
             cell.option == "fair-pattern" and cell.disruption not in NOISES
+        ),
+        "only a reader that waits for its bus can miss all of it": lambda cell: (
+            cell.disruption in VISITS
+            and (cell.bus not in ("missing", "closed") or cell.time != "first")
+        ),
+        "the bus has events before its close": lambda cell: (
+            cell.disruption in VISITS and cell.publishes == "after"
         ),
         "D-Bus has no proxy": lambda cell: (
             cell.disruption in OUTAGES and CLIENTS[cell.client].transport == "dbus"

@@ -7,7 +7,7 @@ import math
 from book import Entry
 from gate import Gate
 from reader_clients import NodeDriver, Reader
-from reader_judge import NEEDLESS, RIGHT, Facts, judge
+from reader_judge import NEEDLESS, RIGHT, Facts, has_close, judge
 from reader_table import (
     BUSES,
     CLIENTS,
@@ -121,8 +121,11 @@ class ReaderTrial:
 
     def disrupt(self):
         """A reader that is to miss no earlier publish stays until the disruption, and sees it."""
-        self.cut(self.missing_publishes("before"))
-        self.publish("before")
+        if self.disruption.is_visit:
+            self.cut([])
+        else:
+            self.cut(self.missing_publishes("before"))
+            self.publish("before")
         if self.disruption.stops:
             self.outrun_filters()
         self.disruption.happen(self.world)
@@ -130,6 +133,10 @@ class ReaderTrial:
         for runner in self.runners if self.disruption.cuts else []:
             runner.leave()
         self.publish("after")
+
+    def must_close(self, reader):
+        """A reader that returns to a new bus of that name may go on with it after a gap."""
+        return self.disruption.is_visit and "after" not in PUBLISHES[reader.cell.publishes]
 
     def finish(self):
         for reader, status in zip(self.readers, itertools.cycle(self.disruption.statuses)):
@@ -139,6 +146,8 @@ class ReaderTrial:
         for runner in self.runners:
             runner.come_back()
         self.loop.count_down(self.count_unconnected)
+        closing = list(filter(self.must_close, self.readers))
+        self.loop.count_down(lambda: sum(not has_close(reader.record) for reader in closing))
         self.world.settle()
         # Any earlier, this would make a machine join the buses before its readers ask for them.
         self.take_snapshots()
@@ -168,6 +177,7 @@ class ReaderTrial:
             is_blind=self.world.storage in self.disruption.blinds,
             knows_topics=is_protected,
             passed=self.passed.get(bus, 0),
+            closed=bus.closed if self.must_close(reader) else 0,
         )
 
     def verdict(self, reader):

@@ -58,6 +58,15 @@ class Judge(unittest.TestCase):
         self.assertEqual(verdict(WHOLE, [2, 4, END], may_end=True), "silent")
         self.assertEqual(verdict(WHOLE, [2, 3, END]), "ended")
 
+    def test_a_reader_that_has_waited_is_told_of_the_loss_and_then_of_the_close(self):
+        facts = dataclasses.replace(WHOLE, end=Snapshot(10, set(), set()), closed=10, may_end=True)
+        for close in END, ("closed",):
+            for items in [*LIVE, close], [UNKNOWN, close]:
+                self.assertEqual(verdict(facts, items), "right")
+            self.assertEqual(verdict(facts, [close, UNKNOWN]), "close")
+        for items in [UNKNOWN], [END], [LOSS, END]:
+            self.assertEqual(verdict(facts, items), "close")
+
     def test_repeated_swapped_early_and_unmatched_events_are_caught(self):
         for number in LIVE:
             self.assertEqual(verdict(WHOLE, sorted([*LIVE, number])), "order")

@@ -25,7 +25,7 @@ class Machine:
         self.runtime = world.folder / f"{name}-runtime"
         self.socket = f"{self.runtime}/http.sock"
 
-    def start(self):
+    def start(self, has_dbus=True):
         world = self.world
         settings = {"keep-bytes": KEEP_BYTES, "event-max-bytes": 2 * KEEP_BYTES, **world.settings}
         if world.storage == "cluster":
@@ -33,7 +33,7 @@ class Machine:
             settings.update({"cluster-copies": 1, "cluster-node": self.name, "storage": "cluster"})
         command = [
             f"{world.setup.daemon_build}/src/daemon/headwayd",
-            f"--bus-address={world.message_bus.address}",
+            f"--bus-address={world.message_bus.address}" if has_dbus else "--no-dbus",
             f"--state-dir={self.state}",
             f"--runtime-dir={self.runtime}",
             *(f"--set={name}={value}" for name, value in settings.items()),

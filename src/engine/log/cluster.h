@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/position.h"
 #include "engine/log/jobs.h"
 
 G_BEGIN_DECLS
@@ -35,6 +36,9 @@ typedef struct
   gboolean has_other_options; /* than those with which this machine has joined it */
   GArray *led_groups;         /* owned, nullable: HwGroupInfo without names, from the leader */
   const char *conflict; /* static, nullable: see the property Conflict; a local bus has it too */
+  guint64 closed_id;    /* of a cluster bus that has just come and gone in its place, or else 0 */
+  char closed_epoch[HW_EPOCH_SHORT + 1]; /* of that bus */
+  guint64 n_closed;                      /* the events of that bus, without `session_closed` */
 } HwLogCluster;
 
 static inline void

@@ -54,6 +54,7 @@ hw_log_begin_creation (HwLog *self,
                        HwBusOptions *expired_options)
 {
   self->options = *options;
+  self->cluster.closed_id = 0;
   g_free (self->expired_options);
   self->expired_options = expired_options;
   hw_log_set_creator (self, creator);

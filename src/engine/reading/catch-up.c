@@ -20,6 +20,7 @@ struct _HwCatchUp
   HwFairQueues *queues;   /* owned, nullable: a fair replay is scanned into these first */
   HwGapFormat format_gap; /* nullable */
   HwEvent *snapshot;      /* owned, nullable */
+  HwEvent *last;          /* owned, nullable: `session_closed` of a missed bus ends the replay */
 };
 
 static void
@@ -61,7 +62,14 @@ hw_catch_up_new (HwSubscription *subscription, const HwSubscribeOptions *options
   self->announces_truncation = options->announces_truncation;
   if (subscription->is_session)
     self->format_gap = options->format_gap;
-  if (has_replay)
+  if (subscription->has_missed_bus)
+    {
+      hw_replay_init_missed (&self->replay, &options->cursor, &subscription->reader);
+      self->last =
+        hw_event_new_session_closed (subscription->log->name, subscription->log->system, now);
+      hw_event_set_id (self->last, self->replay.end_id);
+    }
+  else if (has_replay)
     init_replay (self, subscription, options);
   if (options->wants_snapshot)
     self->snapshot = hw_log_ref_snapshot_notice (subscription->log, now);
@@ -75,6 +83,7 @@ hw_catch_up_free (HwCatchUp *self)
   g_clear_pointer (&self->replay.keys, g_bytes_unref);
   g_clear_pointer (&self->queues, hw_fair_queues_free);
   g_clear_pointer (&self->snapshot, hw_event_unref);
+  g_clear_pointer (&self->last, hw_event_unref);
   g_free (self);
 }
 
@@ -219,6 +228,21 @@ take_queues (HwCatchUp *self, HwTake *take)
   return TRUE;
 }
 
+/* Clients move their position to the end of the replay at `replay_complete`, and would take a later
+ * `session_closed` for a duplicate. Returns: FALSE if that event does not fit. */
+static gboolean
+take_last (HwCatchUp *self, HwTake *take)
+{
+  if (self->last == NULL)
+    return TRUE;
+  if (!hw_take_fits (take, self->last))
+    return FALSE;
+  add_event (self, take, self->last);
+  hw_replay_advance (&self->replay, HW_REPLAY_EVENT, self->last, NULL);
+  g_clear_pointer (&self->last, hw_event_unref);
+  return TRUE;
+}
+
 static gboolean
 take_replay_complete (HwCatchUp *self, HwTake *take)
 {
@@ -261,8 +285,9 @@ take_snapshot (HwCatchUp *self, HwTake *take)
 gboolean
 hw_catch_up_take (HwCatchUp *self, HwTake *take)
 {
-  if (self->has_replay && (!find_span (self) || !take_replay (self, take) ||
-                           !take_queues (self, take) || !take_replay_complete (self, take)))
+  if (self->has_replay &&
+      (!find_span (self) || !take_replay (self, take) || !take_queues (self, take) ||
+       !take_last (self, take) || !take_replay_complete (self, take)))
     return FALSE;
   return self->snapshot == NULL || take_snapshot (self, take);
 }

@@ -128,6 +128,43 @@ hw_replay_init (HwReplay *self, const HwCursor *cursor, HwLogReader *reader, gbo
     self->values_after = cursor->last_event_id;
 }
 
+gboolean
+hw_replay_has_missed_bus (const HwLog *log, const HwCursor *cursor)
+{
+  guint64 closed_id = log->cluster.closed_id;
+  g_autofree char *awaited = NULL;
+
+  if (closed_id == 0 || closed_id > log->last_id || !cursor->is_set || cursor->epoch == NULL ||
+      g_str_has_prefix (cursor->epoch, log->cluster.closed_epoch))
+    return FALSE;
+  if (cursor->last_event_id < closed_id)
+    return TRUE;
+  if (log->last_id > closed_id || log->lineage == NULL)
+    return FALSE;
+  /* A machine that has forgotten closed buses lets readers wait at its floor, which can be above
+   * the ids of the bus that comes. Such a wait has a pinned epoch. */
+  awaited = hw_lineage_new_epoch (log->lineage, NULL);
+  hw_lineage_pin_epoch (awaited, log->name, cursor->last_event_id);
+  return hw_epoch_equal (awaited, cursor->epoch);
+}
+
+void
+hw_replay_init_missed (HwReplay *self, const HwCursor *cursor, HwLogReader *reader)
+{
+  guint64 closed_id = reader->log->last_id;
+
+  *self = (HwReplay){
+    .log = reader->log,
+    .reader = reader,
+    .next_id = closed_id,
+    .until = closed_id - 1,
+    .end_id = closed_id,
+    .first_lost_id = closed_id - reader->log->cluster.n_closed,
+    .has_opening = reader->log->cluster.n_closed > 0,
+    .opening = { .cause = HW_REPLAY_GAP_EMPTY_LOG, .last_sent_id = cursor->last_event_id },
+  };
+}
+
 /* Whether the first event from @id on, and so every earlier one, is older than the range. */
 static gboolean
 predates_range (HwReplay *self, guint64 id)

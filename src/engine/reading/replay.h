@@ -97,6 +97,11 @@ void hw_replay_init (HwReplay *self,
                      HwLogReader *reader,
                      gboolean is_session);
 
+/* Whether a cluster bus has come and gone since the position of @cursor (decision 238). */
+gboolean hw_replay_has_missed_bus (const HwLog *log, const HwCursor *cursor);
+/* Replays such a bus as one gap, which ends before the id of its `session_closed`. */
+void hw_replay_init_missed (HwReplay *self, const HwCursor *cursor, HwLogReader *reader);
+
 /* Limits a replay that has not begun to @span, where a search has found its `range`. */
 void hw_replay_narrow (HwReplay *self, const HwSpan *span);
 

@@ -141,8 +141,10 @@ hw_subscription_setup (HwSubscription *self,
   self->scope = options->scope;
   if (self->scope.principal != NULL)
     hw_principal_ref (self->scope.principal);
-  self->is_history_only =
-    options->is_history_only || (options->is_fetch && options->cursor.wants_values);
+  self->has_missed_bus = !options->is_history_only && !options->is_fetch &&
+                         hw_replay_has_missed_bus (self->log, &options->cursor);
+  self->is_history_only = options->is_history_only || self->has_missed_bus ||
+                          (options->is_fetch && options->cursor.wants_values);
   self->wants_values = options->cursor.wants_values && !self->is_session;
   self->is_selective = self->is_history_only || self->gate != NULL ||
                        self->scope.kind != HW_SCOPE_ALL || self->filter->types[0] != NULL;
@@ -412,7 +414,7 @@ take_catch_up (HwSubscription *self, HwTake *take)
     {
       /* A fetch has no number, and ends with its call. */
       if (self->number > 0)
-        hw_subscription_end_with_bus (self, HW_CLOSED_END);
+        hw_subscription_end_with_bus (self, self->has_missed_bus ? HW_CLOSED_BUS : HW_CLOSED_END);
       self->end_id = hw_catch_up_get_end_id (self->opening);
     }
   clear_opening (self);
@@ -621,6 +623,15 @@ hw_subscription_end_with_bus (HwSubscription *self, HwClosedReason reason)
     hw_subscription_end (self, FALSE);
   else
     end_with (self, &(HwNotice){ .kind = HW_NOTICE_CLOSED, .closed = reason }, FALSE);
+}
+
+void
+hw_subscription_end_with_epoch (HwSubscription *self)
+{
+  hw_subscription_end_with_bus (self, HW_CLOSED_STOP);
+  /* The id would appear with the next epoch, and so skip the events of that epoch up to it. */
+  if (self->admitted == 0)
+    self->end_id = 0;
 }
 
 void

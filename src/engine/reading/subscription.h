@@ -170,6 +170,7 @@ struct _HwSubscription
   guint tells_position : 1;     /* see HwSubscribeOptions */
   guint is_session : 1;         /* see HwSubscribeOptions */
   guint is_history_only : 1;    /* gets nothing after its catch-up */
+  guint has_missed_bus : 1;     /* that catch-up tells of a bus that has come and gone */
   guint wants_values : 1;       /* gets all values again after a gap */
   guint has_opening : 1;        /* `opening` is set; an offer tests this and the next bit at once */
   guint is_resetting : 1;       /* `reset` is in progress */
@@ -272,6 +273,8 @@ HwOffer hw_subscription_offer (HwSubscription *self, HwEvent *event, HwInstant n
 void hw_subscription_skip (HwSubscription *self, guint64 last_id);
 /* The bus closes it: what waits stays readable, and readers that know `closed` get that word. */
 void hw_subscription_end_with_bus (HwSubscription *self, HwClosedReason reason);
+/* Ends it as at a stop, but `closed` gives no position to a reader that has only waited. */
+void hw_subscription_end_with_epoch (HwSubscription *self);
 /* The reader has lost its right: all that waits is dropped, and only `closed` still comes. */
 void hw_subscription_revoke (HwSubscription *self, HwClosedReason reason);
 
