@@ -218,6 +218,7 @@ claim_events (Page *self, GError **error)
     return FALSE;
   hw_claim_set (&self->unread, request->context->unread, hw_caller_get_account (&request->caller),
                 self->events->len);
+  hw_claim_name (&self->unread, request->caller.principal);
   return TRUE;
 }
 
