@@ -26,6 +26,9 @@
 /* The specification allows 128 MiB, but a message bus adds the sender after it has checked that. */
 #define RECEIVED_BYTES_MAX (129 * 1024 * 1024)
 
+/* The header of a smaller message is read again each time, which keeps a backlog small. */
+#define UNCACHED_BYTES_MAX 4096
+
 /* Threads that close the descriptors of peers. */
 #define CLOSERS_MAX 16
 
@@ -118,6 +121,7 @@ void
 hw_dbus_blob_free (HwDBusBlob *self)
 {
   g_clear_pointer (&self->fds, hw_dbus_close_fds);
+  g_free (self->header);
   g_free (self);
 }
 
@@ -253,6 +257,11 @@ hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header)
   Cursor cursor = { .data = self->data, .at = HW_DBUS_SERIAL_OFFSET, .end = self->size };
   guint64 fields_end;
 
+  if (self->header != NULL)
+    {
+      *header = *self->header;
+      return TRUE;
+    }
   *header = (HwDBusHeader){ .type = self->data[1], .flags = self->data[2] };
   header->serial = read_uint32 (&cursor);
   fields_end = HW_DBUS_START_BYTES + (guint64) read_uint32 (&cursor);
@@ -264,6 +273,16 @@ hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header)
     header->first_string = read_string (&cursor, 's');
   if (header->type == G_DBUS_MESSAGE_TYPE_METHOD_CALL || header->type == G_DBUS_MESSAGE_TYPE_SIGNAL)
     return header->path != NULL && header->member != NULL;
+  return TRUE;
+}
+
+gboolean
+hw_dbus_blob_cache_header (HwDBusBlob *self, HwDBusHeader *header)
+{
+  if (!hw_dbus_blob_read_header (self, header))
+    return FALSE;
+  if (self->size > UNCACHED_BYTES_MAX)
+    self->header = g_memdup2 (header, sizeof *header);
   return TRUE;
 }
 

@@ -11,24 +11,6 @@ G_BEGIN_DECLS
 #define HW_DBUS_SERIAL_OFFSET    8
 
 /**
- * HwDBusBlob:
- * @link: for the queue that it is in
- * @n_discarded: the bytes after @data that were not kept, because the message is too large
- *
- * A D-Bus message as it came from the message bus. Parsing one takes about as long as its sender
- * needs to write several, and the result takes ten times the memory.
- */
-typedef struct
-{
-  GList link;
-  GUnixFDList *fds; /* owned, nullable */
-  gint64 arrival_us;
-  guint32 size;
-  guint32 n_discarded;
-  guint8 data[];
-} HwDBusBlob;
-
-/**
  * HwDBusHeader:
  * @first_string: the first argument, if that is a string
  *
@@ -48,6 +30,25 @@ typedef struct
   const char *signature;
   const char *first_string;
 } HwDBusHeader;
+
+/**
+ * HwDBusBlob:
+ * @link: for the queue that it is in
+ * @n_discarded: the bytes after @data that were not kept, because the message is too large
+ *
+ * A D-Bus message as it came from the message bus. Parsing one takes about as long as its sender
+ * needs to write several, and the result takes ten times the memory.
+ */
+typedef struct
+{
+  GList link;
+  GUnixFDList *fds;     /* owned, nullable */
+  HwDBusHeader *header; /* owned, nullable: see hw_dbus_blob_cache_header() */
+  gint64 arrival_us;
+  guint32 size;
+  guint32 n_discarded;
+  guint8 data[];
+} HwDBusBlob;
 
 /* Cuts a stream of bytes into blobs. Zeroed at first. */
 typedef struct
@@ -70,6 +71,9 @@ int hw_dbus_dup_fd (GUnixFDList *fds, gint32 handle);
 
 /* FALSE if the header is malformed. It need not notice every fault. */
 gboolean hw_dbus_blob_read_header (const HwDBusBlob *self, HwDBusHeader *header);
+/* The same, but later calls of that function take little time. dbus-broker passes on any number of
+ * unknown fields, so reading a header can take seconds. */
+gboolean hw_dbus_blob_cache_header (HwDBusBlob *self, HwDBusHeader *header);
 /* Returns: (transfer full) (nullable): the message, which gets the descriptors of @self. One with
  * too many bytes or values is HW_ERROR_TOO_LARGE. */
 GDBusMessage *hw_dbus_blob_parse (HwDBusBlob *self, GError **error);

@@ -83,7 +83,7 @@ complete (HwDBusInbox *self, HwDBusBlob *blob, gint64 now_us)
 {
   HwDBusHeader header;
 
-  if (!hw_dbus_blob_read_header (blob, &header))
+  if (!hw_dbus_blob_cache_header (blob, &header))
     return FALSE;
   blob->arrival_us = now_us;
   if (header.n_fds > 0)
@@ -99,10 +99,14 @@ static gboolean
 hand_over (HwDBusInbox *self, GQueue *blobs, gboolean is_last)
 {
   gint64 now_us = g_get_monotonic_time ();
+  GList *end = blobs->head;
   gboolean had_news;
 
+  /* A large header takes long to read, and the main loop must not wait for the lock meanwhile. */
+  while (end != NULL && complete (self, end->data, now_us))
+    end = end->next;
   g_mutex_lock (&self->lock);
-  while (!g_queue_is_empty (blobs) && complete (self, g_queue_peek_head (blobs), now_us))
+  while (blobs->head != end)
     {
       self->bytes += hw_dbus_blob_weigh (g_queue_peek_head (blobs));
       g_queue_push_tail_link (&self->blobs, g_queue_pop_head_link (blobs));

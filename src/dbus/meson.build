@@ -25,7 +25,7 @@ dbus_lib = static_library('headway-dbus', dbus_info, files(
     'callees.c',
     'connection.c',
     'departures.c',
-  'door.c',
+    'door.c',
     'dropped.c',
     'group.c',
     'handler.c',

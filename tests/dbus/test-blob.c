@@ -225,11 +225,36 @@ test_damage (void)
   g_assert_cmpuint (n_refused, >, 100);
 }
 
+/* The main loop reads a header several times, and must not walk through its fields each time. */
+static void
+test_cache (void)
+{
+  g_autoptr (GDBusMessage) message = g_dbus_message_new_method_call (NULL, "/a", NULL, "A");
+  g_autofree char *text = g_strnfill (5000, 'x');
+  g_autofree guint8 *bytes = NULL;
+  g_autoptr (HwDBusBlob) blob = NULL;
+  GQueue blobs = G_QUEUE_INIT;
+  HwDBusHeader header;
+  gsize size;
+
+  g_dbus_message_set_serial (message, 1);
+  g_dbus_message_set_header (message, 20, g_variant_new_string (text));
+  bytes = g_dbus_message_to_blob (message, &size, G_DBUS_CAPABILITY_FLAGS_NONE, NULL);
+  g_assert_true (hw_dbus_cutter_feed (&(HwDBusCutter){ 0 }, bytes, size, &blobs));
+  blob = g_queue_pop_head_link (&blobs)->data;
+  g_assert_true (hw_dbus_blob_cache_header (blob, &header));
+  /* With this size of the fields, a walk would fail. */
+  memset (blob->data + HW_DBUS_SERIAL_OFFSET + 4, 0xff, 4);
+  g_assert_true (hw_dbus_blob_read_header (blob, &header));
+  assert_same (&header, message);
+}
+
 int
 main (int argc, char *argv[])
 {
   g_test_init (&argc, &argv, NULL);
   g_test_add_func ("/dbus/blob/any-stream-is-cut-and-read-as-by-gdbus", test_stream);
   g_test_add_func ("/dbus/blob/damaged-messages-are-read-as-by-gdbus", test_damage);
+  g_test_add_func ("/dbus/blob/a-large-header-is-read-once", test_cache);
   return g_test_run ();
 }
