@@ -5,6 +5,8 @@
 
 /* A flooder that has left delays the new connections of its user by at most this. */
 #define WAIT_US (2 * G_TIME_SPAN_SECOND)
+/* The wait also ends long before it would get further calls refused. */
+#define HELD_BYTES_MAX (HW_DBUS_BACKLOG_BYTES / 4)
 
 void
 hw_dbus_stay_init (HwDBusStay *self,
@@ -80,7 +82,8 @@ hw_dbus_stay_hold (HwDBusStay *self, const HwDBusBlob *call)
 {
   gint64 left_us;
 
-  if (!has_predecessor (self))
+  if (!has_predecessor (self) ||
+      (self->queue->blobs.length > 1 && self->queue->bytes > HELD_BYTES_MAX))
     {
       end_wait (self);
       return FALSE;

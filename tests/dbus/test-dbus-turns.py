@@ -216,6 +216,15 @@ class SessionTest(Tools, SessionCase):
             second = self.publish(known)
         self.assertLess(max(result_of(early, first), result_of(known, second)), FLOOD * 0.9)
 
+    def test_that_wait_ends_before_it_fills_the_backlog(self):
+        flooder, late = self.known(), self.raw()
+        with self.frozen():
+            self.flood(flooder)
+            self.leave(flooder)
+            serial = self.publish(late)
+            self.send(late, *PUBLISH, "t", MEGABYTE, {}, times=9)
+        self.assertLess(result_of(late, serial), FLOOD * 0.9)
+
     def test_that_wait_ends_after_two_seconds(self):
         flooder, known, late = self.known(), self.known(), self.raw()
         stream = self.stream(self.daemon, "b", root="bus", query="?topic=marker")
