@@ -147,12 +147,13 @@ is_blocked (Page *self, gint64 now_us)
 static gsize
 get_size_max (const Page *self)
 {
-  gsize used = self->events->len + self->gaps->len + PAGE_SLACK;
+  /* The notice at the end of the replay needs room to be taken, but is no part of the answer. */
+  gsize max = HW_HTTP_SMALL_ANSWER_MAX + HW_NOTICE_SIZE_MAX;
 
   /* A page that has all its events only looks whether there is another one. */
   if (self->room_until_us > 0 || self->room == 0)
     return G_MAXSIZE;
-  return HW_HTTP_SMALL_ANSWER_MAX - MIN (used, HW_HTTP_SMALL_ANSWER_MAX - 1);
+  return max - MIN (self->events->len + self->gaps->len, max - 1);
 }
 
 /* Returns: whether more is ready for the next turn. */
@@ -183,6 +184,7 @@ fill (Page *self)
 static void
 respond (Page *self)
 {
+  gboolean has_more = self->is_full || !self->is_caught_up || self->blocking_size > 0;
   GString *json;
 
   hw_claim_clear (&self->unread);
@@ -199,7 +201,7 @@ respond (Page *self)
   g_string_append_printf (json,
                           "],\"next\":\"%" G_GUINT64_FORMAT "@%.*s\",\"more\":%s,\"gaps\":[%s]%s}",
                           self->next_id, HW_EPOCH_SHORT, self->subscription->log->epoch,
-                          self->is_full || !self->is_caught_up ? "true" : "false", self->gaps->str,
+                          has_more ? "true" : "false", self->gaps->str,
                           self->subscription->is_truncated ? ",\"truncated\":true" : "");
   hw_http_request_add_header (self->request, "Cache-Control", "no-store");
   hw_http_request_answer (self->request, 200, json);

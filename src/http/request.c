@@ -654,12 +654,14 @@ hw_http_request_claim_room (const HwHttpRequest *self, HwClaim *claim, gsize len
   const HwLedger *unread = self->context->unread;
   guint32 account = hw_caller_get_account (&self->caller);
   HwShare share = { .max = UNREAD_BYTES_MAX };
+  gboolean is_alone;
 
   hw_claim_foresee (claim, self->context->growing, account, length, &share);
+  is_alone = share.own == length;
   share.all += unread->total;
   share.own += hw_ledger_get (unread, account);
-  if (share.own > MAX (length, UNREAD_BYTES_MIN) &&
-      !hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, NULL))
+  if (is_alone ? !hw_http_request_check_unread (self, length, NULL)
+               : !hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, NULL))
     return FALSE;
   hw_claim_set (claim, self->context->growing, account, length);
   return TRUE;

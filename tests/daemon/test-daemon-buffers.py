@@ -32,6 +32,7 @@ from daemon_harness import (  # noqa: E402
 from support import MessageBus
 
 MIB = 1024 * 1024
+RETAINED = {"retain": GLib.Variant("b", True)}
 NDJSON = "Content-Type: application/x-ndjson\r\nContent-Length: 9000000\r\n"
 
 
@@ -228,13 +229,45 @@ class BuffersCase(Case):
         self.assertEqual(set(answers), {(b"200", max(answers)[1])})
         self.assertGreater(answers[0][1], 900_000)
 
-    def test_small_pages_do_not_wait_and_a_stop_ends_the_wait(self) -> None:
-        ends = self.ask_for_pages(80)
-        wait_until(lambda: len(select.select(ends, [], [], 0)[0]) > 50, "the first pages")
-        self.assertIn(b" 200 ", self.send("GET /bus/b/log?limit=20", "", b"").recv(100))
-        self.assertLess(len(select.select(ends, [], [], 0)[0]), len(ends))
+    def fill_unread_quota(self, count: int) -> None:
+        """The 68th of these answers uses the quota up."""
+        self.begin()
+        self.root.publish_many("b", 2000, json.dumps("x" * 400))
+        self.root.bus("b", "Publish", "(ssa{sv})", "v", json.dumps("x" * 1_000_000), RETAINED)
+        for _ in range(count):
+            self.assertIn(b" 200 ", self.send("GET /bus/b/values", "", b"").recv(100))
+
+    def assert_answered_first(self, target: str, status: bytes) -> None:
+        """Such a request does not wait for room, so it is answered before one that waits 9 s."""
+        clock = self.send("GET /bus/b/log?topic=none&wait=9", "", b"")
+        self.assertIn(status, self.send(target, "", b"").recv(100))
+        self.assertEqual(select.select([clock], [], [], 0)[0], [])
+
+    def test_a_page_that_fits_does_not_wait(self) -> None:
+        self.fill_unread_quota(67)
+        self.assert_answered_first("GET /bus/b/log?limit=100", b" 200 ")
+
+    def test_a_small_page_does_not_wait_for_a_full_quota(self) -> None:
+        self.fill_unread_quota(68)
+        self.assert_answered_first("GET /bus/b/values", b" 503 ")
+        self.assert_answered_first("GET /bus/b/log?limit=20", b" 200 ")
+
+    def test_a_poll_without_room_says_that_there_is_more(self) -> None:
+        self.fill_unread_quota(68)
+        end = self.send("GET /bus/b/log?after=2001&wait=60", "", b"")
+        self.assert_answered_first("GET /health", b" 200 ")
+        self.root.publish("b", json.dumps("x" * 20_000))
+        # This ends the poll, as its time would.
+        end.shutdown(socket.SHUT_WR)
+        self.assertRegex(end.recv(1000), rb'"events":\[\],.*"more":true')
+
+    def test_a_stop_ends_the_wait_for_room(self) -> None:
+        self.fill_unread_quota(68)
+        end = self.send("GET /bus/b/log", "", b"")
+        self.assert_answered_first("GET /health", b" 200 ")
         self.daemon.kill(signal.SIGTERM)
-        self.assertEqual({end.recv(12)[9:] for end in ends}, {b"200", b"503"})
+        # Otherwise headwayd would close the connection after 5 s, without an answer.
+        self.assertIn(b" 503 ", end.recv(100))
 
     def test_the_totals_have_the_memory_of_the_metrics(self) -> None:
         self.begin("memory-max-bytes=64M\n")
