@@ -78,12 +78,13 @@ runs_elsewhere (const char *socket_path, const char *message_bus)
 }
 
 /* Any message bus but the one at @users_bus may be the private one of a test, whose commands must
- * not reach the user's real buses. An address such as `disabled:` names no message bus. */
+ * not reach the user's real buses. The addresses `disabled:` and `autolaunch:` name no message bus.
+ */
 static gboolean
 is_private (const char *address, const char *users_bus)
 {
   return address != NULL && g_dbus_is_supported_address (address, NULL) &&
-         !is_address_of (address, users_bus);
+         !g_str_has_prefix (address, "autolaunch:") && !is_address_of (address, users_bus);
 }
 
 /* cron and ssh start a command without the variables of the user's session. */
