@@ -56,10 +56,11 @@ admit (HwDBusCall *call, const HwLookup *lookup)
 {
   g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
   g_autofree char *epoch = dup_epoch (call);
+  gboolean subscribes = g_str_equal (g_dbus_message_get_member (call->message), "Subscribe");
   GError *error = NULL;
 
   if (name == NULL || hw_engine_admit_reader (call->door->engine, &call->peer->caller, name, epoch,
-                                              lookup, hw_clock_now (), &error))
+                                              subscribes, lookup, hw_clock_now (), &error))
     return TRUE;
   hw_dbus_call_fail (call, error);
   return FALSE;

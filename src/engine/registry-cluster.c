@@ -114,11 +114,12 @@ hw_engine_admit_reader (HwEngine *self,
                         const HwCaller *caller,
                         const char *name,
                         const char *epoch,
+                        gboolean subscribes,
                         const HwLookup *lookup,
                         HwInstant now,
                         GError **error)
 {
-  if (is_closing_unread (g_hash_table_lookup (self->entries, name), epoch) &&
+  if (subscribes && is_closing_unread (g_hash_table_lookup (self->entries, name), epoch) &&
       hw_engine_may_use (self, caller, name))
     return HW_REFUSE (error, HW_ERROR_UNAVAILABLE,
                       "the cluster bus \"%s\" is being closed, and a position from before it can "

@@ -13,12 +13,13 @@ G_BEGIN_DECLS
 gboolean hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait);
 /* Call this in the turn that serves such a request, whether it has waited or not. @epoch:
  * (nullable): as in HwLookupWait. Returns: FALSE with UNAVAILABLE if the position may belong to a
- * cluster bus that this machine has not joined (decision 236), or is from before one that is
- * closing (decision 238). */
+ * cluster bus that this machine has not joined (decision 236), or if the reader @subscribes from
+ * before one that is closing (decision 238). */
 gboolean hw_engine_admit_reader (HwEngine *self,
                                  const HwCaller *caller,
                                  const char *name,
                                  const char *epoch,
+                                 gboolean subscribes,
                                  const HwLookup *lookup,
                                  HwInstant now,
                                  GError **error);

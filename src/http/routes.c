@@ -490,7 +490,9 @@ dispatch_after_lookup (HwHttpRequest *request, guint n_segments, const HwLookup 
   g_autoptr (GError) error = NULL;
 
   if (hw_engine_admit_reader (request->context->engine, &request->caller, request->bus_name->str,
-                              find_epoch (request), lookup, hw_clock_now (), &error))
+                              find_epoch (request),
+                              hw_http_request_is_below_bus (request, "events"), lookup,
+                              hw_clock_now (), &error))
     dispatch_bus (request, n_segments);
   else if (!hw_http_events_tell_closed (request, HW_CLOSED_STOP, error->message))
     hw_http_request_answer_error (request, error);

@@ -348,6 +348,8 @@ class WaitingTest(PositionCase):
             with contextlib.closing(b.daemon.http()) as connection:
                 connection.request("GET", f"/bus/jobs/events?after={after}")
                 self.assertIn(b'"reason":"%s"' % reason, connection.getresponse().read())
+        last_id, epoch = position.split("@")
+        slow.bus("jobs", "Fetch", "(tua{sv})", int(last_id), 9, {"epoch": GLib.Variant("s", epoch)})
         slow.connection.close_sync(None)
         self.wait_until_drained(b)
         self.assertEqual(self.resume(b, position), ["restart", 4, "bus"])
@@ -365,6 +367,21 @@ class WaitingTest(PositionCase):
         self.assertEqual(b.replay(f"?after={position}"), ["restart", 8])
         self.sql("UPDATE headway.bus SET touched = now() - interval '11 min'")
         self.assertEqual(b.replay(f"?after={position}"), ["restart"])
+
+    def test_a_reader_of_an_earlier_bus_gets_its_whole_gap_and_waits_on(self):
+        a = self.joining_machine("a")
+        self.fill(a)
+        position = "1@" + a.call("GET")["epoch"][:8]
+        self.close(a)
+        self.wait_until_drained(a)
+        self.fill(a)
+        self.close(a)
+        self.wait_until_drained(a)
+        frames = a.follow(f"?after={position}")
+        gap = next(frame["data"] for frame in frames if frame["type"] == "gap")
+        self.assertEqual((gap["firstId"], gap["lastId"]), (2, 8))
+        a.post({})
+        self.assertEqual(tell(frames, 1), [9])
 
     def test_a_machine_that_never_had_the_bus_ends_no_reader_that_came_after_it(self):
         a, b = self.machine("a"), self.machine("b")

@@ -137,12 +137,13 @@ hw_replay_has_missed_bus (const HwLog *log, const HwCursor *cursor)
   if (closed_id == 0 || closed_id > log->last_id || !cursor->is_set || cursor->epoch == NULL ||
       g_str_has_prefix (cursor->epoch, log->cluster.closed_epoch))
     return FALSE;
-  if (cursor->last_event_id < closed_id)
+  /* Any other lower id is that of a reader of an earlier bus, which has not waited for this one. */
+  if (cursor->last_event_id == 0 || cursor->last_event_id == closed_id - log->cluster.n_closed - 1)
     return TRUE;
   if (log->last_id > closed_id || log->lineage == NULL)
     return FALSE;
-  /* A machine that has forgotten closed buses lets readers wait at its floor, which can be above
-   * the ids of the bus that comes. Such a wait has a pinned epoch. */
+  /* A machine that has forgotten closed buses lets readers wait at its floor, which can differ
+   * from the start of the bus that comes. Such a wait has a pinned epoch. */
   awaited = hw_lineage_new_epoch (log->lineage, NULL);
   hw_lineage_pin_epoch (awaited, log->name, cursor->last_event_id);
   return hw_epoch_equal (awaited, cursor->epoch);
@@ -152,6 +153,7 @@ void
 hw_replay_init_missed (HwReplay *self, const HwCursor *cursor, HwLogReader *reader)
 {
   guint64 closed_id = reader->log->last_id;
+  guint64 first_id = MIN (cursor->last_event_id + 1, closed_id - reader->log->cluster.n_closed);
 
   *self = (HwReplay){
     .log = reader->log,
@@ -159,8 +161,8 @@ hw_replay_init_missed (HwReplay *self, const HwCursor *cursor, HwLogReader *read
     .next_id = closed_id,
     .until = closed_id - 1,
     .end_id = closed_id,
-    .first_lost_id = closed_id - reader->log->cluster.n_closed,
-    .has_opening = reader->log->cluster.n_closed > 0,
+    .first_lost_id = first_id,
+    .has_opening = first_id < closed_id,
     .opening = { .cause = HW_REPLAY_GAP_EMPTY_LOG, .last_sent_id = cursor->last_event_id },
   };
 }

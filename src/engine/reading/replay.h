@@ -97,7 +97,8 @@ void hw_replay_init (HwReplay *self,
                      HwLogReader *reader,
                      gboolean is_session);
 
-/* Whether a cluster bus has come and gone since the position of @cursor (decision 238). */
+/* Whether the cluster bus that the reader of @cursor has waited for has come and gone (decision
+ * 238). */
 gboolean hw_replay_has_missed_bus (const HwLog *log, const HwCursor *cursor);
 /* Replays such a bus as one gap, which ends before the id of its `session_closed`. */
 void hw_replay_init_missed (HwReplay *self, const HwCursor *cursor, HwLogReader *reader);
