@@ -87,6 +87,10 @@ def repair_theme(app: Sphinx, error: Exception | None) -> None:
     for page in app.env.found_docs | {"search"}:
         file = Path(app.outdir, f"{page}.html")
         text = re.sub(r'type="module" (?=src="[./]*_static/)', "", file.read_text("utf-8"))
+        # Sphinx highlights matches in `div.body`, or else in the whole page, where it fails at an icon.
+        text = text.replace(
+            '<div class="article-container">', '<div class="article-container body">'
+        )
         file.write_text(text, "utf-8")
     # Without this rule, a dark desktop would get a light page with dark code blocks.
     text = style.read_text("utf-8")

@@ -73,7 +73,7 @@ class Keys(ShellCase):
         self.assertEqual(self.run_shell(failing).split(), ["1", "42", "1"])
 
     def test_each_row_has_one_waiting_job(self):
-        output = self.run_shell(blocks("docs/idempotency.md", "Keys and jobs")[1])
+        output = self.run_shell(blocks("docs/idempotency.md", "One waiting job per row")[0])
         self.assertCountEqual(
             re.findall(r"4\d: \w+ change", output), ["42: second change", "43: only change"]
         )

@@ -83,6 +83,11 @@ class Site(harness.Case):
         for name in found:
             self.assertIn("newest-only", (SITE / f"{name}.html").read_text("utf-8"), name)
 
+    def test_a_word_that_an_icon_has_too_is_highlighted(self):
+        page = self.open("live-page.html?highlight=dark")
+        page.wait_text("article .highlighted", "dark")
+        self.assert_needs_nothing_else(page)
+
     def test_the_colors_follow_the_desktop_and_the_switch(self):
         page = self.open("index.html")
         color = "getComputedStyle(document.body).backgroundColor"

@@ -13,7 +13,7 @@ import sys
 import tempfile
 
 import tap
-from support.links import dead_in_markdown, dead_in_site
+from support.links import dead_in_markdown, dead_in_site, dead_links
 
 OTHER_PREFIX = '/opt/other prefix'
 # The message bus reads no policy below /usr/local.
@@ -81,6 +81,9 @@ def check_manual(out, share, docs, site):
     if docs:
         page = tap.read(share, 'doc/headway/dbus-org.headway.Headway1.Bus.rst')
         out.check('the D-Bus reference has the @ of keys and handler names', [end for end in (': @ / + = -', ': @ / -') if end not in page])
+    if os.path.exists(f'{share}/doc/libheadway-1'):
+        out.check('the guides in the reference of libheadway have no dead link',
+                  dead_links(f'{share}/doc/libheadway-1', dict.fromkeys(('start.html', 'behavior.html'), r'<a [^<>]*href="(.*?)"')))
     if site:
         out.check('the site has no dead link', dead_in_site(f'{share}/doc/headway/html'))
         out.check('the Devhelp book has no dead link', dead_in_site(f'{share}/devhelp/books/headway'))
