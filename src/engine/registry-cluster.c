@@ -79,7 +79,8 @@ is_closing_unread (const HwBusEntry *entry, const char *epoch)
   log = entry->bus->log;
   if (hw_log_is_in_cluster (log))
     return strncmp (epoch, log->epoch, HW_EPOCH_SHORT) != 0;
-  return log->cluster.closed_id > 0 && !g_str_has_prefix (epoch, log->cluster.closed_epoch);
+  return log->cluster.closed_id > 0 &&
+         strncmp (epoch, log->cluster.closed_epoch, HW_EPOCH_SHORT) != 0;
 }
 
 /* Prepares the awaited bus for a reader that has come after the close which @lookup reports. */

@@ -368,6 +368,18 @@ class WaitingTest(PositionCase):
         self.sql("UPDATE headway.bus SET touched = now() - interval '11 min'")
         self.assertEqual(b.replay(f"?after={position}"), ["restart"])
 
+    def test_a_reader_is_told_although_either_machine_had_a_local_bus_of_that_name(self):
+        a, b = self.joining_machine("a"), self.joining_machine("b")
+        for machine in b, a:
+            machine.shell("headway create jobs --storage=local; headway pub jobs t 1")
+            machine.shell("headway close jobs")
+            self.wait_until_drained(machine)
+            position = self.lose_reader_at_join(a, b)
+            self.close(a)
+            self.wait_until_drained(a)
+            self.wait_until_drained(b)
+            self.assertEqual(self.resume(b, position)[-1], "bus")
+
     def test_a_reader_of_an_earlier_bus_gets_its_whole_gap_and_waits_on(self):
         a = self.joining_machine("a")
         self.fill(a)

@@ -37,8 +37,8 @@ typedef struct
   GArray *led_groups;         /* owned, nullable: HwGroupInfo without names, from the leader */
   const char *conflict; /* static, nullable: see the property Conflict; a local bus has it too */
   guint64 closed_id;    /* of a cluster bus that has just come and gone in its place, or else 0 */
-  char closed_epoch[HW_EPOCH_SHORT + 1]; /* of that bus */
-  guint64 n_closed;                      /* the events of that bus, without `session_closed` */
+  char closed_epoch[HW_EPOCH_MAX + 1]; /* of that bus */
+  guint64 n_closed;                    /* the events of that bus, without `session_closed` */
 } HwLogCluster;
 
 static inline void

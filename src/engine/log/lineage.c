@@ -70,9 +70,8 @@ hw_lineage_pin_epoch (char *epoch, const char *name, guint64 last_id)
   write_tag (epoch + TAGS_LENGTH, HW_EPOCH_SHORT - TAGS_LENGTH, identity);
 }
 
-/* Whether @epoch is that of the closed bus which @bus_epoch follows. */
-static gboolean
-is_predecessor (const char *epoch, const char *bus_epoch)
+gboolean
+hw_lineage_is_predecessor (const char *epoch, const char *bus_epoch)
 {
   const char *mark = strchr (bus_epoch, CLOSED_MARK);
 
@@ -90,7 +89,7 @@ hw_lineage_is_foreign (const HwLineage *self,
   if (!hw_epoch_is_tagged (epoch))
     return FALSE;
   /* The closed bus may have got its epoch before its machine had reached the cluster. */
-  if (is_predecessor (epoch, bus_epoch))
+  if (hw_lineage_is_predecessor (epoch, bus_epoch))
     return FALSE;
   if (is_in_cluster && *self->cluster == '\0')
     return FALSE;
@@ -104,5 +103,5 @@ hw_lineage_is_foreign (const HwLineage *self,
 gboolean
 hw_lineage_is_after_close (const char *epoch, const char *bus_epoch)
 {
-  return strchr (bus_epoch, CLOSED_MARK) != NULL && !is_predecessor (epoch, bus_epoch);
+  return strchr (bus_epoch, CLOSED_MARK) != NULL && !hw_lineage_is_predecessor (epoch, bus_epoch);
 }

@@ -31,6 +31,9 @@ char *hw_lineage_new_epoch (const HwLineage *self, const char *closed_epoch);
 /* Makes the short form of the new @epoch the same for all waits for a bus @name after @last_id. */
 void hw_lineage_pin_epoch (char *epoch, const char *name, guint64 last_id);
 
+/* Whether @epoch is that of the closed bus which @bus_epoch follows. */
+gboolean hw_lineage_is_predecessor (const char *epoch, const char *bus_epoch);
+
 /* Whether @epoch is known to be from another folder or cluster than a bus with @bus_epoch. */
 gboolean hw_lineage_is_foreign (const HwLineage *self,
                                 const char *epoch,

@@ -45,7 +45,7 @@ typedef struct
   guint64 closed_id; /* the last id of the latest closed bus of that name; 0: there is none */
   guint64 n_events;  /* of that bus, without the one that has closed it */
   gint64 closed_us;
-  char closed_epoch[HW_EPOCH_SHORT + 1];
+  char closed_epoch[HW_EPOCH_MAX + 1];
 } HwLookup;
 
 typedef void (*HwLookupDone) (const HwLookup *lookup, gpointer user_data);

@@ -5,6 +5,8 @@
 
 #include "base/position.h"
 
+#include <string.h>
+
 guint64
 hw_replay_find_end (const HwLog *log, const HwCursor *cursor)
 {
@@ -135,15 +137,16 @@ hw_replay_has_missed_bus (const HwLog *log, const HwCursor *cursor)
   g_autofree char *awaited = NULL;
 
   if (closed_id == 0 || closed_id > log->last_id || !cursor->is_set || cursor->epoch == NULL ||
-      g_str_has_prefix (cursor->epoch, log->cluster.closed_epoch))
+      strncmp (cursor->epoch, log->cluster.closed_epoch, HW_EPOCH_SHORT) == 0)
     return FALSE;
-  /* Any other lower id is that of a reader of an earlier bus, which has not waited for this one. */
-  if (cursor->last_event_id == 0 || cursor->last_event_id == closed_id - log->cluster.n_closed - 1)
-    return TRUE;
+  /* A reader that is still within the bus before that one has not waited for it. */
+  if (cursor->last_event_id < closed_id)
+    return cursor->last_event_id >= closed_id - log->cluster.n_closed - 1 ||
+           !hw_lineage_is_predecessor (cursor->epoch, log->cluster.closed_epoch);
   if (log->last_id > closed_id || log->lineage == NULL)
     return FALSE;
-  /* A machine that has forgotten closed buses lets readers wait at its floor, which can differ
-   * from the start of the bus that comes. Such a wait has a pinned epoch. */
+  /* A machine that has forgotten closed buses lets readers wait at its floor, which can be above
+   * the ids of the bus that comes. Such a wait has a pinned epoch. */
   awaited = hw_lineage_new_epoch (log->lineage, NULL);
   hw_lineage_pin_epoch (awaited, log->name, cursor->last_event_id);
   return hw_epoch_equal (awaited, cursor->epoch);
