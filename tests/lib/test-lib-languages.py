@@ -200,6 +200,8 @@ class ProgramsOnABus(Programs):
     # These publish first, so the bus makes no difference to them.
     test_worker_py = test_worker_js = test_worker_vala = test_history_py = test_asyncio_hello_py = test_steps_py = test_steps_vala = None
     test_window_c = None
+    # tests/clients/test-docs-qt.py runs these.
+    test_reader_cpp = test_qt_reader_py = None
 
     def test_every_program_has_a_test(self):
         self.assertEqual([name for name in PROGRAMS if not hasattr(self, "test_" + name.replace(".", "_"))], [])

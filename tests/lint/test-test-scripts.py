@@ -33,7 +33,10 @@ ALL = {f"build/{name}" for name in USUAL} | {
     f"build-asan/{name}" for name in ("ring", "http/log", "daemon-access")
 }
 ALWAYS = {"lint-source-rules"}
-BUILD_SCRIPT = '#!/bin/sh\ncd "$(dirname "$0")/.." && { [ -d "$2" ] || meson setup "$2" --wrap-mode=nodownload; }\n'
+BUILD_SCRIPT = """#!/bin/sh
+[ "$2" != --site ] || shift
+cd "$(dirname "$0")/.." && { [ -d "$2" ] || meson setup "$2" --wrap-mode=nodownload; }
+"""
 PASSING = "echo 1..1; echo ok 1 A.test_a"
 SECOND_FAILS = """
     if [ "$HEADWAY_CASE" = A.test_b ]; then echo 1..1; else echo 1..2; echo ok 1 A.test_a; fi
