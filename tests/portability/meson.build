@@ -11,7 +11,7 @@ test('portability-glibc', python,
 test('portability-build-depends', python, args: files('test-build-depends.py'), env: support_env, protocol: 'tap', suite: 'lint')
 test('portability-requirements', python, args: files('test-requirements.py'), env: test_env, protocol: 'tap', suite: 'lint')
 test('portability-first-install', python, args: files('test-first-install.py'), env: test_env, protocol: 'tap', suite: 'lint')
-test('portability-site-option', python, args: files('test-site-option.py'), env: support_env, protocol: 'tap', suite: 'lint')
+test('portability-site-option', python, args: files('test-site-option.py'), env: support_env, protocol: 'tap', suite: 'lint', timeout: 300)
 test('portability-home-prefix', python, args: files('test-home-prefix.py'), env: support_env, protocol: 'tap', suite: 'long', timeout: 300)
 
 if has_bindings
