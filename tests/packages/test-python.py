@@ -1053,6 +1053,33 @@ class Workers(Case):
         self.client.work("q", "g", handle, until_empty=True)
         self.assertEqual(self.client.wait("q", 1), -signal.SIGTERM)
 
+    def test_a_child_of_a_handler_has_the_default_signal_actions(self):
+        def describe():
+            stops = signal.SIGTERM, signal.SIGINT
+            blocked = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+            return [(signal.getsignal(n) == signal.SIG_DFL, n in blocked) for n in stops]
+
+        def handle(job):
+            if (pid := os.fork()) == 0:
+                os._exit(describe() != [(True, False)] * 2)
+            return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), describe()
+
+        self.queue(1)
+        self.client.work("q", "g", handle, until_empty=True)
+        self.assertEqual(self.client.wait("q", 1), [0, [[False, False]] * 2])
+
+    def test_a_signal_right_after_the_fork_ends_the_child(self):
+        def handle(job):
+            if (pid := os.fork()) == 0:
+                time.sleep(rig.PATIENCE)
+                os._exit(0)
+            os.kill(pid, signal.SIGTERM)
+            return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
+        self.queue(*range(20))
+        self.client.work("q", "g", handle, until_empty=True)
+        self.assertEqual({self.client.wait("q", n + 1) for n in range(20)}, {-signal.SIGTERM})
+
     @stretched
     def test_a_blocked_event_loop_keeps_its_lease(self, factor):
         async def handle(job):

@@ -63,8 +63,8 @@ class _Signals:
                 signal.raise_signal(number)
             elif _is_own_handler_of_host(previous):
                 previous(number, frame)
-        # A process that a handler has forked inherits this function, and must still be able to be
-        # terminated.
+        # A forked process gets here if the host has wrapped this function, and must still be able
+        # to be terminated.
         elif self.pid != os.getpid() or (
             self.came_at is not None and self.closed == self.came_at and not self.window_left()
         ):
@@ -163,3 +163,32 @@ class _Signals:
 
 
 signals = _Signals()
+_forking = threading.local()
+
+
+def _block_before_fork() -> None:
+    """Python discards a signal that reaches the child before its interpreter is ready."""
+    _forking.mask = (
+        signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS) if signals.workers else None
+    )
+
+
+def _unblock_after_fork() -> None:
+    if (mask := getattr(_forking, "mask", None)) is not None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+def _reset_in_child() -> None:
+    """A handler in Python misses a signal that comes just before the child waits for a lock.
+
+    A process pool that terminates this child would then wait for it forever.
+    """
+    for number in STOP_SIGNALS:
+        if signal.getsignal(number) == signals._handle:
+            signal.signal(number, signal.SIG_DFL)
+    _unblock_after_fork()
+
+
+os.register_at_fork(
+    before=_block_before_fork, after_in_parent=_unblock_after_fork, after_in_child=_reset_in_child
+)
