@@ -147,6 +147,13 @@ export async function aBlockedEventLoopLosesTheLease(bus) {
   assert.match(warnings.join(), /may run twice/);
 }
 
+export async function aHandlerThatBlocksPastItsLeaseCausesAWarning(bus) {
+  const [id] = await fill(bus, [1], { attempts: 1 });
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 150);
+  await client.work(bus, 'g', block, { leaseMs: 100, untilEmpty: true });
+  assert.match(warnings.join(), new RegExp(`job ${id} .* may run twice; .* raise leaseMs`));
+}
+
 // @long
 export async function manyWorkersShareSignalsAndLeaveNoListener(bus) {
   await client.createBus(bus, { queue: true });

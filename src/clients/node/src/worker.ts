@@ -41,6 +41,7 @@ const FLUSH_MIN_MS = 1000;
 /** How long a handler may go on when its job is no longer wanted. */
 const ABANDON_AFTER_MS = 5000;
 const ABANDONED_MIN = 4;
+const IDS_SHOWN = 10;
 /**
  * How long a program gets for its own cleanup after a stop signal that only its workers have heard.
  */
@@ -91,6 +92,8 @@ export class Worker {
   #isBusClosed = false;
   #isUnreachable = false;
   #isScheduled = false;
+  /** When the event loop was last seen to run. */
+  #aliveAt = performance.now();
   #flushTimer?: NodeJS.Timeout;
   #finish = () => {};
 
@@ -152,6 +155,7 @@ export class Worker {
         });
     const heartbeat = setInterval(
       () => {
+        this.#warnIfBlocked();
         if (this.#running.size > 0 || this.#outbox.leased.size > 0)
           this.#start('extend', () => this.#extend());
       },
@@ -176,6 +180,19 @@ export class Worker {
       this.#setup.warn(message);
     }
     if (this.#error !== undefined) throw this.#error;
+  }
+
+  /** headwayd accepts a late result, so no answer may ever tell that its lease had ended. */
+  #warnIfBlocked(): void {
+    const blockedMs = performance.now() - this.#aliveAt;
+    this.#aliveAt += blockedMs;
+    if (blockedMs <= this.#leaseMs || this.#running.size === 0) return;
+    const ids = [...this.#running.values()].slice(0, IDS_SHOWN).map(({ id }) => id);
+    this.#setup.warn(
+      `the event loop was blocked for ${Math.round(blockedMs)} ms, longer than the lease of ${this.#leaseMs} ms, ` +
+        `so ${ids.length === 1 ? 'job' : 'jobs'} ${ids.join(', ')}${this.#running.size > IDS_SHOWN ? ' and others' : ''} ` +
+        `of group "${this.#setup.group}" may run twice; move long computations to a worker thread, or raise leaseMs`,
+    );
   }
 
   #announceStop(): void {
@@ -398,12 +415,15 @@ export class Worker {
     if (this.#stop.signal.aborted)
       return this.#outbox.add({ receipt: job.receipt, nack: { release: true } });
     const attempt = new Attempt(job, this.#workplace);
+    if (this.#running.size === 0) this.#aliveAt = performance.now();
     this.#running.set(job.receipt, attempt);
     // With a resource of its own, a handler cannot change the context of the next one.
     const outcome = await this.#context.runInAsyncScope(() =>
       new AsyncResource('HeadwayJob').runInAsyncScope(() => attempt.run()),
     );
     clearTimeout(attempt.overdueTimer);
+    // The job is gone before the next heartbeat could notice.
+    if (performance.now() - this.#aliveAt > this.#leaseMs) this.#warnIfBlocked();
     if (!this.#abandoned.delete(attempt)) this.#running.delete(job.receipt);
     else if (outcome.nack !== undefined) return;
     else if (this.#end.signal.aborted) return this.#acknowledgeAlone(attempt, outcome);
