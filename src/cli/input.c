@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/json.h"
+#include "base/limits.h"
 #include "base/line-buffer.h"
 #include "base/names.h"
 #include "cli/cli.h"
@@ -371,4 +372,20 @@ hw_cli_input_parse_event (const char *json, HeadwayEvent *defaults, GError **err
       headway_event_set_principal (event, headway_event_get_principal (defaults));
     }
   return event;
+}
+
+guint64
+hw_cli_input_get_copied_ttl_ms (HeadwayEvent *event)
+{
+  const char *meta = headway_event_get_meta (event);
+  HwJsonSlice timestamp;
+  guint64 ttl_ms;
+
+  /* The data null removes a value. */
+  if (!headway_event_get_retain (event) || headway_event_get_ttl_ms (event) != 0 || meta == NULL ||
+      g_strcmp0 (headway_event_get_data (event), "null") == 0 ||
+      !hw_json_slice_get_member (hw_json_slice_of (meta), "serverTimestamp", &timestamp))
+    return 0;
+  ttl_ms = hw_json_text_get_uint64 (meta, "ttlMs");
+  return ttl_ms <= HW_SCHEDULE_MS_MAX ? ttl_ms : 0;
 }

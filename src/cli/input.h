@@ -64,6 +64,10 @@ gboolean hw_cli_json_joiner_finish (HwCliJsonJoiner *self, GError **error);
  * may assign a reserved principal, so such a principal moves to `_meta.copiedFrom`. */
 HeadwayEvent *hw_cli_input_parse_event (const char *json, HeadwayEvent *defaults, GError **error);
 
+/* Returns: the time to live that headwayd has noted in `_meta` of the retained @event; 0 if there
+ * is none, or if @event has its own. */
+guint64 hw_cli_input_get_copied_ttl_ms (HeadwayEvent *event);
+
 /* Whether @json is a notice that `sub --json` printed, which cannot be published. Reports it on
  * standard error if it is a gap, because the copy then lacks events. */
 gboolean hw_cli_input_skip_notice (const char *json);

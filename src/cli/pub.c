@@ -189,8 +189,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
       error, _ ("only one of --string, --lines, --null, --json-lines and --ndjson can be given"));
   if (options->splits_cr && (!options->lines || options->uses_nul))
     return hw_cli_refuse (error, _ ("--split-cr requires --lines, and cannot be used with --null"));
-  if (options->skips_invalid && !options->json_lines)
-    return hw_cli_refuse (error, _ ("--skip-invalid requires --json-lines"));
+  if (options->skips_invalid && !options->json_lines && !options->ndjson)
+    return hw_cli_refuse (error, _ ("--skip-invalid requires --json-lines or --ndjson"));
   if (by_line && n_words > 2 && !g_str_equal (options->words[2], "-"))
     return hw_cli_refuse (error,
                           _ ("DATA cannot be given, because lines are read from standard input"));
@@ -395,28 +395,40 @@ publish_one (HwCli *cli, const PubOptions *options)
 
 /* --- Lines ---------------------------------------------------------------------------------- */
 
+/* Where an event without an answer has come from. */
+typedef struct
+{
+  guint64 line;
+  gboolean has_own_topic; /* not that of the command line, as for the next */
+  gboolean has_own_type;
+} Origin;
+
 typedef struct
 {
   const PubOptions *options; /* borrowed, outlives self, as do the next four members */
   HeadwayPublisher *publisher;
   HeadwayEvent *event; /* what the command line says */
   GString *json;       /* of the present line */
-  guint64 *numbers;    /* the line of each event without an answer; blank lines make no event */
+  Origin *origins;     /* by the number of the event; blank lines make no event */
   HwCliJsonJoiner joiner;
   HwLineBuffer input;
-  HwCli *cli;       /* borrowed, outlives self */
-  GVariant *groups; /* owned, nullable: see hw_cli_warn_if_unmatched() */
+  HwCli *cli;              /* borrowed, outlives self */
+  GVariant *groups;        /* owned, nullable: see hw_cli_warn_if_unmatched() */
+  GArray *ids;             /* borrowed, nullable: of the published events */
+  HeadwayPublisher *trial; /* owned, nullable: see send_first_ttl() */
+  gboolean lacks_ttl;      /* the bus has no values that expire */
   HwCliLinePlace place;
   gboolean has_bare_cr;
   guint n_repaired;
-  gboolean has_skipped;
+  guint n_skipped;
   guint64 n_rejected; /* events before `refused` that were sent, and then skipped as invalid */
   guint64 refused;    /* the first event that the daemon has refused; 0: none */
   GError *error;      /* owned, nullable: why not all lines are published */
   gboolean is_over;   /* the input has ended */
 } Lines;
 
-#define LINE_OF(self, event) ((self)->numbers[(event) % LINES_UNANSWERED])
+#define ORIGIN_OF(self, event) ((self)->origins[(event) % LINES_UNANSWERED])
+#define LINE_OF(self, event)   (ORIGIN_OF (self, event).line)
 
 /* The first signal ends the input. The second one ends the program, even while a send blocks. */
 static void
@@ -449,14 +461,21 @@ skip_invalid (Lines *self, guint64 line, const GError *error)
 
   if (!self->options->skips_invalid)
     return FALSE;
-  if (error->domain != HW_CLI_ERROR &&
-      !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_INVALID_DATA) &&
-      !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_TOO_LARGE))
-    return FALSE;
   text = hw_cli_describe_error (error);
   hw_cli_say (_ ("line %s was skipped: %s"), HW_CLI_NUMBER (line), text);
-  self->has_skipped = TRUE;
+  self->n_skipped++;
   return TRUE;
+}
+
+/* The same for an event that was refused, for which its line need not be to blame. */
+static gboolean
+skip_refused (Lines *self, const Origin *origin, const GError *error)
+{
+  return error->domain == HEADWAY_ERROR &&
+         (error->code == HEADWAY_ERROR_INVALID_DATA || error->code == HEADWAY_ERROR_TOO_LARGE ||
+          (error->code == HEADWAY_ERROR_INVALID_TOPIC && origin->has_own_topic) ||
+          (error->code == HEADWAY_ERROR_INVALID_TYPE && origin->has_own_type)) &&
+         skip_invalid (self, origin->line, error);
 }
 
 static void
@@ -477,7 +496,7 @@ on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Li
 
   if (self->refused > 0)
     return;
-  if (skip_invalid (self, LINE_OF (self, number), error))
+  if (skip_refused (self, &ORIGIN_OF (self, number), error))
     {
       self->n_rejected++;
       return;
@@ -582,7 +601,85 @@ add_json (Lines *self, HwJsonSlice line, GError **error)
   if (!self->options->skips_invalid)
     return hw_cli_json_joiner_add (&self->joiner, line, self->input.line, error);
   g_string_append_len (g_string_truncate (self->json, 0), line.text, (gssize) line.length);
-  return hw_cli_input_check_json (line, self->input.line, FALSE, error);
+  return hw_cli_input_check_json (line, self->input.line, self->options->ndjson, error);
+}
+
+static void
+on_trial_waiting (HeadwayPublisher *trial, guint64 number, const GError *reason, Lines *self)
+{
+  if (number != 0)
+    on_waiting (trial, headway_publisher_get_n_sent (self->publisher) + 1, reason, self);
+}
+
+/* Whether a bus has values that expire is shown by a publish, which needs less permission than a
+ * description. A refusal stops its publisher, so the first such @event gets one of its own. */
+static gboolean
+send_first_ttl (Lines *self, HeadwayEvent *event, GError **error)
+{
+  g_autoptr (HeadwayPublisher) trial =
+               headway_publisher_new (hw_cli_get_client (self->cli), self->options->words[0]);
+
+  headway_publisher_flush (self->publisher, NULL, NULL);
+  if (self->error != NULL)
+    return TRUE;
+  g_signal_connect (trial, "waiting", G_CALLBACK (on_trial_waiting), self);
+  if (self->ids != NULL)
+    g_signal_connect (trial, "published", G_CALLBACK (on_published), self->ids);
+  if (!headway_publisher_send_event (trial, event, NULL, error) ||
+      !headway_publisher_flush (trial, NULL, error))
+    return FALSE;
+  /* A transient value lasts as long as its publisher. */
+  self->trial = g_steal_pointer (&trial);
+  return TRUE;
+}
+
+/* Sends an event of --ndjson. A copied value keeps its time to live if the bus allows it. */
+static gboolean
+send_whole_event (Lines *self, HeadwayEvent *event, GError **error)
+{
+  guint64 ttl_ms = self->lacks_ttl ? 0 : hw_cli_input_get_copied_ttl_ms (event);
+  g_autoptr (GError) cause = NULL;
+
+  if (ttl_ms > 0)
+    headway_event_set_ttl_ms (event, ttl_ms);
+  if (ttl_ms > 0 && self->trial == NULL)
+    {
+      if (send_first_ttl (self, event, &cause))
+        return TRUE;
+      if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NOT_SUPPORTED))
+        {
+          g_propagate_error (error, g_steal_pointer (&cause));
+          return FALSE;
+        }
+      hw_cli_say (
+        _ ("bus \"%s\" has no values that expire, so copied values lose their time to live"),
+        self->options->words[0]);
+      self->lacks_ttl = TRUE;
+      headway_event_set_ttl_ms (event, 0);
+    }
+  return headway_publisher_send_event (self->publisher, event, NULL, error);
+}
+
+/* @event: (nullable): that of --ndjson. */
+static gboolean
+send_event (Lines *self, HeadwayEvent *event, GError **error)
+{
+  const PubOptions *options = self->options;
+  Origin *origin = &ORIGIN_OF (self, headway_publisher_get_n_sent (self->publisher) + 1);
+  g_autoptr (GError) cause = NULL;
+
+  *origin = (Origin){
+    get_first_line (self),
+    event != NULL && g_strcmp0 (headway_event_get_topic (event), options->words[1]) != 0,
+    event != NULL && g_strcmp0 (headway_event_get_event_type (event), options->type) != 0,
+  };
+  if (event != NULL ? send_whole_event (self, event, &cause)
+                    : headway_publisher_send_event (self->publisher, self->event, NULL, &cause))
+    return TRUE;
+  if (self->error != NULL || skip_refused (self, origin, cause))
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&cause));
+  return FALSE;
 }
 
 static gboolean
@@ -595,15 +692,14 @@ send_line (Lines *self, HwJsonSlice line, GError **error)
   else if (self->joiner.n_lines == 0 && is_blank (line))
     return TRUE;
   else if (!add_json (self, line, error))
-    return FALSE;
+    return skip_invalid (self, self->input.line, *error);
   if (self->joiner.n_lines > 0 ||
       (self->options->ndjson && hw_cli_input_skip_notice (self->json->str)))
     return TRUE;
-  LINE_OF (self, headway_publisher_get_n_sent (self->publisher) + 1) = get_first_line (self);
   if (!self->options->ndjson)
     headway_event_set_data (self->event, self->json->str);
   else if ((event = hw_cli_input_parse_event (self->json->str, self->event, error)) == NULL)
-    return FALSE;
+    return skip_invalid (self, self->input.line, *error);
   if (event != NULL)
     complete_zone (self, event);
   if (self->groups != NULL)
@@ -612,8 +708,7 @@ send_line (Lines *self, HwJsonSlice line, GError **error)
   /* All lines have the same topic. */
   if (event == NULL)
     g_clear_pointer (&self->groups, g_variant_unref);
-  return headway_publisher_send_event (self->publisher, event != NULL ? event : self->event, NULL,
-                                       error);
+  return send_event (self, event, error);
 }
 
 /* The first line alone may be too short to be recognized as UTF-16. But with --skip-invalid, a NUL
@@ -654,7 +749,7 @@ check_item (Lines *self, HwJsonSlice item)
   text = g_strndup (item.text, item.length);
   hw_cli_say (_ ("item %s is not valid UTF-8 and was skipped: %s"),
               HW_CLI_NUMBER (self->input.line), text);
-  self->has_skipped = TRUE;
+  self->n_skipped++;
   return FALSE;
 }
 
@@ -695,8 +790,7 @@ send_lines (Lines *self)
         }
       if (self->options->uses_nul ? !check_item (self, line) : !trim_line (self, &line))
         continue;
-      if (!send_line (self, line, &error) && self->error == NULL &&
-          !skip_invalid (self, self->input.line, error))
+      if (!send_line (self, line, &error) && self->error == NULL)
         self->error = create_input_error (self, error);
       g_clear_error (&error);
     }
@@ -748,6 +842,20 @@ on_input (int fd, GIOCondition condition, gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
+static char *
+dup_summary (Lines *self)
+{
+  guint64 first = headway_publisher_get_first_id (self->publisher);
+  guint64 last = headway_publisher_get_last_id (self->publisher);
+  guint64 id = self->trial != NULL ? headway_publisher_get_first_id (self->trial) : 0;
+
+  if (first == 0 || (id != 0 && id < first))
+    first = id;
+  return g_strdup_printf ("%s-%s %s", HW_CLI_NUMBER (first), HW_CLI_NUMBER (MAX (last, id)),
+                          HW_CLI_NUMBER (headway_publisher_get_n_published (self->publisher) +
+                                         (self->trial != NULL)));
+}
+
 /* Prints `first-last count`, unless results take its place. Returns the exit status. */
 static int
 report (Lines *self)
@@ -755,13 +863,14 @@ report (Lines *self)
   guint64 n_published = headway_publisher_get_n_published (self->publisher);
   guint n_behind =
     self->refused > 0 ? (guint) (n_published + self->n_rejected + 1 - self->refused) : 0;
-  g_autofree char *summary =
-    g_strdup_printf ("%s-%s %s", HW_CLI_NUMBER (headway_publisher_get_first_id (self->publisher)),
-                     HW_CLI_NUMBER (headway_publisher_get_last_id (self->publisher)),
-                     HW_CLI_NUMBER (n_published));
+  g_autofree char *summary = dup_summary (self);
   int status = self->options->wait ? HW_CLI_EXIT_OK : hw_cli_print_line (summary);
 
   say_repaired (self->n_repaired);
+  if (self->options->ndjson && self->n_skipped > 0)
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "skipped %u invalid line", "skipped %u invalid lines",
+                             self->n_skipped),
+                self->n_skipped);
   if (self->error != NULL)
     status = hw_cli_fail (self->error);
   else if (has_half_line (self) || self->joiner.n_lines > 0)
@@ -780,24 +889,25 @@ report (Lines *self)
                              "%u later line had already been sent and was published",
                              "%u later lines had already been sent and were published", n_behind),
                 n_behind);
-  return status == HW_CLI_EXIT_OK && self->has_skipped ? HW_CLI_EXIT_FAILED : status;
+  return status == HW_CLI_EXIT_OK && self->n_skipped > 0 ? HW_CLI_EXIT_FAILED : status;
 }
 
 static int
-read_lines (HwCli *cli, const PubOptions *options, HeadwayPublisher *publisher)
+read_lines (HwCli *cli, const PubOptions *options, HeadwayPublisher *publisher, GArray *ids)
 {
   g_autoptr (HeadwayEvent) event = create_event (options);
   g_autoptr (GString) json = g_string_new (NULL);
-  g_autofree guint64 *numbers = g_new0 (guint64, LINES_UNANSWERED);
+  g_autofree Origin *origins = g_new0 (Origin, LINES_UNANSWERED);
   Lines self = { options,
                  publisher,
                  event,
                  json,
-                 numbers,
+                 origins,
                  { json, options->ndjson },
                  { .uses_nul = options->uses_nul },
                  cli,
-                 options->wait ? NULL : hw_cli_list_queue_groups (cli, options->words[0]) };
+                 options->wait ? NULL : hw_cli_list_queue_groups (cli, options->words[0]),
+                 ids };
   guint source = g_unix_fd_add (STDIN_FILENO, G_IO_IN, on_input, &self);
   int status;
 
@@ -812,6 +922,7 @@ read_lines (HwCli *cli, const PubOptions *options, HeadwayPublisher *publisher)
   headway_publisher_flush (publisher, NULL, NULL);
   status = report (&self);
   hw_line_buffer_clear (&self.input);
+  g_clear_object (&self.trial);
   g_clear_pointer (&self.groups, g_variant_unref);
   g_clear_error (&self.error);
   return status;
@@ -837,9 +948,9 @@ publish_lines (HwCli *cli, const PubOptions *options)
   publisher = g_object_new (HEADWAY_TYPE_PUBLISHER, "client", hw_cli_get_client (cli), "bus",
                             options->words[0], "stop-on-error", !options->skips_invalid, NULL);
   if (!options->wait)
-    return read_lines (cli, options, publisher);
+    return read_lines (cli, options, publisher, NULL);
   g_signal_connect (publisher, "published", G_CALLBACK (on_published), ids);
-  status = read_lines (cli, options, publisher);
+  status = read_lines (cli, options, publisher, ids);
   /* The repeat of a signal must not end the command. */
   if (!is_interrupted)
     {
@@ -980,7 +1091,8 @@ hw_cli_pub (HwCli *cli, char **argv)
     { "json-lines", 0, 0, G_OPTION_ARG_NONE, &options.json_lines,
       N_ ("Publish each line of standard input as JSON data"), NULL },
     { "skip-invalid", 0, 0, G_OPTION_ARG_NONE, &options.skips_invalid,
-      N_ ("With --json-lines, report and skip a line that is invalid or too large"), NULL },
+      N_ ("With --json-lines or --ndjson, report and skip a line that is invalid or too large"),
+      NULL },
     { "ndjson", 0, 0, G_OPTION_ARG_NONE, &options.ndjson,
       N_ ("Read one whole event per line, as printed by --json"), NULL },
     { "retry", 0, 0, G_OPTION_ARG_STRING, &options.retry_text,

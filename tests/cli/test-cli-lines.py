@@ -68,6 +68,37 @@ class Lines:
         self.assertEqual(program.wait_exit(), 1)
         self.assertNotIn("skipped", "".join(program.err))
 
+    def test_skip_invalid_with_whole_events(self):
+        bad = ['{"topic":"a..b","data":1}', '{"type":"gap","data":1}', "text", "[]", '{"data":1,"ttlMs":0}']
+        text = "".join(f'{line}\n{{"data":{number}}}\n' for number, line in enumerate(bad))
+        out, err = self.run_headway("pub", "demo", "t", "--ndjson", "--skip-invalid", stdin=text, status=1)
+        skipped = sorted(map(int, re.findall(r"line (\d+) was skipped", err)))
+        self.assertEqual((out, skipped), ("1-5 5\n", [1, 3, 5, 7, 9]), err)
+        self.assertIn("skipped 5 invalid lines", err)
+        self.assertEqual(self.data("demo", 5), list(range(5)))
+        for arguments in ["a..b"], ["t", "--type=gap"]:
+            program = self.start("pub", "demo", *arguments, "--ndjson", "--skip-invalid")
+            self.feed(program, b'{"data":1}\n')
+            self.assertEqual(program.wait_exit(), 1)
+            self.assertNotIn("skipped", "".join(program.err))
+
+    def test_a_copied_value_keeps_its_time_to_live(self):
+        def copy(lines, *options):
+            out, err = self.run_headway("pub", "copy", "--ndjson", *options, stdin=lines)
+            values = map(json.loads, self.run_headway("get", "copy", "--json")[0].splitlines())
+            return out + err, {value["topic"]: value["_meta"].get("ttlMs") for value in values if "id" in value}
+
+        for topic, options in ("a", ()), ("b", ["--ttl=1h"]), ("c", ["--ttl=2h"]):
+            self.run_headway("pub", "demo", topic, "1", "--retain", *options)
+        lines = self.run_headway("get", "demo", "--json")[0]
+        self.assertEqual(copy(lines), ("1-3 3\n", {"a": None, "b": 3_600_000, "c": 7_200_000}))
+        self.assertEqual(set(copy(lines, "--ttl=1m")[1].values()), {60_000})
+        line = '{"topic":"%s","data":1,"retain":true,"_meta":{%s"ttlMs":%s}}\n'
+        stamp = '"serverTimestamp":1,'
+        lines = line % ("a", stamp, 1) + line % ("b", "", 1) + line % ("c", stamp, '"1"') + line % ("d", stamp, 1)
+        self.assertRegex(copy(lines)[0], r"^7-\d+ 4\n$")
+        self.wait(lambda: set(copy("")[1]) == {"b", "c"}, "the expiry")
+
     def test_standard_files_that_are_closed(self):
         """They are not taken by what the program opens itself."""
         def run(closed, *arguments):

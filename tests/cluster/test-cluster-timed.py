@@ -32,6 +32,15 @@ class TimedTest(ClusterCase):
         a.call("DELETE", "/scheduled?key=none")
         return a, b
 
+    def test_values_that_are_copied_into_a_cluster_lose_their_time_to_live(self):
+        a, _ = self.led_pair()
+        said = a.shell(
+            "for topic in x y; do headway pub local $topic 1 --retain --ttl=1h >&2; done;"
+            "headway get local --json | headway pub jobs --ndjson 2>&1"
+        )
+        self.assertRegex(said, r"^headway: [^\n]*lose their time to live\n1-2 2\n$")
+        self.assertEqual(set(a.values()), {"x", "y"})
+
     def test_a_new_leader_knows_the_keys_of_published_events(self):
         a, b = self.led_pair()
         schedule(a, 1, key="due", principal="shop")
