@@ -202,6 +202,15 @@ class Batches(RunCase):
 
 
 class Accidents(RunCase):
+    def test_a_queue_without_room_names_the_way_to_remove_another(self):
+        self.settings = "store-max-bytes=67108864\n"
+        self.restart_daemon()
+        self.headway("run", "--queue=first", "--wait", "true")
+        self.headway("run", "--queue=second", "true", status=1)
+        self.assertRegex(self.errors, 'QuotaExceeded.*"headway close QUEUE"')
+        self.headway("close", "first")
+        self.headway("run", "--queue=second", "--wait", "true")
+
     def test_a_killed_worker_is_replaced_without_a_further_command(self):
         self.queue(*HOLD, "first")
         self.queue(*RECORD, "second")

@@ -50,6 +50,15 @@ await_end (Follow *self, GError **error)
   return -1;
 }
 
+/* A call wakes headwayd and the message bus too, and the mark of a job tells its end without one.
+ * Short jobs are always asked for, because only the call returns as soon as they end. */
+static gboolean
+needs_call (const Follow *self, guint period)
+{
+  return period <= PERIODS_PER_CHECK || period % PERIODS_PER_CHECK == 0 ||
+         hw_run_get_signal () != 0 || self->job->row.mark.state > HW_RUN_STARTED;
+}
+
 /* Whether no further attempt can take the place of the output of the latest. */
 static gboolean
 is_last_attempt (const Follow *self)
@@ -122,7 +131,10 @@ hw_run_follow (HwRunQueue *queue, HwRunJob *job, const HwRunCommand *command, GE
                     (self.print_error == NULL || command != NULL);
        i++)
     {
-      outcome = await_end (&self, &cause);
+      if (needs_call (&self, i))
+        outcome = await_end (&self, &cause);
+      else
+        g_poll (NULL, 0, FOLLOW_MS);
       print (&self, outcome > 0);
       if (outcome == 0 && i % PERIODS_PER_CHECK == 0 && hw_run_supervise_worker (queue, &cause))
         explain (&self);

@@ -301,6 +301,16 @@ is_new_name (HeadwayClient *client, const char *name)
   return buses != NULL;
 }
 
+static void
+suggest_close (GError *error)
+{
+  g_autofree char *cause = error->message;
+
+  error->message = g_strdup_printf (_ ("%s; every queue counts, even when it is idle, so remove "
+                                       "one that you no longer need with \"headway close QUEUE\""),
+                                    cause);
+}
+
 /* Creates the bus and its directory. The directory is made first, as NAME.new, and is renamed once
  * the epoch is known. After a crash in between, NAME.new shows that the bus is ours. */
 static gboolean
@@ -325,6 +335,8 @@ create_bus (
           if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE) &&
               !g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT))
             g_rmdir (draft);
+          if (g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED))
+            suggest_close (cause);
           g_propagate_error (error, g_steal_pointer (&cause));
           return FALSE;
         }

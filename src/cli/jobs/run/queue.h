@@ -28,6 +28,7 @@ typedef struct
   guint n_restarts;            /* of the worker, since one was last seen running */
   gboolean has_obstacle;       /* the user was told of a pause or a full disk */
   gboolean has_started_worker; /* this process has started a worker */
+  gint64 quiet_mtime_ns;       /* of `folder`, when it was last found without notes */
 } HwRunQueue;
 
 /* Fails with HW_CLI_ERROR_USAGE if @cli names a headwayd of the system or of another machine. */

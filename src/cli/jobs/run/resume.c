@@ -9,20 +9,49 @@
 #include "cli/jobs/run/submission.h"
 
 #include <glib/gi18n.h>
+#include <sys/stat.h>
 
 #define JOBS_PER_CALL 4096
+/* The coarsest time stamps of a file system are two seconds apart. */
+#define SETTLED_SECONDS 3
+
+/* Returns: the time of the last change to @folder, or 0 if a further change could get the same. */
+static gint64
+get_settled_mtime_ns (const char *folder)
+{
+  struct stat status;
+
+  if (stat (folder, &status) < 0 ||
+      ABS (g_get_real_time () / G_USEC_PER_SEC - status.st_mtime) < SETTLED_SECONDS)
+    return 0;
+  return status.st_mtim.tv_sec * G_GINT64_CONSTANT (1000000000) + status.st_mtim.tv_nsec;
+}
 
 gboolean
 hw_run_read_notes (HwRunQueue *queue, gboolean is_worker)
 {
-  g_autoptr (GDir) entries = g_dir_open (queue->folder, 0, NULL);
+  gint64 mtime_ns = get_settled_mtime_ns (queue->folder);
+  g_autoptr (GDir) entries = NULL;
   gboolean has_queued = FALSE;
 
+  /* The folder also has the records of all past commands, so listing it is expensive. */
+  if (mtime_ns != 0 && mtime_ns == queue->quiet_mtime_ns)
+    return FALSE;
+  entries = g_dir_open (queue->folder, 0, NULL);
+  queue->quiet_mtime_ns = entries != NULL ? mtime_ns : 0;
   for (const char *name; entries != NULL && (name = g_dir_read_name (entries)) != NULL;)
-    if (g_str_has_prefix (name, HW_RUN_READING_PREFIX))
-      has_queued = hw_run_submission_note_cut (queue, name) || has_queued;
-    else if (is_worker && g_str_has_prefix (name, HW_RUN_PROBE_PREFIX))
-      hw_run_place_answer (queue, name);
+    {
+      gboolean is_reading = g_str_has_prefix (name, HW_RUN_READING_PREFIX);
+
+      if (!is_reading && !g_str_has_prefix (name, HW_RUN_PROBE_PREFIX))
+        continue;
+      /* The writer of a note can die without changing the folder. */
+      queue->quiet_mtime_ns = 0;
+      if (is_reading)
+        has_queued = hw_run_submission_note_cut (queue, name) || has_queued;
+      else if (is_worker)
+        hw_run_place_answer (queue, name);
+    }
   return has_queued;
 }
 
