@@ -357,8 +357,9 @@ typedef struct
 {
   gboolean is_given;
   gboolean is_in_url;
-  HwStanding *standing; /* borrowed, nullable: none is given, or headwayd does not know it */
-  const char *origin;   /* borrowed, nullable: see hw_tokens_identify() */
+  gboolean is_misplaced; /* if there is a token, it is not where headwayd reads one */
+  HwStanding *standing;  /* borrowed, nullable: none is given, or headwayd does not know it */
+  const char *origin;    /* borrowed, nullable: see hw_tokens_identify() */
 } Credential;
 
 /* Asks hw_tokens_identify(), unless the connection remembers the token. */
@@ -397,6 +398,8 @@ read_credential (HwHttpRequest *request)
   /* URLs end up in logs, so a token never holds there. */
   if (text != NULL && (!credential.is_in_url || g_str_has_prefix (text, HW_TICKET_PREFIX)))
     credential.standing = find_standing (request, text, &credential.origin);
+  credential.is_misplaced =
+    credential.is_in_url ? text != NULL && hw_token_is_generated (text) : text == NULL;
   return credential;
 }
 
@@ -428,7 +431,11 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
     return FALSE;
   hw_http_request_add_challenges (request);
   hw_http_request_answer_text (request, 401, NULL,
-                               has_expired ? "the %s has expired" : "a valid %s is required", kind);
+                               has_expired ? "the %s has expired%s" : "a valid %s is required%s",
+                               kind,
+                               credential->is_misplaced
+                                 ? "; send a token in the header Authorization: Bearer TOKEN"
+                                 : "");
   return FALSE;
 }
 

@@ -703,21 +703,35 @@ is_known_webhook (const HwHttpRequest *self)
          hw_http_request_is_below_bus (self, "topics");
 }
 
+static gboolean
+is_post_of_events (const HwHttpRequest *self)
+{
+  return hw_http_request_is_method (self, "POST") && g_strv_length (self->segments) == 3 &&
+         g_str_equal (self->segments[2], "events");
+}
+
+/* The other refusals have kinds of their own, or pass when the sender tries again. */
+static gboolean
+is_invalid_publish (const HwHttpRequest *self, guint status)
+{
+  return (status == 400 || status == 413 || status == 415) && self->caller.standing != NULL &&
+         hw_http_request_is_open (self) && is_post_of_events (self);
+}
+
 /* @cause: may quote the sender, who may have put a secret in the wrong place. */
 static void
-report_webhook (HwHttpRequest *self, const char *cause)
+report_cause (HwHttpRequest *self, HwSecurityKind kind, const char *cause)
 {
   const HwPrincipal *principal = self->caller.principal;
   g_autofree char *token = hw_http_request_dup_token (self);
   g_autofree char *redacted = hw_secret_redact (cause, SECRET_PART_MIN, token);
   g_autofree char *detail = hw_text_escape_controls (redacted);
 
-  hw_http_request_report (self, HW_SECURITY_WEBHOOK_REFUSED,
-                          principal != NULL ? principal->name : NULL, detail);
+  hw_http_request_report (self, kind, principal != NULL ? principal->name : NULL, detail);
 }
 
 static void
-report_refused_webhook (HwHttpRequest *self, guint status, const GString *answer)
+report_answer (HwHttpRequest *self, HwSecurityKind kind, guint status, const GString *answer)
 {
   const HwJson json = { answer->str, answer->len, HW_JSON_OBJECT };
   g_autofree char *text = NULL;
@@ -731,14 +745,16 @@ report_refused_webhook (HwHttpRequest *self, guint status, const GString *answer
   /* The text keeps the escapes of JSON. */
   text = g_strdup_printf ("status %u: %.*s", status, (int) MIN (cause.length - 2, SHOWN_MAX),
                           cause.text + 1);
-  report_webhook (self, text);
+  report_cause (self, kind, text);
 }
 
 void
 hw_http_request_answer (HwHttpRequest *self, guint status, GString *json)
 {
   if (G_UNLIKELY (status >= 400) && is_known_webhook (self))
-    report_refused_webhook (self, status, json);
+    report_answer (self, HW_SECURITY_WEBHOOK_REFUSED, status, json);
+  else if (G_UNLIKELY (is_invalid_publish (self, status)))
+    report_answer (self, HW_SECURITY_PUBLISH_REFUSED, status, json);
   hw_http_request_answer_as (self, status, CONTENT_TYPE, json);
 }
 
@@ -746,7 +762,8 @@ void
 hw_http_request_cut (HwHttpRequest *self)
 {
   if (is_known_webhook (self))
-    report_webhook (self, "the connection ended in the middle of the body");
+    report_cause (self, HW_SECURITY_WEBHOOK_REFUSED,
+                  "the connection ended in the middle of the body");
   hw_http_request_hold (self);
   if (self->klass->cut != NULL)
     self->klass->cut (self);
@@ -767,8 +784,9 @@ hw_http_request_report (HwHttpRequest *self,
                         const char *principal,
                         const char *detail)
 {
-  g_autofree char *bus =
-    hw_http_request_is_below_bus (self, "topics") ? hw_http_request_dup_segment (self, 1) : NULL;
+  gboolean names_bus =
+    kind == HW_SECURITY_PUBLISH_REFUSED || hw_http_request_is_below_bus (self, "topics");
+  g_autofree char *bus = names_bus ? hw_http_request_dup_segment (self, 1) : NULL;
 
   if (bus != NULL && !hw_bus_name_check (bus, strlen (bus), NULL))
     g_clear_pointer (&bus, g_free);

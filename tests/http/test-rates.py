@@ -299,20 +299,20 @@ def refusals_have_their_reasons():
 @test
 def the_gate_tells_what_it_refuses():
     with Server("--auth", TOKEN) as server:
-        def change(kind, act):
+        def change(kind, act, **others):
             before, _ = metrics(server, unix=True)
             act()
             after, _ = metrics(server, unix=True)
             changed = {key[1]: after[key] - before[key] for key in before
                        if key[0] == "headway_security_events_total" and after[key] != before[key]}
-            assert changed == {kind: 1}, (kind, changed)
+            assert changed == {kind: 1, **others}, (kind, changed)
 
         good = ("Authorization", "Bearer " + TOKEN)
         change("host_refused", lambda: server.request("GET", "/session", host="evil.example", headers=[good]))
         change("origin_refused", lambda: server.request("GET", "/session", headers=[good, ("Origin", "http://evil.example")]))
         change("authentication_failed", lambda: server.request("GET", "/session"))
         change("authentication_failed", lambda: server.request("GET", "/session", headers=[("Authorization", "Bearer x")]))
-        change("malformed", lambda: server.request("POST", "/session/b/events", b"{", headers=[good]))
+        change("malformed", lambda: server.request("POST", "/session/b/events", b"{", headers=[good]), publish_refused=1)
 
 
 @test

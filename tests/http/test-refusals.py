@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the client and the journal learn about a refused request."""
 
+import base64
 import contextlib
 import functools
 import gzip
@@ -198,7 +199,7 @@ class WebhookTest(DaemonCase):
         self.log = self.enterContext(tempfile.NamedTemporaryFile())
         return super().daemon(*arguments, log=self.log, **options)
 
-    def refuse(self, path, status, body=1, count=1, **headers):
+    def refuse(self, path, status, body=1, count=1, kind="webhook_refused", **headers):
         """The messages about these requests.
 
         A restart flushes the summaries, and resets the rate limit of the journal.
@@ -215,7 +216,7 @@ class WebhookTest(DaemonCase):
             )
         self.headwayd.restart()
         return re.findall(
-            "security: webhook_refused (.*)",
+            f"security: {kind} (.*)",
             pathlib.Path(self.log.name).read_bytes()[start:].decode(),
         )
 
@@ -251,6 +252,38 @@ class WebhookTest(DaemonCase):
             )
             self.assertIn(cause, said.partition(f"{status}: ")[2])
         self.assertEqual(self.refuse("hooks/events", 400), [])
+
+    def test_an_invalid_post_of_events_is_summed_up_under_its_own_kind(self):
+        batch = [{"topic": "t", "data": "payload"}, {"topic": f"{self.token}..", "data": 1}]
+        first, summary = self.refuse("hooks/events", 400, batch, 3, "publish_refused")
+        self.assertRegex(first, 'for principal "token:shop" on bus "hooks": status 400: .*topic')
+        self.assertIn("2 more times", summary)
+        (said,) = self.refuse(
+            "hooks/events", 413, {"topic": "t", "data": "payload" * 20}, kind="publish_refused"
+        )
+        self.assertIn("event-max-bytes", said)
+        self.assertNotRegex(pathlib.Path(self.log.name).read_text(), "hw_|payload")
+        for path, status in ("hooks/topics/t?a", 400), ("hooks/events", 403):
+            body = {"topic": "u", "data": 1}
+            self.assertEqual(self.refuse(path, status, body, kind="publish_refused"), [])
+
+    def test_a_token_in_the_wrong_place_is_told_the_right_one(self):
+        basic = base64.b64encode(f"shop:{self.token}".encode()).decode()
+        for query, authorization, is_advised in (
+            ("", f"Basic {basic}", True),
+            ("", self.token, True),
+            ("", None, True),
+            (f"?ticket={self.token}", None, True),
+            ("", "Bearer wrong", False),
+        ):
+            answer = self.headwayd.http(
+                "POST", f"/bus/hooks/events{query}", {}, Authorization=authorization
+            )
+            self.assertEqual(
+                (answer.status, "Authorization: Bearer" in answer.json()["error"]),
+                (401, is_advised),
+                (query, authorization),
+            )
 
     def test_neither_a_token_nor_the_reason_of_a_handler_is_logged(self):
         self.assertRegex(
