@@ -136,6 +136,8 @@
 
         Creates a token for HTTP clients, and returns when it is on disk. Requires the ``manage`` permission on the bus. A token never has more permissions than the caller that created it, even after the rules change.
 
+        If the caller has reached its limit of tokens, its longest-expired token that owns no groups or scheduled events is revoked.
+
         Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``NotAuthorized``, ``QuotaExceeded``, ``TooLarge``, ``Unavailable``.
     -->
     <method name="CreateToken">

@@ -317,24 +317,12 @@ check_undeclared (HwTokens *self, const char *name, GError **error)
 }
 
 static gboolean
-check_room (HwTokens *self, const HwCaller *caller, const char *name, GError **error)
+check_unused_name (HwTokens *self, const char *name, GError **error)
 {
-  guint max = caller->may_all ? TOKENS_OF_OWNER_MAX : TOKENS_MAX;
-  guint n = 0;
-
-  if (g_tree_lookup (self->by_name, name) != NULL)
-    {
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME,
-                   "token \"%s\" already exists; revoke it or choose another name", name);
-      return FALSE;
-    }
-  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
-    n += is_maker (caller, g_tree_node_value (at)) ? 1 : 0;
-  if (n < max)
+  if (g_tree_lookup (self->by_name, name) == NULL)
     return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, max,
-                           "%s already has %u tokens, and the limit is %u; revoke one first",
-                           hw_standing_get_name (caller->standing), n, max);
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME,
+               "token \"%s\" already exists; revoke it or choose another name", name);
   return FALSE;
 }
 
@@ -420,6 +408,81 @@ save_change (HwTokens *self, Change wanted)
     on_saved (NULL, change);
 }
 
+static void
+revoke_token (
+  HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, gpointer user_data)
+{
+  end_token (self, token);
+  tell_journal (token->name, "revoked", caller);
+  save_change (self, (Change){ .token = token, .done = done, .user_data = user_data });
+}
+
+static int
+compare_expiries (gconstpointer a, gconstpointer b)
+{
+  gint64 difference = (*(Token *const *) a)->expires_us - (*(Token *const *) b)->expires_us;
+
+  return (difference > 0) - (difference < 0);
+}
+
+/* @expired: Token. Returns: (transfer none) (nullable): the longest expired that owns nothing. */
+static Token *
+find_dispensable (HwTokens *self, GPtrArray *expired)
+{
+  g_autoptr (GPtrArray) standings = g_ptr_array_new ();
+  guint index;
+
+  g_ptr_array_sort (expired, compare_expiries);
+  for (guint i = 0; i < expired->len; i++)
+    g_ptr_array_add (standings, ((Token *) expired->pdata[i])->standing);
+  return expired->len > 0 &&
+             g_ptr_array_find (standings, hw_engine_find_unused_token (self->engine, standings),
+                               &index)
+           ? expired->pdata[index]
+           : NULL;
+}
+
+/* A failure to save is in the journal, and the token that it leaves behind has expired. */
+static void
+ignore_outcome (const char *text, const GError *error, gpointer user_data)
+{
+}
+
+/* At the limit, revokes an expired token of @caller. So this must be the last check. */
+static gboolean
+make_room (HwTokens *self, const HwCaller *caller, GError **error)
+{
+  guint max = caller->may_all ? TOKENS_OF_OWNER_MAX : TOKENS_MAX;
+  g_autoptr (GPtrArray) expired = g_ptr_array_new ();
+  Token *dispensable;
+  guint n = 0;
+
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    {
+      Token *token = g_tree_node_value (at);
+
+      if (!is_maker (caller, token) ||
+          (token->is_saving && token->standing->validity == HW_REVOKED))
+        continue;
+      n++;
+      if (!token->is_saving && token->expires_us != 0 && token->expires_us <= g_get_real_time ())
+        g_ptr_array_add (expired, token);
+    }
+  if (n < max)
+    return TRUE;
+  dispensable = find_dispensable (self, expired);
+  if (dispensable != NULL)
+    revoke_token (self, caller, dispensable, ignore_outcome, NULL);
+  else
+    hw_set_error_with_limit (
+      error, HW_ERROR_QUOTA_EXCEEDED, max,
+      "%s already has %u tokens, and the limit is %u; revoke one first%s",
+      hw_standing_get_name (caller->standing), n, max,
+      expired->len > 0 ? " (those that have expired may still own groups or scheduled events)"
+                       : "");
+  return dispensable != NULL;
+}
+
 /* Gives @token, (transfer full), its text and its expiry. */
 static void
 issue (HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, gpointer user_data)
@@ -462,7 +525,8 @@ hw_tokens_create (HwTokens *self,
     token->standing->token_id = (guint64) g_get_real_time ();
   if (token != NULL && hw_lifetime_parse (expires, &token->lifetime_us, &error) &&
       check_grant (self, caller, &token->standing->grant, &error) &&
-      check_undeclared (self, name, &error) && check_room (self, caller, name, &error))
+      check_undeclared (self, name, &error) && check_unused_name (self, name, &error) &&
+      make_room (self, caller, &error))
     issue (self, caller, g_steal_pointer (&token), done, user_data);
   else
     done (NULL, error, user_data);
@@ -530,13 +594,9 @@ hw_tokens_revoke (
   Token *token = find_to_change (self, caller, name, &error);
 
   if (token == NULL)
-    {
-      done (NULL, error, user_data);
-      return;
-    }
-  end_token (self, token);
-  tell_journal (name, "revoked", caller);
-  save_change (self, (Change){ .token = token, .done = done, .user_data = user_data });
+    done (NULL, error, user_data);
+  else
+    revoke_token (self, caller, token, done, user_data);
 }
 
 gboolean

@@ -3,6 +3,9 @@
 
 #include "engine/engine.h"
 
+/* Stands for the owner of a group in storage format 3, which can be any token without an id. */
+#define UNNAMED_OWNER ((char *) "?")
+
 /* Gauges are computed when somebody asks for the metrics, so no publish pays for them. */
 
 static void
@@ -64,6 +67,58 @@ hw_engine_count_scheduled (HwEngine *self, const HwStanding *token)
         n += hw_schedule_count_of_token (entry->schedule, identity);
     }
   return n;
+}
+
+static void
+collect_owners (const HwBusEntry *entry, GHashTable *names)
+{
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (entry->bus, &n);
+
+  hw_schedule_collect_callers (entry->schedule, names);
+  for (guint i = 0; i < n; i++)
+    {
+      char *name = hw_group_get_owner (groups[i])->name;
+
+      g_hash_table_add (names, name != NULL ? name : UNNAMED_OWNER);
+    }
+}
+
+static gboolean
+covers_any (const HwGrant *grant, GPtrArray *buses)
+{
+  for (guint i = 0; i < buses->len; i++)
+    if (hw_grant_is_about (grant, buses->pdata[i]))
+      return TRUE;
+  return grant->next != NULL && covers_any (grant->next, buses);
+}
+
+HwStanding *
+hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens)
+{
+  g_autoptr (GHashTable) owners = g_hash_table_new (g_str_hash, g_str_equal);
+  /* Only the leader of a cluster bus knows all its scheduled events. */
+  g_autoptr (GPtrArray) cluster_buses = g_ptr_array_new ();
+
+  for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
+    {
+      const HwBusEntry *entry = at->data;
+
+      collect_owners (entry, owners);
+      if (hw_log_is_in_cluster (entry->bus->log))
+        g_ptr_array_add (cluster_buses, entry->bus->log->name);
+    }
+  for (guint i = 0; i < tokens->len; i++)
+    {
+      HwStanding *token = tokens->pdata[i];
+      g_autofree char *identity = hw_standing_dup_token_identity (token);
+
+      if (!g_hash_table_contains (owners, identity) &&
+          (token->token_id != 0 || !g_hash_table_contains (owners, UNNAMED_OWNER)) &&
+          !covers_any (&token->grant, cluster_buses))
+        return token;
+    }
+  return NULL;
 }
 
 void

@@ -260,8 +260,8 @@ add_pattern (HwReach *reach, const char *pattern)
   reach->patterns[n + 1] = NULL;
 }
 
-static gboolean
-is_about (const HwGrant *grant, const char *bus)
+gboolean
+hw_grant_is_about (const HwGrant *grant, const char *bus)
 {
   gsize length = strcspn (grant->bus, "*");
 
@@ -275,7 +275,7 @@ hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reac
   guint sufficient =
     1u << verb | (verb == HW_VERB_WORK || verb == HW_VERB_TRACK ? 1u << HW_VERB_MANAGE : 0);
 
-  if ((self->verbs & sufficient) == 0 || !is_about (self, bus))
+  if ((self->verbs & sufficient) == 0 || !hw_grant_is_about (self, bus))
     return;
   reach->is_all = reach->is_all || self->topics[0] == NULL;
   for (guint i = 0; self->topics[i] != NULL; i++)

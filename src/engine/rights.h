@@ -109,6 +109,8 @@ gboolean hw_owner_matches (const HwOwner *self, const HwOwner *caller);
 gboolean hw_owner_has_name (const HwOwner *self, const char *name);
 
 void hw_grant_clear (HwGrant *self);
+/* Whether the first line of @grant applies to @bus. */
+gboolean hw_grant_is_about (const HwGrant *grant, const char *bus);
 /* Adds to @reach what @self allows. */
 void hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reach);
 

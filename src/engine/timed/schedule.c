@@ -766,6 +766,22 @@ hw_schedule_count_of_token (const HwSchedule *self, const char *identity)
                       : 0;
 }
 
+void
+hw_schedule_collect_callers (const HwSchedule *self, GHashTable *names)
+{
+  GHashTableIter iter;
+  gpointer name;
+
+  if (self == NULL)
+    return;
+  g_hash_table_iter_init (&iter, self->timetable.counts);
+  while (g_hash_table_iter_next (&iter, &name, NULL))
+    g_hash_table_add (names, name);
+  for (GTreeNode *at = g_tree_node_first (self->timetable.items[1]); at != NULL;
+       at = g_tree_node_next (at))
+    g_hash_table_add (names, ((HwScheduleItem *) g_tree_node_key (at))->entry.names);
+}
+
 /* --- Advancing -------------------------------------------------------------------------------- */
 
 typedef struct

@@ -79,6 +79,9 @@ gboolean hw_schedule_has_calendars (const HwSchedule *self);
 /* For both, @self is (nullable). The second counts the events that still wait. */
 guint hw_schedule_count (const HwSchedule *self, gboolean is_refused);
 guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);
+/* Adds to the set @names those that have scheduled an event, waiting or refused. @self: (nullable).
+ */
+void hw_schedule_collect_callers (const HwSchedule *self, GHashTable *names);
 /* Returns: (nullable): the first event of @principal, or with NULL of any, if its time has come.
  * @self: (nullable). */
 const HwEvent *hw_schedule_find_due (const HwSchedule *self,
