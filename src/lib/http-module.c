@@ -44,6 +44,7 @@ typedef struct
   gboolean is_handshaking;
   gboolean is_written;
   gboolean is_hung_up;
+  GTlsCertificateFlags certificate_faults;
   gboolean is_declined; /* the server has not selected HTTP/1.1, and nothing was sent */
 } Exchange;
 
@@ -137,6 +138,14 @@ on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, g
     on_handshaked (self, g_task_get_source_object (user_data), stream);
 }
 
+/* libsoup does not keep the faults of a certificate that it has rejected. */
+static gboolean
+on_bad_certificate (GTask *task, GTlsCertificate *certificate, GTlsCertificateFlags faults)
+{
+  ((Exchange *) g_task_get_task_data (task))->certificate_faults = faults;
+  return FALSE;
+}
+
 /* A 204 has no Content-Length, so libsoup would take it for a response that ends the connection. */
 static void
 on_no_content (SoupMessage *message, gpointer unused)
@@ -219,7 +228,10 @@ refine_error (Exchange *self, GError *error)
 {
   gboolean is_early = soup_message_get_tls_peer_certificate (self->message) == NULL;
 
-  if (!self->is_handshaking)
+  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_BAD_CERTIFICATE) &&
+      self->certificate_faults != 0)
+    *error = (GError){ HW_WEB_CERTIFICATE_ERROR, (int) self->certificate_faults, error->message };
+  else if (!self->is_handshaking)
     {
       /* Here this error is a guess, and the request may have been executed. */
       if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_CERTIFICATE_REQUIRED))
@@ -326,6 +338,8 @@ start (GTask *task)
   Exchange *self = g_task_get_task_data (task);
 
   g_signal_connect (self->message, "network-event", G_CALLBACK (on_network), task);
+  g_signal_connect_swapped (self->message, "accept-certificate", G_CALLBACK (on_bad_certificate),
+                            task);
   g_signal_connect_swapped (self->message, "wrote-body", G_CALLBACK (on_written), task);
   g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, task);
   soup_message_add_status_code_handler (self->message, "got-headers", SOUP_STATUS_NO_CONTENT,

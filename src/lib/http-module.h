@@ -5,6 +5,9 @@
 
 G_BEGIN_DECLS
 
+/* The server's certificate was rejected. The code is its GTlsCertificateFlags. */
+#define HW_WEB_CERTIFICATE_ERROR g_quark_from_string ("hw-web-certificate-error-quark")
+
 /* A request. The strings are borrowed while it is being handed over. */
 typedef struct
 {

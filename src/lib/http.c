@@ -284,25 +284,38 @@ hw_web_append_parameters (GString *path, const char *name, const char *const *va
     hw_web_append_parameter (path, name, *values);
 }
 
+static const char *
+describe_certificate (GTlsCertificateFlags faults)
+{
+  if (faults == G_TLS_CERTIFICATE_BAD_IDENTITY)
+    return _ ("the server's certificate is for another host; use a host name that it lists");
+  if (faults == G_TLS_CERTIFICATE_EXPIRED || faults == G_TLS_CERTIFICATE_NOT_ACTIVATED)
+    return _ (
+      "the server's certificate has expired or is not valid yet; renew it, or correct the clock");
+  return _ ("the server's certificate is not trusted, has expired or is for another host; "
+            "for a private certificate authority, use --ca-file or the ca-file property");
+}
+
 GError *
 hw_web_convert_error (const GError *error)
 {
   const GIOErrorEnum unconnected[] = { G_IO_ERROR_CONNECTION_REFUSED, G_IO_ERROR_NOT_FOUND,
                                        G_IO_ERROR_PERMISSION_DENIED, G_IO_ERROR_NETWORK_UNREACHABLE,
                                        G_IO_ERROR_WOULD_BLOCK };
-  gboolean is_lasting = error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF &&
-                        error->code != G_TLS_ERROR_MISC;
+  gboolean has_faults = error->domain == HW_WEB_CERTIFICATE_ERROR;
+  gboolean is_lasting =
+    has_faults || (error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF &&
+                   error->code != G_TLS_ERROR_MISC);
   GError *converted =
     g_error_new (HEADWAY_ERROR, is_lasting ? HEADWAY_ERROR_FAILED : HEADWAY_ERROR_UNAVAILABLE,
                  _ ("the HTTP request failed: %s"), error->message);
   gboolean was_sent = !is_lasting && error->domain != G_RESOLVER_ERROR;
 
-  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_BAD_CERTIFICATE))
+  if (has_faults || g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_BAD_CERTIFICATE))
     {
       g_free (converted->message);
       converted->message =
-        g_strdup (_ ("the server's certificate is not trusted, has expired or is for another host; "
-                     "for a private certificate authority, use --ca-file or the ca-file property"));
+        g_strdup (describe_certificate (has_faults ? (GTlsCertificateFlags) error->code : 0));
     }
   if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS))
     {

@@ -532,7 +532,7 @@ class ProgramsOverHttp(Programs):
         )
         self.assertRegex(
             "\n".join(self.output(program)),
-            "^(.*not trusted.*--ca-file.*\n){2}.*key.pem.*no certificate.*\n1 7$",
+            "^.*not trusted.*--ca-file.*\n.*another host; use a host name that it lists\n.*key.pem.*no certificate.*\n1 7$",
         )
 
 
