@@ -355,10 +355,20 @@ typedef struct
   HwTokens *tokens;  /* owned */
   Token *token;      /* borrowed: `is_saving` keeps it in the table */
   char *text;        /* owned, nullable: the new token; NULL: a revocation */
+  Token *displaced;  /* borrowed, nullable: an expired token that goes once this one is saved */
   gboolean is_first; /* the disk has no earlier token of this name */
   HwTokenDone done;
   gpointer user_data;
 } Change;
+
+static void revoke_token (
+  HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, gpointer user_data);
+
+/* A failure to save is in the journal, and the token that it leaves behind has expired. */
+static void
+ignore_outcome (const char *text, const GError *error, gpointer user_data)
+{
+}
 
 static void
 on_saved (const GError *error, gpointer user_data)
@@ -386,6 +396,10 @@ on_saved (const GError *error, gpointer user_data)
   /* The name stays as long as the disk has it, so that a second try finds the token. */
   if (error != NULL ? change->is_first : text == NULL)
     g_tree_remove (self->by_name, token->name);
+  if (change->displaced != NULL)
+    change->displaced->is_saving = FALSE;
+  if (change->displaced != NULL && error == NULL)
+    revoke_token (self, NULL, change->displaced, ignore_outcome, NULL);
   change->done (error == NULL ? text : NULL, failure, change->user_data);
 }
 
@@ -401,6 +415,8 @@ save_change (HwTokens *self, Change wanted)
 
   change->tokens = g_object_ref (self);
   token->is_saving = TRUE;
+  if (change->displaced != NULL)
+    change->displaced->is_saving = TRUE;
   if (self->save != NULL)
     self->save (token->name, change->text != NULL ? record : NULL, on_saved, change,
                 self->save_data);
@@ -442,19 +458,12 @@ find_dispensable (HwTokens *self, GPtrArray *expired)
            : NULL;
 }
 
-/* A failure to save is in the journal, and the token that it leaves behind has expired. */
-static void
-ignore_outcome (const char *text, const GError *error, gpointer user_data)
-{
-}
-
-/* At the limit, revokes an expired token of @caller. So this must be the last check. */
+/* @displaced: (out) (transfer none) (nullable): at the limit, the token that has to make room. */
 static gboolean
-make_room (HwTokens *self, const HwCaller *caller, GError **error)
+check_room (HwTokens *self, const HwCaller *caller, Token **displaced, GError **error)
 {
   guint max = caller->may_all ? TOKENS_OF_OWNER_MAX : TOKENS_MAX;
   g_autoptr (GPtrArray) expired = g_ptr_array_new ();
-  Token *dispensable;
   guint n = 0;
 
   for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
@@ -470,26 +479,30 @@ make_room (HwTokens *self, const HwCaller *caller, GError **error)
     }
   if (n < max)
     return TRUE;
-  dispensable = find_dispensable (self, expired);
-  if (dispensable != NULL)
-    revoke_token (self, caller, dispensable, ignore_outcome, NULL);
-  else
+  *displaced = find_dispensable (self, expired);
+  if (*displaced == NULL)
     hw_set_error_with_limit (
       error, HW_ERROR_QUOTA_EXCEEDED, max,
       "%s already has %u tokens, and the limit is %u; revoke one first%s",
       hw_standing_get_name (caller->standing), n, max,
       expired->len > 0 ? " (those that have expired may still own groups or scheduled events)"
                        : "");
-  return dispensable != NULL;
+  return *displaced != NULL;
 }
 
 /* Gives @token, (transfer full), its text and its expiry. */
 static void
-issue (HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, gpointer user_data)
+issue (HwTokens *self,
+       const HwCaller *caller,
+       Token *token,
+       Token *displaced,
+       HwTokenDone done,
+       gpointer user_data)
 {
   const Change change = {
     .token = token,
     .text = hw_token_generate (),
+    .displaced = displaced,
     .is_first = g_tree_lookup (self->by_name, token->name) == NULL,
     .done = done,
     .user_data = user_data,
@@ -513,6 +526,7 @@ hw_tokens_create (HwTokens *self,
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (Token) token = NULL;
+  Token *displaced = NULL;
 
   /* A named token must not have offspring that outlive it. */
   g_return_if_fail (caller->standing->proof == HW_PROOF_PROCESS ||
@@ -526,8 +540,8 @@ hw_tokens_create (HwTokens *self,
   if (token != NULL && hw_lifetime_parse (expires, &token->lifetime_us, &error) &&
       check_grant (self, caller, &token->standing->grant, &error) &&
       check_undeclared (self, name, &error) && check_unused_name (self, name, &error) &&
-      make_room (self, caller, &error))
-    issue (self, caller, g_steal_pointer (&token), done, user_data);
+      check_room (self, caller, &displaced, &error))
+    issue (self, caller, g_steal_pointer (&token), displaced, done, user_data);
   else
     done (NULL, error, user_data);
 }
@@ -583,7 +597,7 @@ hw_tokens_renew (HwTokens *self,
   g_assert (token != NULL);
   token->lifetime_us = old->lifetime_us;
   token->standing->token_id = old->standing->token_id;
-  issue (self, caller, token, done, user_data);
+  issue (self, caller, token, NULL, done, user_data);
 }
 
 void

@@ -399,24 +399,26 @@ publish_one (HwCli *cli, const PubOptions *options)
 typedef struct
 {
   guint64 line;
-  gboolean has_own_topic; /* not that of the command line, as for the next */
+  gboolean has_own_topic; /* not that of the command line, as for the next two */
   gboolean has_own_type;
+  gboolean has_own_principal;
 } Origin;
 
 typedef struct
 {
-  const PubOptions *options; /* borrowed, outlives self, as do the next four members */
-  HeadwayPublisher *publisher;
-  HeadwayEvent *event; /* what the command line says */
-  GString *json;       /* of the present line */
-  Origin *origins;     /* by the number of the event; blank lines make no event */
+  HeadwayPublisher *publisher; /* owned by the caller of read_lines() */
+  const PubOptions *options;   /* borrowed, outlives self, as do the next three members */
+  HeadwayEvent *event;         /* what the command line says */
+  GString *json;               /* of the present line */
+  Origin *origins;             /* by the number of the event; blank lines make no event */
   HwCliJsonJoiner joiner;
   HwLineBuffer input;
-  HwCli *cli;              /* borrowed, outlives self */
-  GVariant *groups;        /* owned, nullable: see hw_cli_warn_if_unmatched() */
-  GArray *ids;             /* borrowed, nullable: of the published events */
-  HeadwayPublisher *trial; /* owned, nullable: see send_first_ttl() */
-  gboolean lacks_ttl;      /* the bus has no values that expire */
+  HwCli *cli;         /* borrowed, outlives self */
+  GVariant *groups;   /* owned, nullable: see hw_cli_warn_if_unmatched() */
+  GArray *ids;        /* borrowed, nullable: of the published events */
+  gboolean has_ttl;   /* send_first_ttl() has published its event */
+  guint64 trial_id;   /* of that event; 0: none */
+  gboolean lacks_ttl; /* the bus has no values that expire */
   HwCliLinePlace place;
   gboolean has_bare_cr;
   guint n_repaired;
@@ -467,14 +469,28 @@ skip_invalid (Lines *self, guint64 line, const GError *error)
   return TRUE;
 }
 
-/* The same for an event that was refused, for which its line need not be to blame. */
+/* Whether an invalid option of an event can only have come from its line. */
+static gboolean
+has_own_options (const PubOptions *options)
+{
+  return options->ndjson && options->client == NULL && options->ttl_text == NULL &&
+         !options->is_transient && !options->replace && options->time_zone == NULL &&
+         !is_scheduled (options);
+}
+
+/* Calls skip_invalid() for an event that was refused, unless the command line may be to blame. */
 static gboolean
 skip_refused (Lines *self, const Origin *origin, const GError *error)
 {
-  return error->domain == HEADWAY_ERROR &&
-         (error->code == HEADWAY_ERROR_INVALID_DATA || error->code == HEADWAY_ERROR_TOO_LARGE ||
-          (error->code == HEADWAY_ERROR_INVALID_TOPIC && origin->has_own_topic) ||
-          (error->code == HEADWAY_ERROR_INVALID_TYPE && origin->has_own_type)) &&
+  int code = error->domain == HEADWAY_ERROR ? error->code : HEADWAY_ERROR_FAILED;
+  gboolean is_option = code == HEADWAY_ERROR_INVALID_OPTION ||
+                       g_strcmp0 (headway_error_get_name (error), "InvalidRequest") == 0;
+
+  return (code == HEADWAY_ERROR_INVALID_DATA || code == HEADWAY_ERROR_TOO_LARGE ||
+          (code == HEADWAY_ERROR_INVALID_TOPIC && origin->has_own_topic) ||
+          (code == HEADWAY_ERROR_INVALID_TYPE && origin->has_own_type) ||
+          (code == HEADWAY_ERROR_INVALID_PRINCIPAL && origin->has_own_principal) ||
+          (is_option && has_own_options (self->options))) &&
          skip_invalid (self, origin->line, error);
 }
 
@@ -484,6 +500,15 @@ suggest_retry (GError *error)
   g_autofree char *cause = error->message;
 
   error->message = g_strdup_printf (_ ("%s; to wait for headwayd, use --retry=DURATION"), cause);
+}
+
+/* The one event of send_first_ttl() stands in the place of the next event of the main publisher. */
+static guint64
+map_number (Lines *self, HeadwayPublisher *publisher, guint64 number)
+{
+  return publisher == self->publisher || number == 0
+           ? number
+           : headway_publisher_get_n_sent (self->publisher) + 1;
 }
 
 /* Replaces an error of the input, which belongs to a later line. */
@@ -496,9 +521,16 @@ on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Li
 
   if (self->refused > 0)
     return;
+  if (publisher != self->publisher &&
+      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NOT_SUPPORTED))
+    {
+      self->lacks_ttl = TRUE;
+      return;
+    }
+  number = map_number (self, publisher, number);
   if (skip_refused (self, &ORIGIN_OF (self, number), error))
     {
-      self->n_rejected++;
+      self->n_rejected += publisher == self->publisher ? 1 : 0;
       return;
     }
   self->refused = number;
@@ -530,13 +562,13 @@ on_waiting (HeadwayPublisher *publisher, guint64 number, const GError *reason, L
     hw_cli_say ("%s", text);
   else
     hw_cli_say (_ ("%s; waiting to resume at line %s"), text,
-                HW_CLI_NUMBER (LINE_OF (self, number)));
+                HW_CLI_NUMBER (LINE_OF (self, map_number (self, publisher, number))));
 }
 
 static void
 on_resumed (HeadwayPublisher *publisher, guint64 number, guint n_in_doubt, Lines *self)
 {
-  const char *line = HW_CLI_NUMBER (LINE_OF (self, number));
+  const char *line = HW_CLI_NUMBER (LINE_OF (self, map_number (self, publisher, number)));
 
   if (number == 0)
     hw_cli_say (_ ("reconnected to headwayd"));
@@ -604,11 +636,19 @@ add_json (Lines *self, HwJsonSlice line, GError **error)
   return hw_cli_input_check_json (line, self->input.line, self->options->ndjson, error);
 }
 
-static void
-on_trial_waiting (HeadwayPublisher *trial, guint64 number, const GError *reason, Lines *self)
+static HeadwayPublisher *
+create_publisher (Lines *self)
 {
-  if (number != 0)
-    on_waiting (trial, headway_publisher_get_n_sent (self->publisher) + 1, reason, self);
+  HeadwayPublisher *publisher =
+    g_object_new (HEADWAY_TYPE_PUBLISHER, "client", hw_cli_get_client (self->cli), "bus",
+                  self->options->words[0], "stop-on-error", !self->options->skips_invalid, NULL);
+
+  g_signal_connect (publisher, "refused", G_CALLBACK (on_refused), self);
+  g_signal_connect (publisher, "waiting", G_CALLBACK (on_waiting), self);
+  g_signal_connect (publisher, "resumed", G_CALLBACK (on_resumed), self);
+  if (self->ids != NULL)
+    g_signal_connect (publisher, "published", G_CALLBACK (on_published), self->ids);
+  return publisher;
 }
 
 /* Whether a bus has values that expire is shown by a publish, which needs less permission than a
@@ -616,20 +656,15 @@ on_trial_waiting (HeadwayPublisher *trial, guint64 number, const GError *reason,
 static gboolean
 send_first_ttl (Lines *self, HeadwayEvent *event, GError **error)
 {
-  g_autoptr (HeadwayPublisher) trial =
-               headway_publisher_new (hw_cli_get_client (self->cli), self->options->words[0]);
+  g_autoptr (HeadwayPublisher) trial = create_publisher (self);
 
   headway_publisher_flush (self->publisher, NULL, NULL);
   if (self->error != NULL)
     return TRUE;
-  g_signal_connect (trial, "waiting", G_CALLBACK (on_trial_waiting), self);
-  if (self->ids != NULL)
-    g_signal_connect (trial, "published", G_CALLBACK (on_published), self->ids);
-  if (!headway_publisher_send_event (trial, event, NULL, error) ||
-      !headway_publisher_flush (trial, NULL, error))
+  if (!headway_publisher_send_event (trial, event, NULL, error))
     return FALSE;
-  /* A transient value lasts as long as its publisher. */
-  self->trial = g_steal_pointer (&trial);
+  self->has_ttl = headway_publisher_flush (trial, NULL, NULL);
+  self->trial_id = headway_publisher_get_first_id (trial);
   return TRUE;
 }
 
@@ -638,23 +673,20 @@ static gboolean
 send_whole_event (Lines *self, HeadwayEvent *event, GError **error)
 {
   guint64 ttl_ms = self->lacks_ttl ? 0 : hw_cli_input_get_copied_ttl_ms (event);
-  g_autoptr (GError) cause = NULL;
 
   if (ttl_ms > 0)
     headway_event_set_ttl_ms (event, ttl_ms);
-  if (ttl_ms > 0 && self->trial == NULL)
+  /* A transient value ends with its publisher, and needs the same kind of bus anyway. */
+  if (ttl_ms > 0 && !self->has_ttl && !headway_event_get_transient (event))
     {
-      if (send_first_ttl (self, event, &cause))
-        return TRUE;
-      if (!g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NOT_SUPPORTED))
-        {
-          g_propagate_error (error, g_steal_pointer (&cause));
-          return FALSE;
-        }
+      gboolean is_sent = send_first_ttl (self, event, error);
+
+      if (!self->lacks_ttl)
+        return is_sent;
+      g_clear_error (error);
       hw_cli_say (
         _ ("bus \"%s\" has no values that expire, so copied values lose their time to live"),
         self->options->words[0]);
-      self->lacks_ttl = TRUE;
       headway_event_set_ttl_ms (event, 0);
     }
   return headway_publisher_send_event (self->publisher, event, NULL, error);
@@ -672,6 +704,7 @@ send_event (Lines *self, HeadwayEvent *event, GError **error)
     get_first_line (self),
     event != NULL && g_strcmp0 (headway_event_get_topic (event), options->words[1]) != 0,
     event != NULL && g_strcmp0 (headway_event_get_event_type (event), options->type) != 0,
+    event != NULL && g_strcmp0 (headway_event_get_principal (event), options->principal) != 0,
   };
   if (event != NULL ? send_whole_event (self, event, &cause)
                     : headway_publisher_send_event (self->publisher, self->event, NULL, &cause))
@@ -847,13 +880,13 @@ dup_summary (Lines *self)
 {
   guint64 first = headway_publisher_get_first_id (self->publisher);
   guint64 last = headway_publisher_get_last_id (self->publisher);
-  guint64 id = self->trial != NULL ? headway_publisher_get_first_id (self->trial) : 0;
+  guint64 id = self->trial_id;
 
   if (first == 0 || (id != 0 && id < first))
     first = id;
   return g_strdup_printf ("%s-%s %s", HW_CLI_NUMBER (first), HW_CLI_NUMBER (MAX (last, id)),
                           HW_CLI_NUMBER (headway_publisher_get_n_published (self->publisher) +
-                                         (self->trial != NULL)));
+                                         (self->has_ttl ? 1 : 0)));
 }
 
 /* Prints `first-last count`, unless results take its place. Returns the exit status. */
@@ -892,14 +925,15 @@ report (Lines *self)
   return status == HW_CLI_EXIT_OK && self->n_skipped > 0 ? HW_CLI_EXIT_FAILED : status;
 }
 
+/* @ids: (nullable). @publisher: (out) (transfer full): its transient values last as long as it. */
 static int
-read_lines (HwCli *cli, const PubOptions *options, HeadwayPublisher *publisher, GArray *ids)
+read_lines (HwCli *cli, const PubOptions *options, GArray *ids, HeadwayPublisher **publisher)
 {
   g_autoptr (HeadwayEvent) event = create_event (options);
   g_autoptr (GString) json = g_string_new (NULL);
   g_autofree Origin *origins = g_new0 (Origin, LINES_UNANSWERED);
-  Lines self = { options,
-                 publisher,
+  Lines self = { NULL,
+                 options,
                  event,
                  json,
                  origins,
@@ -913,16 +947,14 @@ read_lines (HwCli *cli, const PubOptions *options, HeadwayPublisher *publisher, 
 
   signal (SIGINT, on_signal);
   signal (SIGTERM, on_signal);
-  g_signal_connect (publisher, "refused", G_CALLBACK (on_refused), &self);
-  g_signal_connect (publisher, "waiting", G_CALLBACK (on_waiting), &self);
-  g_signal_connect (publisher, "resumed", G_CALLBACK (on_resumed), &self);
+  self.publisher = create_publisher (&self);
   while (!self.is_over && !is_interrupted && self.error == NULL)
     g_main_context_iteration (NULL, TRUE);
   g_source_remove (source);
-  headway_publisher_flush (publisher, NULL, NULL);
+  headway_publisher_flush (self.publisher, NULL, NULL);
   status = report (&self);
+  *publisher = self.publisher;
   hw_line_buffer_clear (&self.input);
-  g_clear_object (&self.trial);
   g_clear_pointer (&self.groups, g_variant_unref);
   g_clear_error (&self.error);
   return status;
@@ -945,12 +977,9 @@ publish_lines (HwCli *cli, const PubOptions *options)
       if (bus == NULL)
         return hw_cli_fail (error);
     }
-  publisher = g_object_new (HEADWAY_TYPE_PUBLISHER, "client", hw_cli_get_client (cli), "bus",
-                            options->words[0], "stop-on-error", !options->skips_invalid, NULL);
   if (!options->wait)
-    return read_lines (cli, options, publisher, NULL);
-  g_signal_connect (publisher, "published", G_CALLBACK (on_published), ids);
-  status = read_lines (cli, options, publisher, ids);
+    return read_lines (cli, options, NULL, &publisher);
+  status = read_lines (cli, options, ids, &publisher);
   /* The repeat of a signal must not end the command. */
   if (!is_interrupted)
     {

@@ -70,13 +70,14 @@ class Lines:
 
     def test_skip_invalid_with_whole_events(self):
         bad = ['{"topic":"a..b","data":1}', '{"type":"gap","data":1}', "text", "[]", '{"data":1,"ttlMs":0}']
+        bad += [f'{{"data":1,{member}}}' for member in ('"_meta":5', '"principal":"a b"', '"key":""', '"ttlMs":5')]
         text = "".join(f'{line}\n{{"data":{number}}}\n' for number, line in enumerate(bad))
         out, err = self.run_headway("pub", "demo", "t", "--ndjson", "--skip-invalid", stdin=text, status=1)
         skipped = sorted(map(int, re.findall(r"line (\d+) was skipped", err)))
-        self.assertEqual((out, skipped), ("1-5 5\n", [1, 3, 5, 7, 9]), err)
-        self.assertIn("skipped 5 invalid lines", err)
-        self.assertEqual(self.data("demo", 5), list(range(5)))
-        for arguments in ["a..b"], ["t", "--type=gap"]:
+        self.assertEqual((out, skipped), ("1-9 9\n", list(range(1, 18, 2))), err)
+        self.assertIn("skipped 9 invalid lines", err)
+        self.assertEqual(self.data("demo", 9), list(range(9)))
+        for arguments in ["a..b"], ["t", "--type=gap"], ["t", "--principal=a b"], ["t", "--ttl=1m"]:
             program = self.start("pub", "demo", *arguments, "--ndjson", "--skip-invalid")
             self.feed(program, b'{"data":1}\n')
             self.assertEqual(program.wait_exit(), 1)
@@ -294,6 +295,17 @@ class DbusLines(Lines, Case):
         writer.wait_error(r"waiting to resume at line 3")
         writer.wait_error(r"gave up after 1 s: line 3 and later lines may be missing")
         self.assertEqual(writer.wait_lines(1), ["1-2 2"])
+
+    def test_the_first_copied_value_is_named_when_the_daemon_does_not_come_back(self):
+        self.run_headway("create", "demo")
+        program = self.start("pub", "demo", "t", "--ndjson", "--retry=1s")
+        self.feed(program, b'{"data":1}\n')
+        self.wait_last_id(1)
+        self.stop_daemon()
+        self.feed(program, b'{"data":2,"retain":true,"_meta":{"serverTimestamp":1,"ttlMs":9}}\n')
+        self.assertEqual(program.wait_exit(), 1)
+        program.wait_error("waiting to resume at line 2")
+        program.wait_error("line 2 and later lines may be missing")
 
     def test_no_retry(self):
         writer = self.start("pub", "demo", "n", "--json-lines", "--retry=0")

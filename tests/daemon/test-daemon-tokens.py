@@ -93,7 +93,7 @@ class TokenTest(AccessCase):
         self.assert_refused("InvalidName", self.token, "t0", "publish a", "1h", user)
         for name, left in ("one", {"newer"}), ("two", set()):
             self.token(name, "publish a", "1h", user)
-            self.assertEqual(list_expired(), {"roots", "group", "timer"} | left)
+            wait_until(lambda left=left: list_expired() == {"roots", "group", "timer"} | left, "the revocation")
         self.assert_refused("QuotaExceeded", self.token, "three", "publish a", "1h", user)
 
     def test_bad_words_make_no_token(self) -> None:

@@ -51,7 +51,8 @@ await_end (Follow *self, GError **error)
 }
 
 /* A call wakes headwayd and the message bus too, and the mark of a job tells its end without one.
- * Short jobs are always asked for, because only the call returns as soon as they end. */
+ * Short jobs are always asked for, because only the call returns as soon as they end. A job that is
+ * cancelled before its start has no new mark, which the call of each second makes up for. */
 static gboolean
 needs_call (const Follow *self, guint period)
 {
