@@ -33,6 +33,7 @@ typedef struct
   gint64 expires_us;    /* since 1970; 0: never */
   gint64 lifetime_us;   /* 0: no end */
   gboolean is_saving;
+  gboolean is_displaced; /* it has left its place to a token that is being saved */
 } Token;
 
 struct _HwTokens
@@ -397,7 +398,7 @@ on_saved (const GError *error, gpointer user_data)
   if (error != NULL ? change->is_first : text == NULL)
     g_tree_remove (self->by_name, token->name);
   if (change->displaced != NULL)
-    change->displaced->is_saving = FALSE;
+    change->displaced->is_saving = change->displaced->is_displaced = FALSE;
   if (change->displaced != NULL && error == NULL)
     revoke_token (self, NULL, change->displaced, ignore_outcome, NULL);
   change->done (error == NULL ? text : NULL, failure, change->user_data);
@@ -416,7 +417,7 @@ save_change (HwTokens *self, Change wanted)
   change->tokens = g_object_ref (self);
   token->is_saving = TRUE;
   if (change->displaced != NULL)
-    change->displaced->is_saving = TRUE;
+    change->displaced->is_saving = change->displaced->is_displaced = TRUE;
   if (self->save != NULL)
     self->save (token->name, change->text != NULL ? record : NULL, on_saved, change,
                 self->save_data);
@@ -470,7 +471,7 @@ check_room (HwTokens *self, const HwCaller *caller, Token **displaced, GError **
     {
       Token *token = g_tree_node_value (at);
 
-      if (!is_maker (caller, token) ||
+      if (!is_maker (caller, token) || token->is_displaced ||
           (token->is_saving && token->standing->validity == HW_REVOKED))
         continue;
       n++;

@@ -413,12 +413,13 @@ typedef struct
   Origin *origins;             /* by the number of the event; blank lines make no event */
   HwCliJsonJoiner joiner;
   HwLineBuffer input;
-  HwCli *cli;         /* borrowed, outlives self */
-  GVariant *groups;   /* owned, nullable: see hw_cli_warn_if_unmatched() */
-  GArray *ids;        /* borrowed, nullable: of the published events */
-  gboolean has_ttl;   /* send_first_ttl() has published its event */
-  guint64 trial_id;   /* of that event; 0: none */
-  gboolean lacks_ttl; /* the bus has no values that expire */
+  HwCli *cli;             /* borrowed, outlives self */
+  GVariant *groups;       /* owned, nullable: see hw_cli_warn_if_unmatched() */
+  GArray *ids;            /* borrowed, nullable: of the published events */
+  gboolean has_ttl;       /* send_first_ttl() has published its event */
+  guint64 trial_id;       /* of that event; 0: none */
+  gboolean lacks_ttl;     /* the bus has no values that expire */
+  gboolean has_transient; /* such a value has been sent */
   HwCliLinePlace place;
   gboolean has_bare_cr;
   guint n_repaired;
@@ -483,14 +484,14 @@ static gboolean
 skip_refused (Lines *self, const Origin *origin, const GError *error)
 {
   int code = error->domain == HEADWAY_ERROR ? error->code : HEADWAY_ERROR_FAILED;
-  gboolean is_option = code == HEADWAY_ERROR_INVALID_OPTION ||
-                       g_strcmp0 (headway_error_get_name (error), "InvalidRequest") == 0;
+  gboolean is_malformed = g_strcmp0 (headway_error_get_name (error), "InvalidRequest") == 0;
 
   return (code == HEADWAY_ERROR_INVALID_DATA || code == HEADWAY_ERROR_TOO_LARGE ||
           (code == HEADWAY_ERROR_INVALID_TOPIC && origin->has_own_topic) ||
           (code == HEADWAY_ERROR_INVALID_TYPE && origin->has_own_type) ||
           (code == HEADWAY_ERROR_INVALID_PRINCIPAL && origin->has_own_principal) ||
-          (is_option && has_own_options (self->options))) &&
+          (is_malformed && self->options->ndjson) ||
+          (code == HEADWAY_ERROR_INVALID_OPTION && has_own_options (self->options))) &&
          skip_invalid (self, origin->line, error);
 }
 
@@ -676,8 +677,10 @@ send_whole_event (Lines *self, HeadwayEvent *event, GError **error)
 
   if (ttl_ms > 0)
     headway_event_set_ttl_ms (event, ttl_ms);
-  /* A transient value ends with its publisher, and needs the same kind of bus anyway. */
-  if (ttl_ms > 0 && !self->has_ttl && !headway_event_get_transient (event))
+  /* A publisher restores its transient values after a restart, so it must see all that replace
+   * them. They need the same kind of bus as a time to live. */
+  self->has_transient = self->has_transient || headway_event_get_transient (event);
+  if (ttl_ms > 0 && !self->has_ttl && !self->has_transient)
     {
       gboolean is_sent = send_first_ttl (self, event, error);
 
@@ -953,6 +956,7 @@ read_lines (HwCli *cli, const PubOptions *options, GArray *ids, HeadwayPublisher
   g_source_remove (source);
   headway_publisher_flush (self.publisher, NULL, NULL);
   status = report (&self);
+  g_signal_handlers_disconnect_by_data (self.publisher, &self);
   *publisher = self.publisher;
   hw_line_buffer_clear (&self.input);
   g_clear_pointer (&self.groups, g_variant_unref);
