@@ -5,6 +5,7 @@ files meanwhile.
 """
 
 import contextlib
+import ctypes
 import getpass
 import json
 import os
@@ -13,6 +14,7 @@ import select
 import shlex
 import shutil
 import signal
+import struct
 import subprocess
 import time
 
@@ -202,6 +204,27 @@ class Batches(RunCase):
 
 
 class Accidents(RunCase):
+    def test_an_idle_worker_stops_listing_its_folder(self):
+        waiting = self.start(
+            "run", "--wait", "sh", "-c", '"$@"; echo end; exit 7', "sh", *HOLD, "a"
+        )
+        self.await_starts(1)
+        (folder,) = self.files("run@*")
+        libc, in_access, in_isdir = ctypes.CDLL(None), 1, 1 << 30
+        watch = libc.inotify_init1(os.O_CLOEXEC)
+        self.addCleanup(os.close, watch)
+        self.assertGreater(libc.inotify_add_watch(watch, bytes(folder), in_access), 0)
+        os.utime(folder, (time.time() - 60,) * 2)
+
+        def is_listed():
+            time.sleep(1.2)
+            events = os.read(watch, 1 << 16) if select.select([watch], [], [], 0)[0] else b""
+            return struct.pack("iIII", 1, in_access | in_isdir, 0, 0) in events
+
+        self.wait(lambda: not is_listed())
+        self.let_go()
+        self.assertEqual((waiting.wait_exit(), waiting.wait_lines(1)), (7, ["end"]))
+
     def test_a_queue_without_room_names_the_way_to_remove_another(self):
         self.settings = "store-max-bytes=67108864\n"
         self.restart_daemon()
