@@ -357,7 +357,7 @@ typedef struct
 {
   gboolean is_given;
   gboolean is_in_url;
-  gboolean is_misplaced; /* if there is a token, it is not where headwayd reads one */
+  gboolean is_misplaced; /* the URL has a token instead of a ticket */
   HwStanding *standing;  /* borrowed, nullable: none is given, or headwayd does not know it */
   const char *origin;    /* borrowed, nullable: see hw_tokens_identify() */
 } Credential;
@@ -398,8 +398,7 @@ read_credential (HwHttpRequest *request)
   /* URLs end up in logs, so a token never holds there. */
   if (text != NULL && (!credential.is_in_url || g_str_has_prefix (text, HW_TICKET_PREFIX)))
     credential.standing = find_standing (request, text, &credential.origin);
-  credential.is_misplaced =
-    credential.is_in_url ? text != NULL && hw_token_is_generated (text) : text == NULL;
+  credential.is_misplaced = credential.is_in_url && text != NULL && hw_token_is_generated (text);
   return credential;
 }
 
@@ -416,6 +415,8 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
   gboolean has_expired =
     credential->standing != NULL && credential->standing->validity == HW_EXPIRED;
   const char *kind = credential->is_in_url || credential->origin != NULL ? "ticket" : "token";
+  /* The answer is the same for a token that is missing, wrong or in another header. */
+  gboolean names_header = credential->is_in_url ? credential->is_misplaced : !has_expired;
   const char *fault = credential->is_given ? "is not valid" : "is missing";
   g_autofree char *detail =
     g_strdup_printf ("the %s %s", kind, has_expired ? "has expired" : fault);
@@ -433,8 +434,8 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
   hw_http_request_answer_text (request, 401, NULL,
                                has_expired ? "the %s has expired%s" : "a valid %s is required%s",
                                kind,
-                               credential->is_misplaced
-                                 ? "; send a token in the header Authorization: Bearer TOKEN"
+                               names_header
+                                 ? "; tokens belong in the header Authorization: Bearer TOKEN"
                                  : "");
   return FALSE;
 }

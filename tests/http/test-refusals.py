@@ -274,7 +274,7 @@ class WebhookTest(DaemonCase):
             ("", self.token, True),
             ("", None, True),
             (f"?ticket={self.token}", None, True),
-            ("", "Bearer wrong", False),
+            ("?ticket=hwt_x", None, False),
         ):
             answer = self.headwayd.http(
                 "POST", f"/bus/hooks/events{query}", {}, Authorization=authorization
