@@ -39,20 +39,21 @@ struct _HwNameHolder
 
   GDBusConnection *connection; /* owned */
   Filter *filter;              /* borrowed from the connection */
+  const char *name;            /* interned */
 };
 
 G_DEFINE_FINAL_TYPE (HwNameHolder, hw_name_holder, G_TYPE_OBJECT)
 
 /* The message bus sends calls and this answer in order. So the holder has answered each call that
- * came before the name went on. */
+ * came while it had the name, and no later call can reach it. */
 static void
-say_goodbye (GDBusConnection *connection)
+say_goodbye (GDBusConnection *connection, const char *name)
 {
   g_autoptr (GVariant) reply =
                g_dbus_connection_call_sync (connection, "org.freedesktop.DBus",
                                             "/org/freedesktop/DBus", "org.freedesktop.DBus",
-                                            "GetId", NULL, NULL, G_DBUS_CALL_FLAGS_NONE, -1, NULL,
-                                            NULL);
+                                            "ReleaseName", g_variant_new ("(s)", name), NULL,
+                                            G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
 
   if (reply != NULL)
     g_dbus_connection_flush_sync (connection, NULL, NULL);
@@ -67,7 +68,7 @@ close_connection (HwNameHolder *self)
 
   if (connection == NULL)
     return 0;
-  say_goodbye (connection);
+  say_goodbye (connection, self->name);
   return g_atomic_int_get (&self->filter->n_dropped);
 }
 
@@ -125,6 +126,7 @@ hold (const char *address, const char *name, const Purpose *purpose, GError **er
   self->connection = hw_message_bus_connect_gdbus (address, error);
   if (self->connection == NULL)
     return NULL;
+  self->name = g_intern_string (name);
   self->filter = g_new0 (Filter, 1);
   self->filter->purpose = *purpose;
   g_dbus_connection_add_filter (self->connection, on_message, self->filter, g_free);
