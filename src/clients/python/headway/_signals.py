@@ -53,12 +53,12 @@ class _Signals:
         self.came_at: float | None = None
         self.closed: float | None = None  # equals `came_at` when no repeat can be pending any more
 
-    def _handle(self, number: int, frame: FrameType | None) -> None:
+    def handle(self, number: int, frame: FrameType | None) -> None:
         previous = self.previous[number]
         if not self.workers and self.pid == os.getpid():
             # The host has replaced this function for a while, and put it back or calls it after the
             # end of the workers.
-            if signal.getsignal(number) == self._handle:
+            if signal.getsignal(number) == self.handle:
                 signal.signal(number, previous)
                 signal.raise_signal(number)
             elif _is_own_handler_of_host(previous):
@@ -75,7 +75,7 @@ class _Signals:
         elif self.came_at is None:
             self._open_window()
             self.is_unheard = (
-                not _is_own_handler_of_host(previous) and signal.getsignal(number) == self._handle
+                not _is_own_handler_of_host(previous) and signal.getsignal(number) == self.handle
             )
             for worker in self.workers:
                 worker.request_stop(by_signal=True)
@@ -140,16 +140,16 @@ class _Signals:
         self.workers.append(worker)
         try:
             for number in STOP_SIGNALS if is_first else ():
-                if (previous := signal.getsignal(number)) != self._handle:
+                if (previous := signal.getsignal(number)) != self.handle:
                     self.previous[number] = signal.SIG_DFL if previous is None else previous
-                    signal.signal(number, self._handle)
+                    signal.signal(number, self.handle)
             if self.came_at is not None:
                 worker.request_stop()
             yield
         finally:
             self.workers.remove(worker)
             for number, previous in () if self.workers else self.previous.items():
-                if signal.getsignal(number) == self._handle:
+                if signal.getsignal(number) == self.handle:
                     signal.signal(number, previous)
             if not self.workers and self.came_at is not None and self.is_unheard:
                 timer = threading.Timer(EXIT_GRACE, self._check_exit, [self.came_at])
@@ -184,7 +184,7 @@ def _reset_in_child() -> None:
     A process pool that terminates this child would then wait for it forever.
     """
     for number in STOP_SIGNALS:
-        if signal.getsignal(number) == signals._handle:
+        if signal.getsignal(number) == signals.handle:
             signal.signal(number, signal.SIG_DFL)
     _unblock_after_fork()
 
