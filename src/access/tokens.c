@@ -447,16 +447,13 @@ static Token *
 find_dispensable (HwTokens *self, GPtrArray *expired)
 {
   g_autoptr (GPtrArray) standings = g_ptr_array_new ();
-  guint index;
+  int index;
 
   g_ptr_array_sort (expired, compare_expiries);
   for (guint i = 0; i < expired->len; i++)
     g_ptr_array_add (standings, ((Token *) expired->pdata[i])->standing);
-  return expired->len > 0 &&
-             g_ptr_array_find (standings, hw_engine_find_unused_token (self->engine, standings),
-                               &index)
-           ? expired->pdata[index]
-           : NULL;
+  index = expired->len > 0 ? hw_engine_find_unused_token (self->engine, standings) : -1;
+  return index >= 0 ? expired->pdata[index] : NULL;
 }
 
 /* @displaced: (out) (transfer none) (nullable): at the limit, the token that has to make room. */

@@ -93,7 +93,7 @@ covers_any (const HwGrant *grant, GPtrArray *buses)
   return grant->next != NULL && covers_any (grant->next, buses);
 }
 
-HwStanding *
+int
 hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens)
 {
   g_autoptr (GHashTable) owners = g_hash_table_new (g_str_hash, g_str_equal);
@@ -116,9 +116,9 @@ hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens)
       if (!g_hash_table_contains (owners, identity) &&
           (token->token_id != 0 || !g_hash_table_contains (owners, UNNAMED_OWNER)) &&
           !covers_any (&token->grant, cluster_buses))
-        return token;
+        return (int) i;
     }
-  return NULL;
+  return -1;
 }
 
 void

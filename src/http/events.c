@@ -224,7 +224,7 @@ gboolean
 hw_http_events_tell_closed (HwHttpRequest *request, HwClosedReason reason, const char *message)
 {
   if (!request->dialect->tells_refusals || !hw_http_request_is_method (request, "GET") ||
-      g_strv_length (request->segments) != 3 || !g_str_equal (request->segments[2], "events"))
+      !hw_http_request_is_events (request))
     return FALSE;
   answer_closed (request, reason, message);
   return TRUE;

@@ -229,6 +229,12 @@ hw_http_request_is_below_bus (const HwHttpRequest *self, const char *name)
          g_strcmp0 (self->segments[2], name) == 0;
 }
 
+gboolean
+hw_http_request_is_events (const HwHttpRequest *self)
+{
+  return g_strv_length (self->segments) == 3 && g_str_equal (self->segments[2], "events");
+}
+
 HwBus *
 hw_http_request_lookup (HwHttpRequest *self)
 {
@@ -703,19 +709,13 @@ is_known_webhook (const HwHttpRequest *self)
          hw_http_request_is_below_bus (self, "topics");
 }
 
-static gboolean
-is_post_of_events (const HwHttpRequest *self)
-{
-  return hw_http_request_is_method (self, "POST") && g_strv_length (self->segments) == 3 &&
-         g_str_equal (self->segments[2], "events");
-}
-
 /* The other refusals have kinds of their own, or pass when the sender tries again. */
 static gboolean
 is_invalid_publish (const HwHttpRequest *self, guint status)
 {
   return (status == 400 || status == 413 || status == 415) && self->caller.standing != NULL &&
-         hw_http_request_is_open (self) && is_post_of_events (self);
+         hw_http_request_is_open (self) && hw_http_request_is_method (self, "POST") &&
+         hw_http_request_is_events (self);
 }
 
 /* @cause: may quote the sender, who may have put a secret in the wrong place. */

@@ -122,6 +122,8 @@ const HwHttpRoute *hw_http_request_find_route (HwHttpRequest *self,
 
 /* Whether the path is `/bus/{bus}/@name`, or starts with that. */
 gboolean hw_http_request_is_below_bus (const HwHttpRequest *self, const char *name);
+/* Whether the path is `/{dialect}/{bus}/events`, whatever its first segment is. */
+gboolean hw_http_request_is_events (const HwHttpRequest *self);
 /* The bus that the path names. NULL: it is unknown, and the request answered. (transfer none) */
 HwBus *hw_http_request_lookup (HwHttpRequest *self);
 /* Refuses a bus that could not be made now: its name is none, or an old one drains. Over HTTP

@@ -437,12 +437,11 @@ static void
 dispatch_bus (HwHttpRequest *request, guint n_segments)
 {
   static const char *const no_parameters[] = { NULL };
-  gboolean is_events = n_segments == 3 && strcmp (request->segments[2], "events") == 0;
   gboolean is_values = n_segments == 3 && strcmp (request->segments[2], "values") == 0;
   gboolean is_log = n_segments == 3 && hw_http_request_is_below_bus (request, "log");
   gboolean is_snapshot = n_segments == 3 && strcmp (request->segments[2], "snapshot") == 0;
 
-  if (is_events)
+  if (hw_http_request_is_events (request))
     hw_http_events_handle (request);
   else if ((is_values || is_log) && !hw_http_request_is_get (request))
     hw_http_request_answer_method (request, "GET, HEAD");
