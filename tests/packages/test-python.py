@@ -6,11 +6,13 @@ import asyncio
 import collections
 import concurrent.futures
 import contextlib
+import ctypes
 import dataclasses
 import datetime
 import decimal
 import inspect
 import logging
+import multiprocessing
 import os
 import pathlib
 import pickle
@@ -1068,6 +1070,24 @@ class Workers(Case):
         self.client.work("q", "g", handle, until_empty=True)
         self.assertEqual(self.client.wait("q", 1), [0, [[False, False]] * 2])
 
+    def test_a_handler_that_holds_the_interpreter_past_its_lease_causes_a_warning(self):
+        def hold(job):
+            ctypes.PyDLL(None).usleep(300_000)
+
+        self.queue(1, attempts=1)
+        with self.assertLogs("headway") as logs:
+            self.client.work("q", "g", hold, lease=0.2, until_empty=True)
+        self.assertRegex("\n".join(logs.output), "job 1 may run twice.*raise lease")
+
+    def test_a_handler_can_use_a_process_pool(self):
+        def handle(job):
+            with multiprocessing.get_context("fork").Pool(2) as pool:
+                return pool.map(abs, [-1, -2])
+
+        self.queue(*range(10))
+        self.client.work("q", "g", handle, until_empty=True)
+        self.assertEqual([self.client.wait("q", n + 1) for n in range(10)], [[1, 2]] * 10)
+
     def test_a_signal_right_after_the_fork_ends_the_child(self):
         def handle(job):
             if (pid := os.fork()) == 0:
@@ -1181,6 +1201,12 @@ class Addresses(Case):
             ).code,
             "untrusted",
         )
+        self.assertIn("ca_file", str(self.refusal(headway.Client(address).publish, "b", "t")))
+        other = address.replace("127.0.0.1", "localhost")
+        client = headway.Client(other, token=token, ca_file=f"{self.folder}/cert.pem")
+        error = self.refusal(client.publish, "b", "t")
+        self.assertEqual((error.code, "ca_file" in str(error)), ("untrusted", False))
+        self.assertIn("not valid for 'localhost'", str(error))
         self.assertRaisesRegex(
             ValueError, "CA file", headway.Client, address, ca_file=f"{self.folder}/none"
         )

@@ -207,10 +207,10 @@ class Endpoint:
             "timed out" if "Timeout" in type(cause).__name__ else type(cause).__name__
         )
         if "CERTIFICATE_VERIFY_FAILED" in text:
-            return Error(
-                f"cannot trust {self.address}: {text}; for a private authority, pass ca_file or set SSL_CERT_FILE",
-                "untrusted",
-            )
+            # OpenSSL checks the name and the dates only of a certificate whose authority it trusts.
+            if not re.search("mismatch|has expired|not yet valid", text):
+                text += "; for a private authority, pass ca_file or set SSL_CERT_FILE"
+            return Error(f"cannot trust {self.address}: {text}", "untrusted")
         if self.sockets and not self.chosen[0]:
             text += f"; nothing answers at {self.sockets[-1]} either"
             text += '; to keep it running while you are logged out, run "loginctl enable-linger"'

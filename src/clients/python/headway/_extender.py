@@ -26,6 +26,7 @@ class Extender:
         period = self.group.period
         pause, has_failed = period, False
         while not self.is_over.wait(pause):
+            self.leases.note_alive(self.group.lease_ms)
             try:
                 self._extend()
                 pause, has_failed = period, False

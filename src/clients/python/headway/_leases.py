@@ -7,6 +7,8 @@ from __future__ import annotations
 import collections
 import enum
 import threading
+import time
+import weakref
 from typing import Protocol
 
 from ._group import TAKE_MAX, Values, may_refuse_value
@@ -92,6 +94,18 @@ class Leases:
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
         # receipts of postponed jobs that an older headwayd has refused, with their due times
         self.held: dict[str, float] = {}
+        self.alive_at = time.monotonic()
+        self.stalled: weakref.WeakSet[Job] = weakref.WeakSet()
+
+    def note_alive(self, lease_ms: int) -> None:
+        """Finds the jobs whose leases have run out while no thread could extend them.
+
+        headwayd accepts a late result, so no answer may ever tell of that.
+        """
+        with self.lock:
+            before, self.alive_at = self.alive_at, time.monotonic()
+            if self.alive_at - before > lease_ms / 1000:
+                self.stalled.update(self.running.values())
 
     def count_slots(self) -> int:
         return len(self.running) + len(self.singles)

@@ -264,6 +264,13 @@ class Worker:
                 # A further attempt would repeat the work and end in the same way.
                 error = PermanentFailure(f"the result cannot be stored: {refusal}")
         nack = None if error is None else self._judge(job, error)
+        self.leases.note_alive(self.group.lease_ms)
+        if job in self.leases.stalled:
+            log.warning(
+                "job %d may run twice, because its lease was not extended in time; "
+                "move code that holds the global interpreter lock to a process pool, or raise lease",
+                job.id,
+            )
         with self.lock:
             if has_slot := job not in self.abandoned:
                 del self.leases.running[job._receipt]
