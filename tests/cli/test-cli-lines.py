@@ -307,6 +307,24 @@ class DbusLines(Lines, Case):
         program.wait_error("waiting to resume at line 2")
         program.wait_error("line 2 and later lines may be missing")
 
+    def test_a_transient_value_that_a_copy_has_replaced_does_not_come_back(self):
+        copied = b'"retain":true,"_meta":{"serverTimestamp":1,"ttlMs":3600000}'
+        self.run_headway("create", "demo")
+        program = self.start("pub", "demo", "--ndjson")
+        self.feed(program, b'{"topic":"a","data":1,"retain":true,"transient":true}\n')
+        self.feed(program, b'{"topic":"a","data":2,%s}\n' % copied)
+        self.feed(program, b'{"topic":"b","data":3,"retain":true,"transient":true}\n')
+        self.wait_last_id(3)
+        self.restart_daemon(signal.SIGKILL)
+        self.feed(program, b'{"topic":"c","data":4,"retain":true}\n')
+
+        def read_topics():
+            done = subprocess.run(self.command("get", "demo", "--json"), env=self.env, capture_output=True, check=False)
+            return {json.loads(line).get("topic") for line in done.stdout.splitlines()}
+
+        self.wait(lambda: {"b", "c"} <= read_topics())
+        self.assertNotIn("a", read_topics())
+
     def test_no_retry(self):
         writer = self.start("pub", "demo", "n", "--json-lines", "--retry=0")
         writer.process.stdin.write("1\n")

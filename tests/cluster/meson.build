@@ -20,7 +20,7 @@ foreach name : cluster_tests
 endforeach
 
 foreach name : ['failover', 'faults', 'guarantees', 'inbox', 'jobs', 'setups', 'suites', 'upgrade',
-  'lookups', 'positions', 'queries', 'when']
+  'lookups', 'positions', 'queries', 'timed', 'when']
   test('cluster-' + name + '-long', python,
     args: files('test-cluster-' + name + '.py'),
     env: long_package_env,

@@ -9,6 +9,7 @@ import http.client
 import json
 import os
 import pathlib
+import resource
 import signal
 import socket
 import subprocess
@@ -95,6 +96,23 @@ class TokenTest(AccessCase):
             self.token(name, "publish a", "1h", user)
             wait_until(lambda left=left: list_expired() == {"roots", "group", "timer"} | left, "the revocation")
         self.assert_refused("QuotaExceeded", self.token, "three", "publish a", "1h", user)
+
+    def test_a_token_that_cannot_be_saved_displaces_none(self) -> None:
+        pid = self.run_system("everyone manage a", wrapper=["env", "--ignore-signal=XFSZ"]).process.pid
+        user = self.client_of(1)
+        self.token("old", "manage a", "1s", user)
+        for number in range(63):
+            self.token(f"t{number}", "manage a", maker=user)
+        wait_until(lambda: "token old: expired" in self.daemon.errors(), "the expiry")
+        before = resource.prlimit(pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(pid, resource.RLIMIT_FSIZE, (1, before[1]))
+        try:
+            self.assert_refused("Unavailable", self.token, "new", "manage a", "", user)
+        finally:
+            resource.prlimit(pid, resource.RLIMIT_FSIZE, before)
+        self.daemon.stop()
+        self.run_system("everyone manage a")
+        self.assertLessEqual({"old", "t0"}, {row[0] for row in self.root.manager("ListTokens")[0]})
 
     def test_bad_words_make_no_token(self) -> None:
         self.run_system()

@@ -267,6 +267,17 @@ class WebhookTest(DaemonCase):
             body = {"topic": "u", "data": 1}
             self.assertEqual(self.refuse(path, status, body, kind="publish_refused"), [])
 
+    def test_an_invalid_line_of_a_shipper_is_reported(self):
+        lines = b'{"topic":"t","data":1}\n{"topic":"t..","data":1}\n'
+        headers = {"Content-Type": "application/x-ndjson", "Authorization": f"Bearer {self.token}"}
+        connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20)
+        self.addCleanup(connection.close)
+        connection.request("POST", "/bus/hooks/events", lines, headers)
+        self.assertEqual(connection.getresponse().status, 400)
+        self.assertRegex(
+            pathlib.Path(self.log.name).read_text(), "publish_refused .*has an empty segment"
+        )
+
     def test_a_token_in_the_wrong_place_is_told_the_right_one(self):
         basic = base64.b64encode(f"shop:{self.token}".encode()).decode()
         for query, authorization, is_advised in (

@@ -18,6 +18,7 @@ import time
 
 sys.dont_write_bytecode = True
 from lib_case import HEADWAYD, Case, main, topic_lines  # noqa: E402
+from support import faketime_library, needs  # noqa: E402
 
 
 class Programs(Case):
@@ -501,10 +502,14 @@ class ProgramsOverHttp(Programs):
             )
             self.assertRegex(self.output(program)[0], expected)
 
-    def test_a_certificate_is_verified(self):
+    def serve_tls(self, *wrapper):
+        """Returns the port. The certificate is made under @wrapper."""
         subprocess.run(
-            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem "
-            "-out cert.pem -addext subjectAltName=DNS:localhost".split(),
+            [
+                *wrapper,
+                *"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem "
+                "-out cert.pem -addext subjectAltName=DNS:localhost".split(),
+            ],
             cwd=self.folder,
             check=True,
             capture_output=True,
@@ -519,9 +524,22 @@ class ProgramsOverHttp(Programs):
             f"--set=tls-certificate={self.folder}/cert.pem",
             f"--set=tls-key={self.folder}/key.pem",
         )
-        port = next(
+        return next(
             uri for uri in json.loads(daemon.wait_lines(1)[0])["http"] if uri.startswith("https:")
         ).rpartition(":")[2]
+
+    @needs("libfaketime")
+    def test_an_expired_certificate_is_named(self):
+        port = self.serve_tls("env", f"LD_PRELOAD={faketime_library()}", "FAKETIME=-60d")
+        program = self.script(
+            f"""
+            try: Headway.Client(uri='https://localhost:{port}', ca_file='{self.folder}/cert.pem').publish('b', 't', 7)
+            except Headway.Error as error: print(error.message)"""
+        )
+        self.assertRegex(self.output(program)[0], "has expired.*correct the clock$")
+
+    def test_a_certificate_is_verified(self):
+        port = self.serve_tls()
         program = self.script(
             f"""
             os.chdir({self.folder!r})
