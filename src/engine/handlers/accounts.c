@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Divides the `post` handlers of an event into one chain for the managers of the bus and one for
- * each other account, so that a reader has no power over the events of others (decision 224). */
+/* Divides the `post` handlers of an event into chains: one for all handlers whose owners may manage
+ * the bus (the "managers"), and one for each other account. A `post` handler needs only the
+ * permission to subscribe, so its verdicts and delays must not affect the handlers of other
+ * accounts (decision 224). */
 #include "config.h"
 
 #include "engine/handlers/private.h"
 
-/* The rules can change, and a bus that was awaited gets its creator after the registration. */
+/* Updates the cached answer to whether the owner of @handler may manage its bus. The answer becomes
+ * outdated when the access rules change, or when a bus that did not exist at the time of the
+ * registration gets its creator. */
 static void
 review_permission (HwHandler *handler)
 {
@@ -36,7 +40,9 @@ compare_chains (gconstpointer a, gconstpointer b)
   return (first > second) - (first < second);
 }
 
-/* Returns: (nullable): NULL if no manager comes before a handler of another account. */
+/* Creates the upstream for those managers that come before a handler of another account. @handlers
+ * is sorted by chain, so the managers are first. Returns: (nullable): NULL if there is no such
+ * manager. */
 static HwUpstream *
 create_upstream (HwHandler *const *handlers, guint n)
 {
@@ -56,7 +62,8 @@ has_one_priority (HwHandler *const *handlers, guint n)
   return handlers[0]->priority == handlers[n - 1]->priority;
 }
 
-/* Handlers of one priority do not wait for each other. @upstream: (nullable). */
+/* Starts the chains for the @handlers of one account, or of the managers. If all have the same
+ * priority, they do not wait for each other, so each gets its own chain. @upstream: (nullable). */
 static void
 post (HwHandler *const *handlers, guint n, HwEvent *event, HwUpstream *upstream, HwInstant now)
 {
@@ -88,7 +95,7 @@ hw_accounts_offer (GPtrArray *matches, HwEvent *event, HwInstant now)
     }
   for (guint i = 0; i < matches->len; i++)
     review_permission (handlers[i]);
-  /* The sort is stable, so each chain keeps the order of calls. */
+  /* The sort is stable, so the handlers of each chain stay in the order of their priorities. */
   g_ptr_array_sort (matches, compare_chains);
   upstream = create_upstream (handlers, matches->len);
   for (guint first = 0, end = 0; first < matches->len; first = end)

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Leads an event from one handler to the next, by their verdicts; see HwChain. */
+/* Leads an event from one handler to the next, according to their verdicts. See HwChain in
+ * private.h. */
 #include "config.h"
 
 #include "engine/handlers/private.h"
 
 #include "base/links.h"
 
-/* The journal hears of failures of one handler at most once in this time. */
+/* The failures of one handler are logged at most once in this time. */
 #define TELL_US ((gint64) G_USEC_PER_SEC)
 
 static void head_changed (HwHandlerQueue *queue, HwInstant now);
@@ -190,7 +191,8 @@ static void
 lose_step (HwStep *self, HwDispatchDropReason reason, HwInstant now)
 {
   finish_step (self, HW_STEP_GONE);
-  /* Nobody has published `session_closed`, and the registration ends without it too. */
+  /* The daemon generates `session_closed` itself, and the registration ends whether or not the
+   * handler gets it. So missing this event does not count as a loss. */
   if (hw_event_ignores_filters (self->chain->event))
     return;
   self->handler->dropped++;
@@ -233,7 +235,8 @@ make_room (HwStep *self, HwInstant now)
   HwHandlerQueues *queues = &self->handler->queues;
   guint64 cost = hw_event_get_cost (self->chain->event);
 
-  /* An escaped webhook can be larger than the whole budget (decision 9). */
+  /* The body of a webhook can exceed the whole budget once it is escaped (decision 9). One such
+   * event at a time may wait outside the budget. */
   if (cost > queues->budget_bytes)
     return queues->large_bytes == 0;
   while (queues->bytes + cost > queues->budget_bytes)
@@ -282,7 +285,9 @@ start_if_first (HwChain *self, HwInstant now)
       take_turn (self, now);
       return;
     }
-  /* The managers may have stopped a whole queue of events, which must not end by recursion. */
+  /* Leave the first step to hw_chain_run_woken(). The managers may have stopped every event in the
+   * queue, and ending each chain here would start the next one, in a recursion as deep as the queue
+   * is long. */
   self->follower->is_waiting = TRUE;
   hw_upstream_wake (self);
 }
@@ -293,7 +298,8 @@ hw_chain_post (HwChain *self, HwInstant now)
   guint n = self->n_steps;
   HwDispatchDropReason reason;
 
-  /* The event stays in the queue of a suspended manager, but other accounts go on without it. */
+  /* If this handler is a suspended manager, the event waits in its queue. Report a timeout now, so
+   * that the chains of other accounts do not have to wait too. */
   if (self->steps[0].result != NULL && !self->is_serial &&
       hw_suspension_applies (self->steps[0].handler, self->event->principal))
     hw_upstream_report (&self->steps[0], HW_VERDICT_TIMEOUT, NULL);
@@ -313,7 +319,8 @@ hw_chain_post (HwChain *self, HwInstant now)
 
 /* --- Behind the managers --------------------------------------------------------------------- */
 
-/* FALSE: the chain waits for a manager, or is gone. */
+/* Applies the verdicts of the managers that come before the current step. Returns: TRUE if the step
+ * may begin; FALSE if the chain has to wait for a manager, or has been freed. */
 static gboolean
 follow (HwChain *self, HwInstant now)
 {
@@ -338,7 +345,9 @@ trim_queues (HwHandlerQueues *queues, HwInstant now)
     }
 }
 
-/* A chain that has not begun keeps the new data of the managers in memory. This may free it. */
+/* Managers have replaced the data of the event, and a chain that has not begun keeps that data in
+ * memory. So its waiting steps are charged for the new data from now on. If this exceeds the budget
+ * of a handler, chains are dropped, and @self may be freed as one of them. */
 static void
 charge_new_data (HwChain *self, HwInstant now)
 {
@@ -384,8 +393,8 @@ hw_chain_run_woken (HwDispatcher *dispatcher, HwInstant now)
 
 /* --- Phase pre ------------------------------------------------------------------------------- */
 
-/* Precondition: phase `pre`. The deadline is over at once if the event passes without the handler.
- */
+/* Begins a step of phase `pre`. If the handler is suspended or absent, the event must not wait for
+ * it, so the step gets a deadline that is already over. */
 static void
 begin_step (HwStep *self, HwInstant now)
 {
@@ -539,7 +548,8 @@ count_verdict (HwStep *self, HwVerdict verdict, const char *reason, HwInstant no
   if (!g_log_writer_default_would_drop (G_LOG_LEVEL_DEBUG, G_LOG_DOMAIN))
     g_debug ("handler %u of bus \"%s\", phase %s: %s", handler->number, handler->bus->log->name,
              hw_phase_names[handler->phase], hw_verdict_names[verdict]);
-  /* hw_handler_tell_state() has told of the others. */
+  /* Failures of a suspended or absent handler are not reported one by one, because
+   * hw_handler_tell_state() has already logged its state. */
   if ((verdict != HW_VERDICT_ERROR && verdict != HW_VERDICT_TIMEOUT) ||
       hw_suspension_applies (handler, self->chain->event->principal) ||
       hw_handler_state_is_absent (handler->state))
@@ -690,7 +700,9 @@ hw_chain_time_out_step (HwStep *self, HwInstant now)
   /* FALSE: the dispatcher had no call left for it, or it was busy with other answers. */
   gboolean is_hanging = (handler->in_flight > 0 || !handler->has_room) &&
                         handler->answered_us <= now.monotonic_us - handler->timeout_us;
-  /* A call that began shortly before the deadline shows only that the handler is busy. */
+  /* A call that began shortly before the deadline shows only that the handler is busy. So the
+   * handler counts as slow for this queue only if it has had at least half its timeout to
+   * answer. */
   gboolean is_slow = self->queue->asked_us <= now.monotonic_us - handler->timeout_us / 2 &&
                      (self->state == HW_STEP_CALLED || !self->is_sharing);
   gboolean is_withheld = self->state == HW_STEP_WITHHELD;

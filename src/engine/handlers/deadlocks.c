@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A handler that is not strict may wait for a publish of its own connection while that publish
- * waits for the handler. Only time can reveal this, so the publish skips the handler once an
- * earlier request has used half its time. An answer that promptly follows shows that the two did
- * wait for each other (decision 225). */
+/* Detects and breaks deadlocks between a `pre` handler and publishes of its own connection
+ * (decision 225). A "request" here is a call of a `pre` handler that has not been answered.
+ *
+ * While the application works on a request, it may publish and wait for the result, and that
+ * publish may in turn wait for the handler. Only the passing of time can reveal this. So the
+ * publish skips the handler once an earlier request has used half its timeout. If the answer to the
+ * request follows promptly, the two were indeed waiting for each other. Strict handlers
+ * (HW_EXEMPT_NAMED) are never skipped in this way. */
 #include "config.h"
 
 #include "engine/handlers/private.h"
 
 #define PROMPT_US_MAX (250 * G_TIME_SPAN_MILLISECOND)
 
-/* After this many prompt answers in a row, the publishes of the connection no longer wait. */
+/* After this many prompt answers in a row, the publishes that the connection makes during a request
+ * skip the handler at once. */
 #define PROMPT_ANSWERS_MAX 2
 
 static gint64
@@ -18,23 +23,27 @@ get_prompt_us (const HwHandlerCall *request)
   return MIN (request->handler->timeout_us / 10, PROMPT_US_MAX);
 }
 
-/* When @step skips its handler because of @request. */
+/* Returns: the monotonic time at which @step skips its handler if @request is still open. */
 static gint64
 get_skip_us (const HwStep *step, const HwHandlerCall *request)
 {
   gint64 since_us = step->chain->overlap.since_us;
   gint64 half_us = request->deadline_us - request->handler->timeout_us / 2;
-  /* A handler that is free gets the time to check a publish that has come after that. */
+  /* A publish that arrives in the second half of the timeout still waits briefly, so that a handler
+   * that is free has the time to check it. */
   gint64 checked_us =
     since_us + MIN (get_prompt_us (request), (request->deadline_us - since_us) / 2);
 
-  /* A handler that always needs just over half its time must not seem to answer promptly twice. */
+  /* A handler that always needs just over half its timeout would seem to answer promptly after
+   * every skip. So after one prompt answer, the next skip comes later. */
   if (step->handler->n_prompt_answers > 0)
     half_us += 2 * get_prompt_us (request);
   return MAX (half_us, checked_us);
 }
 
-/* Returns: (transfer none) (nullable): the open request that lets @step skip first. */
+/* Looks at the requests of the handler's connection that were already open when the publish of
+ * @step arrived. Returns: (transfer none) (nullable): the request with the earliest time to
+ * skip. */
 static HwHandlerCall *
 find_request (const HwStep *step)
 {
@@ -68,8 +77,10 @@ hw_deadlocks_watch (HwStep *step)
     hw_timers_set (&chain->dispatcher->timers, &step->skip, get_skip_us (step, request));
 }
 
-/* The application still works on the call, and may publish for it too. So the call moves to a chain
- * that nobody waits for, and keeps its deadline and its place at the head of the queue. */
+/* Separates @step, which is about to be skipped, from its call. The application is still working on
+ * the call, and may publish on its behalf too, so the request has to stay open. The call therefore
+ * moves to a new chain that nobody waits for, and keeps its deadline and its place at the head of
+ * the queue. */
 static void
 leave_call_open (HwStep *step)
 {
@@ -90,8 +101,10 @@ leave_call_open (HwStep *step)
   step->state = HW_STEP_QUEUED;
 }
 
-/* A busy handler answers its oldest request next in any case, and a slow one may be about to answer
- * when a publish arrives. An answer means something only after a long silence and a long wait. */
+/* Whether a prompt answer to @request would be evidence of a deadlock. A busy handler answers its
+ * oldest request next in any case, and a slow handler may be about to answer when a publish
+ * arrives. So the handler must have been silent for long, and the publish must have waited for
+ * long. */
 static gboolean
 was_stuck (const HwStep *step, const HwHandlerCall *request, HwInstant now)
 {

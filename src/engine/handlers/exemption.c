@@ -8,12 +8,13 @@ struct _HwExemption
   /* owned: HwPrincipal (only compared) → GArray (owned) of the numbers of handlers, ascending */
   GHashTable *skipped;
   const HwBatch *batch; /* borrowed */
-  gsize size;           /* of its largest event */
+  gsize size;           /* of the largest event of the batch */
   gboolean is_named;    /* the publish names an open request of its connection */
-  gboolean overtakes;   /* also for a principal that skips no handler of this bus */
+  gboolean overtakes;   /* applies even to a principal that skips no handler of this bus */
 };
 
-/* Returns: whether the connection of @batch has an open request. */
+/* Sets `is_named` and `overtakes` from the open requests of the connection of @batch. Returns:
+ * whether there is such a request. */
 static gboolean
 read_requests (HwExemption *self, const GQueue *requests, const HwBatch *batch)
 {

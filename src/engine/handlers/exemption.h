@@ -8,9 +8,12 @@ G_BEGIN_DECLS
 /**
  * HwExemption:
  *
- * The `pre` handlers that a publish skips, because they belong to its own connection and may be
- * waiting for it (decision 221). It is fixed when the publish arrives, for each principal
- * separately, so that one event of a batch does not take the others past a guard.
+ * The `pre` handlers that a publish skips, because they belong to the publisher's own connection
+ * and may be waiting for that publish (decision 221). An "open request" is a call of such a handler
+ * that has not been answered.
+ *
+ * The exemption is decided when the publish arrives. It is decided for each principal separately,
+ * so that one exempt event does not let the other events of its batch bypass a guard.
  */
 typedef struct _HwExemption HwExemption;
 
@@ -20,7 +23,8 @@ typedef gboolean (*HwBusyFunc) (HwHandler *handler, HwPrincipal *principal, gsiz
 /* @requests: HwDispatcher.requests. @batch: borrowed while handlers are added.
  * Returns: (nullable): NULL if the connection of @batch has no open request. */
 HwExemption *hw_exemption_new (const GQueue *requests, const HwBatch *batch);
-/* Decides for one handler of the bus. Call it in the order of registration. */
+/* Decides which principals of the batch skip @handler. Call this for the handlers of the bus in the
+ * order of their registration, which keeps the lists of their numbers sorted. */
 void hw_exemption_add (HwExemption *self,
                        HwHandler *handler,
                        HwHandlerInfo info,
@@ -31,11 +35,12 @@ gboolean hw_exemption_skips (const HwExemption *self, const HwPrincipal *princip
 gboolean hw_exemption_is_named (const HwExemption *self);
 void hw_exemption_free (HwExemption *self);
 
-/* @self is (nullable) in the functions below. */
+/* In the next two functions, @self is (nullable). */
 
-/* Whether the events of @principal may overtake those that wait for the connection's handlers. */
+/* Whether the events of @principal may overtake earlier publishes that are waiting for the handlers
+ * of the connection. */
 gboolean hw_exemption_overtakes (const HwExemption *self, const HwPrincipal *principal);
-/* The bytes of the list of handlers that @principal skips. */
+/* Returns: the size in bytes of the list of handlers that @principal skips. */
 gsize hw_exemption_get_cost (const HwExemption *self, const HwPrincipal *principal);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwExemption, hw_exemption_free)

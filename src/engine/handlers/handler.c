@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A registration: its options, its state, and its place among the handlers of its bus. */
+/* Implements HwHandler, which is one registration: its options, its state, and its place among the
+ * handlers of its bus. */
 #include "config.h"
 
 #include "engine/handlers/private.h"
@@ -27,7 +28,8 @@ hw_handler_is_replaced_by (const HwHandler *self, const HwHandlerOptions *option
          g_strv_equal (options->patterns != NULL ? options->patterns : all, self->filter->patterns);
 }
 
-/* The next version of a guard may start before the last one stops. */
+/* Whether a connected `pre` handler of the same name takes over from @self. This happens when the
+ * new version of a guard starts before the old version stops. */
 static gboolean
 has_running_successor (const HwHandler *self)
 {
@@ -56,7 +58,7 @@ hw_handler_must_stay (const HwHandler *self)
          self->on_error == HW_ON_ERROR_DENY;
 }
 
-/* The order of calls: priority, name, registration. */
+/* Handlers are called in the order of their priority, then their name, then their registration. */
 static int
 compare_handlers (gconstpointer a, gconstpointer b)
 {

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Records the deadlines that a handler has missed, for each principal. suspension.c uses these
+ * records to suspend the handler and to probe it. */
 #pragma once
 
 #include "base/timers.h"
@@ -18,27 +20,30 @@ typedef struct
   guint count;            /* at most HW_MISSES_MAX */
   GList link;             /* in `warned` or `suspended` */
 
-  /* Of a suspension. */
-  HwTimer try;        /* until the next probe */
-  HwEvent *passed;    /* owned, nullable: the event to probe with */
-  gboolean is_copied; /* that event has been used, and no later one has come */
-  gboolean may_try;   /* there was none, so the next event is the probe */
-  gboolean is_told;   /* the journal has it */
+  /* The members below are used while the handler is suspended for the principal. */
+  HwTimer try; /* fires when the next probe is due */
+  /* owned, nullable: the last event that went on without the handler; a copy of it is the next
+   * probe */
+  HwEvent *passed;
+  gboolean is_copied; /* a copy of `passed` has been sent, and no later event has come */
+  gboolean may_try;   /* the principal's next event may be sent as the probe */
+  gboolean is_told;   /* the suspension has been logged */
 } HwMissRecord;
 
 /**
  * HwMisses:
  *
- * The missed deadlines of one handler, by principal. It is a part of the handler, and all zeros is
- * an empty one.
+ * The missed deadlines of one handler, by principal. The handler embeds this struct, which is empty
+ * when it is all zeros.
  */
 typedef struct
 {
   GHashTable *records; /* owned; NULL while empty: HwPrincipal → HwMissRecord (owned) */
   GQueue warned;       /* HwMissRecord (borrowed) below HW_MISSES_MAX, the oldest first */
-  GQueue suspended;    /* the others, likewise */
+  GQueue suspended;    /* the records that have reached HW_MISSES_MAX, the oldest first */
   guint64 bytes;       /* cost of all `passed` events */
-  HwPrincipal *silent[HW_MISSES_MAX]; /* owned: those with a miss since the last answer */
+  /* owned: the principals with a missed deadline since the handler last answered for anybody */
+  HwPrincipal *silent[HW_MISSES_MAX];
   guint n_silent;
 } HwMisses;
 
@@ -58,20 +63,24 @@ hw_misses_is_suspended (const HwMisses *self, const HwPrincipal *principal)
   return record != NULL && record->count == HW_MISSES_MAX && !record->may_try;
 }
 
-/* Counts a miss. Returns: (transfer none). */
+/* Counts a missed deadline for @principal. Returns: (transfer none): its record. */
 HwMissRecord *hw_misses_add (HwMisses *self, HwHandler *handler, HwPrincipal *principal);
 /* Precondition: the timer of @record is not set. */
 void hw_misses_remove (HwMisses *self, HwMissRecord *record);
-/* Returns: (nullable): the record to give up next, if there are more than @max. */
+/* Returns: (nullable): the record to remove next, if there are more than @max records. Records of
+ * suspensions are removed last. */
 HwMissRecord *hw_misses_get_excess (const HwMisses *self, guint max);
-/* Keeps @event for the probes of @record, unless all such events would exceed @bytes_max. */
+/* Keeps @event for the next probe of @record, unless the kept events of all records would then cost
+ * more than @bytes_max. */
 void hw_misses_keep (HwMisses *self, HwMissRecord *record, HwEvent *event, guint64 bytes_max);
-/* Makes sure that @event is not kept for another probe. */
+/* Notes that a copy of @event is being sent as a probe, so that the event is not used again. */
 void hw_misses_note_copy (HwMisses *self, const HwEvent *event);
-/* Takes back the last miss of a suspended @record, so that a single further one suspends again. */
+/* Ends the suspension of @record by taking back its last miss, so that a single further miss
+ * suspends the handler again. */
 void hw_misses_take_back (HwMisses *self, HwMissRecord *record);
 
-/* Returns: whether HW_MISSES_MAX principals have been added since hw_misses_end_silence(). */
+/* Notes a miss for @principal during which the handler has answered for nobody. Returns: whether
+ * HW_MISSES_MAX different principals have had such a miss since hw_misses_end_silence(). */
 gboolean hw_misses_add_silent (HwMisses *self, HwPrincipal *principal);
 void hw_misses_end_silence (HwMisses *self);
 

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* hw_dispatcher_offer() and hw_chain_pre() make a chain for an event, with a step for each handler.
- * A step waits in a queue of its handler until hw_dispatcher_settle() calls it. The answer comes to
- * give_back(), which ends the step, and the chain goes on.
+/* The types and functions that the files of the dispatcher share.
  *
- * dispatcher.c calls the files below, and each of those calls only the ones listed before it. */
+ * hw_dispatcher_offer() and hw_chain_pre() make a chain for an event, with a step for each handler.
+ * A step waits in a queue of its handler until hw_dispatcher_settle() makes the call. The answer
+ * comes to give_back() in dispatcher.c, which ends the step, and the chain goes on.
+ *
+ * dispatcher.c calls the files whose functions are declared below. Each of those files calls only
+ * the files that are listed before it. */
 #pragma once
 
 #include "base/weights.h"
@@ -12,7 +15,7 @@
 
 G_BEGIN_DECLS
 
-/* The calls that each handler is sure of. */
+/* The number of concurrent calls that the dispatcher keeps available for each handler. */
 #define HW_CALLS_OF_ALL 4
 
 /**
@@ -31,30 +34,31 @@ typedef struct
   HwGap *gap;             /* owned, nullable: lost and not told */
   GList idle_link;        /* in the list of idle queues */
   gint64 idle_since_us;   /* monotonic; -1: not idle */
-  gint64 asked_us;        /* of the first call since the last answer; G_MAXINT64: none */
+  gint64 asked_us;        /* time of the first call since the last answer; G_MAXINT64: no call */
 } HwHandlerQueue;
 
 /**
  * HwHandlerQueues:
  *
- * The queues of one handler: one for each principal, up to a number. Further
- * principals share the queue of the system principal. Such a principal shares until none of its
- * steps waits there, which keeps its events in order. An empty queue is kept for a while, because
- * the next event may be near.
+ * The queues of one handler. Each principal has its own queue, up to `principals_max` queues.
+ * Further principals share the queue of the system principal. Such a principal keeps sharing until
+ * none of its steps is left in that queue, so that its events stay in order. An empty queue is kept
+ * for a while, because its principal may soon publish again.
  */
 typedef struct
 {
   guint queue_max;      /* events that wait for one principal */
   guint principals_max; /* queues */
   guint64 budget_bytes; /* cost of all that wait */
-  guint64 large_bytes;  /* cost of the one event above the budget, which waits outside it */
-  GHashTable *queues;   /* HwPrincipal (borrowed: of the queue) → HwHandlerQueue (owned) */
-  GHashTable *sharers;  /* HwPrincipal (owned) → how many steps it has in the shared queue */
-  GQueue idle;          /* HwHandlerQueue (borrowed), by idle_link, the longest idle first */
-  HwWeights weights;    /* of the queues */
-  guint64 bytes;        /* cost of all that wait */
-  HwGap *gap;           /* owned, nullable: lost of queues that are gone, and not told */
-  HwPrincipal *system;  /* owned */
+  /* Cost of the single waiting event that is larger than the whole budget; not part of `bytes`. */
+  guint64 large_bytes;
+  GHashTable *queues;  /* HwPrincipal (borrowed: of the queue) → HwHandlerQueue (owned) */
+  GHashTable *sharers; /* HwPrincipal (owned) → how many steps it has in the shared queue */
+  GQueue idle;         /* HwHandlerQueue (borrowed), by idle_link, the longest idle first */
+  HwWeights weights;   /* of the queues */
+  guint64 bytes;       /* cost of all that wait */
+  HwGap *gap;          /* owned, nullable: lost of queues that are gone, and not told */
+  HwPrincipal *system; /* owned */
 } HwHandlerQueues;
 
 /* Kinds of HwTimer. */
@@ -70,7 +74,8 @@ enum
   HW_HANDLER_TIMER_EXPECTED,
 };
 
-/* Whether the owner of a handler may manage its bus, under one generation of the rules. */
+/* Caches whether the owner of a handler may manage its bus. The answer is valid for one generation
+ * of the access rules and one creator of the bus. */
 typedef struct
 {
   gboolean is_known;
@@ -102,7 +107,7 @@ struct _HwHandler
   gconstpointer origin; /* never followed */
   HwExempt exempt;
   gboolean is_skip_told;
-  guint n_prompt_answers; /* in a row, see deadlocks.c */
+  guint n_prompt_answers; /* consecutive answers that came right after a skip; see deadlocks.c */
   guint number;
   const HwHandlerTransport *transport; /* borrowed, outlives self */
   gpointer user_data;
@@ -119,19 +124,22 @@ struct _HwHandler
   gint level;        /* calls in flight when it was put there; -1: it stands in none */
   gboolean has_room; /* hw_handler_set_room() */
   HwTimer pause;     /* until calls are tried again */
-  GQueue withheld;   /* HwStep (borrowed), by ready_link: see must_withhold() */
+  GQueue withheld;   /* HwStep (borrowed), by ready_link: see must_withhold() in dispatcher.c */
   HwTimer recheck;   /* of those */
   HwTimer idle;      /* to free the queue that is idle for longest */
 
   HwMisses misses;
-  gboolean has_abandoned;   /* a call, at any time */
-  gint64 answered_us;       /* of its last answer; G_MININT64: never */
-  HwTimer try;              /* suspended: until `may_try`; expected: until it is gone */
+  gboolean has_abandoned; /* at least one call of this handler has ever been abandoned */
+  gint64 answered_us;     /* time of its last answer; G_MININT64: never */
+  /* If suspended, fires to set `may_try`; if expected, fires to make the handler GONE. */
+  HwTimer try;
   gboolean may_try;         /* suspended: it may have one call */
   HwEvent *passed;          /* owned, nullable: suspended: the last event that passed without it */
   gint64 suspended_told_us; /* when the log was last told of a suspension; 0: never */
   gboolean is_suspension_told;
-  gint64 principals_told_us; /* since then, the log has been told of `n_principals_told` */
+  /* Start of the period in which `n_principals_told` suspensions for single principals were
+   * logged. */
+  gint64 principals_told_us;
   guint n_principals_told;
 
   guint n_unfinished; /* steps at it that are not done */
@@ -146,7 +154,7 @@ typedef enum
   HW_STEP_ASIDE,    /* of phase `pre`: its turn has not come */
   HW_STEP_QUEUED,   /* in its queue */
   HW_STEP_READY,    /* to be called as soon as the dispatcher has room */
-  HW_STEP_WITHHELD, /* the room that is left is not for its principal */
+  HW_STEP_WITHHELD, /* the transport keeps its last room for other principals or for a probe */
   HW_STEP_CALLED,
   HW_STEP_DONE,
   HW_STEP_GONE, /* the handler left early: an error once this step has its turn */
@@ -164,15 +172,18 @@ typedef struct
 {
   guint priority;
   HwUpstreamState state;
-  HwEvent *event; /* owned, nullable: with new data */
+  HwEvent *event; /* owned, nullable: the event with the data that the manager has returned */
 } HwUpstreamResult;
 
 /**
  * HwUpstream:
  *
- * What the `post` handlers of managers have made of one event. The chain of another account enters
- * its queues at once, so that it keeps the order of events. Before each step it waits for the
- * results with a lower priority number. A GRcBox, which each of these chains holds.
+ * The verdicts of the managers' `post` handlers on one event, which the chains of other accounts
+ * have to obey (see accounts.c). Such a chain is called a follower. It enters its queues at once,
+ * so that its events stay in order. Before each step, it waits for the results of all managers with
+ * a lower priority number.
+ *
+ * This is a GRcBox. The chains of the managers and the followers each hold a reference.
  */
 typedef struct
 {
@@ -182,14 +193,14 @@ typedef struct
   HwUpstreamResult results[]; /* in the order of calls */
 } HwUpstream;
 
-/* The place of a chain behind an HwUpstream. */
+/* The state of a chain that follows an HwUpstream. */
 typedef struct
 {
   GList link;
   GList woken_link; /* in HwDispatcher.woken, if `is_woken` */
   gboolean is_woken;
-  gboolean is_waiting; /* for the next result */
-  guint n_taken;       /* results */
+  gboolean is_waiting; /* the chain waits for the next result */
+  guint n_taken;       /* the number of results that the chain has applied */
 } HwFollower;
 
 /* The part of one handler in a chain. */
@@ -202,38 +213,39 @@ struct _HwStep
   GList link;            /* in `queue` */
   GList ready_link;      /* in HwHandler.ready or `withheld` */
   HwTimer timer;         /* its deadline */
-  HwTimer skip;          /* see deadlocks.c */
+  HwTimer skip;          /* fires when the step may skip its handler; see deadlocks.c */
   HwStepState state;
-  gboolean is_sharing;      /* stands in the queue that many principals share */
-  gboolean is_waiting;      /* counted as waiting by its queue */
-  HwVerdict verdict;        /* of a step of phase `pre` that is done */
-  HwEvent *event;           /* owned, nullable: with new data from the handler */
-  char *reason;             /* owned, nullable: why the handler denied the event */
-  HwUpstreamResult *result; /* borrowed, nullable: other accounts wait for it */
+  gboolean is_sharing; /* stands in the queue that many principals share */
+  gboolean is_waiting; /* counted as waiting by its queue */
+  HwVerdict verdict;   /* of a step of phase `pre` that is done */
+  HwEvent *event;      /* owned, nullable: with new data from the handler */
+  char *reason;        /* owned, nullable: why the handler denied the event */
+  /* borrowed, nullable: where a manager's step has yet to report its verdict */
+  HwUpstreamResult *result;
 };
 
 /**
  * HwChain:
  *
- * Leads one event through the handlers that match it. Handlers of different
- * priorities are called one after the other, those of one priority all at once. In phase `post` a
- * chain has one handler, or it is serial.
+ * Leads one event through the handlers that match it. If their priorities differ, the chain is
+ * serial, which means that it calls them one after the other. Otherwise it calls all of them at
+ * once. In phase `post`, a chain either is serial or has only one handler.
  *
- * A serial chain of phase `post` enters the queues of all its handlers at the start. The first step
- * begins when the chain is at the head of each queue. Two such chains never wait for each other,
- * because events enter the queues in one order. The chain leaves all queues together, so that no
- * event overtakes it.
+ * A serial chain of phase `post` enters the queues of all its handlers at the start. Its first step
+ * begins when the chain is at the head of each of these queues. Two such chains cannot deadlock,
+ * because events enter all queues in the same order. The chain leaves all its queues together, so
+ * that no event overtakes it.
  *
- * In phase `pre` a step enters its queue only when its turn comes. HwPending keeps the order there,
- * and a handler can publish from within its call.
+ * In phase `pre`, a step enters its queue only when its turn comes. HwPending keeps the events in
+ * order there, and a handler can publish from within its call.
  */
 struct _HwChain
 {
   HwDispatcher *dispatcher; /* borrowed: outlives it */
   HwEvent *event;           /* owned: with the data that steps have changed */
-  guint64 cost;             /* that each of its waiting steps is charged */
-  HwUpstream *upstream;     /* owned, nullable */
-  HwFollower *follower;     /* owned, nullable */
+  guint64 cost;         /* the bytes that each waiting step counts against its handler's budget */
+  HwUpstream *upstream; /* owned, nullable */
+  HwFollower *follower; /* owned, nullable */
   HwPhase phase;
   gboolean is_copy; /* phase `pre`: the event is decided, and the handler gets a copy */
   HwOverlap overlap;
@@ -245,7 +257,7 @@ struct _HwChain
   guint n_left;        /* phase `pre`, not serial: steps that are not done */
   guint n_steps;
   guint at;             /* serial: the step whose turn it is */
-  const HwBatch *batch; /* borrowed, nullable: waits for it */
+  const HwBatch *batch; /* borrowed, nullable: the publish that waits for this chain */
   HwChainDone done;     /* nullable: nobody waits for it */
   gpointer data;        /* of `done` */
   HwStep steps[];
@@ -265,8 +277,8 @@ HwHandlerQueue *hw_handler_queues_ensure (HwHandlerQueues *self,
                                           HwPrincipal *principal,
                                           gboolean *is_shared);
 void hw_handler_queues_count_sharer (HwHandlerQueues *self, HwPrincipal *principal, gint change);
-/* Returns: (nullable): the link of the first step in the queue of @principal, or in the one that it
- * has to share. */
+/* Returns: (nullable): the link of the first step in the queue of @principal, or in the shared
+ * queue if the principal has to use that. */
 GList *hw_handler_queues_peek (const HwHandler *self, const HwPrincipal *principal);
 /* Precondition: @queue is empty. */
 void hw_handler_queues_set_idle (HwHandler *handler, HwHandlerQueue *queue, HwInstant now);
@@ -285,8 +297,9 @@ HwChain *hw_steps_create_chain (
 void hw_step_add_security (HwStep *self, HwSecurityKind kind, HwInstant now);
 void hw_step_set_deadline (HwStep *self, HwInstant now);
 void hw_steps_review_room (HwHandler *handler, HwInstant now);
-/* Whether the step stays in its queue until the handler is tried again for its principal. It may
- * not do so if a publisher, a chain or other principals would wait for it. */
+/* Whether the step is parked, which means that it stays in its queue while the handler is suspended
+ * for its principal. A step is never parked if that would hold up a publisher, a serial chain, or
+ * the other principals in a shared queue. */
 gboolean hw_step_is_parked (const HwStep *self);
 void hw_step_want_call (HwStep *self, HwInstant now);
 /* Counts one step more, or one less, that waits to be called. */
@@ -294,9 +307,10 @@ void hw_step_count_waiting (HwStep *self, gint change);
 /* Returns: whether the step is at the head. */
 gboolean hw_step_enter_queue (HwStep *self);
 void hw_step_find_queue (HwStep *self, HwInstant now);
-/* Queues a `pre` step or a copy. Its deadline covers the wait in the queue too. */
+/* Queues a step of phase `pre`, or the copy of an event that serves as a probe. The deadline starts
+ * now, so it includes the time in the queue. */
 void hw_step_ask (HwStep *self, HwInstant now);
-/* Calls @func, which must not change the queues, for each step in them. */
+/* Calls @func for each step in the queues of @self. @func must not change the queues. */
 void hw_steps_for_each (HwHandler *self, void (*func) (HwStep *, HwInstant), HwInstant now);
 /* Precondition: phase `pre`. What waits for @self stops waiting at the next hw_dispatcher_run(). */
 void hw_steps_expire (HwHandler *self, HwInstant now);
@@ -311,18 +325,21 @@ HwVerdict hw_step_resolve (const HwStep *self, HwVerdict verdict);
 
 HwUpstream *hw_upstream_new (HwHandler *const *managers, guint n);
 void hw_upstream_unref (HwUpstream *self);
-/* Leaves @chain, a follower, to hw_chain_run_woken(). */
+/* Schedules the follower @chain for the next hw_chain_run_woken(). */
 void hw_upstream_wake (HwChain *chain);
-/* @chain begins with the manager at the index @first. */
+/* Lets the steps of @chain, which belongs to managers, report their verdicts to @self. @first: the
+ * index of its first handler among the managers. */
 void hw_upstream_lead (HwUpstream *self, HwChain *chain, guint first);
-/* Only the first report of a step counts. @event: (nullable): with new data. */
+/* Passes the verdict of a manager's @step to the followers. Only the first report of a step counts.
+ * @event: (nullable): the event with the data that the handler has returned. */
 void hw_upstream_report (HwStep *step, HwVerdict verdict, HwEvent *event);
-/* Does nothing if no manager comes before a handler of @chain. */
+/* Makes @chain a follower of @self, unless no manager comes before any of its handlers. */
 void hw_upstream_follow (HwUpstream *self, HwChain *chain);
-/* Applies the results that come before the current step of @chain, up to the first that has not
- * passed, whose state it returns. */
+/* Applies the results of the managers that come before the current step of @chain. Returns: the
+ * state of the first result that has not passed, or HW_UPSTREAM_PASSED if all have. */
 HwUpstreamState hw_upstream_catch_up (HwChain *chain);
-/* Steps that have not reported count as lost. */
+/* Detaches @chain from its upstream. If a manager's step has not reported yet, its result becomes
+ * HW_UPSTREAM_LOST. */
 void hw_upstream_leave (HwChain *chain);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwUpstream, hw_upstream_unref)
@@ -331,9 +348,10 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwUpstream, hw_upstream_unref)
 
 /* Whether a handler with @options takes the place of @self (decision 97). */
 gboolean hw_handler_is_replaced_by (const HwHandler *self, const HwHandlerOptions *options);
-/* Whether @self has to stay as GONE if its connection leaves now. */
+/* Whether @self has to stay registered in the state GONE, and so deny its events, if its connection
+ * leaves now. */
 gboolean hw_handler_must_stay (const HwHandler *self);
-/* Precondition: it is not suspended. @why: for the journal. */
+/* Puts @self into the state GONE. Precondition: it is not suspended. @why: the reason to log. */
 void hw_handler_set_gone (HwHandler *self, const char *why);
 void hw_handler_stop_matching (HwHandler *self);
 void hw_handler_tell_state (const HwHandler *self, const char *what);
@@ -350,7 +368,8 @@ gboolean hw_suspension_passes (const HwStep *self);
 void hw_suspension_keep (HwHandler *self, HwEvent *event);
 void hw_suspension_trim (HwHandler *self, guint max, HwInstant now);
 void hw_suspension_end (HwHandler *self, HwHandlerState state);
-/* @is_hanging: the handler has answered for nobody during the whole deadline. */
+/* Counts a missed deadline for the principal of @event, which may suspend the handler. @is_hanging:
+ * the handler has answered for no principal during the whole timeout. */
 void hw_suspension_note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, HwInstant now);
 void hw_suspension_note_answer (HwStep *step, HwInstant now);
 /* See hw_handler_answered_late(). */
@@ -358,26 +377,32 @@ void hw_suspension_note_late_answer (HwHandler *self,
                                      const HwPrincipal *principal,
                                      gboolean was_copy,
                                      HwInstant now);
-/* Tries a handler again for one principal. Unanswered probes add up, so they must leave room for
- * the events of the others. Scarce room is spent only on the principal's next event. */
+/* Tests whether a handler that is suspended for one principal answers again. Unanswered probes keep
+ * taking up room in the transport, so no probe is sent unless room is left for the events of other
+ * principals. If room is scarce, it is spent on the principal's next event, not on a copy. */
 void hw_suspension_probe (HwMissRecord *record, HwInstant now);
 /* Lets a suspended handler have one call, with a copy if no event waits for it. */
 void hw_suspension_probe_all (HwHandler *self, HwInstant now);
 
 /* --- deadlocks.c ----------------------------------------------------------------------------- */
 
-/* Sets the timer `skip`, if the handler of @step may be waiting for its publish. */
+/* Sets the timer `skip` of @step if its handler may be waiting for the publish that the step
+ * belongs to. */
 void hw_deadlocks_watch (HwStep *step);
-/* That timer has run out. TRUE: the caller has to end @step as skipped. */
+/* Call this when the timer `skip` has fired. Returns: TRUE if the caller has to end @step as
+ * skipped. */
 gboolean hw_deadlocks_break (HwStep *step, HwInstant now);
-/* @request has come back, in time or not. Precondition: it has `skipped`. */
+/* Notes that @request has been given back, in time or not. Precondition: its member `skipped` is
+ * set, which means that it has made a publish skip a handler. */
 void hw_deadlocks_note_answer (const HwHandlerCall *request, HwInstant now);
 
 /* --- chain.c --------------------------------------------------------------------------------- */
 
-/* @self: (transfer full): a new chain of phase `post`. */
+/* Puts a new chain of phase `post` into the queues of its handlers, or drops it if they have no
+ * room. @self: (transfer full). */
 void hw_chain_post (HwChain *self, HwInstant now);
-/* Empties HwDispatcher.woken. */
+/* Lets each follower in HwDispatcher.woken act on the new results of its managers, until that list
+ * is empty. */
 void hw_chain_run_woken (HwDispatcher *dispatcher, HwInstant now);
 void hw_chain_end_step (
   HwStep *self, HwVerdict verdict, HwEvent *event, char *reason, HwInstant now);
@@ -389,7 +414,8 @@ void hw_chain_lose_steps (HwHandlerQueue *queue, HwInstant now);
 
 /* --- accounts.c ------------------------------------------------------------------------------ */
 
-/* @matches: from hw_handler_set_match(), not empty; this reorders it. */
+/* Starts the `post` chains for @event. @matches: the result of hw_handler_set_match(), which must
+ * not be empty, and which this function reorders. */
 void hw_accounts_offer (GPtrArray *matches, HwEvent *event, HwInstant now);
 
 G_END_DECLS

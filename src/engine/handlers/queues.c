@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The queues of one handler, by principal; see HwHandlerQueues. */
+/* Keeps the queues of one handler, one for each principal. See HwHandlerQueues in private.h. */
 #include "config.h"
 
 #include "engine/handlers/private.h"

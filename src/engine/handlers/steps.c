@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The way of one step from the queue of its handler to a call. */
+/* Takes a step through its states, from the queue of its handler to the call. A handler that can be
+ * called is in one of the dispatcher's `levels`, which group handlers by their number of calls in
+ * flight. */
 #include "config.h"
 
 #include "engine/handlers/private.h"

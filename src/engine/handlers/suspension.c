@@ -5,12 +5,12 @@
 
 #include "engine/handlers/private.h"
 
-/* The journal hears of the suspension of one handler at most once in this time. */
+/* The suspension of one handler is logged at most once in this time. */
 #define TELL_SUSPEND_US (10 * (gint64) G_USEC_PER_SEC)
-/* Suspensions for single principals that it hears of in TELL_SUSPEND_US. */
+/* At most this many suspensions for single principals are logged per handler in TELL_SUSPEND_US. */
 #define TELL_PRINCIPALS 10
 
-/* The time until the next try with a suspended handler (decision 96). */
+/* The time between two probes of a suspended handler (decision 96). */
 #define TRY_US (5 * (gint64) G_USEC_PER_SEC)
 
 gboolean
@@ -27,6 +27,7 @@ hw_suspension_passes (const HwStep *self)
           hw_suspension_applies (self->handler, self->chain->event->principal));
 }
 
+/* Remembers @event, which goes on without the suspended handler, for a later probe. */
 void
 hw_suspension_keep (HwHandler *self, HwEvent *event)
 {
@@ -36,7 +37,8 @@ hw_suspension_keep (HwHandler *self, HwEvent *event)
     hw_misses_keep (&self->misses, record, event, self->queues.budget_bytes);
   if (self->state != HW_HANDLER_SUSPENDED)
     return;
-  /* Probes with the events of a slow principal would keep the handler suspended for all. */
+  /* Prefer the event of a principal without missed deadlines. Probes with the events of a principal
+   * for which the handler is slow would fail, and keep it suspended for everybody. */
   if (record != NULL && self->passed != NULL &&
       hw_misses_find (&self->misses, self->passed->principal) == NULL)
     return;
@@ -79,7 +81,9 @@ set_probe (HwMissRecord *record, gint64 at_us)
   hw_timers_set (&record->handler->dispatcher->timers, &record->try, at_us);
 }
 
-/* A serial chain reports when the step has its turn, and a call at its deadline. */
+/* Reports a timeout for the step of a suspended manager, so that the chains of other accounts stop
+ * waiting for it. Two kinds of steps report by themselves: that of a serial chain when its turn
+ * comes, and one with a call in flight at its deadline. */
 static void
 release_followers (HwStep *step, HwInstant now)
 {
@@ -112,7 +116,7 @@ suspend_for (HwHandler *self, HwMissRecord *record, HwEvent *event, HwInstant no
   tell_suspended_for (self, record, now);
 }
 
-/* Lets the handler have the next event of the principal. */
+/* Lets the next event of the record's principal reach the handler. */
 static void
 unpark (HwMissRecord *record, HwInstant now)
 {
@@ -184,7 +188,8 @@ hw_suspension_note_miss (HwHandler *self, HwEvent *event, gboolean is_hanging, H
   if (hw_misses_find (&self->misses, event->principal) == NULL)
     hw_suspension_trim (self, MAX (self->queues.principals_max, 1) - 1, now);
   record = hw_misses_add (&self->misses, self, event->principal);
-  /* A failed probe says nothing about other principals. */
+  /* A failed probe says nothing about other principals, so it does not count towards a suspension
+   * for all of them. */
   if (is_hanging && !record->may_try && hw_misses_add_silent (&self->misses, event->principal))
     suspend (self, event, now);
   if (record->count == HW_MISSES_MAX)
@@ -229,7 +234,8 @@ hw_suspension_note_answer (HwStep *step, HwInstant now)
     resume (self, now);
 }
 
-/* An event is copied only once, because it may be what keeps the handler busy. */
+/* Probes the handler with a copy of @event. An event is copied only once, because it may be the
+ * very event that keeps the handler busy. */
 static void
 send_copy (HwHandler *self, HwEvent *event, HwInstant now)
 {
@@ -253,7 +259,8 @@ hw_suspension_probe (HwMissRecord *record, HwInstant now)
   set_probe (record, now.monotonic_us + TRY_US + 1);
   if (hw_handler_get_room (self, record->principal, 0) < HW_CALL_ROOM_FOR_PROBE)
     return;
-  /* No publisher has to wait for a handler that has not even answered the last copy. */
+  /* The handler has not even answered the last copy. So do not let a real event through as the
+   * probe, which would make its publisher wait, unless a `post` event is already queued. */
   if (record->is_copied && (is_idle || self->phase == HW_PHASE_PRE))
     return;
   if (record->passed == NULL || room != HW_CALL_ROOM_AMPLE ||
@@ -301,7 +308,8 @@ hw_suspension_note_late_answer (HwHandler *self,
     note_late_answer_for (record, was_copy, now);
   if (self->state != HW_HANDLER_SUSPENDED)
     return;
-  /* The misses still count, so the next one suspends it again. */
+  /* If no event is left to probe with, resume the handler on trial. Its earlier misses still count,
+   * so the next miss suspends it again. */
   if (self->passed == NULL && self->n_unfinished == 0)
     resume (self, now);
   else if (!was_copy)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Passes the verdicts of managers on to the chains of other accounts; see HwUpstream. */
+/* Passes the verdicts of the managers' `post` handlers on to the chains of other accounts. See
+ * HwUpstream in private.h. */
 #include "config.h"
 
 #include "engine/handlers/private.h"
