@@ -3,8 +3,8 @@
 
 #include "engine/log/cache.h"
 
-/* Weight of the events in all caches, and its largest fraction of memory-max-bytes. Beyond it, the
- * cache that has read longest ago gives way. */
+/* The events in all caches may weigh at most CACHES_MAX, and at most memory-max-bytes divided by
+ * MEMORY_DIVISOR. Beyond that, events are dropped from the cache whose last read is the oldest. */
 #define CACHES_MAX     ((gsize) 16 * 1024 * 1024)
 #define MEMORY_DIVISOR 16
 
@@ -33,9 +33,9 @@ add (HwLogCache *self, HwEvent *event)
   self->reader.log->pieces->cached += hw_event_get_weight (event);
 }
 
-/* Keeps @first and the events that follow it in the reader's piece. Those in the queue of @first
- * stop at that queue's part of the cache. Others are kept because their queues will ask for them in
- * the same round. */
+/* Caches @first and the events that follow it in the reader's piece, until the events that belong
+ * to the same queue as @first have filled that queue's part of the cache. The events of other
+ * queues in between are cached too, because those queues will ask for them in the same round. */
 static void
 keep (HwLogCache *self, HwEvent *first)
 {
@@ -158,8 +158,9 @@ hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_los
   return event;
 }
 
-/* The store reads only upwards. The stride grows while reads reach the wanted event, and shrinks
- * when one falls short. So it settles near the length of a piece, and crosses a gap of any size. */
+/* The store can only read towards higher ids, so each read starts `stride` ids below the wanted
+ * event. The stride grows while reads reach that event, and is halved when a read ends before it.
+ * It therefore settles near the length of a piece, and can still cross a gap of any size. */
 HwEvent *
 hw_log_cache_get_descending (HwLogCache *self, guint64 id, gboolean *is_lost)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What a log knows about its cluster. */
 #pragma once
 
 #include "base/position.h"
@@ -6,12 +7,13 @@
 
 G_BEGIN_DECLS
 
-/* How steadily this machine reaches the database of the cluster. Workers cannot extend their leases
- * during an outage, so that time does not count for them. */
+/* Records how steadily this machine reaches the database of the cluster. Workers cannot extend
+ * their leases during an outage, so the time of an outage does not count against a lease. */
 typedef struct
 {
-  gint64 last_us;    /* monotonic: of the last answer */
-  guint32 outage_ms; /* the sum of all longer gaps between answers; wraps around */
+  gint64 last_us; /* monotonic time of the database's last answer */
+  /* The sum of the gaps between answers that exceeded HW_CONTACT_GAP_US; wraps around. */
+  guint32 outage_ms;
 } HwContact;
 
 #define HW_CONTACT_GAP_US (750 * G_TIME_SPAN_MILLISECOND)
@@ -19,26 +21,28 @@ typedef struct
 /**
  * HwLogCluster:
  *
- * The part of a log that only the cluster needs, and that it changes. Without a cluster, all of it
- * is zero.
+ * The part of a log that only the cluster needs. The code of the cluster changes these members
+ * directly. Without a cluster, all of them are zero.
  */
 typedef struct
 {
   gboolean is_shared;       /* other machines append too, and may be ahead of this one */
   gboolean lacks_values;    /* the store has not brought them yet */
   const HwContact *contact; /* borrowed; NULL unless this machine is the leader */
-  char *leader;             /* owned, nullable: the name of its machine; "" between leaders */
-  GVariant *backlogs;       /* owned, nullable: from hw_groups_share_backlogs() on that machine */
-  HwBacklogs unshared;      /* the later events, up to `unshared_id` */
-  guint64 unshared_id;      /* 0 once `backlogs` has changed */
-  guint64 n_inbox;          /* rows that wait in the inbox */
+  char *leader;        /* owned, nullable: the name of the leader's machine; "" between leaders */
+  GVariant *backlogs;  /* owned, nullable: the leader's result of hw_groups_share_backlogs() */
+  HwBacklogs unshared; /* the events that are newer than `backlogs`, up to `unshared_id` */
+  guint64 unshared_id; /* is reset to 0 when `backlogs` changes */
+  guint64 n_inbox;     /* rows that wait in the inbox */
   guint64 n_inbox_refused;
-  gboolean has_other_options; /* than those with which this machine has joined it */
-  GArray *led_groups;         /* owned, nullable: HwGroupInfo without names, from the leader */
+  /* The bus has other options than this machine asked for when it joined. */
+  gboolean has_other_options;
+  GArray *led_groups;   /* owned, nullable: HwGroupInfo without names, from the leader */
   const char *conflict; /* static, nullable: see the property Conflict; a local bus has it too */
-  guint64 closed_id;    /* of a cluster bus that has just come and gone in its place, or else 0 */
-  char closed_epoch[HW_EPOCH_MAX + 1]; /* of that bus */
-  guint64 n_closed;                    /* the events of that bus, without `session_closed` */
+  /* The last id of a cluster bus of this name that has recently been closed; 0 if there is none. */
+  guint64 closed_id;
+  char closed_epoch[HW_EPOCH_MAX + 1]; /* the epoch of that closed bus */
+  guint64 n_closed; /* the number of events of that closed bus, without `session_closed` */
 } HwLogCluster;
 
 static inline void

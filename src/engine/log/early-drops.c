@@ -7,7 +7,8 @@
 
 #define QUIET_US G_TIME_SPAN_HOUR
 
-/* The database of a cluster expires events by its own clock, which is known only this well. */
+/* The database of a cluster expires events by its own clock, which this machine knows only to
+ * within this time. */
 #define CLUSTER_SLACK_US ((gint64) 2 * G_USEC_PER_SEC)
 
 static void

@@ -9,22 +9,27 @@ G_BEGIN_DECLS
 /**
  * HwEarlyDrops:
  *
- * Counts the events that a log has lost for want of room before its keep-seconds. The ring, the
- * store thread and the database of a cluster each trim by themselves, so this only compares the
- * beginning of the log from one tick to the next. HwLog embeds it.
+ * Counts the events that a log has dropped for lack of room before they were keep-seconds old. The
+ * ring, the store thread and the database of a cluster each trim the log by themselves. So instead
+ * of counting in all those places, this compares the first id of the log from one tick to the next.
+ * HwLog embeds it.
  */
 typedef struct
 {
-  guint64 count;    /* since the start of headwayd */
-  guint64 first_id; /* at the last look, or the next id if the log was empty; 0: no look counts */
-  gint64 first_us;  /* no event from that id on is older */
-  gint64 quiet_until_us; /* monotonic: the journal has been told */
+  guint64 count; /* since the start of headwayd */
+  /* The first id of the log at the last tick, or its next id if it was empty; 0: the next tick has
+   * nothing to compare with. */
+  guint64 first_id;
+  gint64 first_us;       /* no event from `first_id` on is older than this */
+  gint64 quiet_until_us; /* monotonic: nothing more is logged before this time */
 } HwEarlyDrops;
 
-/* Call it about once a second. Returns: how many further events @log has dropped early. */
+/* Call this about once a second. Returns: how many events @log has dropped early since the last
+ * call. */
 guint64 hw_early_drops_tick (HwLog *log, const HwTasks *tasks, HwInstant now);
 
-/* Stands in for the first look, if there has been none. The log begins with @id. */
+/* Records that the log begins with @id, unless a tick has already recorded a first id. Without
+ * this, the events that are dropped before the first tick would not be counted. */
 static inline void
 hw_early_drops_begin (HwEarlyDrops *self, guint64 id, gint64 time_us)
 {
@@ -34,7 +39,8 @@ hw_early_drops_begin (HwEarlyDrops *self, guint64 id, gint64 time_us)
   self->first_us = time_us;
 }
 
-/* The log is about to lose events for another reason than room. */
+/* Makes the next tick count nothing. Call this when the log is about to lose events for another
+ * reason than lack of room. */
 static inline void
 hw_early_drops_skip (HwEarlyDrops *self)
 {

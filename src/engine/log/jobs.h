@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What a log keeps on behalf of consumer groups. */
 #pragma once
 
 #include "engine/event/event.h"
@@ -15,10 +16,11 @@ typedef struct
 /**
  * HwLogJobs:
  *
- * The part of a log that only consumer groups need, and that they and the store change.
+ * The part of a log that only consumer groups need. The groups and the store change these members
+ * directly.
  *
- * The log holds the events of unfinished jobs after retention has passed them. Only a reader with
- * `reads_held` sees those.
+ * The log holds on to the events of unfinished jobs after retention would have deleted them. Only a
+ * reader with `reads_held` sees these held events.
  */
 typedef struct
 {
@@ -28,9 +30,9 @@ typedef struct
   guint64 examined_id;      /* all events below this id are either needed or released */
   guint64 undeleted_id;     /* the store has deleted the released events below this id */
   GTree *held;              /* owned: id → HwEvent (owned): the held events that no store has */
-  guint64 held_bytes;       /* their size */
+  guint64 held_bytes;       /* the size of the events in `held` */
   guint64 unfinished_bytes; /* the part of `stored_bytes` that a queue would have to hold */
-  HwBacklogs reserved;      /* of a queue: on their way into the log */
+  HwBacklogs reserved;      /* for a queue: the events that are accepted, but not yet in the log */
   /* Nullable: called just before an append, expiry, seed, shedding or a limit removes @event
    * from the ring of a memory bus. */
   void (*dropping) (HwBus *bus, HwEvent *event);

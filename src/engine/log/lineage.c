@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* A tag begins with one of these, which tells it from a UUID and from NO_CLUSTER. */
+/* The first character of a tag is never a hexadecimal digit, so that a tag cannot be mistaken for
+ * the start of a plain UUID or for NO_CLUSTER. */
 #define NOT_HEX    "ghijklmnopqrstuvwxyzGHIJKLMNOPQRSTUVWXYZ"
 #define ALPHABET   NOT_HEX "0123456789abcdefABCDEF"
 #define NO_CLUSTER "00"
@@ -13,7 +14,7 @@
 #define TAGS_LENGTH (HW_LINEAGE_FOLDER_LENGTH + HW_LINEAGE_CLUSTER_LENGTH)
 #define UUID_LENGTH 36
 
-/* Precedes the short epoch of a closed bus at the end of an epoch. */
+/* An epoch that continues a closed bus ends with this mark and the short epoch of that bus. */
 #define CLOSED_MARK '_'
 
 static void
@@ -88,7 +89,8 @@ hw_lineage_is_foreign (const HwLineage *self,
 
   if (!hw_epoch_is_tagged (epoch))
     return FALSE;
-  /* The closed bus may have got its epoch before its machine had reached the cluster. */
+  /* The predecessor is never foreign, whatever its tags say, because it may have got its epoch
+   * before its machine had reached the cluster. */
   if (hw_lineage_is_predecessor (epoch, bus_epoch))
     return FALSE;
   if (is_in_cluster && *self->cluster == '\0')

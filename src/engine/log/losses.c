@@ -12,15 +12,16 @@
 typedef struct
 {
   guint64 id;
-  char name[]; /* a topic, or a prefix with its final dot, which no topic has */
+  char name[]; /* a topic, or a prefix including its final dot; no topic ends in a dot */
 } Entry;
 
 struct _HwLosses
 {
   guint64 all_id;
   guint length;
-  guint recent; /* the entry to try first, because topics come in runs */
-  gsize bytes;  /* of the entries */
+  /* Index of the entry to try first, because consecutive events often have the same topic. */
+  guint recent;
+  gsize bytes; /* of the entries */
   /* Owned. Sorted by name, so that the entries with a common prefix are neighbours. */
   Entry *entries[ENTRIES_MAX + 1];
 };
@@ -120,8 +121,9 @@ merge (HwLosses *self, Prefix prefix)
   insert_entry (self, at, name, prefix.id);
 }
 
-/* Among equal prefixes the newest is merged, because it belongs to the flood that needs the room.
- */
+/* Shrinks the table by merging the entries that have the longest common prefix. Among prefixes with
+ * equally many segments, that with the newest loss is merged, because it belongs to the flood that
+ * needs the room. If no entries share a prefix, the oldest entry is merged into `all_id`. */
 static void
 make_room (HwLosses *self)
 {

@@ -8,9 +8,10 @@ G_BEGIN_DECLS
 /**
  * HwLosses:
  *
- * The table of losses has the last id that a bus has lost on each topic. To stay small,
- * it merges topics into their prefix, or into one id for all topics. So it can claim a loss that a
- * reader has not had, but it never hides one.
+ * The table of losses records, for each topic, the id of the last event that the bus has dropped
+ * from its history. To stay small, the table merges topics into their common prefix, or into one id
+ * for all topics. It can therefore claim a loss that a reader has not had, but it never hides a
+ * loss.
  */
 typedef struct _HwLosses HwLosses;
 
@@ -19,12 +20,12 @@ HwLosses *hw_losses_new (guint64 id);
 void hw_losses_free (HwLosses *self);
 
 void hw_losses_add (HwLosses *self, const char *topic, guint64 id);
-/* Raises the id for all topics to @id. */
+/* Records that any event up to @id may be lost, whatever its topic. */
 void hw_losses_add_all (HwLosses *self, guint64 id);
 
 /* Returns: the id above which no lost event matches @patterns. An empty list matches all. */
 guint64 hw_losses_get_floor (const HwLosses *self, const char *const *patterns);
-/* Returns: the bytes of memory of @self, (nullable). */
+/* Returns: the memory that @self takes, in bytes. @self: (nullable). */
 gsize hw_losses_measure (const HwLosses *self);
 
 /* Returns: (transfer full). */

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Longer prefixes have no key, which bounds the postings of an event. */
+/* Only this many prefixes of a topic get a key, which limits the number of postings per event. */
 #define PREFIXES_MAX 6
 
 #define BLOCK_MASK ((guint32) HW_POSTINGS_BLOCKS - 1)
@@ -19,15 +19,16 @@ get_block (guint64 id)
   return (guint32) (id / HW_BLOCK_IDS) & BLOCK_MASK;
 }
 
-/* The last bytes reach the high bits of FNV-1a only through this further mixing. */
+/* Turns a hash into a key, which consists of the high bits. FNV-1a does not spread the last bytes
+ * of the text into those bits well, so the hash is mixed once more. */
 static guint32
 finish_key (guint32 hash)
 {
   return (hash ^ hash >> 15) * 0x9e3779b1U & ~BLOCK_MASK;
 }
 
-/* Writes the keys of the prefixes of @text that end in a dot, and then that of all of @text, unless
- * it has a `*`. Returns: their number. */
+/* Writes the keys of the prefixes of @text that end in a dot, up to the first `*`. If there is no
+ * `*`, the key of the whole text follows. Returns: the number of keys. */
 static guint
 compute_keys (const char *text, guint32 keys[PREFIXES_MAX + 1])
 {
@@ -69,7 +70,8 @@ hw_postings_new (void)
   return g_array_new (FALSE, FALSE, sizeof (guint32));
 }
 
-/* Neighbours often share their topic or a prefix, and this spares the sort most of them. */
+/* Whether @posting is among the last few postings. Consecutive events often share their topic or a
+ * prefix, so this removes most duplicates before they have to be sorted. */
 static gboolean
 is_recent (const GArray *self, guint32 posting)
 {
@@ -90,7 +92,8 @@ hw_postings_add (GArray *self, guint64 id, const char *topic)
       g_array_append_vals (self, &(guint32){ keys[i] | get_block (id) }, 1);
 }
 
-/* One pass of a radix sort. qsort() would take ten times as long, while a commit waits. */
+/* One pass of a radix sort. A commit waits for the sort, and qsort() would take ten times as
+ * long. */
 static void
 sort_by_byte (const guint32 *from, guint32 *to, guint n, guint shift)
 {

@@ -5,14 +5,16 @@
 
 G_BEGIN_DECLS
 
-/* An inverted index of topics, for the ring and for the store (decision 215). A posting says that a
- * block of ids has an event with a certain key. Keys are hashes of a topic and of its prefixes, so
- * a block that is found may still lack a match. The store keeps postings, so their form is fixed.
- */
+/* An inverted index of topics, for the ring and for the store (decision 215). Ids are grouped into
+ * blocks of HW_BLOCK_IDS. A posting is a guint32 with a key in its high bits and a block in its low
+ * bits, and says that this block has an event with this key. Keys are hashes of a topic and of its
+ * prefixes, so a block that is found may still lack a matching event. The store keeps postings on
+ * disk, so their format must not change. */
 
 #define HW_BLOCK_IDS 16
 
-/* A posting has only the low bits of its block, so a list of them spans at most this many ids. */
+/* A posting has only the low bits of its block number, so one list of postings can cover at most
+ * HW_POSTINGS_IDS ids. */
 #define HW_POSTINGS_BLOCKS 2048
 #define HW_POSTINGS_IDS    ((guint64) (HW_POSTINGS_BLOCKS - 1) * HW_BLOCK_IDS)
 
@@ -21,14 +23,15 @@ typedef struct
   guint64 words[HW_POSTINGS_BLOCKS / 64];
 } HwBlockSet;
 
-/* Returns: (transfer full) (nullable): a guint32 key for each of @patterns, which is also the least
- * posting that has it. NULL if there is no pattern, or one starts with `*`. */
+/* Returns: (transfer full) (nullable): a guint32 key for each of @patterns. A key is also the
+ * smallest posting with that key. The result is NULL if the index cannot help, because there is no
+ * pattern or a pattern starts with `*`. */
 GBytes *hw_postings_find_keys (const char *const *patterns);
 
 /* Returns: (transfer full): an empty array of guint32. */
 GArray *hw_postings_new (void);
 void hw_postings_add (GArray *self, guint64 id, const char *topic);
-/* Also removes duplicates. */
+/* Sorts the postings, and removes duplicates. */
 void hw_postings_sort (GArray *self);
 /* Returns: the index of the first posting that is not below @key. Precondition: @self is sorted. */
 guint hw_postings_bisect (const GArray *self, guint32 key);

@@ -7,15 +7,16 @@
 #include "base/weights.h"
 #include "engine/log/postings.h"
 
-/* Memory of a slot in a hash table, and of an event's nodes in the tree and its queue, roughly. */
+/* The approximate memory of a slot in a hash table, and of an event's nodes in the tree and in its
+ * queue. */
 #define SLOT_BYTES  48
 #define NODES_BYTES 80
 
-/* The most that an event takes in the index. It always counts, so that no reader causes shedding.
- */
+/* The most memory that an event takes in the index. It is counted even while there is no index, so
+ * that a reader that builds the index cannot cause events to be shed for lack of memory. */
 #define INDEX_BYTES 36
 
-/* The index is dropped after as many changes as this part of its blocks. */
+/* The index is dropped once its number of changes exceeds its number of blocks divided by this. */
 #define OUTDATED_PART 8
 
 /* The reserved events of one principal; there is at least one. */
@@ -29,18 +30,18 @@ typedef struct
 typedef struct
 {
   HwPrincipal *principal; /* borrowed from those events */
-  guint64 in_ring;        /* weight */
+  guint64 in_ring;        /* the weight of its events in the ring */
   Queue *queue;           /* owned, nullable */
 } Publisher;
 
-/* The postings of the events that the reserve had at some time. As the ids are sparse, a block is a
- * run of events instead of ids. */
+/* An index of the events that were in the reserve when the index was built. Reserved ids are
+ * sparse, so a block here is a run of consecutive events instead of a range of ids. */
 typedef struct
 {
   GArray *postings;  /* owned */
-  GArray *first_ids; /* owned: guint64, of each block */
+  GArray *first_ids; /* owned: guint64, the first id of each block */
   guint64 last_id;
-  guint n_changes; /* events that the reserve has got or dropped since */
+  guint n_changes; /* events added to or dropped from the reserve since the index was built */
 } Index;
 
 struct _HwReserve
@@ -53,7 +54,7 @@ struct _HwReserve
   HwLosses *losses;       /* borrowed */
   GTree *events;          /* owned: id → HwEvent (owned) */
   GHashTable *publishers; /* owned: HwPrincipal → Publisher (owned) */
-  Publisher *recent;      /* borrowed, nullable: spares a flood the look-ups */
+  Publisher *recent; /* borrowed, nullable: the last one used, which saves lookups during a flood */
   HwWeights weights;
   Index *index; /* owned, nullable */
 };
@@ -156,6 +157,7 @@ divide_equally (const HwReserve *self)
   return self->max_weight / g_hash_table_size (self->publishers);
 }
 
+/* Whether one principal may have events with a total of @weight in the ring and the reserve. */
 static gboolean
 fits_share (const HwReserve *self, guint64 weight)
 {
@@ -200,6 +202,7 @@ index_skip (const Index *self, GBytes *keys, guint64 id)
   return MAX (id, next < self->first_ids->len ? first_ids[next] : self->last_id + 1);
 }
 
+/* Counts a change of the reserve, and frees the index once it is too outdated. */
 static void
 age_index (HwReserve *self)
 {
@@ -247,7 +250,8 @@ enter_loss (HwReserve *self, const HwEvent *event)
   hw_losses_add (self->losses, hw_event_get_topic (event), event->id);
 }
 
-/* @publisher is gone afterwards if that was its last event. */
+/* Drops the oldest reserved event of @publisher. If the publisher has no other event in the ring or
+ * the reserve, it is freed. */
 static void
 drop_first (HwReserve *self, Publisher *publisher)
 {
@@ -313,7 +317,8 @@ keep_or_lose (HwReserve *self, HwEvent *event, gboolean may_begin)
       return;
     }
   keep (self, publisher, event);
-  /* While the sum is too large, some principal has more than an equal part. */
+  /* While the total weight is too large, some principal must have more than an equal part, so there
+   * always is a queue to drop from. */
   while (self->weight > self->max_weight)
     drop_first (self, hw_weights_get_heaviest (&self->weights, divide_equally (self), NULL, FALSE));
 }
@@ -329,7 +334,8 @@ hw_reserve_offer (HwReserve *self, HwEvent *event, gboolean may_begin)
       keep_or_lose (self, event, may_begin);
       return;
     }
-  /* A flooder, which is above any share, takes this short way with every publish. */
+  /* This is the fast path for a principal that floods. It exceeds any share, and gets here with
+   * every publish. */
   publisher->in_ring = rest;
   enter_loss (self, event);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The reserve of a bus, which keeps the events of quiet principals through a flood. */
 #pragma once
 
 #include "engine/event/event.h"
@@ -6,19 +7,22 @@
 
 G_BEGIN_DECLS
 
-/* The reserve holds this part of ring-max-bytes, or of a smaller keep-bytes, and one principal this
- * part of the reserve. */
+/* The reserve holds at most 1/HW_RESERVE_PART of ring-max-bytes, or of keep-bytes if a durable bus
+ * has less of that. One principal gets at most the same fraction of the reserve. */
 #define HW_RESERVE_PART 16
 
 /**
  * HwReserve:
  *
- * Keeps the newest events of quiet principals after a flood has pushed them out of the history. An
- * event weighs its size, but at least ring-max-bytes / ring-size, so that one number bounds both
- * bytes and events. The events of a principal in the ring count against its share, so a flooder
- * reserves nothing. Each principal loses its events strictly from the oldest on.
+ * Keeps the newest events of quiet principals after a flood has pushed them out of the history.
  *
- * The ring of a durable bus has only a part of its history, so such a bus errs toward reserving.
+ * The weight of an event is its size, but at least ring-max-bytes / ring-size, so that one limit on
+ * the weight bounds both the bytes and the number of events. The events that a principal has in the
+ * ring count against its share of the reserve, so nothing is reserved for a principal that floods.
+ * Each principal loses its events strictly in order, the oldest first.
+ *
+ * The ring of a durable bus contains only a part of its history. Such a bus therefore
+ * underestimates what a principal has published, and may reserve more of its events.
  */
 typedef struct _HwReserve HwReserve;
 
@@ -41,30 +45,36 @@ hw_reserve_is_wanted (const HwBusOptions *options)
          options->ring_size >= HW_RESERVE_PART * HW_RESERVE_PART;
 }
 
-/* @losses: borrowed for the life of the reserve, which enters every event that it drops. */
+/* @losses: is borrowed for the life of the reserve, which records there every event that it
+ * drops. */
 HwReserve *hw_reserve_new (const HwBusOptions *options, HwLosses *losses);
-/* Enters no losses. */
+/* Frees the reserved events without recording them as lost. */
 void hw_reserve_free (HwReserve *self);
 /* Whether @options give the limits that @self was made with. */
 gboolean hw_reserve_has_limits (const HwReserve *self, const HwBusOptions *options);
 
-/* Counts @event, which is in the ring now. */
+/* Counts @event, which has entered the ring, against the share of its principal. */
 void hw_reserve_count (HwReserve *self, const HwEvent *event);
-/* @event leaves the ring, but stays in the history. */
+/* Undoes hw_reserve_count() for an @event that leaves the ring, but stays in the history. */
 void hw_reserve_uncount (HwReserve *self, const HwEvent *event);
-/* TRUE: an offer of an event of @principal would only enter its loss. FALSE can be wrong. */
+/* A quick test whether hw_reserve_offer() would only record an event of @principal as lost. It
+ * knows only the most recent principal, so it can return FALSE for a flooder. */
 gboolean hw_reserve_is_flooder (const HwReserve *self, const char *principal);
-/* Reserves @event, which is leaving the ring, or enters its loss. @may_begin: FALSE reserves it
- * only if its loss would leave a hole behind the reserved events of its principal. */
+/* Reserves @event, which is leaving the ring, or records it as lost. If @may_begin is FALSE, the
+ * event is reserved only if its principal already has reserved events, because its loss would then
+ * leave a hole after them. */
 void hw_reserve_offer (HwReserve *self, HwEvent *event, gboolean may_begin);
-/* Drops the oldest event. FALSE: there is none. */
+/* Drops the oldest event, and records it as lost. Returns: FALSE if the reserve is empty. */
 gboolean hw_reserve_drop_oldest (HwReserve *self);
 
 /* Returns: the first id from @id on whose event may have one of @keys (see postings.h).
- * The reserve is indexed as readers need it, and that work uses up @looks. */
+ *
+ * The index is built when a reader needs it. @looks is the number of events that the caller may
+ * still examine in this turn, and building the index lowers it to at most 1. */
 guint64 hw_reserve_skip (HwReserve *self, GBytes *keys, guint64 id, guint *looks);
 
-/* In these, @self is (nullable). Events are (transfer none) (nullable). */
+/* In the functions below, @self is (nullable), and returned events are (transfer none)
+ * (nullable). */
 HwEvent *hw_reserve_lookup (const HwReserve *self, guint64 id);
 /* Returns: the first event from @id on. */
 HwEvent *hw_reserve_next (const HwReserve *self, guint64 id);

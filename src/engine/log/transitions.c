@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The steps by which a log follows the life of its bus and the state of its store. */
+/* The functions through which other folders change a log, as its bus goes through its life cycle
+ * and as the state of its store changes. Only src/engine/log assigns to the members of a log. */
 #include "config.h"
 
 #include "engine/log/log.h"
 
-/* After a restore, ids go on from the time in microseconds. */
+/* After a backup has been restored, ids continue from the current time in microseconds, which is
+ * above this value. */
 #define JUMP_ID_MIN G_GUINT64_CONSTANT (1000000000000000)
 
 /* --- The life of a bus ----------------------------------------------------------------------- */
@@ -159,8 +161,8 @@ hw_log_report_hole (HwLog *self, guint64 after, guint64 last_id)
 
   if (self->first_id == 0 || first_id > last_id || last_id == self->start_id)
     return;
-  /* The start of an earlier epoch is not recorded, so any hole that ends at such an id may be one.
-   */
+  /* The first id of an earlier epoch is not recorded. A hole that ends at such a high id may
+   * therefore be the jump after a restore, and is not reported as damage. */
   if (last_id < self->start_id && last_id >= JUMP_ID_MIN)
     return;
   self->damaged_id = last_id;
