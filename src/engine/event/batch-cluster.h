@@ -8,8 +8,10 @@ G_BEGIN_DECLS
 /* The part of a batch that only the leader of a cluster bus needs. */
 typedef struct
 {
-  guint64 transaction; /* not 0: it was a row of an inbox, which this transaction has inserted */
-  guint64 delivery;    /* not 0: the number of the call that has brought it to the leader */
+  /* If not 0, the batch was a row of an inbox, which this database transaction has inserted. */
+  guint64 transaction;
+  /* If not 0, the number of the forwarded call that has brought the batch to the leader. */
+  guint64 delivery;
 } HwBatchCluster;
 
 G_END_DECLS

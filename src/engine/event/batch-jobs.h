@@ -8,8 +8,9 @@ G_BEGIN_DECLS
 /* The part of a batch that only consumer groups need. */
 typedef struct
 {
-  gboolean has_reports; /* it frees more of the budget than it takes */
-  gboolean is_reserved; /* it counts as backlog, see hw_backlogs_reserve() */
+  /* The batch has reports of jobs; publishing them frees more of the budget than it takes. */
+  gboolean has_reports;
+  gboolean is_reserved; /* the batch counts as backlog; see hw_backlogs_reserve() */
 } HwBatchJobs;
 
 G_END_DECLS

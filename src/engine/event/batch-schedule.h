@@ -8,23 +8,26 @@ G_BEGIN_DECLS
 /* The part of a batch that only scheduled events need. For other batches, all of it is zero. */
 typedef struct
 {
-  /* Not 0: the one event is scheduled for this time, in milliseconds since 1970. `done` then finds
-   * no ids, but the time here. */
+  /* If this is not 0, the batch has one event, which is scheduled for this time, in milliseconds
+   * since 1970. The batch's `done` callback then finds no ids, but finds the time here. */
   gint64 at_ms;
-  gint64 every_ms; /* not 0: it recurs with this period; requires `replaces` */
-  char *cron; /* owned, nullable: likewise at these times, from which the schedule sets `at_ms` */
+  gint64 every_ms; /* if not 0, the event recurs with this period; requires `replaces` */
+  /* owned, nullable: the event recurs at the times of this expression, from which the schedule sets
+   * `at_ms`; requires `replaces` */
+  char *cron;
   char *time_zone;      /* owned, set with `cron` */
   gboolean is_delayed;  /* `at_ms` was computed from the wall clock of this machine */
-  gboolean replaces;    /* the key names a scheduled event, which this one replaces */
-  gboolean is_volatile; /* it is scheduled on a bus in memory; the engine sets this */
+  gboolean replaces;    /* the batch's key names a scheduled event, which this event replaces */
+  gboolean is_volatile; /* the event is scheduled on a bus in memory; the engine sets this */
 
-  gboolean is_due; /* it was scheduled, and keeps its order among all such batches */
-  /* Owned, nullable: a record of the log that its commit deletes. A row of a cluster's inbox ends
-   * in the same way. */
+  gboolean is_due; /* the event was scheduled and is now due; all such batches keep their order */
+  /* Owned, nullable: the name of a record of the log that is deleted in the same commit as the
+   * batch. A row of a cluster's inbox is deleted in the same way. */
   char *ends_record;
-  char *next_record; /* owned, nullable: the text that this record gets instead */
-  /* Borrowed, nullable: a scheduled event that this one takes the place of. Its account has already
-   * paid for its key, and for its value. */
+  /* owned, nullable: if set, the record gets this text instead of being deleted */
+  char *next_record;
+  /* Borrowed, nullable: the scheduled event that this batch publishes. Its account has already been
+   * charged for its key and its retained value, so they need no further room in the budget. */
   const HwEvent *prepaid;
 } HwBatchSchedule;
 

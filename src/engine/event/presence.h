@@ -15,13 +15,14 @@ typedef struct
 {
   HwCaller caller; /* owns its standing, has no principal */
   gboolean has_ended;
-  GHookList watchers; /* called once, when it ends */
+  GHookList watchers; /* are called once, when the presence ends */
 } HwPresence;
 
 HwPresence *hw_presence_new (const HwCaller *caller);
 HwPresence *hw_presence_ref (HwPresence *self);
 void hw_presence_unref (HwPresence *self);
-/* The connection has ended. Drops the adapter's reference. */
+/* Call this when the connection has ended. It calls the watchers, and drops the adapter's
+ * reference. */
 void hw_presence_end (HwPresence *self);
 
 G_END_DECLS
