@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Three numbers of up to ten bytes. */
+/* An encoded entry consists of three numbers of up to ten bytes each. */
 #define ENTRY_BYTES_MAX 30
 
 static void
@@ -71,7 +71,7 @@ hw_backlog_push (HwBacklog *self, HwBacklogEntry entry)
         resize (self);
       write_number (self, entry.id - self->last.id);
       write_number (self, entry.size);
-      /* The difference wraps around if the clock was set back. */
+      /* If the clock was set back, the difference wraps around, and advance() wraps it back. */
       write_number (self, (guint64) entry.time_ms - (guint64) self->last.time_ms);
     }
   self->last = entry;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A compact list of the ids of events that wait in the log. */
 #pragma once
 
 #include <glib.h>
@@ -16,13 +17,14 @@ typedef struct
 /**
  * HwBacklog:
  *
- * A first-in, first-out list of references to events. Entries are stored as variable-length
- * differences, so that a million of them take about 5 MB. All zeros is an empty list.
+ * A first-in, first-out list of references to events. Each entry is stored as its difference from
+ * the previous entry, in integers of variable length, so that a million entries take about 5 MB. A
+ * struct of all zeros is an empty list.
  */
 typedef struct
 {
   guint64 length;
-  HwBacklogEntry first; /* valid while `length` > 0, as `last` is */
+  HwBacklogEntry first; /* `first` and `last` are valid only while `length` > 0 */
   HwBacklogEntry last;
   guint8 *bytes; /* owned, nullable: the entries after `first`, from `start` to `end` */
   gsize start;

@@ -7,25 +7,29 @@
 
 #include <string.h>
 
-/* Principals beyond route-principals share this many queues, by hash. */
+/* Principals beyond the setting route-principals share this many queues, chosen by a hash of their
+ * names. */
 #define SHARED_QUEUES 64
 
-/* Stale ids that one push removes from one lane, so that a publish does bounded work. */
+/* One push removes at most this many ids of lost events from a lane, so that a publish does a
+ * bounded amount of work. */
 #define TRIM_MAX 32
 
 /* The pool keeps only this many queues while no event waits. Their memory is not counted then,
  * because a subscriber that has read everything must not be ended for lack of memory. */
 #define IDLE_POOL_MAX 8
 
-/* A lane is a sequence of events in id order. Memory is always taken from its oldest held event,
- * so all ids in `backlog` precede all events in `held`. */
+/* A lane is a sequence of events in the order of their ids. `held` has the events that are in
+ * memory, and `backlog` the ids of those that are only in the log. The oldest held event is always
+ * the first to leave memory, so all ids in `backlog` precede all events in `held`. */
 typedef struct
 {
-  HwBacklog backlog; /* `size` is the cost */
+  HwBacklog backlog; /* `size` of an entry is the cost of its event */
   GQueue held;       /* HwEvent (owned) */
 } Lane;
 
-/* Events flagged `final` stay in memory longer than newer ones, so they need their own lane. */
+/* Each queue has two lanes. Events with the flag `final` are spared, which means that they stay in
+ * memory even when newer events have to leave it, so they need a lane of their own. */
 enum
 {
   ORDINARY,
@@ -33,17 +37,17 @@ enum
   N_LANES
 };
 
-/* The principal queue of HwFairQueues, which own it. */
+/* The subclass of HwPrincipalQueue that HwFairQueues uses. The HwFairQueues owns these objects. */
 typedef struct
 {
   HwPrincipalQueue parent_instance;
 
   HwPrincipal *principal; /* owned, nullable: NULL for a shared queue */
-  guint slot;             /* of a shared queue */
+  guint slot;             /* for a shared queue, its index in `shared` */
   Lane lanes[N_LANES];
   HwGap *gap;           /* owned, nullable: comes before the next event */
   HwWeight weight;      /* of the held events */
-  guint64 first_id;     /* of the gap or the next event */
+  guint64 first_id;     /* where the gap begins, or else the id of the next event */
   GSequenceIter *place; /* in `by_first_id` */
   GList sweep;
 } HwFairQueue;
@@ -175,7 +179,8 @@ add_queue (HwFairQueues *self, const HwEvent *first, HwPrincipalClass class)
   return queue;
 }
 
-/* A principal keeps using a shared queue while that exists, or its events could overtake each
+/* Finds or creates the queue for the principal of @event. As long as the shared queue of its slot
+ * exists, the principal keeps using that queue, because its events could otherwise overtake each
  * other. */
 static HwFairQueue *
 ensure_queue (HwFairQueues *self, const HwEvent *event)
@@ -289,7 +294,8 @@ spill_lane (HwFairQueues *self, HwFairQueue *queue, Lane *lane)
   push_backlog (self, lane, event);
 }
 
-/* Leaves the oldest held event of @queue to the log, a `final` one only if there is no other. */
+/* Releases the oldest held event of @queue from memory, and keeps only its id. A spared event is
+ * chosen only if no ordinary event is held. */
 static void
 spill (HwFairQueues *self, HwFairQueue *queue)
 {
@@ -350,7 +356,7 @@ lose_first (HwFairQueues *self, HwFairQueue *queue, Lane *lane)
     hw_loss_tally_add (&self->lost_from, queue->principal);
 }
 
-/* Call this after losses. @queue may be gone afterwards. */
+/* Call this after @queue has lost events. It removes the queue if no event is left in it. */
 static void
 settle (HwFairQueues *self, HwFairQueue *queue)
 {
@@ -370,7 +376,8 @@ begins_with_loss (const HwBacklog *backlog, const HwFairLog *log)
          !log->is_reserved (backlog->first.id, backlog->length, log->user_data);
 }
 
-/* Without this, the ids would grow without bound while the subscriber does not read. */
+/* Turns ids at the front of @queue into a gap if the log has dropped their events. Without this,
+ * the lists of ids would grow without bound while the subscriber does not read. */
 static void
 trim (HwFairQueues *self, HwFairQueue *queue, const HwFairLog *log)
 {
@@ -419,7 +426,8 @@ hw_fair_queues_push (HwFairQueues *self, HwEvent *event, const HwFairLog *log)
   self->stats.count++;
   hold (self, queue, event);
   keep_limits (self, queue);
-  /* Each push also trims one further queue, because a principal may have stopped publishing. */
+  /* Each push also trims one other queue, in rotation, because the queue of a principal that has
+   * stopped publishing would otherwise never be trimmed. */
   other = g_queue_pop_head_link (&self->sweep);
   g_queue_push_tail_link (&self->sweep, other);
   if (other->data != queue)

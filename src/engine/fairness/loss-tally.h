@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Finds the principals whose events a subscriber has lost most often. */
 #pragma once
 
 #include "engine/event/principal.h"
@@ -10,16 +11,17 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwPrincipal *principal; /* owned, nullable: NULL in a free slot */
-  guint64 count;          /* since the principal took the slot */
-  guint64 weight;         /* includes the counts of those that had the slot before */
+  guint64 count;          /* losses since the principal took the slot */
+  guint64 weight;         /* `count` plus the counts of the principals that had the slot before */
 } HwLossCount;
 
 /**
  * HwLossTally:
  *
- * Counts lost events by principal in constant memory, with the Space-Saving algorithm: a further
- * principal takes over the slot with the least weight. One with more than a third of all losses
- * therefore has a slot, and no count is too high. All zeros is empty. Plain, embedded in its owner.
+ * Counts lost events by principal in constant memory, with the Space-Saving algorithm: a principal
+ * without a slot takes over the slot with the least weight. Any principal with more than a third of
+ * all losses therefore has a slot, and no count is too high. The owner embeds this struct, which is
+ * empty when it is all zeros.
  */
 typedef struct
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The base class of the queues that HwScheduler serves, and a pool that reuses them. */
 #pragma once
 
 #include "engine/event/principal.h"
@@ -7,7 +8,7 @@
 
 G_BEGIN_DECLS
 
-/* How one principal stands in a subscription. */
+/* The statistics of one principal in a subscription. */
 typedef struct
 {
   HwPrincipal *principal; /* owned by the array */
@@ -20,10 +21,11 @@ typedef struct
 /**
  * HwPrincipalQueue:
  *
- * The events of one principal that wait in a subscription, or of several principals that found no
- * queue of their own. This abstract class has what the scheduler needs. Its subclasses HwRouteQueue
- * and HwFairQueue store the events, and keep `cost` and `class` current. A queue is in a scheduler
- * exactly while it has an event, and goes to the pool of its owner afterwards.
+ * The events of one principal that wait in a subscription, or those of several principals that
+ * could not get a queue of their own. This abstract class has what the scheduler needs. Its
+ * subclasses HwRouteQueue and HwFairQueue store the events, and keep `cost` and `class` up to date.
+ * A queue is in a scheduler exactly as long as it has an event, and then goes to its owner's
+ * HwQueuePool.
  */
 typedef struct
 {
@@ -54,19 +56,19 @@ HwPrincipalStat hw_principal_queue_get_stat (const HwPrincipalQueue *self);
 /**
  * HwQueuePool:
  *
- * Up to HW_QUEUE_POOL_MAX emptied queues of one class. Queues come and go with single events, and
- * creating an object costs four times as much as routing an event. All zeros is empty. Plain,
- * embedded in the owner of the queues.
+ * Keeps up to HW_QUEUE_POOL_MAX empty queues of one class for reuse. Queues come and go with single
+ * events, and creating an object costs four times as much as routing an event. The owner of the
+ * queues embeds this struct, which is empty when it is all zeros.
  */
 typedef struct
 {
-  GList *first; /* HwPrincipalQueue (owned) by `link`, single links */
+  GList *first; /* HwPrincipalQueue (owned), singly linked by `link` */
   guint length;
 } HwQueuePool;
 
 /* Returns: (transfer full) (nullable): a queue with the members that it had when it was added. */
 gpointer hw_queue_pool_take (HwQueuePool *self);
-/* @queue: (transfer full): is empty, and in no scheduler. A full pool frees it. */
+/* @queue: (transfer full): must be empty and in no scheduler. If the pool is full, it is freed. */
 void hw_queue_pool_add (HwQueuePool *self, HwPrincipalQueue *queue);
 /* Frees all but @length queues. */
 void hw_queue_pool_trim (HwQueuePool *self, guint length);

@@ -9,10 +9,11 @@ G_BEGIN_DECLS
 /**
  * HwScheduler:
  *
- * The order in which queues of principals are served: deficit round robin that continues from call
- * to call (decision 27). A queue keeps its turn until its deficit ends it, whichever way its reader
- * reads. `docs/reference/events.md` derives from this how long an event waits at most. All zeros is
- * empty. Plain, embedded in the owner of the queues.
+ * Decides in which order principal queues are served. It uses deficit round robin, which continues
+ * from one call of the reader to the next (decision 27). A queue keeps its turn until its deficit
+ * is too small for its next event, however the reader divides its reading into calls.
+ * `docs/reference/events.md` derives from this how long an event waits at most. The owner of the
+ * queues embeds this struct, which is empty when it is all zeros.
  */
 typedef struct
 {
@@ -42,7 +43,8 @@ void hw_scheduler_add (HwScheduler *self, HwPrincipalQueue *queue);
 /* Precondition: no call is in progress. @queue loses its turn and its deficit. */
 void hw_scheduler_remove (HwScheduler *self, HwPrincipalQueue *queue);
 
-/* Begins a call. With a @budget, a turn adds an equal part of it, but at least @quantum. */
+/* Begins a call. If the call has a @budget, each turn adds an equal part of it for each queue to
+ * the deficit, but at least @quantum. */
 HwSchedulerCall hw_scheduler_begin (const HwScheduler *self,
                                     guint64 quantum,
                                     guint64 least_charge,
@@ -52,11 +54,12 @@ HwSchedulerCall hw_scheduler_begin (const HwScheduler *self,
 /* Returns: (nullable): the queue whose event comes next; NULL ends the call. The answer stays the
  * same until hw_scheduler_emitted(). */
 HwPrincipalQueue *hw_scheduler_next (HwScheduler *self, HwSchedulerCall *call);
-/* That event, of @cost, has left its queue. @is_last: the queue is empty, and leaves too. */
+/* Notes that the next event, whose cost is @cost, has left the queue that hw_scheduler_next()
+ * returned. @is_last: the queue is now empty, and leaves the scheduler. */
 void hw_scheduler_emitted (HwScheduler *self, HwSchedulerCall *call, gsize cost, gboolean is_last);
 
-/* Appends a HwPrincipalStat to @stats for each principal that has its own queue, and for that of
- * @gap. @gap: (nullable): of queues that are gone. */
+/* Appends a HwPrincipalStat to @stats for each principal that has its own queue, and for the
+ * principal of @gap. @gap: (nullable): the losses of queues that no longer exist. */
 void hw_scheduler_list_principals (const HwScheduler *self, const HwGap *gap, GArray *stats);
 
 G_END_DECLS
