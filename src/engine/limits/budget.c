@@ -3,7 +3,8 @@
 
 #include "engine/limits/budget.h"
 
-/* The jobs of an account that has less than this fraction of a budget always go on. */
+/* An account that has less than this fraction of a budget is small. Its jobs always go on, even if
+ * other accounts have filled the budget. */
 #define SMALL_DIVISOR 256
 
 #define WHAT "bytes of retained values, snapshots, scheduled events, keys and jobs"
@@ -104,8 +105,9 @@ hw_usage_clear (HwUsage *self)
   g_clear_pointer (&self->budget, hw_budget_unref);
 }
 
-/* Moves the overdraft of the bus toward its true size, as far as @account can take part in that.
- * Returns: whether it has arrived. */
+/* Adds to or removes from the overdraft of @account, so that the recorded overdraft of the bus
+ * approaches its true size. The overdraft of an account stays between 0 and its own state on the
+ * disk. Returns: whether the total is now correct. */
 static gboolean
 adjust_overdraft (HwUsage *self, guint32 account)
 {
@@ -121,7 +123,8 @@ adjust_overdraft (HwUsage *self, guint32 account)
   return change == missing;
 }
 
-/* @first: the account that has caused the change. */
+/* Divides a change of the bus's overdraft among the accounts, beginning with @first, which has
+ * caused the change. */
 static void
 balance (HwUsage *self, guint32 first)
 {
@@ -214,8 +217,8 @@ get_memory_share (const HwBudget *self, guint32 account, guint64 bytes, HwPriori
   };
 }
 
-/* The store deletes history above four fifths of its limit, so that much is safe to promise.
- * @reserved: the sum of all reservations. @bytes: that none of them covers. */
+/* The store deletes history above four fifths of its limit, so that much space is safe to promise.
+ * @reserved: the sum of all reservations. @bytes: the addition that no reservation covers. */
 static HwShare
 get_overdraft_share (
   const HwBudget *self, guint32 account, guint64 reserved, guint64 bytes, HwPriority priority)
@@ -239,8 +242,9 @@ check_share (HwBudget *self, HwShare share, guint32 account, HwPriority priority
                          error);
 }
 
-/* Only jobs that finish can shrink state that was loaded beyond a limit. So for starting a job, an
- * account is small as long as it has added little to that state. */
+/* State that was loaded beyond a limit can shrink only if its jobs finish. So when a job is to be
+ * started, an account counts as small if it has added little since its state was loaded. If that
+ * state has shrunk meanwhile, this function lowers the account's amount in @loaded to match. */
 static gboolean
 has_added_little (
   HwLedger *loaded, HwShare share, guint32 account, guint64 bytes, HwPriority priority)
@@ -252,8 +256,9 @@ has_added_little (
   return before > 0 && share.own - before <= share.max / SMALL_DIVISOR;
 }
 
-/* Beyond a small allowance, state takes only memory that is free or holds the account's own
- * history. @all: the state of everybody. */
+/* Whether the state of @account leaves the history of other accounts alone. Beyond a small
+ * allowance, state may take only memory that is free or that holds the account's own history. @all:
+ * the state of all accounts. */
 static gboolean
 spares_history (
   const HwBudget *self, HwShare share, guint32 account, guint64 all, HwPriority priority)
@@ -315,7 +320,8 @@ hw_usage_check (HwUsage *self, guint32 account, HwCost cost, HwPriority priority
                            overdraft + (guint64) MAX (cost.bus_disk, 0), priority, error));
 }
 
-/* Several limits apply at once, so this searches instead of repeating their rules. */
+/* Several limits apply at once, so this does a binary search with hw_usage_check() instead of
+ * repeating their rules. */
 guint
 hw_usage_count_room (HwUsage *self, guint32 account, HwCost cost)
 {
@@ -355,8 +361,9 @@ hw_usage_check_evictable (HwUsage *self, guint32 account, HwCost cost, HwPriorit
                      budget->evictable.overdraft, account);
   if (cost.memory > 0 && memory.all > budget->memory_left)
     budget->debtor = account;
-  /* What is there already gives way to the account's own state, but not to the history of others.
-   */
+  /* Evictable state that exists already has to yield to the account's other state, but not to the
+   * history of other accounts. So it counts against the allowance in spares_history() only when
+   * more is added. */
   return check_share (budget, memory, account, priority, NULL) &&
          spares_history (budget, cost.memory > 0 ? memory : other, account, memory.all, priority) &&
          (cost.bus_disk == 0 || check_share (budget, disk, account, priority, NULL));

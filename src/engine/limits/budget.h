@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Jobs, scheduled events, values and keys live outside the log, where retention cannot free them.
- * A limit for each bus or group does not bound them, because a caller chooses how many of those
- * there are. So all such state is charged to an account, in one budget for memory and one for the
- * disk, and additions are refused when a budget is spent (decision 204). */
+/* Limits the state that buses keep outside their logs.
+ *
+ * Jobs, scheduled events, values and keys live outside the log, where retention cannot free them. A
+ * limit for each bus or group does not bound them, because a caller chooses how many buses and
+ * groups there are. So all such state is charged to an account, in one budget for memory and one
+ * for the disk, and additions are refused when a budget is spent (decision 204).
+ *
+ * On the disk, a durable bus has a reservation of keep-bytes. Only the state that exceeds this
+ * reservation, which is called the overdraft, counts against the budget. */
 #pragma once
 
 #include "base/limits.h"
@@ -15,15 +20,15 @@ typedef struct
 {
   gint64 memory;
   gint64 events;   /* the part of `memory` that is in HwEvent blocks, which a ring may share */
-  gint64 disk;     /* counts only while the bus is durable */
-  gint64 bus_disk; /* counts whatever the storage is */
+  gint64 disk;     /* disk space that counts only while the bus is durable */
+  gint64 bus_disk; /* disk space that counts as overdraft, whatever the storage of the bus is */
 } HwCost;
 
 /* The fraction of a budget, in elevenths, up to which an addition is accepted. Starting a job has a
  * higher limit than accepting one, because finishing jobs is what frees a full budget. */
 typedef enum
 {
-  HW_PRIORITY_OPTIONAL = 4, /* there is a cheaper way */
+  HW_PRIORITY_OPTIONAL = 4, /* for additions that have a cheaper alternative */
   HW_PRIORITY_NORMAL = 8,
   HW_PRIORITY_BACKLOG = 9,
   HW_PRIORITY_JOB = 10,
@@ -36,7 +41,7 @@ typedef struct
   HwLedger *overdraft; /* owned */
 } HwLedgers;
 
-/* What buses are ranked by. */
+/* The resources by which buses are ranked, so that a refusal can name the largest holders. */
 typedef enum
 {
   HW_RESOURCE_MEMORY,
@@ -49,28 +54,34 @@ typedef enum
 typedef struct
 {
   const HwLimits *limits; /* borrowed, nullable: nothing is refused */
-  guint32 own_uid;        /* has no quota, like root */
+  guint32 own_uid;        /* the user of headwayd, who like root has no quota */
   HwLedger *memory;       /* owned */
   HwLedger *overdraft;    /* owned: disk space that no reservation covers */
-  gint64 event_bytes;     /* the sum of `events` */
+  gint64 event_bytes;     /* the sum of `events` of all charged costs */
   guint64 reserved;       /* the keep-bytes that durable buses are promised */
-  HwLedgers evictable; /* beside those two: state that gives way to all other, and is no obstacle */
-  HwLedgers loaded;    /* the least that each account has had since its state was loaded */
+  /* Evictable state, which is counted apart from `memory` and `overdraft`; it yields to all other
+   * state, and never causes its refusal. */
+  HwLedgers evictable;
+  /* For each account, the lowest amount that it has had since its state was loaded. */
+  HwLedgers loaded;
   HwHoldings buses[HW_N_RESOURCES];
 
-  /* From the last count of all memory, see memory.h. */
-  guint64 memory_left; /* for this budget, without freeing any history */
+  /* The members below date from the last count of all memory; see memory.h. */
+  guint64 memory_left; /* the memory that this budget can use without freeing any history */
   HwLedger *history;   /* owned: bytes that each account can free in its own rings */
-  guint32 debtor;      /* has been let beyond `memory_left` since; HW_UID_NOBODY: none */
+  /* The account that was last allowed beyond `memory_left`, and whose rings are shed first;
+   * HW_UID_NOBODY: none. */
+  guint32 debtor;
 } HwBudget;
 
 /* The state of one bus. Its log embeds it. */
 typedef struct
 {
-  HwBudget *budget;    /* owned */
-  HwLedger *disk;      /* owned */
-  HwLedger *overdraft; /* owned: the part of `disk` beyond the reservation, by who has added it */
-  guint32 creator;     /* pays for state that was stored without an account */
+  HwBudget *budget; /* owned */
+  HwLedger *disk;   /* owned */
+  /* owned: the part of `disk` beyond the reservation, by the account that has added it */
+  HwLedger *overdraft;
+  guint32 creator; /* pays for state that was stored without an account */
   gboolean is_durable;
   guint64 reserved;
   HwHolding held[HW_N_RESOURCES];
@@ -81,9 +92,10 @@ void hw_budget_unref (HwBudget *self);
 /* See hw_holdings_blame(). */
 gboolean hw_budget_blame (const HwBudget *self, HwResource resource, GError **error);
 
-/* @budget: (nullable): NULL for one without limits. */
+/* @budget: (nullable): NULL gives the bus a budget of its own, without limits. */
 void hw_usage_init (HwUsage *self, HwBudget *budget);
-/* @bus: borrowed, outlives self. Required if the budget has limits. */
+/* @bus: the name of the bus, borrowed, which outlives @self. A name is required if the budget has
+ * limits. */
 void hw_usage_set_name (HwUsage *self, const char *bus);
 /* Precondition: all charges have been refunded. */
 void hw_usage_clear (HwUsage *self);
@@ -101,17 +113,20 @@ gboolean hw_usage_check_move (HwUsage *self, const HwBusOptions *options, GError
 void hw_usage_charge (HwUsage *self, guint32 account, HwCost cost);
 void hw_usage_refund (HwUsage *self, guint32 account, HwCost cost);
 
-/* The state of @account has been loaded, maybe beyond today's limits. Its jobs still go on. */
+/* Notes that the stored state of @account has been loaded, which may exceed the current limits. Its
+ * jobs can still be started, so that the state can shrink. */
 void hw_usage_note_loaded (HwUsage *self, guint32 account);
 
-/* These two are for evictable state, of which only `memory` and `bus_disk` count. Its owner checks
- * regularly without a cost in memory, and gives up some of it if that fails. */
+/* The next two functions are for evictable state, which its owner can drop at any time. Only
+ * `memory` and `bus_disk` of its cost count. The owner regularly repeats the check with a `memory`
+ * of 0, and drops some of the state if the check fails. */
 gboolean hw_usage_check_evictable (HwUsage *self,
                                    guint32 account,
                                    HwCost cost,
                                    HwPriority priority);
 void hw_usage_charge_evictable (HwUsage *self, guint32 account, HwCost cost);
-/* Returns: how much of @bytes more on the disk the reservation of the bus does not cover. */
+/* Returns: how many of @bytes further bytes on the disk the reservation of the bus would not
+ * cover. */
 guint64 hw_usage_measure_overdraft (const HwUsage *self, guint64 bytes);
 
 static inline guint64
@@ -133,7 +148,7 @@ hw_cost_subtract (HwCost a, HwCost b)
                    a.bus_disk - b.bus_disk };
 }
 
-/* Events of this weight that wait for their bus. */
+/* The cost of events with a total of @weight that wait to enter their bus. */
 static inline HwCost
 hw_measure_waiting (gsize weight)
 {

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Ranks the programs or buses that hold parts of a shared limit, so that a refusal can name the
+ * largest holders, which are called culprits. */
 #pragma once
 
 #include "base/error.h"
 
 G_BEGIN_DECLS
 
-/* How much of a shared limit one program or bus takes. It is ranked while its amount is not 0. */
+/* How much of a shared limit one program or bus holds. It is in the heap while its amount is not
+ * 0. */
 typedef struct
 {
   const char *name; /* borrowed; "" for the system principal */
@@ -14,7 +17,7 @@ typedef struct
 } HwHolding;
 
 /* The holdings of one limit as a max-heap, so that a refusal finds the largest in constant time.
- * Whatever counts the limit embeds it. All zero is empty. */
+ * The object that counts the limit embeds this struct, which is empty when it is all zeros. */
 typedef struct
 {
   GPtrArray *heap;   /* owned, nullable: HwHolding (borrowed) */
@@ -24,9 +27,9 @@ typedef struct
 /* Decides which callers may learn the name of a holder. */
 typedef enum
 {
-  HW_CULPRIT_BUS,       /* those with any permission on it */
-  HW_CULPRIT_PUBLISHER, /* those who manage its bus, or read all topics there */
-  HW_CULPRIT_CLIENT,    /* those who manage its bus */
+  HW_CULPRIT_BUS,       /* callers with any permission on that bus */
+  HW_CULPRIT_PUBLISHER, /* callers who manage its bus, or may read all topics there */
+  HW_CULPRIT_CLIENT,    /* callers who manage its bus */
 } HwCulpritKind;
 
 /* An element of `culprits` in HwErrorDetails, where the largest comes first. */
@@ -34,16 +37,17 @@ typedef struct
 {
   HwCulpritKind kind;
   char *name; /* owned */
-  char *bus;  /* owned: whose permissions decide; "*" for a limit of headwayd */
+  char *bus;  /* owned: the bus whose permissions decide; "*" for a limit of headwayd */
   guint64 amount;
-  const char *unit; /* static: follows the amount */
+  const char *unit; /* static: the text to print after the amount */
 } HwCulprit;
 
 void hw_holdings_clear (HwHoldings *self);
-/* For a @holding that its holder embeds, and sets to 0 before it goes. */
+/* Sets the amount of a @holding that its holder embeds. The holder must set it to 0 before freeing
+ * it. */
 void hw_holdings_set (HwHoldings *self, HwHolding *holding, guint64 amount);
-/* For holders that have only a name. Returns: (transfer none) (nullable): a copy of @name, which
- * lives until its amount is 0. */
+/* Changes the amount of a holder that has no struct of its own, and is known only by @name.
+ * Returns: (transfer none) (nullable): a copy of @name, which lives until the amount is 0. */
 const char *hw_holdings_add (HwHoldings *self, const char *name, gint64 change);
 
 /* Attaches the largest holders to the refusal in @error, for hw_culprits_disclose(). The message
