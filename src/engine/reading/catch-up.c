@@ -6,7 +6,7 @@
 #include "engine/log/postings.h"
 #include "engine/reading/fair.h"
 
-/* Events that one take of a fair replay sorts into queues. */
+/* One take of a fair replay sorts at most this many events into queues. */
 #define SCANNED_PER_TAKE 512
 
 struct _HwCatchUp
@@ -15,12 +15,14 @@ struct _HwCatchUp
   gboolean has_replay; /* `replay_complete` has not been taken yet */
   gboolean is_silent;  /* see HwCursor */
   gboolean is_replayed;
-  gboolean announces_truncation; /* until that notice has been taken */
+  gboolean announces_truncation; /* TRUE until the notice of truncation has been taken */
   HwReplay replay;
   HwFairQueues *queues;   /* owned, nullable: a fair replay is scanned into these first */
   HwGapFormat format_gap; /* nullable */
   HwEvent *snapshot;      /* owned, nullable */
-  HwEvent *last;          /* owned, nullable: `session_closed` of a missed bus ends the replay */
+  /* owned, nullable: the `session_closed` that ends the replay if the subscriber has missed a whole
+   * bus */
+  HwEvent *last;
 };
 
 static void
@@ -136,7 +138,8 @@ add_gap (HwCatchUp *self, HwTake *take, const HwReplayGap *missing)
 static void
 add_event (HwCatchUp *self, HwTake *take, HwEvent *event)
 {
-  /* The position must not pass a hole whose gap is still to come. */
+  /* If the replay has passed lost events whose gap is still to come, the position stays before
+   * them. A subscriber that resumed from a later position would never be told of the loss. */
   hw_take_add (take, event, self->replay.is_overtaken ? self->replay.first_lost_id - 1 : event->id,
                TRUE);
   if (event->id < self->replay.values_until && take->subscription->wants_values)
@@ -158,8 +161,8 @@ find_span (HwCatchUp *self)
   return TRUE;
 }
 
-/* The notice has no position: a reader that resumed from it would not be told again. Returns: FALSE
- * if it does not fit. */
+/* Adds the notice that the replay is truncated. It carries no position, because a reader that
+ * resumed from there would not be told again. Returns: FALSE if the notice does not fit. */
 static gboolean
 take_truncation (HwCatchUp *self, HwTake *take)
 {
@@ -188,7 +191,7 @@ take_replay (HwCatchUp *self, HwTake *take)
       /* Looking for the first event can reveal that earlier ones have expired. */
       if (self->replay.is_truncated && self->announces_truncation && !take_truncation (self, take))
         break;
-      /* Retained values come before the replay, and take no turns. */
+      /* Retained values come before the replay, so they bypass the fair queues. */
       if (step == HW_REPLAY_EVENT && self->queues != NULL && event->id > self->replay.values_until)
         {
           hw_fair_queues_push_id (self->queues, event);
@@ -209,8 +212,9 @@ take_replay (HwCatchUp *self, HwTake *take)
   return self->is_replayed;
 }
 
-/* A principal whose only event is the newest gets a turn in the first round, so nothing is sent
- * until the scan has reached the end. Returns: whether the queues are empty. */
+/* Delivers the events of a fair replay. This begins only when the whole replay has been sorted into
+ * the queues, because even a principal whose only event is the newest must get a turn in the first
+ * round. Returns: whether the queues are empty. */
 static gboolean
 take_queues (HwCatchUp *self, HwTake *take)
 {
@@ -228,8 +232,9 @@ take_queues (HwCatchUp *self, HwTake *take)
   return TRUE;
 }
 
-/* Clients move their position to the end of the replay at `replay_complete`, and would take a later
- * `session_closed` for a duplicate. Returns: FALSE if that event does not fit. */
+/* Adds the `session_closed` of a missed bus. It has to come before `replay_complete`, at which
+ * clients move their position to the end of the replay, because they would take it for a duplicate
+ * afterwards. Returns: FALSE if the event does not fit. */
 static gboolean
 take_last (HwCatchUp *self, HwTake *take)
 {
@@ -258,8 +263,8 @@ take_replay_complete (HwCatchUp *self, HwTake *take)
   return TRUE;
 }
 
-/* The snapshot has the data of the moment of subscribing, and the timestamp of its delivery. A
- * large one keeps its timestamp, so that its readers can share it. */
+/* The snapshot has the data from the moment of subscribing, and the timestamp of its delivery. A
+ * large snapshot keeps its original timestamp, so that all its readers can share one copy. */
 static gboolean
 take_snapshot (HwCatchUp *self, HwTake *take)
 {

@@ -18,11 +18,12 @@ void hw_catch_up_free (HwCatchUp *self);
 /* Returns: TRUE once everything has been taken. */
 gboolean hw_catch_up_take (HwCatchUp *self, HwTake *take);
 
-/* The position after the replay. */
+/* Returns: the position after the replay. */
 guint64 hw_catch_up_get_end_id (const HwCatchUp *self);
 /* The memory that a fair replay needs for the ids of its events. */
 guint64 hw_catch_up_get_index_bytes (const HwCatchUp *self);
-/* Returns: its part of the memory of the snapshot that it has yet to deliver. */
+/* Returns: the catch-up's part of the memory of the snapshot that it has yet to deliver. The size
+ * is divided among all holders of that snapshot. */
 guint64 hw_catch_up_get_snapshot_bytes (const HwCatchUp *self);
 
 G_END_DECLS

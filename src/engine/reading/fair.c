@@ -3,7 +3,8 @@
 
 #include "engine/reading/fair.h"
 
-/* Events that one take may find missing from the log. */
+/* One take handles at most this many events that are missing from the log, which bounds its
+ * work. */
 #define LOSSES_PER_TAKE 1024
 
 typedef struct
@@ -12,7 +13,7 @@ typedef struct
 
   HwFairQueues *queues; /* owned, nullable: NULL once the subscriber has left */
   HwEvent *last;        /* owned, nullable: `session_closed` takes no turn, but comes last */
-  HwFairStats counted;  /* already in the metrics */
+  HwFairStats counted;  /* the statistics as they were last added to the metrics */
 } HwFair;
 
 typedef HwSubscriptionClass HwFairClass;
@@ -62,7 +63,8 @@ hw_take_from_fair_queues (HwTake *self, HwFairQueues *queues, guint64 last_id, g
           hw_fair_queues_pop_event (queues, &call);
           resume_id = hw_fair_queues_get_resume_id (queues, last_id);
           hw_take_add (self, event, resume_id, is_replay);
-          /* Without a position, a reader that reconnects would start anew, and skip what waits. */
+          /* The position is still 0, but must be sent anyway. A reader that reconnected without a
+           * position would start anew, and skip the events that are still waiting. */
           if (is_replay && resume_id == 0)
             self->deliveries[self->n - 1].is_at_start = self->subscription->tells_position;
         }
@@ -85,8 +87,8 @@ get_end_id (const HwFair *self)
                             : MIN (subscription->end_id, subscription->log->last_id);
 }
 
-/* Brings the metrics up to date. @event: (nullable): is being published. Returns: the number of
- * events that were lost since the last call. */
+/* Brings the metrics up to date, and reports new losses. @event: (nullable): the event that is
+ * being published. Returns: the number of events that were lost since the last call. */
 static guint
 count (HwFair *self, HwEvent *event, HwInstant now)
 {
@@ -111,8 +113,10 @@ count (HwFair *self, HwEvent *event, HwInstant now)
   return (guint) all;
 }
 
-/* In a queue that principals share, lost ids could pile up behind a reserved one. So that is given
- * up once more ids wait than the log has events. */
+/* Whether the event @id should still be delivered from the reserve. Only the front of a queue is
+ * trimmed, so in a queue that principals share, the ids of lost events could pile up behind a
+ * reserved event. That event is therefore given up once more ids are waiting than the log has
+ * events. */
 static gboolean
 is_reserved (guint64 id, guint64 n_waiting, gconstpointer user_data)
 {

@@ -6,12 +6,14 @@
 
 G_BEGIN_DECLS
 
-/* `fair` without `budget-bytes`: principals take turns, and what exceeds the budget waits in the
- * log. Returns: (transfer full): a subscription that the bus has still to register. */
+/* Creates the subscription for the option `fair` without `budget-bytes`. Principals take turns, and
+ * events that exceed the memory budget wait in the log. Returns: (transfer full): a subscription
+ * that the bus has yet to register. */
 HwSubscription *hw_fair_new (const HwSubscriptionHost *host, const HwSubscribeOptions *options);
 
-/* Takes from @queues until the reply is full or an event has to be read from the store. @last_id:
- * the position once they are empty. @is_replay: the events were never offered. */
+/* Takes events from @queues until the reply is full or an event has to be read from the store.
+ * @last_id: the subscriber's position once the queues are empty. @is_replay: the events come from a
+ * replay, and were never offered to the subscription as live events. */
 void hw_take_from_fair_queues (HwTake *self,
                                HwFairQueues *queues,
                                guint64 last_id,

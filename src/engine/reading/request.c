@@ -18,7 +18,7 @@ typedef enum
   SYNTAX_PLAIN,
   SYNTAX_POSITION, /* `17@1a2b3c4d`, which also sets the epoch */
   SYNTAX_TIME,     /* see hw_timestamp_parse() */
-  SYNTAX_COMMAS,   /* several entries of a list */
+  SYNTAX_COMMAS,   /* several entries of a list, separated by commas */
 } Syntax;
 
 typedef struct
@@ -36,7 +36,8 @@ typedef struct
 #define IN_STREAM  (1U << HW_MODE_STREAM)
 #define IN_ROUTED  (1U << HW_MODE_ROUTED)
 
-/* The parameters of a URL are checked in this order, which decides between several errors. */
+/* The parameters of a URL are checked in the order of these rows, so this order decides which of
+ * several errors is reported. */
 /* clang-format off */
 static const Row rows[] = {
   { { "max-queued", HW_FIELD_UINT32, AT (options.max_queued), 1, HW_MAX_QUEUED_MAX },
@@ -167,7 +168,8 @@ hw_subscribe_request_set_patterns (HwSubscribeRequest *self, GVariant *patterns)
 
 /* --- From a URL ------------------------------------------------------------------------------ */
 
-/* A parameter becomes the value that D-Bus would carry, so that one parser checks both. */
+/* A parameter is converted to the value that D-Bus would carry, so that one parser checks the
+ * options of both transports. */
 
 const char **
 hw_subscribe_request_list_parameters (HwReadCall call)
@@ -289,7 +291,8 @@ hw_subscribe_request_resume (HwSubscribeRequest *self, guint64 id, const char *e
   self->options.cursor.is_set = TRUE;
   self->options.cursor.last_event_id = id;
   self->options.cursor.epoch = epoch;
-  /* A relative `since` would move forward with each reconnect, and skip events like `last`. */
+  /* Both `since` and `last` would skip events after the position: a relative `since` moves forward
+   * with each reconnect, and `last` counts back from the newest event. */
   self->options.range.since_us = 0;
   FORGET (self, options.range.last);
 }

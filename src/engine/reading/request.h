@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Parses and checks the options of a subscription, for both D-Bus and HTTP. */
 #pragma once
 
 #include "engine/reading/subscription.h"

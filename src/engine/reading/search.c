@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Starting by time or count. `since` and `until` are located by binary search with a margin of
- * 250 ms, and then checked for each event, because timestamps are only roughly in id order.
- * `last` scans backward in growing windows and counts matching events, because ids can jump. A
- * subscription that ends with the stored events may drain for as long as it keeps reading, so a
+/* Finds where a replay by time or by count starts and ends; see HwSearch.
+ *
+ * `since` and `until` are located by binary search with a margin of DISORDER_US, and then checked
+ * for each event, because timestamps are only roughly in id order. For `last`, the search scans
+ * backward in growing windows and counts matching events, because ids can jump.
+ *
+ * A subscription that ends with the stored events may drain for as long as it keeps reading, so a
  * slow pipe never shortens it. */
 #include "config.h"
 
 #include "engine/reading/search.h"
 
-/* An event is stamped when it arrives, but gets its id after `pre` handlers and the store have had
- * it, so timestamps are only roughly in id order. The span is wider by this margin on both sides,
- * and the replay checks the time of each event. */
+/* An event gets its timestamp when it arrives, but its id only after `pre` handlers and the store
+ * have processed it. So timestamps are only roughly in id order. The span is wider by this margin
+ * on both sides, and the replay checks the time of each event. */
 #define DISORDER_US (250 * G_GINT64_CONSTANT (1000))
 
 /* Events that one call of hw_search_run() examines. */
 #define LOOKS_PER_RUN 512
 
-/* Matches that a window of the backward scan remembers, and about how many events it examines. */
+/* A window of the backward scan remembers at most this many matches, and examines about this many
+ * events. */
 #define WINDOW_MAX 16384
 
 /* Distance of the first probe from the newest event. */
@@ -39,9 +43,9 @@ struct _HwSearch
   GBytes *keys;         /* borrowed, nullable */
   const HwScope *scope; /* borrowed */
   HwSpan span;
-  guint64 oldest_id; /* where the span began */
+  guint64 oldest_id; /* the first id of the span before it was narrowed */
   Phase phase;
-  guint64 next_id; /* for the reader; 0: it has to seek */
+  guint64 next_id; /* the reader's next id; 0: seek() has to set it */
 
   /* The ids that the current phase still examines: from `low`, and below `high`. */
   guint64 low;
@@ -54,7 +58,8 @@ struct _HwSearch
   guint64 n_examined; /* likewise */
 };
 
-/* Goes to @id, unless the reader is on its way already. */
+/* Positions the reader at @id, unless it already has a position in `next_id`. Returns: the address
+ * of `next_id`. */
 static guint64 *
 seek (HwSearch *self, guint64 id)
 {
@@ -67,8 +72,9 @@ seek (HwSearch *self, guint64 id)
   return &self->next_id;
 }
 
-/* Returns: (transfer none) (nullable): the first event from @id on, or after the previous call's
- * unless `next_id` was reset. NULL at the end of the log, and while the reader waits. */
+/* Returns: (transfer none) (nullable): the first event from @id on if `next_id` was reset, or else
+ * the event after that of the previous call. The result is NULL at the end of the log, and while
+ * the reader waits for the store. */
 static HwEvent *
 read_from (HwSearch *self, guint64 id)
 {
@@ -104,7 +110,8 @@ begin_phase (HwSearch *self, Phase phase)
 /* --- By time --------------------------------------------------------------------------------- */
 
 /* Moves `low` to the first id whose event is not older than @time_us. The probes start near the
- * newest event, where most searches end and the ring answers them. FALSE: the reader waits. */
+ * newest event, because most searches end there and the ring can answer without the store. Returns:
+ * FALSE if the reader has to wait for the store. */
 static gboolean
 bisect (HwSearch *self, gint64 time_us)
 {
@@ -192,7 +199,8 @@ close_window (HwSearch *self)
 
   if (n > 0)
     {
-      /* The replay need not scan again what follows the newest match. */
+      /* End the span at the newest match, so that the replay does not scan the later events
+       * again. */
       if (self->missing == self->range->last)
         self->span.last_id = g_array_index (self->matches, guint64, (self->n_matches - 1) % n);
       self->span.first_id = g_array_index (self->matches, guint64, self->n_matches % n);
@@ -200,7 +208,8 @@ close_window (HwSearch *self)
       if (self->n_matches > n)
         high = self->span.first_id;
     }
-  /* A hole or other topics may span millions of ids, so windows keep growing there. */
+  /* A hole, or events of other topics, may span millions of ids. So the window keeps growing beyond
+   * WINDOW_MAX while few events have to be examined in it. */
   self->stride = MIN (self->stride * 2, self->n_examined > WINDOW_MAX / 4 ? WINDOW_MAX : HW_ID_MAX);
   open_window (self, high);
 }

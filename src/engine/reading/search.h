@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Finds the ids that the options `last`, `since`, `until` and `before` select in a log. */
 #pragma once
 
 #include "engine/log/reader.h"
@@ -6,7 +7,8 @@
 
 G_BEGIN_DECLS
 
-/* The part of the history that a subscriber asks for, besides its position. All zeros is all. */
+/* The part of the history that a subscriber asks for, in addition to its position. A struct of all
+ * zeros selects the whole history. */
 typedef struct
 {
   gboolean has_last;
@@ -28,14 +30,15 @@ hw_range_is_late (const HwRange *self, const HwEvent *event)
   return self->until_us > 0 && hw_event_get_timestamp (event) >= self->until_us;
 }
 
-/* Where a range lies in a log. */
+/* The ids of a log that an HwRange corresponds to. */
 typedef struct
 {
-  guint64 first_id;    /* no event before this one is wanted */
-  guint64 last_id;     /* nor any after this one */
-  guint64 end_id;      /* the range ends here: the position for reading what follows it */
-  gboolean is_covered; /* the range starts inside the log, so older events are not missed */
-  guint64 reach_id;    /* a lost event from this id on might have been wanted */
+  guint64 first_id; /* no event before this one is wanted */
+  guint64 last_id;  /* no event after this one is wanted */
+  guint64 end_id;   /* the range ends here: the position for reading what follows it */
+  /* The range starts inside the log, so the loss of older events does not matter. */
+  gboolean is_covered;
+  guint64 reach_id; /* a lost event from this id on might have been wanted */
 } HwSpan;
 
 /**

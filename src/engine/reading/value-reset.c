@@ -20,8 +20,9 @@ add_value (HwTake *take, HwEvent *value)
   const HwValueReset *self = &subscription->reset;
   guint64 resume_id = value->id;
 
-  /* A subscriber that resumes from an old value runs into the gap again, and so gets the remaining
-   * values. The resume id of a routed subscription never goes back, though. */
+  /* The resume id is normally the id of the old value. A subscriber that resumes from there runs
+   * into the gap again, and so gets the remaining values. The resume id of a routed subscription
+   * must never go back, though. */
   if (subscription->mode == HW_MODE_ROUTED)
     {
       guint64 told_id = position == self->gap_id ? self->told_id : position;
@@ -65,12 +66,14 @@ hw_value_reset_take (HwTake *take, gboolean is_idle)
   HwValueReset *self = &subscription->reset;
   guint64 position = is_idle ? G_MAXUINT64 : subscription->last_delivered_id;
 
-  /* A value waits until the position has passed it, or an older event of its topic could follow. */
+  /* A value is sent only once the subscriber's position has passed it. Otherwise an older event of
+   * the same topic could be delivered after it. */
   if (!take_values (take, MIN (self->last_id, position)))
     return FALSE;
   if (position < self->last_id)
     return TRUE;
-  /* A value that was replaced before its turn has a successor among the events up to here. */
+  /* A value may have been replaced before its turn came. Its replacement is among the events up to
+   * the current last id, so the reset is complete only when those have been delivered. */
   if (self->complete_id == 0)
     self->complete_id = subscription->log->last_id;
   if (position < self->complete_id)
