@@ -45,7 +45,8 @@ report (Entry *entry, const char *file)
   g_clear_pointer (&entry->file, g_free);
 }
 
-/* Reported names stay, so that none is reported twice. */
+/* Removes the oldest name that has not been reported. Reported names stay, so that no name is
+ * reported twice. Returns: FALSE if all names have been reported. */
 static gboolean
 forget_oldest (HwNameClashes *self)
 {

@@ -8,8 +8,8 @@ G_BEGIN_DECLS
 /**
  * HwNameClashes:
  *
- * Tells the journal, once for each name, that two files publish under one automatic `prog:` name.
- * The engine has one, which starts as all zeros.
+ * Detects two different program files that publish under the same automatic `prog:` name, and logs
+ * this once for each name. The engine embeds this struct, which starts as all zeros.
  */
 typedef struct
 {
