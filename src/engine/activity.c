@@ -7,7 +7,7 @@
 #include "engine/expired.h"
 #include "engine/timed/timed.h"
 
-/* After a change of the settings, one tick sets the alarms of this many buses anew. */
+/* After a change of the settings, each tick recomputes the alarms of this many resting buses. */
 #define STALE_PER_TICK 8192
 
 #define EXAMINED_VALUES_MAX 64
@@ -22,8 +22,9 @@ hw_activity_has_handlers (const HwBusEntry *entry)
   return handlers != NULL && handlers->len > 0;
 }
 
-/* hw_engine_review_rights() must find transient values. Keeping a bus with very many values awake
- * costs less than examining them all in each tick. */
+/* A bus with a transient value must stay awake, so that hw_engine_review_rights() finds the value.
+ * If a bus has very many values, this assumes that it has a transient one, because keeping the bus
+ * awake costs less than examining all values in each tick. */
 static gboolean
 may_have_transient_value (const HwBusEntry *entry)
 {
@@ -66,7 +67,7 @@ change_publishers (HwEngine *engine, const char *name, int change)
     g_clear_pointer (&self->publishers, g_hash_table_unref);
   if (entry == NULL || engine->is_shut_down)
     return;
-  /* It may be gone again before the next tick. */
+  /* Record the use now, because the publisher may have left again before the next tick. */
   hw_bus_use (entry->bus,
               (HwInstant){ .monotonic_us = MAX (engine->now_us, entry->bus->last_used_us) });
 }
@@ -123,13 +124,14 @@ get_expiry_us (const HwBusEntry *entry)
 {
   const HwLog *log = entry->bus->log;
   guint64 seconds = log->options.expire_seconds;
-  /* In a queue without a group, each event is a job that waits for the first one. */
+  /* In a queue without a group, each event is a job that waits for the first group. */
   gboolean has_jobs =
     log->options.when_full == HW_WHEN_FULL_REFUSE && hw_log_get_first_id (log) > 0;
 
   if (seconds == 0 && log->options.storage == HW_STORAGE_MEMORY)
     seconds = entry->engine->limits.bus_expire_seconds;
-  /* The removal of a value with a time to live is a publish, so its bus can rest until then. */
+  /* A bus does not expire while it has a value with a time to live. It can still rest, because the
+   * removal of that value is a publish, which wakes it. */
   if (seconds == 0 || has_jobs || hw_log_is_in_cluster (log) ||
       hw_expiries_count (entry->expiries) > 0)
     return G_MAXINT64;
@@ -142,7 +144,8 @@ get_retention_us (const HwBusEntry *entry)
   return hw_log_get_next_expiry_us (entry->bus->log, entry->engine->limits.key_seconds);
 }
 
-/* Anybody can name a bus in `report-to`, which alone must not keep the data of others. */
+/* Whether @reporter may publish to @target. Anybody can name a bus in `report-to`, so that alone
+ * must not keep the bus of somebody else from expiring. */
 static gboolean
 may_report (HwEngine *engine, GVariant *reporter, const HwLog *target)
 {
@@ -166,7 +169,7 @@ note_report_targets (const HwBusEntry *source)
   guint n;
   HwGroup *const *groups = hw_bus_get_groups (source->bus, &n);
 
-  /* Its reports go only to cluster buses. */
+  /* The groups of a cluster bus report only to cluster buses, which never expire. */
   if (hw_log_is_in_cluster (source->bus->log))
     return;
   while (n-- > 0)
@@ -267,7 +270,8 @@ hw_activity_rest (HwBusEntry *entry, HwInstant now)
   bus->is_resting = TRUE;
   set_alarms (entry);
   hw_memory_count_bus (&entry->engine->memory, &entry->memory, now);
-  /* The next event would seem as old as this last look. */
+  /* A resting bus gets no ticks. Its next event would be taken to be as old as the last tick, and
+   * an early drop of that event could go uncounted. */
   if (hw_log_get_first_id (bus->log) == 0)
     hw_early_drops_skip (&bus->log->early_drops);
 }
@@ -280,7 +284,8 @@ hw_activity_review (HwBusEntry *entry, HwInstant now)
   hw_activity_note_use (entry, now);
   if (entry->state != HW_BUS_ENTRY_OPEN)
     return;
-  /* A bus whose end cannot be stored would be back after the next start. */
+  /* While the store has trouble, the bus stays open. Its closing could not be stored, so the bus
+   * would be back after the next start. */
   if (now.monotonic_us >= get_expiry_us (entry) && bus->log->store_state == HW_STORE_OK)
     hw_expired_close (entry->engine, bus);
   else if (now.monotonic_us - bus->last_used_us >= HW_RECENT_US &&
@@ -290,8 +295,9 @@ hw_activity_review (HwBusEntry *entry, HwInstant now)
 
 /* --- Rounds ---------------------------------------------------------------------------------- */
 
-/* Moves the head of @list to its end, and counts @n_left down. Entries join only at the end, so a
- * round misses none. Returns: (nullable): that entry. */
+/* Moves the first entry of @list to its end, and decrements @n_left. New entries join only at the
+ * end of the list, so a round misses no entry. Returns: (nullable): the moved entry, or NULL if
+ * none is left. */
 static HwBusEntry *
 rotate (GQueue *list, guint *n_left)
 {
@@ -317,7 +323,8 @@ hw_activity_tick (HwEngine *engine, HwInstant now)
        i++)
     set_alarms (entry);
   hw_tasks_run (&self->alarms, now);
-  /* This precedes all visits, because a target may come before its source. */
+  /* Mark the targets of reports before any bus is visited. A target may come before its source in
+   * the list, and would otherwise expire. */
   self->round++;
   for (GList *at = self->awake.head; at != NULL; at = at->next)
     note_report_targets (at->data);

@@ -138,7 +138,9 @@ hw_admission_check_batch (
   return TRUE;
 }
 
-/* Programs of different machines may have the same name, unlike declared tokens. */
+/* Whether the principal of @caller gets the name of this machine as a suffix on a cluster bus.
+ * Unrelated programs on different machines may have the same name, whereas a declared token is the
+ * same everywhere. */
 static gboolean
 needs_suffix (HwEngine *self, const HwCaller *caller)
 {
@@ -147,7 +149,7 @@ needs_suffix (HwEngine *self, const HwCaller *caller)
          (caller->standing == NULL || !caller->standing->is_declared);
 }
 
-/* Returns: (transfer full). */
+/* Returns: (transfer full): the principal "NAME@NODE" for @own. */
 static HwPrincipal *
 qualify (HwEngine *self, const HwPrincipal *own)
 {
@@ -160,7 +162,8 @@ qualify (HwEngine *self, const HwPrincipal *own)
   return hw_principal_table_intern (self->principals, name, NULL);
 }
 
-/* HTTP reads the events of a publish before it creates or joins their bus. */
+/* Whether @bus is a cluster bus, or is expected to become one. The bus may not be open yet, because
+ * the HTTP adapter reads the events of a publish before it creates or joins their bus. */
 static gboolean
 is_shared (HwEngine *self, const char *bus)
 {
@@ -344,7 +347,8 @@ hw_admission_complete_options (HwEngine *self, const HwBus *bus, const HwBusOpti
     bus == NULL && prefers_cluster &&
     (options->storage == HW_STORAGE_DURABLE || options->storage == HW_STORAGE_PERSISTENT);
   complete.asks_for_queue = FALSE;
-  /* The second case is `create --queue --if-missing` of a client before 0.4. */
+  /* A bus that is already stored keeps its storage. The second condition recognizes `create --queue
+   * --if-missing` from a client before 0.4. */
   if ((options->storage == HW_STORAGE_PERSISTENT && present != HW_STORAGE_MEMORY) ||
       (options->storage == HW_STORAGE_DURABLE && options->asks_for_queue && prefers_cluster &&
        present == HW_STORAGE_CLUSTER))
@@ -366,7 +370,8 @@ get_reserved_bytes (const HwBusOptions *options)
                                                                            : 0;
 }
 
-/* Adds what all buses but @bus, (nullable), are promised or about to be promised. */
+/* Adds to @share the disk space that all buses other than @bus, (nullable), have reserved or are
+ * about to reserve. */
 static void
 add_reservations (
   HwEngine *self, const HwBus *bus, guint32 creator, gboolean may_all, HwShare *share)
@@ -388,7 +393,8 @@ add_reservations (
         }
     }
   share->all += resting;
-  /* The creators of the resting buses matter only if they could take this one beyond its half. */
+  /* There can be very many resting buses. Their creators need to be examined only if those buses
+   * could take @creator beyond its half of the limit. */
   if (may_all || share->own + resting <= share->max / 2)
     return;
   for (GList *at = self->activity.resting.head; at != NULL; at = at->next)
@@ -400,8 +406,9 @@ add_reservations (
     }
 }
 
-/* A bus keeps the room on the disk that it was promised, so new promises have a bound.
- * @bus: (nullable): is to get @options. */
+/* Checks the disk space that keep-bytes would reserve. A reservation is never taken back from a
+ * bus, so new reservations have to be limited. @bus: (nullable): the existing bus that is to get
+ * @options. */
 static gboolean
 check_keep_bytes (HwEngine *self,
                   const HwBus *bus,
@@ -432,7 +439,8 @@ check_keep_bytes (HwEngine *self,
     }
   if (get_reserved_bytes (options) <= (bus != NULL ? get_reserved_bytes (&bus->log->options) : 0))
     return TRUE;
-  /* Retrying cannot help a reservation that would not even fit into an empty store. */
+  /* If the reservation would not even fit into an empty store, retrying cannot help. So this case
+   * gets an error that states the maximum. */
   if (!hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, &excess))
     {
       gint64 limit = hw_error_get_details (excess)->limit;
@@ -443,7 +451,8 @@ check_keep_bytes (HwEngine *self,
                                limit);
       return FALSE;
     }
-  /* State beyond the reservations has a twentieth of the store to itself. */
+  /* State that no reservation covers has a twentieth of the store to itself. Only what exceeds that
+   * part leaves less room for reservations. */
   share.all += overdraft->total - MIN (overdraft->total, self->limits.store_max_bytes / 20);
   share.own += own - MIN (own, self->limits.store_max_bytes / 20);
   add_reservations (self, bus, creator, may_all, &share);
@@ -462,7 +471,7 @@ check_queue (const HwBusOptions *options, GError **error)
   return FALSE;
 }
 
-/* No machine knows whether the others use a cluster bus. */
+/* A cluster bus cannot expire, because no machine knows whether the other machines still use it. */
 static gboolean
 check_expiry (const HwBusOptions *options, GError **error)
 {
@@ -523,7 +532,9 @@ check_move_of_group (HwEngine *self, const HwGroup *group, GError **error)
   return may_move;
 }
 
-/* The default size of a queue is allowed to everybody, unless the setting has been lowered. */
+/* Returns: the highest value of the option @spec for a caller that may not manage all buses.
+ * Anybody may create a queue of the default size, unless the setting keep-bytes has been
+ * lowered. */
 static guint64
 get_option_limit (HwEngine *self, const HwBusOptions *options, const HwField *spec)
 {
@@ -638,7 +649,8 @@ hw_admission_check_new_bus (
   return hw_holdings_blame (&self->bus_holders, HW_CULPRIT_CLIENT, "*", "", error);
 }
 
-/* A move must be able to fail without a trace, so it loses no job until it has read them all. */
+/* A move that fails must leave the bus unchanged, so it cannot drop any job before it has read them
+ * all. The unfinished jobs therefore have to fit into memory as a whole. */
 static gboolean
 check_move_into_memory (HwEngine *self, HwBus *bus, const HwBusOptions *options, GError **error)
 {

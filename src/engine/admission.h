@@ -27,14 +27,16 @@ gboolean hw_engine_check_topic (HwEngine *self,
                                 const char *bus,
                                 const char *topic,
                                 GError **error);
-/* The same for each of @topics. NULL or an empty list stands for all topics. */
+/* Like hw_engine_check_topic(), for each of @topics. NULL or an empty list stands for all
+ * topics. */
 gboolean hw_engine_check_topics (HwEngine *self,
                                  const HwCaller *caller,
                                  HwVerb verb,
                                  const char *bus,
                                  const char *const *topics,
                                  GError **error);
-/* Foresees whether @caller may publish @topic, also to a bus that this publish would create. */
+/* Checks in advance whether @caller may publish @topic. If the bus does not exist, this assumes
+ * that the publish creates it. */
 gboolean hw_engine_check_publish (
   HwEngine *self, const HwCaller *caller, const char *bus, const char *topic, GError **error);
 /* Whether the user has the rights of a creator on some bus. */
@@ -77,12 +79,14 @@ gboolean hw_admission_record (HwEngine *self,
 gboolean hw_admission_check_batch (
   HwEngine *self, const HwCaller *caller, const char *bus, const HwBatch *batch, GError **error);
 
-/* A move of a bus into or out of the cluster renames the principal that is derived from a caller.
- * Returns: (transfer full) (nullable): the other name, if @batch has such a principal. */
+/* On a cluster bus, a caller's own principal has the name of this machine as a suffix. The name
+ * therefore changes when a bus moves into or out of the cluster. Returns: (transfer full)
+ * (nullable): the principal with the other form of the name, if @batch is published under the
+ * caller's own principal. */
 HwPrincipal *hw_admission_dup_alias (HwEngine *self, const HwCaller *caller, const HwBatch *batch);
 
-/* Checks the @patterns of a subscriber. @narrowed: (out) (transfer none) (nullable): if it asks for
- * everything but may read only some topics, the patterns to use instead. */
+/* Checks that @caller may subscribe to @patterns. @narrowed: (out) (transfer none) (nullable): the
+ * patterns to use instead, if the caller asks for everything but may read only some topics. */
 gboolean hw_admission_narrow (HwEngine *self,
                               const HwCaller *caller,
                               HwBus *bus,
@@ -102,8 +106,8 @@ gboolean hw_admission_check_handler (HwEngine *self,
                                      const HwHandlerOptions *options,
                                      GError **error);
 
-/* Whether @caller may have a group of a cluster bus report as @options say. Rules are local to a
- * machine, so the leader cannot check that later. */
+/* Whether @caller may let a group of a cluster bus send reports as @options say. Access rules are
+ * local to a machine, so the leader cannot check this later. */
 gboolean hw_admission_check_cluster_reports (HwEngine *self,
                                              const HwCaller *caller,
                                              const HwGroupOptions *options,
@@ -114,24 +118,27 @@ gboolean hw_admission_check_bus_options (HwEngine *self,
                                          const HwBusOptions *options,
                                          GError **error);
 
-/* Lowers each of @options to what @caller may ask for. FALSE with the error of the first one that
- * had to be lowered. */
+/* Lowers each of @options to what @caller may ask for. Returns: FALSE if any option had to be
+ * lowered, with the error for the first such option. */
 gboolean hw_admission_lower_bus_options (HwEngine *self,
                                          const HwCaller *caller,
                                          HwBusOptions *options,
                                          GError **error);
 
-/* A new bus counts for its caller. A caller that may only publish gains no permission by it. */
+/* Returns: the creator to record for the new bus @name. The bus counts against the quota of the
+ * caller's account. A caller that may only publish is marked with HW_CREATOR_WITHOUT_RIGHTS, so
+ * that it gains no permission by creating the bus. */
 guint32 hw_admission_choose_creator (HwEngine *self, const HwCaller *caller, const char *name);
 
-/* A caller that may only read does not create a bus. */
+/* Whether a missing bus is created automatically for @caller. It never is for a caller that may
+ * only read. */
 gboolean hw_admission_may_create (HwEngine *self, const HwCaller *caller, const char *name);
 
 gboolean hw_admission_check_change (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBusOptions *options, GError **error);
 
-/* Returns: @options as the bus gets them. A queue never loses a job, so its room is reserved.
- * @bus: (nullable): NULL for a new one. */
+/* Returns: @options as the bus will have them, with the kind of storage resolved. A queue never
+ * loses a job, so its room on the disk is always reserved. @bus: (nullable): NULL for a new bus. */
 HwBusOptions hw_admission_complete_options (HwEngine *self,
                                             const HwBus *bus,
                                             const HwBusOptions *options);

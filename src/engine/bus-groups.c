@@ -4,7 +4,8 @@
 #include "base/error.h"
 #include "engine/bus.h"
 
-/* The functions of bus.h for consumer groups and stored records. Most buses have neither. */
+/* Implements the functions of bus.h that concern consumer groups and stored records. Most buses
+ * have neither. */
 
 static void
 on_dropping (HwBus *self, HwEvent *event)

@@ -5,10 +5,11 @@
 
 G_BEGIN_DECLS
 
-/* The part of the engine that only the cluster needs, and that it sets. */
+/* The part of the engine that only the cluster needs. The code of the cluster sets these
+ * members. */
 typedef struct
 {
-  const HwRouter *router; /* nullable: there are no cluster buses */
+  const HwRouter *router; /* NULL if there are no cluster buses */
   gpointer router_data;   /* borrowed */
 } HwEngineCluster;
 

@@ -8,7 +8,7 @@ G_BEGIN_DECLS
 /* The part of the engine that only scheduled events need. */
 typedef struct
 {
-  HwZoneLoader load_zone; /* nullable: calendar events can use only UTC */
+  HwZoneLoader load_zone; /* if this is NULL, calendar events can use only UTC */
   const HwScheduleHost *host;
   HwReplacements replacements;
 } HwEngineSchedule;

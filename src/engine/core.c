@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Creates and emits the signals of the engine, and works out where a missing bus will begin. See
+ * core.h. */
 #include "config.h"
 
 #include "engine/core.h"
@@ -45,7 +47,8 @@ hw_engine_dup_next_position (HwEngine *self, const char *name)
     bus = g_object_ref (entry->bus);
   else
     {
-      /* The store gives it the epoch and the origin that a waiting reader would get. */
+      /* Make a temporary bus. On the signal, the store gives it the epoch and the origin that a
+       * waiting reader would get. */
       bus = hw_bus_new (name, "", hw_store_get_mark (self->store, name), &self->limits.bus,
                         self->principals);
       hw_engine_emit (self, HW_ENGINE_BUS_AWAITED, bus);

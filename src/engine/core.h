@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The state that the files at the top of the engine share. They call each other in one direction:
- * engine.c, registry-tick.c, registry-cluster.c, registry.c, activity.c, expired.c, admission.c,
- * timed/timed.c, and then this file. */
+/* The state that the files directly in src/engine share. Each of these files calls only the files
+ * after it in this list: engine.c, registry-tick.c, registry-cluster.c, registry.c, activity.c,
+ * expired.c, admission.c, timed/timed.c, core.c. */
 #pragma once
 
 #include "base/names.h"
@@ -28,23 +28,23 @@ G_DECLARE_FINAL_TYPE (HwEngine, hw_engine, HW, ENGINE, GObject)
 /* The state of activity.c. Each HwBusEntry is in one of the two lists. */
 typedef struct
 {
-  GQueue awake;             /* HwBusEntry (borrowed) */
-  GQueue resting;           /* likewise */
-  guint n_unvisited;        /* at the head of `awake`: the present tick has yet to look at them */
-  guint n_stale;            /* at the head of `resting`: their alarms are of former settings */
-  HwTasks alarms;           /* wake the resting ones */
-  guint bus_expire_seconds; /* the settings that the alarms follow */
+  GQueue awake;      /* HwBusEntry (borrowed) */
+  GQueue resting;    /* likewise */
+  guint n_unvisited; /* entries at the head of `awake` that the current tick has yet to visit */
+  guint n_stale;  /* entries at the head of `resting` whose alarms still follow earlier settings */
+  HwTasks alarms; /* wake the resting buses */
+  guint bus_expire_seconds; /* this and the next are the settings that the alarms follow */
   guint key_seconds;
   guint64 round;          /* counts the ticks */
-  GHashTable *publishers; /* owned, nullable: bus name → how many are connected */
+  GHashTable *publishers; /* owned, nullable: bus name → number of connected publishers */
 } HwActivity;
 
-/* What expired.c has yet to tell the journal about one kind of incident. */
+/* Collects incidents of one kind, which expired.c has yet to log in a single line. */
 typedef struct
 {
   guint count;
-  char *latest;   /* owned, nullable: names its bus */
-  gint64 next_us; /* no line is written earlier, except at a stop */
+  char *latest;   /* owned, nullable: describes the bus of the latest incident */
+  gint64 next_us; /* no line is logged before this time, unless headwayd stops */
 } HwExpirySummary;
 
 /**
@@ -73,15 +73,16 @@ struct _HwEngine
   HwSecurityMonitor *security; /* owned: for refusals that no verb can see, such as a wrong token */
   HwDispatcher *dispatcher;    /* owned */
   HwRights rights;
-  HwLineage lineage; /* the stores set it */
+  HwLineage lineage; /* set by the stores */
   HwBudget *budget;  /* owned */
   HwMemory memory;
   HwTasks tasks; /* call hw_engine_run() at its deadline */
-  /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
+  /* Looks up the token @name, and returns (transfer none) (nullable) its current standing. The
+   * function itself may be NULL. */
   HwStanding *(*find_token) (gpointer tokens, const char *name, gboolean is_declared);
   gpointer tokens; /* borrowed */
   /* Saves the record of a required handler, or deletes it if @record is NULL. An engine with a
-   * store needs it for such handlers. */
+   * store needs this function to support required handlers. */
   void (*save_handler) (
     const char *key, GVariant *record, HwStoreDone done, gpointer done_data, gpointer save_data);
   gpointer save_data; /* borrowed */
@@ -96,14 +97,15 @@ struct _HwEngine
   HwPieces *pieces;       /* owned GRcBox: of all logs */
   GHashTable *entries;    /* name (owned by the bus) → HwBusEntry (owned): all buses */
   guint n_awaited;        /* of these are no buses yet */
-  GTree *by_name;         /* owned: the same, borrowed and sorted */
+  GTree *by_name;         /* owned: the entries (borrowed), sorted by name */
   HwLedger *creators;     /* owned: the number of buses for each `creator` of a log */
   HwHoldings bus_holders; /* the number of buses for each `holder` of an entry */
   HwActivity activity;
   HwExpirySummary expired;
   HwExpirySummary unrestored;
-  gint64 drain_window_us; /* of the present tick */
-  char *reported;         /* owned, nullable: the round of `stats` goes on behind this name */
+  gint64 drain_window_us; /* as passed to the current tick */
+  /* owned, nullable: the current round of `stats` continues after the bus with this name */
+  char *reported;
   HwTask reporting;
   GQueue work;    /* HwBus (owned): wants hw_bus_run() */
   HwStats *stats; /* owned, nullable: while the bus `headway` has readers */
@@ -112,7 +114,9 @@ struct _HwEngine
   char *ids_trouble; /* owned, nullable: why ids cannot be reserved */
   gboolean is_shut_down;
   gint64 shut_down_us;
-  gint64 reconnect_until_us; /* monotonic: stored transient values wait for their publishers */
+  /* Monotonic: until then, transient values from the last run wait for their publishers to
+   * reconnect. */
+  gint64 reconnect_until_us;
 
   HwEngineSchedule schedule;
   HwEngineJobs jobs;
@@ -135,7 +139,8 @@ typedef struct
   gint64 since_us;   /* of the state */
   GArray *waiters;   /* calls that wait until the bus is open, or an old one has drained */
   gint64 awaited_us; /* when the wait for the bus began */
-  guint64 closed_id; /* the last id of a cluster bus of this name that was closed before that */
+  /* The last id of a cluster bus of this name that was closed before the wait began. */
+  guint64 closed_id;
   HwTally tally;
   HwExpiries *expiries; /* owned, nullable */
   HwSchedule *schedule; /* owned, nullable */
@@ -143,9 +148,10 @@ typedef struct
   HwBusMemory memory;
   const char *holder;     /* borrowed from `bus_holders`; NULL while it is awaited */
   GList link;             /* in a list of HwActivity */
-  HwTask expiry_alarm;    /* of the bus */
-  HwTask retention_alarm; /* of its oldest event or key */
-  guint64 reported_until; /* a group reports to it in the rounds of HwActivity before this one */
+  HwTask expiry_alarm;    /* wakes the resting bus when it expires */
+  HwTask retention_alarm; /* wakes it when its oldest event or key expires */
+  /* The bus is in use as the target of a group's reports while HwActivity.round is below this. */
+  guint64 reported_until;
 } HwBusEntry;
 
 /* The buses that exist, without those that are only awaited. */
@@ -170,8 +176,8 @@ void hw_engine_add_signals (HwEngineClass *klass);
 /* @argument: (nullable): ignored by signals that have none. */
 void hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument);
 
-/* Returns: (transfer full) (nullable): the position at which the next bus of @name will begin; NULL
- * if that is 0, or if the bus exists. */
+/* Returns: (transfer full) (nullable): the position at which the next bus of @name will begin. The
+ * result is NULL if that position is 0, or if the bus exists. */
 char *hw_engine_dup_next_position (HwEngine *self, const char *name);
 
 G_END_DECLS

@@ -5,7 +5,8 @@
 
 #include "engine/admission.h"
 
-/* A ticket has the principal of its issuer, which its bearer need not know. */
+/* Whether @name is the caller's own principal. A ticket does not count: it carries the principal of
+ * its issuer, which the bearer of the ticket need not know. */
 static gboolean
 is_caller (const HwCaller *caller, const char *name)
 {
@@ -24,7 +25,8 @@ may_know (HwEngine *engine, const HwCaller *caller, const HwCulprit *culprit)
          hw_engine_check_topic (engine, caller, HW_VERB_SUBSCRIBE, culprit->bus, NULL, NULL);
 }
 
-/* Returns: (transfer full) (nullable): NULL if @caller may know none of them. */
+/* Returns: (transfer full) (nullable): the text to add to the message, or NULL if @caller may know
+ * none of @culprits. */
 static char *
 describe (HwEngine *engine, const HwCaller *caller, const GArray *culprits)
 {
@@ -38,7 +40,8 @@ describe (HwEngine *engine, const HwCaller *caller, const GArray *culprits)
 
       if (i > 0)
         g_string_append (text, ", then ");
-      /* Leaving it out would put the blame on the next one. */
+      /* A holder that the caller may not know is mentioned without its name. Leaving it out would
+       * put the blame on the next holder. */
       if (!may_know (engine, caller, culprit))
         {
           g_string_append (text, is_bus ? "another bus" : "another program");
@@ -65,7 +68,8 @@ hw_culprits_disclose (HwEngine *engine, const HwCaller *caller, const GError *er
 
   if (clause == NULL)
     return copy;
-  /* D-Bus clients read the delay from the end of the message. */
+  /* D-Bus clients read the retry delay from the end of the message, so the clause goes before
+   * it. */
   retry = g_strrstr (error->message, ", retry-after-ms=");
   message = g_string_new (error->message);
   g_string_insert (message, retry != NULL ? retry - error->message : -1, clause);

@@ -5,9 +5,12 @@
 
 G_BEGIN_DECLS
 
-/* A refusal at a shared limit carries its largest holders apart from its message, which may be
- * stored or shown to anybody. An adapter calls this where it answers @caller.
- * Returns: (transfer full): a copy of @error that names the holders which @caller may know. */
+/* Tells a refused caller who holds most of a shared limit. The error carries the largest holders in
+ * its details and not in its message, because the message may be stored or shown to anybody. An
+ * adapter calls this function at the point where it answers @caller.
+ *
+ * Returns: (transfer full): a copy of @error whose message names those holders that @caller may
+ * know about. */
 GError *hw_culprits_disclose (HwEngine *engine, const HwCaller *caller, const GError *error);
 
 G_END_DECLS

@@ -14,7 +14,8 @@ summary_add (HwExpirySummary *self, char *latest)
   self->count++;
 }
 
-/* Returns: (transfer full) (nullable): the end of a line, if one is due. */
+/* Returns: (transfer full) (nullable): the part of a log line that names the buses, if a line is
+ * due. The summary then starts anew. */
 static char *
 summary_take (HwExpirySummary *self, gboolean is_last, gint64 now_us)
 {
@@ -51,7 +52,7 @@ hw_expired_close (HwEngine *engine, HwBus *bus)
 {
   HwLog *log = bus->log;
 
-  /* It has been closed by hand, and only waits for its last event. */
+  /* A client has already closed the bus, which is only waiting for its last event. */
   if (bus->is_closing)
     return;
   g_info ("closing bus \"%s\", which has been unused for too long", log->name);
@@ -107,7 +108,7 @@ hw_expired_choose_options (HwEngine *engine,
   former = hw_store_dup_expired_options (engine->store, name);
   if (former == NULL)
     return FALSE;
-  /* The limit of one option can depend on another. */
+  /* The limit of one option can depend on another option, so repeat until nothing changes. */
   while (!hw_admission_lower_bus_options (engine, caller, former, NULL))
     continue;
   if (former->storage == HW_STORAGE_MEMORY)

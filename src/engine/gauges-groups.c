@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The metrics with the labels `bus` and `group`. Clients choose these names, so the series are
- * computed for each caller from the groups that it may see, and their number is limited. */
+/* Computes the metrics that have the labels `bus` and `group`. Clients choose these names, so each
+ * caller gets only the series of the groups that it may see, and the number of series is
+ * limited. */
 #include "config.h"
 
 #include "engine/engine.h"
 
 #include <string.h>
 
-/* Keeps each family below 1000 series. */
+/* The number of groups that get their own series. It keeps each family below 1000 series. */
 #define LABELED_MAX 240
 
 typedef struct
@@ -25,7 +26,7 @@ static const HwMetricLabel by_group = { "group" };
 static const HwMetricLabel by_state = { "state", states, G_N_ELEMENTS (states) };
 static const HwMetricLabel by_outcome = { "outcome", outcomes, G_N_ELEMENTS (outcomes) };
 
-/* `first` is an index into the values of get_value(). */
+/* The third member, `first`, is the index of the family's first value in get_value(). */
 static const HwMetricFamily families[] = {
   {
     "headway_group_jobs",
@@ -112,7 +113,8 @@ compare_turns (gconstpointer a, gconstpointer b)
   return (int) ((const Candidate *) a)->turn - (int) ((const Candidate *) b)->turn;
 }
 
-/* `subscribe` is enough, so that a monitoring system needs no permission to take jobs. */
+/* The permission `subscribe` is enough to see a group, so that a monitoring system needs no
+ * permission to take jobs. */
 static gboolean
 may_see (HwEngine *self, const HwCaller *caller, const HwLog *log, const HwGroup *group)
 {
@@ -121,7 +123,7 @@ may_see (HwEngine *self, const HwCaller *caller, const HwLog *log, const HwGroup
          hw_rights_check (&self->rights, caller, HW_RIGHT_READ_ALL, log->name, log->creator, NULL);
 }
 
-/* Returns: (transfer container): their names, sorted. */
+/* Returns: (transfer container): the names of the buses, sorted. */
 static GList *
 list_buses_with_groups (HwEngine *self)
 {
@@ -137,8 +139,9 @@ list_buses_with_groups (HwEngine *self)
   return g_list_sort (names, compare_names);
 }
 
-/* Accounts take turns, so that one with many groups displaces only its own. The order of the names
- * keeps the choice the same from one call to the next. Returns: (element-type Candidate). */
+/* Chooses at most LABELED_MAX of the groups that @caller may see. Accounts take turns, so an
+ * account with many groups displaces only its own groups. Going by the order of bus names keeps the
+ * choice the same from one call to the next. Returns: (element-type Candidate). */
 static GArray *
 choose_groups (HwEngine *self, const HwCaller *caller, guint *n_visible)
 {

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Computes the gauges when somebody asks for the metrics, so that no publish pays for them. It also
+ * counts scheduled events, and finds tokens that own no group or scheduled event. */
 #include "config.h"
 
 #include "engine/engine.h"
 
-/* Stands for the owner of a group in storage format 3, which can be any token without an id. */
+/* Stands for the owner of a group from storage format 3, which has no name. That owner can be any
+ * token without an id. */
 #define UNNAMED_OWNER ((char *) "?")
-
-/* Gauges are computed when somebody asks for the metrics, so no publish pays for them. */
 
 static void
 collect_subscription (HwMetrics *metrics, HwSubscription *subscription)
@@ -97,7 +98,8 @@ int
 hw_engine_find_unused_token (HwEngine *self, GPtrArray *tokens)
 {
   g_autoptr (GHashTable) owners = g_hash_table_new (g_str_hash, g_str_equal);
-  /* Only the leader of a cluster bus knows all its scheduled events. */
+  /* Only the leader of a cluster bus knows all its scheduled events, so a token whose grant covers
+   * such a bus never counts as unused. */
   g_autoptr (GPtrArray) cluster_buses = g_ptr_array_new ();
 
   for (GList *at = self->activity.awake.head; at != NULL; at = at->next)
@@ -142,7 +144,8 @@ hw_engine_collect (HwEngine *self)
   hw_metrics_set (metrics, HW_METRIC_RING_BYTES, (gint64) counts[HW_COUNT_RING_ENVELOPES]);
   hw_metrics_set (metrics, HW_METRIC_SCHEDULED, hw_engine_count_scheduled (self, NULL));
   hw_metrics_set (metrics, HW_METRIC_BUSES, hw_engine_count_buses (self));
-  /* The bus of the statistics is awaited for as long as it has readers. */
+  /* The bus of the statistics is in the state AWAITED for as long as it has readers, so leave it
+   * out. */
   hw_metrics_set (metrics, HW_METRIC_AWAITED_BUSES,
                   self->n_awaited - (self->stats != NULL ? 1 : 0));
   hw_metrics_set (metrics, HW_METRIC_PRINCIPALS, g_hash_table_size (self->principals->principals));

@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-/* A subscriber that resumes within this time after a close is told of it (decision 238). */
+/* A subscriber that resumes within this time after a cluster bus was closed is told of the close
+ * (decision 238). */
 #define RECENT_CLOSE_US (10 * G_TIME_SPAN_MINUTE)
 
 /* Whether only the cluster can tell what a position of @epoch, (nullable), means. */
@@ -42,7 +43,8 @@ hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait 
          HW_STORE_GET_IFACE (self->store)->seek (self->store, name, wait);
 }
 
-/* The bus of @entry counts on from the closed one, also on a machine that never had that. */
+/* Makes the awaited bus of @entry continue the ids of the closed cluster bus in @lookup, even if
+ * this machine has never had that bus. */
 static void
 await_successor (HwEngine *self, HwBusEntry *entry, const HwLookup *lookup)
 {
@@ -65,9 +67,9 @@ remember_close (HwLog *log, const HwLookup *lookup)
   g_strlcpy (log->cluster.closed_epoch, lookup->closed_epoch, sizeof log->cluster.closed_epoch);
 }
 
-/* Whether the cluster bus of @entry, (nullable), is closing, and a reader with a position of
- * @epoch, (nullable), has received none of its events. The usual refusal would end that reader
- * without a gap. */
+/* Whether the cluster bus of @entry, (nullable), is being closed, and a reader with a position of
+ * @epoch, (nullable), has received none of its events. The usual refusal for a closed bus would end
+ * that reader without telling it of the events that it has missed. */
 static gboolean
 is_closing_unread (const HwBusEntry *entry, const char *epoch)
 {
@@ -83,7 +85,8 @@ is_closing_unread (const HwBusEntry *entry, const char *epoch)
          strncmp (epoch, log->cluster.closed_epoch, HW_EPOCH_SHORT) != 0;
 }
 
-/* Prepares the awaited bus for a reader that has come after the close which @lookup reports. */
+/* Prepares the awaited bus for a reader that arrives after the cluster bus in @lookup was
+ * closed. */
 static void
 follow_closed (
   HwEngine *self, const char *name, const char *epoch, const HwLookup *lookup, HwInstant now)
@@ -98,13 +101,15 @@ follow_closed (
     }
   else if (entry->state != HW_BUS_ENTRY_AWAITED)
     return;
-  /* Others may have begun to wait while the database was silent. */
+  /* Other readers may have begun to wait here while the database did not answer, so the awaited bus
+   * may not know of the close yet. */
   else if (lookup->closed_id > entry->bus->log->last_id && may_seek &&
            is_foreign_position (self, name, epoch))
     await_successor (self, entry, lookup);
   entry->bus->log->cluster.closed_id = 0;
-  /* A machine that neither seeks buses nor has had this one gives out positions in front of it even
-   * after the close, so those do not show that a subscriber has waited for it. */
+  /* Remember the close only if this machine looks up cluster buses, or has had this bus. Any other
+   * machine gives out positions from before the closed bus even after the close, so such a position
+   * does not show that a subscriber was waiting for that bus. */
   if (now.monotonic_us - lookup->closed_us < RECENT_CLOSE_US &&
       (may_seek || hw_store_get_mark (self->store, name) == lookup->closed_id))
     remember_close (entry->bus->log, lookup);
@@ -132,7 +137,7 @@ hw_engine_admit_reader (HwEngine *self,
         follow_closed (self, name, epoch, lookup, now);
       return TRUE;
     }
-  /* A caller without any right gets its usual refusal. */
+  /* A caller without any permission on the bus passes here, and gets the usual refusal later. */
   if (!is_foreign_position (self, name, epoch) || !hw_engine_may_use (self, caller, name))
     return TRUE;
   if (lookup->outcome == HW_LOOKUP_FOUND)
@@ -160,7 +165,8 @@ hw_engine_note_missing (HwEngine *self, const char *name, const HwLookup *lookup
   bus = entry->bus;
   if (lookup->closed_us < entry->awaited_us || bus->subscriptions->len == 0)
     return;
-  /* The bus is open only for its last event, which no store has to keep. */
+  /* Open the bus only to deliver its last event. No store has to keep that event, so the bus is in
+   * memory. */
   self->now_us = now.monotonic_us;
   options = bus->log->options;
   options.storage = HW_STORAGE_MEMORY;

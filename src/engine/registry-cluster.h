@@ -1,20 +1,26 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What readers get from a bus that this machine lacks, and that the cluster may have. */
+/* Decides what readers get when they ask for a bus that this machine lacks, but that the cluster
+ * may have. A "lookup" asks the database of the cluster for that bus. */
 #pragma once
 
 #include "engine/registry.h"
 
 G_BEGIN_DECLS
 
-/* As hw_engine_seek(), for a request that reads @name, which may exist. Returns: TRUE if `done` of
- * @wait will be called, in a later turn and within two seconds, once the bus is open or known to be
- * missing. FALSE if there is nothing to wait for, or too many requests wait already. A request with
- * the position of another epoch waits whatever the setting `storage` is. */
+/* Like hw_engine_seek(), but lets a request that reads the bus @name wait for the result. The bus
+ * may already exist. A request with a position from another epoch waits whatever the setting
+ * `storage` is.
+ *
+ * Returns: TRUE if `done` of @wait will be called once the bus is open or known to be missing,
+ * which happens in a later turn and within two seconds. FALSE if there is nothing to wait for, or
+ * if too many requests are waiting already. */
 gboolean hw_engine_wait_for_lookup (HwEngine *self, const char *name, const HwLookupWait *wait);
-/* Call this in the turn that serves such a request, whether it has waited or not. @epoch:
- * (nullable): as in HwLookupWait. Returns: FALSE with UNAVAILABLE if the position may belong to a
- * cluster bus that this machine has not joined (decision 236), or if the reader @subscribes from
- * before one that is closing (decision 238). */
+/* Call this in the turn that serves a request to read the bus @name, whether or not the request has
+ * waited for a lookup. @epoch: (nullable): as in HwLookupWait.
+ *
+ * Returns: FALSE with UNAVAILABLE if the position may belong to a cluster bus that this machine has
+ * not joined (decision 236), or if the reader @subscribes with a position from before a cluster bus
+ * that is being closed (decision 238). */
 gboolean hw_engine_admit_reader (HwEngine *self,
                                  const HwCaller *caller,
                                  const char *name,
@@ -23,8 +29,9 @@ gboolean hw_engine_admit_reader (HwEngine *self,
                                  const HwLookup *lookup,
                                  HwInstant now,
                                  GError **error);
-/* The cluster has no bus @name. If it has had one while subscribers were waiting here, they get a
- * gap for its events, and then its end (decision 238). */
+/* Notes that the cluster has no bus @name. If such a bus was created and closed elsewhere while
+ * subscribers were waiting here, they get a gap for its events and then `session_closed` (decision
+ * 238). */
 void hw_engine_note_missing (HwEngine *self,
                              const char *name,
                              const HwLookup *lookup,

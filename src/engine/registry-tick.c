@@ -11,7 +11,7 @@
 
 #define EXPIRED_KEYS_PER_TICK 256
 
-/* A tick looks at this many buses, and leaves the others to hw_engine_run(). */
+/* A tick visits this many buses at once. hw_engine_run() visits the rest, as many in each turn. */
 #define VISITS_PER_TURN 256
 
 /* --- Running -------------------------------------------------------------------------------- */
@@ -55,7 +55,8 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
       remove_if_drained (self, entry, now, now.monotonic_us - entry->since_us >= drain_window_us);
       return;
     }
-  /* Its last handler may have left. */
+  /* An awaited bus is removed once nobody waits for it, and its last handler may have left since
+   * the last tick. */
   if (entry->state == HW_BUS_ENTRY_AWAITED && entry->bus->subscriptions->len == 0)
     {
       hw_registry_remove_if_unread (self, entry);
@@ -76,7 +77,7 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
   hw_activity_review (entry, now);
 }
 
-/* Returns: whether the present tick has further buses to look at. */
+/* Returns: whether the current tick has more buses to visit. */
 static gboolean
 tick_some (HwEngine *self, HwInstant now)
 {
@@ -143,7 +144,9 @@ hw_engine_has_closing_bus (HwEngine *self)
   return FALSE;
 }
 
-/* A stop ends all subscribers and handlers, so the time of no use is not counted beyond it. */
+/* Records the time of the stop as the last use of each bus that is still in use. The stop ends all
+ * subscribers and handlers, so the time after it must not count as time in which a bus was
+ * unused. */
 static void
 note_last_uses (HwEngine *self)
 {
@@ -174,7 +177,7 @@ hw_engine_shut_down (HwEngine *self)
   hw_expired_log (self, self->now_us);
   hw_replacements_flush (&self->schedule.replacements);
   hw_registry_stop_stats (self);
-  /* These have nobody to tell, and nothing to drain. */
+  /* Resting buses have no subscribers or handlers to tell, and nothing to drain. */
   for (GList *at = self->activity.resting.head; at != NULL; at = at->next)
     stop_bus (((HwBusEntry *) at->data)->bus);
   entries = g_list_copy (self->activity.awake.head);

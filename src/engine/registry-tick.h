@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The work on all buses: in each turn of the main loop, once a second, and at the end of the
- * daemon. */
+/* The work that concerns all buses: in each turn of the main loop, in the tick once a second, and
+ * when the daemon shuts down. */
 #pragma once
 
 #include "engine/registry.h"
 
 G_BEGIN_DECLS
 
-/* Runs each bus with waiting publishes once, and goes on with the last tick. TRUE: call again. */
+/* Runs each bus that has waiting publishes once, and continues an unfinished tick. Returns: TRUE if
+ * work is left, so that it has to be called again. */
 gboolean hw_engine_run (HwEngine *self, HwInstant now);
 
-/* Whether a bus still waits for its last event. hw_engine_shut_down() would cut that short. */
+/* Whether a bus that is being closed still waits for its last event. hw_engine_shut_down() would
+ * end that wait early. */
 gboolean hw_engine_has_closing_bus (HwEngine *self);
 /* Closes all buses for the end of the daemon; readers may still drain them. New buses are refused
  * with UNAVAILABLE. The store keeps the closed ones for the next start. */

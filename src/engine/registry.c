@@ -75,8 +75,9 @@ count_entry (const HwBusEntry *entry, int sign)
     hw_ledger_add (entry->engine->creators, entry->bus->log->creator, sign);
 }
 
-/* The program that has created a bus is not stored. Without one, the bus counts with those whose
- * names begin alike. @program: (nullable). */
+/* Counts the bus for the @program, (nullable), that has created it, so that a refusal at max-buses
+ * can name the largest holders. The program is not stored, so after a restart the bus is counted
+ * together with the other buses whose names begin alike. */
 static void
 set_holder (HwBusEntry *entry, const HwPrincipal *program)
 {
@@ -97,7 +98,8 @@ clear_holder (HwBusEntry *entry)
   entry->holder = NULL;
 }
 
-/* The creator of a log may change only while its entry is awaited. */
+/* Changes the state of @entry, and keeps the engine's counts in step. Those counts are by creator,
+ * so the creator of a log may change only while its entry is awaited. */
 static void
 set_state (HwBusEntry *entry, HwBusEntryState state)
 {
@@ -140,8 +142,9 @@ on_bus_closed (HwBus *bus, gpointer data)
     (bus->is_stopping ? hw_schedule_stop : hw_schedule_close) (entry->schedule);
   if (bus->is_stopping && bus->is_resting)
     return;
-  /* A bus whose closing has been confirmed stays closed, even if headwayd stops meanwhile. The last
-   * event of a cluster bus still has to reach the other machines. */
+  /* Delete the bus from the store. A bus whose closing has been confirmed stays closed even if
+   * headwayd is stopping meanwhile. A cluster bus is kept in that case, because its last event
+   * still has to reach the other machines. */
   if (self->store != NULL &&
       (!self->is_shut_down || (!bus->is_stopping && !hw_log_is_in_cluster (bus->log))))
     hw_store_forget (self->store, bus->log);
@@ -367,7 +370,8 @@ check_create (HwEngine *self, const char *name, const Waiter *waiter, GError **e
          hw_admission_check_new_bus (self, &waiter->options, waiter->uid, waiter->may_all, error);
 }
 
-/* An expired bus that finds no room for its reservation returns without one. */
+/* Checks that @waiter may create the bus. An expired bus that finds no room for its former
+ * reservation is created without one, and is then no longer a queue. */
 static gboolean
 admit_creator (HwEngine *self, const char *name, Waiter *waiter, HwInstant now, GError **error)
 {
@@ -533,7 +537,8 @@ open_bus (HwEngine *self, const char *name, HwInstant now, Waiter *waiter)
       return;
     }
   bus = lookup (self, name, &error);
-  /* A caller that has just made sure of the bus is about to publish. */
+  /* Count this as a use, because the caller is about to publish, and the bus must not expire
+   * first. */
   if (bus != NULL)
     hw_bus_use (bus, now);
   if (bus != NULL && waiter->must_be_new)

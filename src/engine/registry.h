@@ -12,8 +12,8 @@ G_BEGIN_DECLS
  * while it drains. @caller: (nullable): NULL for headwayd itself. Without any right there a caller
  * gets NOT_AUTHORIZED, whether the bus exists or not. */
 HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *name, GError **error);
-/* A client has asked for the missing bus @name. Under the setting storage=cluster, the store joins
- * it soon if the cluster has it. */
+/* Notes that a client has asked for the missing bus @name. With the setting storage=cluster, the
+ * store soon joins that bus if the cluster has it. */
 void hw_engine_seek (HwEngine *self, const char *name);
 
 /**
@@ -52,9 +52,10 @@ void hw_engine_create (HwEngine *self,
                        HwBusReady ready,
                        gpointer user_data);
 
-/* Finds the bus of that name; creates it with default options where auto-create-buses is on and the
- * caller may publish there, else NO_SUCH_BUS. A durable bus that has expired gets its former
- * options instead, within the limits of @caller. Other errors as hw_engine_create(). */
+/* Finds the bus @name. A missing bus is created with the default options if auto-create-buses is on
+ * and the caller may publish there; otherwise the error is NO_SUCH_BUS. A durable bus that has
+ * expired gets its former options instead, within the limits of @caller. The other errors are those
+ * of hw_engine_create(). */
 void hw_engine_ensure (HwEngine *self,
                        const HwCaller *caller,
                        const char *name,
@@ -67,10 +68,11 @@ void hw_engine_ensure (HwEngine *self,
 GPtrArray *hw_engine_list (HwEngine *self, const HwCaller *caller);
 /* The same, and closed buses that still drain. */
 GPtrArray *hw_engine_list_all (HwEngine *self);
-/* The open buses that do not rest (activity.h), in no order. */
+/* Returns the open buses that are not resting (see activity.h), in no particular order. */
 GPtrArray *hw_engine_list_awake (HwEngine *self);
 
-/* The time to drain is over. Ends all handlers, which learn how many events they have missed. */
+/* Call this when the time to drain is over. It ends all handlers, which learn how many events they
+ * have missed. */
 void hw_engine_end_handlers (HwEngine *self);
 
 /* --- For the store --------------------------------------------------------------------------- */
@@ -85,9 +87,10 @@ HwBus *hw_engine_restore (HwEngine *self,
                           const HwBusOptions *options,
                           guint32 creator,
                           HwInstant now);
-/* The last step of that. @unused_us: for how long earlier runs have seen no use of @bus. */
+/* Completes hw_engine_restore(). @unused_us: for how long @bus has been unused in earlier runs. */
 void hw_engine_restore_use (HwEngine *self, HwBus *bus, gint64 unused_us, HwInstant now);
-/* Returns: the monotonic time up to which the buses could be used. */
+/* Returns: the monotonic time of the shutdown, or the engine's current time before that. No bus can
+ * have been used later. */
 gint64 hw_engine_get_stop_us (HwEngine *self);
 /* The store has reserved ids of @log up to @up_to. Publishes that waited for them go on. */
 void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant now);
@@ -96,7 +99,7 @@ void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant
 void hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason);
 /* The store cannot keep the new bus of @log. Its makers get @error. */
 void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
-/* Returns: how many calls wait for the new bus of @log. */
+/* Returns: how many calls are waiting for the bus of @log to be created. */
 guint hw_engine_count_creators (HwEngine *self, const HwLog *log);
 /* Says why the store cannot reserve ids at present; publishers hear it after 5 s. @reason:
  * (nullable): copied. */
@@ -122,13 +125,13 @@ gboolean hw_registry_may_be_in_cluster (HwEngine *self, const char *name);
 gboolean hw_registry_may_seek (HwEngine *self, const char *name);
 /* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
 HwBusEntry *hw_registry_await (HwEngine *self, const char *name, HwInstant now);
-/* Has hw_engine_run() look at @entry. */
+/* Makes the next hw_engine_run() process @entry. */
 void hw_registry_request_run (HwBusEntry *entry);
 void hw_registry_stop_stats (HwEngine *self);
 void hw_registry_remove_if_unread (HwEngine *self, HwBusEntry *entry);
 /* A new bus goes, unless it has readers: these wait on. */
 void hw_registry_refuse_waiters (HwBusEntry *entry, HwError code, const char *reason);
-/* Frees the name of a closed bus for the calls that wait for it. */
+/* Removes a closed bus, and serves the calls that were waiting for its name to become free. */
 void hw_registry_remove_closed (HwEngine *self, HwBusEntry *entry, HwInstant now);
 void hw_registry_open (HwBusEntry *entry);
 

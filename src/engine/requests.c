@@ -12,17 +12,18 @@
 /* A request that is being served. */
 typedef struct
 {
-  HwEngine *engine; /* borrowed, as are the others */
+  HwEngine *engine; /* borrowed, like all pointers here */
   const HwCaller *caller;
   HwBus *bus;
   const HwRequest *request;
   HwInstant now;
   HwReplyTo *reply_to;
   const char *name; /* nullable: of the group that the request names */
-  HwGroup *group;   /* nullable: that one */
+  HwGroup *group;   /* nullable: the group with that name */
 } Call;
 
-/* Replies now or later, or returns FALSE with the error to reply with. */
+/* Serves one operation. It either replies, now or later, and returns TRUE, or returns FALSE with
+ * the error that the caller has to reply with. */
 typedef gboolean (*Handler) (Call *self, GError **error);
 
 static gboolean
@@ -38,7 +39,7 @@ refuse (const char *message, GError **error)
   return HW_REFUSE (error, HW_ERROR_INVALID_OPTION, "%s", message);
 }
 
-/* The call for a group that replies by itself. */
+/* Returns: the arguments for a function of a group that sends the reply itself. */
 static HwGroupCall
 forward (const Call *self)
 {
@@ -99,7 +100,9 @@ drops (Call *self)
   return hw_bus_get_next_options (self->bus)->when_full == HW_WHEN_FULL_DROP;
 }
 
-/* A group on a bus that refuses can hold up its publishers, so only a manager has a say there. */
+/* Whether the caller may change the group without the permission to manage groups. It may if the
+ * group is its own or new, and the bus drops events when it is full. On a bus that refuses events
+ * instead, a group can hold up the publishers, so only a manager may change groups there. */
 static gboolean
 controls_own_group (Call *self)
 {
@@ -130,7 +133,7 @@ has_right (Call *self, HwRight right)
                           NULL);
 }
 
-/* Whether the request can be served for the caller's own jobs, if not for all. */
+/* Whether the request can be served at least for the jobs that the caller has published itself. */
 static gboolean
 may_track (Call *self)
 {
@@ -171,7 +174,8 @@ require_group (Call *self, GError **error)
 
 /* --- Groups ---------------------------------------------------------------------------------- */
 
-/* A move has decided which events it takes along, and saves the groups at some point. */
+/* Groups cannot be created or deleted while a bus moves to another storage. The move has already
+ * decided which events it takes along, and may already have saved the groups. */
 static gboolean
 check_not_moving (Call *self, GError **error)
 {
@@ -192,7 +196,8 @@ create_group (Call *self, const HwGroupOptions *options, HwGroupCall call, GErro
   return self->group != NULL;
 }
 
-/* Refuses @target, (nullable), if its own reports lead back to this bus. */
+/* Checks the bus @target, (nullable), that a group is to report to. It is refused if the reports of
+ * its own groups lead back to this bus, directly or through other buses. */
 static gboolean
 check_report_target (Call *self, const char *target, GError **error)
 {
@@ -270,8 +275,9 @@ has_waiting_reports (const HwGroup *group, const HwBus *bus, HwInstant now)
   return bus->log->store_state == HW_STORE_OK && hw_group_describe (group, now).n_reports > 0;
 }
 
-/* Replies when the waiting reports have left: those of `group`, or without one of all groups. Their
- * records go with their owner, so a crash after its end would lose them. */
+/* Calls @done once the waiting reports have been sent: those of `group`, or of all groups if that
+ * is NULL. The records of reports are deleted with their group or bus, so a crash after the
+ * deletion would lose the reports that had not been sent yet. */
 static gboolean
 await_reports (Call *self, HwReplyFunc done, gpointer user_data, GError **error)
 {
@@ -299,7 +305,8 @@ delete_now (Call *self, GError **error)
   return check_not_moving (self, error) && hw_group_delete (self->group, forward (self), error);
 }
 
-/* The query has ended with an error if the group or its bus is gone, or if it took too long. */
+/* Deletes the group now that its reports have been sent. @failure is set if the group or its bus is
+ * gone, or if the wait took too long, so without it the pointers in the call are still valid. */
 static void
 on_deletable (const HwReply *result, const GError *failure, gpointer user_data)
 {
@@ -326,9 +333,11 @@ delete_group (Call *self, GError **error)
 
 /* --- Taking and settling jobs ---------------------------------------------------------------- */
 
-/* The workers of one connection die together, so a job that may have killed them has to be alone on
- * the whole connection. Any other name gets the owner as a prefix, so that nobody can pose as the
- * worker of somebody else. Returns: (transfer full) (nullable). */
+/* Returns: (transfer full) (nullable): the name under which the group knows the worker.
+ *
+ * All workers of one connection get the name of that connection. They die together, so a job that
+ * may have killed them has to run alone on the whole connection. Any other name gets its owner as a
+ * prefix, so that nobody can pose as the worker of somebody else. */
 static char *
 name_worker (Call *self)
 {
@@ -343,8 +352,9 @@ name_worker (Call *self)
   return g_strconcat (owner.name, "\n", request->worker, NULL);
 }
 
-/* A named worker has created its group with options of its own, so a group that was deleted is not
- * created again with the default options. */
+/* Creates a missing group with the default options, unless the request names a worker. Such a
+ * worker has created its group with options of its own, so if the group has been deleted, it must
+ * not come back with the defaults. */
 static gboolean
 ensure_group (Call *self, GError **error)
 {
@@ -472,7 +482,7 @@ hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
 
 /* --- Selected jobs --------------------------------------------------------------------------- */
 
-/* @group: (nullable): NULL for the group to come. */
+/* @group: (nullable): NULL stands for the first group of a bus that has none yet. */
 static gboolean
 may_work (Call *self, const HwGroup *group)
 {
@@ -526,7 +536,8 @@ select_groups (Call *self, HwSelection *selection, gboolean changes, GError **er
   return TRUE;
 }
 
-/* The last id would tell a caller who only tracks its own jobs about those of others. */
+/* Refuses ids that the bus has never assigned. The check is skipped for a caller that may only
+ * track its own jobs, because the last id would tell it about the jobs of others. */
 static gboolean
 check_ids (Call *self, const HwSelection *selection, GError **error)
 {
@@ -575,8 +586,9 @@ resolve_failed (Call *self, GError **error)
 
 /* --- Scheduled events ------------------------------------------------------------------------ */
 
-/* A caller sees its own events, or all with the permission to manage the bus. @own: (out). @owner:
- * (out) (nullable): @own, or NULL for all. Returns: (transfer none) (nullable). */
+/* A caller sees its own scheduled events, or all of them if it may manage the bus. @own: (out): the
+ * caller as an owner. @owner: (out) (nullable): @own, or NULL if the caller sees all events.
+ * Returns: (transfer none) (nullable). */
 static HwSchedule *
 find_schedule (Call *self, HwOwner *own, const HwOwner **owner, GError **error)
 {
@@ -591,7 +603,7 @@ find_schedule (Call *self, HwOwner *own, const HwOwner **owner, GError **error)
   return hw_timed_ensure_schedule (self->bus->hooks.data);
 }
 
-/* @text: (nullable). @name: of its field. */
+/* @text: (nullable). @name: the name of the field, for the error message. */
 static gboolean
 parse_position (const char *text, const char *name, HwSchedulePosition *position, GError **error)
 {
@@ -639,7 +651,8 @@ list_scheduled (Call *self, GError **error)
   return reply (self, &result);
 }
 
-/* Cancelling everything is explicit, so that a missing or empty key cannot do it by accident. */
+/* Cancelling everything has to be requested with `all`, so that a missing or empty key cannot do it
+ * by accident. */
 static gboolean
 cancel_scheduled (Call *self, GError **error)
 {
@@ -680,7 +693,9 @@ advance_scheduled (Call *self, GError **error)
 
 /* --- Cluster buses -------------------------------------------------------------------------- */
 
-/* A caller without any permission for the request causes no mail, and is reported here. */
+/* Passes the request to the leader of a cluster bus. A caller without any permission for the
+ * request is refused and reported on this machine, so that it causes no traffic through the
+ * database. */
 static gboolean
 route (Call *self, GError **error)
 {
@@ -734,7 +749,7 @@ serve (Call *self, GError **error)
 {
   if (hw_router_is_needed (self->bus, self->caller))
     return route (self, error);
-  /* A move into the cluster is like a restart. */
+  /* While a bus moves into the cluster, all requests fail with UNAVAILABLE, as during a restart. */
   if (!hw_log_is_in_cluster (self->bus->log) &&
       hw_bus_get_next_options (self->bus)->storage == HW_STORAGE_CLUSTER)
     return check_not_moving (self, error);
@@ -797,7 +812,8 @@ hw_engine_release_jobs (HwEngine *self,
 
 /* --- Closing a bus --------------------------------------------------------------------------- */
 
-/* A close that is permitted, and waits for reports. */
+/* A request to close a bus that is permitted, but waits until the groups have sent their
+ * reports. */
 typedef struct
 {
   HwEngine *engine; /* borrowed */
@@ -808,8 +824,9 @@ typedef struct
   gpointer user_data; /* borrowed */
 } Closing;
 
-/* A leader that does not know the request, or a schema without groups, is no reason to stay open.
- */
+/* Closes the bus now that the wait for its reports has ended. NOT_SUPPORTED is no reason to keep
+ * the bus open: it comes from a leader that does not know the request, or from a database schema
+ * without groups. */
 static void
 on_closable (const HwReply *result, const GError *failure, gpointer user_data)
 {
@@ -844,7 +861,8 @@ hw_engine_request_close (HwEngine *self,
 {
   const HwRequest request = { .operation = HW_OPERATION_SEND_REPORTS };
   const HwLog *log = bus->log;
-  /* The groups of a new leader are paused until it has loaded them. */
+  /* Only the leader of a cluster bus knows whether reports are waiting, and a new leader only once
+   * it has loaded its groups, which are paused until then. */
   gboolean knows_reports =
     log->cluster.leader == NULL ||
     (hw_log_is_led_here (log) && bus->groups != NULL && !hw_groups_is_paused (bus->groups));

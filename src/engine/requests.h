@@ -1,26 +1,28 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Adapters reach consumer groups and scheduled events only by the requests of base/operations.h.
- * A request is plain data and its reply comes by callback, so an adapter holds no part of a group
- * and need not know where or when the request is served. */
+/* Serves the requests of base/operations.h, which are the only way for adapters to reach consumer
+ * groups and scheduled events. A request is plain data, and its reply comes by callback. So an
+ * adapter holds no part of a group, and need not know where or when the request is served. */
 #pragma once
 
 #include "engine/engine.h"
 
 G_BEGIN_DECLS
 
-/* Where a reply goes. The adapter embeds it, and keeps it until the reply or the cancellation. */
+/* Says where the reply to a request goes. The adapter embeds this struct, and keeps it until the
+ * reply has come or the request is cancelled. */
 typedef struct
 {
   HwReplyFunc func;
   gpointer user_data; /* borrowed */
-  HwJobTake *take;    /* private, as are the others */
+  HwJobTake *take;    /* this and the following members are private */
   HwJobQuery *query;
   gpointer routed;
   HwEngine *engine;
 } HwReplyTo;
 
 /* Checks the permissions of @caller, serves @request, and replies exactly once, maybe before this
- * returns. @request: has passed the checks of its table; only needed during the call. */
+ * returns. @request must have passed the checks of its row in base/operations.c, and is needed only
+ * during the call. */
 void hw_engine_request (HwEngine *self,
                         const HwCaller *caller,
                         HwBus *bus,
@@ -28,8 +30,8 @@ void hw_engine_request (HwEngine *self,
                         HwInstant now,
                         HwReplyTo *reply_to);
 
-/* Gives back the @jobs (HwLeasedJob) of a take. Jobs that the caller has never seen must not lose
- * an attempt. */
+/* Releases the @jobs (HwLeasedJob) of a take whose reply has not reached the caller. The caller has
+ * never seen these jobs, so they do not lose an attempt. */
 void hw_engine_release_jobs (HwEngine *self,
                              const HwCaller *caller,
                              HwBus *bus,
@@ -47,17 +49,19 @@ void hw_engine_request_close (HwEngine *self,
                               gpointer user_data);
 
 /* Ends a long poll without a reply, and releases the jobs that were collected for it. Returns:
- * FALSE if none is waiting. */
+ * FALSE if no long poll is waiting. */
 gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);
 
-/* The caller of any other request has left. The reply still comes, but a request that is waiting
- * for the leader of a cluster bus is not served. */
+/* Notes that the caller of a request other than a long poll has left. The reply still comes, but a
+ * request that is waiting for the leader of a cluster bus is no longer served. */
 void hw_reply_to_leave (HwReplyTo *self);
 
-/* The worker that has named @connection in its requests has died. Cancel its takes first. */
+/* Takes the jobs away from a worker that has died, which had named @connection in its requests.
+ * Cancel its waiting takes first. */
 void hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now);
 
-/* The same for one bus. @held_several: it may have held jobs of other buses too. */
+/* Like hw_engine_abandon_jobs(), for one bus. @held_several: the worker may have held jobs of other
+ * buses too. */
 void hw_bus_abandon_jobs (HwBus *self,
                           const char *connection,
                           gboolean held_several,

@@ -11,11 +11,14 @@
 #define RECORD_TYPE "(" HW_SAVED_CALLER_TYPE "asuu)"
 #define RECORD_KEY  "headway-record"
 
-/* A registration outlives its connection, and its patterns are in an index too. */
+/* The estimated memory of a required handler. It is charged to the budget, because the registration
+ * outlives its connection. Its patterns are also in an index, so each byte of its record counts
+ * several times. */
 #define HANDLER_BYTES       2048
 #define BYTES_PER_TEXT_BYTE 16
 
-/* A record that the store has been given. A GRcBox, which a commit in progress holds too. */
+/* A record that has been passed to the store. This is a GRcBox, because a commit in progress holds
+ * a reference too. */
 typedef struct
 {
   GVariant *record; /* owned */
@@ -31,7 +34,7 @@ typedef struct
   gpointer user_data;
 } Commit;
 
-/* The name of a bus has no slash. */
+/* The key is unambiguous, because the name of a bus has no slash. */
 static char *
 create_key (HwBus *bus, const char *name)
 {
@@ -118,7 +121,8 @@ check_bus (HwBus *bus, GError **error)
   return FALSE;
 }
 
-/* Handlers of one name stand in for each other, which would leave the topics of one unguarded. */
+/* Required handlers with the same name stand in for each other. They must therefore have the same
+ * patterns, or the topics of one of them could be left unguarded. */
 static gboolean
 check_namesakes (HwEngine *engine, HwBus *bus, const HwHandlerOptions *options, GError **error)
 {
@@ -158,8 +162,8 @@ hw_required_check (HwEngine *engine,
     growth = hw_cost_subtract (growth, measure (former->record));
   if (!check_options (options, error) || !check_namesakes (engine, bus, options, error))
     return FALSE;
-  /* A guard that could not return would deny its events for ever, so neither a full budget nor a
-   * move of its bus into memory prevents that. */
+  /* A guard that could not register again would deny its events for ever. So if it already has a
+   * record, it is admitted even if the normal budget is full or its bus has moved into memory. */
   return (former != NULL || check_bus (bus, error)) &&
          (growth.memory <= 0 ||
           hw_usage_check (&bus->log->usage, account, growth,
@@ -210,7 +214,8 @@ hw_required_commit (HwEngine *engine, HwHandler *handler, HwStoreDone done, gpoi
   HwHandler *latest = find_latest (engine, info.bus, info.name);
   Stored *stored = latest != NULL ? ensure_stored (engine, key, latest) : NULL;
 
-  /* A stop ends all handlers. The next start deletes the records of buses that closed meanwhile. */
+  /* A stop ends all handlers, but must not delete their records. If a bus has been closed
+   * meanwhile, the next start deletes its records. */
   if (engine->is_shut_down || (stored != NULL && stored->is_on_disk))
     {
       if (done != NULL)
@@ -241,7 +246,7 @@ on_handler_ended (HwEngine *engine, HwHandler *handler)
 
 /* --- Restoring ------------------------------------------------------------------------------ */
 
-/* Returns: (transfer full) (nullable). */
+/* Registers a stand-in for the handler in @record. Returns: (transfer full) (nullable). */
 static HwHandler *
 expect (
   HwEngine *engine, HwBus *bus, const char *name, GVariant *record, HwInstant now, GError **error)

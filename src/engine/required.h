@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Keeps the handlers with the option `required` over a restart (decision 226). Each name on a bus
- * has one record, on this machine only, which describes the latest such registration. */
+/* Keeps the handlers with the option `required` across a restart (decision 226). Each name of such
+ * a handler on a bus has one record, which describes the latest registration with that name. The
+ * records are local to this machine. */
 #pragma once
 
 #include "engine/core.h"
@@ -17,11 +18,12 @@ gboolean hw_required_check (HwEngine *engine,
                             HwBus *bus,
                             const HwHandlerOptions *options,
                             GError **error);
-/* Gives the new @handler its record, which hw_required_commit() then stores. */
+/* Attaches a record to the new @handler. hw_required_commit() then stores it. */
 void hw_required_add (HwHandler *handler, const HwCaller *caller, const HwHandlerOptions *options);
-/* Brings the record for the name of @handler up to date, also after that has ended. @done,
- * (nullable), is called when the disk has it, maybe before this returns. After an error, the store
- * keeps trying. */
+/* Brings the stored record for the name of @handler up to date. This also works after the handler
+ * has ended, and deletes the record if no required handler of that name is left. @done, (nullable),
+ * is called when the change is on disk, maybe before this returns. After an error, the store keeps
+ * trying. */
 void hw_required_commit (HwEngine *engine,
                          HwHandler *handler,
                          HwStoreDone done,

@@ -76,8 +76,9 @@ hw_scheduled_batch_deserialize (HwBatch *self,
 
 /* --- Callers --------------------------------------------------------------------------------- */
 
-/* Returns: (transfer full). The numbers of users differ among machines, and their names do not. A
- * local token has the microsecond of its creation in its name, unless version 0.2 created it. */
+/* Returns: (transfer full): a name for the owner @self that is valid on all machines. A user is
+ * identified by name, because uids differ among machines. A local token has the microsecond of its
+ * creation in its name, unless version 0.2 created it. */
 static char *
 name_owner (const HwCaller *self, const char *node)
 {
@@ -161,7 +162,7 @@ hw_reply_serialize (const HwReply *self, HwOperationId operation, const GError *
                         details->reason_length, details->is_capacity);
 }
 
-/* Owns what a reply that is being read points to. */
+/* Owns the memory that a deserialized reply points to. */
 typedef struct
 {
   HwPrincipalTable *principals; /* borrowed */

@@ -12,14 +12,15 @@
 
 #define SLACK_PART 64
 
-/* Added to the age key of a ring in use, which puts it behind all unused ones. */
+/* This is added to the age key of a ring that is in use, so that it sorts after all unused
+ * rings. */
 #define IN_USE_KEY (G_MAXINT64 / 2)
 
 /* The rings of one account; there is at least one. */
 typedef struct
 {
   HwTimers by_size;   /* the key is the negative size */
-  HwTimers by_age[2]; /* by is_tiny() */
+  HwTimers by_age[2]; /* indexed by the result of is_tiny() */
   guint64 bytes;
   guint64 tiny_bytes;
   guint64 tiny_max; /* see update_tiny_max() */
@@ -138,8 +139,8 @@ peek (const HwTimers *heap)
   return first != NULL ? first->owner : NULL;
 }
 
-/* An account whose rings are all small is left alone. All such rings together have at most a
- * quarter of the limit. */
+/* An account whose rings are all small has the weight 0, and so gives up nothing. All small rings
+ * together take at most a quarter of the limit. */
 static guint64
 weigh (const HwShedding *self, const Account *account)
 {
@@ -190,8 +191,9 @@ hw_shedding_find_heaviest (const HwShedding *self, guint32 *account)
 
 /* --- Taking ---------------------------------------------------------------------------------- */
 
-/* A ring is tiny up to `small_bytes`, which changes with the number of buses. A little slack spares
- * sorting all rings again for each new bus. */
+/* A ring is tiny if it has at most `small_bytes`, or TINY_BYTES if that is more. `small_bytes`
+ * changes with the number of buses, so the threshold has some slack, which avoids sorting all rings
+ * again for each new bus. */
 static void
 update_tiny_max (const HwShedding *self, Account *account)
 {
@@ -217,8 +219,9 @@ update_tiny_max (const HwShedding *self, Account *account)
     }
 }
 
-/* Tiny rings go by their age too once they are more than a quarter of the account. Otherwise they
- * could pile up until no other ring had room. Returns: (nullable). */
+/* Returns: (nullable): the ring to empty next. Tiny rings are normally spared. Once they make up
+ * more than a quarter of the account's bytes, they are chosen by age like the others, because they
+ * could otherwise pile up until no other ring had room. */
 static HwRingPlace *
 find_oldest (const Account *account)
 {
@@ -230,7 +233,7 @@ find_oldest (const Account *account)
   return usual != NULL && usual->by_age.at_us <= tiny->by_age.at_us ? usual : tiny;
 }
 
-/* @wanted: (out): the bytes to take from the result. */
+/* Returns: the ring to take from. @wanted: (out): the bytes to take from it. */
 static HwRingPlace *
 choose (const HwShedding *self, const Account *account, guint64 excess, guint64 *wanted)
 {
@@ -248,8 +251,9 @@ choose (const HwShedding *self, const Account *account, guint64 excess, guint64 
       *wanted = MIN (step, largest->bytes - self->small_bytes);
       return largest;
     }
-  /* The end of a finished conversation is of no use without its beginning. A running one keeps
-   * its end, unless that is about to become tiny, and would then outlast whole rings. */
+  /* An idle ring is emptied completely, because the end of a finished conversation is of no use
+   * without its beginning. A ring that still gets events keeps its newest ones, unless that
+   * remainder would be almost tiny, and would then outlast complete rings. */
   *wanted = oldest->is_running && oldest->bytes > excess + account->tiny_max + TINY_BYTES
               ? excess
               : oldest->bytes;
@@ -273,7 +277,8 @@ hw_shedding_take (HwShedding *self, guint32 account, guint64 excess, gint64 now_
   while (*freed < wanted && hw_bus_shed (ring->bus))
     {
       *freed = ring->bytes - MIN (ring->bytes, self->measure (ring->bus));
-      /* The reserve is ranked anew by its own size, so that it does not pay for a flood. */
+      /* Stop once the ring is empty. The bus is then ranked again by the size of its reserve alone,
+       * so that the reserve does not pay for a flood. */
       if (had_ring && *freed > 0 && log->ring.length == 0 && log->reserve != NULL)
         break;
     }

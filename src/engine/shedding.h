@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Chooses the rings that give up events when memory-max-bytes is exceeded. */
 #pragma once
 
 #include "engine/bus.h"
@@ -9,13 +10,14 @@ G_BEGIN_DECLS
  * subscriber, only once a second. */
 #define HW_RECENT_US (2 * G_TIME_SPAN_SECOND)
 
-/* The place of one ring in an HwShedding. Its owner embeds it. All zeros but `bus`: it has none. */
+/* The entry of one bus's ring in an HwShedding. The owner of the ring embeds it. While all members
+ * but `bus` are zero, the ring is not in the HwShedding. */
 typedef struct
 {
   HwBus *bus; /* borrowed */
   guint64 bytes;
   guint32 account;
-  gboolean is_running; /* it has had an event recently */
+  gboolean is_running; /* the bus has had an event recently */
   HwTimer by_size;
   HwTimer by_age;
 } HwRingPlace;
@@ -23,40 +25,45 @@ typedef struct
 /**
  * HwShedding:
  *
- * Decides which rings give up events when there are too many (decision 156). The account with the
- * most pays. Its large rings are shortened first. Then its other rings are emptied, beginning with
- * the one that has been unused longest, and tiny ones last. A ring with consumer groups is only
- * ever shortened, because it loses jobs once it is empty.
+ * Decides which rings give up events when all rings together take too much memory (decision 156).
  *
- * The rings are kept in heaps, so that no decision looks at all of them. Embedded in its user.
+ * The events are taken from the account that has the most. Its large rings are shortened first.
+ * Then its other rings are emptied, beginning with the ring that has been unused longest, and tiny
+ * rings last. A ring with consumer groups is only ever shortened, because it loses jobs once it is
+ * empty.
+ *
+ * The rings are kept in heaps, so that no decision has to examine all of them. The heaps are
+ * HwTimers, with a size or an age in place of the time. The user of this struct embeds it.
  */
 typedef struct
 {
-  GHashTable *accounts; /* owned: account → the struct in shedding.c */
+  GHashTable *accounts; /* owned: account → Account, see shedding.c */
   guint64 (*measure) (const HwBus *bus);
   guint64 bytes;       /* of all rings */
-  guint64 large_bytes; /* see hw_shedding_set_limit() */
+  guint64 large_bytes; /* this and the next are set by hw_shedding_set_limit() */
   guint64 small_bytes;
 } HwShedding;
 
 void hw_shedding_init (HwShedding *self, guint64 (*measure) (const HwBus *bus));
 void hw_shedding_clear (HwShedding *self);
-/* Derives which rings are large, and how much each bus may have for free. */
+/* Derives `large_bytes`, above which a ring is large, and `small_bytes`, which each bus may have
+ * without being asked to give up events. */
 void hw_shedding_set_limit (HwShedding *self, guint64 max_bytes, guint n_buses);
 
 /* Adds a ring, or brings its place up to date. */
 void hw_shedding_put (HwShedding *self, HwRingPlace *ring, gint64 now_us);
 void hw_shedding_remove (HwShedding *self, HwRingPlace *ring);
 
-/* Returns: the bytes that @account can be made to give up. */
+/* Returns: the weight of @account, which is the number of bytes that it can be made to give up. */
 guint64 hw_shedding_weigh (const HwShedding *self, guint32 account);
-/* Returns: (transfer full): that for all accounts. */
+/* Returns: (transfer full): the weights of all accounts. */
 HwLedger *hw_shedding_weigh_all (const HwShedding *self);
-/* Returns: the largest of them, which is that of @account then. */
+/* Returns: the largest weight of any account. @account: (out): that account, unless the result is
+ * 0. */
 guint64 hw_shedding_find_heaviest (const HwShedding *self, guint32 *account);
 
-/* Takes a part of @excess from one ring of @account. Precondition: it has a weight. Returns:
- * (transfer none): that ring. @freed: (out). */
+/* Frees a part of @excess bytes in one ring of @account. Precondition: the weight of the account is
+ * not 0. @freed: (out). Returns: (transfer none): the ring that has given up events. */
 HwRingPlace *hw_shedding_take (
   HwShedding *self, guint32 account, guint64 excess, gint64 now_us, guint64 *freed);
 
