@@ -246,7 +246,7 @@ check_share (HwBudget *self, HwShare share, guint32 account, HwPriority priority
  * started, an account counts as small if it has added little since its state was loaded. If that
  * state has shrunk meanwhile, this function lowers the account's amount in @loaded to match. */
 static gboolean
-has_added_little (
+check_growth_since_load (
   HwLedger *loaded, HwShare share, guint32 account, guint64 bytes, HwPriority priority)
 {
   guint64 before = priority >= HW_PRIORITY_JOB ? hw_ledger_get (loaded, account) : 0;
@@ -274,7 +274,7 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
   HwShare share = get_memory_share (self, account, bytes, priority);
   guint64 all = hw_budget_get_memory (self) + bytes;
 
-  if (has_added_little (self->loaded.memory, share, account, bytes, priority))
+  if (check_growth_since_load (self->loaded.memory, share, account, bytes, priority))
     return TRUE;
   if (!check_share (self, share, account, priority, error))
     return hw_budget_blame (self, HW_RESOURCE_MEMORY, error);
@@ -302,7 +302,8 @@ check_overdraft (HwBudget *self,
 {
   HwShare share = get_overdraft_share (self, account, reserved, bytes, priority);
 
-  return bytes == 0 || has_added_little (self->loaded.overdraft, share, account, bytes, priority) ||
+  return bytes == 0 ||
+         check_growth_since_load (self->loaded.overdraft, share, account, bytes, priority) ||
          check_share (self, share, account, priority, error) ||
          hw_budget_blame (self, HW_RESOURCE_OVERDRAFT, error);
 }
